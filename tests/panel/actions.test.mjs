@@ -150,13 +150,51 @@ test("log of another computer is searched, and its level is changed", async () =
     await go(`#/computers/${id}`);
     await page.getByRole("button", { name: "Log", exact: true }).click();
     const log = page.getByRole("log");
-    const line = log.locator(".line").first();
-    await line.waitFor();
-    await page.getByLabel(`Search the log of ${name}`).fill("no such line");
+    const lines = log.locator(".line");
+    await lines.nth(1).waitFor();
+    // The time of the oldest line occurs in no later line.
+    const texts = await lines.allTextContents();
+    const [time] = /\d\d:\d\d:\d\d\.\d+/.exec(texts[0]);
+    const matches = texts.filter((text) => text.includes(time));
+    assert.ok(matches.length < texts.length);
+    await page.getByLabel(`Search the log of ${name}`).fill(time);
     await page.keyboard.press("Enter");
-    await line.waitFor({ state: "detached" });
+    await lines.nth(matches.length).waitFor({ state: "detached" });
+    assert.deepEqual(await lines.allTextContents(), matches);
     await page.getByLabel("Log level").selectOption("debug");
     await page.getByText(`${name} logs from level debug on`).waitFor();
+  });
+});
+
+test("silenced alert becomes a notice", async () => {
+  await real({}, async ({ page, node, go }) => {
+    const setRules = (value) =>
+      node.call("setting.change", {
+        changes: [{ key: "alerts.rules", target: "cluster", value }],
+      });
+    const waitForSeverity = (expected) =>
+      waitUntil(`the problem of the alert is a ${expected}`, async () => {
+        const { problems } = await node.call("status.get");
+        return problems.some(
+          ({ kind, text, severity }) =>
+            kind === "threshold" &&
+            /probe/i.test(text) &&
+            severity === expected,
+        );
+      });
+    await setRules(`probe: node ${node.name} memory > 0 for 1s`);
+    await waitForSeverity("warning");
+    await go("#/load?tab=alerts");
+
+    await page
+      .getByRole("list", { name: "Active alerts" })
+      .getByRole("listitem")
+      .filter({ hasText: "probe" })
+      .getByRole("button", { name: "Silence for 1 hour" })
+      .click();
+
+    await waitForSeverity("notice");
+    await setRules(null);
   });
 });
 

@@ -32,7 +32,7 @@ test("bid below the minimum is not sent, and a higher bid leads", async () => {
     });
     await go("#/auctions");
     await page.getByRole("button", { name: "an hour of a GPU" }).click();
-    const sheet = page.getByRole("complementary");
+    const sheet = page.getByRole("main");
     await sheet.getByText("planner-3 bid 85.").waitFor();
     await sheet.getByLabel("Your bid").fill("89");
     const button = sheet.getByRole("button", { name: "Bid", exact: true });
@@ -53,7 +53,7 @@ test("bid below the minimum is not sent, and a higher bid leads", async () => {
 test("agent of this computer bids with its own credits", async () => {
   await real({}, async ({ page, other, go }) => {
     await go(`#/auctions/${await openAuction(other, "english", "a vase")}`);
-    const sheet = page.getByRole("complementary");
+    const sheet = page.getByRole("main");
     await sheet.getByLabel("Bid as").selectOption("planner-3");
     await sheet.getByText("planner-3 has 500 credits.").waitFor();
     await sheet.getByLabel("Your bid").fill("99");
@@ -65,22 +65,27 @@ test("agent of this computer bids with its own credits", async () => {
 test("lot of a Dutch auction is bought at the current price", async () => {
   await real({}, async ({ page, other, go }) => {
     await go(`#/auctions/${await openAuction(other, "dutch", "a rack")}`);
-    const sheet = page.getByRole("complementary");
+    const sheet = page.getByRole("main");
     await sheet.getByText("falls by 5 in").waitFor();
     await sheet.getByLabel("Maximum price").fill("110");
     await sheet.getByRole("button", { name: "Buy", exact: true }).click();
 
     await page.getByText("You won for 100 credits").waitFor();
-    await sheet.getByText("won with a bid of 100 and pays 100 to").waitFor();
+    await sheet
+      .getByText("was the first to accept the price, and pays 100 credits.")
+      .waitFor();
   });
 });
 
 test("sealed bid is sent as a commitment", async () => {
-  await real({}, async ({ page, other, go }) => {
+  await real({}, async ({ page, node, other, go }) => {
+    const { balance } = await node.call("ledger.statement", {
+      account: `owner/${node.id}`,
+    });
     await go(
       `#/auctions/${await openAuction(other, "first_price", "a domain")}`,
     );
-    const sheet = page.getByRole("complementary");
+    const sheet = page.getByRole("main");
     await sheet.getByLabel("Your bid").fill("314");
     const commits = [];
     page.on("request", (request) => {
@@ -89,7 +94,13 @@ test("sealed bid is sent as a commitment", async () => {
     });
     await sheet.getByRole("button", { name: "Send sealed bid" }).click();
 
-    await page.getByText(/\d+ credits held until it is revealed/).waitFor();
+    // The deposit is a tenth of the balance, so that it does not disclose the bid.
+    const deposit = Math.ceil(balance / 10);
+    await page
+      .getByText(
+        `Sealed bid sent. ${deposit} credits held until it is revealed`,
+      )
+      .waitFor();
     await sheet.getByText("1 bid, 0 revealed.").waitFor();
     assert.equal(commits.length, 1);
     const [{ commitment, opening }] = commits;
@@ -109,11 +120,9 @@ test("seller cancels an auction after a confirmation", async () => {
     await page
       .getByText(`covey auction cancel ${auction}`, { exact: true })
       .waitFor();
-    await page
-      .getByRole("button", { name: `Cancel auction ${auction}` })
-      .click();
+    await page.getByRole("button", { name: "Cancel auction" }).click();
 
-    await page.getByText(`Auction ${auction} cancelled`).waitFor();
+    await page.getByText("Auction cancelled").waitFor();
     assert.equal(
       (await node.call("auction.get", { auction })).phase,
       "cancelled",
@@ -146,41 +155,36 @@ test("statement explains a balance line by line", async () => {
 
     await page.getByRole("row", { name: /^planner-3/ }).click();
     const sheet = page.getByRole("complementary");
-    await sheet.getByText("of which 0 brought forward").waitFor();
+    await sheet
+      .locator(".balance")
+      .getByText(String(initialBalance + 40), { exact: true })
+      .waitFor();
     await rowOf(sheet, "Transferred").getByText("+40").waitFor();
-    await rowOf(sheet, `Held, auction ${auction}`).getByText("-45").waitFor();
+    await rowOf(sheet, "Held for a lamp").getByText("-45").waitFor();
     assert.equal(await readBalance(), initialBalance + 40);
   });
 });
 
 test("form of an auction requires the options of its kind", async () => {
   await real({}, async ({ page, node, go }) => {
-    // The page believes that no account has credits.
-    await page.route("**/ledger.accounts", (route) =>
-      route.fulfill({ json: [] }),
-    );
     await go("#/auctions");
     await page.getByRole("button", { name: "Start an auction" }).click();
     const dialog = page.getByRole("dialog", { name: "Start an auction" });
-    const warning = "No one else has credits to bid with.";
-    await dialog.getByText(warning).waitFor();
-    await dialog.getByLabel("Lot", { exact: true }).fill("a chair");
-    await dialog.getByLabel("Type").selectOption("dutch");
+    await dialog.getByLabel("What do you sell?").fill("a chair");
+    await dialog.getByLabel("Kind").selectOption("dutch");
     const startButton = dialog.getByRole("button", { name: "Start auction" });
     assert.equal(
       await startButton.getAttribute("title"),
       "Fill in the required fields.",
     );
-    await dialog.getByLabel("Start (credits)").fill("80");
-    await dialog.getByLabel("Step (credits)").fill("4");
-    await dialog.getByLabel("Duration (s)").fill("600");
+    await dialog.getByLabel("Starting price (credits)").fill("80");
+    await dialog.getByLabel("Price drop (credits)").fill("4");
+    await dialog.getByLabel("Duration (minutes)").fill("10");
     await startButton.click();
 
-    const notice = await page.getByText(/^Auction \d+ started/).innerText();
-    const sheet = page.getByRole("complementary");
+    const sheet = page.getByRole("main");
     await sheet.getByText("From 80 to").waitFor();
-    await sheet.getByText(warning).waitFor();
-    const auction = Number(/\d+/.exec(notice));
+    const auction = Number(page.url().split("/").at(-1));
     const { bidding } = await node.call("auction.get", { auction });
     assert.equal(bidding.step, 4);
   });
@@ -218,8 +222,12 @@ test("outcome lists the price and forfeited deposits", async () => {
       reason: "forfeit",
     });
     await go(`#/auctions/${auction}`);
-    await page.getByText("won with a bid of 90 and pays 90 to").waitFor();
-    await rowOf(page, "Forfeited deposit").getByText("Fees").waitFor();
+    await page
+      .getByText("won with the highest bid, and pays 90 credits.")
+      .waitFor();
+    await rowOf(page, "planner-3 loses the deposit")
+      .getByText("9", { exact: true })
+      .waitFor();
   });
 });
 

@@ -1,4 +1,4 @@
-// Checks the pages of each scene for serious findings of axe, overflow, and foreign requests.
+// Checks the pages of each scene for serious findings of axe, overflow, jargon, and foreign requests.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,27 +11,80 @@ import {
   findSeriousFaults,
   waitUntilSettled,
 } from "./support/harness.mjs";
-import { AUCTIONS, SESSIONS, VIEWS } from "./support/views.mjs";
+import { AUCTIONS, VIEWS } from "./support/views.mjs";
 
 const { replay } = setUpPanel();
 
-for (const theme of ["light", "dark"]) {
-  for (const [scene, hashes] of Object.entries(VIEWS)) {
-    test(`axe finds nothing serious, ${scene} in ${theme}`, async () => {
-      await replay(scene, { theme }, async ({ page, go }) => {
-        for (const hash of hashes) {
+/** With one round, each view is checked in one style; otherwise in all. */
+const IS_SHORT = process.env.COVEY_ROUNDS === "1";
+const STYLES = [
+  { size: "desk", theme: "light" },
+  { size: "phone", theme: "dark" },
+  { size: "desk", theme: "dark" },
+  { size: "phone", theme: "light" },
+];
+/** Terms of the engine, backticks, multiaddresses and long ids, which belong to Developer tools. */
+const JARGON =
+  /\b(nodes?|voters?|quorum|majority|mailbox(es)?|peers?|rtt|(un)?cordon\w*|drain(s|ed|ing)?|capabilit(y|ies)|all 2|[0-9a-f]{16,})\b|`|\/(ip[46]|dns[46]?|p2p)\//i;
+
+/** Returns the boxes of the page that scroll sideways. */
+function findSidewaysScrolling(page) {
+  return page
+    .locator("html, main .page, main .parts, aside .body")
+    .evaluateAll((boxes) =>
+      boxes
+        .filter((box) => box.scrollWidth > box.clientWidth + 1)
+        .map((box) => `scrolls sideways: ${box.tagName}.${box.className}`),
+    );
+}
+
+/** Returns the visible texts with jargon. Command lines and the output of programs are exempt. */
+async function findJargon(page) {
+  const texts = await page.evaluate(() =>
+    [...document.querySelectorAll("body *")]
+      .filter(
+        (element) => element.checkVisibility() && !element.closest("code, pre"),
+      )
+      .flatMap((element) => [
+        element.getAttribute("placeholder") ?? "",
+        ...[...element.childNodes]
+          .filter((child) => child instanceof Text)
+          .map(({ data }) => data),
+      ]),
+  );
+  return [...new Set(texts)]
+    .filter((text) => JARGON.test(text))
+    .map((text) => `jargon: ${text.trim()}`);
+}
+
+for (const [sceneIndex, [scene, hashes]] of Object.entries(VIEWS).entries()) {
+  test(`pages pass axe, fit the screen and show no jargon, ${scene}`, async () => {
+    await replay(scene, {}, async ({ page, go }) => {
+      const findings = [];
+      for (const [styleIndex, { size, theme }] of STYLES.entries()) {
+        const isDue = (_, index) =>
+          !IS_SHORT || (sceneIndex + index) % STYLES.length === styleIndex;
+        await page.setViewportSize(SIZES[size]);
+        await page.emulateMedia({ colorScheme: theme });
+        for (const hash of hashes.filter(isDue)) {
           await go(hash);
           await waitUntilSettled(page);
-          assert.deepEqual(
-            await findSeriousFaults(page),
-            [],
-            `${hash} in ${theme}`,
+          const faults = [
+            ...(await findSeriousFaults(page)),
+            ...(await findSidewaysScrolling(page)),
+            ...(hash.includes("tab=developer") ? [] : await findJargon(page)),
+          ];
+          findings.push(
+            ...faults.map((fault) => `${hash}, ${size}, ${theme}: ${fault}`),
           );
         }
-      });
+      }
+      assert.deepEqual(findings, []);
     });
-  }
+  });
+}
 
+for (const theme of IS_SHORT ? ["dark"] : ["light", "dark"]) {
   test(`axe finds nothing serious in dialogs, ${theme}`, async () => {
     await replay("trouble", { theme }, async ({ page, go }) => {
       const check = async (dialogName) =>
@@ -65,38 +118,15 @@ for (const theme of ["light", "dark"]) {
   });
 }
 
-for (const [scene, hashes] of Object.entries(VIEWS)) {
-  test(`no page scrolls sideways at 360 px, ${scene}`, async () => {
-    await replay(scene, { size: "phone" }, async ({ page, go }) => {
-      for (const hash of hashes) {
-        await go(hash);
-        const overflows = await page.evaluate(() => {
-          const boxes = [
-            document.documentElement,
-            document.querySelector("main .page"),
-            document.querySelector("main .parts"),
-            document.querySelector("aside .body"),
-          ];
-          return boxes
-            .filter((box) => box && box.scrollWidth > box.clientWidth + 1)
-            .map((box) => `${box.tagName}.${box.className}`);
-        });
-        assert.deepEqual(overflows, [], hash);
-      }
-    });
-  });
-}
-
-test("texts of a table stay in their column beside an inspector at 1024 px", async () => {
+test("texts of a table stay in their column at 1024 px", async () => {
   const viewport = { width: 1024, height: 768 };
   await replay("trouble", { viewport }, async ({ page, go }) => {
     for (const hash of [
       `#/computers/${"00a3".repeat(16)}?view=list`,
       AUCTIONS[0],
-      SESSIONS[0],
+      "#/sessions",
     ]) {
       await go(hash);
-      await page.getByRole("complementary").waitFor();
       await waitUntilSettled(page);
       const overflows = await page.evaluate(() =>
         [...document.querySelectorAll("td, th, [role=gridcell]")].flatMap(

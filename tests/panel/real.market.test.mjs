@@ -13,17 +13,18 @@ import {
 import { until } from "./support/webdriver.mjs";
 
 const { three, step, takeScreenshot } = setUpStory("market");
-const LONG_DURATION = { "Duration (s)": 600 };
+const LONG_DURATION = { "Duration (minutes)": 10 };
 
-const sheetOf = ({ page }) => page.getByRole("complementary");
+const sheetOf = ({ page }) => page.getByRole("main");
 
 /** Opens an auction in one window, and selects it in all windows. */
 async function openAuction({ page }, lot, kind, options, fillMore = () => {}) {
   await go(page, "#/auctions");
   await page.getByRole("button", { name: "Start an auction" }).click();
   const dialog = page.getByRole("dialog", { name: "Start an auction" });
-  await dialog.getByLabel("Lot", { exact: true }).fill(lot);
-  await dialog.getByLabel("Type").selectOption(kind);
+  await dialog.getByLabel("What do you sell?").fill(lot);
+  await dialog.getByLabel("Kind").selectOption(kind);
+  await dialog.getByText("More options").click();
   for (const [label, value] of Object.entries(options))
     await dialog.getByLabel(label, { exact: true }).fill(String(value));
   await fillMore(dialog);
@@ -46,7 +47,7 @@ async function bid(window, label, amount, button) {
 /** Closes the auction that is selected in the seller's window. */
 async function closeAuction({ page }) {
   await page.getByRole("button", { name: "Close now…" }).click();
-  await page.getByRole("button", { name: /^Close auction \d+$/ }).click();
+  await page.getByRole("button", { name: "Close auction" }).click();
 }
 
 /** Waits until all windows show the outcome, and compares the payments. The sale comes first. */
@@ -61,8 +62,7 @@ async function assertOutcome(outcome, flows) {
 }
 
 /** Sorts refunds, whose order is unspecified. */
-const sortRefunds = (flows) =>
-  flows.toSorted(([, a], [, b]) => a.localeCompare(b));
+const sortRefunds = (flows) => flows.toSorted(([a], [b]) => a.localeCompare(b));
 
 /** Waits until all windows show this number of unrevealed bids. */
 async function waitForSealedBids(bids) {
@@ -105,7 +105,11 @@ step("credits are issued to accounts by name", async ([studio]) => {
 step("highest open bid wins an English auction", async (windows) => {
   const [studio, kitchen, attic] = windows;
   await openAuction(studio, "an hour of a GPU", "english", {
-    ...{ ...LONG_DURATION, "Increment (credits)": 5, "Reserve (credits)": 50 },
+    ...{
+      ...LONG_DURATION,
+      "Smallest raise (credits)": 5,
+      "Lowest price (credits)": 50,
+    },
   });
   await takeScreenshot(kitchen.page, "english-new");
   await bid(kitchen, "Your bid", 50, "Bid");
@@ -123,9 +127,10 @@ step("highest open bid wins an English auction", async (windows) => {
   await takeScreenshot(attic.page, "english");
   await takeScreenshot(studio.page, "english-seller");
   await closeAuction(studio);
-  await assertOutcome("kitchen won with a bid of 70 and pays 70 to studio.", [
-    ["Payment", "kitchen", "studio", "70"],
-  ]);
+  await assertOutcome(
+    "kitchen won with the highest bid, and pays 70 credits.",
+    [["kitchen pays studio", "70"]],
+  );
   await takeScreenshot(studio.page, "english-over");
 });
 
@@ -133,15 +138,20 @@ step(
   "first buyer in a Dutch auction pays the current price",
   async ([, kitchen, attic]) => {
     await openAuction(kitchen, "a rack", "dutch", {
-      ...{ ...LONG_DURATION, "Start (credits)": 100, "Floor (credits)": 60 },
-      ...{ "Step (credits)": 10, "Interval (ms)": 1000 },
+      ...{
+        ...LONG_DURATION,
+        "Starting price (credits)": 100,
+        "Lowest price (credits)": 60,
+      },
+      ...{ "Price drop (credits)": 10, "Time between drops (s)": 1 },
     });
     await takeScreenshot(attic.page, "dutch");
-    await sheetOf(attic).getByText("floor price reached").waitFor();
+    await sheetOf(attic).getByText("lowest price reached").waitFor();
     await bid(attic, "Maximum price", 65, "Buy");
-    await assertOutcome("attic won with a bid of 60 and pays 60 to kitchen.", [
-      ["Payment", "attic", "kitchen", "60"],
-    ]);
+    await assertOutcome(
+      "attic was the first to accept the price, and pays 60 credits.",
+      [["attic pays kitchen", "60"]],
+    );
     await takeScreenshot(attic.page, "dutch-over");
   },
 );
@@ -151,7 +161,7 @@ step(
   async (windows) => {
     const [studio, kitchen, attic] = windows;
     await openAuction(studio, "a domain", "first_price", {
-      ...{ ...LONG_DURATION, "Reserve (credits)": 20 },
+      ...{ ...LONG_DURATION, "Lowest price (credits)": 20 },
     });
     await bid(kitchen, "Your bid", 80, "Send sealed bid");
     await waitForSealedBids("1 bid");
@@ -159,10 +169,13 @@ step(
     await waitForSealedBids("2 bids");
     await takeScreenshot(studio.page, "first-price-sealed");
     await closeAuction(studio);
-    await assertOutcome("attic won with a bid of 90 and pays 90 to studio.", [
-      ["Payment", "attic", "studio", "90"],
-      ["Refund", "kitchen", "kitchen", "49"],
-    ]);
+    await assertOutcome(
+      "attic won with the highest bid, and pays 90 credits.",
+      [
+        ["attic pays studio", "90"],
+        ["Returned to kitchen", "49"],
+      ],
+    );
     await takeScreenshot(studio.page, "first-price-over");
   },
 );
@@ -186,20 +199,23 @@ step(
       await page.getByRole("button", { name: "Send" }).click();
       await page.getByText(/^value answered by \w+ in/).waitFor();
     }
-    const options = { ...LONG_DURATION, "Reserve (credits)": 20 };
+    const options = { ...LONG_DURATION, "Lowest price (credits)": 20 };
     await openAuction(studio, lot, "vickrey", options, async (dialog) => {
-      await dialog.getByLabel("Capability").fill("render");
+      await dialog.getByLabel("Only agents that offer").fill("render");
       await dialog.getByLabel("Invite these agents to bid").check();
       await takeScreenshot(studio.page, "create");
     });
     await waitForSealedBids("2 bids");
     await takeScreenshot(attic.page, "vickrey-sealed");
     await closeAuction(studio);
-    await assertOutcome("one won with a bid of 70 and pays 55 to studio.", [
-      ["Payment", "one", "studio", "55"],
-      ["Refund", "one", "one", "15"],
-      ["Refund", "two", "two", "20"],
-    ]);
+    await assertOutcome(
+      "one won with the highest bid, and pays the second-highest bid: 55 credits.",
+      [
+        ["one pays studio", "55"],
+        ["Returned to one", "15"],
+        ["Returned to two", "20"],
+      ],
+    );
     await takeScreenshot(attic.page, "vickrey-over");
     assert.deepEqual(await findSeriousFaults(attic.page), []);
   },
@@ -207,8 +223,7 @@ step(
 
 step("all windows show the same correct ledger", async (windows) => {
   const expectedBalances = {
-    "Issued credits": "-1,400 0",
-    ...{ Escrow: "0 0", studio: "215 0", kitchen: "490 0", attic: "250 0" },
+    ...{ studio: "215 0", kitchen: "490 0", attic: "250 0" },
     ...{ one: "245 0", two: "200 0" },
   };
   for (const { page, name } of windows) {
@@ -218,10 +233,7 @@ step("all windows show the same correct ledger", async (windows) => {
     const rows = await readCells(accounts);
     assert.deepEqual(
       Object.fromEntries(
-        rows.map(([account, , balance, held]) => [
-          account,
-          `${balance} ${held}`,
-        ]),
+        rows.map(([account, balance, held]) => [account, `${balance} ${held}`]),
       ),
       expectedBalances,
       name,
@@ -240,4 +252,29 @@ step("all windows show the same correct ledger", async (windows) => {
   assert.deepEqual(await findSeriousFaults(page), []);
   // One bid exceeded the balance of its bidder, and was rejected.
   three.assertNoFaults(/status of 409/);
+});
+
+step("newcomer sells something, gets credits and bids", async ([, , attic]) => {
+  const { page } = attic;
+  await go(page, "#/auctions");
+  await page.getByRole("button", { name: "Start an auction" }).click();
+  await page.getByLabel("What do you sell?").fill("a bicycle");
+  await page.getByRole("button", { name: "Start auction" }).click();
+  await page.getByRole("button", { name: "Add a sample bidder" }).click();
+  await page.getByRole("button", { name: "Get 100 credits" }).click();
+  await page.getByText("sample-bidder has 100 credits.").waitFor();
+  await bid(attic, "Your bid", 30, "Bid");
+  await page.getByText("sample-bidder leads with 30 credits.").waitFor();
+  await closeAuction(attic);
+
+  await page
+    .getByText("sample-bidder won with the highest bid, and pays 30 credits.")
+    .waitFor();
+  assert.deepEqual(
+    await readCells(page.getByRole("table", { name: "Price" })),
+    [
+      ["Highest bid, by sample-bidder", "30"],
+      ["Price", "30"],
+    ],
+  );
 });

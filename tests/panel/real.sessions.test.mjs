@@ -1,15 +1,12 @@
 // Runs one session of each protocol on three real nodes, with five agents of two runtimes. All
-// windows must show the same result, which must follow from the responses.
+// windows must show the same result, which must follow from the responses. The same cluster
+// then shares models.
 
 import assert from "node:assert/strict";
 
 import { go, findSeriousFaults } from "./support/harness.mjs";
-import {
-  readCells,
-  namesOf,
-  startAgents,
-  setUpStory,
-} from "./support/three.mjs";
+import { serveModel } from "./support/models.mjs";
+import { namesOf, startAgents, setUpStory } from "./support/three.mjs";
 
 /** Built-in delegates decide by the load of their machine, Python delegates by their arguments. */
 const BUILTIN = namesOf("clerk", 2);
@@ -17,7 +14,7 @@ const PYTHON = namesOf("envoy", 3);
 const AGENTS = [...BUILTIN, ...PYTHON];
 const { three, step, takeScreenshot } = setUpStory("sessions");
 
-const sheetOf = ({ page }) => page.getByRole("complementary");
+const sheetOf = ({ page }) => page.getByRole("main");
 
 /** Starts a session in one window and opens it in all. Returns the responses and the result. */
 async function runSession(
@@ -31,8 +28,9 @@ async function runSession(
     .getByRole("button", { name: "Start a session", exact: true })
     .click();
   const dialog = page.getByRole("dialog", { name: "Start a session" });
-  await dialog.getByLabel("Subject").fill(subject);
-  await dialog.getByLabel("Protocol").selectOption(protocol);
+  await dialog.getByLabel("Question").fill(subject);
+  await dialog.getByText("More options").click();
+  await dialog.getByLabel("Kind").selectOption(protocol);
   for (const [label, value] of Object.entries(fields))
     await dialog.getByLabel(label, { exact: true }).fill(value);
   for (const [label, value] of Object.entries(choices))
@@ -53,51 +51,37 @@ async function runSession(
   }
   for (const text of texts) assert.equal(text, texts[0]);
   await takeScreenshot(page, protocol);
-  return readResult(page, protocol);
+  return readResult(page);
 }
 
-async function readResult(page, protocol) {
-  const sheet = sheetOf({ page });
-  const journal = sheet.getByRole("table", { name: "Journal" });
-  const responses = sheet.getByRole("table", { name: "Participants" });
-  const rows = await readCells(responses);
-  await assertDrawn(sheet, journal);
-  await takeScreenshot(page, `${protocol}-evidence`, journal);
-  return {
-    summary: await sheet.getByRole("status").innerText(),
-    tally: await sheet.getByRole("definition").allInnerTexts(),
-    participants: rows.map(([agent, node, , response]) => ({
-      agent,
-      node,
-      response,
-    })),
-  };
-}
-
-/**
- * Checks that each request and response has an arrow, and that every agent was asked and responded.
- */
-async function assertDrawn(sheet, journal) {
-  const entries = (await readCells(journal)).map(([, entry]) => entry);
-  const responseEntries = entries.filter((entry) =>
-    entry.startsWith("Response from"),
-  );
-  const recipients = entries
-    .filter((entry) => entry.startsWith("Round"))
-    .flatMap((entry) => entry.split(": ")[1].split(", "));
-  const chart = sheet.getByRole("img", { name: "Sequence of messages" });
-  assert.equal(
-    await chart.locator("g.answered").count(),
-    responseEntries.length,
-  );
-  assert.equal(await chart.locator("g.asked").count(), recipients.length);
+/** Returns the result, the tally, and all words of each participant. */
+async function readResult(page) {
+  const region = (name) => page.getByRole("region", { name });
+  const conversation = page.getByRole("log", { name: "Conversation" });
+  const participants = [];
   for (const agent of AGENTS) {
-    assert.ok(recipients.includes(agent), agent);
-    assert.ok(
-      responseEntries.some((entry) => entry.includes(agent)),
+    const turns = await conversation
+      .getByRole("article", { name: agent })
+      .allInnerTexts();
+    const response = turns.join("\n");
+    // Each contribution has a bar in the lane of its agent.
+    const lane = region("Timeline").getByRole("img", { name: `${agent}: ` });
+    assert.equal(
+      await lane.locator(".turn:not(.open)").count(),
+      turns.length,
       agent,
     );
+    participants.push({
+      agent,
+      node: /^on (\w+)$/m.exec(response)[1],
+      response,
+    });
   }
+  return {
+    summary: await region("Result").getByRole("paragraph").first().innerText(),
+    tally: await region("Tally").getByRole("definition").allInnerTexts(),
+    participants,
+  };
 }
 
 /** Returns the numbers that `pattern` captures in each participant's response. */
@@ -113,11 +97,35 @@ function parseNumbers(participants, pattern) {
 const sum = (numbers) => numbers.reduce((total, number) => total + number, 0);
 
 step(
+  "newcomer runs a vote with sample agents, and reads who said what",
+  async ([{ page }]) => {
+    await go(page, "#/sessions");
+    await page.getByText("No sessions yet").waitFor();
+    await takeScreenshot(page, "none");
+    await page
+      .getByRole("button", { name: "Try a vote with sample agents" })
+      .click();
+    await page.getByLabel("Question").fill("Pizza tonight?");
+    await page.getByRole("checkbox", { checked: true }).nth(2).waitFor();
+    await page.getByRole("button", { name: "Start session" }).click();
+
+    await page
+      .getByRole("heading", { name: "Pizza tonight?", level: 1 })
+      .waitFor();
+    await page
+      .getByText(/^The answer is “(yes|no)”, with [23] of 3 votes\.$/)
+      .waitFor();
+    for (const name of ["sample-ada", "sample-ben", "sample-cleo"]) {
+      const turn = page.getByRole("article", { name });
+      await turn.getByText(/^Votes (yes|no)$/).waitFor();
+      await turn.getByText("busy within the last minute").waitFor();
+    }
+  },
+);
+
+step(
   "five agents of two runtimes run on three nodes",
   async ([studio, kitchen]) => {
-    await go(studio.page, "#/sessions");
-    await studio.page.getByText("No sessions yet").waitFor();
-    await takeScreenshot(studio.page, "none");
     await startAgents(studio.page, {
       ...{ template: "Delegate", name: "clerk", copies: BUILTIN.length },
     });
@@ -131,28 +139,31 @@ step(
 
 step("vote is settled by the ballots of more than half", async ([studio]) => {
   const { summary, tally, participants } = await runSession(
-    ...[studio, "deploy 2.4", "vote", { choices: { Early: "no" } }],
+    ...[studio, "deploy 2.4", "vote", { choices: { "End early": "no" } }],
   );
   const nodes = new Set(participants.map(({ node }) => node));
   assert.equal(nodes.size, 3);
   const countVotes = (option) =>
-    participants.filter(({ response }) => response.startsWith(`${option}:`))
+    participants.filter(({ response }) => response.includes(`Votes ${option}`))
       .length;
-  assert.ok(countVotes("approve") >= PYTHON.length);
-  assert.equal(summary, `approve, with ${countVotes("approve")} of 5 ballots`);
+  assert.ok(countVotes("yes") >= PYTHON.length);
+  assert.equal(
+    summary,
+    `The answer is “yes”, with ${countVotes("yes")} of 5 votes.`,
+  );
   assert.deepEqual(
     tally,
-    ["approve", "reject"].map((option) => `${countVotes(option)} of 5`),
+    ["yes", "no"].map((option) => `${countVotes(option)} of 5`),
   );
 });
 
 step("support is weighted by each agent's record", async ([, kitchen]) => {
   const { summary, tally, participants } = await runSession(
-    ...[kitchen, "buy a rack", "weighted", { choices: { Early: "no" } }],
+    ...[kitchen, "buy a rack", "weighted", { choices: { "End early": "no" } }],
   );
   const responses = parseNumbers(
     participants,
-    /^(\d+) % for it, (\d+) % sure; weight ([\d.]+)/,
+    /(\d+) % in favour, (\d+) % sure.*Weight ([\d.]+)/s,
   ).map(({ numbers }) => numbers);
   assert.equal(responses.length, AGENTS.length);
   const totalWeight = sum(responses.map(([, , weight]) => weight));
@@ -168,22 +179,29 @@ step("support is weighted by each agent's record", async ([, kitchen]) => {
     Math.abs(shownPermille - permille) <= 1,
     `${shownPermille}, not ${permille}`,
   );
-  assert.match(summary, permille >= 700 ? /^strong approve/ : /^approve/);
-  assert.deepEqual(tally, [`${shownPermille} of 1,000`, "1,000 of 1,000"]);
+  assert.match(summary, permille >= 700 ? /^Strong approve/ : /^Approve/);
+  assert.deepEqual(tally, [`${Math.round(shownPermille / 10)} %`, "100 %"]);
 });
 
 step("contract goes to the lowest price", async ([, , attic]) => {
   const { summary, participants } = await runSession(
-    ...[attic, "render scene 7", "contract_net", { fields: { Limit: "50" } }],
+    ...[
+      attic,
+      "render scene 7",
+      "contract_net",
+      { fields: { "Price limit": "50" } },
+    ],
   );
-  const bids = parseNumbers(participants, /^bids (\d+)/);
+  const bids = parseNumbers(participants, /^Offers (\d+)$/m);
   const lowestPrice = Math.min(...bids.map(({ numbers: [price] }) => price));
-  const [, winner, price] = /^awarded to (\S+) at (\d+)$/.exec(summary);
+  const [, winner, price] = /^(\S+) gets the task, at a price of (\d+)\.$/.exec(
+    summary,
+  );
   assert.equal(Number(price), lowestPrice);
   const winnerRow = participants.find(({ agent }) => agent === winner);
   assert.match(
     winnerRow.response,
-    new RegExp(`^bids ${price}\\b.*accepts the award`),
+    new RegExp(`^Offers ${price}$.*^Accepts$`, "ms"),
   );
 });
 
@@ -192,11 +210,11 @@ step("resources are allocated fairly", async ([studio]) => {
     ...[studio, "tonight's processors", "allocation"],
     { fields: { Resources: "cpu=8" } },
   );
-  const shares = parseNumbers(participants, /^cpu (\d+) of (\d+)$/).map(
+  const shares = parseNumbers(participants, /^Gets cpu (\d+) of (\d+)$/m).map(
     ({ numbers }) => numbers,
   );
   assert.equal(shares.length, AGENTS.length);
-  assert.equal(summary, "given: cpu 8 of 8");
+  assert.equal(summary, "Given: cpu 8 of 8.");
   assert.deepEqual(tally, ["8 of 8"]);
   assert.equal(sum(shares.map(([share]) => share)), 8);
   const largestShare = Math.max(...shares.map(([share]) => share));
@@ -212,3 +230,60 @@ step("resources are allocated fairly", async ([studio]) => {
   assert.deepEqual(await findSeriousFaults(studio.page), []);
   three.assertNoFaults();
 });
+
+step(
+  "model server is shared, a hosted API is added, and both answer",
+  async ([{ page }, kitchen]) => {
+    const local = await serveModel("llama");
+    const hosted = await serveModel("gpt", "sk-test");
+    try {
+      await go(page, "#/models");
+      await page.getByRole("button", { name: "Share a model server" }).click();
+      const dialog = page.getByRole("dialog");
+      await dialog.getByLabel("Address").fill(`localhost:${local.port}`);
+      await dialog.getByRole("button", { name: "Share server" }).click();
+      await page.getByRole("button", { name: "Add a hosted API" }).click();
+      await dialog.getByLabel("Provider").selectOption("Another provider");
+      await dialog.getByLabel("API key").fill("sk-test");
+      await dialog
+        .getByLabel("Address")
+        .fill(`http://127.0.0.1:${hosted.port}`);
+      await dialog.getByRole("button", { name: "Add API" }).click();
+
+      await go(kitchen.page, "#/models");
+      const chat = kitchen.page.getByRole("region", { name: "Chat" });
+      // The second model gets the first message and its answer as well.
+      for (const [model, messages] of [
+        ["llama", 1],
+        ["gpt", 3],
+      ]) {
+        await chat.getByLabel("Model").selectOption(model);
+        await chat.getByLabel("Message").fill("Hello,\nmodel");
+        await kitchen.page.keyboard.press("Enter");
+        await chat
+          .locator("strong", { hasText: `${model} read ${messages}` })
+          .waitFor();
+      }
+      assert.equal(await chat.locator("img").count(), 0);
+      assert.deepEqual(await chat.getByRole("link").allInnerTexts(), [
+        "pixel",
+        "pixel",
+      ]);
+      assert.deepEqual(await findSeriousFaults(kitchen.page), []);
+
+      const servers = page.getByRole("region", { name: "Servers and APIs" });
+      for (const name of ["hosted", "models"]) {
+        const item = servers
+          .getByRole("listitem")
+          .filter({ has: page.getByRole("link", { name }) });
+        await item.getByRole("button", { name: "Remove…" }).click();
+        await page.getByRole("button", { name: `Remove ${name}` }).click();
+      }
+      await page.getByText("No models yet", { exact: true }).waitFor();
+      three.assertNoFaults();
+    } finally {
+      local.close();
+      hosted.close();
+    }
+  },
+);

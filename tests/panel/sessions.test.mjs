@@ -13,7 +13,7 @@ const { real, replay } = setUpPanel({
     startAgents(node, ["echo-0", "counter-1", "clerk-1", "scout"]),
 });
 
-test("session shows its result, tally and journal, and is exported and replayed", async () => {
+test("session shows its result, tally and conversation, and is exported and replayed", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
     const sessions = node.replyTo("session.list");
     sessions.find(({ state }) => state === "running").remaining_ms = 41_000;
@@ -22,24 +22,38 @@ test("session shows its result, tally and journal, and is exported and replayed"
     await runningRow.getByText("Voting", { exact: true }).waitFor();
     await runningRow.getByText("41 s left", { exact: true }).waitFor();
     await page.getByRole("row", { name: /deploy 2.4/ }).click();
-    const sheet = page.getByRole("complementary");
-    const { summary } = sessions.find(
-      ({ subject }) => subject === "deploy 2.4",
+    const sheet = page.getByRole("main");
+    await sheet
+      .getByRole("heading", { name: "deploy 2.4", level: 1 })
+      .waitFor();
+    const { id } = sessions.find(({ subject }) => subject === "deploy 2.4");
+    const { tally } = node.replyTo("session.get", { session: id });
+    assert.deepEqual(
+      await sheet
+        .getByRole("region", { name: "Tally" })
+        .getByRole("definition")
+        .allInnerTexts(),
+      tally.rows.map(({ amount }) => `${amount} of 3`),
     );
-    await sheet.getByText(summary).first().waitFor();
-    await sheet.getByText("The line marks the threshold").waitFor();
-    await sheet.getByRole("img", { name: "Sequence of messages" }).waitFor();
-    const journal = sheet.getByRole("table", { name: "Journal" });
-    assert.equal(await journal.getByRole("row").count(), 6);
-    await journal.getByText("did not answer in time").waitFor();
+    await sheet
+      .getByText("The line marks what is needed: more than half.")
+      .waitFor();
+    await sheet.getByRole("img", { name: /^scout: No answer/ }).waitFor();
+    const turns = sheet
+      .getByRole("log", { name: "Conversation" })
+      .getByRole("article");
+    assert.equal(await turns.count(), 3);
+    await turns.getByText("scout did not answer in time").waitFor();
 
     const download = page.waitForEvent("download");
-    await sheet.getByRole("button", { name: "Export JSON" }).click();
+    await sheet.getByRole("button", { name: "Export" }).click();
     const fileText = await readFile(await (await download).path(), "utf8");
     assert.equal(JSON.parse(fileText).row.subject, "deploy 2.4");
 
     await sheet.getByRole("slider").fill("1");
-    await sheet.getByText(/^After .*: Response from clerk-/).waitFor();
+    await turns.nth(1).waitFor({ state: "detached" });
+    await turns.getByText(/^Votes /).waitFor();
+    await sheet.getByRole("link", { name: "Sessions" }).click();
     const buffer = Buffer.from(fileText);
     const file = { name: "vote.json", mimeType: "application/json", buffer };
     await page.locator("input[type=file]").setInputFiles(file);
@@ -82,8 +96,9 @@ test("session is started with the options of its protocol, cancelled, and repeat
     await go("#/sessions");
     await page.getByRole("button", { name: "Start a session" }).click();
     const dialog = page.getByRole("dialog", { name: "Start a session" });
-    await dialog.getByLabel("Subject").fill("paint it blue");
-    await dialog.getByLabel("Rule").selectOption("unanimous");
+    await dialog.getByLabel("Question").fill("paint it blue");
+    await dialog.getByText("More options").click();
+    await dialog.getByLabel("Rule", { exact: true }).selectOption("unanimous");
     const startButton = dialog.getByRole("button", { name: "Start session" });
     assert.equal(
       await startButton.getAttribute("title"),
@@ -97,35 +112,24 @@ test("session is started with the options of its protocol, cancelled, and repeat
       0,
       "these agents cannot take part in a session",
     );
-    await dialog.getByLabel("Find participants").fill("scout");
-    await dialog.getByRole("button", { name: "Select 1" }).waitFor();
-    assert.equal(await dialog.getByRole("checkbox").count(), 1);
     await dialog
       .getByText("covey session start vote --with scout --about")
       .waitFor();
     await startButton.click();
 
-    await page
-      .getByText(/^Session \d+ started/)
-      .first()
-      .waitFor();
+    await page.getByText("Session started").first().waitFor();
     const [{ id: session }] = await node.call("session.list");
     const readSession = () => node.call("session.get", { session });
     const view = await readSession();
     assert.equal(view.row.subject, "paint it blue");
     assert.equal(view.options.rule, "unanimous");
     await page.getByRole("button", { name: "Cancel…" }).click();
-    await page
-      .getByRole("button", { name: `Cancel session ${session}` })
-      .click();
-    await page
-      .getByText(/^Session \d+ cancelled/)
-      .first()
-      .waitFor();
+    await page.getByRole("button", { name: "Cancel session" }).click();
+    await page.getByText("Session cancelled").first().waitFor();
     assert.equal((await readSession()).row.state, "cancelled");
 
     await page.getByRole("button", { name: "Start again…" }).click();
-    const subject = dialog.getByLabel("Subject");
+    const subject = dialog.getByLabel("Question");
     assert.equal(await subject.inputValue(), "paint it blue");
     assert.ok(
       await dialog.getByRole("checkbox", { name: "scout" }).isChecked(),
@@ -133,11 +137,29 @@ test("session is started with the options of its protocol, cancelled, and repeat
   });
 });
 
+test("participants are searched among many agents", async () => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    const scout = node.row("agents", "scout");
+    const clerks = Array.from({ length: 9 }, (_, i) => ({
+      ...scout,
+      id: `clerk-${i}`,
+    }));
+    node.setRows("agents", [scout, ...clerks]);
+    await go("#/sessions?do=start");
+    const dialog = page.getByRole("dialog", { name: "Start a session" });
+    await dialog.getByLabel("Find participants").fill("scout");
+    await dialog
+      .getByRole("button", { name: "Select 1", exact: true })
+      .waitFor();
+    assert.equal(await dialog.getByRole("checkbox").count(), 1);
+  });
+});
+
 test("page without sessions explains the protocols", async () => {
   await replay("alone", {}, async ({ page, go }) => {
     await go("#/sessions");
     await page.getByText("No sessions yet").waitFor();
-    await page.getByText("contract net").waitFor();
+    await page.getByRole("button", { name: "Call for offers" }).waitFor();
   });
 });
 
@@ -170,8 +192,8 @@ test("questions to people stay on Home until they are answered", async () => {
     ]);
     await go("#/");
 
-    await page.getByText("deployer waits for an answer").first().waitFor();
-    await page.getByRole("button", { name: "Approve" }).click();
+    await page.getByText("Asked by deployer.").first().waitFor();
+    await page.getByRole("button", { name: "Yes", exact: true }).click();
     await page
       .getByRole("heading", { name: "Deploy 2.4?" })
       .waitFor({ state: "detached" });

@@ -38,7 +38,13 @@ test("tasks offer a payment only where they are auctioned", async () => {
     await page.getByRole("button", { name: "Submit" }).click();
     await page.getByText("1 task accepted").waitFor();
 
-    await page.getByRole("cell", { name: /^\d+ of 10$/ }).waitFor();
+    const [{ task }] = (await node.call("task.list")).tasks;
+    await node.call("task.wait", { tasks: [task], wait_ms: 30_000 });
+    const { pay, price } = await node.call("task.get", { task });
+    assert.equal(pay, 10);
+    await page
+      .getByRole("cell", { name: `${price} of 10`, exact: true })
+      .waitFor();
     await node.call("balancer.set", { strategy: "power_of_two" });
   });
 });
@@ -68,7 +74,7 @@ test("task without a suitable agent shows the reason, and is cancelled", async (
     const task = await submit(node, "fly");
     await go("#/load?tab=tasks");
     await page
-      .getByText("No running agent has these capabilities.")
+      .getByText("No running agent offers this kind of work.")
       .first()
       .waitFor();
     await page.getByRole("button", { name: `Cancel task ${task}` }).click();

@@ -129,7 +129,8 @@ export async function applyAndPaint(page, act) {
 /** Returns the serious and critical findings of axe on the current page. */
 export async function findSeriousFaults(page) {
   // The content security policy forbids a script element, but not an evaluated script.
-  await page.evaluate(await readAxeSource());
+  if (await page.evaluate(() => globalThis.axe === undefined))
+    await page.evaluate(await readAxeSource());
   const { violations } = await page.evaluate(() =>
     globalThis.axe.run(document, { resultTypes: ["violations"] }),
   );
