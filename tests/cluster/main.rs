@@ -135,6 +135,8 @@ mod tls;
 #[cfg(test)]
 mod traces;
 #[cfg(test)]
+mod traffic;
+#[cfg(test)]
 mod two_computers;
 #[cfg(test)]
 mod versions;

@@ -4,6 +4,7 @@ mod log;
 pub(super) mod message;
 mod open;
 mod show;
+mod traffic;
 
 use std::{
     ops::ControlFlow,
@@ -222,11 +223,15 @@ pub(super) fn agent_table(agents: &[AgentView], names: &NodeNameTable, now: Wall
             agent.pin.map_or_else(|| "-".to_owned(), |node| names.of(node)),
             agent.restarts.to_string(),
             agent.since.map_or_else(|| "-".to_owned(), |since| text::ago(now, since)),
+            traffic::kind(agent),
+            traffic::figures(agent).into_iter().next().unwrap_or_else(|| "-".to_owned()),
             agent.last_exit.as_ref().map_or_else(|| "-".to_owned(), |exit| exit.reason.to_string()),
         ]
     };
     let rows: Vec<_> = agents.iter().map(row).collect();
-    table(&["NAME", "STATE", "NODE", "PINNED", ">RESTARTS", ">SINCE", "LAST EXIT"], &rows)
+    let header =
+        ["NAME", "STATE", "NODE", "PINNED", ">RESTARTS", ">SINCE", "KIND", "TRAFFIC", "LAST EXIT"];
+    table(&header, &rows)
 }
 
 /// Starts an agent and waits until it runs.

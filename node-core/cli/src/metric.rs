@@ -83,6 +83,8 @@ pub(super) async fn top(client: &Client, out: &Out) -> CliResult<()> {
         let agent_metrics = [
             Metric::AgentCpu,
             Metric::AgentMemory,
+            Metric::AgentRequests,
+            Metric::AgentConnections,
             Metric::AgentMailbox,
             Metric::AgentMessages,
             Metric::AgentErrors,

@@ -41,6 +41,6 @@ pub use input::Input;
 pub use machine::Node;
 pub use restore::{Machine, Restore, StoredState};
 pub use view::{
-    AgentView, CandidateView, DataView, FailoverTargetView, FreezeView, LinkView, NetworkView,
-    NodeState, NodeView, PeerOpinionView, PlacementView, StatusView,
+    AgentTraffic, AgentView, CandidateView, DataView, FailoverTargetView, FreezeView, LinkView,
+    NetworkView, NodeState, NodeView, PeerOpinionView, PlacementView, StatusView,
 };

@@ -1,4 +1,4 @@
-//! Observation of the cluster: metrics, alerts, traces, log replication, and diagnosis.
+//! Observation of the cluster: metrics, alerts, traces, traffic, log replication, and diagnosis.
 
 pub(crate) mod change_events;
 pub mod doctor;
@@ -7,3 +7,4 @@ pub(crate) mod log_copies;
 pub mod monitor;
 pub mod sentence;
 pub mod traces;
+pub(crate) mod traffic;

@@ -5,6 +5,7 @@ mod catalog;
 mod container;
 mod data;
 mod endpoint;
+mod kind;
 mod lineage;
 mod log;
 mod placement;
@@ -24,6 +25,7 @@ use serde::{Deserialize, Serialize};
 pub use catalog::{Capture, Catalog, FolderState};
 pub use container::Container;
 pub use data::{DataFolder, DataOperation, DataOutcome, DataReport, DataStart};
+pub use kind::AgentKind;
 pub use lineage::{
     Change, DataSetId, DataSnapshot, Holder, HolderState, SnapshotCause, SnapshotFiles, SnapshotId,
     Version,

@@ -138,7 +138,7 @@ metrics! {
     AgentMessages "agent_messages" Agent PerSecond MetricKind::Value,
         "Messages handled by the agent, including failures.";
     AgentErrors "agent_errors" Agent PerSecond MetricKind::Value,
-        "Failed messages to the agent: errors, timeouts and lost answers.";
+        "Failed messages to the agent, and its responses with a status of 500 or above.";
     AgentRestarts "agent_restarts" Agent Count MetricKind::Value,
         "Crashes of the agent on this node since the node started.";
     AgentLatencyP50 "agent_latency_p50" Agent Milliseconds MetricKind::Quantile(5_000),
@@ -147,6 +147,20 @@ metrics! {
         "95th percentile of the response time of the agent.";
     AgentLatencyP99 "agent_latency_p99" Agent Milliseconds MetricKind::Quantile(9_900),
         "99th percentile of the response time of the agent.";
+    AgentRequests "agent_requests" Agent PerSecond MetricKind::Value,
+        "Requests to the service, by all gateways.";
+    AgentSuccesses "agent_successes" Agent PerSecond MetricKind::Value,
+        "Responses of the service with a status below 300.";
+    AgentRedirects "agent_redirects" Agent PerSecond MetricKind::Value,
+        "Responses of the service with a status 3xx.";
+    AgentClientErrors "agent_client_errors" Agent PerSecond MetricKind::Value,
+        "Responses of the service with a status 4xx, and clients that left before the response.";
+    AgentServerErrors "agent_server_errors" Agent PerSecond MetricKind::Value,
+        "Responses with a status 5xx, of the service or of a gateway that did not reach it.";
+    AgentConnections "agent_connections" Agent Count MetricKind::Value,
+        "Open connections to the service through gateways, including requests in flight.";
+    AgentTokens "agent_tokens" Agent PerSecond MetricKind::Value,
+        "Tokens that the model server wrote.";
 }
 
 impl MetricUnit {

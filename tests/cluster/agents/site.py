@@ -1,6 +1,7 @@
 """Web service that names its node, and echoes what follows an upgrade.
 
 The answer to `/endless` ends when the client leaves; `/left` is the number of those clients.
+`/status/404` is answered with that status.
 A request to `/drop` gets no answer; `/dropped` is the number of those requests.
 `/upload` is the state of the latest PUT request, which has a chunked body: open, complete or aborted.
 
@@ -26,6 +27,8 @@ class Site(BaseHTTPRequestHandler):
             return self.echo()
         if self.path == "/endless":
             return self.endless()
+        if self.path.startswith("/status/"):
+            return self.answer(b"", int(self.path.removeprefix("/status/")))
         if self.path == "/left":
             return self.answer(str(Site.left).encode())
         if self.path == "/drop":
@@ -56,8 +59,8 @@ class Site(BaseHTTPRequestHandler):
         Site.dropped += 1
         self.close_connection = True
 
-    def answer(self, body):
-        self.send_response(200)
+    def answer(self, body, status=200):
+        self.send_response(status)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)

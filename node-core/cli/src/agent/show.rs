@@ -10,7 +10,7 @@ use covey_types::{Name, Wall, agent::Runtime};
 use serde::Serialize;
 use serde_json::json;
 
-use super::{addresses_at, agent_table, instances};
+use super::{addresses_at, agent_table, instances, traffic};
 use crate::{
     CliError, CliResult,
     client::Client,
@@ -45,6 +45,7 @@ pub(super) async fn run(client: &Client, out: &Out, name: &Name) -> CliResult<Ve
     out.result(&reply, || {
         let mut parts = vec![agent_table(&agents, &names, clock::wall())];
         parts.push(specification_text(&first.runtime, &addresses));
+        parts.extend(agents.iter().filter_map(traffic::line));
         let leases = details.iter().filter_map(|details| details.lease.as_ref());
         parts.extend(leases.map(|lease| lease_line(lease, &names)));
         parts.join("\n\n")

@@ -27,7 +27,7 @@ pub struct Vitals {
     /// Lead of the clocks of other members, in milliseconds.
     pub clock_offset: Option<f32>,
     pub agents: Vec<AgentVitals>,
-    /// Current values for user-defined rules, each with its rule and subject.
+    /// Current values for user-defined rules and of failed requests, each with its rule and subject.
     pub readings: Vec<(AlertRule, Subject, Option<f32>)>,
 }
 
@@ -115,8 +115,7 @@ impl AlertEvaluator {
         readings: Vec<(AlertRule, Subject, Option<f32>)>,
         values: &Values,
     ) -> Vec<Breach> {
-        let mut readings: BTreeMap<(AlertRule, Subject), Option<f32>> =
-            readings.into_iter().map(|(rule, subject, value)| ((rule, subject), value)).collect();
+        let mut readings = highest_readings(readings);
         // A subject that is gone counts as not measured.
         for key in self.watches.keys() {
             readings.entry(key.clone()).or_insert(None);
@@ -200,6 +199,19 @@ impl AgentHistory {
     fn exit_count(&self) -> f32 {
         u16::try_from(self.exits.len()).map_or(f32::INFINITY, f32::from)
     }
+}
+
+/// Returns the highest reading of each rule and subject. The messages and the requests of an agent
+/// each have a share of errors.
+fn highest_readings(
+    readings: Vec<(AlertRule, Subject, Option<f32>)>,
+) -> BTreeMap<(AlertRule, Subject), Option<f32>> {
+    let mut highest = BTreeMap::<(AlertRule, Subject), Option<f32>>::new();
+    for (rule, subject, value) in readings {
+        let reading = highest.entry((rule, subject)).or_default();
+        *reading = value.into_iter().chain(*reading).reduce(f32::max);
+    }
+    highest
 }
 
 fn percent((part, total): (u32, u32)) -> Option<f32> {

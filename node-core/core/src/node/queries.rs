@@ -353,6 +353,8 @@ impl Node {
         let failed_at = failure.as_ref().map(|(at, _)| *at);
         AgentView {
             id: name.clone(),
+            kind: spec.kind(),
+            traffic: None,
             runtime: without_contents(&spec.runtime),
             ports: spec.ports.clone(),
             capabilities: spec.capabilities.clone(),

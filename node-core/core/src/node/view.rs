@@ -5,7 +5,10 @@ use std::collections::BTreeMap;
 use covey_state::questions::OpenQuestionView;
 use covey_types::{
     ContentId,
-    agent::{AgentExit, AgentPhase, Port, ProgramPolicy, RestartRule, Runtime, SupervisionGroup},
+    agent::{
+        AgentExit, AgentKind, AgentPhase, Port, ProgramPolicy, RestartRule, Runtime,
+        SupervisionGroup,
+    },
     certificate::Role,
     credits::Ask,
     ids::{ClusterId, Name, NodeId},
@@ -193,6 +196,12 @@ pub struct LinkView {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct AgentView {
     pub id: Name,
+    #[serde(default)]
+    pub kind: AgentKind,
+    /// Recent traffic over all gateways; `None` for an agent that is not a service.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub traffic: Option<AgentTraffic>,
     /// Runtime, without the contents of its files.
     pub runtime: Runtime,
     /// Ports: `http://NAME.localhost`, with the port of the panel, leads to the first HTTP port,
@@ -237,6 +246,31 @@ pub struct AgentView {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[ts(optional, as = "Option<Vec<String>>")]
     pub depends_on: Vec<Name>,
+}
+
+/// Recent traffic of a service. Figures that do not apply to its kind are absent.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct AgentTraffic {
+    /// Requests in the last minute.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub requests_per_min: Option<u32>,
+    /// Responses with a status of 500 or above in the last minute.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub errors_per_min: Option<u32>,
+    /// Open connections through gateways, including requests in flight.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub connections: Option<u32>,
+    /// Speed at which a model server wrote in the last minute; `None` without output.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub tokens_per_s: Option<u32>,
+    /// Tools of an MCP server; `None` until the server has listed them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub tools: Option<u32>,
 }
 
 /// Newest snapshot of an agent's data folder.

@@ -1,7 +1,7 @@
 //! Metrics of the agents on this node.
 
 use covey_core::monitor::Histogram;
-use covey_types::{Epoch, Name};
+use covey_types::{Epoch, Name, agent::AgentKind};
 
 use super::Host;
 use crate::{methods::MethodMeasure, runtime::instance::Instance};
@@ -11,6 +11,9 @@ use crate::{methods::MethodMeasure, runtime::instance::Instance};
 pub struct AgentMeasure {
     pub name: Name,
     pub epoch: Epoch,
+    pub kind: AgentKind,
+    /// `true` if calls can reach the agent: as messages, or as calls of MCP tools.
+    pub accepts_calls: bool,
     /// Number of messages in the mailbox or in progress, and the capacity of the mailbox.
     pub mailbox: (u32, u32),
     /// Calls to the instance, failures included.
@@ -38,6 +41,8 @@ impl Host {
             AgentMeasure {
                 name: instance.name.clone(),
                 epoch: instance.epoch,
+                kind: instance.kind,
+                accepts_calls: !instance.accepts_no_messages || instance.kind == AgentKind::Mcp,
                 mailbox: (instance.pending_messages(), instance.limits.mailbox),
                 calls,
                 failed,

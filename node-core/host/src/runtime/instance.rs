@@ -10,7 +10,7 @@ use std::{
 
 use covey_types::{
     Epoch, Name,
-    agent::{AgentLimits, AgentSpec, ExitReason},
+    agent::{AgentKind, AgentLimits, AgentSpec, ExitReason},
 };
 use tokio::sync::{mpsc, watch};
 
@@ -30,6 +30,7 @@ pub(crate) struct Instance {
     pub(crate) meter: InstanceMeter,
     /// State hand-off; `None` if the specification does not enable hand-offs.
     pub(crate) handoff: Option<HandOffState>,
+    pub(crate) kind: AgentKind,
     /// See [`AgentSpec::accepts_no_messages`].
     pub(crate) accepts_no_messages: bool,
     /// MCP server; `None` for other agents.
@@ -106,6 +107,7 @@ impl Instance {
             body,
             meter: InstanceMeter::new(),
             handoff: HandOffState::new(spec),
+            kind: spec.kind(),
             accepts_no_messages: spec.accepts_no_messages(),
             #[cfg(unix)]
             mcp: super::mcp::McpServer::new(spec),

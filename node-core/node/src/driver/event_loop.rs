@@ -403,6 +403,8 @@ impl Driver {
         self.set_callers();
         let messages_per_s =
             self.views.update_counts(self.parts.host.handled(), self.parts.rpc.counts());
+        let loads = self.parts.monitor.traffic().loads(std::time::Instant::now());
+        self.views.set_traffic(loads, self.parts.mcp.tool_counts());
         self.save_addresses().await;
         self.report_problems().await;
         self.report_networks().await;

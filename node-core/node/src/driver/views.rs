@@ -2,15 +2,19 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use covey_core::{Node, node::StatusView};
+use covey_core::{
+    Node,
+    node::{AgentView, StatusView},
+};
 use covey_os::clock;
 use covey_raft::ConsensusHandle;
 use covey_state::{cluster_state::ClusterState, questions::OpenQuestionView};
-use covey_types::{event::EventRecord, hlc::Stamp};
+use covey_types::{Name, event::EventRecord, hlc::Stamp};
 use tokio::{sync::watch, time::Instant};
 
 use crate::{
     base::views::{TrafficView, Views},
+    observe::traffic::AgentLoad,
     rpc::MessageCounts,
 };
 
@@ -33,6 +37,10 @@ pub(crate) struct ViewPublisher {
     names: watch::Sender<u64>,
     events: BTreeMap<Stamp, Arc<EventRecord>>,
     traffic: Vec<TrafficView>,
+    /// Load of the services that had traffic in the last minute.
+    loads: BTreeMap<Name, AgentLoad>,
+    /// Number of tools of each MCP server.
+    tools: BTreeMap<Name, u32>,
     /// Time of the last `update_counts`, with the number of handled calls and the message counts at
     /// that time.
     counts: (Instant, u64, MessageCounts),
@@ -73,6 +81,8 @@ impl ViewPublisher {
             names: watch::Sender::new(node.registry().changes().head()),
             events: BTreeMap::new(),
             traffic: Vec::new(),
+            loads: BTreeMap::new(),
+            tools: BTreeMap::new(),
             counts: (Instant::now(), 0, MessageCounts::new()),
             change: ViewChange::State,
             consensus,
@@ -111,6 +121,30 @@ impl ViewPublisher {
         let mut status = node.status();
         status.questions = self.open_questions(&status);
         status
+    }
+
+    /// Returns the agents with their traffic, which only the shell knows.
+    fn agents(&self, node: &Node) -> Vec<AgentView> {
+        let mut agents = node.agents();
+        for agent in &mut agents {
+            let tools = self.tools.get(agent.replica_of.as_ref().unwrap_or(&agent.id)).copied();
+            let load = self.loads.get(&agent.id).copied().unwrap_or_default();
+            agent.traffic = load.view(agent.kind, tools);
+        }
+        agents
+    }
+
+    /// Updates the traffic of services, about once a second.
+    pub(super) fn set_traffic(
+        &mut self,
+        loads: BTreeMap<Name, AgentLoad>,
+        tools: BTreeMap<Name, u32>,
+    ) {
+        if loads != self.loads || tools != self.tools {
+            self.loads = loads;
+            self.tools = tools;
+            self.changed(ViewChange::Metrics);
+        }
     }
 
     /// Returns the open questions that the user of this node may answer.
@@ -195,7 +229,7 @@ impl ViewPublisher {
         let views = Arc::new(Views {
             status: self.status(node),
             nodes: node.nodes(),
-            agents: node.agents(),
+            agents: self.agents(node),
             pairing: node.pairing(),
             events: self.events.values().cloned().collect(),
             traffic: self.traffic.clone(),

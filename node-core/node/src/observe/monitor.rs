@@ -27,6 +27,7 @@ mod query;
 mod reported;
 #[cfg(test)]
 mod tests;
+mod traffic;
 
 pub(crate) use delivery::deliver;
 pub use history::MAX_LEN;

@@ -11,6 +11,7 @@
 //! - [`lan`] serves agents to devices without Covey.
 //! - [`models`] selects the agent by the model that a request names.
 //! - [`mcp`] sends requests to MCP servers.
+//! - [`reports`] sends the counts of requests and connections to the members.
 //!
 //! # Invariants
 //!
@@ -33,6 +34,7 @@ mod lan;
 mod listeners;
 mod mcp;
 mod models;
+mod reports;
 mod server;
 mod trace;
 mod tunnel;
@@ -49,7 +51,7 @@ use tokio::time::{Instant, sleep};
 use self::connections::{Connections, InFlight, Instance};
 use crate::{
     base::{Base, supervisor::Supervisor},
-    observe::traces::Traces,
+    observe::{traces::Traces, traffic::TrafficMeters},
     rpc::{AgentCallError, NodeRpc, PreviousAttempt},
     serve::{models::Models, wake::WakeOnLan},
 };
@@ -67,6 +69,7 @@ pub(crate) struct Gateway {
     host: Host,
     rpc: NodeRpc,
     connections: Connections,
+    meters: TrafficMeters,
     traces: Traces,
     models: Models,
     wake: WakeOnLan,
@@ -137,10 +140,19 @@ pub(crate) fn start(
     base.tunnels.register(move |_, request, stream| tunnel::accept(host.clone(), request, stream));
     let Base { net, host, supervisor, tasks, .. } = base.clone();
     let connections = Connections::new(supervisor.clone());
-    Gateway { net, host, rpc, connections, traces, models, wake, supervisor, tasks }
+    let meters = TrafficMeters::default();
+    let gateway =
+        Gateway { net, host, rpc, connections, meters, traces, models, wake, supervisor, tasks };
+    base.supervise_with("traffic reports", gateway.clone(), reports::send_reports);
+    gateway
 }
 
 impl Gateway {
+    /// Returns the meters of the requests that enter the cluster by this node.
+    pub(crate) fn meters(&self) -> &TrafficMeters {
+        &self.meters
+    }
+
     /// Returns a copy of this gateway with a separate connection pool and separate load counts.
     pub(crate) fn with_own_connections(&self) -> Self {
         Self { connections: Connections::new(self.supervisor.clone()), ..self.clone() }

@@ -13,6 +13,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use covey_types::{
     Name,
+    agent::is_callers_mistake,
     mcp::{Members, encode, object},
 };
 use serde::{Deserialize, Serialize};
@@ -76,13 +77,41 @@ impl McpServers {
         self.lists.subscribe()
     }
 
+    /// Returns the number of tools of each server that has listed them.
+    pub(crate) fn tool_counts(&self) -> BTreeMap<Name, u32> {
+        let servers = self.lists.borrow();
+        let counts = servers.iter().filter_map(|(agent, lists)| {
+            Some((agent.clone(), u32::try_from(lists.get(&McpList::Tools)?.len()).ok()?))
+        });
+        counts.collect()
+    }
+
+    /// Sends the request of a client like [`Self::send`], and counts it with the HTTP status that
+    /// corresponds to its result.
+    pub(crate) async fn request(
+        &self,
+        agent: &Name,
+        method: &str,
+        params: &Members,
+        notifications: &mpsc::Sender<String>,
+    ) -> McpResult {
+        let mut count = self.gateway.meters().begin(Some(agent));
+        let result = self.send(agent, method, params, notifications).await;
+        count.finish(match &result {
+            Ok(_) => 200,
+            Err(error) if is_callers_mistake(error.code) => 400,
+            Err(_) => 500,
+        });
+        result
+    }
+
     /// Sends a request to the server of an agent, and the server's progress notifications to
     /// `notifications`.
     ///
     /// Waits for a server that is moving or restarting. A request that is lost with its server is
     /// retried, except for a tool call that the server may have received, which may have side
     /// effects.
-    pub(crate) async fn request(
+    async fn send(
         &self,
         agent: &Name,
         method: &str,

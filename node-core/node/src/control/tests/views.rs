@@ -9,7 +9,7 @@ use covey_core::{
 };
 use covey_types::{
     ClusterId, Name, NodeId, Wall,
-    agent::{AgentPhase, Builtin, ProgramPolicy, RestartRule, Runtime},
+    agent::{AgentKind, AgentPhase, Builtin, ProgramPolicy, RestartRule, Runtime},
     certificate::Role,
     event::{EventKind, EventRecord},
     hlc::Stamp,
@@ -49,6 +49,8 @@ pub(super) fn event(seq: u64) -> Arc<EventRecord> {
 pub(super) fn agent(name: &str) -> AgentView {
     AgentView {
         id: Name::new(name).unwrap(),
+        kind: AgentKind::Builtin,
+        traffic: None,
         runtime: Runtime::Builtin { agent: Builtin::Counter },
         ports: Vec::new(),
         capabilities: Vec::new(),

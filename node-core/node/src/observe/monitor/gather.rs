@@ -122,10 +122,10 @@ impl AgentTotals {
         agent: &AgentMeasure,
         baseline: Option<(&AgentMeasure, Duration)>,
     ) -> Sample {
-        let mut values = vec![
-            (Metric::AgentMailbox, to_f32(agent.mailbox.0.into())),
-            (Metric::AgentRestarts, to_f32(agent.crashes)),
-        ];
+        let mut values = vec![(Metric::AgentRestarts, to_f32(agent.crashes))];
+        if agent.accepts_calls {
+            values.push((Metric::AgentMailbox, to_f32(agent.mailbox.0.into())));
+        }
         if let Some(kib) = agent.memory_kib {
             values.push((Metric::AgentMemory, to_f32(kib.saturating_mul(1_024))));
         }
@@ -133,8 +133,10 @@ impl AgentTotals {
         if let Some((old_measure, span)) = baseline {
             let messages = rate(agent.calls, old_measure.calls, span);
             let errors = rate(agent.failed, old_measure.failed, span);
-            values.push((Metric::AgentMessages, messages));
-            values.push((Metric::AgentErrors, errors));
+            if agent.accepts_calls {
+                values.push((Metric::AgentMessages, messages));
+                values.push((Metric::AgentErrors, errors));
+            }
             self.messages += messages;
             self.errors += errors;
             if let Some((cpu_ms, old_cpu_ms)) = agent.cpu_ms.zip(old_measure.cpu_ms) {
@@ -206,7 +208,7 @@ fn percent(part: u64, total: u64) -> Option<f32> {
 }
 
 #[expect(clippy::cast_precision_loss, reason = "samples are stored with seven significant digits")]
-fn to_f32(value: u64) -> f32 {
+pub(super) fn to_f32(value: u64) -> f32 {
     value as f32
 }
 

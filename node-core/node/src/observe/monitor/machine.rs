@@ -40,9 +40,11 @@ use super::{
     notify::notify,
     prometheus,
     reported::{ReportedMetrics, TooManyMetrics},
+    traffic::{add_traffic, prometheus_counters},
 };
 use crate::{
     base::{Base, ticks::Ticks},
+    observe::traffic::TrafficTable,
     rpc::NodeRpc,
     settings::NodeSettings,
 };
@@ -55,6 +57,7 @@ pub(crate) struct Monitor(Arc<MonitorInner>);
 struct MonitorInner {
     me: NodeId,
     history: MetricHistory,
+    traffic: TrafficTable,
     /// Median offset of the other clocks in milliseconds, or [`UNKNOWN`].
     clock_offset: AtomicI64,
     /// Median time of the other clocks at the last comparison, and the instant of that comparison.
@@ -99,6 +102,7 @@ impl Monitor {
         Self(Arc::new(MonitorInner {
             me,
             history: MetricHistory::new(folder),
+            traffic: TrafficTable::new(me),
             clock_offset: AtomicI64::new(UNKNOWN),
             last_comparison: Mutex::default(),
             metrics: Mutex::new(state),
@@ -109,6 +113,11 @@ impl Monitor {
     /// Returns the latest load, without the message rate; `None` before the first collection.
     pub(crate) fn load(&self) -> Option<MachineLoad> {
         self.0.metrics.lock().load
+    }
+
+    /// Returns the recent traffic of all services.
+    pub(crate) fn traffic(&self) -> &TrafficTable {
+        &self.0.traffic
     }
 
     /// Returns the current threshold breaches.
@@ -133,6 +142,7 @@ impl Monitor {
         let state = self.0.metrics.lock();
         let latest = latest(&state.recorder);
         prometheus::text(self.0.me, &latest, &state.agent_counters, &state.latency)
+            + &prometheus_counters(&self.0.traffic.totals())
     }
 
     /// Answers a query. Files are read on a blocking thread.
@@ -231,7 +241,7 @@ impl Monitor {
             sample.values.extend(state.reported.values(&agent.name, agent.epoch, at));
         }
         let completed_minute = state.recorder.record(now.wall.0 / 1_000, samples);
-        vitals.readings = state.recorder.readings(&values.alert_rules);
+        vitals.readings.extend(state.recorder.readings(&values.alert_rules));
         state.load = Some(load);
         state.breaches = state.evaluator.judge(now, &vitals, values);
         for agent in &agents {
@@ -283,6 +293,7 @@ pub(crate) fn start(
         let monitor = query_monitor.clone();
         async move { monitor.answer(query).await.ok() }
     });
+    monitor.traffic().accept_reports(rpc);
     rpc.register(|_, ClockQuery| ready(Some(clock::wall())));
     let collector = MetricsCollector::new(base.id, sampler, data_dir, base.host.clone());
     let collector = Arc::new(Mutex::new(collector));
@@ -317,8 +328,9 @@ async fn collect(
         let collector = Arc::clone(&collector);
         let measure = move || {
             let started = std::time::Instant::now();
-            let collected =
+            let mut collected =
                 collector.lock().gather(monitor.clock_offset(), &values.monitor_exclude);
+            add_traffic(&mut collected, monitor.traffic(), &values.monitor_exclude);
             let now =
                 Now { at: Instant::default() + monitor.0.started.elapsed(), wall: clock::wall() };
             let agents = collected.agents.len();

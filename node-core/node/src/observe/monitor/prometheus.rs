@@ -141,7 +141,7 @@ impl PrometheusText {
         }
         self.head(
             NAME,
-            "Response time of the agent, measured from the delivery of the message.",
+            "Response time of the agent: from the delivery of a message, or the arrival of a request.",
             "histogram",
         );
         for (agent, histogram) in latency {

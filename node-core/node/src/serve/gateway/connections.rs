@@ -14,7 +14,7 @@ use hyper::client::conn::http1::SendRequest;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 
-use crate::base::supervisor::Supervisor;
+use crate::{base::supervisor::Supervisor, observe::traffic::TrafficMeter};
 
 /// Lifetime of a pooled connection. It is long enough for a page or a burst, and short because some
 /// servers accept only one connection at a time.
@@ -49,6 +49,7 @@ pub(super) struct HttpConnection {
     pub(super) instance: Instance,
     pub(super) opened: Instant,
     pub(super) sender: SendRequest<Body>,
+    pub(super) meter: Arc<TrafficMeter>,
 }
 
 impl Connections {
@@ -74,6 +75,11 @@ impl Connections {
         table.round_robin = table.round_robin.wrapping_add(1);
         *table.in_flight.entry(instance.clone()).or_default() += 1;
         InFlight { connections: self.clone(), instance: instance.clone() }
+    }
+
+    /// Returns the number of requests and TCP connections in flight, for each instance with any.
+    pub(super) fn in_flight(&self) -> BTreeMap<Name, usize> {
+        self.0.lock().in_flight.clone()
     }
 
     /// Adds a connection to the pool, even if it still transfers the end of a response. A
@@ -161,7 +167,13 @@ mod tests {
         let connections = Connections::default();
         let opened = Instant::now();
 
-        connections.keep(HttpConnection { instance: instance("photos", 1, 1), opened, sender });
+        let meter = Arc::default();
+        connections.keep(HttpConnection {
+            instance: instance("photos", 1, 1),
+            opened,
+            sender,
+            meter,
+        });
         assert!(connections.take(&instance("photos", 1, 2)).is_none(), "it is a later instance");
         let connection = connections.take(&instance("photos", 1, 1)).unwrap();
         assert!(connections.take(&instance("photos", 1, 1)).is_none(), "it is in use");
@@ -179,7 +191,13 @@ mod tests {
         let supervisor = Supervisor::default();
         let connections = Connections::new(supervisor.clone());
         let opened = Instant::now();
-        connections.keep(HttpConnection { instance: instance("photos", 1, 1), opened, sender });
+        let meter = Arc::default();
+        connections.keep(HttpConnection {
+            instance: instance("photos", 1, 1),
+            opened,
+            sender,
+            meter,
+        });
         yield_now().await;
 
         supervisor.faults.plant_panic("connection expiry");

@@ -3,12 +3,12 @@
 //! Each client has separate connections to agents, so its flow control and the agent's limit on streams
 //! delay no other client.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use axum::{
     body::Body,
     extract::Request,
-    http::{HeaderValue, Uri, Version, header, request::Parts, uri::Scheme},
+    http::{HeaderValue, StatusCode, Uri, Version, header, request::Parts, uri::Scheme},
 };
 use covey_core::outbox::Route;
 use covey_types::Name;
@@ -29,6 +29,10 @@ use super::{
     http::{GatewayError, MAX_ATTEMPTS},
     server::{MAX_STREAMS, STREAM_WINDOW},
 };
+use crate::observe::traffic::{PendingCount, TrafficMeter};
+
+/// Connection to an instance, with the meter of that instance.
+type GrpcSender = (SendRequest<Body>, Arc<TrafficMeter>);
 
 /// Connections of one client.
 #[derive(Debug, Default)]
@@ -36,7 +40,7 @@ pub(super) struct GrpcConnections(Mutex<GrpcTable>);
 
 #[derive(Debug, Default)]
 struct GrpcTable {
-    open: BTreeMap<Name, (Route, SendRequest<Body>)>,
+    open: BTreeMap<Name, (Route, GrpcSender)>,
     /// Last time at which a call skipped the open connections to try a less busy instance.
     last_rebalance: Option<Instant>,
 }
@@ -47,9 +51,9 @@ impl GrpcConnections {
     ///
     /// An earlier, less busy instance without a connection may be refusing connections. Only one
     /// call per [`RETRY_INTERVAL`] therefore gets `None` in order to try it.
-    fn choose(&self, instances: Vec<Instance>) -> Option<(Name, SendRequest<Body>)> {
+    fn choose(&self, instances: Vec<Instance>) -> Option<(Name, GrpcSender)> {
         let mut table = self.0.lock();
-        table.open.retain(|_, (_, sender)| !sender.is_closed());
+        table.open.retain(|_, (_, (sender, _))| !sender.is_closed());
         let (index, connection) =
             instances.into_iter().enumerate().find_map(|(index, (name, route))| {
                 let (_, sender) =
@@ -65,7 +69,7 @@ impl GrpcConnections {
 
     /// Stores a connection for later calls. An earlier connection to the same instance closes after
     /// its last call.
-    fn keep(&self, (name, route): Instance, sender: SendRequest<Body>) {
+    fn keep(&self, (name, route): Instance, sender: GrpcSender) {
         self.0.lock().open.insert(name, (route, sender));
     }
 }
@@ -88,6 +92,7 @@ impl Gateway {
         agent: &Name,
         request: Request,
         client: &Downstream,
+        count: &mut PendingCount<'_>,
     ) -> Result<(hyper::Response<Incoming>, InFlight), GatewayError> {
         let (mut parts, body) = request.into_parts();
         prepare_call(&mut parts, client);
@@ -96,12 +101,19 @@ impl Gateway {
         let mut attempts = 0;
         loop {
             attempts += 1;
-            let (mut sender, in_flight) = self.grpc_connection(agent, client, deadline).await?;
+            let ((mut sender, meter), in_flight) =
+                self.grpc_connection(agent, client, deadline).await?;
             match sender.try_send_request(request).await {
-                Ok(response) => return Ok((response, in_flight)),
+                Ok(response) => {
+                    count.finish_in(&meter, response.status().as_u16());
+                    return Ok((response, in_flight));
+                }
                 Err(mut failure) => match failure.take_message() {
                     Some(unsent_request) if attempts < MAX_ATTEMPTS => request = unsent_request,
-                    Some(_) | None => return Err(failure.into_error().into()),
+                    Some(_) | None => {
+                        count.finish_in(&meter, StatusCode::BAD_GATEWAY.as_u16());
+                        return Err(failure.into_error().into());
+                    }
                 },
             }
         }
@@ -113,7 +125,7 @@ impl Gateway {
         agent: &Name,
         client: &Downstream,
         deadline: Instant,
-    ) -> Result<(SendRequest<Body>, InFlight), GatewayError> {
+    ) -> Result<(GrpcSender, InFlight), GatewayError> {
         if self.rpc.may_call()
             && let Some((instance, sender)) = client.grpc.choose(self.instances(agent))
         {
@@ -128,6 +140,7 @@ impl Gateway {
         let (sender, connection) = builder.handshake(TokioIo::new(tunnel)).await?;
         // The task ends when the last sender is dropped, or when the tasks of the executor end.
         self.tasks.spawn(connection.map(drop));
+        let sender = (sender, self.meters.meter(&instance.0));
         client.grpc.keep(instance, sender.clone());
         Ok((sender, in_flight))
     }
@@ -180,7 +193,7 @@ mod tests {
         let builder = Builder::new(TokioExecutor::new());
         let (sender, _connection) = builder.handshake(TokioIo::new(client)).await.unwrap();
         let connections = GrpcConnections::default();
-        connections.keep(instance("api.2", 1), sender);
+        connections.keep(instance("api.2", 1), (sender, Arc::default()));
         let is_reused =
             || connections.choose(vec![instance("api.1", 1), instance("api.2", 1)]).is_some();
 

@@ -33,7 +33,10 @@ use super::{
     grpc::is_grpc,
     headers::{is_from_another_site, is_upgrade, prepare, remove_hop_by_hop, set_framing_headers},
 };
-use crate::rpc::{AgentCallError, Routes};
+use crate::{
+    observe::traffic::PendingCount,
+    rpc::{AgentCallError, Routes},
+};
 
 /// Maximum number of attempts of an idempotent request. A request that crashes its agent must not
 /// crash every following instance too.
@@ -85,22 +88,32 @@ impl Gateway {
             let text = "Pages of other sites have no access to the agents of this cluster.\n";
             return (StatusCode::FORBIDDEN, text).into_response();
         }
+        let mut count = self.meters.begin(Some(agent));
         let span = self.begin_span(&mut request);
         let upgrade = is_upgrade(request.headers()).then(|| hyper::upgrade::on(&mut request));
         // Rare paths are boxed to keep this future small, because it is moved for each request.
         let response = if is_grpc(&request) {
-            let response = Box::pin(self.forward_grpc(agent, request, client)).await;
+            let response = Box::pin(self.forward_grpc(agent, request, client, &mut count)).await;
             response.map(|(response, in_flight)| {
                 response.map(|rest| AgentResponseBody { first: None, rest, in_flight })
             })
         } else {
-            self.forward(agent, request, client, upgrade.is_some()).await
+            self.forward(agent, request, client, upgrade.is_some(), &mut count).await
         };
         let (instance, response) = match response {
             Ok(response) => {
                 (response.body().in_flight.instance.clone(), self.relay_response(response, upgrade))
             }
-            Err(error) => (agent.clone(), error.into_response()),
+            Err(error) => {
+                let response = error.into_response();
+                // The gateway's other errors are about requests that belong to no service.
+                if response.status().is_server_error() {
+                    count.finish(response.status().as_u16());
+                } else {
+                    count.assign(None);
+                }
+                (agent.clone(), response)
+            }
         };
         if let Some(span) = span {
             self.end_span(span, agent, &instance, response.status());
@@ -116,6 +129,7 @@ impl Gateway {
         request: Request,
         client: &Downstream,
         wants_upgrade: bool,
+        count: &mut PendingCount<'_>,
     ) -> Result<hyper::Response<AgentResponseBody>, GatewayError> {
         let (mut parts, mut body) = request.into_parts();
         prepare(&mut parts, client, wants_upgrade);
@@ -150,6 +164,9 @@ impl Gateway {
             match response {
                 Err(error) if !is_last_attempt && !error.is_parse() => {}
                 response => {
+                    let status =
+                        response.as_ref().map_or(StatusCode::BAD_GATEWAY, hyper::Response::status);
+                    count.finish_in(&connection.meter, status.as_u16());
                     let response = response?;
                     if !wants_upgrade {
                         self.connections.keep(connection);
@@ -232,7 +249,8 @@ impl Gateway {
         let gateway = self.clone();
         let target = instance.clone();
         self.tasks.spawn(async move { gateway.run_connection(&target, connection).await });
-        Ok((HttpConnection { instance, opened: Instant::now(), sender }, in_flight))
+        let meter = self.meters.meter(&instance.0);
+        Ok((HttpConnection { instance, opened: Instant::now(), sender, meter }, in_flight))
     }
 }
 

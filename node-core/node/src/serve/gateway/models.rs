@@ -40,7 +40,10 @@ use super::{
     connections::Instance,
     headers::{is_from_another_site, prepare, remove_hop_by_hop},
 };
-use crate::serve::models::{MeteredBody, ModelError, ModelQuery, ModelRequest};
+use crate::{
+    observe::traffic::PendingCount,
+    serve::models::{MeteredBody, ModelError, ModelQuery, ModelRequest},
+};
 
 /// Maximum wait of a request while the servers of its model start, load the model or are at
 /// capacity, or while their computer wakes up.
@@ -146,7 +149,10 @@ impl Gateway {
         for name in STRIPPED_HEADERS {
             parts.headers.remove(name);
         }
-        self.send_to_model(&query, &parts, &body).await
+        let mut count = self.meters.begin(None);
+        let result = self.send_to_model(&query, &parts, &body, &mut count).await;
+        count.finish(result.as_ref().map_or_else(ModelError::status, Response::status).as_u16());
+        result
     }
 
     /// Returns the list of the reachable models, or the one that the path names.
@@ -175,12 +181,14 @@ impl Gateway {
         models.remove(&*id).ok_or_else(|| ModelError::UnknownModel { model: id.into_owned() })
     }
 
-    /// Sends a request to the servers of its model in turn, until the response of one begins.
+    /// Sends a request to the servers of its model in turn, until the response of one begins. The
+    /// request counts for the last server that was tried.
     async fn send_to_model(
         &self,
         query: &ModelQuery,
         parts: &Parts,
         body: &Bytes,
+        count: &mut PendingCount<'_>,
     ) -> Result<Response, ModelError> {
         let program = client_program(&parts.headers);
         let may_repeat = is_repeatable(parts.uri.path());
@@ -193,6 +201,7 @@ impl Gateway {
             let mut agents = self.available_servers(query, &mut is_waking).await?;
             agents.retain(|agent| !failed_agents.contains(agent));
             for agent in &agents {
+                count.assign(Some(agent.clone()));
                 let Some(route) = self.rpc.routes().get(agent) else { continue };
                 let in_flight = self.models.begin(agent, &query.model, program);
                 match self.send_to_server(&(agent.clone(), route), in_flight, parts, body).await {

@@ -138,7 +138,7 @@ impl McpServers {
         for _ in 0..MAX_PAGES {
             let params: Members =
                 cursor.map(|cursor| ("cursor".to_owned(), cursor)).into_iter().collect();
-            let page = self.request(agent, list.method(), &params, &notifications).await?;
+            let page = self.send(agent, list.method(), &params, &notifications).await?;
             let to_error = |_| malformed_response(page.get());
             let mut page: Members = serde_json::from_str(page.get()).map_err(to_error)?;
             if let Some(array) = page.remove(list.member()) {

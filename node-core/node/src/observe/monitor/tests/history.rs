@@ -149,7 +149,8 @@ fn minute(at: u64, agents: u16) -> NodeMinute {
         let kind =
             if subject.node().is_some() { MetricSubject::Node } else { MetricSubject::Agent };
         let metrics = Metric::ALL.iter().copied().filter(move |metric| {
-            metric.subject_kind() == kind && metric.kind() == MetricKind::Value
+            let is_of_services = (Metric::AgentRequests..=Metric::AgentTokens).contains(metric);
+            metric.subject_kind() == kind && metric.kind() == MetricKind::Value && !is_of_services
         });
         let points = metrics.enumerate().map(|(index, metric)| {
             let base = f32::from(u16::try_from(index).unwrap());

@@ -87,6 +87,8 @@ fn agent() -> AgentMeasure {
     AgentMeasure {
         name: "adder".parse().unwrap(),
         epoch: Epoch(1),
+        kind: covey_types::agent::AgentKind::Builtin,
+        accepts_calls: true,
         mailbox: (1, 64),
         calls: 7,
         failed: 1,

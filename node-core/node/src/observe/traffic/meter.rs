@@ -1,0 +1,149 @@
+//! Counters of the requests that enter the cluster by this node.
+
+use std::{
+    borrow::Cow,
+    collections::BTreeMap,
+    sync::{
+        Arc,
+        atomic::{AtomicU32, AtomicU64, Ordering},
+    },
+    time::{Duration, Instant},
+};
+
+use covey_core::monitor::{Histogram, bucket_of};
+use covey_types::{DurationExt as _, Name};
+use parking_lot::Mutex;
+
+use super::TrafficEntry;
+
+/// Maximum number of meters. Each takes 9.5 kB, and clients choose the names.
+const MAX_METERS: usize = 4_096;
+/// Status of a request whose client left before the response, as in the logs of nginx.
+const CLIENT_LEFT: u16 = 499;
+
+/// Counters of one agent since the last report.
+///
+/// A connection to the agent keeps its meter, so counting a request takes three atomic additions.
+#[derive(Debug)]
+pub(crate) struct TrafficMeter {
+    /// Responses by class, from 2xx to 5xx.
+    responses: [AtomicU64; 4],
+    latency_sum_ns: AtomicU64,
+    /// Responses by bucket of a [`Histogram`].
+    buckets: Box<[AtomicU32]>,
+}
+
+/// Meters of the agents with traffic; cheap to clone.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct TrafficMeters(Arc<Mutex<BTreeMap<Name, Arc<TrafficMeter>>>>);
+
+/// Request that is not counted yet. Dropping it counts a client that left.
+#[derive(Debug)]
+pub(crate) struct PendingCount<'a> {
+    meters: &'a TrafficMeters,
+    /// Agent that the request counts for; `None` if there is no such agent, or after the count.
+    agent: Option<Cow<'a, Name>>,
+    started_at: Instant,
+}
+
+impl Default for TrafficMeter {
+    fn default() -> Self {
+        Self {
+            responses: Default::default(),
+            latency_sum_ns: AtomicU64::new(0),
+            buckets: (0..Histogram::BUCKETS).map(|_| AtomicU32::new(0)).collect(),
+        }
+    }
+}
+
+impl TrafficMeter {
+    /// Counts a response. An upgrade (101) counts as a success.
+    pub(super) fn count(&self, status: u16, latency: Duration) {
+        let ns = latency.saturating_nanos();
+        self.latency_sum_ns.fetch_add(ns, Ordering::Relaxed);
+        if let Some(bucket) = self.buckets.get(usize::from(bucket_of(ns))) {
+            bucket.fetch_add(1, Ordering::Relaxed);
+        }
+        let [successes, redirects, client_errors, server_errors] = &self.responses;
+        let class = match status {
+            0..=299 => successes,
+            300..=399 => redirects,
+            400..=499 => client_errors,
+            _ => server_errors,
+        };
+        // `take` sees the latency of every response that it sees.
+        class.fetch_add(1, Ordering::Release);
+    }
+
+    /// Returns and resets the counts; `None` without responses.
+    fn take(&self) -> Option<TrafficEntry> {
+        let responses = self.responses.each_ref().map(|count| count.swap(0, Ordering::Acquire));
+        if responses == [0; 4] {
+            return None;
+        }
+        let mut entry = TrafficEntry::default();
+        entry.counts.responses = responses;
+        entry.latency_sum_ns = self.latency_sum_ns.swap(0, Ordering::Relaxed);
+        for (bucket, count) in (0..).zip(&self.buckets) {
+            if count.load(Ordering::Relaxed) > 0 {
+                entry.latency.push((bucket, count.swap(0, Ordering::Relaxed)));
+            }
+        }
+        Some(entry)
+    }
+}
+
+impl TrafficMeters {
+    /// Returns the meter of an agent. Beyond `MAX_METERS`, the counts of the meter are not read.
+    pub(crate) fn meter(&self, agent: &Name) -> Arc<TrafficMeter> {
+        let mut meters = self.0.lock();
+        if meters.len() >= MAX_METERS && !meters.contains_key(agent) {
+            return Arc::default();
+        }
+        Arc::clone(meters.entry(agent.clone()).or_default())
+    }
+
+    /// Starts to time a request; `agent` is `None` while the agent is not chosen.
+    pub(crate) fn begin<'a>(&'a self, agent: Option<&'a Name>) -> PendingCount<'a> {
+        PendingCount { meters: self, agent: agent.map(Cow::Borrowed), started_at: Instant::now() }
+    }
+
+    /// Returns and resets the counts of all agents, and drops the meters that are not in use.
+    pub(crate) fn take(&self) -> BTreeMap<Name, TrafficEntry> {
+        let mut meters = Vec::new();
+        self.0.lock().retain(|agent, meter| {
+            // No connection can count in an unshared meter after this last reading.
+            let is_shared = Arc::strong_count(meter) > 1;
+            meters.push((agent.clone(), Arc::clone(meter)));
+            is_shared
+        });
+        meters.into_iter().filter_map(|(agent, meter)| Some((agent, meter.take()?))).collect()
+    }
+}
+
+impl PendingCount<'_> {
+    /// Changes the agent that the request counts for; `None` leaves the request uncounted.
+    pub(crate) fn assign(&mut self, agent: Option<Name>) {
+        self.agent = agent.map(Cow::Owned);
+    }
+
+    /// Counts the response in the meter of a connection, without a lookup.
+    pub(crate) fn finish_in(&mut self, meter: &TrafficMeter, status: u16) {
+        if self.agent.take().is_some() {
+            meter.count(status, self.started_at.elapsed());
+        }
+    }
+
+    /// Counts the response, unless the request is counted already.
+    pub(crate) fn finish(&mut self, status: u16) {
+        if let Some(agent) = self.agent.take() {
+            self.meters.meter(&agent).count(status, self.started_at.elapsed());
+        }
+    }
+}
+
+impl Drop for PendingCount<'_> {
+    fn drop(&mut self) {
+        self.finish(CLIENT_LEFT);
+    }
+}

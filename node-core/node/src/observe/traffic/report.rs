@@ -1,0 +1,70 @@
+//! Reports about traffic, which the members exchange.
+
+use std::time::Duration;
+
+use covey_types::{Name, NodeId};
+use serde::{Deserialize, Serialize};
+
+use crate::rpc::PeerQuery;
+
+/// Traffic that entered the cluster by one node since the previous report of that node.
+///
+/// A report is sent once. A member that misses a report lacks the counts of that second.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct TrafficReport {
+    /// Agents and replicas with traffic; a name may occur several times.
+    pub(crate) agents: Vec<(Name, TrafficEntry)>,
+}
+
+impl PeerQuery for TrafficReport {
+    const NAME: &'static str = "traffic";
+    /// Shorter than the interval of reports, which a silent member must not delay.
+    const TIMEOUT: Duration = Duration::from_millis(500);
+    type Response = ();
+}
+
+/// Traffic of one agent in a report.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct TrafficEntry {
+    pub(crate) counts: TrafficCounts,
+    /// Responses by bucket of a histogram of response times.
+    pub(crate) latency: Vec<(u16, u32)>,
+    pub(crate) latency_sum_ns: u64,
+    /// Open TCP connections, upgraded connections, and requests in flight.
+    pub(crate) connections: u32,
+    /// Member that records the metrics of the agent because no node runs the agent.
+    pub(crate) recorder: Option<NodeId>,
+}
+
+/// Responses and tokens of a period.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct TrafficCounts {
+    /// Responses by class, from 2xx to 5xx.
+    pub(crate) responses: [u64; 4],
+    /// Tokens that a model server wrote.
+    pub(crate) tokens: u64,
+    /// Time in which the server wrote these tokens, in milliseconds.
+    pub(crate) tokens_ms: u64,
+}
+
+impl TrafficCounts {
+    /// Adds the counts of another period or node.
+    pub(crate) fn add(&mut self, other: &Self) {
+        for (count, other_count) in self.responses.iter_mut().zip(other.responses) {
+            *count = count.saturating_add(other_count);
+        }
+        self.tokens = self.tokens.saturating_add(other.tokens);
+        self.tokens_ms = self.tokens_ms.saturating_add(other.tokens_ms);
+    }
+
+    /// Returns the number of requests.
+    pub(crate) fn requests(&self) -> u64 {
+        self.responses.into_iter().fold(0, u64::saturating_add)
+    }
+
+    /// Returns the number of responses with a status of 500 or above.
+    pub(crate) fn errors(&self) -> u64 {
+        let [.., server_errors] = self.responses;
+        server_errors
+    }
+}

@@ -1,0 +1,165 @@
+//! Traffic of the whole cluster in the last minute, summed from the reports of the members.
+
+use std::{
+    collections::{BTreeMap, VecDeque},
+    future::ready,
+    mem,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use covey_core::{monitor::Histogram, node::AgentTraffic};
+use covey_types::{Name, NodeId, agent::AgentKind};
+use parking_lot::Mutex;
+
+use super::{TrafficCounts, TrafficReport};
+use crate::rpc::NodeRpc;
+
+/// Period of the figures in views, and of the share of errors.
+const WINDOW: Duration = Duration::from_mins(1);
+/// Time for which the connections in a report count as open: three missed reports.
+const CONNECTIONS_TTL: Duration = Duration::from_secs(3);
+
+/// Recent traffic of all agents; cheap to clone.
+#[derive(Clone, Debug)]
+pub(crate) struct TrafficTable {
+    me: NodeId,
+    state: Arc<Mutex<TrafficState>>,
+}
+
+#[derive(Debug, Default)]
+struct TrafficState {
+    agents: BTreeMap<Name, RecentTraffic>,
+    /// Counts of the requests that entered by this node since its start.
+    totals: BTreeMap<Name, TrafficCounts>,
+}
+
+#[derive(Debug, Default)]
+struct RecentTraffic {
+    /// Counts of each report, with the time of its arrival, oldest first.
+    reports: VecDeque<(Instant, TrafficCounts)>,
+    /// Open connections by the node of their entry, with the time of the report.
+    connections: BTreeMap<NodeId, (Instant, u32)>,
+    /// Response times since the last [`TrafficTable::take_latency`].
+    latency: Histogram,
+    /// `true` if this node records the metrics although it does not run the agent.
+    is_adopted: bool,
+}
+
+/// Recent traffic of an agent, over all nodes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct AgentLoad {
+    /// Counts of the last minute.
+    pub(crate) minute: TrafficCounts,
+    /// Counts of the last [`Self::RATE_WINDOW`].
+    pub(crate) recent: TrafficCounts,
+    pub(crate) connections: u32,
+    /// `true` if this node records the metrics although it does not run the agent.
+    pub(crate) is_adopted: bool,
+}
+
+impl TrafficTable {
+    /// Maximum number of agents with totals. Removed agents keep theirs until the node stops.
+    const MAX_TOTALS: usize = 10_000;
+
+    /// Creates the empty table of the node `me`.
+    pub(crate) fn new(me: NodeId) -> Self {
+        Self { me, state: Arc::default() }
+    }
+
+    /// Adds the reports of members to this table from now on.
+    pub(crate) fn accept_reports(&self, rpc: &NodeRpc) {
+        let table = self.clone();
+        rpc.register(move |from, report: TrafficReport| {
+            table.apply(from, report, Instant::now());
+            ready(Some(()))
+        });
+    }
+
+    /// Adds the report of a member. Its connections replace those of its previous report.
+    pub(super) fn apply(&self, from: NodeId, report: TrafficReport, now: Instant) {
+        let mut state = self.state.lock();
+        for traffic in state.agents.values_mut() {
+            traffic.connections.remove(&from);
+        }
+        for (agent, entry) in report.agents {
+            let has_counts = entry.counts != TrafficCounts::default();
+            let has_room =
+                state.totals.len() < Self::MAX_TOTALS || state.totals.contains_key(&agent);
+            if has_counts && has_room && from == self.me {
+                state.totals.entry(agent.clone()).or_default().add(&entry.counts);
+            }
+            let traffic = state.agents.entry(agent).or_default();
+            traffic.reports.extend(has_counts.then_some((now, entry.counts)));
+            let (_, connections) = traffic.connections.entry(from).or_insert((now, 0));
+            *connections = connections.saturating_add(entry.connections);
+            for (bucket, count) in entry.latency {
+                traffic.latency.add(bucket, count.into());
+            }
+            traffic.latency.add_sum(entry.latency_sum_ns);
+            traffic.is_adopted = entry.recorder == Some(self.me);
+        }
+    }
+
+    /// Drops expired reports, and returns the load of every agent with recent traffic.
+    pub(crate) fn loads(&self, now: Instant) -> BTreeMap<Name, AgentLoad> {
+        let mut state = self.state.lock();
+        state.agents.retain(|_, traffic| {
+            traffic.reports.retain(|(at, _)| now.duration_since(*at) < WINDOW);
+            traffic.connections.retain(|_, (at, _)| now.duration_since(*at) < CONNECTIONS_TTL);
+            !traffic.reports.is_empty() || !traffic.connections.is_empty()
+        });
+        state.agents.iter().map(|(agent, traffic)| (agent.clone(), traffic.load(now))).collect()
+    }
+
+    /// Returns and resets the response times of every agent that has any.
+    pub(crate) fn take_latency(&self) -> BTreeMap<Name, Histogram> {
+        let mut state = self.state.lock();
+        let measured = state.agents.iter_mut().filter(|(_, traffic)| !traffic.latency.is_empty());
+        measured.map(|(agent, traffic)| (agent.clone(), mem::take(&mut traffic.latency))).collect()
+    }
+
+    /// Returns the counts of the requests that entered by this node since its start.
+    pub(crate) fn totals(&self) -> BTreeMap<Name, TrafficCounts> {
+        self.state.lock().totals.clone()
+    }
+}
+
+impl RecentTraffic {
+    fn load(&self, now: Instant) -> AgentLoad {
+        let connections = self.connections.values().map(|(_, count)| *count);
+        let mut load = AgentLoad {
+            connections: connections.fold(0, u32::saturating_add),
+            is_adopted: self.is_adopted,
+            ..AgentLoad::default()
+        };
+        for (at, counts) in &self.reports {
+            load.minute.add(counts);
+            if now.duration_since(*at) < AgentLoad::RATE_WINDOW {
+                load.recent.add(counts);
+            }
+        }
+        load
+    }
+}
+
+impl AgentLoad {
+    /// Period over which rates are averaged. Reports and samples are not in step, so a single second
+    /// may have two reports of a node, or none.
+    pub(crate) const RATE_WINDOW: Duration = Duration::from_secs(5);
+
+    /// Returns the figures that apply to an agent of this kind; `None` for a kind without traffic.
+    pub(crate) fn view(&self, kind: AgentKind, tools: Option<u32>) -> Option<AgentTraffic> {
+        let narrow = |count: u64| u32::try_from(count).unwrap_or(u32::MAX);
+        let minute = &self.minute;
+        let speed = minute.tokens.saturating_mul(1_000).checked_div(minute.tokens_ms);
+        let traffic = AgentTraffic {
+            requests_per_min: kind.serves_requests().then(|| narrow(minute.requests())),
+            errors_per_min: kind.serves_requests().then(|| narrow(minute.errors())),
+            connections: kind.has_connections().then_some(self.connections),
+            tokens_per_s: speed.map(narrow),
+            tools,
+        };
+        (traffic != AgentTraffic::default()).then_some(traffic)
+    }
+}
