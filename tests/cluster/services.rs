@@ -19,7 +19,9 @@ pub(crate) const ECHO_PORT: u16 = 5_432;
 #[test]
 fn service_has_one_address_on_every_node() {
     let Some(mut cluster) = Cluster::new(3, 1) else { return };
-    start(&cluster, &photos());
+    let mut service = photos();
+    service["capabilities"] = json!(["pictures"]);
+    start(&cluster, &service);
 
     for node in &cluster.nodes {
         assert_eq!(get(node, "photos").unwrap(), (200, cluster.nodes[0].id().to_owned()));
@@ -33,6 +35,7 @@ fn service_has_one_address_on_every_node() {
     let error = cluster.nodes[2].call("photos", "ask", TIMEOUT).unwrap_err();
     assert!(error.text.contains("accepts no messages"), "{error:?}");
 
+    check_broadcast_skips_the_service(&cluster.nodes[2]);
     check_other_machines_reach_no_service(&cluster);
     check_uploads_and_upgrades(&cluster.nodes[1]);
     check_response_ends_when_client_disconnects(&cluster.nodes);
@@ -45,6 +48,12 @@ pub(crate) fn photos() -> Value {
     let mut service = site("photos");
     service["ports"] = json!([{ "name": "echo", "protocol": "tcp", "number": ECHO_PORT }, {}]);
     service
+}
+
+/// A capability does not make a web service the target of messages.
+fn check_broadcast_skips_the_service(node: &Node) {
+    let broadcast = json!({ "capabilities": ["pictures"], "method": "ask" });
+    assert_eq!(node.get("agent.broadcast", &broadcast), json!([]));
 }
 
 /// A machine on the same network that is no member finds the ports of panel and service closed.

@@ -466,10 +466,20 @@ impl Host {
     /// Returns all agents here that are not stopping, sorted by name.
     #[must_use]
     pub fn active_agents(&self) -> Vec<AgentIdentity> {
+        self.active_agents_with(|_| true)
+    }
+
+    /// Returns the agents of [`Self::active_agents`] that accept messages.
+    #[must_use]
+    pub fn message_agents(&self) -> Vec<AgentIdentity> {
+        self.active_agents_with(|instance| !instance.accepts_no_messages)
+    }
+
+    fn active_agents_with(&self, is_selected: fn(&Instance) -> bool) -> Vec<AgentIdentity> {
         let instances = self.0.table.all();
         let mut agents: Vec<AgentIdentity> = instances
             .iter()
-            .filter(|instance| !instance.is_stopping())
+            .filter(|instance| !instance.is_stopping() && is_selected(instance))
             .map(|instance| instance.identity())
             .collect();
         agents.sort_by(|a, b| a.name.cmp(&b.name));

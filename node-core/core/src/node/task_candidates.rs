@@ -21,8 +21,8 @@ use crate::{
 const PROGRAM_SYSTEMS: [&str; 2] = ["linux", "macos"];
 
 impl Node {
-    /// Returns the running agents with the capabilities of a queue, at most ten times
-    /// [`NameQuery::MAX_LIMIT`]; for jobs, the nodes that may run them.
+    /// Returns the running agents that accept calls and have the capabilities of a queue, at most
+    /// ten times [`NameQuery::MAX_LIMIT`]; for jobs, the nodes that may run them.
     #[must_use]
     pub fn task_candidates(&self, queue: &Queue) -> Vec<TaskCandidate> {
         let required: Vec<String> = match queue {
@@ -35,8 +35,10 @@ impl Node {
         let mut candidates = Vec::new();
         for _ in 0..10 {
             let Ok(page) = self.registry().index().search(&query) else { break };
-            let running_agents =
-                page.names.into_iter().filter(|name| name.state == NameState::Running);
+            let running_agents = page.names.into_iter().filter(|name| {
+                name.state == NameState::Running
+                    && self.spec(&name.id).is_none_or(|spec| spec.accepts_calls())
+            });
             candidates.extend(running_agents.map(|name| self.task_candidate(name, required_count)));
             let Some(next) = page.next else { break };
             query.after = Some(next);

@@ -5,7 +5,11 @@ mod topic;
 use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use covey_types::{DurationExt as _, Name, NodeId, agent::is_reserved, trace::TraceContext};
+use covey_types::{
+    DurationExt as _, Name, NodeId,
+    agent::{AgentSpec, is_reserved},
+    trace::TraceContext,
+};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -178,7 +182,9 @@ pub(super) async fn broadcast(
     let messages = caller.messages();
     let names = match (names, capabilities) {
         (Some(names), None) => names,
-        (None, Some(required)) => messages.agents_with_capabilities(required).await?,
+        (None, Some(required)) => {
+            messages.agents_with_capabilities(required, AgentSpec::accepts_calls).await?
+        }
         (Some(_), Some(_)) | (None, None) => {
             let reason = "either names or capabilities".to_owned();
             return Err(ErrorCode::BadArguments { reason }.into());

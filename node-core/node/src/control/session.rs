@@ -7,7 +7,7 @@ use covey_state::sessions::{
     SessionFeedback, SessionOptions, SessionPlan, SessionPriority, SessionResponse, SessionRow,
     SessionView, protocol,
 };
-use covey_types::Name;
+use covey_types::{Name, agent::AgentSpec};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -202,7 +202,8 @@ async fn build_plan(sessions: &SessionClient, request: StartSession) -> ApiResul
     let names = match (request.participants, request.capabilities) {
         (Some(names), None) => names,
         (None, Some(capabilities)) => {
-            sessions.messages().agents_with_capabilities(capabilities).await?
+            let accepts_messages = |spec: &AgentSpec| !spec.accepts_no_messages();
+            sessions.messages().agents_with_capabilities(capabilities, accepts_messages).await?
         }
         (Some(_), Some(_)) | (None, None) => {
             let reason = "either participants or capabilities".to_owned();

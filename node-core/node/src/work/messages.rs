@@ -10,7 +10,7 @@ use covey_core::{
 use covey_host::Host;
 use covey_os::{entropy, task::TaskSet};
 use covey_state::balancer::{Queue, TaskCandidate};
-use covey_types::{Name, NodeId};
+use covey_types::{Name, NodeId, agent::AgentSpec};
 use futures::future::join_all;
 
 use super::event_feeds::EventFeeds;
@@ -154,7 +154,8 @@ impl Messages {
         self.async_calls.wait_for_result(handle, wait).await
     }
 
-    /// Returns the agents with all of these capabilities.
+    /// Returns the agents with all of these capabilities, except for those whose specification
+    /// is not `is_suitable`.
     ///
     /// # Errors
     ///
@@ -162,15 +163,21 @@ impl Messages {
     pub async fn agents_with_capabilities(
         &self,
         capabilities: Vec<String>,
+        is_suitable: fn(&AgentSpec) -> bool,
     ) -> Result<Vec<Name>, SendMessageError> {
         let terms = vec![NameTerm::Capabilities { all: capabilities }];
         let mut query = NameQuery { terms, after: None, limit: Some(NameQuery::MAX_LIMIT) };
         let mut names = Vec::new();
         loop {
             let page_query = query.clone();
-            let page =
-                self.requests.read(move |node| node.registry().index().search(&page_query)).await?;
-            let page = page.map_err(NameError::from)?;
+            let search = move |node: &Node| {
+                node.registry().index().search(&page_query).map(|mut page| {
+                    page.names
+                        .retain(|name| node.spec(&name.id).is_none_or(|spec| is_suitable(spec)));
+                    page
+                })
+            };
+            let page = self.requests.read(search).await?.map_err(NameError::from)?;
             names.extend(page.names.into_iter().map(|name| name.id));
             if names.len() > Self::MAX_TARGETS {
                 return Err(SendMessageError::TooMany);

@@ -96,7 +96,7 @@ impl BiddingAgents {
                 .is_none_or(|capability| party.is_capable(capability));
             account != view.seller && is_capable && qualification.admits(&account)
         };
-        update_agents(&mut self.agents, host.active_agents().into_iter().filter(is_eligible));
+        update_agents(&mut self.agents, host.message_agents().into_iter().filter(is_eligible));
         Some(view)
     }
 
