@@ -14,7 +14,7 @@ const REQUESTS: [(u16, u32); 4] = [(200, 5), (302, 1), (404, 2), (500, 2)];
 fn every_request_is_counted_once_on_every_node() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
     let [host, other] = &cluster.nodes[..] else { panic!("the cluster has two nodes") };
-    host.cli_ok(&["setting", "set", "alerts.after", "1s"]);
+    host.cli_ok(&["setting", "set", "alerts.after=1s"]);
     host.get("agent.start", &json!({ "spec": photos(), "pin": host.id() }));
     eventually("the agent runs", TIMEOUT, || {
         let agent = other.agent("photos");
