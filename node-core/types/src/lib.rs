@@ -22,6 +22,7 @@
 pub mod account;
 pub mod agent;
 pub mod alert;
+pub mod ansi;
 pub mod attestation;
 pub mod certificate;
 pub mod content;

@@ -48,11 +48,12 @@ impl Excerpt {
     /// for a month.
     pub const MAX_LEN: usize = 256;
 
-    /// Returns the value, or its beginning with an ellipsis.
+    /// Returns the value, or its beginning with an ellipsis, without terminal control sequences.
     #[must_use]
     pub fn new(value: &str) -> Self {
+        let value = crate::ansi::strip(value);
         if value.len() <= Self::MAX_LEN {
-            return Self(value.to_owned());
+            return Self(value.into_owned());
         }
         let ellipsis = '…';
         let end = value.floor_char_boundary(Self::MAX_LEN - ellipsis.len_utf8());

@@ -5,6 +5,7 @@ use std::time::Duration;
 use covey_types::{
     agent::{AgentExit, AgentPhase, AgentStatus, ExitReason},
     alert::Subject,
+    ansi,
     event::Excerpt,
     ids::Name,
     time::Wall,
@@ -80,8 +81,8 @@ fn crash_problem(name: &Name, status: &AgentStatus, now: Wall) -> Option<Problem
 
 /// Returns the reason of an exit, with the last line of output.
 fn exit_cause(exit: &AgentExit) -> String {
-    match exit.tail.iter().map(|line| line.trim()).rfind(|line| !line.is_empty()) {
-        Some(line) => format!("{}: {}", exit.reason, Excerpt::new(line).as_str()),
+    match exit.tail.iter().map(|line| ansi::strip(line)).rfind(|line| !line.trim().is_empty()) {
+        Some(line) => format!("{}: {}", exit.reason, Excerpt::new(line.trim()).as_str()),
         None => exit.reason.to_string(),
     }
 }
