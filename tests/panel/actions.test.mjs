@@ -120,7 +120,7 @@ test("log is searched, and names the computers that wrote it", async () => {
     await node.call("agent.start", { spec, pin: node.id });
     for (const [host, text] of [
       [node, "refused at first"],
-      [other, "accepted at last"],
+      [other, "\x1b[32maccepted at last\x1b[0m"],
     ]) {
       await moveAgent(node, "logger", host);
       await node.call("agent.call", {
@@ -140,6 +140,15 @@ test("log is searched, and names the computers that wrote it", async () => {
     await log.getByText("accepted at last").waitFor({ state: "detached" });
     await log.getByText("refused at first").waitFor();
     await page.getByRole("button", { name: "Show latest" }).click();
+    await log.getByText("accepted at last", { exact: true }).waitFor();
+
+    const download = page.waitForEvent("download");
+    await page.getByRole("button", { name: "Download" }).click();
+    const chunks = await (await (await download).createReadStream()).toArray();
+    assert.match(chunks.join(""), /refused at first\n.* accepted at last\n/s);
+
+    await page.getByLabel("Run", { exact: true }).selectOption({ index: 1 });
+    await log.getByText("refused at first").waitFor({ state: "detached" });
     await log.getByText("accepted at last").waitFor();
   });
 });

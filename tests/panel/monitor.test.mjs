@@ -199,7 +199,7 @@ test("busiest agents are sorted by the chosen column", async () => {
     const list = page.getByRole("region", { name: "Busiest agents" });
     await list.getByText("1 min", { exact: true }).click();
     await list.getByText("Change", { exact: true }).click();
-    await list.getByRole("button", { name: "Mailbox" }).click();
+    await list.getByRole("button", { name: "Queued messages" }).click();
     await list.getByRole("cell", { name: /^[+−]/ }).first().waitFor();
     const column = list.locator("tbody td:nth-child(5)");
     const changes = (await column.allTextContents()).map((text) =>
@@ -216,7 +216,7 @@ test("charts of an agent omit metrics that have no samples", async () => {
   await replay("three", {}, async ({ page, go }) => {
     await go("#/load?tab=charts&agent=echo-0");
     await page.getByText(/No data in this time range: CPU, Memory/).waitFor();
-    await page.getByRole("img", { name: /^Mailbox: last/ }).waitFor();
+    await page.getByRole("img", { name: /^Queued messages: last/ }).waitFor();
   });
 });
 

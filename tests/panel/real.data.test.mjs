@@ -70,7 +70,9 @@ test("deleted file comes back the next day, and a new cluster continues from an 
 
   rmSync(resolvePath("live/todo.txt"));
   writeFileSync(resolvePath("live/diary.txt"), "Monday, Tuesday");
-  await go(page, "#/agents/notes?tab=data");
+  await go(page, "#/agents/notes");
+  await page.getByRole("button", { name: "Get back a file…" }).click();
+  await page.getByText("open a snapshot from before that happened").waitFor();
   await page.locator("[data-status=earlier]").first().waitFor();
   setClock("+24h");
   await page.getByLabel("Open the snapshot").last().click();

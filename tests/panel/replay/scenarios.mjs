@@ -134,6 +134,7 @@ async function prepareThree({ nodes }) {
     { node: node.id },
     { agent: "planner-3" },
     { agent: "echo-0" },
+    { agent: "site" },
   ];
   await waitForSamples(node, subjects);
   await waitForSync(node);
@@ -147,7 +148,7 @@ async function prepareThree({ nodes }) {
       ...reads.flat(),
       HEAT,
       ...subjects.map((subject) => ["metrics.get", { subject, ...SERIES }]),
-      ...["planner-3", "counter-1", "notes"].flatMap((name) =>
+      ...["planner-3", "counter-1", "notes", "site"].flatMap((name) =>
         ["agent.spec", "data.history"].map((command) => [command, { name }]),
       ),
       ...["agent.explain", "agent.lease", "agent.logs", "agent.methods"].map(

@@ -50,6 +50,7 @@ export const VIEWS = {
     "#/agents/planner-3?tab=activity",
     "#/agents/planner-3?tab=settings",
     "#/agents/planner-7",
+    "#/agents/site",
     "#/agents?q=nothing",
     "#/agents?view=tree",
     "#/agents/nobody",

@@ -15,6 +15,7 @@
   import Logs from "$features/agents/Logs.svelte";
   import MoreMenu from "$features/agents/MoreMenu.svelte";
   import { type AgentGroup, commonPin, groupsOf, isReplicaSet } from "$features/agents/rows";
+  import SharedComputer from "$features/agents/SharedComputer.svelte";
   import Specification from "$features/agents/Specification.svelte";
   import Survival from "$features/agents/Survival.svelte";
   import Tools from "$features/agents/Tools.svelte";
@@ -61,7 +62,7 @@
   const hasData = $derived(!hasReplicas && Boolean(specResult?.ok && specResult.value.data));
   const tabs = $derived([
     { value: "overview", label: "Overview" },
-    ...(hasReplicas ? [] : [{ value: "logs", label: "Logs" }]),
+    { value: "logs", label: "Logs" },
     ...(hasMessages || hasTools ? [{ value: "try", label: hasTools ? "Tools" : "Try it" }] : []),
     ...(hasData ? [{ value: "data", label: "Data" }] : []),
     { value: "activity", label: "Activity" },
@@ -69,6 +70,10 @@
   ]);
   const tab = $derived(
     tabs.find(({ value }) => value === route().query["tab"])?.value ?? "overview",
+  );
+  /** Agent with the shown log: this one, or the chosen copy. */
+  const logName = $derived(
+    (group?.agents.find((copy) => copy.id === route().query["copy"]) ?? agent)?.id ?? id,
   );
   /** Changes when a new instance starts, as after an edit, which reloads the specification. */
   const instanceKey = $derived(agent && `${specName} ${agent.since ?? ""}`);
@@ -174,7 +179,15 @@
         {/if}
       {/snippet}
     </AgentHead>
-    {#if !hasReplicas}
+    {#if hasReplicas}
+      <SharedComputer
+        copies={group.agents}
+        computers={cluster.nodes.filter(({ state }) => state === "alive").length}
+        {nodeName}
+        reason={operatorReason()}
+        onconnect={remedies.connect}
+      />
+    {:else}
       <Survival
         {agent}
         strategy={spec?.placement.strategy}
@@ -190,7 +203,24 @@
 
     {#if tab === "logs"}
       <div class="logs">
-        <Section title="Logs" card><Logs name={id} {hasMessages} {nodeName} /></Section>
+        <Section title="Logs" card>
+          {#snippet tools()}
+            {#if hasReplicas}
+              <select
+                aria-label="Copy"
+                value={logName}
+                onchange={(event) => setQuery({ copy: event.currentTarget.value })}
+              >
+                {#each group.agents as copy (copy.id)}
+                  <option value={copy.id}>
+                    {copy.id}{copy.node === null ? "" : ` on ${nodeName(copy.node)}`}
+                  </option>
+                {/each}
+              </select>
+            {/if}
+          {/snippet}
+          {#key logName}<Logs name={logName} {hasMessages} {nodeName} />{/key}
+        </Section>
       </div>
     {:else if tab === "try" && hasTools}
       <Section title="Tools" card>
@@ -251,6 +281,14 @@
   /* The log may fill the screen. */
   .logs {
     --size-pane: var(--size-tall);
+  }
+
+  select {
+    height: var(--size-control-small);
+    padding: 0 var(--space-2);
+    border: var(--border-thin) solid var(--color-line-control);
+    border-radius: var(--radius-control);
+    background: var(--color-sunken);
   }
 
   @media (width < 480px) {

@@ -1,17 +1,18 @@
 <!-- @component Overview of an agent or of its replicas. A part of the page of an agent. -->
 <script lang="ts">
-  import Help from "$design/Help.svelte";
+  import Button from "$design/Button.svelte";
   import Section from "$design/Section.svelte";
   import AgentData from "$features/agents/AgentData.svelte";
   import AgentLease from "$features/agents/AgentLease.svelte";
   import AgentsTable from "$features/agents/AgentsTable.svelte";
   import Explain from "$features/agents/Explain.svelte";
+  import Figures from "$features/agents/Figures.svelte";
   import { findingsOf } from "$features/agents/findings";
   import Findings from "$features/agents/Findings.svelte";
   import LastExit from "$features/agents/LastExit.svelte";
   import Methods from "$features/agents/Methods.svelte";
   import { type AgentGroup, isReplicaSet } from "$features/agents/rows";
-  import Chart from "$features/load/Chart.svelte";
+  import ToolList from "$features/agents/ToolList.svelte";
   import Placement from "$features/timeline/Placement.svelte";
   import { acceptsMessages, statusOf } from "$lib/format/agent";
   import { now } from "$lib/state/clock.svelte";
@@ -19,7 +20,9 @@
   import { readAgentMethods, readAgentMetrics } from "$lib/state/commands";
   import { timeRangeOf } from "$lib/state/range";
   import { repeat } from "$lib/state/repeat";
-  import { inspect } from "$lib/state/route.svelte";
+  import { inspect, setQuery } from "$lib/state/route.svelte";
+
+  import AgentCharts from "./AgentCharts.svelte";
 
   type Props = { group: AgentGroup; nodeName: (id: string) => string };
   const { group, nodeName }: Props = $props();
@@ -27,7 +30,7 @@
   type Metrics = Awaited<ReturnType<typeof readAgentMetrics>>;
   type Profile = Awaited<ReturnType<typeof readAgentMethods>>;
 
-  /** Polling interval, equal to half a step of the charts. */
+  /** Polling interval, equal to half a step of the series behind the findings. */
   const POLL_MS = 30_000;
 
   const agent = $derived(group.agents[0]);
@@ -39,11 +42,6 @@
   let metrics = $state.raw<Metrics>();
   let profile = $state.raw<Profile>();
   const methods = $derived(acceptsCalls && profile?.ok ? profile.value : []);
-  const charts = $derived(
-    metrics?.ok
-      ? metrics.value.series.filter(({ mean }) => mean.some((value) => value !== null))
-      : [],
-  );
 
   $effect(() => {
     const name = singleName;
@@ -65,6 +63,7 @@
   });
 </script>
 
+<Figures {group} />
 {#if singleName === undefined}
   <Section title="Copies" card>
     <div class="copies" style:--local-rows={group.agents.length + 1}>
@@ -87,29 +86,26 @@
   {#if metrics?.ok}
     <Findings name={agent.id} findings={findingsOf(agent, metrics.value.series, methods)} />
   {/if}
-  <Section title="Last hour" card>
+{/if}
+{#if agent.kind === "mcp"}
+  <Section title="Tools" card>
     {#snippet tools()}
-      <Help about="the charts">
-        <p>
-          A line is the mean of each minute, and its band reaches from the least to the greatest
-          value.
-        </p>
-        <p>A gap has no data. The mailbox counts queued and running messages.</p>
-      </Help>
+      <Button small onclick={() => setQuery({ tab: "try" })}>Try a tool</Button>
     {/snippet}
-    {#if metrics?.ok && charts.length > 0}
-      <div class="charts">
-        {#each charts as series (series.metric)}
-          <Chart {series} from={metrics.value.from} stepS={metrics.value.step_s} />
-        {/each}
-      </div>
-    {:else}
-      <p class="quiet" role="status">
-        {metrics === undefined ? "Loading…" : metrics.ok ? "No data yet." : metrics.text}
-      </p>
-    {/if}
+    <ToolList name={agent.replica_of ?? agent.id} count={agent.traffic?.tools} />
   </Section>
-  <Methods {methods} />
+{/if}
+<AgentCharts {group} {nodeName} />
+<Methods {methods} />
+
+{#if singleName !== undefined}
+  <div class="cards">
+    {#if agent.data}<AgentData copy={agent.data} now={now()} {nodeName} />{/if}
+    <AgentLease name={singleName} now={now()} {nodeName} />
+    {#if agent.waiting.length === 0}
+      <Section title="Placement" card><Explain {agent} /></Section>
+    {/if}
+  </div>
 {/if}
 
 <Section title="Computers" card>
@@ -125,19 +121,11 @@
   />
 </Section>
 
-{#if singleName !== undefined}
-  {#if agent.data}<AgentData name={singleName} copy={agent.data} now={now()} {nodeName} />{/if}
-  <AgentLease name={singleName} now={now()} {nodeName} />
-  {#if agent.waiting.length === 0}
-    <Section title="Placement" card><Explain {agent} /></Section>
-  {/if}
-{/if}
-
 <style>
-  .charts {
+  .cards {
     display: grid;
-    grid-template-columns: repeat(auto-fill, minmax(min(100%, var(--size-chart)), 1fr));
-    gap: var(--space-4) var(--space-6);
+    grid-template-columns: repeat(auto-fit, minmax(min(100%, var(--size-inspector)), 1fr));
+    gap: var(--space-3);
   }
 
   /* All rows with their head, or as many as fit on a screen. */

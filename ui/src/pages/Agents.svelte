@@ -15,13 +15,14 @@
   import { isRelated } from "$features/agents/tree";
   import Tree from "$features/agents/Tree.svelte";
   import KeptData from "$features/data/KeptData.svelte";
-  import { kindOf, KINDS, runtimeLabel, statusOf, STATUSES } from "$lib/format/agent";
+  import { KINDS, runtimeLabel, statusOf, STATUSES } from "$lib/format/agent";
   import { count, pluralize } from "$lib/format/number";
   import { keysFor, operatorReason, perform } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { inspect, route, setQuery } from "$lib/state/route.svelte";
   import { openCreate } from "$lib/state/ui.svelte";
+  import { followAgentUsage } from "$lib/state/usage.svelte";
 
   import Agent from "./Agent.svelte";
 
@@ -57,7 +58,7 @@
       ? groups.filter(({ agents }) =>
           agents.some(
             (agent) =>
-              (kind === "" || kindOf(agent) === kind) &&
+              (kind === "" || agent.kind === kind) &&
               (statusFilter === "" || statusOf(agent) === statusFilter) &&
               (node === "" || agent.node === node) &&
               (text === "" ||
@@ -77,6 +78,8 @@
   $effect(() => {
     if (id !== null) lastOpenedId = id;
   });
+
+  $effect(() => (id === null ? followAgentUsage() : undefined));
 
   const clearFilters = () => setQuery({ q: null, kind: null, state: null, node: null });
   const exists = (name: string) => cluster.agent(name) !== undefined;

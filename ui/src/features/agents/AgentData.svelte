@@ -1,23 +1,31 @@
 <!-- @component Newest snapshot of an agent's data folder: its age, and the computers that have it. -->
 <script lang="ts">
-  import CommandLine from "$design/CommandLine.svelte";
+  import Button from "$design/Button.svelte";
   import Properties from "$design/Properties.svelte";
   import Section from "$design/Section.svelte";
   import { bytes, formatMicros } from "$lib/format/number";
   import { ago } from "$lib/format/time";
   import type { DataView } from "$lib/ipc/bindings";
-  import { nodeHref } from "$lib/state/route.svelte";
+  import { nodeHref, setQuery } from "$lib/state/route.svelte";
 
-  type Props = { name: string; copy: DataView; now: number; nodeName: (id: string) => string };
-  const { name, copy, now, nodeName }: Props = $props();
+  type Props = { copy: DataView; now: number; nodeName: (id: string) => string };
+  const { copy, now, nodeName }: Props = $props();
+
+  /** Shortest pause that is mentioned. The users of a program do not notice a shorter one. */
+  const NOTICEABLE_PAUSE_US = 100_000;
 </script>
 
 <Section title="Data" card>
+  {#snippet tools()}
+    <Button small onclick={() => setQuery({ tab: "data" })}>Get back a file…</Button>
+  {/snippet}
   <Properties>
     <dt>Newest snapshot</dt>
     <dd>
-      {ago(copy.taken, now)}{#if copy.pause_us !== null}<br />
-        <span class="quiet">The program stood still for {formatMicros(copy.pause_us)}.</span>{/if}
+      {ago(copy.taken, now)}{#if copy.pause_us !== null && copy.pause_us >= NOTICEABLE_PAUSE_US}<br
+        />
+        <span class="quiet">Taking it paused the program for {formatMicros(copy.pause_us)}.</span
+        >{/if}
     </dd>
     <dt>Copied to</dt>
     <dd>
@@ -30,5 +38,4 @@
     <dt>Size</dt>
     <dd class="number">{bytes(copy.size)}</dd>
   </Properties>
-  <CommandLine line="covey data ls {name}" />
 </Section>

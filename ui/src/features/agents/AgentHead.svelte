@@ -6,11 +6,12 @@
   import Copy from "$design/Copy.svelte";
   import QrCode from "$design/QrCode.svelte";
   import StatusMark from "$design/StatusMark.svelte";
-  import { addressOf, KINDS, kindOf, lanAddressOf, servesMcp, STATUSES } from "$lib/format/agent";
+  import { addressOf, KINDS, lanAddressOf, servesMcp, STATUSES } from "$lib/format/agent";
   import { formatDateTime, span } from "$lib/format/time";
   import { agentHref, nodeHref } from "$lib/state/route.svelte";
 
   import AgentAddress from "./AgentAddress.svelte";
+  import KindIcon from "./KindIcon.svelte";
   import { type AgentGroup, isReplicaSet, formatRunning, worstStatus } from "./rows";
 
   type Props = {
@@ -61,7 +62,7 @@
         <span class="quiet" title={formatDateTime(agent.since)}>for {span(now - agent.since)}</span>
       {/if}
     {/if}
-    <span class="quiet">{KINDS[kindOf(agent)]}</span>
+    <span class="kind quiet"><KindIcon kind={agent.kind} size={14} />{KINDS[agent.kind]}</span>
     {#if agent.replica_of !== null && !isReplicaSet(group)}
       <span class="quiet">copy of <a href={agentHref(agent.replica_of)}>{agent.replica_of}</a></span
       >
@@ -113,7 +114,8 @@
     overflow-wrap: anywhere;
   }
 
-  .address {
+  .address,
+  .kind {
     display: flex;
     align-items: center;
     gap: var(--space-1);

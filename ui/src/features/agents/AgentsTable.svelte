@@ -4,13 +4,16 @@
   import type { Column } from "$design/grid";
   import StatusMark from "$design/StatusMark.svelte";
   import type { AgentView } from "$lib/ipc/bindings";
-  import { addressOf, runtimeLabel, STATUSES } from "$lib/format/agent";
+  import { addressOf, KINDS, runtimeLabel, STATUSES } from "$lib/format/agent";
   import { byName } from "$lib/format/id";
+  import { formatMetric } from "$lib/format/metric";
   import { count, pluralize } from "$lib/format/number";
   import { coarseSpan, formatDateTime } from "$lib/format/time";
+  import { usageOf } from "$lib/state/usage.svelte";
 
   import AgentAddress from "./AgentAddress.svelte";
-  import { type AgentGroup, isReplicaSet, describeNodes, worstStatus } from "./rows";
+  import KindIcon from "./KindIcon.svelte";
+  import { type AgentGroup, groupFigure, isReplicaSet, describeNodes, worstStatus } from "./rows";
 
   type Props = {
     label?: string;
@@ -50,6 +53,18 @@
   const sinceOf = (group: AgentGroup): AgentView["since"] =>
     isReplicaSet(group) ? null : group.agents[0].since;
 
+  const kindLabel = ({ agents: [first] }: AgentGroup): string => KINDS[first.kind];
+  const usageColumn = (key: "cpu" | "memory", unit: "percent" | "bytes") =>
+    ({
+      key,
+      align: "end",
+      order: (a, b) => (usageOf(a.agents)[key] ?? -1) - (usageOf(b.agents)[key] ?? -1),
+      text: ({ agents }) => {
+        const value = usageOf(agents)[key];
+        return value === undefined ? "–" : formatMetric(unit, value);
+      },
+    }) satisfies Partial<Column<AgentGroup>>;
+
   const allColumns: Column<AgentGroup>[] = [
     { key: "mark", title: "Mark", width: "36px", from: 560 },
     {
@@ -62,6 +77,14 @@
           ? `${group.id} · ${pluralize(group.agents.length, "copy", "copies")}`
           : group.id,
       look: "strong",
+    },
+    {
+      key: "kind",
+      title: "Kind",
+      width: "112px",
+      from: 680,
+      order: (a, b) => byName(kindLabel(a), kindLabel(b)) || byName(a.id, b.id),
+      plain: kindLabel,
     },
     {
       key: "state",
@@ -78,17 +101,26 @@
       text: locationOf,
     },
     {
+      key: "figure",
+      title: "Activity",
+      width: "minmax(116px, 0.8fr)",
+      from: 480,
+      text: (group) => groupFigure(group, now),
+    },
+    { ...usageColumn("cpu", "percent"), title: "CPU", width: "56px", from: 820 },
+    { ...usageColumn("memory", "bytes"), title: "Memory", width: "72px", from: 820 },
+    {
       key: "address",
       title: "Address",
-      width: "minmax(120px, 1fr)",
-      from: 760,
+      width: "minmax(150px, 1.4fr)",
+      from: 980,
       plain: ({ agents: [first] }) => addressOf(first)?.url ?? "",
     },
     {
       key: "runtime",
       title: "Command",
       width: "minmax(80px, 0.8fr)",
-      from: 560,
+      from: 1_220,
       order: (a, b) => byName(command(a), command(b)),
       text: command,
       look: "quiet",
@@ -98,16 +130,16 @@
       title: "Restarts",
       width: "72px",
       align: "end",
-      from: 480,
+      from: 1_140,
       order: (a, b) => restarts(a) - restarts(b),
       text: (group) => count(restarts(group)),
     },
     {
       key: "since",
       title: "Age",
-      width: "84px",
+      width: "56px",
       align: "end",
-      from: 640,
+      from: 1_060,
       order: (a, b) => (sinceOf(b) ?? 0) - (sinceOf(a) ?? 0),
       text: (group) => {
         const since = sinceOf(group);
@@ -122,7 +154,7 @@
       key: "capabilities",
       title: "Capabilities",
       width: "minmax(80px, 1fr)",
-      from: 860,
+      from: 1_320,
       text: ({ agents: [first] }) => first.capabilities.join(", ") || "–",
       look: "quiet",
     },
@@ -159,6 +191,8 @@
           onchange={() => onmark?.(group.id)}
         />
       </label>
+    {:else if key === "kind"}
+      <span class="kind"><KindIcon kind={group.agents[0].kind} size={14} />{kindLabel(group)}</span>
     {:else if key === "state"}
       <StatusMark {...STATUSES[worstStatus(group)]} />
     {:else}
@@ -170,6 +204,13 @@
 </DataGrid>
 
 <style>
+  .kind {
+    display: flex;
+    align-items: center;
+    gap: var(--space-2);
+    color: var(--color-text-soft);
+  }
+
   .mark {
     display: grid;
     place-items: center;

@@ -42,12 +42,17 @@
 
   const candidates = $derived(placement?.candidates ?? []);
   const preferred = $derived(candidates.find(({ node }) => node === agent.pin));
-  const bestScore = $derived(Math.max(1, ...candidates.map((candidate) => candidate.score ?? 0)));
 
-  const extraNotes = ({ colocated_replicas: copies, hosts }: CandidateView): string[] => [
-    ...(copies > 0 ? [pluralize(copies, "other copy", "other copies")] : []),
-    ...(hosts ? ["current node"] : []),
-  ];
+  /** Describes a candidate. The weight of a computer is a term that only the score needs. */
+  function describe(candidate: CandidateView): string {
+    const { hosts, score, excluded, ask, terms, colocated_replicas: copies } = candidate;
+    if (score === null) return [...(hosts ? ["runs here"] : []), ...excluded].join("; ");
+    return [
+      hosts ? "runs here" : "can run it",
+      ...(ask === null ? terms.filter((term) => !term.startsWith("weight ")) : [formatAsk(ask)]),
+      ...(copies > 0 ? [pluralize(copies, "other copy", "other copies")] : []),
+    ].join(", ");
+  }
 </script>
 
 {#if fault}
@@ -61,11 +66,11 @@
     </ul>
   {/if}
   <p class="rule quiet">
-    Nodes by score.
+    Computers in the order of choice.
     {#if preferred}
       {pinSentence(preferred.name)}
     {:else if agent.node !== null}
-      The agent stays while its current node is online.
+      The agent stays while its computer is on.
     {/if}
   </p>
   <ol>
@@ -74,37 +79,20 @@
         <StatusMark
           tone={candidate.hosts ? "ok" : candidate.score === null ? "idle" : "active"}
           label={candidate.hosts
-            ? "Current node"
+            ? "Current computer"
             : candidate.score === null
               ? "Excluded"
               : "Eligible"}
           bare
         />
         <a class="clip" href={nodeHref(candidate.node)}>{candidate.name}</a>
-        {#if candidate.score === null}
-          <span class="why"
-            >{candidate.excluded.join("; ")}{candidate.hosts ? "; current node" : ""}</span
-          >
-        {:else if candidate.ask !== null}
-          <span class="why">{[formatAsk(candidate.ask), ...extraNotes(candidate)].join(", ")}</span>
-        {:else}
-          <span class="bar" aria-hidden="true">
-            <span style:transform="scaleX({(candidate.score / bestScore).toFixed(3)})"></span>
-          </span>
-          <span class="number why" title="Score relative to the best node, which has 100"
-            >{[
-              ((100 * candidate.score) / bestScore).toFixed(0),
-              ...candidate.terms,
-              ...extraNotes(candidate),
-            ].join(", ")}</span
-          >
-        {/if}
+        <span class="why">{describe(candidate)}</span>
       </li>
     {/each}
   </ol>
   {#if candidates.length > COLLAPSED_COUNT}
     <button type="button" class="more" onclick={() => (showsAll = !showsAll)}>
-      {showsAll ? "Show fewer" : `Show all ${candidates.length} nodes`}
+      {showsAll ? "Show fewer" : `Show all ${candidates.length} computers`}
     </button>
   {/if}
 {/if}
@@ -135,32 +123,14 @@
 
   ol li {
     display: grid;
-    grid-template-columns: auto minmax(0, 7fr) minmax(0, 6fr) minmax(0, 7fr);
+    grid-template-columns: auto minmax(0, 1fr) minmax(0, 3fr);
     align-items: center;
     gap: var(--space-2);
     font-size: var(--text-small);
   }
 
-  .bar {
-    height: var(--size-meter);
-    overflow: hidden;
-    border-radius: var(--radius-round);
-    background: var(--color-line);
-  }
-
-  .bar span {
-    display: block;
-    height: 100%;
-    background: var(--color-accent);
-    transform-origin: left;
-  }
-
   .why {
     color: var(--color-text-quiet);
-  }
-
-  .why:nth-child(3) {
-    grid-column: 3 / -1;
   }
 
   .more {

@@ -1,5 +1,7 @@
 <!-- @component Exit reason and last output of an agent's previous instance. -->
 <script lang="ts">
+  import { plainText } from "$design/ansi";
+  import AnsiText from "$design/AnsiText.svelte";
   import Copy from "$design/Copy.svelte";
   import type { AgentExit } from "$lib/ipc/bindings";
   import { exitSentence } from "$lib/format/agent";
@@ -8,16 +10,16 @@
   const { exit }: Props = $props();
 
   const text = $derived(exit.tail.join("\n"));
-  const sentence = $derived(exitSentence(exit.reason));
+  const sentence = $derived(plainText(exitSentence(exit.reason)));
 </script>
 
 <div class="exit">
   <p>{sentence.charAt(0).toUpperCase()}{sentence.slice(1)}.</p>
   {#if exit.tail.length > 0}
-    <div class="copy"><Copy {text} what="the last output" /></div>
+    <div class="copy"><Copy text={plainText(text)} what="the last output" /></div>
     <!-- A region that scrolls must be reachable by keyboard. -->
     <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
-    <pre tabindex="0" aria-label="Last output" role="group">{text}</pre>
+    <pre tabindex="0" aria-label="Last output" role="group"><AnsiText {text} /></pre>
   {/if}
 </div>
 

@@ -118,7 +118,7 @@
         {:else if remedy?.kind === "allow"}
           {remedy.node.name} does not accept agents from other computers
         {:else if remedy?.kind === "uncordon"}
-          {remedy.node.name} is cordoned
+          {remedy.node.name} accepts no new agents
         {:else}
           {target.waiting.join("; ")}
         {/if}
@@ -129,7 +129,9 @@
         <Button small {reason} onclick={actions.edit}>Change placement</Button>
       {:else if remedy?.kind === "uncordon"}
         {@const { node } = remedy}
-        <Button small {reason} onclick={() => actions.uncordon(node)}>Uncordon {node.name}</Button>
+        <Button small {reason} onclick={() => actions.uncordon(node)}
+          >Accept agents on {node.name}</Button
+        >
       {:else if remedy?.node.this}
         <Confirm
           action="Allow agents"

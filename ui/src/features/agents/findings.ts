@@ -71,7 +71,7 @@ const RULES: readonly ((hour: Hour) => Finding | undefined)[] = [
       tab: "logs",
     };
   },
-  (hour) => detectRise(hour, "agent_mailbox", { name: "Mailbox grows", factor: 3, minimum: 10 }),
+  (hour) => detectRise(hour, "agent_mailbox", { name: "Messages pile up", factor: 3, minimum: 10 }),
   (hour) =>
     detectRise(hour, "agent_latency_p95", { name: "Slower than before", factor: 3, minimum: 100 }),
   (hour) =>
@@ -86,11 +86,13 @@ const RULES: readonly ((hour: Hour) => Finding | undefined)[] = [
     return { name: "Busy", evidence: "A whole processor in use for 10 minutes", tab: "logs" };
   },
   ({ recent }) => {
-    const [errorRate, messageRate] = [mean(recent("agent_errors")), mean(recent("agent_messages"))];
-    if (messageRate * RECENT_MINUTES * 60 < MIN_CALLS || errorRate < messageRate / 10)
-      return undefined;
-    const share = formatMetric("percent", (100 * errorRate) / messageRate);
-    return { name: "Failing calls", evidence: `${share} within 10 minutes`, tab: "logs" };
+    const errorRate = mean(recent("agent_errors"));
+    const requestRate = mean(recent("agent_requests"));
+    const callRate = requestRate + mean(recent("agent_messages"));
+    if (callRate * RECENT_MINUTES * 60 < MIN_CALLS || errorRate < callRate / 10) return undefined;
+    const share = formatMetric("percent", (100 * errorRate) / callRate);
+    const name = requestRate > 0 ? "Failing requests" : "Failing calls";
+    return { name, evidence: `${share} within 10 minutes`, tab: "logs" };
   },
   ({ methods }) => {
     const worst = methods.find(({ calls, failed }) => calls >= MIN_CALLS && failed >= calls / 2);

@@ -8,6 +8,7 @@ import { agentRows } from "./rows";
 
 const agent = (id: string, change: Partial<AgentView> = {}): AgentView => ({
   id,
+  kind: "builtin",
   runtime: { kind: "builtin", agent: "echo" },
   ports: [],
   capabilities: [],

@@ -1,12 +1,12 @@
 // Agents as table rows. The replicas of a service share one row.
 
-import type { AgentView } from "$lib/ipc/bindings";
+import type { AgentTraffic, AgentView } from "$lib/ipc/bindings";
 import {
   addressOf,
   type AgentAddress,
   exitCause,
+  keyFigure,
   KINDS,
-  kindOf,
   runtimeLabel,
   statusOf,
   STATUSES,
@@ -75,11 +75,34 @@ function rowOf(group: AgentGroup): AgentRow {
   return {
     name: id,
     ...STATUSES[statusOf(worst)],
-    kind: KINDS[kindOf(worst)],
+    kind: KINDS[worst.kind],
     address: firstRunning && addressOf(firstRunning),
     details: isReplicaSet(group) ? formatRunning(agents) : detailsOf(worst),
     nodes: nodesOf(agents),
   };
+}
+
+/** Returns the traffic of all copies of a service. Copies have the same tools. */
+export function totalTraffic(agents: readonly AgentView[]): AgentTraffic {
+  const total: AgentTraffic = { ...agents[0]?.traffic };
+  for (const { traffic } of agents.slice(1)) {
+    for (const key of [
+      "requests_per_min",
+      "errors_per_min",
+      "connections",
+      "tokens_per_s",
+    ] as const) {
+      const value = traffic?.[key];
+      if (value !== undefined) total[key] = (total[key] ?? 0) + value;
+    }
+  }
+  return total;
+}
+
+/** Returns the key figure of an agent, or of all copies of a service. */
+export function groupFigure({ agents }: AgentGroup, now: number): string {
+  const agent = agents.find((agent) => statusOf(agent) === "running") ?? agents[0];
+  return keyFigure({ ...agent, traffic: totalTraffic(agents) }, now);
 }
 
 /** Returns a text such as `2 of 3 running`. */

@@ -61,7 +61,9 @@
 <Modal title="Snapshot of {when}" wide {onclose}>
   <div class="parts">
     <p class="quiet">
-      {shortSnapshot(id)}, taken on {nodeName(snapshot.node)}: {describeSize(snapshot)}
+      Taken on {nodeName(snapshot.node)}: {describeSize(snapshot)}.
+      {#if part === "changes" && snapshot.standing === "earlier"}A file that is only in this
+        snapshot has been deleted since.{/if}
     </p>
     {#if compareTo !== undefined}
       <div>

@@ -75,7 +75,7 @@
       {/if}
       <Help about="snapshots">
         <p>A snapshot has all files of the agent's folder as of one instant.</p>
-        <p>Open one to get back a single file, or all. Older snapshots are thinned out.</p>
+        <p>Older snapshots are thinned out.</p>
         <p>Only an export outlasts the loss of all computers.</p>
       </Help>
     {/snippet}
@@ -83,6 +83,9 @@
       <p class="risk"><StatusMark tone="warn" label="At risk" bare /><span>{history.risk}</span></p>
     {/if}
     {#if snapshots.length > 0}
+      <p class="quiet">
+        To get back a deleted or changed file, open a snapshot from before that happened.
+      </p>
       <SnapshotTable {snapshots} {now} {nodeName} {reason} onopen={open} />
     {:else}
       <p class="quiet" role="status">

@@ -1,6 +1,8 @@
 // Formatting of agents: runtime, address, status and exit.
 
 import type {
+  AgentKind,
+  AgentTraffic,
   AgentView,
   ExitReason,
   AgentPhase,
@@ -9,8 +11,8 @@ import type {
   Runtime,
 } from "$lib/ipc/bindings";
 
-import { memory } from "./number";
-import { span } from "./time";
+import { memory, pluralize } from "./number";
+import { coarseSpan, span } from "./time";
 
 export type Tone = "ok" | "active" | "warn" | "bad" | "moving" | "idle";
 
@@ -50,19 +52,39 @@ export function runtimeLabel(runtime: Runtime): string {
 }
 
 export const KINDS = {
-  web: "Web",
-  tcp: "TCP",
+  web: "Web service",
+  tcp: "TCP service",
+  model: "Model server",
+  mcp: "MCP server",
   container: "Container",
   program: "Program",
   builtin: "Built-in",
-} as const;
-export type Kind = keyof typeof KINDS;
+} as const satisfies Record<AgentKind, string>;
 
-export function kindOf({ runtime, ports }: Pick<AgentView, "runtime" | "ports">): Kind {
-  if (runtime.kind === "builtin" || runtime.kind === "container") return runtime.kind;
-  if (runtime.kind === "endpoint") return "web";
-  if (ports.length === 0) return "program";
-  return ports.some(({ protocol }) => protocol !== "tcp") ? "web" : "tcp";
+const DAY_MS = 86_400_000;
+
+/** Returns the one figure that the owner of an agent cares for, or else its uptime or status. */
+export function keyFigure(
+  agent: Pick<AgentView, "kind" | "traffic" | "phase" | "should_run" | "since">,
+  now: number,
+): string {
+  const status = statusOf(agent);
+  if (status !== "running") return STATUSES[status].label.toLowerCase();
+  const figure = trafficFigure(agent.kind, agent.traffic ?? {});
+  if (figure !== undefined) return figure;
+  if (agent.since === null) return "running";
+  const days = Math.floor((now - agent.since) / DAY_MS);
+  return `up ${days > 0 ? pluralize(days, "day") : coarseSpan(now - agent.since)}`;
+}
+
+function trafficFigure(kind: AgentKind, traffic: AgentTraffic): string | undefined {
+  const { requests_per_min: requests, connections = 0, tokens_per_s: tokens, tools } = traffic;
+  if (tokens !== undefined) return `${pluralize(tokens, "token")}/s`;
+  if (tools !== undefined) return pluralize(tools, "tool");
+  if (requests) return `${pluralize(requests, "request")}/min`;
+  if (connections > 0) return kind === "model" ? "answering" : pluralize(connections, "connection");
+  // A TCP service without counted connections may have clients on its own computer.
+  return requests === 0 ? "idle" : undefined;
 }
 
 /**

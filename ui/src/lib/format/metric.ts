@@ -27,13 +27,20 @@ export const METRICS = {
   latency_p99: { label: "Latency p99", unit: "milliseconds" },
   agent_cpu: { label: "CPU", unit: "percent" },
   agent_memory: { label: "Memory", unit: "bytes" },
-  agent_mailbox: { label: "Mailbox", unit: "count" },
+  agent_mailbox: { label: "Queued messages", unit: "count" },
   agent_messages: { label: "Messages", unit: "per_second" },
   agent_errors: { label: "Errors", unit: "per_second" },
   agent_restarts: { label: "Crashes", unit: "count" },
   agent_latency_p50: { label: "Latency p50", unit: "milliseconds" },
   agent_latency_p95: { label: "Latency p95", unit: "milliseconds" },
   agent_latency_p99: { label: "Latency p99", unit: "milliseconds" },
+  agent_requests: { label: "Requests", unit: "per_second" },
+  agent_successes: { label: "Responses 2xx", unit: "per_second" },
+  agent_redirects: { label: "Responses 3xx", unit: "per_second" },
+  agent_client_errors: { label: "Responses 4xx", unit: "per_second" },
+  agent_server_errors: { label: "Responses 5xx", unit: "per_second" },
+  agent_connections: { label: "Connections", unit: "count" },
+  agent_tokens: { label: "Tokens written", unit: "per_second" },
 } as const satisfies Record<Exclude<Metric, object>, Display>;
 
 /** Returns the label and unit of a metric. Agents name their custom metrics. */

@@ -5,6 +5,7 @@ import {
   type AgentSpec,
   COMMANDS,
   type LockKey,
+  type Metric,
   type ProgramPolicy,
   type RemedyAction,
   type ReplicationScope,
@@ -145,6 +146,7 @@ export function moveAgent(name: string, to: string | null): Promise<boolean> {
 
 /** Metrics that show the health of an agent. */
 const AGENT_METRICS = [
+  "agent_requests",
   "agent_messages",
   "agent_mailbox",
   "agent_errors",
@@ -154,8 +156,9 @@ const AGENT_METRICS = [
 ] as const;
 
 export const readAgentSpec = (name: string) => tryCommand("agent.spec", { name });
-export const readAgentMetrics = (agent: string) =>
-  tryCommand("metrics.get", { subject: { agent }, metrics: [...AGENT_METRICS], span_s: 3_600 });
+export const readAgentSeries = (agent: string, metrics: readonly Metric[], spanS: number) =>
+  tryCommand("metrics.get", { subject: { agent }, metrics: [...metrics], span_s: spanS });
+export const readAgentMetrics = (agent: string) => readAgentSeries(agent, AGENT_METRICS, 3_600);
 export const readAgentMethods = (name: string) => tryCommand("agent.methods", { name });
 export const readAgentTools = (name: string) => tryCommand("agent.tools", { name });
 export const readAgentState = (name: string) => tryCommand("agent.state", { name });

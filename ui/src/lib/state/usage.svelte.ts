@@ -1,4 +1,6 @@
-// Memory of the agents of one computer.
+// CPU and memory of agents, and the memory of all agents of one computer.
+
+import type { AgentView, MetricValue } from "$lib/ipc/bindings";
 
 import { tryCommand } from "./commands";
 import { repeat } from "./repeat";
@@ -28,4 +30,37 @@ export function followUsage(node: string): () => void {
       usage = agentBytes.length === 0 ? undefined : { node, mib: sum / MIB };
     },
   );
+}
+
+let agentValues = $state.raw<ReadonlyMap<string, readonly MetricValue[]>>(new Map());
+
+/** Returns the CPU in percent and the memory in bytes of `agents`; undefined: not measured. */
+export function usageOf(agents: readonly Pick<AgentView, "id" | "node">[]) {
+  const values = agents.flatMap(({ id, node }) => agentValues.get(`${node ?? ""} ${id}`) ?? []);
+  const sumOf = (name: MetricValue["metric"]) => {
+    const measured = values.filter(({ metric }) => metric === name);
+    return measured.length === 0 ? undefined : measured.reduce((sum, { value }) => sum + value, 0);
+  };
+  return { cpu: sumOf("agent_cpu"), memory: sumOf("agent_memory") };
+}
+
+/** Polls the agents of `node`, or of all computers. Returns a function that stops polling. */
+export function followAgentUsage(node?: string): () => void {
+  const stop = repeat(
+    POLL_MS,
+    async () =>
+      document.hidden ? undefined : tryCommand("metrics.now", node === undefined ? {} : { node }),
+    (result) => {
+      const rows = result?.ok ? result.value : [];
+      agentValues = new Map(
+        rows.flatMap(({ node, subject, values }) =>
+          "agent" in subject ? [[`${node} ${subject.agent}`, values] as const] : [],
+        ),
+      );
+    },
+  );
+  return () => {
+    stop();
+    agentValues = new Map();
+  };
 }

@@ -1,0 +1,68 @@
+// @vitest-environment happy-dom
+import { expect, test } from "vitest";
+
+import { keyFigure } from "$lib/format/agent";
+import type { AgentView, Metric, SeriesView } from "$lib/ipc/bindings";
+
+import { totalTraffic } from "./rows";
+import { addSeries, chartsOf, statusShares } from "./series";
+
+const DAY_MS = 86_400_000;
+const series = (metric: Metric, mean: (number | null)[]): SeriesView => ({
+  metric,
+  mean,
+  min: mean,
+  max: mean,
+});
+const agent = (change: Partial<AgentView>) =>
+  ({
+    kind: "program",
+    runtime: { kind: "program", stdio: "log" },
+    phase: "running",
+    should_run: true,
+    since: 0,
+    ...change,
+  }) as AgentView;
+
+test("only agents that take messages have charts of messages", () => {
+  const builtin = agent({ kind: "builtin", runtime: { kind: "builtin", agent: "echo" } });
+
+  expect(chartsOf(agent({}))).toEqual(["agent_cpu", "agent_memory"]);
+  expect(chartsOf(agent({ kind: "web" }))).not.toContain("agent_messages");
+  expect(chartsOf(builtin)).toContain("agent_messages");
+});
+
+test("copies add up, except for their response times and their gaps", () => {
+  const read = (from: number, values: (number | null)[]) => ({
+    ...{ from, step_s: 5, silent: [] },
+    series: [series("agent_requests", values), series("agent_latency_p95", values)],
+  });
+
+  const sum = addSeries(read(0, [null, 1, null, 2]), read(5_000, [3, 4, null, 9]));
+
+  expect(sum.series.map(({ mean }) => mean)).toEqual([
+    [null, 4, 4, 2],
+    [null, 3, 4, 2],
+  ]);
+});
+
+test("status classes have shares only if there were requests", () => {
+  const rates = [series("agent_successes", [1, null, 2]), series("agent_server_errors", [1])];
+
+  expect(statusShares(rates).map(({ share }) => share)).toEqual([75, 0, 0, 25]);
+  expect(statusShares([series("agent_successes", [0])])).toEqual([]);
+});
+
+test("key figure fits the kind, and falls back to the time since the start", () => {
+  const figure = (change: Partial<AgentView>) => keyFigure(agent(change), 19 * DAY_MS);
+  const copies = [1, 141].map((requests_per_min) => agent({ traffic: { requests_per_min } }));
+
+  expect(figure({ kind: "web", traffic: totalTraffic(copies) })).toBe("142 requests/min");
+  expect(figure({ kind: "model", traffic: { tokens_per_s: 31 } })).toBe("31 tokens/s");
+  expect(figure({ kind: "model", traffic: { requests_per_min: 0 } })).toBe("idle");
+  expect(figure({ kind: "mcp", traffic: { tools: 1 } })).toBe("1 tool");
+  expect(figure({ kind: "tcp", traffic: { connections: 0 } })).toBe("up 19 days");
+  expect(figure({ kind: "web", should_run: false, traffic: { requests_per_min: 3 } })).toBe(
+    "stopped",
+  );
+});

@@ -1,0 +1,65 @@
+// Choice and sums of the series on an agent's page.
+
+import type { AgentKind, AgentView, Metric, MetricsRead, SeriesView } from "$lib/ipc/bindings";
+import { acceptsMessages } from "$lib/format/agent";
+
+const REQUEST_CHARTS = ["agent_requests", "agent_errors", "agent_latency_p95"] as const;
+const MESSAGE_CHARTS = [
+  "agent_messages",
+  "agent_errors",
+  "agent_latency_p95",
+  "agent_mailbox",
+] as const;
+const CHARTS = {
+  web: [...REQUEST_CHARTS, "agent_connections"],
+  tcp: ["agent_connections"],
+  model: ["agent_tokens", ...REQUEST_CHARTS],
+  mcp: REQUEST_CHARTS,
+  container: [],
+  program: [],
+  builtin: [],
+} as const satisfies Record<AgentKind, readonly Metric[]>;
+
+export const STATUS_CLASSES = [
+  { metric: "agent_successes", label: "2xx succeeded", tone: "ok" },
+  { metric: "agent_redirects", label: "3xx redirected", tone: "active" },
+  { metric: "agent_client_errors", label: "4xx bad requests", tone: "warn" },
+  { metric: "agent_server_errors", label: "5xx failed", tone: "bad" },
+] as const;
+
+/** Returns the metrics that the page of an agent draws, in their order. */
+export function chartsOf({ kind, runtime }: Pick<AgentView, "kind" | "runtime">): Metric[] {
+  const messageCharts = acceptsMessages(runtime) ? MESSAGE_CHARTS : [];
+  return [...new Set<Metric>([...CHARTS[kind], ...messageCharts, "agent_cpu", "agent_memory"])];
+}
+
+/** Returns the share of each status class in percent; empty without requests. */
+export function statusShares(series: readonly SeriesView[]) {
+  const sums = STATUS_CLASSES.map((status) => {
+    const rates = series.find(({ metric }) => metric === status.metric)?.mean ?? [];
+    return { ...status, sum: rates.reduce<number>((sum, rate) => sum + (rate ?? 0), 0) };
+  });
+  const total = sums.reduce((total, { sum }) => total + sum, 0);
+  return total === 0
+    ? []
+    : sums.map(({ sum, ...rest }) => ({ ...rest, share: (100 * sum) / total }));
+}
+
+/** Adds the series of copies. Response times have no sum, so the slowest copy counts. */
+export function addSeries(first: MetricsRead, second: MetricsRead): MetricsRead {
+  // Two reads may lie on either side of the start of a step.
+  const shift = Math.round((first.from - second.from) / (first.step_s * 1_000));
+  const series = first.series.map((own) => {
+    const other = second.series.find(({ metric }) => metric === own.metric);
+    const combine = own.metric === "agent_latency_p95" ? Math.max : (a: number, b: number) => a + b;
+    const combined = (field: "min" | "mean" | "max") =>
+      own[field].map((value, step) => {
+        const otherValue = other?.[field][step + shift] ?? null;
+        return value === null || otherValue === null
+          ? (value ?? otherValue)
+          : combine(value, otherValue);
+      });
+    return { ...own, min: combined("min"), mean: combined("mean"), max: combined("max") };
+  });
+  return { ...first, series, silent: [...new Set([...first.silent, ...second.silent])] };
+}

@@ -1,0 +1,114 @@
+<!-- @component Charts that fit the kind of an agent. A part of the page of an agent. -->
+<script lang="ts">
+  import Help from "$design/Help.svelte";
+  import Section from "$design/Section.svelte";
+  import Segments from "$design/Segments.svelte";
+  import type { AgentGroup } from "$features/agents/rows";
+  import { addSeries, chartsOf, STATUS_CLASSES } from "$features/agents/series";
+  import StatusCodes from "$features/agents/StatusCodes.svelte";
+  import Chart from "$features/load/Chart.svelte";
+  import { readAgentSeries } from "$lib/state/commands";
+  import { repeat } from "$lib/state/repeat";
+
+  type Props = { group: AgentGroup; nodeName: (id: string) => string };
+  const { group, nodeName }: Props = $props();
+
+  const RANGES = [
+    { value: "15m", label: "15 min", spanS: 900, pollMs: 5_000 },
+    { value: "1h", label: "1 h", spanS: 3_600, pollMs: 30_000 },
+    { value: "24h", label: "24 h", spanS: 86_400, pollMs: 60_000 },
+    { value: "30d", label: "30 d", spanS: 30 * 86_400, pollMs: 600_000 },
+  ] as const;
+  /** Maximum number of copies in a sum. The series of each copy are read from every computer. */
+  const MAX_COPIES = 8;
+
+  let rangeValue = $state<(typeof RANGES)[number]["value"]>("15m");
+  let results = $state.raw<Awaited<ReturnType<typeof readAgentSeries>>[]>();
+
+  const range = $derived(RANGES.find(({ value }) => value === rangeValue) ?? RANGES[0]);
+  const kind = $derived(group.agents[0].kind);
+  /** Names as one string, which compares by value, so that a new figure does not restart the polling. */
+  const names = $derived(group.agents.map(({ id }) => id).join(" "));
+  const hasTooManyCopies = $derived(group.agents.length > MAX_COPIES);
+  const fault = $derived(results?.find((result) => !result.ok)?.text);
+  const reads = $derived(results?.flatMap((result) => (result.ok ? [result.value] : [])) ?? []);
+  const read = $derived(
+    fault === undefined && reads.length > 0 ? reads.reduce(addSeries) : undefined,
+  );
+  const charts = $derived(
+    chartsOf(group.agents[0])
+      .flatMap((metric) => read?.series.find((series) => series.metric === metric) ?? [])
+      .filter(({ mean }) => mean.some((value) => value !== null)),
+  );
+  const metricNames = $derived(
+    JSON.stringify([...chartsOf(group.agents[0]), ...STATUS_CLASSES.map(({ metric }) => metric)]),
+  );
+
+  $effect(() => {
+    results = undefined;
+    if (hasTooManyCopies) return;
+    const { spanS, pollMs } = range;
+    const metrics = JSON.parse(metricNames) as ReturnType<typeof chartsOf>;
+    const agents = names.split(" ");
+    return repeat(
+      pollMs,
+      () => Promise.all(agents.map((name) => readAgentSeries(name, metrics, spanS))),
+      (responses) => (results = responses),
+    );
+  });
+</script>
+
+<Section title="History" card>
+  {#snippet tools()}
+    <Segments
+      label="Time range"
+      options={RANGES}
+      value={rangeValue}
+      onchange={(value) => (rangeValue = value)}
+    />
+    <Help about="the charts">
+      <p>A line is the mean, and its band reaches from the least to the greatest value.</p>
+      <p>A gap has no data. Latency p95 is the time within which 95 % of the answers began.</p>
+      {#if group.agents.length > 1}<p>
+          Copies are added up; the latency is the slowest one's.
+        </p>{/if}
+    </Help>
+  {/snippet}
+  {#if read && charts.length > 0}
+    {#if kind === "web" || kind === "model"}<StatusCodes series={read.series} />{/if}
+    <div class="charts">
+      {#each charts as series (series.metric)}
+        <Chart {series} from={read.from} stepS={read.step_s} />
+      {/each}
+    </div>
+  {:else if hasTooManyCopies}
+    <p class="quiet">Open a copy to see its charts.</p>
+  {:else}
+    <p class="quiet" role="status">
+      {results === undefined ? "Loading…" : (fault ?? "No data in this time range.")}
+    </p>
+  {/if}
+  {#if read && read.silent.length > 0}
+    <p class="note quiet">
+      No answer from {read.silent.map(nodeName).join(", ")}: data may be missing.
+    </p>
+  {/if}
+  {#if kind === "tcp"}
+    <p class="note quiet">
+      Programs on the same computer connect directly. Their connections are not counted.
+    </p>
+  {/if}
+</Section>
+
+<style>
+  .charts {
+    display: grid;
+    grid-template-columns: repeat(auto-fit, minmax(min(100%, var(--size-chart)), 1fr));
+    gap: var(--space-4) var(--space-6);
+  }
+
+  .note {
+    margin-top: var(--space-3);
+    font-size: var(--text-small);
+  }
+</style>
