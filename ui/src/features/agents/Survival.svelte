@@ -129,7 +129,9 @@
         <Button small {reason} onclick={actions.edit}>Change placement</Button>
       {:else if remedy?.kind === "uncordon"}
         {@const { node } = remedy}
-        <Button small {reason} onclick={() => actions.uncordon(node)}>Reopen {node.name}</Button>
+        <Button small {reason} onclick={() => actions.uncordon(node)}
+          >Accept agents on {node.name}</Button
+        >
       {:else if remedy?.node.this}
         <Confirm
           action="Allow agents"
