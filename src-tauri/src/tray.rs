@@ -37,7 +37,7 @@ const SHORTCUTS: [(&str, &str); 2] = [
 /// Tray icon and the menu items that change.
 struct Tray {
     icon: TrayIcon,
-    peers: MenuItem<tauri::Wry>,
+    headline: MenuItem<tauri::Wry>,
     problems: MenuItem<tauri::Wry>,
     freeze: CheckMenuItem<tauri::Wry>,
     /// Switches of the app, in the order of [`switches::all`].
@@ -76,12 +76,12 @@ pub(crate) fn create(app: &AppHandle) {
 /// Updates icon and menu; `None` means that the node does not run. Main thread only.
 pub(crate) fn update(app: &AppHandle, status: Option<&Status>) {
     let Some(tray) = app.try_state::<Tray>() else { return };
-    let tooltip = status.map_or_else(|| "Covey: the node has stopped".to_owned(), Status::tooltip);
+    let tooltip = status.map_or_else(|| "Covey has stopped".to_owned(), Status::tooltip);
     let result = tray
         .icon
         .set_icon(Some(icon(state(status))))
         .and_then(|()| tray.icon.set_tooltip(Some(tooltip)))
-        .and_then(|()| tray.peers.set_text(peers_text(status)))
+        .and_then(|()| tray.headline.set_text(headline(status)))
         .and_then(|()| tray.problems.set_text(problems_text(status)))
         .and_then(|()| tray.freeze.set_enabled(status.is_some()))
         .and_then(|()| tray.freeze.set_checked(status.is_some_and(Status::is_frozen)));
@@ -103,7 +103,7 @@ pub(crate) fn show_switches(app: &AppHandle) {
 fn build(app: &AppHandle) -> tauri::Result<Tray> {
     let item = |id, text: &str| MenuItem::with_id(app, id, text, true, None::<&str>);
     let switch = |id, text, on| CheckMenuItem::with_id(app, id, text, true, on, None::<&str>);
-    let peers = MenuItem::with_id(app, "peers", peers_text(None), false, None::<&str>)?;
+    let headline = MenuItem::with_id(app, "headline", headline(None), false, None::<&str>)?;
     let problems = item("problems", &problems_text(None))?;
     let freeze = switch(FREEZE, "Freeze placement", false)?;
     let switches = switches::all(app)
@@ -111,7 +111,7 @@ fn build(app: &AppHandle) -> tauri::Result<Tray> {
         .map(|entry| switch(entry.caption, entry.caption, entry.on))
         .collect::<tauri::Result<Vec<_>>>()?;
     let notifications = Submenu::new(app, "Notifications", true)?;
-    let menu = Menu::with_items(app, &[&item("open", "Open Covey")?, &peers, &problems])?;
+    let menu = Menu::with_items(app, &[&item("open", "Open Covey")?, &headline, &problems])?;
     menu.append(&PredefinedMenuItem::separator(app)?)?;
     for (location, caption) in SHORTCUTS {
         menu.append(&item(location, caption)?)?;
@@ -141,7 +141,7 @@ fn build(app: &AppHandle) -> tauri::Result<Tray> {
             }
         })
         .build(app)?;
-    Ok(Tray { icon, peers, problems, freeze, switches, commands: TaskSet::default() })
+    Ok(Tray { icon, headline, problems, freeze, switches, commands: TaskSet::default() })
 }
 
 /// Executes the item with this id.
@@ -196,11 +196,8 @@ fn icon(state: TrayState) -> Image<'static> {
     }
 }
 
-fn peers_text(status: Option<&Status>) -> String {
-    match status {
-        None => "Not running".to_owned(),
-        Some(status) => format!("Computers: {} of {}", status.nodes_alive, status.nodes_known),
-    }
+fn headline(status: Option<&Status>) -> &str {
+    status.map_or("Not running", |status| status.headline.as_str())
 }
 
 fn problems_text(status: Option<&Status>) -> String {
@@ -217,8 +214,8 @@ mod tests {
 
     #[test]
     fn icon_shape_follows_the_problem_state() {
-        let healthy = Status::example(2, 2, 0);
-        let with_lost_node = Status::example(1, 2, 1);
+        let healthy = Status::example(0);
+        let with_lost_node = Status::example(1);
 
         assert_eq!(state(Some(&healthy)), TrayState::Fine);
         assert_eq!(state(Some(&with_lost_node)), TrayState::Attention);
@@ -228,11 +225,14 @@ mod tests {
     }
 
     #[test]
-    fn menu_counts_nodes_and_problems() {
-        let with_lost_nodes = Status::example(1, 3, 2);
+    fn menu_and_tooltip_show_the_headline_of_the_node() {
+        let line = "10 of 11 agents are healthy";
+        let row = json!({ "headline": line, "problems": [{ "severity": "critical" }] });
+        let status: Status = serde_json::from_value(row).unwrap();
 
-        assert_eq!(peers_text(Some(&with_lost_nodes)), "Computers: 1 of 3");
-        assert_eq!(problems_text(Some(&with_lost_nodes)), "2 things to look at");
-        assert_eq!(peers_text(None), "Not running");
+        assert_eq!(headline(Some(&status)), line);
+        assert_eq!(status.tooltip(), format!("Covey: {line}"));
+        assert_eq!(problems_text(Some(&status)), "1 thing to look at");
+        assert_eq!(headline(None), "Not running");
     }
 }

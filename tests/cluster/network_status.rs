@@ -229,13 +229,11 @@ impl<'a> ActualNetwork<'a> {
             1 => "1 problem".to_owned(),
             problem_count => format!("{problem_count} problems"),
         };
-        let headline = match node_count - lost_count {
+        let headline = match problems.len() {
             _ if cut_off => "Only this computer is reachable".to_owned(),
-            1 => format!("1 of {node_count} computers is reachable"),
-            alive_count if alive_count == node_count => {
-                format!("All {node_count} computers are reachable")
-            }
-            alive_count => format!("{alive_count} of {node_count} computers are reachable"),
+            0 => "No agents run".to_owned(),
+            1 => "1 problem is open".to_owned(),
+            problem_count => format!("{problem_count} problems are open"),
         };
         let statements = [
             panel["link"] == "Live",

@@ -73,6 +73,7 @@ mod services;
 #[cfg(test)]
 mod sessions;
 #[cfg(test)]
+mod stories;
 mod supervision;
 #[cfg(test)]
 mod takeover;

@@ -417,6 +417,7 @@ mod tests {
                 "capabilities": [], "restart": {}, "stop_ms": 0, "should_run": true,
                 "owner": NodeId([1; 32]), "waiting": [], "phase": phase, "restarts": restarts,
                 "last_exit": AgentExit { reason, tail: Vec::new(), handling: false },
+                "health": "healthy",
             });
             serde_json::from_value(view).unwrap()
         };

@@ -111,7 +111,8 @@ fn problem_lines(problem: &ProblemView) -> Vec<String> {
 
 pub(super) fn status_text(status: &StatusView) -> String {
     let StatusView { node, name, cluster, cluster_name, role, version, .. } = status;
-    let mut lines: Vec<String> = status.problems.iter().flat_map(problem_lines).collect();
+    let mut lines = vec![status.headline.clone(), status.summary.clone(), String::new()];
+    lines.extend(status.problems.iter().flat_map(problem_lines));
     lines.extend(status.questions.iter().map(|question| {
         let id = question.id;
         let text = question.text.as_str();

@@ -8,7 +8,7 @@ use std::{
 };
 
 use covey_host::JobStream;
-use covey_node::driver::StartError;
+use covey_node::{control::ErrorCode, driver::StartError};
 use covey_store::StoreError;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
@@ -138,6 +138,11 @@ pub(super) fn failure(error: &CliError) -> String {
     while let Some(cause) = source {
         text = format!("{text}: {cause}");
         source = cause.source();
+    }
+    if let CliError::Refused(refusal) = error
+        && matches!(refusal.cause, ErrorCode::DataAtRisk { .. })
+    {
+        text.push_str(" `--force` accepts it.");
     }
     if let CliError::Start(StartError::Store(StoreError::Damaged { path, .. })) = error
         && let Some(folder) = path.parent()

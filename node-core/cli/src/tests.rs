@@ -55,7 +55,7 @@ fn profile_option_overrides_the_data_folder_variable() {
 }
 
 #[test]
-fn status_lists_problems_first() {
+fn status_begins_with_the_headline_and_the_problems() {
     let name = Name::new("web").unwrap();
     let subject = covey_types::alert::Subject::Agent(name.clone());
     let problem = ProblemView::new(ProblemKind::AgentFailed, subject, "web keeps crashing");
@@ -77,6 +77,8 @@ fn status_lists_problems_first() {
         messages_per_s: 0,
         writable: true,
         witness: covey_types::uplink::Witness::Router,
+        headline: "1 agent is not healthy".to_owned(),
+        summary: "1 computer is on.".to_owned(),
         problems: vec![problem.clone().remedy(Remedy::view_logs(&name)), problem.quiet()],
         frozen: None,
         questions: Vec::new(),
@@ -85,7 +87,8 @@ fn status_lists_problems_first() {
     let text = status_text(&status);
 
     let start = "problem   web keeps crashing\n          View logs: covey logs web\nnotice    web";
-    assert!(text.starts_with(start), "{text}");
+    let headline = "1 agent is not healthy\n1 computer is on.\n\n";
+    assert!(text.starts_with(&format!("{headline}{start}")), "{text}");
     assert!(text.contains("in sync   1 of 1 nodes"), "{text}");
     assert!(text.contains("witness   the router"), "{text}");
 }

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use covey_core::{
     message::DiscoveryMethod,
-    node::{AgentView, NodeState},
+    node::{AgentHealth, AgentView, NodeState},
 };
 use covey_node::observe::sentence::Sentence;
 pub(super) use covey_node::observe::sentence::format_time;
@@ -56,6 +56,7 @@ pub(super) fn node_state(state: NodeState) -> &'static str {
 
 pub(super) fn agent_state(agent: &AgentView) -> &'static str {
     match agent.phase {
+        Some(AgentPhase::Running) if agent.health == AgentHealth::Unhealthy => "unhealthy",
         Some(phase) => phase_label(phase),
         None if agent.should_run => "waiting",
         None => "stopped",

@@ -19,6 +19,8 @@ mod crdt;
 mod event_limit;
 mod graceful_leave;
 mod hand_over;
+mod headline;
+mod health;
 mod home;
 mod input;
 mod joining;
@@ -30,6 +32,7 @@ mod queries;
 mod restore;
 mod secrets;
 mod settings;
+mod takeovers;
 mod task_candidates;
 #[cfg(test)]
 mod tests;
@@ -41,6 +44,6 @@ pub use input::Input;
 pub use machine::Node;
 pub use restore::{Machine, Restore, StoredState};
 pub use view::{
-    AgentView, CandidateView, DataView, FailoverTargetView, FreezeView, LinkView, NetworkView,
-    NodeState, NodeView, PeerOpinionView, PlacementView, StatusView,
+    AgentHealth, AgentView, CandidateView, DataView, FailoverTargetView, FreezeView, LinkView,
+    NetworkView, NodeState, NodeView, PeerOpinionView, PlacementView, StatusView, TakeoverView,
 };

@@ -57,6 +57,7 @@ mod hosted_agent;
 mod lineage;
 mod machine;
 mod majority;
+mod moves;
 pub mod placement;
 mod relations;
 mod start_failure;

@@ -34,6 +34,7 @@ mod quarantine;
 mod restore;
 mod route_requests;
 mod supervise;
+mod takeovers;
 #[cfg(test)]
 mod tests;
 mod uplink;

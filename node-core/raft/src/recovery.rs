@@ -46,13 +46,13 @@ pub struct RecoveryPreview {
 #[derive(Debug, thiserror::Error)]
 pub enum RecoveryError {
     /// A majority is reachable, so there is nothing to recover.
-    #[error("a majority of the voters is reachable, so there is nothing to recover")]
+    #[error("a majority of the computers is reachable, so there is nothing to recover")]
     HasQuorum,
     /// Only the node of an admin may force a recovery.
-    #[error("the role of this node does not allow it")]
+    #[error("the role of this computer does not allow it")]
     Forbidden,
     /// This node was never admitted to the Raft group.
-    #[error("this node has no data of the Raft group")]
+    #[error("this computer has no cluster data")]
     Outside,
     /// Another member has a longer log. A recovery on that member loses fewer changes.
     #[error("{node:?} has a longer log")]

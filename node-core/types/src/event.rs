@@ -269,6 +269,9 @@ pub enum EventKind {
     DataDiscarded { name: Name, snapshot: SnapshotId },
     /// A user let an agent continue without the later data that the absent `node` may have.
     DataLossAccepted { name: Name, node: NodeId },
+    /// An agent that ran on `from` runs on the reporting node, `to`. `downtime_ms` is the time in
+    /// which it ran on neither; `None` if the reporting node could not measure that time.
+    AgentMoved { name: Name, from: NodeId, to: NodeId, cause: MoveCause, downtime_ms: Option<u64> },
     /// Event with a kind or fields that this version does not know, or with repeats. New variants
     /// go before this one.
     #[serde(skip)]
@@ -367,6 +370,36 @@ pub enum PlacementReason {
     Requested,
     /// An agent of the same supervision group, or a dependency, exited.
     Relation,
+}
+
+/// Reason why an agent left its node, as far as the next node knows it.
+///
+/// New causes go to the end, because messages identify a cause by its position.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum MoveCause {
+    /// The node fell silent or its process ended, and the next node saw that.
+    Lost,
+    /// The node does not answer, and the next node has no evidence of its failure.
+    Unreachable,
+    /// The computer went to sleep.
+    Sleep,
+    /// The node stopped gracefully.
+    Shutdown,
+    /// The computer is portable, and left its home networks.
+    LeftHome,
+    /// The node left the cluster, or was removed.
+    LeftCluster,
+    /// A user drained the node.
+    Drain,
+    /// A user moved the agent.
+    Requested,
+    /// A rebalance plan, or the arrival of a node, spread the agents.
+    Rebalance,
+    /// The node that the agent belongs on is back.
+    Return,
+    /// Placement chose a different node, for a reason that the next node does not know.
+    Placement,
 }
 
 /// Phase of a rebalance plan.

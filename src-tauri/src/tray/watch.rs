@@ -26,12 +26,8 @@ const MAX_OFFERS: usize = 3;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 pub(crate) struct Status {
-    name: String,
-    cluster_name: String,
-    /// Members that are alive, this node included.
-    pub(crate) nodes_alive: u32,
-    /// All members.
-    pub(crate) nodes_known: u32,
+    /// State of the cluster in one line, as on the page Home.
+    pub(crate) headline: String,
     problems: Vec<Problem>,
     /// Freeze of placement, if any.
     frozen: Option<Value>,
@@ -119,8 +115,7 @@ impl Status {
 
     /// Tooltip of the icon.
     pub(crate) fn tooltip(&self) -> String {
-        let Self { name, cluster_name, nodes_alive, nodes_known, .. } = self;
-        format!("Covey: {name} in {cluster_name}, {nodes_alive} of {nodes_known} computers")
+        format!("Covey: {}", self.headline)
     }
 
     /// Adds a nearby node, if it offers this one the membership.
@@ -216,9 +211,9 @@ impl Status {
 
     /// Returns a status with `problems` nodes down.
     #[cfg(test)]
-    pub(crate) fn example(nodes_alive: u32, nodes_known: u32, problems: usize) -> Self {
+    pub(crate) fn example(problems: usize) -> Self {
         let problem = Problem { kind: "node_down".to_owned(), ..Problem::default() };
-        Self { nodes_alive, nodes_known, problems: vec![problem; problems], ..Self::default() }
+        Self { problems: vec![problem; problems], ..Self::default() }
     }
 
     /// Returns the status with frozen placement.
@@ -323,7 +318,7 @@ mod tests {
 
     #[test]
     fn join_request_is_notified_once() {
-        let before = Status { requests: vec![request("a")], ..Status::example(1, 1, 0) };
+        let before = Status { requests: vec![request("a")], ..Status::example(0) };
         let after = Status { requests: vec![request("a"), request("b")], ..before.clone() };
 
         assert_eq!(after.notifications_since(Some(&before)).len(), 1);
@@ -333,7 +328,7 @@ mod tests {
 
     #[test]
     fn join_offer_is_notified_once_and_also_at_start() {
-        let mut status = Status::example(1, 1, 0);
+        let mut status = Status::example(0);
         status.add_offer(&json!({"node": "0a", "name": "heron", "offers": true}));
         status.add_offer(&json!({"node": "0b", "name": "wren", "offers": false}));
 
@@ -356,7 +351,7 @@ mod tests {
     #[test]
     fn question_is_notified_once_and_also_at_start() {
         let question = |id| Question { id, text: "Deploy?".to_owned(), agent: None };
-        let before = Status { questions: vec![question(1)], ..Status::example(1, 1, 0) };
+        let before = Status { questions: vec![question(1)], ..Status::example(0) };
         let after = Status { questions: vec![question(1), question(2)], ..before.clone() };
 
         assert_eq!(
@@ -429,7 +424,7 @@ mod tests {
     #[test]
     fn status_is_parsed_from_a_topic_row() {
         let row = json!({
-            "name": "wren", "cluster_name": "home", "nodes_alive": 1, "nodes_known": 2,
+            "name": "wren", "headline": "1 problem is open",
             "problems": [
                 {"kind": "one_admin", "severity": "notice"},
                 {"kind": "node_down", "severity": "critical", "since": 1},
@@ -439,6 +434,6 @@ mod tests {
         let status: Status = serde_json::from_value(row).unwrap();
 
         assert_eq!(status.open_issues(), 1);
-        assert_eq!(status.tooltip(), "Covey: wren in home, 1 of 2 computers");
+        assert_eq!(status.tooltip(), "Covey: 1 problem is open");
     }
 }

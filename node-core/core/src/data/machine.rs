@@ -297,7 +297,13 @@ impl DataService {
     /// changes that a takeover may lose.
     #[must_use]
     pub fn only_on(&self, node: NodeId, view: LocalView<'_>) -> Vec<Name> {
-        self.names().filter(|name| is_only_on(&Lineage::of(name, view), node)).cloned().collect()
+        self.names().filter(|name| Self::is_only_on(name, node, view)).cloned().collect()
+    }
+
+    /// Returns `true` if [`Self::only_on`] lists the agent.
+    #[must_use]
+    pub fn is_only_on(name: &Name, node: NodeId, view: LocalView<'_>) -> bool {
+        is_only_on(&Lineage::of(name, view), node)
     }
 }
 

@@ -142,7 +142,7 @@ pub enum Refusal {
     #[error("the request expired without an answer")]
     Expired,
     /// Nonce that differs from the commitment.
-    #[error("the other node changed its nonce")]
+    #[error("the other computer changed its nonce")]
     BadReveal,
     /// Unknown, used or expired secret.
     #[error("the invite or join key is invalid")]
@@ -151,13 +151,13 @@ pub enum Refusal {
     #[error("the certificate is invalid in this cluster")]
     BadCertificate,
     /// Node that was removed from this cluster.
-    #[error("the node was removed from this cluster")]
+    #[error("the computer was removed from this cluster")]
     Revoked,
     /// Too many open requests, or a request too soon after a refusal.
     #[error("too many requests; try again later")]
     Busy,
     /// Host that may not admit members: no admin, or its certificate chain is full or invalid.
-    #[error("this node cannot admit members")]
+    #[error("this computer cannot admit members")]
     CannotAdmit,
     /// Unknown request.
     #[error("there is no such request")]
@@ -166,11 +166,11 @@ pub enum Refusal {
     #[error("the versions are incompatible")]
     Version,
     /// Joiner in a cluster with further members, which it must leave first.
-    #[error("this node is in a cluster with other members")]
+    #[error("this computer is in a cluster with other members")]
     Member,
     /// The host belongs to a different cluster than the joiner's user chose. The joiner ends the
     /// request itself.
-    #[error("the other node is not in the chosen cluster")]
+    #[error("the other computer is not in the chosen cluster")]
     ClusterChanged,
 }
 

@@ -2,6 +2,7 @@
 
 use covey_types::{
     agent::AgentState,
+    event::MoveCause,
     ids::{Epoch, Name},
 };
 use serde::{Deserialize, Serialize};
@@ -23,6 +24,9 @@ pub enum MigrationMessage {
         /// Epoch of the instance at the source.
         epoch: Epoch,
         generation: u64,
+        /// Reason of the move; `None` from a version that states none.
+        #[serde(default)]
+        cause: Option<MoveCause>,
     },
     /// Accepts an offer: the second instance is starting.
     Accept { id: TransferId },

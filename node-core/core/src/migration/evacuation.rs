@@ -7,7 +7,7 @@ use std::{
 
 use covey_types::{
     agent::AgentPhase,
-    event::EventKind,
+    event::{EventKind, MoveCause},
     ids::{Name, NodeId},
     time::{Instant, Now, Wall},
 };
@@ -33,6 +33,18 @@ pub(super) enum EvacuationDeadline {
     Leave(Instant),
     /// Hand-over by a node that keeps running; no agent is stopped at the deadline.
     HandOver(HandOverReason, Instant),
+}
+
+impl EvacuationDeadline {
+    /// Returns the cause of the moves that end by this deadline.
+    pub(super) fn cause(self) -> MoveCause {
+        match self {
+            Self::Drain(_) => MoveCause::Drain,
+            Self::Leave(_) => MoveCause::Shutdown,
+            Self::HandOver(HandOverReason::Sleep, _) => MoveCause::Sleep,
+            Self::HandOver(HandOverReason::Departure, _) => MoveCause::LeftCluster,
+        }
+    }
 }
 
 /// Reason for the hand-over of a node's agents.
@@ -185,7 +197,7 @@ impl Evacuation {
         let candidates: Vec<_> =
             context.candidates().into_iter().filter(|candidate| candidate.node != me).collect();
         for (name, phase) in local_agents {
-            let moving_count = outgoing.count(HandOffCause::Evacuated) + self.stopping.len();
+            let moving_count = outgoing.evacuation_count() + self.stopping.len();
             if moving_count >= Self::MAX_CONCURRENT
                 && !is_late
                 && matches!(self.until, EvacuationDeadline::Drain(_))
@@ -250,10 +262,11 @@ impl Evacuation {
             out.internal_event(InternalEvent::AgentReleased(name.clone()));
         } else if let Some(to) = to.filter(|_| supports_hand_off) {
             if phase == AgentPhase::Running && outgoing.len() < Self::MAX_CONCURRENT {
-                outgoing.begin(now, name, to, HandOffCause::Evacuated, view, out);
+                let cause = HandOffCause::Evacuated(self.until.cause());
+                outgoing.begin(now, name, to, cause, view, out);
             }
         } else {
-            self.schedule_retry(now, name.clone(), "no eligible node".to_owned());
+            self.schedule_retry(now, name.clone(), "no eligible computer".to_owned());
         }
     }
 }

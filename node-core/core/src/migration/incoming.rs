@@ -6,7 +6,9 @@ use std::{
 };
 
 use covey_types::{
+    DurationExt as _,
     agent::AgentState,
+    event::{EventKind, MoveCause},
     ids::{Epoch, Name, NodeId},
     time::{Instant, Now},
 };
@@ -31,6 +33,7 @@ pub(super) struct HandOffOffer {
     /// Epoch of the instance at the source.
     pub(super) epoch: Epoch,
     pub(super) generation: u64,
+    pub(super) cause: MoveCause,
 }
 
 /// Incoming hand-off of an agent.
@@ -43,6 +46,9 @@ struct IncomingHandOff {
     generation: u64,
     /// `false` for a service, which runs without a state.
     restores_state: bool,
+    cause: MoveCause,
+    /// Time at which this node asked for the state, upon which the source suspends the agent.
+    ready_at: Option<Instant>,
     stage: IncomingStage,
     /// Time of the last message from the source.
     last_message: Instant,
@@ -101,10 +107,10 @@ impl IncomingHandOffs {
     ) -> Option<String> {
         let view = context.view;
         let Some(desired) = desired_state(view.gossip, name) else {
-            return Some("the node does not know the agent yet".to_owned());
+            return Some("the computer does not know the agent yet".to_owned());
         };
         if is_closed {
-            return Some("the node is stopping".to_owned());
+            return Some("the computer accepts no agents".to_owned());
         }
         let intent = &desired.intent;
         let is_movable = desired.spec.hands_over_state() || desired.spec.may_overlap();
@@ -112,11 +118,11 @@ impl IncomingHandOffs {
             return Some("a newer request replaced the move".to_owned());
         }
         if self.hand_offs.len() >= Self::CAPACITY {
-            return Some("too many agents are moving to the node".to_owned());
+            return Some("too many agents are moving to the computer".to_owned());
         }
         let is_arriving = self.hand_offs.values().any(|incoming| incoming.name == *name);
         if is_arriving || status_of(view.gossip, self.me, name).is_some() {
-            return Some("the node already runs the agent".to_owned());
+            return Some("the computer already runs the agent".to_owned());
         }
         let candidates = context.candidates();
         let own_candidate = candidates.iter().find(|candidate| candidate.node == self.me)?;
@@ -134,7 +140,7 @@ impl IncomingHandOffs {
         context: MigrationContext<'_>,
         out: &mut Outbox,
     ) {
-        let HandOffOffer { id, name, epoch, generation } = offer;
+        let HandOffOffer { id, name, epoch, generation, cause } = offer;
         let now = context.view.now;
         if self.hand_offs.contains_key(&(from, id)) || self.ended(from, id).is_some() {
             return self.on_ask(now, from, id, out);
@@ -151,6 +157,8 @@ impl IncomingHandOffs {
             name,
             epoch,
             generation,
+            cause,
+            ready_at: None,
             stage: IncomingStage::Warming,
             last_message: now.at,
         };
@@ -175,7 +183,7 @@ impl IncomingHandOffs {
         }
         let response = self.ended(from, id).cloned().unwrap_or_else(|| MigrationMessage::Failed {
             id,
-            reason: "the node restarted and has no record of this transfer".to_owned(),
+            reason: "Covey restarted there and has no record of this transfer".to_owned(),
         });
         send(from, response, out);
     }
@@ -225,24 +233,35 @@ impl IncomingHandOffs {
     }
 
     /// Notifies the source that the host has started the instance, which now waits for its state.
-    pub(super) fn on_ready(&mut self, name: &Name, epoch: Epoch, out: &mut Outbox) {
+    pub(super) fn on_ready(&mut self, now: Now, name: &Name, epoch: Epoch, out: &mut Outbox) {
         if let Some(((from, id), incoming)) = self.find(name, epoch)
             && matches!(incoming.stage, IncomingStage::Warming)
         {
+            incoming.ready_at = Some(now.at);
             incoming.stage = IncomingStage::Warm(IncomingTransfer::default());
             send(from, MigrationMessage::Ready { id }, out);
         }
     }
 
-    /// Completes the hand-off of an instance that runs now.
+    /// Completes the hand-off of an instance that runs now, and records the move.
     pub(super) fn on_instance_running(
         &mut self,
+        now: Now,
         name: &Name,
         epoch: Epoch,
         version: Option<RecordVersion>,
         out: &mut Outbox,
     ) {
-        if let (Some(((from, id), _)), Some(version)) = (self.find(name, epoch), version) {
+        let to = self.me;
+        if let (Some(((from, id), incoming)), Some(version)) = (self.find(name, epoch), version) {
+            // A service without a state runs at the source until this instance does.
+            let downtime_ms = if incoming.restores_state {
+                incoming.ready_at.map(|at| now.at.since(at).saturating_millis())
+            } else {
+                Some(0)
+            };
+            let cause = incoming.cause;
+            out.event(EventKind::AgentMoved { name: name.clone(), from, to, cause, downtime_ms });
             self.hand_offs.remove(&(from, id));
             self.end((from, id), MigrationMessage::Done { id, version }, out);
         }
@@ -263,12 +282,16 @@ impl IncomingHandOffs {
 
     /// Ends the incomplete hand-offs from a node that is down.
     pub(super) fn on_node_down(&mut self, node: NodeId, out: &mut Outbox) {
-        self.discard_where(|incoming| incoming.from == node, "the source node went offline", out);
+        self.discard_where(
+            |incoming| incoming.from == node,
+            "the source computer went offline",
+            out,
+        );
     }
 
     /// Ends all incomplete hand-offs, because this node is draining or leaving.
     pub(super) fn close(&mut self, out: &mut Outbox) {
-        self.discard_where(|_| true, "the node is stopping", out);
+        self.discard_where(|_| true, "the computer accepts no agents", out);
     }
 
     /// Ends incomplete hand-offs whose source is silent.

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use covey_types::{
     agent::{AgentPhase, AgentState},
-    event::EventKind,
+    event::{EventKind, MoveCause},
     ids::{Epoch, Name, NodeId, Ticket},
     time::{Instant, Now},
 };
@@ -137,7 +137,7 @@ impl Migration {
             }
             InternalEvent::AgentRunning(spec, epoch) => {
                 let version = view.gossip.agent_records_version(self.me);
-                self.incoming.on_instance_running(&spec.name, *epoch, version, out);
+                self.incoming.on_instance_running(now, &spec.name, *epoch, version, out);
             }
             InternalEvent::ArrivalFailed(name, epoch, reason) => {
                 self.incoming.on_failed(name, *epoch, reason, out);
@@ -329,8 +329,9 @@ impl Migration {
             return;
         }
         match message {
-            MigrationMessage::Offer { id, name, epoch, generation } => {
-                let offer = super::incoming::HandOffOffer { id, name, epoch, generation };
+            MigrationMessage::Offer { id, name, epoch, generation, cause } => {
+                let cause = cause.unwrap_or(MoveCause::Placement);
+                let offer = super::incoming::HandOffOffer { id, name, epoch, generation, cause };
                 self.incoming.on_offer(from, offer, self.is_closed(), context, out);
             }
             MigrationMessage::Chunk { id, at, total, bytes } => {
@@ -372,8 +373,8 @@ impl Migration {
     }
 
     /// Handles the report of the host that an arriving instance is ready for its state.
-    pub fn on_ready(&mut self, name: &Name, epoch: Epoch, out: &mut Outbox) {
-        self.incoming.on_ready(name, epoch, out);
+    pub fn on_ready(&mut self, now: Now, name: &Name, epoch: Epoch, out: &mut Outbox) {
+        self.incoming.on_ready(now, name, epoch, out);
     }
 
     /// Handles the state of a suspended agent, or the failure to suspend it.
@@ -464,13 +465,19 @@ impl Migration {
         }
         for ended in self.outgoing.take_ended() {
             match (ended.cause, ended.failure.clone()) {
-                (HandOffCause::Evacuated, _) => {
+                (HandOffCause::Evacuated(_), _) => {
                     if let Some(evacuation) = &mut self.evacuation {
                         evacuation.on_ended(now, ended);
                     }
                 }
                 (HandOffCause::Planned, Some(reason)) => self.planned.on_failed(ended.name, reason),
-                (HandOffCause::Planned | HandOffCause::Requested | HandOffCause::Joined, _) => {}
+                (
+                    HandOffCause::Planned
+                    | HandOffCause::Requested
+                    | HandOffCause::Joined
+                    | HandOffCause::Returned,
+                    _,
+                ) => {}
             }
         }
         self.start_requested_moves(now, view, out);
@@ -512,7 +519,7 @@ impl Migration {
             let is_local = status_of(view.gossip, self.me, &name).is_some();
             if is_local && !self.outgoing.begin(now, &name, to, HandOffCause::Requested, view, out)
             {
-                let reason = "the other node is offline".to_owned();
+                let reason = "the other computer is offline".to_owned();
                 out.event(EventKind::HandOverFailed { name, to, reason });
             }
         }
@@ -528,7 +535,9 @@ impl Migration {
             evacuation.map(Evacuation::until),
             Some(EvacuationDeadline::HandOver(HandOverReason::Departure, _))
         );
-        let status = MigrationStatus { leaving, drained, plan: self.planned.progress(), departing };
+        let cause = evacuation.map(Evacuation::until).map(EvacuationDeadline::cause);
+        let status =
+            MigrationStatus { leaving, drained, plan: self.planned.progress(), departing, cause };
         if status != self.published {
             self.published = status.clone();
             let value = (status != MigrationStatus::default())

@@ -7,7 +7,7 @@ use std::{
 
 use covey_types::{
     agent::{AgentPhase, AgentState},
-    event::EventKind,
+    event::{EventKind, MoveCause},
     ids::{Epoch, Name, NodeId},
     time::{Instant, Now},
 };
@@ -25,12 +25,30 @@ use crate::{
 pub(super) enum HandOffCause {
     /// Requested by a user.
     Requested,
-    /// The node is draining or leaving.
-    Evacuated,
-    /// Placement prefers a node that joined or returned.
+    /// The node gives up all its agents, for this reason.
+    Evacuated(MoveCause),
+    /// Placement prefers a node that joined.
     Joined,
+    /// The agent belongs on a node that returned.
+    Returned,
     /// Part of the rebalance plan.
     Planned,
+}
+
+impl HandOffCause {
+    /// Returns the cause that the target records.
+    fn for_target(self) -> MoveCause {
+        match self {
+            Self::Requested => MoveCause::Requested,
+            Self::Evacuated(cause) => cause,
+            Self::Joined | Self::Planned => MoveCause::Rebalance,
+            Self::Returned => MoveCause::Return,
+        }
+    }
+
+    fn is_evacuation(self) -> bool {
+        matches!(self, Self::Evacuated(_))
+    }
 }
 
 /// Outgoing hand-off of an agent.
@@ -126,6 +144,11 @@ impl OutgoingHandOffs {
         self.hand_offs.values().filter(|outgoing| outgoing.cause == cause).count()
     }
 
+    /// Returns the number of hand-offs of an evacuation.
+    pub(super) fn evacuation_count(&self) -> usize {
+        self.hand_offs.values().filter(|outgoing| outgoing.cause.is_evacuation()).count()
+    }
+
     /// Returns `true` if the target may have the whole state, and may therefore run the agent. From
     /// then on only the target can declare the hand-off failed (V1).
     pub(super) fn may_run_at_target(&self, name: &Name) -> bool {
@@ -159,7 +182,7 @@ impl OutgoingHandOffs {
         }
         if let Some(reason) = snapshot_failure(self.me, name, view) {
             // An evacuation repeats the attempt, and reports the reason with its progress.
-            if cause != HandOffCause::Evacuated {
+            if !cause.is_evacuation() {
                 out.event(EventKind::HandOverFailed {
                     name: name.clone(),
                     to,
@@ -192,6 +215,7 @@ impl OutgoingHandOffs {
             name: name.clone(),
             epoch,
             generation: status.generation,
+            cause: Some(cause.for_target()),
         };
         send(to, offer, out);
         debug_assert!(!self.hand_offs.contains_key(name), "V1: {name} has two hand-offs");
@@ -420,7 +444,7 @@ impl OutgoingHandOffs {
             if self.may_run_at_target(&name) && has_newer_snapshot(&name, epoch) {
                 self.complete(now, &name, None, out);
             } else {
-                self.fail(&name, "the other node went offline".to_owned(), out);
+                self.fail(&name, "the other computer went offline".to_owned(), out);
             }
         }
     }
@@ -431,7 +455,7 @@ impl OutgoingHandOffs {
         for (name, outgoing) in &mut self.hand_offs {
             let until = match outgoing.stage {
                 OutgoingStage::Preparing(until) => {
-                    Some((until, "the other node did not prepare the agent in time"))
+                    Some((until, "the other computer did not prepare the agent in time"))
                 }
                 OutgoingStage::Suspending(until) => {
                     Some((until, "the agent did not finish its calls in time"))
@@ -534,8 +558,13 @@ fn request_status(
         OutgoingStage::Preparing(_) => status_of(view.gossip, me, name),
         OutgoingStage::Suspending(_) | OutgoingStage::Sending(_) => None,
     };
-    let request = offered_status.map_or(MigrationMessage::Ask { id }, |status| {
-        MigrationMessage::Offer { id, name: name.clone(), epoch, generation: status.generation }
-    });
+    let request =
+        offered_status.map_or(MigrationMessage::Ask { id }, |status| MigrationMessage::Offer {
+            id,
+            name: name.clone(),
+            epoch,
+            generation: status.generation,
+            cause: Some(outgoing.cause.for_target()),
+        });
     send(to, request, out);
 }

@@ -195,7 +195,7 @@ impl PlannedMoves {
                     out,
                 );
                 has_begun.then_some(()).ok_or_else(|| {
-                    "the agent does not run here, or the other node is offline".to_owned()
+                    "the agent does not run here, or the other computer is offline".to_owned()
                 })
             } else {
                 self.restart(now, &planned_move.name, planned_move.to, context, out)

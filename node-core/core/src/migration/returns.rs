@@ -99,11 +99,12 @@ impl Returns {
                 local_agents.filter(|name| is_displaced(name, node, &returned, view));
             self.waiting.extend(displaced_agents.map(|name| (name.clone(), node)));
         }
-        if self.waiting.is_empty() || outgoing.count(HandOffCause::Joined) >= Self::MAX_CONCURRENT {
+        if self.waiting.is_empty() || outgoing.count(HandOffCause::Returned) >= Self::MAX_CONCURRENT
+        {
             return;
         }
         let candidates = context.candidates();
-        while outgoing.count(HandOffCause::Joined) < Self::MAX_CONCURRENT
+        while outgoing.count(HandOffCause::Returned) < Self::MAX_CONCURRENT
             && let Some((name, to)) = self.waiting.pop_front()
         {
             let status = status_of(view.gossip, me, &name);
@@ -113,7 +114,7 @@ impl Returns {
                 continue;
             }
             if moves_by_hand_off(&name, me, to, view) {
-                outgoing.begin(now, &name, to, HandOffCause::Joined, view, out);
+                outgoing.begin(now, &name, to, HandOffCause::Returned, view, out);
             } else {
                 // The agent has no hand-off and is stopped. Placement then starts it on `to`,
                 // because it makes the same choice as above.

@@ -200,10 +200,10 @@ impl Node {
             Input::AgentStarted { name, epoch } => {
                 self.supervision.on_host(now, &name, epoch, HostReport::Started, &mut self.out);
                 // An instance that needs no state is ready for its hand-off once it has started.
-                self.migration.on_ready(&name, epoch, &mut self.out);
+                self.migration.on_ready(now, &name, epoch, &mut self.out);
             }
             Input::AgentWarm { name, epoch } => {
-                self.migration.on_ready(&name, epoch, &mut self.out);
+                self.migration.on_ready(now, &name, epoch, &mut self.out);
             }
             Input::AgentSuspended { name, epoch, result } => {
                 self.migration.on_suspended(now, &name, epoch, result, &mut self.out);

@@ -29,7 +29,7 @@ impl Node {
         // Reports the write error until the shell, a moment later, reports the fault of the disk
         // with its path.
         if let Some(reason) = self.read_only.as_ref().filter(|_| self.disk == DiskState::Healthy) {
-            let text = format!("This node cannot write to its disk: {reason}");
+            let text = format!("This computer cannot write to its disk: {reason}");
             let problem = ProblemView::new(ProblemKind::DiskFailing, Subject::Node(self.me), text);
             problems.push(problem.remedy(Remedy::view_node(self.me, "this computer")));
         }
@@ -58,14 +58,10 @@ impl Node {
         }
         let Voters { have, need } =
             Some(self.supervision.voters()).filter(|voters| voters.is_lost())?;
-        let text = match have {
-            0 => "No majority: no voter is reachable".to_owned(),
-            _ => format!("No majority: {have} of {need} needed voters reachable"),
-        };
+        let text = format!("No majority: {have} of {need} needed computers reachable");
         let problem =
             ProblemView::new(ProblemKind::NoQuorum, Subject::Cluster(self.cluster()), text).detail(
-                "Locks, settings and tasks are refused. Start the lost computers, or recover \
-                 without them.",
+                "Jobs, schedules, sessions and settings wait until the lost computers are back.",
             );
         Some(problem.remedy(Remedy::view_recovery()))
     }
@@ -85,12 +81,14 @@ impl Node {
             problems.push(ProblemView { alerted: Some(since), ..problem });
         } else {
             problems.extend(down_nodes.map(|node| {
+                let fate = self.fate_of_agents(node.id, nodes);
+                let detail = format!("{fate} Check its power and network, or start Covey there.");
                 member_problem(
                     ProblemKind::NodeDown,
                     node,
                     format!("No connection to {}", node.name),
                 )
-                .detail("Start Covey there, or check its power and network.")
+                .detail(detail.trim_start())
                 .since(node.since)
             }));
         }
@@ -104,7 +102,7 @@ impl Node {
         if nodes.len() > 1 && self.admin_count() == 1 {
             let cluster = Subject::Cluster(self.cluster());
             let problem = ProblemView::new(ProblemKind::OneAdmin, cluster, "Only one admin")
-                .detail("Without it, no computer can join. Give another member the role Admin.");
+                .detail("Without it, no computer can join. Give another computer the role Admin.");
             problems.push(problem.remedy(Remedy::change_roles()));
         }
         problems
@@ -159,7 +157,7 @@ fn remote_disk_problem(node: &NodeView) -> Option<ProblemView> {
     let see_its_status = "The status of that computer has the cause and the remedy.";
     let (fault, detail) = match node.disk {
         DiskState::Healthy => return None,
-        DiskState::Filling => ("Restoring a damaged store", "Other nodes send the data."),
+        DiskState::Filling => ("Restoring a damaged store", "Other computers send the data."),
         DiskState::Full => ("Disk full", "Free some space there. Until then it rejects changes."),
         DiskState::ReadOnly => {
             ("Read-only disk", "Remount the disk as writable. Until then it rejects changes.")

@@ -159,6 +159,7 @@ impl Node {
             .collect();
         let converged_count =
             present_nodes.iter().filter(|node| node.this || self.gossip.is_equal(node.id)).count();
+        let problems = self.problems_with(&nodes);
         StatusView {
             node: self.me,
             name: self.profile.name.clone(),
@@ -177,7 +178,9 @@ impl Node {
             messages_per_s: present_nodes.iter().map(|node| node.messages_per_s).sum(),
             writable: self.read_only.is_none(),
             witness: self.membership.witness(),
-            problems: self.problems_with(&nodes),
+            headline: self.headline(&agents, &problems),
+            summary: self.status_summary(&nodes, &agents, &problems),
+            problems,
             frozen: freeze_of(&self.gossip).map(|(stamp, _)| FreezeView {
                 by: stamp.node,
                 since: stamp.wall.min(self.now.wall),
@@ -351,6 +354,8 @@ impl Node {
             inputs.waiting_reasons(desired, self.supervision.may_place(self.local_view()));
         let failure = if holder.is_none() { inputs.failure(desired) } else { None };
         let failed_at = failure.as_ref().map(|(at, _)| *at);
+        let failed_exit = failure.as_ref().map(|(_, exit)| exit);
+        let (health, health_note) = self.health(desired, inputs, &waiting_reasons, failed_exit);
         AgentView {
             id: name.clone(),
             runtime: without_contents(&spec.runtime),
@@ -359,6 +364,9 @@ impl Node {
             restart: spec.restart,
             stop_ms: spec.stop_grace().saturating_millis(),
             should_run: intent.run,
+            health,
+            health_note,
+            takeover: None,
             phase: status.map(|status| status.phase).or(failed_at.map(|_| AgentPhase::Failed)),
             since: status.map(|status| status.since).or(failed_at),
             node: holder.map(|(node, _)| node),

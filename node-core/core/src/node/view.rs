@@ -44,6 +44,10 @@ pub struct StatusView {
     /// Means by which this node distinguishes the loss of a member from the loss of its own
     /// network.
     pub witness: Witness,
+    /// State of the cluster in one line, which every client shows unchanged.
+    pub headline: String,
+    /// State of the computers and of the data, in whole sentences.
+    pub summary: String,
     /// Open problems and notices, most severe first.
     pub problems: Vec<ProblemView>,
     /// Freeze of placement: agents stay on their nodes; `None` if placement is not frozen.
@@ -205,6 +209,17 @@ pub struct AgentView {
     pub stop_ms: u64,
     /// `true` if the agent should run.
     pub should_run: bool,
+    /// Health, which also takes recent exits into account, unlike the phase.
+    pub health: AgentHealth,
+    /// Reason for the health in a few words, such as `crashed 14 times`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub health_note: Option<String>,
+    /// Node that would take over after the loss of the hosting node; `None` without a definite
+    /// one. The views of a running node add it from [`Node::takeovers`](super::Node::takeovers).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub takeover: Option<TakeoverView>,
     /// Phase on the hosting node; `None` if no live node hosts the agent.
     pub phase: Option<AgentPhase>,
     /// Start of the phase.
@@ -237,6 +252,32 @@ pub struct AgentView {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[ts(optional, as = "Option<Vec<String>>")]
     pub depends_on: Vec<Name>,
+}
+
+/// Health of an agent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum AgentHealth {
+    /// Runs on a node that answers.
+    Healthy,
+    /// Starts or restarts, and has not crashed repeatedly.
+    Starting,
+    /// Keeps crashing, fails its health check, or cannot start; a problem names the cause.
+    Unhealthy,
+    /// Should run, but no node that answers hosts it.
+    Waiting,
+    /// Stopped by a user, or finished.
+    Stopped,
+}
+
+/// Node on which an agent would continue.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct TakeoverView {
+    pub node: NodeId,
+    /// Time of the newest snapshot of the agent's data on that node; `None` without one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub snapshot_at: Option<Wall>,
 }
 
 /// Newest snapshot of an agent's data folder.

@@ -2,6 +2,7 @@
 
 use covey_types::{
     ids::{Name, NodeId},
+    secret::SecretName,
     time::Wall,
 };
 use serde::{Deserialize, Serialize};
@@ -41,6 +42,9 @@ pub enum RemedyAction {
     /// Cancels tasks.
     #[serde(rename = "task.cancel")]
     CancelTasks { tasks: Vec<u64> },
+    /// Quarantines the damaged store of the Raft group.
+    #[serde(rename = "coordination.quarantine")]
+    QuarantineGroup {},
 }
 
 impl Remedy {
@@ -74,7 +78,11 @@ impl Remedy {
     /// Quarantines the damaged store of the Raft group.
     #[must_use]
     pub fn quarantine_raft_store() -> Self {
-        Self::command("Continue without it", "coordination quarantine --yes")
+        let line = "coordination quarantine --yes";
+        let remedy = Self::button("Continue without it", line, RemedyAction::QuarantineGroup {});
+        let warning = "Settings, schedules, jobs, locks and credits start empty. The damaged files \
+                       are kept.";
+        Self { warning: Some(warning.to_owned()), ..remedy }
     }
 
     /// Runs the doctor.
@@ -86,13 +94,13 @@ impl Remedy {
     /// Shows the Raft group.
     #[must_use]
     pub fn view_consensus() -> Self {
-        Self::open("View consensus", "coordination", "settings?tab=developer")
+        Self::open("View details", "coordination", "settings?tab=developer")
     }
 
     /// Shows the effects of a forced recovery.
     #[must_use]
     pub fn view_recovery() -> Self {
-        Self::open("View recovery", "coordination recovery", "settings?tab=developer")
+        Self::open("Recovery options", "coordination recovery", "settings?tab=developer")
     }
 
     /// Leads to the roles of the members.
@@ -122,7 +130,14 @@ impl Remedy {
     /// Explains the placement of an agent.
     #[must_use]
     pub fn view_placement(agent: &Name) -> Self {
-        Self::open("View placement", &format!("agent why {agent}"), &format!("agents/{agent}"))
+        Self::open("View agent", &format!("agent why {agent}"), &format!("agents/{agent}"))
+    }
+
+    /// Opens the form that sets a secret.
+    #[must_use]
+    pub fn set_secret(secret: &SecretName) -> Self {
+        let place = format!("settings?tab=secrets&secret={secret}");
+        Self::open("Set secret", &format!("secret set {secret}"), &place)
     }
 
     /// Restarts an agent.
@@ -181,7 +196,11 @@ impl Remedy {
     /// Shows the runs of a schedule.
     #[must_use]
     pub fn view_runs(schedule: &Name) -> Self {
-        Self::open("View runs", &format!("schedule show {schedule}"), "load?tab=tasks")
+        Self::open(
+            "View runs",
+            &format!("schedule show {schedule}"),
+            &format!("jobs?schedule={schedule}"),
+        )
     }
 
     /// Starts a run of a schedule.

@@ -109,15 +109,17 @@ impl ProblemView {
 pub fn rule_title(rule: AlertRule) -> String {
     let title = match &rule {
         AlertRule::NodeLost => "Offline",
-        AlertRule::NoQuorum => "No majority of voters",
+        AlertRule::NoQuorum => "No majority of computers",
         AlertRule::Cpu => "High CPU",
         AlertRule::Memory => "High memory",
         AlertRule::Disk => "Disk almost full",
         AlertRule::Errors => "Failing calls",
         AlertRule::Restarts => "Crashes",
-        AlertRule::Mailbox => "Mailbox almost full",
+        AlertRule::Mailbox => "Messages pile up",
         AlertRule::ClockSkew => "Clock out of sync",
         AlertRule::Own(name) => name.as_str(),
+        AlertRule::Problem(ProblemKind::NoLeader) => "Computers cannot agree",
+        AlertRule::Problem(ProblemKind::AgentUnplaced) => "Agent cannot start",
         AlertRule::Problem(kind) => {
             let (initial, rest) = kind.name().split_at(1);
             return format!("{}{}", initial.to_uppercase(), rest.replace('_', " "));

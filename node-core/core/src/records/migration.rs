@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::{
     agent::AgentState,
-    event::PlanPhase,
+    event::{MoveCause, PlanPhase},
     ids::{Epoch, Name, NodeId},
     time::Wall,
 };
@@ -42,6 +42,9 @@ pub struct MigrationStatus {
     pub plan: Option<(u64, Vec<MigrationFailure>)>,
     /// `true` if the node is about to leave its cluster, so that no agent waits for its return.
     pub departing: bool,
+    /// Reason why the node gives up its agents; `None` while it keeps them.
+    #[serde(default)]
+    pub cause: Option<MoveCause>,
 }
 
 /// Progress of a drain.

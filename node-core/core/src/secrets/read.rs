@@ -31,7 +31,7 @@ pub struct SecretView {
 
 /// Secret that this node cannot read: no user set it, or its key has not arrived.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the secret {0} is not known to this node: set it with `covey secret set {0}`")]
+#[error("the secret {0} is not set, or has not reached this computer")]
 pub struct MissingSecret(pub SecretName);
 
 /// Returns all secrets, ordered by name.

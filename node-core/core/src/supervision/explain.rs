@@ -1,7 +1,7 @@
 //! Explanations of placements, and fail-over targets.
 
 use covey_types::{
-    agent::AgentPhase,
+    agent::{AgentPhase, PartitionClass},
     ids::{Name, NodeId},
 };
 
@@ -96,7 +96,7 @@ impl DecisionInputs<'_> {
             };
             let inputs =
                 DecisionInputs { candidates: &candidates, assignments: &assignments, ..*self };
-            let target = inputs.failover_target(&desired);
+            let target = inputs.failover_target(&desired, node);
             if let Some(to) = target.to {
                 assignments.assign(name, to);
             }
@@ -105,11 +105,17 @@ impl DecisionInputs<'_> {
         targets
     }
 
-    fn failover_target(&self, desired: &DesiredState<'_>) -> FailoverTarget {
+    fn failover_target(&self, desired: &DesiredState<'_>, lost: NodeId) -> FailoverTarget {
         let side = self.side();
-        let is_in_minority = desired.spec.class == covey_types::agent::PartitionClass::MajorityOnly
-            && !side.is_majority();
+        let is_in_minority =
+            desired.spec.class == PartitionClass::MajorityOnly && !side.is_majority();
+        // The data of an agent that travels with its computer is taken over only by choice.
+        let awaits_data = desired.intent.pin == Some(lost)
+            && desired.travels(self.view)
+            && desired.spec.class != PartitionClass::AnyPartition
+            && desired.spec.data.as_ref().is_some_and(|folder| !folder.unattended);
         let (to, hold) = match self.choose(desired, true) {
+            _ if awaits_data => (None, Some(HoldReason::DataAway(lost))),
             _ if is_in_minority => (None, Some(HoldReason::Minority(side))),
             TargetChoice::Node(node) => (Some(node), None),
             TargetChoice::Assign(nodes) => match nodes[..] {
@@ -128,11 +134,11 @@ impl DecisionInputs<'_> {
             self.candidate(*node).map_or_else(|| node.short(), PlacementCandidate::title)
         };
         match hold {
-            HoldReason::Settling => "this node is still syncing".to_owned(),
+            HoldReason::Settling => "this computer is still syncing".to_owned(),
             HoldReason::Dependency(name) => format!("waits for its dependency {name}"),
             HoldReason::Unknown(name) => format!("waits for {name}, which does not exist"),
             HoldReason::Affinity(name) => {
-                format!("waits for {name}, which must run on the same node")
+                format!("waits for {name}, which must run on the same computer")
             }
             HoldReason::Earlier(name) => {
                 format!("waits for {name}, which starts first in its group")
@@ -141,42 +147,42 @@ impl DecisionInputs<'_> {
                 format!("{name} of its group keeps crashing")
             }
             HoldReason::Minority(side) => format!(
-                "runs only with a majority: {} of {} members are reachable",
+                "runs only with a majority: {} of {} computers are reachable",
                 side.reachable, side.members
             ),
             HoldReason::Margin(remaining) => format!(
-                "an unreachable member may still run it; starts in {} s at the latest",
+                "an unreachable computer may still run it; starts in {} s at the latest",
                 remaining.as_secs() + 1
             ),
             HoldReason::MayReturn { node, left } => format!(
-                "{} may still run it: this node did not see it fail; starts in {} s unless it returns",
+                "{} may still run it: this computer did not see it fail; starts in {} s unless it returns",
                 title(node),
                 left.as_secs() + 1
             ),
             HoldReason::NoRouter(node) => format!(
-                "{} may still run it: this node does not reach its router either; waits for the network",
+                "{} may still run it: this computer does not reach its router either; waits for the network",
                 title(node)
             ),
             HoldReason::NoQuorum(voters) => format!(
-                "no quorum: {} of {} required voters are reachable",
+                "no majority: {} of {} needed computers are reachable",
                 voters.have,
                 voters.need.max(1)
             ),
             HoldReason::Lease(Some(node)) => {
                 format!("{} may still run it; starts when that lease ends", title(node))
             }
-            HoldReason::Lease(None) => "another node may still run it".to_owned(),
-            HoldReason::NoPin => "runs only on a chosen node, and none is chosen".to_owned(),
+            HoldReason::Lease(None) => "another computer may still run it".to_owned(),
+            HoldReason::NoPin => "runs only on a chosen computer, and none is chosen".to_owned(),
             HoldReason::PinAway(node) => {
                 format!("runs only on {}, which cannot run it", title(node))
             }
             HoldReason::Awaited(node) => format!("waits for {} to connect", title(node)),
-            HoldReason::Steward(node) => format!("{} selects its node", title(node)),
+            HoldReason::Steward(node) => format!("{} selects its computer", title(node)),
             HoldReason::Frozen(node) => {
                 format!("placement is frozen: waits for {}", title(node))
             }
             HoldReason::Away => "may run at home, and this computer is away".to_owned(),
-            HoldReason::Nowhere => "no eligible node".to_owned(),
+            HoldReason::Nowhere => "no eligible computer".to_owned(),
             HoldReason::Starts(node) => format!("starting on {}", title(node)),
             HoldReason::AnyOf(nodes) => {
                 let titles: Vec<String> = nodes.iter().map(title).collect();

@@ -30,6 +30,7 @@ use crate::{
         ReportingNodes,
         decision::Decision,
         is_leaving,
+        moves::MoveTracker,
         placement::{MemberReachability, PlacementCandidate},
         spec_of,
         tcp_ports::TcpPorts,
@@ -57,6 +58,7 @@ pub struct Supervision {
     /// Agents that should run and have no present host, but that this node cannot start now.
     waiting: BTreeSet<Name>,
     holders: ReportingNodes,
+    moves: MoveTracker,
     pub(super) relations: Relations,
     tcp_ports: TcpPorts,
     partition: PartitionTracker,
@@ -101,6 +103,7 @@ impl Supervision {
             dirty: BTreeSet::new(),
             waiting: BTreeSet::new(),
             holders: ReportingNodes::default(),
+            moves: MoveTracker::default(),
             relations: Relations::default(),
             tcp_ports: TcpPorts::default(),
             partition: PartitionTracker::new(now),
@@ -222,7 +225,7 @@ impl Supervision {
             reason = "a service handles only the events that concern it"
         )]
         match event {
-            InternalEvent::RecordChanged(origin, key) => self.on_record(*origin, key, view),
+            InternalEvent::RecordChanged(origin, key) => self.on_record(*origin, key, view, out),
             InternalEvent::SharedChanged(SharedKey::Scheduling(_) | SharedKey::Freeze) => {
                 self.dirty.append(&mut self.waiting);
             }

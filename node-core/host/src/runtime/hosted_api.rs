@@ -186,9 +186,9 @@ impl HostedApi {
         let url = &self.url;
         match self.key.first() {
             Some(name) => {
-                format!("{url} refuses the key: set a valid one with `covey secret set {name}`")
+                format!("{url} refuses the key: change the secret {name}")
             }
-            None => format!("{url} demands a key: start the agent with `--secret NAME`"),
+            None => format!("{url} demands a key: give the agent a secret with it"),
         }
     }
 
@@ -248,8 +248,7 @@ impl HostedApi {
         for (name, key) in keys.map_err(HostedApiError::Misconfigured)? {
             let Ok(mut value) = HeaderValue::try_from(format!("Bearer {}", key.reveal().trim()))
             else {
-                let error =
-                    format!("the key has several lines: set it with `covey secret set {name}`");
+                let error = format!("the key has several lines: change the secret {name}");
                 return Err(HostedApiError::Misconfigured(error));
             };
             value.set_sensitive(true);

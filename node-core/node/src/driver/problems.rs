@@ -46,7 +46,7 @@ impl ShellProblems {
         problems.extend(self.duplicate.iter().map(|(address, _)| {
             let text = format!("Duplicate identity at {address}");
             ProblemView::new(ProblemKind::DuplicateIdentity, Subject::Node(me), text)
-                .detail("Its data folder is a copy of this one. Start that node with a new one.")
+                .detail("Its data folder is a copy of this one. Start Covey there with a new one.")
                 .remedy(Remedy::check_connection())
         }));
         if let Some(group) = parts.consensus.group() {

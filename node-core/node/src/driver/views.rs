@@ -9,6 +9,7 @@ use covey_state::{cluster_state::ClusterState, questions::OpenQuestionView};
 use covey_types::{event::EventRecord, hlc::Stamp};
 use tokio::{sync::watch, time::Instant};
 
+use super::takeovers::TakeoverCache;
 use crate::{
     base::views::{TrafficView, Views},
     rpc::MessageCounts,
@@ -37,6 +38,7 @@ pub(crate) struct ViewPublisher {
     /// that time.
     counts: (Instant, u64, MessageCounts),
     change: ViewChange,
+    takeovers: TakeoverCache,
     /// Source of the questions to people.
     consensus: ConsensusHandle,
     refreshed_at: Instant,
@@ -75,6 +77,7 @@ impl ViewPublisher {
             traffic: Vec::new(),
             counts: (Instant::now(), 0, MessageCounts::new()),
             change: ViewChange::State,
+            takeovers: TakeoverCache::default(),
             consensus,
             refreshed_at: Instant::now(),
             cost: Duration::ZERO,
@@ -192,10 +195,13 @@ impl ViewPublisher {
             return Arc::clone(&self.views.borrow());
         }
         let started_at = Instant::now();
+        let nodes = node.nodes();
+        let mut agents = node.agents();
+        self.takeovers.fill(node, &nodes, &mut agents);
         let views = Arc::new(Views {
             status: self.status(node),
-            nodes: node.nodes(),
-            agents: node.agents(),
+            nodes,
+            agents,
             pairing: node.pairing(),
             events: self.events.values().cloned().collect(),
             traffic: self.traffic.clone(),

@@ -45,7 +45,7 @@ pub enum WakeError {
     #[error("no member knows a hardware address of the computer")]
     UnknownAddress,
     /// The packets would not arrive.
-    #[error("this node shares no network with the computer")]
+    #[error("this computer and the sleeping one share no network")]
     OtherNetwork,
     /// The last packets are too recent.
     #[error("the computer got a wake-up signal less than a minute ago")]

@@ -38,7 +38,7 @@ async fn api_gets_its_key_and_the_client_sees_none() {
     assert!(response.starts_with("HTTP/1.1 200 OK\r\n") && response.ends_with("hello"));
 
     let (_, refusal) = chat(&world, &api, REFUSAL).await;
-    assert!(refusal.contains("covey secret set API_TOKEN"), "{refusal}");
+    assert!(refusal.contains("change the secret API_TOKEN"), "{refusal}");
     assert!(!refusal.contains(KEY), "{refusal}");
     let (_, busy_response) = chat(&world, &api, ("429 Too Many Requests", "later")).await;
     assert!(
@@ -57,7 +57,7 @@ async fn refused_key_ends_the_agent_with_the_remedy() {
     let (_, exit) = tokio::join!(serve_one(&api, "\r\n\r\n", REFUSAL), world.exit());
 
     let ExitReason::CannotRun { error } = exit.reason else { panic!("{exit:?}") };
-    assert!(error.ends_with("set a valid one with `covey secret set API_TOKEN`"), "{error}");
+    assert!(error.ends_with("change the secret API_TOKEN"), "{error}");
 }
 
 fn hosted_spec(api: &TcpListener) -> AgentSpec {

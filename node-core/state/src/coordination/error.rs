@@ -75,7 +75,7 @@ pub enum CoordinationError {
     #[error("the rule or the writers of the variable are invalid")]
     InvalidTerms,
     /// The node is not among the permitted writers.
-    #[error("users of this node may not write the variable {variable}")]
+    #[error("users of this computer may not write the variable {variable}")]
     NotWriter { variable: Name },
     /// A fenced command contains another fenced command.
     #[error("a request can have only one fence")]
@@ -118,6 +118,6 @@ pub enum CoordinationError {
     },
     /// Users cannot acquire or end the lease of an exclusive agent or of a node's names: the node
     /// could not stop in time. Stop or move the agent, or release the names.
-    #[error("only nodes acquire and release {lock}")]
+    #[error("only computers acquire and release {lock}")]
     NodeOnly { lock: LockKey },
 }

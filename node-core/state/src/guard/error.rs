@@ -30,7 +30,7 @@ pub enum GuardError {
         retry_ms: u64,
     },
     /// The bulkhead is full: reduce the concurrency.
-    #[error("too many calls of {name} from this node: {running} running, {queued} queued")]
+    #[error("too many calls of {name} from this computer: {running} running, {queued} queued")]
     Bulkhead {
         name: Name,
         /// Running calls from this node.

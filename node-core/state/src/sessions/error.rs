@@ -74,7 +74,7 @@ pub enum SessionError {
     #[error("the session continued without {agent}")]
     ParticipantFailed { agent: Name },
     /// The agent runs on another node, and only that node may submit its responses.
-    #[error("the agent {agent} runs on another node, and only that node can answer for it")]
+    #[error("the agent {agent} runs on another computer, and only that computer can answer for it")]
     WrongNode {
         agent: Name,
         /// Last known node of the agent.

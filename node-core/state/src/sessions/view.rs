@@ -310,7 +310,7 @@ impl Session {
             None => String::new(),
             Some(SessionEnd::Finished { summary, .. }) => summary.clone(),
             Some(SessionEnd::NoQuorum { have, need }) => {
-                format!("no quorum: {have} answered, and {need} are required")
+                format!("too few answers: {have} answered, and {need} are required")
             }
             Some(SessionEnd::Aborted { agent, failure }) => format!("aborted: {agent} {failure}"),
             Some(SessionEnd::OverBudget { messages }) => {

@@ -144,7 +144,7 @@ impl fmt::Display for ExitReason {
             }
             Self::StopTimeout { after_ms } => {
                 let time = Duration::from_millis(*after_ms);
-                write!(f, "killed after {time:?}: it did not stop in time (`--stop-timeout`)")
+                write!(f, "killed after {time:?}: it did not stop in time")
             }
         }
     }

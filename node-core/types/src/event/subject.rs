@@ -36,6 +36,7 @@ impl EventKind {
             | Self::AgentStarted { name }
             | Self::AgentExited { name, .. }
             | Self::AgentHandedOver { name, .. }
+            | Self::AgentMoved { name, .. }
             | Self::HandOverFailed { name, .. }
             | Self::StateRestored { name, .. }
             | Self::StateLost { name, .. }
@@ -69,6 +70,7 @@ impl EventKind {
         let detail = match self {
             Self::AgentStarted { .. } | Self::AgentConflicted { .. } => String::new(),
             Self::AgentPlaced { reason, .. } => format!("{reason:?}"),
+            Self::AgentMoved { from, cause, .. } => format!("{from} {cause:?}"),
             Self::AgentExited { reason, next, .. } => {
                 format!("{next:?} {:?}", discriminant(reason))
             }

@@ -1,30 +1,23 @@
 //! Problems of agents that should run.
 
-use std::time::Duration;
-
 use covey_types::{
-    agent::{AgentExit, AgentPhase, AgentStatus, ExitReason},
+    agent::{AgentExit, AgentPhase, AgentStatus},
     alert::Subject,
     event::Excerpt,
-    ids::Name,
+    ids::{Name, NodeId},
     time::Wall,
 };
 
 use crate::{
-    node::Node,
+    node::{
+        Node, NodeView,
+        headline::list_or_count,
+        health::{CrashState, crash_state, has_failed_check},
+    },
     problems::{ProblemKind, ProblemView, Remedy},
     records::SharedValue,
     supervision::{DecisionInputs, DesiredState, HoldReason, desired_state},
 };
-
-/// Number of exits within the restart window that count as a crash loop. It equals the default
-/// threshold of the alert `restarts`.
-const CRASH_LOOP_EXITS: usize = 3;
-/// Running time after which a restarted agent has recovered: the default window of the restart rule.
-const RECOVERY_TIME: Duration = Duration::from_mins(1);
-/// Time after an exit in which a new instance counts as a restart rather than a move. It exceeds
-/// every backoff.
-const RECENT_EXIT_WINDOW: Duration = Duration::from_mins(15);
 
 impl Node {
     /// Returns the problems of the agents that should run.
@@ -42,37 +35,83 @@ impl Node {
                 Some((_, status)) => crash_problem(&desired_agent.name, status, self.now.wall),
                 // A computer that is away cannot tell whether its agents run on the nodes at home.
                 None if self.is_away() => None,
-                None => unplaced_problem(&desired_agent, inputs),
+                None => self.unplaced_problem(&desired_agent, inputs),
             })
             .collect()
+    }
+
+    /// Returns the problem of an agent without a node; `None` if the agent will start without action
+    /// by a person.
+    fn unplaced_problem(
+        &self,
+        desired: &DesiredState<'_>,
+        inputs: DecisionInputs<'_>,
+    ) -> Option<ProblemView> {
+        let name = &desired.name;
+        let problem = |text: String| {
+            ProblemView::new(ProblemKind::AgentUnplaced, Subject::Agent(name.clone()), text)
+                .remedy(Remedy::view_placement(name))
+        };
+        let Some((_, exit)) = inputs.failure(desired) else {
+            let reasons = inputs.waiting_reasons(desired, true);
+            let detail = inputs.sentence(reasons.iter().find(|reason| is_lasting(reason))?);
+            return Some(problem(format!("No computer can run {name}")).detail(detail));
+        };
+        let problem = problem(format!("{name} cannot start"));
+        if let Some(secret) = self.unset_secret(desired) {
+            let detail = format!("The secret {secret} is not set.");
+            return Some(problem.detail(detail).remedy(Remedy::set_secret(secret)));
+        }
+        // A hosted API that refuses its key names the secret in the error.
+        let detail = exit.reason.to_string();
+        let secret = desired.spec.secrets.iter().find(|secret| detail.contains(secret.as_str()));
+        let remedy = secret.map(Remedy::set_secret);
+        Some(remedy.into_iter().fold(problem.detail(detail), ProblemView::remedy))
+    }
+
+    /// States what has become of the agents of a lost node, in whole sentences; empty if this node
+    /// knows of none.
+    pub(super) fn fate_of_agents(&self, lost: NodeId, nodes: &[NodeView]) -> String {
+        let (mut moved, mut waiting, mut targets) = (Vec::new(), Vec::new(), Vec::new());
+        for (name, _) in self.gossip.agents_of(lost) {
+            if desired_state(&self.gossip, name).is_none_or(|desired| !desired.intent.run) {
+                continue;
+            }
+            match self.supervision.holder(name, self.local_view()) {
+                Some((node, status))
+                    if matches!(status.phase, AgentPhase::Running | AgentPhase::Migrating) =>
+                {
+                    moved.push(name.as_str());
+                    targets.push(node);
+                }
+                Some(_) | None => waiting.push(name.as_str()),
+            }
+        }
+        let targets = nodes.iter().filter(|node| targets.contains(&node.id));
+        let targets: Vec<&str> = targets.map(|node| node.name.as_str()).collect();
+        let mut sentences = Vec::new();
+        if !moved.is_empty() {
+            let moved = list_or_count(&moved, "agents");
+            sentences.push(format!("{moved} moved to {}.", list_or_count(&targets, "computers")));
+        }
+        if !waiting.is_empty() {
+            let verb = if waiting.len() == 1 { "does" } else { "do" };
+            sentences.push(format!("{} {verb} not run.", list_or_count(&waiting, "agents")));
+        }
+        sentences.join(" ")
     }
 }
 
 /// Returns the problem of an agent that failed, or has not recovered from its exits.
 fn crash_problem(name: &Name, status: &AgentStatus, now: Wall) -> Option<ProblemView> {
-    let age = |then: Wall| Duration::from_millis(now.0.saturating_sub(then.0));
-    let has_exited = status.exit_times.last().is_some_and(|end| age(*end) < RECENT_EXIT_WINDOW);
-    let is_unstable = match status.phase {
-        AgentPhase::BackingOff => true,
-        AgentPhase::Starting => has_exited,
-        AgentPhase::Running => has_exited && age(status.since) < RECOVERY_TIME,
-        AgentPhase::Migrating
-        | AgentPhase::Arriving
-        | AgentPhase::Stopping
-        | AgentPhase::Finished
-        | AgentPhase::Failed => false,
+    let kind = match crash_state(status, now)? {
+        CrashState::Failed => ProblemKind::AgentFailed,
+        CrashState::FailedCheck => ProblemKind::AgentUnhealthy,
+        CrashState::Looping => ProblemKind::AgentRestarting,
     };
+    let fault = if has_failed_check(status) { "fails its health check" } else { "keeps crashing" };
+    let text = format!("{name} {fault}");
     let exit = status.last_exit.as_ref();
-    let is_unhealthy = exit.is_some_and(|exit| matches!(exit.reason, ExitReason::Unhealthy { .. }));
-    let (kind, text) = if status.phase == AgentPhase::Failed {
-        (ProblemKind::AgentFailed, format!("{name} keeps crashing"))
-    } else if is_unstable && is_unhealthy {
-        (ProblemKind::AgentUnhealthy, format!("{name} fails its health check"))
-    } else if is_unstable && status.exit_times.len() >= CRASH_LOOP_EXITS {
-        (ProblemKind::AgentRestarting, format!("{name} keeps crashing"))
-    } else {
-        return None;
-    };
     let problem = ProblemView::new(kind, Subject::Agent(name.clone()), text)
         .detail(exit.map(exit_cause).unwrap_or_default());
     Some(problem.remedy(Remedy::view_logs(name)).remedy(Remedy::restart_agent(name)))
@@ -86,26 +125,15 @@ fn exit_cause(exit: &AgentExit) -> String {
     }
 }
 
-/// Returns the problem of an agent without a node; `None` if the agent will start without action by
-/// a person.
-fn unplaced_problem(desired: &DesiredState<'_>, inputs: DecisionInputs<'_>) -> Option<ProblemView> {
-    let is_lasting = |reason: &&HoldReason| {
-        matches!(
-            reason,
-            HoldReason::Nowhere
-                | HoldReason::NoPin
-                | HoldReason::PinAway(_)
-                | HoldReason::Unknown(_)
-                | HoldReason::Frozen(_)
-                | HoldReason::Minority(_)
-        )
-    };
-    let detail = match inputs.failure(desired) {
-        Some((_, exit)) => exit.reason.to_string(),
-        None => inputs.sentence(inputs.waiting_reasons(desired, true).iter().find(is_lasting)?),
-    };
-    let name = &desired.name;
-    let text = format!("No node can run {name}");
-    let problem = ProblemView::new(ProblemKind::AgentUnplaced, Subject::Agent(name.clone()), text);
-    Some(problem.detail(detail).remedy(Remedy::view_placement(name)))
+/// Returns `true` for a reason to wait that only a person can remove.
+fn is_lasting(reason: &HoldReason) -> bool {
+    matches!(
+        reason,
+        HoldReason::Nowhere
+            | HoldReason::NoPin
+            | HoldReason::PinAway(_)
+            | HoldReason::Unknown(_)
+            | HoldReason::Frozen(_)
+            | HoldReason::Minority(_)
+    )
 }

@@ -6,7 +6,7 @@ use covey_types::{
 };
 
 use crate::{
-    data::{DataConflict, DataRisk, DataStatus, DataWait},
+    data::{DataConflict, DataRisk, DataService, DataStatus, DataWait},
     node::{Node, NodeView},
     problems::{DataAtStake, Operation, ProblemKind, ProblemView, Remedy},
     supervision::{TargetChoice, desired_state},
@@ -101,39 +101,47 @@ impl Node {
 
     /// Returns the data that only `node` has.
     fn data_lost_with(&self, node: NodeId, nodes: &[NodeView]) -> Vec<DataAtStake> {
-        let unreplicated_agents = self.data_only_on(node);
+        let at_stake =
+            |(agent, status): (Name, DataStatus)| self.stake_on(node, &agent, &status, nodes);
+        self.data_statuses().filter_map(at_stake).collect()
+    }
+
+    /// Returns the data of an agent that only `node` has.
+    pub(in crate::node) fn stake_on(
+        &self,
+        node: NodeId,
+        agent: &Name,
+        status: &DataStatus,
+        nodes: &[NodeView],
+    ) -> Option<DataAtStake> {
         let computer = name_of(node, nodes);
         let is_absent = !self.membership.is_present(node);
-        let at_stake = |(agent, status): (Name, DataStatus)| {
-            let only_copy_text = format!("The newest data of {agent} is only on {computer}");
-            let is_only_side = |conflict_side: &DataConflict| {
-                !conflict_side.is_minor && conflict_side.nodes == [node]
-            };
-            let (text, is_lasting) = match &status.risk {
-                Some(DataRisk::SnapshotsFail { node: failing_node, reason })
-                    if *failing_node == node =>
-                {
-                    (format!("{only_copy_text}, where its snapshots fail: {reason}"), true)
-                }
-                _ if !unreplicated_agents.contains(&agent) => {
-                    status.conflicts.iter().find(|conflict_side| is_only_side(conflict_side))?;
-                    (format!("A conflicting version of {agent} is only on {computer}"), false)
-                }
-                _ if is_absent => {
-                    (format!("{computer} is away, and may have the newest data of {agent}"), true)
-                }
-                Some(DataRisk::NoSecondCopy { refusal: Some((refusing_node, reason)), .. }) => (
-                    format!(
-                        "{only_copy_text}; {} refuses a copy: {reason}",
-                        name_of(*refusing_node, nodes)
-                    ),
-                    true,
+        let only_copy_text = format!("The newest data of {agent} is only on {computer}");
+        let is_only_side =
+            |conflict_side: &DataConflict| !conflict_side.is_minor && conflict_side.nodes == [node];
+        let (text, is_lasting) = match &status.risk {
+            Some(DataRisk::SnapshotsFail { node: failing_node, reason })
+                if *failing_node == node =>
+            {
+                (format!("{only_copy_text}, where its snapshots fail: {reason}"), true)
+            }
+            _ if !DataService::is_only_on(agent, node, self.local_view()) => {
+                status.conflicts.iter().find(|conflict_side| is_only_side(conflict_side))?;
+                (format!("A conflicting version of {agent} is only on {computer}"), false)
+            }
+            _ if is_absent => {
+                (format!("{computer} is away, and may have the newest data of {agent}"), true)
+            }
+            Some(DataRisk::NoSecondCopy { refusal: Some((refusing_node, reason)), .. }) => (
+                format!(
+                    "{only_copy_text}; {} refuses a copy: {reason}",
+                    name_of(*refusing_node, nodes)
                 ),
-                Some(_) | None => (only_copy_text, false),
-            };
-            Some(DataAtStake { agent, text, is_lasting })
+                true,
+            ),
+            Some(_) | None => (only_copy_text, false),
         };
-        self.data_statuses().filter_map(at_stake).collect()
+        Some(DataAtStake { agent: agent.clone(), text, is_lasting })
     }
 }
 

@@ -1,7 +1,7 @@
 //! Problems of agents, and their alerts.
 
 use super::*;
-use crate::records::Breach;
+use crate::{node::AgentHealth, records::Breach};
 
 #[test]
 fn crash_loop_is_a_problem_until_the_agent_has_recovered() {
@@ -18,8 +18,46 @@ fn crash_loop_is_a_problem_until_the_agent_has_recovered() {
 
     assert_eq!(problem_kinds(&node), [ProblemKind::AgentRestarting]);
     assert_eq!(node.node.problems()[0].detail, "exited with code 1");
+    assert_eq!(node.phase("a"), Some(AgentPhase::Running));
+    assert_eq!(health(&node), (AgentHealth::Unhealthy, Some("crashed 3 times".to_owned())));
+    assert_eq!(node.node.status().headline, "1 agent is not healthy");
     measure_for_seconds(&mut node, 61);
     assert_eq!(problem_kinds(&node), []);
+    assert_eq!(health(&node), (AgentHealth::Healthy, None));
+    assert_eq!(node.node.status().headline, "1 agent is healthy");
+}
+
+#[test]
+fn slow_crash_loop_is_unhealthy_too() {
+    let mut node = node_with_agent();
+
+    for _ in 0..3 {
+        node.report_started("a");
+        node.run_for_ms(40_000);
+        node.report_exit("a", ExitReason::Exited { code: 1 });
+        node.run_for_ms(1_000);
+    }
+    node.report_started("a");
+
+    assert_eq!(problem_kinds(&node), [ProblemKind::AgentRestarting]);
+    assert_eq!(health(&node).0, AgentHealth::Unhealthy);
+}
+
+#[test]
+fn missing_secret_is_a_problem_whose_remedy_sets_it() {
+    let mut node = TestNode::start();
+    let secret: covey_types::secret::SecretName = "TOKEN".parse().unwrap();
+    let program = Program { command: vec!["bot".to_owned()], ..Program::default() };
+    let runtime = Runtime::Program(program);
+    start(&mut node, AgentSpec { runtime, secrets: vec![secret.clone()], ..echo("a") });
+
+    let error = crate::secrets::MissingSecret(secret.clone()).to_string();
+    node.report_exit("a", ExitReason::CannotRun { error });
+
+    let problem = node.node.problems().remove(0);
+    assert_eq!(problem.detail, "The secret TOKEN is not set.");
+    assert_eq!(problem.remedies.last(), Some(&crate::problems::Remedy::set_secret(&secret)));
+    assert_eq!(health(&node), (AgentHealth::Unhealthy, Some("needs a secret".to_owned())));
 }
 
 #[test]
@@ -87,6 +125,11 @@ fn measure_for_seconds(node: &mut TestNode, seconds: u32) {
         node.run_for_ms(1_000);
         node.measure();
     }
+}
+
+fn health(node: &TestNode) -> (AgentHealth, Option<String>) {
+    let agent = node.node.agents().remove(0);
+    (agent.health, agent.health_note)
 }
 
 fn problem_kinds(node: &TestNode) -> Vec<ProblemKind> {

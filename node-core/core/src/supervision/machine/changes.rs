@@ -74,9 +74,15 @@ impl Supervision {
         self.schedule_all_evaluations(view.gossip);
     }
 
-    pub(super) fn on_record(&mut self, origin: NodeId, key: &NodeRecordKey, view: LocalView<'_>) {
+    pub(super) fn on_record(
+        &mut self,
+        origin: NodeId,
+        key: &NodeRecordKey,
+        view: LocalView<'_>,
+        out: &mut Outbox,
+    ) {
         match key {
-            NodeRecordKey::Agent(name) => self.on_status(origin, name, view),
+            NodeRecordKey::Agent(name) => self.on_status(origin, name, view, out),
             NodeRecordKey::Forwarding(name) => self.holders.record_target(origin, name, view),
             NodeRecordKey::Summary => {
                 self.assignments.record_sample(origin);
@@ -96,7 +102,7 @@ impl Supervision {
     }
 
     /// Handles a new or withdrawn status of an agent.
-    fn on_status(&mut self, origin: NodeId, name: &Name, view: LocalView<'_>) {
+    fn on_status(&mut self, origin: NodeId, name: &Name, view: LocalView<'_>, out: &mut Outbox) {
         let record = view.gossip.record_of(origin, &NodeRecordKey::Agent(name.clone()));
         let is_hosted = record.is_some();
         if let Some(NodeRecord::Agent(status)) = record
@@ -109,6 +115,10 @@ impl Supervision {
             self.ended_agents.insert(name.clone(), Arc::clone(status));
         }
         let (before, after) = self.holders.record_hosting(origin, name, is_hosted);
+        if origin == self.me {
+            self.moves.on_own_status(origin, name, after > before, view, out);
+        }
+        self.moves.observe(name, &self.holders, view);
         if is_hosted {
             self.assignments.remove(name);
         }

@@ -22,7 +22,7 @@ pub enum Exclusion {
     #[error("observers host no agents")]
     Observer,
     /// An operator cordoned the node.
-    #[error("cordoned: accepts no new agents")]
+    #[error("accepts no new agents")]
     Cordoned,
     /// The node hosts as many agents as its owner allows.
     #[error("at its limit of {0} agents")]
@@ -68,10 +68,10 @@ pub enum Exclusion {
     #[error("cannot run the program: {0}")]
     StartFailure(String),
     /// An agent that must share the node runs elsewhere.
-    #[error("{0}, which must run on the same node, does not run there")]
+    #[error("{0}, which must run on the same computer, does not run there")]
     Affinity(Name),
     /// An agent that must not share the node is there.
-    #[error("{0}, which must run on a different node, runs there")]
+    #[error("{0}, which must run on a different computer, runs there")]
     AntiAffinity(Name),
 }
 

@@ -102,7 +102,7 @@ pub(super) fn session(reason: &SessionError) -> &'static str {
             "Answer before the deadline."
         }
         SessionError::WrongNode { .. } | SessionError::StaleInstance { .. } => {
-            "Answer on the node that runs the agent."
+            "Answer on the computer that runs the agent."
         }
         SessionError::Malformed { .. } => "Answer in the requested format.",
         SessionError::TooEarly | SessionError::StillRunning { .. } => "Wait until it ends.",
@@ -162,7 +162,7 @@ pub(super) fn coordination(reason: &CoordinationError) -> &'static str {
             "Use the same number as the others, or wait until they are done."
         }
         CoordinationError::InvalidValue { .. } => "Choose a value that its rule allows.",
-        CoordinationError::NotWriter { .. } => "Use one of the permitted nodes.",
+        CoordinationError::NotWriter { .. } => "Use one of the permitted computers.",
         CoordinationError::InvalidTerms => "Correct the rule or the list of writers.",
         CoordinationError::NestedFence => "Remove one of the fences.",
         CoordinationError::Fenced { .. } => "Stop the protected work, and acquire the lock again.",
@@ -192,7 +192,7 @@ pub(super) fn guard(reason: &GuardError) -> &'static str {
             "Try again in a moment, or raise the limit in the setting rates.rules."
         }
         GuardError::Rate { shortage: Shortage::Majority, .. } => {
-            "Start a missing voter, or use a rule that needs no quorum."
+            "Start a missing computer, or use a rule that needs no majority."
         }
         GuardError::Breaker { .. } => {
             "Check the logs of the agent, then wait or reset its circuit breaker."
@@ -233,7 +233,7 @@ pub(super) fn task(reason: &TaskError) -> &'static str {
         TaskError::UnknownTask { .. } => "Check the list of tasks.",
         TaskError::Evicted { .. } => "Read results earlier, or store them elsewhere.",
         TaskError::NotSubmitter { .. } => {
-            "Cancel it in that session, or on a node with the role operator."
+            "Cancel it in that session, or on a computer with the role operator."
         }
         TaskError::NotByAuction { .. } => "Choose the strategy `auction` for the queue first.",
         TaskError::PaysByAuction { .. } => "Wait until these tasks end, or cancel them.",
@@ -252,6 +252,6 @@ pub(super) fn wake(reason: WakeError) -> &'static str {
             "Use a member in the same network, or start the computer by hand."
         }
         WakeError::TooSoon => "Wait a minute: the computer may be starting.",
-        WakeError::Unsent => "Check the log and the network connection of this node.",
+        WakeError::Unsent => "Check the log and the network connection of this computer.",
     }
 }

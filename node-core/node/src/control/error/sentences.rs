@@ -14,12 +14,12 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
         ErrorCode::Unauthorized => (
             "The request was rejected.",
             "The access token is missing or wrong.".into(),
-            "Open the address that the node printed at its start.",
+            "Open the address that Covey printed at its start.",
         ),
         ErrorCode::ForeignOrigin => (
             "The request was rejected.",
             "It came from a different host name or website.".into(),
-            "Open the address that the node printed at its start.",
+            "Open the address that Covey printed at its start.",
         ),
         ErrorCode::UnknownCommand { command } => (
             "Nothing was done.",
@@ -44,10 +44,10 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
         ErrorCode::Forbidden { required_role } => (
             "Nothing was done.",
             format!(
-                "This requires the role {}, which this node does not have.",
+                "This requires the role {}, which this computer does not have.",
                 role_name(*required_role)
             ),
-            "Use a node with this role, or ask an admin to change the role of this node.",
+            "Use a computer with this role, or ask an admin to change the role of this computer.",
         ),
         ErrorCode::AgentExists { name } => (
             "The agent was not started.",
@@ -61,8 +61,8 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
         ),
         ErrorCode::CannotPlace { name, node, reasons } => (
             "Nothing was done.",
-            format!("{name} cannot run on node {}: {}.", node.short(), reasons.join("; ")),
-            "Choose another node, or let the cluster choose.",
+            format!("{name} cannot run on computer {}: {}.", node.short(), reasons.join("; ")),
+            "Choose another computer, or let the cluster choose.",
         ),
         ErrorCode::NotRunning { name } => (
             "The message was not delivered.",
@@ -71,7 +71,7 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
         ),
         ErrorCode::Busy { name } => (
             "The message was not delivered.",
-            format!("The mailbox of {name} is full."),
+            format!("Too many messages wait for {name}."),
             "Try again in a moment.",
         ),
         ErrorCode::KeyReused { name: Some(name), .. } => (
@@ -89,8 +89,8 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
         ),
         ErrorCode::UnknownCall { handle } => (
             "The answer is not available.",
-            format!("This node has no call {handle}; answers are stored for ten minutes."),
-            "Ask the node that accepted the call, or call again.",
+            format!("This computer has no call {handle}; answers are stored for ten minutes."),
+            "Ask the computer that accepted the call, or call again.",
         ),
         ErrorCode::TooManyRequests { reason } => (
             "Nothing was done.",
@@ -106,9 +106,12 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
             "The outcome of the call is unknown.",
             match name {
                 Some(name) => {
-                    format!("The agent {name} ended on node {} before it answered.", node.short())
+                    format!(
+                        "The agent {name} ended on computer {} before it answered.",
+                        node.short()
+                    )
                 }
-                None => format!("The connection to node {} was lost.", node.short()),
+                None => format!("The connection to computer {} was lost.", node.short()),
             },
             "Check what the agent did before you try again.",
         ),
@@ -124,13 +127,13 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
         ),
         ErrorCode::NameTaken { name, owner } => (
             "The name was not registered.",
-            format!("The name {name} is held by node {}.", owner.short()),
-            "Choose another name, or release it on that node.",
+            format!("The name {name} is held by computer {}.", owner.short()),
+            "Choose another name, or release it on that computer.",
         ),
         ErrorCode::NotRegistered { name } => (
             "Nothing was done.",
-            format!("This node does not hold the name {name}."),
-            "Use the node that holds the name.",
+            format!("This computer does not hold the name {name}."),
+            "Use the computer that holds the name.",
         ),
         ErrorCode::RevisionConflict { name, revision } => (
             "The metadata was not changed.",
@@ -141,57 +144,59 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
         ),
         ErrorCode::NotOwner { name, owner } => (
             "Nothing was changed.",
-            format!("The name {name} is held by node {}.", owner.short()),
-            "Use that node.",
+            format!("The name {name} is held by computer {}.", owner.short()),
+            "Use that computer.",
         ),
         ErrorCode::NotHolder { name, holder } => (
             "The name was not registered.",
             format!(
-                "The name {name} is held by {} on this node.",
-                holder.as_ref().map_or("the node itself", Name::as_str)
+                "The name {name} is held by {} on this computer.",
+                holder.as_ref().map_or("Covey itself", Name::as_str)
             ),
             "Choose another name, or release it first.",
         ),
         ErrorCode::NotRunningHere { name } => (
             "Nothing was done.",
-            format!("The agent {name} does not run on this node."),
-            "Use the node that runs the agent.",
+            format!("The agent {name} does not run on this computer."),
+            "Use the computer that runs the agent.",
         ),
         ErrorCode::NotJoined { group, agent } => (
             "Nothing was done.",
             match agent {
                 Some(agent) => format!("The agent {agent} is not a member of {group}."),
-                None => format!("This node is not a member of {group}."),
+                None => format!("This computer is not a member of {group}."),
             },
             "Check the members of the group.",
         ),
         ErrorCode::TimedOut { name } => (
             "The wait timed out.",
-            format!("No node registered the name {name} in time."),
+            format!("No computer registered the name {name} in time."),
             "Check the program that registers it, or wait longer.",
         ),
         ErrorCode::TooManyWaiters { max } => (
             "The wait was rejected.",
-            format!("{max} requests already wait for names on this node."),
+            format!("{max} requests already wait for names on this computer."),
             "Try again in a moment.",
         ),
-        ErrorCode::Draining => {
-            ("Nothing was registered.", "This node is draining.".into(), "Use another node.")
-        }
+        ErrorCode::Draining => (
+            "Nothing was registered.",
+            "This computer is being emptied.".into(),
+            "Use another computer.",
+        ),
         ErrorCode::NoQuorum { have, need } => (
             "Nothing was changed.",
-            format!("No quorum: {have} of {need} required voters are reachable."),
-            "Start a missing voter, or wait until one returns.",
+            format!("No majority: {have} of {need} needed computers are reachable."),
+            "Start a missing computer, or wait until one returns.",
         ),
         ErrorCode::NoLeader => (
             "Nothing was changed.",
-            "The Raft group has no leader yet, or has not admitted this node.".into(),
+            "The computers are not ready to agree on a change yet.".into(),
             "Try again in a few seconds.",
         ),
         ErrorCode::RecoveryImpossible { reason } => (
             "Nothing was changed.",
-            format!("The Raft group cannot be recovered here: {reason}."),
-            "Recover only if voters are lost for good, on the member with the longest log.",
+            format!("The cluster cannot be recovered here: {reason}."),
+            "Recover only if computers are lost for good, on the one with the newest data.",
         ),
         ErrorCode::CoordinationRejected { reason } => {
             ("Nothing was changed.", sentence(reason), advice::coordination(reason))
@@ -243,12 +248,12 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
         ),
         ErrorCode::TooManyNames { max } => (
             "The name was not registered.",
-            format!("This node already holds {max} names, the maximum."),
+            format!("This computer already holds {max} names, the maximum."),
             "Release unused names.",
         ),
         ErrorCode::UnknownNode { node } => (
             "Nothing was done.",
-            format!("Node {} is neither a member nor nearby.", node.short()),
+            format!("Computer {} is neither a member nor nearby.", node.short()),
             "Check that it runs and is on the same network.",
         ),
         ErrorCode::Unreachable { target } => (
@@ -257,14 +262,14 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
             "Check that the machine is on, and that its firewall lets Covey through.",
         ),
         ErrorCode::DialFailed { reason } => (
-            "No node was found.",
+            "No computer was found.",
             sentence(reason),
             "Check the address, that Covey runs there, and that a firewall lets it through.",
         ),
         ErrorCode::DataAtRisk { risks } => (
             "Nothing was done: data would be lost or stranded.",
             format!("{}.", risks.join(". ")),
-            "Fix the cause first, or accept the risk with --force.",
+            "Fix the cause first, or accept the risk.",
         ),
         ErrorCode::WakeRejected { reason } => {
             ("No wake-up signal was sent.", sentence(reason), advice::wake(*reason))
@@ -294,11 +299,11 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
         ),
         ErrorCode::PairingRejected { reason: Refusal::Member } => (
             "No join request was sent.",
-            "This node is in a cluster with other members.".into(),
-            "Leave that cluster first, or let the other node join it.",
+            "This computer is in a cluster with other members.".into(),
+            "Leave that cluster first, or let the other computer join it.",
         ),
         ErrorCode::PairingRejected { reason } => (
-            "The nodes were not paired.",
+            "The computers were not paired.",
             sentence(reason),
             "Try again, or ask the user of the other computer.",
         ),
@@ -340,13 +345,13 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
         ),
         ErrorCode::OwnNode => (
             "Nothing was done.",
-            "A node cannot remove itself from its cluster or change its own role.".into(),
-            "Use the node of another admin.",
+            "A computer cannot remove itself from its cluster or change its own role.".into(),
+            "Use the computer of another admin.",
         ),
         ErrorCode::ReadOnly { reason } => (
             "Nothing was changed.",
             format!("The disk rejects writes: {reason}."),
-            "Free some disk space or repair the disk; the node then resumes.",
+            "Free some disk space or repair the disk; Covey then resumes.",
         ),
         ErrorCode::Unavailable { reason } => {
             ("Nothing was changed.", sentence(reason), "Try again in a moment.")
@@ -356,18 +361,18 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
         }
         ErrorCode::UnknownParent { parent } => (
             "No event was stored.",
-            format!("This node does not have the parent event {parent}."),
-            "Append the parent first, or wait until it is replicated to this node.",
+            format!("This computer does not have the parent event {parent}."),
+            "Append the parent first, or wait until it is replicated to this computer.",
         ),
         ErrorCode::Unconfirmed { first, count } => (
-            "The events are stored only on this node so far.",
+            "The events are stored only on this computer so far.",
             format!("No other member confirmed the {count} events from number {first} in time."),
             "Do not append them again: they are copied once another member is reachable.",
         ),
         ErrorCode::Unreadable { reason } => (
             "The events were not read.",
             sentence(reason),
-            "Repair the disk, then restart the node; the other nodes have copies of the events.",
+            "Repair the disk, then restart Covey; the other computers have copies of the events.",
         ),
         ErrorCode::UnknownSecret { name } => (
             "Nothing was changed.",
@@ -386,8 +391,8 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
         ),
         ErrorCode::Stopping => (
             "The command may not have been executed.",
-            "The node is stopping.".into(),
-            "Look at the present state on another node before you try again.",
+            "Covey is stopping.".into(),
+            "Look at the present state on another computer before you try again.",
         ),
     }
 }

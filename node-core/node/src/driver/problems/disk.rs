@@ -20,7 +20,7 @@ pub(super) fn problems(me: NodeId, parts: &NodeParts) -> Vec<ProblemView> {
             let text = format!("Damaged database {}: {reason}", database.display());
             problem(ProblemKind::StoreDamaged, text)
                 .detail(
-                    "Stop the node, set the database aside, and start the node. Other members, if \
+                    "Quit Covey, set the database aside, and start Covey. Other computers, if \
                      any, restore the data.",
                 )
                 .remedy(Remedy::quarantine_database())
@@ -30,7 +30,7 @@ pub(super) fn problems(me: NodeId, parts: &NodeParts) -> Vec<ProblemView> {
     let group = group.map(|fault| match fault {
         RaftStoreFault::Refilling { quarantine_path } => {
             let detail = format!(
-                "Other nodes send the data. The damaged files are in {}.",
+                "Other computers send the data. The damaged files are in {}.",
                 quarantine_path.display()
             );
             problem(ProblemKind::GroupFilling, "Restoring damaged cluster data".to_owned())
@@ -46,7 +46,7 @@ pub(super) fn problems(me: NodeId, parts: &NodeParts) -> Vec<ProblemView> {
                 .remedy(Remedy::quarantine_raft_store())
         }
         RaftStoreFault::Unusable { path, reason } => {
-            let text = format!("Consensus is unavailable on this node: {reason}");
+            let text = format!("The cluster data is unusable on this computer: {reason}");
             let detail = format!(
                 "Update Covey if another version wrote {}, or repair the disk.",
                 path.display()
@@ -93,6 +93,6 @@ fn write_problem(me: NodeId, path: &Path, refusal: VolumeRefusal) -> ProblemView
         }
     };
     ProblemView::new(kind, Subject::Node(me), text)
-        .detail(format!("{advice}. Until then this node rejects changes."))
+        .detail(format!("{advice}. Until then this computer rejects changes."))
         .remedy(Remedy::view_node(me, "this computer"))
 }

@@ -37,7 +37,7 @@ impl LeaderWatch {
         self.unstable_since =
             (could_elect && !is_lasting).then(|| self.unstable_since.unwrap_or(now));
         self.unstable_since.filter(|since| now - *since >= Self::UNSTABLE_TIMEOUT)?;
-        let text = "No Raft leader: the voters are reachable, but elect none that lasts";
+        let text = "The computers are reachable, but cannot agree on changes";
         let problem =
             ProblemView::new(ProblemKind::NoLeader, Subject::Cluster(group.cluster), text).detail(
                 "Locks, settings, jobs and schedules wait. Look for an overloaded computer, a slow \

@@ -15,6 +15,6 @@ pub(super) fn problem(me: NodeId, panics: &[TaskPanic]) -> Option<ProblemView> {
     let problem = ProblemView::new(ProblemKind::InternalError, Subject::Node(me), text);
     Some(problem.detail(
         "This is a bug in Covey: please report it with the log of this computer. If a part keeps \
-         failing, the node stops and the other computers take over its work.",
+         failing, Covey stops and the other computers take over its work.",
     ))
 }

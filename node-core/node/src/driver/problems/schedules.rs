@@ -32,9 +32,8 @@ pub(super) fn problem(name: &Name, runs: &VecDeque<ScheduledRun>) -> Option<Prob
     };
     let last = runs.iter().rfind(is_concluded)?;
     let problem = if last.state == RunState::Failed {
-        let reason = last.reason.as_ref().map(|reason| format!(": {}", reason.as_str()));
-        let text = format!("Schedule {name} failed{}", reason.unwrap_or_default());
-        problem(ProblemKind::ScheduleFailed, text, last)
+        problem(ProblemKind::ScheduleFailed, format!("Schedule {name} failed"), last)
+            .detail(last.reason.as_ref().map_or("", |reason| reason.as_str()))
     } else if last.state == RunState::Missed && !is_open {
         problem(ProblemKind::ScheduleMissed, format!("Schedule {name} missed its run"), last)
             .detail("No computer could start it at the planned time.")

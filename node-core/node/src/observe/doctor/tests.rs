@@ -623,6 +623,8 @@ fn status() -> StatusView {
         messages_per_s: 0,
         writable: true,
         witness: covey_types::uplink::Witness::Router,
+        headline: String::new(),
+        summary: String::new(),
         problems: Vec::new(),
         frozen: None,
         questions: Vec::new(),

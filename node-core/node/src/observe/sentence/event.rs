@@ -7,7 +7,8 @@ use covey_types::{
     certificate::Role,
     event::{
         BarrierBreak, BarrierOutcome, BreakerTransition, DownCause, EventKind, EventRecord,
-        Excerpt, PlacementReason, PlanPhase, ReleaseReason, Repeats, SessionOutcome, SettingLayer,
+        Excerpt, MoveCause, PlacementReason, PlanPhase, ReleaseReason, Repeats, SessionOutcome,
+        SettingLayer,
     },
     lease::{LeaseHolder, LockKey, LockKind},
     name_claim::{NameBackend, Precedence},
@@ -119,12 +120,15 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
                 PlacementReason::Requested => "requested",
                 PlacementReason::Relation => "a related agent stopped",
             };
-            sentence![agent(name), " scheduled on ", origin, ": ", reason]
+            sentence![agent(name), " starts on ", origin, ": ", reason]
         }
         EventKind::AgentStarted { name } => sentence![agent(name), " runs on ", origin],
         EventKind::AgentExited { name, reason, next } => agent_exited(name, origin, reason, *next),
         EventKind::AgentHandedOver { name, to } => {
-            sentence![agent(name), " moved from ", origin, " to ", to]
+            sentence![origin, " handed ", agent(name), " over to ", to]
+        }
+        EventKind::AgentMoved { name, from, to, cause, downtime_ms } => {
+            sentence![agent_moved(name, from, to, *cause), describe_downtime(*downtime_ms)]
         }
         EventKind::HandOverFailed { name, to, reason } => {
             sentence![agent(name), " could not move from ", origin, " to ", to, detail(reason)]
@@ -174,15 +178,17 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![origin, " let ", agent(name), " continue without the data on ", node]
         }
 
-        EventKind::NodeCordoned { node, cordoned: true } => sentence![origin, " cordoned ", node],
+        EventKind::NodeCordoned { node, cordoned: true } => {
+            sentence![origin, " closed ", node, " to new agents"]
+        }
         EventKind::NodeCordoned { node, cordoned: false } => {
-            sentence![origin, " uncordoned ", node]
+            sentence![origin, " opened ", node, " to new agents"]
         }
         EventKind::DrainRequested { node, until } => {
-            sentence![origin, " started to drain ", node, ", deadline ", until]
+            sentence![origin, " started to empty ", node, ", deadline ", until]
         }
         EventKind::Drained { moved } => {
-            sentence![origin, " drained: ", count_noun(*moved, "agent"), " moved"]
+            sentence![origin, " is empty: ", count_noun(*moved, "agent"), " moved"]
         }
         EventKind::RebalanceSet { phase, moves } => {
             let verb = match phase {
@@ -240,7 +246,7 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
 
         EventKind::StoreQuarantined { path } => sentence![
             origin,
-            format!(" quarantined a damaged store as {path}; other computers restore it")
+            format!(" set a damaged store aside as {path}; other computers restore it")
         ],
         EventKind::EventsLost { from, to } => {
             sentence![origin, format!(" lost its disk and its unreplicated events {from} to {to}")]
@@ -349,7 +355,7 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             let outcome = match outcome {
                 SessionOutcome::Settled => " completed",
                 SessionOutcome::Unsettled => " ended without a result",
-                SessionOutcome::NoQuorum => " had no quorum",
+                SessionOutcome::NoQuorum => " had too few answers",
                 SessionOutcome::Aborted => " was aborted",
                 SessionOutcome::OverBudget => " exceeded its budget",
                 SessionOutcome::Expired => " timed out",
@@ -401,6 +407,37 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
         EventKind::Extended(unknown) => {
             sentence![origin, " recorded an event of a later version: ", unknown.text()]
         }
+    }
+}
+
+/// Describes a move. The cause precedes the agent, so that a client can put several agents behind
+/// one cause.
+fn agent_moved(name: &Name, from: &NodeId, to: &NodeId, cause: MoveCause) -> Sentence {
+    let after = |cause: &str| sentence![from, cause, "; ", agent(name), " moved to ", to];
+    let between = || sentence![agent(name), " moved from ", from, " to ", to];
+    match cause {
+        MoveCause::Lost => after(" was lost"),
+        MoveCause::Unreachable => after(" was out of reach"),
+        MoveCause::Sleep => after(" went to sleep"),
+        MoveCause::Shutdown => after(" shut down"),
+        MoveCause::LeftHome => after(" left home"),
+        MoveCause::LeftCluster => after(" left the cluster"),
+        MoveCause::Drain => after(" was emptied"),
+        MoveCause::Requested => sentence!["On request, ", between()],
+        MoveCause::Rebalance => sentence!["To spread the load, ", between()],
+        MoveCause::Return => sentence![to, " is back; ", agent(name), " returned from ", from],
+        MoveCause::Placement => between(),
+    }
+}
+
+/// Describes the downtime of a move, with tenths below ten seconds; empty if it is unknown.
+fn describe_downtime(downtime_ms: Option<u64>) -> String {
+    match downtime_ms {
+        None => String::new(),
+        Some(0) => " without a pause".to_owned(),
+        Some(ms @ 1..1_000) => format!(" in {ms} ms"),
+        Some(ms @ 1_000..10_000) => format!(" in {}.{} s", ms / 1_000, ms % 1_000 / 100),
+        Some(ms) => format!(" in {}", duration(ms)),
     }
 }
 

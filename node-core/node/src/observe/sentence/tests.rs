@@ -60,6 +60,26 @@ fn exit_names_cause_and_consequence_without_the_remedy() {
 }
 
 #[test]
+fn move_names_its_cause_first_and_only_a_measured_downtime() {
+    let laptop = NodeId([2; 32]);
+    let story = |cause: &str, downtime_ms: Option<u64>| {
+        let moved = event(&json!({
+            "kind": "agent_moved", "name": "hello", "from": laptop, "to": ORIGIN, "cause": cause,
+            "downtime_ms": downtime_ms,
+        }));
+        let name = |node| if node == laptop { "laptop".to_owned() } else { studio(node) };
+        describe_event(&moved).to_text(name)
+    };
+
+    assert_eq!(story("lost", Some(2_440)), "laptop was lost; hello moved to studio in 2.4 s");
+    assert_eq!(story("unreachable", None), "laptop was out of reach; hello moved to studio");
+    assert_eq!(
+        story("requested", Some(0)),
+        "On request, hello moved from laptop to studio without a pause"
+    );
+}
+
+#[test]
 fn repeated_event_states_its_count_and_its_agents() {
     let started_event = |times: u64, names: &[&str]| json!({ "kind": "agent_started", "name": "b", "times": times, "since": 52_000, "names": names });
     let repeats = |times, names| describe_repeats(&event(&started_event(times, names))).unwrap();

@@ -36,7 +36,7 @@ pub enum LedgerError {
     #[error("the request is from an earlier instance of {agent}")]
     StaleInstance { agent: Name },
     /// The instance runs on another node.
-    #[error("the agent {agent} runs on another node")]
+    #[error("the agent {agent} runs on another computer")]
     WrongNode { agent: Name, node: NodeId },
     /// The hold was captured, released or expired, or never existed.
     #[error("there is no hold {hold}")]

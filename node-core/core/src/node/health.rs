@@ -1,0 +1,126 @@
+//! Health of an agent. The list of problems reads the same [`crash_state`], so the two agree.
+
+use std::time::Duration;
+
+use covey_types::{
+    agent::{AgentExit, AgentPhase, AgentStatus, ExitReason},
+    secret::SecretName,
+    time::Wall,
+};
+
+use crate::{
+    node::{AgentHealth, Node},
+    records::{PeerState, SharedKey, SharedValue},
+    supervision::{DecisionInputs, DesiredState, HoldReason},
+};
+
+/// Number of restarts from which two exits within the restart window count as a crash loop. It
+/// equals the default threshold of the alert `restarts`.
+const CRASH_LOOP_RESTARTS: u32 = 3;
+/// Running time after which a restarted agent has recovered: the default window of the restart rule.
+const RECOVERY_TIME: Duration = Duration::from_mins(1);
+/// Time after an exit in which a new instance counts as a restart rather than a move. It exceeds
+/// every backoff.
+const RECENT_EXIT_WINDOW: Duration = Duration::from_mins(15);
+
+/// State of an agent that has not recovered from its exits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum CrashState {
+    /// The restart limit is exceeded.
+    Failed,
+    /// The latest exit followed a failed health check.
+    FailedCheck,
+    /// The agent crashes again and again.
+    Looping,
+}
+
+/// Returns the state of a hosted agent that has not recovered from its exits; `None` otherwise.
+pub(super) fn crash_state(status: &AgentStatus, now: Wall) -> Option<CrashState> {
+    let has_exited =
+        status.exit_times.last().is_some_and(|end| now.since(*end) < RECENT_EXIT_WINDOW);
+    let is_unstable = match status.phase {
+        AgentPhase::Failed => return Some(CrashState::Failed),
+        AgentPhase::BackingOff => true,
+        AgentPhase::Starting => has_exited,
+        AgentPhase::Running => has_exited && now.since(status.since) < RECOVERY_TIME,
+        AgentPhase::Migrating
+        | AgentPhase::Arriving
+        | AgentPhase::Stopping
+        | AgentPhase::Finished => false,
+    };
+    if is_unstable && has_failed_check(status) {
+        return Some(CrashState::FailedCheck);
+    }
+    let is_looping = status.exit_times.len() >= 2 && status.restarts >= CRASH_LOOP_RESTARTS;
+    (is_unstable && is_looping).then_some(CrashState::Looping)
+}
+
+/// Returns `true` if the latest exit followed a failed health check.
+pub(super) fn has_failed_check(status: &AgentStatus) -> bool {
+    let exit = status.last_exit.as_ref();
+    exit.is_some_and(|exit| matches!(exit.reason, ExitReason::Unhealthy { .. }))
+}
+
+impl Node {
+    /// Returns the health of an agent, and its reason in a few words. `hold_reasons` keep the agent
+    /// from starting, and `failure` is the exit after which no node can run it.
+    pub(super) fn health(
+        &self,
+        desired: &DesiredState<'_>,
+        inputs: DecisionInputs<'_>,
+        hold_reasons: &[HoldReason],
+        failure: Option<&AgentExit>,
+    ) -> (AgentHealth, Option<String>) {
+        let noted = |health: AgentHealth, note: &str| (health, Some(note.to_owned()));
+        let holder = inputs.holder(&desired.name);
+        if holder.is_some_and(|(_, status)| status.phase == AgentPhase::Finished) {
+            return noted(AgentHealth::Stopped, "finished");
+        }
+        if !desired.intent.run {
+            return (AgentHealth::Stopped, None);
+        }
+        let Some((node, status)) = holder else {
+            return match failure {
+                _ if self.is_away() => noted(AgentHealth::Waiting, "out of reach"),
+                Some(_) if self.unset_secret(desired).is_some() => {
+                    noted(AgentHealth::Unhealthy, "needs a secret")
+                }
+                Some(_) => noted(AgentHealth::Unhealthy, "cannot start"),
+                None if matches!(hold_reasons, [HoldReason::Starts(_)]) => {
+                    (AgentHealth::Starting, None)
+                }
+                None => noted(AgentHealth::Waiting, "waits to start"),
+            };
+        };
+        if crash_state(status, self.now.wall).is_some() {
+            return (AgentHealth::Unhealthy, Some(crash_note(status)));
+        }
+        if node != self.me && self.membership.state(node) == PeerState::Suspect {
+            return noted(AgentHealth::Waiting, "does not answer");
+        }
+        if matches!(status.phase, AgentPhase::Running | AgentPhase::Migrating) {
+            (AgentHealth::Healthy, None)
+        } else {
+            (AgentHealth::Starting, None)
+        }
+    }
+
+    /// Returns the first secret of an agent that no user has set.
+    pub(super) fn unset_secret<'a>(&self, desired: &DesiredState<'a>) -> Option<&'a SecretName> {
+        let is_set = |name: &SecretName| {
+            let value = self.gossip.shared().get(&SharedKey::Secret(name.clone()));
+            matches!(value, Some(SharedValue::Secret(_)))
+        };
+        desired.spec.secrets.iter().find(|name| !is_set(name))
+    }
+}
+
+fn crash_note(status: &AgentStatus) -> String {
+    // The exit that parks an agent has not led to a restart yet.
+    let crashes = status.restarts.saturating_add(u32::from(status.phase == AgentPhase::Failed));
+    match crashes {
+        _ if has_failed_check(status) => "fails its health check".to_owned(),
+        0 | 1 => "crashed".to_owned(),
+        _ => format!("crashed {crashes} times"),
+    }
+}

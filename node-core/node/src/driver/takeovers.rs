@@ -1,0 +1,60 @@
+//! Cache of the nodes that would take over the agents, which is too costly to compute for each view.
+
+use std::{
+    collections::BTreeMap,
+    hash::{DefaultHasher, Hash as _, Hasher as _},
+    mem::discriminant,
+    time::Duration,
+};
+
+use covey_core::{
+    Node,
+    node::{AgentView, NodeView},
+};
+use covey_types::{Name, NodeId};
+use tokio::time::Instant;
+
+/// Latest result of [`Node::takeovers`].
+#[derive(Debug, Default)]
+pub(super) struct TakeoverCache {
+    targets: BTreeMap<Name, NodeId>,
+    /// Hash of the inputs of `targets`, and the end of their validity.
+    basis: Option<(u64, Instant)>,
+}
+
+impl TakeoverCache {
+    /// Shortest validity. Inputs that the hash omits, such as load, show after this time.
+    const MIN_LIFETIME: Duration = Duration::from_secs(2);
+    /// Validity as a multiple of the computing time: a cluster at rest spends 0.5 % on takeovers.
+    const LIFETIME_PER_COST: u32 = 200;
+
+    /// Adds the takeovers to the views of the agents.
+    pub(super) fn fill(&mut self, node: &Node, nodes: &[NodeView], agents: &mut [AgentView]) {
+        let hash = hash_inputs(nodes, agents);
+        let now = Instant::now();
+        if self.basis.is_none_or(|(known_hash, until)| known_hash != hash || until <= now) {
+            self.targets = node.takeovers();
+            let lifetime = Self::MIN_LIFETIME.max(now.elapsed() * Self::LIFETIME_PER_COST);
+            self.basis = Some((hash, now + lifetime));
+        }
+        for agent in agents {
+            agent.takeover =
+                self.targets.get(&agent.id).map(|to| node.takeover_view(&agent.id, *to));
+        }
+    }
+}
+
+/// Hashes the facts whose change must show at once: hosts, pins, copies of data, and the states of
+/// the nodes.
+fn hash_inputs(nodes: &[NodeView], agents: &[AgentView]) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    for node in nodes {
+        (node.id, discriminant(&node.state), node.scheduling.is_some(), &node.labels)
+            .hash(&mut hasher);
+    }
+    for agent in agents {
+        let has_copy = agent.data.as_ref().is_some_and(|data| !data.nodes.is_empty());
+        (agent.id.as_str(), agent.node, agent.pin, agent.should_run, has_copy).hash(&mut hasher);
+    }
+    hasher.finish()
+}
