@@ -48,6 +48,7 @@ const PRIVILEGED_READS: readonly CommandName[] = [
   "data.files",
   "data.diff",
 ];
+const UNANSWERED = "Could not be loaded: Covey did not answer in time.";
 const CANCELLED = "Nothing was changed.";
 const OBSERVING = "Nothing was changed: this panel only observes. The top bar ends that.";
 
@@ -76,6 +77,10 @@ export async function tryCommand<Name extends CommandName>(
     return { ok: true, value: await backend().call(name, args) };
   } catch (error) {
     const fault = CommandFault.from(error);
+    // A read changes nothing, so the warning of an unknown outcome does not apply.
+    if (["no_answer", "stopping"].includes(fault.code) && !isChange(name)) {
+      return { ok: false, fault, text: UNANSWERED };
+    }
     return { ok: false, fault, text: faultSentence(fault, nodeNameByPrefix) };
   }
 }

@@ -15,6 +15,7 @@ import {
   notifyError,
   writeVariable,
 } from "./commands";
+import { expiring } from "./expiry";
 import { link } from "./link.svelte";
 import { notify } from "./notices.svelte";
 
@@ -92,4 +93,4 @@ class Coordination {
   }
 }
 
-export const coordination = new Coordination();
+export const coordination = expiring(new Coordination(), ["view", "fault"]);

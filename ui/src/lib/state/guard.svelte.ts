@@ -5,6 +5,7 @@ import { untrack } from "svelte";
 import type { GuardView } from "$lib/ipc/bindings";
 
 import { tryCommand, notifyError } from "./commands";
+import { expiring } from "./expiry";
 import { link } from "./link.svelte";
 import { notify } from "./notices.svelte";
 
@@ -62,4 +63,4 @@ class Guard {
   }
 }
 
-export const guard = new Guard();
+export const guard = expiring(new Guard(), ["view", "fault"]);

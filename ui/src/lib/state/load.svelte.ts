@@ -5,6 +5,7 @@ import { untrack } from "svelte";
 import type { HeatView, Metric, MetricsNow, MetricsRead, Subject } from "$lib/ipc/bindings";
 
 import { tryCommand } from "./commands";
+import { expiring } from "./expiry";
 import { link } from "./link.svelte";
 import { repeat } from "./repeat";
 
@@ -72,4 +73,4 @@ class Load {
   }
 }
 
-export const load = new Load();
+export const load = expiring(new Load(), ["heat", "series", "now", "fault"]);

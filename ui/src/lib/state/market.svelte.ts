@@ -14,6 +14,7 @@ import type { Args } from "$lib/ipc/protocol";
 import { formatCredits, describeOfferOutcome } from "$lib/format/market";
 
 import { tryCommand, runCommand, type Result } from "./commands";
+import { expiring } from "./expiry";
 import { link } from "./link.svelte";
 import { notify } from "./notices.svelte";
 import { repeat } from "./repeat";
@@ -155,4 +156,10 @@ class Market {
   }
 }
 
-export const market = new Market();
+export const market = expiring(new Market(), [
+  "auctions",
+  "accounts",
+  "selected",
+  "statement",
+  "fault",
+]);

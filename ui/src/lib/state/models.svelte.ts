@@ -3,6 +3,7 @@
 import type { ChatMessage, ModelCatalog, ModelOffer } from "$lib/ipc/bindings";
 
 import { tryCommand, runCommand, type Result } from "./commands";
+import { expiring } from "./expiry";
 import { repeat } from "./repeat";
 
 const POLL_MS = 2_000;
@@ -39,4 +40,4 @@ class Models {
   }
 }
 
-export const models = new Models();
+export const models = expiring(new Models(), ["catalog", "fault"]);

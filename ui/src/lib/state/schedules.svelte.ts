@@ -3,6 +3,7 @@
 import type { ScheduleView } from "$lib/ipc/bindings";
 
 import { tryCommand, runCommand } from "./commands";
+import { expiring } from "./expiry";
 import { repeat } from "./repeat";
 
 const POLL_MS = 2_000;
@@ -35,4 +36,4 @@ class Schedules {
   }
 }
 
-export const schedules = new Schedules();
+export const schedules = expiring(new Schedules(), ["list", "fault"]);

@@ -11,6 +11,7 @@ import type {
 import type { Args } from "$lib/ipc/protocol";
 
 import { tryCommand, runCommand, type Result } from "./commands";
+import { expiring } from "./expiry";
 import { link } from "./link.svelte";
 import { notify } from "./notices.svelte";
 import { repeat } from "./repeat";
@@ -96,4 +97,4 @@ class Sessions {
   }
 }
 
-export const sessions = new Sessions();
+export const sessions = expiring(new Sessions(), ["rows", "selected", "fault"]);

@@ -13,6 +13,7 @@ import type {
 import { pluralize } from "$lib/format/number";
 
 import { tryCommand, runCommand } from "./commands";
+import { expiring } from "./expiry";
 import { link } from "./link.svelte";
 
 const POLL_MS = 1_000;
@@ -108,4 +109,4 @@ class Tasks {
   }
 }
 
-export const tasks = new Tasks();
+export const tasks = expiring(new Tasks(), ["page", "balance", "jobs", "output", "fault"]);

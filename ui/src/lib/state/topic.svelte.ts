@@ -6,6 +6,7 @@ import type { CommandFault, Subscription } from "$lib/ipc/backend";
 import type { Frame, TopicName, Topics } from "$lib/ipc/protocol";
 
 import { refreshClock } from "./clock.svelte";
+import { Expiry } from "./expiry";
 import { emptyTable, applyFrame, type Table } from "./frames";
 
 type Row<Name extends TopicName> = Topics[Name]["row"];
@@ -39,6 +40,10 @@ export class Topic<Name extends TopicName> {
   /** Ids of the visible rows; null means all rows. */
   #visibleRows: readonly string[] | null = null;
   #hidden = false;
+  readonly #expiry = new Expiry(() => {
+    this.#table = emptyTable();
+    this.loaded = false;
+  });
 
   constructor(
     name: Name,
@@ -60,10 +65,10 @@ export class Topic<Name extends TopicName> {
   /** Subscribes. Returns a function that unsubscribes. */
   start(): () => void {
     this.#subscribe();
-    return () => {
+    return this.#expiry.hold(() => {
       this.#subscription?.end();
       this.#subscription = undefined;
-    };
+    });
   }
 
   /** Sets the ids of the visible rows; null means all. Metrics of the rest may be stale. */

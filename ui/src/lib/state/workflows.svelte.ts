@@ -3,6 +3,7 @@
 import type { WorkflowRow, WorkflowView } from "$lib/ipc/bindings";
 
 import { tryCommand, runCommand } from "./commands";
+import { expiring } from "./expiry";
 import { repeat } from "./repeat";
 
 const POLL_MS = 2_000;
@@ -49,4 +50,4 @@ class Workflows {
   }
 }
 
-export const workflows = new Workflows();
+export const workflows = expiring(new Workflows(), ["list", "view", "fault"]);
