@@ -58,6 +58,8 @@
   const visibleEvents = $derived(
     severity === "" ? matchingEvents : folds.flatMap(({ events }) => events),
   );
+  /** Time of the oldest loaded event, if older ones exist. */
+  const knownSince = $derived(history.hasOlder ? knownEvents[0]?.stamp.wall : undefined);
   const event = $derived(
     id === null ? undefined : knownEvents.find((candidate) => eventKey(candidate) === id),
   );
@@ -124,7 +126,13 @@
       />
     {:else}
       <div class="parts">
-        <div class="placements"><Placements text={filter.text} node={filter.node} /></div>
+        <div class="placements">
+          <Placements text={filter.text} node={filter.node}>
+            {#snippet overview(from, until)}
+              <EventHistogram events={visibleEvents} {from} {until} {knownSince} />
+            {/snippet}
+          </Placements>
+        </div>
         <div class="events">
           {#if cluster.eventsLoaded && visibleEvents.length === 0}
             <Empty
@@ -142,9 +150,7 @@
               {/if}
             </Empty>
           {:else}
-            {#if filter.correlation === ""}
-              <EventHistogram events={visibleEvents} />
-            {:else}
+            {#if filter.correlation !== ""}
               <Causes events={visibleEvents.toReversed()} {nodeName} />
             {/if}
             <EventsTable
@@ -218,17 +224,18 @@
   .events {
     display: flex;
     flex-direction: column;
-    min-height: var(--size-editor);
   }
 
+  /* The lanes take the height that they need, and scroll only in a large cluster. */
   .parts > .placements {
-    flex-basis: 45%;
+    max-height: 75%;
     margin-bottom: var(--space-2);
     border-bottom: var(--border-thin) solid var(--color-line);
   }
 
   .parts > .events {
     flex: 1 0 0;
+    min-height: var(--size-editor);
   }
 
   footer {

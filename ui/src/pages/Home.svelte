@@ -7,18 +7,16 @@
   import StatusMark from "$design/StatusMark.svelte";
   import AgentList from "$features/agents/AgentList.svelte";
   import FirstAgent from "$features/agents/FirstAgent.svelte";
-  import Recover from "$features/coordination/Recover.svelte";
   import Checks from "$features/doctor/Checks.svelte";
   import RecentEvents from "$features/events/RecentEvents.svelte";
   import NodeList from "$features/nodes/NodeList.svelte";
   import Problems from "$features/problems/Problems.svelte";
-  import { foldEvents } from "$lib/format/fold";
-  import { healthSentence } from "$lib/format/health";
+  import { foldNotable } from "$lib/format/fold";
   import { isNotice } from "$lib/format/problem";
-  import { adminReason, operatorReason, perform } from "$lib/state/actions";
+  import { operatorReason, perform } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
-  import { readRecovery, recoverGroup, applyRemedy } from "$lib/state/commands";
+  import { applyRemedy } from "$lib/state/commands";
   import { doctor, runDoctor } from "$lib/state/doctor.svelte";
   import { go, pageHref } from "$lib/state/route.svelte";
   import { followTrends, trendOf } from "$lib/state/trend.svelte";
@@ -34,13 +32,8 @@
   const DISCOVERY_TIMEOUT_MS = 10_000;
 
   const nodeName = (id: string) => cluster.nodeName(id);
-  const recentFolds = $derived(foldEvents(cluster.recent, MAX_RECENT_LINES));
+  const recentFolds = $derived(foldNotable(cluster.recent, MAX_RECENT_LINES));
   const problems = $derived(cluster.status?.problems ?? []);
-  const quorumProblem = $derived(
-    problems.find((problem) => problem.kind === "no_quorum" && !isNotice(problem)),
-  );
-  /** Problems below the headline. `quorumProblem` has a separate card with the recovery action. */
-  const otherProblems = $derived(problems.filter((problem) => problem !== quorumProblem));
   const isHealthy = $derived(problems.every(isNotice));
 
   const searching = $derived(cluster.alone && cluster.nearby.length === 0);
@@ -71,29 +64,10 @@
           label={isHealthy ? "Healthy" : "Problems"}
           bare
         />
-        <span>{healthSentence(cluster.status, cluster.agents)}</span>
+        <span>{cluster.status.headline}</span>
       </p>
-      <Problems
-        problems={otherProblems}
-        now={now()}
-        reason={operatorReason()}
-        onremedy={applyRemedy}
-      />
+      <Problems {problems} now={now()} reason={operatorReason()} onremedy={applyRemedy} />
     </section>
-    {#if quorumProblem}
-      <section class="card" aria-labelledby="lost">
-        <h2 id="lost" class="what">{quorumProblem.text}</h2>
-        <p>{quorumProblem.detail}</p>
-        <Recover
-          cluster={cluster.status.cluster_name}
-          {nodeName}
-          permitted={adminReason() === null}
-          basis={quorumProblem.text}
-          onread={readRecovery}
-          onrecover={recoverGroup}
-        />
-      </section>
-    {/if}
     <FoundModels />
 
     <div class="columns">

@@ -1,5 +1,7 @@
 <!-- @component Placement of agents over time, as a timeline or as a table. A part of the page Activity. -->
 <script lang="ts">
+  import type { Snippet } from "svelte";
+
   import Help from "$design/Help.svelte";
   import Segments from "$design/Segments.svelte";
   import Placement from "$features/timeline/Placement.svelte";
@@ -13,8 +15,10 @@
     text: string;
     /** Id of the node to show; empty for all nodes. */
     node: string;
+    /** Chart above the lanes, which receives the start and the end of their time axis. */
+    overview: Snippet<[number, number]>;
   };
-  const { text, node }: Props = $props();
+  const { text, node, overview }: Props = $props();
 
   const VIEWS = [
     { value: "timeline", label: "Timeline", hint: "Placement over time" },
@@ -44,16 +48,19 @@
     onchange={(view) => setQuery({ view: view === "table" ? view : null })}
   />
 </header>
-<Placement
-  agents={cluster.agents}
-  nodes={node === "" ? cluster.nodes : cluster.nodes.filter((member) => member.id === node)}
-  now={now()}
-  {range}
-  asTable={view === "table"}
-  {text}
-  nodeName={(id) => cluster.nodeName(id)}
-  onselect={(id) => go({ page: "agents", id })}
-/>
+<div class={["body", view]}>
+  <Placement
+    agents={cluster.agents}
+    nodes={node === "" ? cluster.nodes : cluster.nodes.filter((member) => member.id === node)}
+    now={now()}
+    {range}
+    asTable={view === "table"}
+    {text}
+    {overview}
+    nodeName={(id) => cluster.nodeName(id)}
+    onselect={(id) => go({ page: "agents", id })}
+  />
+</div>
 
 <style>
   header {
@@ -62,6 +69,16 @@
     align-items: center;
     gap: var(--space-1) var(--space-3);
     padding: 0 var(--space-4);
+  }
+
+  .body {
+    display: flex;
+    flex-direction: column;
+    min-height: 0;
+  }
+
+  .table {
+    height: var(--size-map);
   }
 
   h2 {

@@ -14,6 +14,7 @@ const agent = (id: string, change: Partial<AgentView> = {}): AgentView => ({
   restart: { policy: "permanent", max_restarts: 5, window_ms: 60_000, backoff_ms: 100 },
   should_run: true,
   phase: "running",
+  health: "healthy",
   since: 0,
   node: "n1",
   pin: null,

@@ -120,7 +120,7 @@ function detailsOf(agent: AgentView): string {
   const status = statusOf(agent);
   if (status === "running") return agent.capabilities.join(", ") || runtimeLabel(agent.runtime);
   if (status === "unplaced" && agent.waiting.length > 0) return agent.waiting.join("; ");
-  const hasEnded = status === "failed" || status === "backing_off";
+  const hasEnded = ["failed", "backing_off", "unhealthy"].includes(status);
   return hasEnded && agent.last_exit !== null
     ? exitCause(agent.last_exit.reason)
     : STATUSES[status].label;

@@ -6,7 +6,7 @@
   import type { Sentence, SentencePart } from "$lib/ipc/bindings";
   import { partText } from "$lib/format/sentence";
   import { formatRoute } from "$lib/state/address";
-  import { agentHref, nodeHref, pageHref } from "$lib/state/route.svelte";
+  import { agentHref, nodeHref } from "$lib/state/route.svelte";
 
   type Props = { parts: Sentence; nodeName: (id: string) => string; plain?: boolean };
   const { parts, nodeName, plain = false }: Props = $props();
@@ -17,7 +17,7 @@
     if ("agent" in part) return agentHref(part.agent);
     if ("session" in part) return formatRoute({ page: "sessions", id: String(part.session) });
     if ("auction" in part) return formatRoute({ page: "auctions", id: String(part.auction) });
-    return pageHref("load", { tab: "tasks" });
+    return `#/jobs?schedule=${encodeURIComponent(part.schedule)}`;
   }
 </script>
 

@@ -18,8 +18,8 @@
   };
   const { bar, today, isTabStop, nodeName, onhover, onfocus }: Props = $props();
 
-  /** Minimum width of a bar with a label, in pixels. */
-  const MIN_LABELLED_WIDTH = 44;
+  /** Minimum size of a bar with a label, in pixels. */
+  const [MIN_LABELLED_WIDTH, MIN_LABELLED_HEIGHT] = [44, 11];
 
   /**
    * The instance keeps its identity while the bar moves, so deriving the label from it avoids
@@ -40,6 +40,8 @@
   style:left="{bar.left}px"
   style:top="{bar.top}px"
   style:width="{bar.width}px"
+  style:height="{bar.height}px"
+  style:line-height="{bar.height - 2}px"
   onpointerenter={() => onhover(true)}
   onpointerleave={() => onhover(false)}
   onfocus={() => {
@@ -49,7 +51,9 @@
   onblur={() => onhover(false)}
 >
   {#if bar.arrived}<i class="diamond"></i>{/if}
-  {#if bar.width > MIN_LABELLED_WIDTH}<span>{instance.agent}</span>{/if}
+  {#if bar.width > MIN_LABELLED_WIDTH && bar.height >= MIN_LABELLED_HEIGHT}<span
+      >{instance.agent}</span
+    >{/if}
   {#each bar.restarts as left, i (i)}<i class="notch" style:left="{left}px"></i>{/each}
 </a>
 
@@ -57,13 +61,11 @@
   a {
     position: absolute;
     overflow: hidden;
-    height: var(--size-icon);
     border: var(--border-thin) solid var(--color-status-ok);
     border-radius: var(--radius-small);
     background: var(--color-surface);
     color: var(--color-text);
     font-size: var(--text-tiny);
-    line-height: calc(var(--size-icon) - 2 * var(--border-thin));
     text-decoration: none;
     text-overflow: ellipsis;
     white-space: nowrap;
@@ -80,19 +82,14 @@
     color: var(--color-text-quiet);
   }
 
+  /* Only the end is marked: the instance ran well until then. */
   [data-end="failed"],
   [data-end="lost"] {
-    border-color: var(--color-status-bad);
-    border-right-width: var(--space-1);
-  }
-
-  [data-end="lost"] {
-    border-style: dashed;
-    border-right-style: solid;
+    border-right: var(--space-1) solid var(--color-status-bad);
   }
 
   [data-end="moved"] {
-    border-color: var(--color-status-moving);
+    border-right-color: var(--color-status-moving);
   }
 
   a:hover,

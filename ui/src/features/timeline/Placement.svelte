@@ -1,6 +1,6 @@
 <!-- @component Placement history of agents, as a timeline or a table. -->
 <script lang="ts">
-  import { untrack } from "svelte";
+  import { type Snippet, untrack } from "svelte";
 
   import { pluralize } from "$lib/format/number";
   import { formatTime } from "$lib/format/time";
@@ -25,6 +25,8 @@
     only?: readonly string[];
     nodeName: (id: string) => string;
     onselect: (agent: string) => void;
+    /** Chart above the lanes, which receives the start and the end of their time axis. */
+    overview?: Snippet<[number, number]> | undefined;
   };
   const {
     agents,
@@ -36,6 +38,7 @@
     only,
     nodeName,
     onselect,
+    overview,
   }: Props = $props();
 
   /**
@@ -119,6 +122,7 @@
     {now}
     range={visibleSpanMs}
     {rangeLabel}
+    {overview}
     {nodeName}
   />
 {/if}

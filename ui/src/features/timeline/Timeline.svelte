@@ -1,5 +1,7 @@
 <!-- @component Placement timeline: a lane for each node, a bar for each instance. -->
 <script lang="ts">
+  import type { Snippet } from "svelte";
+
   import StatusMark from "$design/StatusMark.svelte";
   import { nodeStatus } from "$lib/format/node";
   import { count, pluralize } from "$lib/format/number";
@@ -27,8 +29,11 @@
     /** Description of `range` for screen readers, such as "the last hour". */
     rangeLabel: string;
     nodeName: (id: string) => string;
+    /** Chart above the lanes, which receives the start and the end of their time axis. */
+    overview?: Snippet<[number, number]> | undefined;
   };
-  const { nodes, instances, cordons, absences, now, range, rangeLabel, nodeName }: Props = $props();
+  const { nodes, instances, cordons, absences, now, range, rangeLabel, nodeName, overview }: Props =
+    $props();
 
   /** Width of an axis label, in pixels. */
   const LABEL_WIDTH = 64;
@@ -99,6 +104,7 @@
       {/each}
       <span class="now">now</span>
     </div>
+    {@render overview?.(scale.start, now)}
     <!-- svelte-ignore a11y_no_noninteractive_element_interactions -->
     <div
       bind:this={chart}
@@ -156,13 +162,14 @@
 <style>
   .timeline {
     display: flex;
-    flex: 1;
+    flex: 1 1 auto;
     flex-direction: column;
     min-height: 0;
   }
 
   .description {
     display: flex;
+    flex: none;
     flex-wrap: wrap;
     align-items: center;
     gap: 0 var(--space-4);
@@ -173,9 +180,9 @@
   }
 
   .scroller {
-    flex: 1;
+    flex: 1 1 auto;
     min-height: 0;
-    padding: 0 var(--space-4) var(--space-4);
+    padding: 0 var(--space-4) var(--space-1);
     overflow-y: auto;
   }
 

@@ -4,10 +4,10 @@
 </script>
 
 <span class="key"><i class="bar"></i> Running</span>
-<span class="key"><i class="bar lost"></i> Failed or lost</span>
+<span class="key"><i class="bar lost"></i> Ended by a crash or a loss</span>
 <span class="key"><i class="notch"></i> Restart</span>
 <span class="key"><i class="diamond"></i> Move</span>
-<span class="key"><i class="hatch"><Hatching /></i> Cordoned</span>
+<span class="key"><i class="hatch"><Hatching /></i> Takes no new agents</span>
 <span class="key"><i class="hatch"><Hatching away /></i> Offline or cut off</span>
 
 <style>
@@ -31,8 +31,6 @@
   }
 
   .lost {
-    border-color: var(--color-status-bad);
-    border-style: dashed;
     border-right: var(--space-1) solid var(--color-status-bad);
   }
 

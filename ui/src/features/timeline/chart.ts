@@ -8,8 +8,11 @@ import { type CordonPeriod, type Instance, packLane } from "./instances";
 
 /** Maximum number of rows in a lane. Further instances are only counted. */
 const MAX_ROWS = 8;
-/** Heights in pixels of a row, a bar, the name of a lane, and the space below a lane. */
-const [ROW_HEIGHT, BAR_HEIGHT, NAME_HEIGHT, FOOTER_HEIGHT] = [20, 16, 24, 8];
+/** Heights in pixels of the name of a lane, the space below a lane, and that between two bars. */
+const [NAME_HEIGHT, FOOTER_HEIGHT, ROW_GAP] = [24, 2, 2];
+/** Height in pixels that all lanes share. Rows become thinner, so that every lane stays visible. */
+const CHART_HEIGHT = 300;
+const [MIN_ROW_HEIGHT, MAX_ROW_HEIGHT] = [5, 18];
 /** Minimum width of a bar. */
 const MIN_BAR_WIDTH = 4;
 /** Minimum horizontal distance between an end of an arrow and its control point, in pixels. */
@@ -33,6 +36,7 @@ export type Bar = {
   left: number;
   top: number;
   width: number;
+  height: number;
   /** Distances of restarts from the left end. */
   restarts: readonly number[];
   /** True if the agent came from another node in the time shown. */
@@ -61,7 +65,7 @@ export function shadesOf(cordons: readonly CordonPeriod[], absences: readonly Ab
     ...cordons.map(({ drain, ...period }) => ({
       ...period,
       away: false,
-      label: drain ? "Drained" : "Cordoned",
+      label: drain ? "Emptied" : "Took no new agents",
     })),
     ...absences.map(({ isPartition, ...period }) => ({
       ...period,
@@ -88,20 +92,26 @@ export function lanesOf(
 ): ChartLane[] {
   const isShown = ({ until }: { until: number | null }): boolean =>
     (until ?? scale.now) >= scale.start;
-  let top = 0;
-  return nodes.map((view) => {
+  const packedLanes = nodes.map((view) => {
     const laneInstances = instances.filter(
       (instance) => instance.node === view.id && isShown(instance),
     );
-    const { bars, rows, hidden } = packLane(view.id, laneInstances, scale.now, MAX_ROWS);
+    return { view, ...packLane(view.id, laneInstances, scale.now, MAX_ROWS) };
+  });
+  const rowCount = packedLanes.reduce((sum, { rows }) => sum + rows, 0);
+  const room = CHART_HEIGHT - nodes.length * (NAME_HEIGHT + FOOTER_HEIGHT);
+  const fittingHeight = Math.floor(room / Math.max(1, rowCount));
+  const rowHeight = Math.min(MAX_ROW_HEIGHT, Math.max(MIN_ROW_HEIGHT, fittingHeight));
+  let top = 0;
+  return packedLanes.map(({ view, bars, rows, hidden }) => {
     const lane = {
       view,
       shades: shades.filter((shade) => shade.node === view.id && isShown(shade)),
       top,
-      height: NAME_HEIGHT + rows * ROW_HEIGHT + FOOTER_HEIGHT,
+      height: NAME_HEIGHT + rows * rowHeight + FOOTER_HEIGHT,
       hidden,
       bars: bars.map(({ instance, row }) =>
-        barOf(instance, top + NAME_HEIGHT + row * ROW_HEIGHT, scale),
+        barOf(instance, top + NAME_HEIGHT + row * rowHeight, rowHeight - ROW_GAP, scale),
       ),
     };
     top += lane.height;
@@ -109,13 +119,14 @@ export function lanesOf(
   });
 }
 
-function barOf(instance: Instance, top: number, scale: Scale): Bar {
+function barOf(instance: Instance, top: number, height: number, scale: Scale): Bar {
   const strip = stripOf(instance, scale);
   const restarts = instance.restarts.filter((at) => at >= scale.start);
   return {
     instance,
     ...strip,
     top,
+    height,
     restarts: restarts.map((at) => leftOf(at, scale) - strip.left),
     arrived: instance.cameFrom !== null && instance.from >= scale.start,
   };
@@ -128,13 +139,13 @@ export function movesOf(bars: readonly Bar[], scale: Scale): Move[] {
   const barsByEnd = new Map(
     bars.map((bar) => [endKey(bar.instance.agent, bar.instance.node, bar.instance.until), bar]),
   );
-  return bars.flatMap(({ instance, left, top, arrived }) => {
+  return bars.flatMap(({ instance, left, top, height, arrived }) => {
     const from = instance.cameFrom;
     const source =
       from === null ? undefined : barsByEnd.get(endKey(instance.agent, from.node, from.at));
     if (!arrived || from === null || source === undefined) return [];
     const start = leftOf(from.at, scale);
-    const [y0, y1] = [source.top + BAR_HEIGHT / 2, top + BAR_HEIGHT / 2];
+    const [y0, y1] = [source.top + height / 2, top + height / 2];
     const bend = Math.max(MIN_BEND, Math.abs(left - start) / 2);
     const [x0, x1, x2, x3] = [start, start + bend, left - bend, left].map((x) => x.toFixed(1));
     return [{ id: instance.id, path: `M${x0} ${y0} C${x1} ${y0}, ${x2} ${y1}, ${x3} ${y1}` }];

@@ -41,7 +41,7 @@ test("loss of a node ends its instances, and each move has a source and a reason
   expect(instances[1]?.cameFrom).toEqual({
     node: "a",
     at: 50,
-    why: "its node went offline",
+    why: "its computer went offline",
   });
 });
 
@@ -152,7 +152,7 @@ test("late exit of a moved or removed agent adds no instance", () => {
   expect(
     instances.map(({ node, from, until, endDescription }) => [node, from, until, endDescription]),
   ).toEqual([
-    ["a", 10, 40, "moved to another node"],
+    ["a", 10, 40, "moved to another computer"],
     ["b", 40, 60, "removed"],
   ]);
 });

@@ -28,7 +28,7 @@ export const INSTANCE_KINDS = [
 /** Labels of the arrows between two instances. */
 const PLACEMENT_REASONS = {
   unplaced: "not running",
-  node_down: "its node went offline",
+  node_down: "its computer went offline",
   restart: "restart",
   requested: "requested",
   relation: "a related agent stopped",
@@ -148,10 +148,10 @@ class HistoryBuilder {
         }
         return;
       case "node_started":
-        this.#recordNodeLoss(origin, at, "its node restarted");
+        this.#recordNodeLoss(origin, at, "its computer restarted");
         return;
       case "member_down":
-        this.#recordNodeLoss(payload.node, at, "its node went offline");
+        this.#recordNodeLoss(payload.node, at, "its computer went offline");
         return;
       case "node_cordoned":
         this.#recordScheduling(payload.node, at, payload.cordoned ? "cordon" : "open");
@@ -202,7 +202,7 @@ class HistoryBuilder {
       if (previous.until === null) {
         this.#recordEnd(previous.node, agent, from, {
           end: "moved",
-          endDescription: "moved to another node",
+          endDescription: "moved to another computer",
         });
       }
       const why = this.#moveReasons.get(key) ?? "";

@@ -9,7 +9,7 @@ const ENDS = {
   runs: "running",
   ended: "stopped",
   failed: "failed",
-  lost: "lost with its node",
+  lost: "lost with its computer",
   moved: "moved",
 } as const satisfies Record<End, string>;
 

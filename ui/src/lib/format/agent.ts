@@ -14,19 +14,18 @@ import { span } from "./time";
 
 export type Tone = "ok" | "active" | "warn" | "bad" | "moving" | "idle";
 
-/**
- * Status shown for an agent: its `phase`, or `stopped` if it should not run, or `unplaced` if it
- * should run and has no phase.
- */
-export type AgentStatus = AgentPhase | "stopped" | "unplaced";
+/** Status shown for an agent: the health that the node computed, refined by the phase. */
+export type AgentStatus = AgentPhase | "stopped" | "unplaced" | "unhealthy";
 
-export function statusOf(agent: Pick<AgentView, "phase" | "should_run">): AgentStatus {
+export function statusOf(agent: Pick<AgentView, "health" | "phase" | "should_run">): AgentStatus {
+  if (agent.health === "unhealthy") return agent.phase === "failed" ? "failed" : "unhealthy";
+  if (agent.health === "waiting") return "unplaced";
   if (agent.phase !== null && (agent.should_run || agent.phase === "stopping")) return agent.phase;
   return agent.should_run ? "unplaced" : "stopped";
 }
 
 /** Returns `true` for an agent that does not run until the user starts it again. */
-export function isIdle(agent: Pick<AgentView, "phase" | "should_run">): boolean {
+export function isIdle(agent: Pick<AgentView, "health" | "phase" | "should_run">): boolean {
   return ["stopped", "finished", "failed"].includes(statusOf(agent));
 }
 
@@ -38,9 +37,10 @@ export const STATUSES = {
   backing_off: { label: "Restarting", tone: "warn" },
   stopping: { label: "Stopping", tone: "moving" },
   finished: { label: "Finished", tone: "idle" },
+  unhealthy: { label: "Unhealthy", tone: "bad" },
   failed: { label: "Failed", tone: "bad" },
   stopped: { label: "Stopped", tone: "idle" },
-  unplaced: { label: "Pending", tone: "warn" },
+  unplaced: { label: "Waiting", tone: "warn" },
 } as const satisfies Record<AgentStatus, { label: string; tone: Tone }>;
 
 export function runtimeLabel(runtime: Runtime): string {

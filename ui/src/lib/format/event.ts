@@ -48,6 +48,7 @@ const APPEARANCES = {
   invite_created: { category: "pairing", tone: "active" },
   cluster_entered: { category: "pairing", tone: "ok" },
   agent_conflicted: { category: "pairing", tone: "warn" },
+  agent_moved: { category: "placement", tone: "moving" },
   agent_handed_over: { category: "placement", tone: "moving" },
   hand_over_failed: { category: "placement", tone: "warn" },
   state_restored: { category: "placement", tone: "ok" },

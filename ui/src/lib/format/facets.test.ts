@@ -23,19 +23,12 @@ test("loss of a node is more severe than a start", () => {
   expect(severityOf(eventTone(event(1, { kind: "agent_started", name: "a" })))).toBe("info");
 });
 
-test("histogram counts every event once, including the last", () => {
-  const events = [0, 1, 50, 99, 100].map((wall) => event(wall, reported("a.b")));
+test("histogram counts the events of its time axis, including the last", () => {
+  const events = [5, 10, 11, 55, 109, 110].map((wall) => event(wall, reported("a.b")));
 
-  const bars = histogram(events, 10);
+  const bars = histogram(events, 10, [10, 110]);
 
   expect(bars.map((bar) => bar.count)).toEqual([2, 0, 0, 0, 1, 0, 0, 0, 0, 2]);
-  expect(histogram([], 10)).toEqual([]);
-});
-
-test("histogram counts events that all have the same time", () => {
-  const bars = histogram([event(7, reported("a.b")), event(7, reported("a.b"))], 4);
-
-  expect(bars.reduce((sum, bar) => sum + bar.count, 0)).toBe(2);
 });
 
 test("exports have one event on each line, quoted where needed", () => {

@@ -39,16 +39,18 @@ function countFacets(keys: readonly string[]): Facet[] {
 
 export type Bar = { from: number; until: number; count: number };
 
-/** Counts the events in each of `bars` equal intervals, from the first event to the last. */
-export function histogram(events: readonly EventRecord[], bars: number): Bar[] {
-  const times = events.map((event) => event.stamp.wall);
-  if (times.length === 0) return [];
-  const from = times.reduce((min, time) => Math.min(min, time));
-  const last = times.reduce((max, time) => Math.max(max, time));
-  const span = Math.max(1, (last - from + 1) / bars);
+/** Counts the events in each of `bars` equal intervals of a time axis. */
+export function histogram(
+  events: readonly EventRecord[],
+  bars: number,
+  [from, until]: readonly [number, number],
+): Bar[] {
+  const span = Math.max(1, until - from) / bars;
   const counts = new Array<number>(bars).fill(0);
-  for (const time of times) {
-    const bar = Math.min(bars - 1, Math.floor((time - from) / span));
+  for (const { stamp } of events) {
+    if (stamp.wall < from) continue;
+    // The clock of the event's computer may be ahead.
+    const bar = Math.min(bars - 1, Math.floor((stamp.wall - from) / span));
     counts[bar] = (counts[bar] ?? 0) + 1;
   }
   return counts.map((count, i) => ({ from: from + i * span, until: from + (i + 1) * span, count }));

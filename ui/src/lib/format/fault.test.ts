@@ -19,10 +19,10 @@ test("error message shows names of computers in place of their keys", () => {
   expect(faultSentence(fault)).not.toContain(key);
 
   const connectionFault = new CommandFault("interrupted", "", {
-    why: "The connection to node 81aa81aa was lost.",
+    why: "The connection to computer 81aa81aa was lost.",
   });
   expect(faultSentence(connectionFault, (id) => (key.startsWith(id) ? "studio" : id))).toBe(
-    "The connection to node studio was lost.",
+    "The connection to studio was lost.",
   );
 });
 

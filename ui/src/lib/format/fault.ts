@@ -9,10 +9,10 @@ export function faultSentence(
   const { what, why, next } = fields;
   const parts = [what, why, next].filter((part) => typeof part === "string" && part !== "");
   const text = parts.length > 0 ? parts.join(" ") : message;
-  // Replace node ids with names. An owner's account contains a full id (`owner/ID`), and a node is
-  // written as the first eight digits of its id (`node ID`).
+  // Replace node ids with names. An owner's account contains a full id (`owner/ID`), and a computer
+  // is written with the first eight digits of its id (`computer ID`).
   return text.replaceAll(
-    /(?:owner\/)?\b([0-9a-f]{64})\b|(?<=\bnode )([0-9a-f]{8})\b/gu,
+    /(?:owner\/)?\b([0-9a-f]{64})\b|\b[Cc]omputer ([0-9a-f]{8})\b/gu,
     (_, id?: string, idPrefix?: string) => nodeName(id ?? idPrefix ?? ""),
   );
 }

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 
 import type { EventKind, EventView, Sentence } from "$lib/ipc/bindings";
 
-import { type Fold, foldEvents, lineOf } from "./fold";
+import { type Fold, foldEvents, foldNotable, lineOf } from "./fold";
 import { sentenceText } from "./sentence";
 
 let seq = 0;
@@ -19,6 +19,10 @@ function sentenceOf(payload: EventKind): Sentence {
     "node" in payload.subject
   ) {
     return [`${payload.kind} on `, payload.subject, ": value"];
+  }
+  if (payload.kind === "agent_moved") {
+    const { from, name, to } = payload;
+    return [{ node: from }, " was lost; ", { agent: name }, " moved to ", { node: to }];
   }
   if (payload.kind === "agent_exited") return [`${payload.name} ${payload.next}`];
   return "name" in payload ? [`${payload.kind} ${payload.name}`] : [payload.kind];
@@ -80,7 +84,7 @@ test("partition of half a minute is two lines, with 311 agents", () => {
 
   expect(lines(before)).toEqual([
     "c went offline",
-    "311 agents restarted on other computers: theirs went offline",
+    "311 agents start on other computers: theirs went offline",
   ]);
   expect(lines([...before, ...after])).toEqual([
     "c was offline for 30 s",
@@ -169,4 +173,73 @@ test("equal events fold into one line with a count, and a long gap starts a new 
     "shop.paid",
     "shop.paid (3 times)",
   ]);
+});
+
+/** Returns the events with which `to` takes an agent over from `c`. */
+function takeover(to: string, at: number, name: string, names?: string[]): EventView[] {
+  const merged = names && { names, times: names.length, since: 0 };
+  const move = { name, from: "c", to, cause: "lost", downtime_ms: at * 1_000 } as const;
+  return [
+    event(to, at - 1, { kind: "agent_placed", name, reason: "node_down", ...merged }),
+    event(to, at, { kind: "agent_started", name, ...merged }),
+    event(to, at, { kind: "agent_moved", ...move, ...merged }),
+  ];
+}
+
+const loss = () => [
+  event("a", 1, member("member_suspected", "c")),
+  event("b", 6, down("c")),
+  event("a", 16, nodeLostAlert("alert_raised", "c")),
+];
+
+test("failover is one story, with its cause first", () => {
+  expect(lines([...loss(), ...takeover("a", 5, "hello")])).toEqual([
+    "c was lost; hello moved to a",
+  ]);
+  expect(lines([...loss(), ...takeover("a", 5, "hello"), ...takeover("a", 30, "wiki")])).toEqual([
+    "c was lost; hello and wiki moved to a within 30 s",
+  ]);
+});
+
+test("story counts the agents of merged events", () => {
+  const events = [...takeover("a", 5, "hello"), ...takeover("b", 7, "worker.0", names(300))];
+
+  expect(lines([...loss(), ...events])).toEqual([
+    "c was lost; 301 agents moved to b and a within 7 s",
+  ]);
+});
+
+test("return of the computer and a later crash are not part of the story", () => {
+  const reason = { kind: "exited", code: 1 } as const;
+  const later = [
+    event("a", 20, { kind: "agent_exited", name: "hello", reason, next: "backing_off" }),
+    ...["a", "b"].map((reporter) => event(reporter, 31, member("member_up", "c"))),
+  ];
+
+  expect(lines([...loss(), ...takeover("a", 5, "hello"), ...later])).toEqual([
+    "c was offline for 30 s",
+    "hello backing_off",
+    "c was lost; hello moved to a",
+  ]);
+});
+
+test("merged events of an outage stay in one line", () => {
+  const merged = { name: "worker.0", names: names(9), times: 9, since: 0 };
+  const events = [
+    event("a", 1, { kind: "agent_placed", reason: "node_down", ...merged }),
+    event("a", 20, { kind: "agent_started", ...merged }),
+  ];
+
+  expect(lines(events)).toEqual(["9 agents start on other computers: theirs went offline"]);
+});
+
+test("notable events leave out programs' events and short delays", () => {
+  const events = [
+    event("a", 4, member("member_up", "b")),
+    event("a", 3, member("member_suspected", "b")),
+    event("a", 2, { kind: "reported", type: "shop.paid", body: {} }),
+    event("a", 1, { kind: "agent_started", name: "hello" }),
+  ];
+
+  expect(foldNotable(events, 5).map(text)).toEqual(["agent_started hello"]);
 });

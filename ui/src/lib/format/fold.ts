@@ -1,11 +1,19 @@
 // Folding of events: events with one cause become one line with a count.
 
-import type { EventRecord, EventView, Sentence, SentencePart } from "$lib/ipc/bindings";
+import type { EventKind, EventRecord, EventView, Sentence, SentencePart } from "$lib/ipc/bindings";
 
 import type { Tone } from "./agent";
 import { ruleKey, subjectKey } from "./alert";
-import { splitByAgent, eventKey, eventLabel, eventSentence, eventTone } from "./event";
+import {
+  splitByAgent,
+  eventCategory,
+  eventKey,
+  eventLabel,
+  eventSentence,
+  eventTone,
+} from "./event";
 import { count } from "./number";
+import { findStories, isDuring, type Story, storySentence } from "./story";
 import { span } from "./time";
 import { groupBy, joinList, listOrCount } from "./text";
 
@@ -13,7 +21,7 @@ import { groupBy, joinList, listOrCount } from "./text";
 export type Fold = {
   /** Identifier that stays the same when newer events join the fold. */
   key: string;
-  /** Newest first; never empty. */
+  /** Newest first, except that a story begins with its moves; never empty. */
   events: readonly [EventView, ...EventView[]];
 };
 
@@ -33,6 +41,70 @@ export const foldOf = (event: EventView): Fold => ({ key: eventKey(event), event
 
 /** Folds `events`, newest first, into at most `maxLines` lines. */
 export function foldEvents(events: Iterable<EventView>, maxLines = Infinity): Fold[] {
+  const { stories, rest } = findStories([...events]);
+  // Each story may take over the burst of its outage.
+  const bursts = findBursts(rest, maxLines + stories.length).filter((burst) => {
+    const story = stories.find((story) => isOutageOf(story, burst));
+    story?.steps.push(...burst);
+    return story === undefined;
+  });
+  return [...stories.map(storyFold), ...bursts.flatMap(splitBurst)]
+    .sort((a, b) => b.events[0].stamp.wall - a.events[0].stamp.wall)
+    .slice(0, maxLines);
+}
+
+/** Kinds of events that concern programs or the administration of Covey rather than its users. */
+const ROUTINE_KINDS: ReadonlySet<EventKind["kind"]> = new Set([
+  "alert_acknowledged",
+  "alert_muted",
+  "alert_unmuted",
+  "breaker_changed",
+  "credits_issued",
+  "events_omitted",
+  "invite_created",
+  "join_requested",
+  "namespace_set",
+  "node_started",
+  "person_asked",
+  "rate_reset",
+  "setting_changed",
+  "state_restored",
+] as const);
+
+/** Folds like {@link foldEvents}, but only the events that a person wants to hear of. */
+export function foldNotable(events: readonly EventView[], maxLines: number): Fold[] {
+  const isRoutine = (event: EventView) =>
+    ROUTINE_KINDS.has(event.payload.kind) ||
+    ["Application", "Consensus"].includes(eventCategory(event));
+  const hasKind = ({ events }: Fold, kind: EventKind["kind"]) =>
+    events.some(({ payload }) => payload.kind === kind);
+  const isHiccup = (fold: Fold) =>
+    hasKind(fold, "member_suspected") && !hasKind(fold, "member_down");
+  return foldEvents(events.filter((event) => !isRoutine(event)))
+    .filter((fold) => !isHiccup(fold))
+    .slice(0, maxLines);
+}
+
+function storyFold({ moves, steps }: Story): Fold {
+  return { key: `story-${eventKey(moves.at(-1) ?? moves[0])}`, events: [...moves, ...steps] };
+}
+
+/**
+ * Returns `true` if a burst reports only the loss that the story begins with. After the return of
+ * the computer, the burst is a separate line with the length of the outage.
+ */
+function isOutageOf(story: Story, burst: Burst): boolean {
+  if (topicOf(burst[0]) !== "connection") return false;
+  const isAboutLoss = ({ payload }: EventView) =>
+    payload.kind === "member_down" || payload.kind === "member_suspected"
+      ? payload.node === story.from
+      : payload.kind === "alert_raised" &&
+        (!("node" in payload.subject) || payload.subject.node === story.from);
+  return burst.every(isAboutLoss) && burst.some((event) => isDuring(story, event));
+}
+
+/** Groups `events`, newest first, into at most `maxBursts` bursts. */
+function findBursts(events: readonly EventView[], maxBursts: number): Burst[] {
   const bursts: Burst[] = [];
   const openBursts = new Map<string, Burst>();
   /**
@@ -48,7 +120,7 @@ export function foldEvents(events: Iterable<EventView>, maxLines = Infinity): Fo
     if (burst) {
       burst.push(event);
     } else {
-      if (bursts.length >= maxLines) break;
+      if (bursts.length >= maxBursts) break;
       burst = [event];
       openBursts.set(topic, burst);
       bursts.push(burst);
@@ -57,10 +129,7 @@ export function foldEvents(events: Iterable<EventView>, maxLines = Infinity): Fo
       for (const agentEvent of splitByAgent(event)) failures.set(agentOf(agentEvent), burst);
     }
   }
-  return bursts
-    .flatMap(splitBurst)
-    .sort((a, b) => b.events[0].stamp.wall - a.events[0].stamp.wall)
-    .slice(0, maxLines);
+  return bursts;
 }
 
 /** Events of one topic in close succession, newest first. */
@@ -85,15 +154,13 @@ const MAX_NAMED = 3;
  */
 function splitBurst(burst: Burst): Fold[] {
   if (!isAboutAgents(burst[0])) return [toFold(burst)];
-  const agents = byAgent(burst);
-  const disruptedEvents = new Set(
-    agents.filter((agentEvents) => agentEvents.some(isDisruption)).flat(),
-  );
+  const agentsOf = (event: EventView) => splitByAgent(event).map(agentOf);
+  const disruptedAgents = new Set(burst.filter(isDisruption).flatMap(agentsOf));
   const parts: Burst[] = [];
   let outage: Burst | undefined;
   let unrelated: Burst | undefined;
   for (const event of burst) {
-    const isDisrupted = disruptedEvents.has(event);
+    const isDisrupted = agentsOf(event).some((name) => disruptedAgents.has(name));
     const target = isDisrupted ? outage : unrelated;
     const previousTime = target?.at(-1)?.stamp.wall ?? Infinity;
     if (target && (isDisrupted || previousTime - event.stamp.wall <= START_GAP_MS)) {
@@ -166,6 +233,9 @@ function topicOf({ origin, payload }: EventRecord): string {
 export function lineOf({ events }: Fold): Line {
   const [newest] = events;
   const { payload } = newest;
+  if (payload.kind === "agent_moved") {
+    return { tone: "moving", label: "Moved", parts: storySentence(events) };
+  }
   const line = singleLine(newest);
   if (events.length === 1 && payload.names === undefined) return line;
   if (topicOf(newest) === "connection") return connectionLine(newest, events);
@@ -226,7 +296,7 @@ function summarizeAgents(failed: boolean, agents: readonly Burst[]): Line {
     ({ payload }) => payload.kind === "agent_placed" && payload.reason === "node_down",
   );
   if (movedCount > 0) {
-    const text = `${count(movedCount)} agents restarted on other computers: theirs went offline`;
+    const text = `${count(movedCount)} agents start on other computers: theirs went offline`;
     return { tone: "moving", label: "Moved", parts: [text] };
   }
   const startedCount = agents.filter(([{ payload }]) => payload.kind === "agent_started").length;

@@ -5,7 +5,7 @@ import type { Port } from "$lib/ipc/bindings";
 import { addressOf, exitSentence, lanAddressOf, statusOf } from "./agent";
 import { codeDigits, fingerprint, nameFault } from "./id";
 import { bytes, pluralize, memory, formatMicros } from "./number";
-import { foldProblems } from "./problem";
+import { firstProblems } from "./problem";
 import { coarseSpan, ago, countdown, period, span } from "./time";
 
 test("duration shows its largest unit, and two units below ten minutes", () => {
@@ -66,11 +66,12 @@ test("names follow the rule of the registry", () => {
 });
 
 test("agent without a phase is stopped or unplaced, by its intent", () => {
-  expect(statusOf({ phase: null, should_run: false })).toBe("stopped");
-  expect(statusOf({ phase: null, should_run: true })).toBe("unplaced");
-  expect(statusOf({ phase: "running", should_run: true })).toBe("running");
-  expect(statusOf({ phase: "finished", should_run: false })).toBe("stopped");
-  expect(statusOf({ phase: "stopping", should_run: false })).toBe("stopping");
+  expect(statusOf({ health: "stopped", phase: null, should_run: false })).toBe("stopped");
+  expect(statusOf({ health: "waiting", phase: null, should_run: true })).toBe("unplaced");
+  expect(statusOf({ health: "healthy", phase: "running", should_run: true })).toBe("running");
+  expect(statusOf({ health: "unhealthy", phase: "running", should_run: true })).toBe("unhealthy");
+  expect(statusOf({ health: "stopped", phase: "finished", should_run: false })).toBe("stopped");
+  expect(statusOf({ health: "stopped", phase: "stopping", should_run: false })).toBe("stopping");
 });
 
 test("address of an agent has the port of the panel, and replicas share one", () => {
@@ -98,12 +99,12 @@ test("exit after a failed health check states the port and the error", () => {
 });
 
 test("many problems of a kind are folded, and hide no other kind", () => {
-  const crashing = { kind: "agent_restarting", severity: "critical" } as const;
-  const failed = { kind: "schedule_failed", severity: "warning" } as const;
-  const problems = [...Array.from({ length: 9 }, () => crashing), failed];
-  const counts = (unfolded: (typeof crashing.kind)[]) =>
-    foldProblems(problems, unfolded).map(({ shown, more }) => `${shown.length}+${more}`);
+  const crashing = () => ({ kind: "agent_restarting" }) as const;
+  const problems = [...Array.from({ length: 9 }, crashing), { kind: "schedule_failed" } as const];
 
-  expect(counts([])).toEqual(["3+6", "1+0"]);
-  expect(counts([crashing.kind])).toEqual(["9+0", "1+0"]);
+  expect(firstProblems(problems).map(({ kind }) => kind)).toEqual([
+    ...Array.from({ length: 3 }, () => "agent_restarting"),
+    "schedule_failed",
+  ]);
+  expect(firstProblems(problems.slice(0, 5))).toHaveLength(5);
 });

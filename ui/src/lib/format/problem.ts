@@ -1,12 +1,12 @@
 // Layout of the node's list of problems. The node supplies the sentences.
 
-import type { ProblemKind, ProblemView, Remedy } from "$lib/ipc/bindings";
+import type { ProblemView, Remedy } from "$lib/ipc/bindings";
 
 import { formatTime } from "./time";
 import { groupBy } from "./text";
 
-/** Number of problems of one kind that are shown before the rest is folded. */
-const MAX_PER_KIND = 3;
+/** Number of problems that are shown before the rest is folded. */
+const MAX_SHOWN = 4;
 
 export const isNotice = ({ severity }: Pick<ProblemView, "severity">): boolean =>
   severity === "notice";
@@ -17,19 +17,15 @@ export const remedyLabel = ({ label, snapshot_taken }: Remedy, now: number): str
     : `${label} from the snapshot of ${formatTime(snapshot_taken, now)}`;
 
 /**
- * Groups problems by severity and kind. A large group is truncated unless its kind is in
- * `unfoldedKinds`; `more` counts the hidden problems.
+ * Returns the problems of a folded list, in their order. The first problem of each kind takes
+ * precedence, so that many crashes do not hide a full disk.
  */
-export function foldProblems<P extends Pick<ProblemView, "kind" | "severity">>(
+export function firstProblems<P extends Pick<ProblemView, "kind">>(
   problems: readonly P[],
-  unfoldedKinds: readonly ProblemKind[],
-): { key: string; kind: ProblemKind; shown: readonly P[]; more: number }[] {
-  const groups = groupBy(problems, ({ kind, severity }) => `${severity} ${kind}`);
-  return [...groups].map(([key, group]) => {
-    const [{ kind }] = group;
-    // A single extra problem is shown, because a "show more" row would take the same space.
-    const showsAll = unfoldedKinds.includes(kind) || group.length <= MAX_PER_KIND + 1;
-    const shown = showsAll ? group : group.slice(0, MAX_PER_KIND);
-    return { key, kind, shown, more: group.length - shown.length };
-  });
+): readonly P[] {
+  // A single extra problem is shown, because the button that unfolds it would take the same space.
+  if (problems.length <= MAX_SHOWN + 1) return problems;
+  const firstOfKinds = [...groupBy(problems, ({ kind }) => kind).values()].map(([first]) => first);
+  const shown = new Set([...new Set([...firstOfKinds, ...problems])].slice(0, MAX_SHOWN));
+  return problems.filter((problem) => shown.has(problem));
 }

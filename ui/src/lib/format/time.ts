@@ -94,6 +94,12 @@ export function formatTime(at: number, now: number): string {
   return isToday ? timeOfDay(at) : `${dayOfYear(at)} ${minuteOfDay(at)}`;
 }
 
+/** The time of day to the minute, with its day if that is not today. */
+export function formatMinute(at: number, now: number): string {
+  const isToday = new Date(at).toDateString() === new Date(now).toDateString();
+  return isToday ? minuteOfDay(at) : `${dayOfYear(at)} ${minuteOfDay(at)}`;
+}
+
 /** Formats the full date with its time zone, for a tooltip. */
 export function formatDateTime(at: number): string {
   return dateTimeFormat.format(at);

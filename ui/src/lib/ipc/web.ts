@@ -172,7 +172,7 @@ export function webBackend(token: string): Backend {
         if (error instanceof DOMException && error.name === "TimeoutError") {
           throw new CommandFault("no_answer", "The request timed out. Its outcome is unknown.");
         }
-        throw new CommandFault("unreachable", "No response from the node. Retrying…");
+        throw new CommandFault("unreachable", "No response from Covey. Retrying…");
       }
       let body: unknown;
       try {
@@ -180,7 +180,7 @@ export function webBackend(token: string): Backend {
       } catch {
         throw new CommandFault(
           "unreachable",
-          `Invalid response from the node (status ${response.status}).`,
+          `Invalid response from Covey (status ${response.status}).`,
         );
       }
       if (!response.ok) throw CommandFault.from(body ?? { code: "unreachable" });
