@@ -165,6 +165,9 @@ test("status bar counts the problems without notices, and leads to their list", 
     const list = page
       .getByRole("region", { name: "Health" })
       .getByRole("listitem");
+    const more = page.getByRole("button", { name: /^Show \d+ more$/ });
+    await list.first().waitFor();
+    if (await more.isVisible()) await more.click();
     const item = list.filter({ hasText: "High CPU on brisk-heron: 93 %" });
     await item.waitFor();
     assert.equal(await list.count(), problems.length + 1);

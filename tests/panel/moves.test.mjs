@@ -25,7 +25,7 @@ function stubFailover(node, stuckAgent) {
       .filter((agent) => agent.node === args.node)
       .map(({ id }) =>
         id === stuckAgent
-          ? { agent: id, to: null, waiting: ["no eligible node"] }
+          ? { agent: id, to: null, waiting: ["no eligible computer"] }
           : { agent: id, to: nodeId(0), waiting: [] },
       ),
   );
@@ -45,7 +45,7 @@ test("timeline has a lane for each node, and gives the reason for a move", async
       .hover();
     await page
       .locator(".description")
-      .getByText("Moved from calm-lynx: its node went offline.")
+      .getByText("Moved from calm-lynx: its computer went offline.")
       .waitFor();
     await chart
       .getByRole("link", {
@@ -105,7 +105,10 @@ test("table of the timeline has as many instances as the chart", async () => {
       Number(await grid.getAttribute("aria-rowcount")),
       barCount + 1,
     );
-    await grid.getByText("calm-lynx: its node went offline").first().waitFor();
+    await grid
+      .getByText("calm-lynx: its computer went offline")
+      .first()
+      .waitFor();
 
     // The document holds only the visible rows, so the test counts those of the export.
     const download = page.waitForEvent("download");
@@ -128,7 +131,9 @@ test("range of the timeline is chosen by button and by key", async () => {
     const oldBars = chart.getByRole("link", {
       name: /^importer on amber-otter/,
     });
-    const lostBars = chart.getByRole("link", { name: /lost with its node$/ });
+    const lostBars = chart.getByRole("link", {
+      name: /lost with its computer$/,
+    });
     await lostBars.first().waitFor();
     assert.equal(await oldBars.count(), 0);
 
@@ -206,16 +211,16 @@ test("agent that cannot be placed shows the reason in the list and on its page",
     const { candidates } = node.replyTo("agent.explain", { name: "renderer" });
     candidates
       .find(({ name }) => name === "brisk-heron")
-      .excluded.unshift("cordoned: accepts no new agents");
+      .excluded.unshift("accepts no new agents");
     await go("#/agents");
     await page
-      .getByRole("row", { name: /renderer.*no eligible node/ })
+      .getByRole("row", { name: /renderer.*no eligible computer/ })
       .waitFor();
     await go("#/agents/renderer");
     const reasonCard = page.getByRole("region", { name: "Not running" });
-    await reasonCard.getByText("no eligible node").waitFor();
+    await reasonCard.getByText("no eligible computer").waitFor();
     await reasonCard
-      .getByText("cordoned: accepts no new agents; lacks the capability gpu")
+      .getByText("accepts no new agents; lacks the capability gpu")
       .waitFor();
   });
 });
@@ -230,7 +235,7 @@ test("failover preview lists the targets, and agents that have none", async () =
       name: "Failover preview",
     });
     await forecast.getByText("1 of 5 agents could not move.").waitFor();
-    await forecast.getByText("no eligible node").waitFor();
+    await forecast.getByText("no eligible computer").waitFor();
     await forecast.getByRole("link", { name: "amber-otter" }).waitFor();
     const connection = page.getByRole("region", {
       name: "Connection",

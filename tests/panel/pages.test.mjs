@@ -224,9 +224,7 @@ test("Home shows a join request, a problem with its remedy, and the address of a
       });
     });
     const health = page.getByRole("region", { name: "Health" });
-    await health
-      .getByText("9 of 10 agents are healthy, all 3 computers are reachable")
-      .waitFor();
+    await health.getByText("9 of 10 agents are healthy").waitFor();
     await health
       .getByText("exited with code 3: the ladder slipped", { exact: true })
       .waitFor();

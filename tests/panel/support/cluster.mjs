@@ -175,8 +175,10 @@ class RealNode {
     child.stdout.on("data", (text) => (output += text));
     child.stderr.on("data", (text) => (errors += text));
     const [code] = await once(child, "close");
-    if (code !== 0)
-      throw new Error(`covey ${args.join(" ")}: ${code}: ${errors}`);
+    if (code !== 0) {
+      const error = new Error(`covey ${args.join(" ")}: ${code}: ${errors}`);
+      throw Object.assign(error, { output });
+    }
     return output;
   }
 
