@@ -12,6 +12,7 @@ use covey_state::{cluster_state::ClusterState, questions::OpenQuestionView};
 use covey_types::{Name, event::EventRecord, hlc::Stamp};
 use tokio::{sync::watch, time::Instant};
 
+use super::takeovers::TakeoverCache;
 use crate::{
     base::views::{TrafficView, Views},
     observe::traffic::AgentLoad,
@@ -45,6 +46,7 @@ pub(crate) struct ViewPublisher {
     /// that time.
     counts: (Instant, u64, MessageCounts),
     change: ViewChange,
+    takeovers: TakeoverCache,
     /// Source of the questions to people.
     consensus: ConsensusHandle,
     refreshed_at: Instant,
@@ -85,6 +87,7 @@ impl ViewPublisher {
             tools: BTreeMap::new(),
             counts: (Instant::now(), 0, MessageCounts::new()),
             change: ViewChange::State,
+            takeovers: TakeoverCache::default(),
             consensus,
             refreshed_at: Instant::now(),
             cost: Duration::ZERO,
@@ -226,10 +229,13 @@ impl ViewPublisher {
             return Arc::clone(&self.views.borrow());
         }
         let started_at = Instant::now();
+        let nodes = node.nodes();
+        let mut agents = self.agents(node);
+        self.takeovers.fill(node, &nodes, &mut agents);
         let views = Arc::new(Views {
             status: self.status(node),
-            nodes: node.nodes(),
-            agents: self.agents(node),
+            nodes,
+            agents,
             pairing: node.pairing(),
             events: self.events.values().cloned().collect(),
             traffic: self.traffic.clone(),

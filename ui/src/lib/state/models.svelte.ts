@@ -4,6 +4,7 @@ import { type ApiAddress, isLoopback } from "$lib/format/model";
 import type { ModelCatalog, ModelOffer, Port, SpecDraft, ToolView } from "$lib/ipc/bindings";
 
 import { tryCommand, runCommand, type Result } from "./commands";
+import { expiring } from "./expiry";
 import { freeName } from "./names";
 import { notify } from "./notices.svelte";
 import { repeat } from "./repeat";
@@ -98,4 +99,4 @@ function apiSpec(name: string, url: string): SpecDraft {
   return { name, runtime: { kind: "endpoint", port: 0, url }, ...(isLoopback(url) ? PINNED : {}) };
 }
 
-export const models = new Models();
+export const models = expiring(new Models(), ["catalog", "fault"]);

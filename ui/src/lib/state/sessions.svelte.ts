@@ -11,6 +11,7 @@ import type {
 import type { Args } from "$lib/ipc/protocol";
 
 import { notifyError, tryCommand, runCommand, type Result } from "./commands";
+import { expiring } from "./expiry";
 import { link } from "./link.svelte";
 import { freeAgentName } from "./names";
 import { notify } from "./notices.svelte";
@@ -114,4 +115,4 @@ class Sessions {
   }
 }
 
-export const sessions = new Sessions();
+export const sessions = expiring(new Sessions(), ["rows", "selected", "fault"]);
