@@ -16,7 +16,7 @@ const features = [
   "doctor",
   "events",
   "frame",
-  "map",
+  "home",
   "nodes",
   "pairing",
   "palette",

@@ -1,21 +1,21 @@
-<!-- @component Frame around every page: top bar, rail, status bar and overlays. -->
+<!-- @component Frame around every page: rail, headline, tools and overlays. -->
 <script lang="ts">
   import type { Component } from "svelte";
 
   import AwayDialog from "$features/frame/AwayDialog.svelte";
   import ForceDialog from "$features/frame/ForceDialog.svelte";
+  import Headline from "$features/frame/Headline.svelte";
   import LinkBanner from "$features/frame/LinkBanner.svelte";
   import Notices from "$features/frame/Notices.svelte";
   import Rail from "$features/frame/Rail.svelte";
-  import StatusBar from "$features/frame/StatusBar.svelte";
   import TopBar from "$features/frame/TopBar.svelte";
   import PageMenu from "$features/palette/PageMenu.svelte";
   import PlanStrip from "$features/rebalance/PlanStrip.svelte";
-  import { count, pluralize } from "$lib/format/number";
+  import { pluralize } from "$lib/format/number";
   import { isNotice } from "$lib/format/problem";
   import { keyedActions, perform } from "$lib/state/actions";
   import { alerts } from "$lib/state/alerts.svelte";
-  import { appearance, toggleTheme } from "$lib/state/appearance.svelte";
+  import { appearance } from "$lib/state/appearance.svelte";
   import { awayQuestion } from "$lib/state/away.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
@@ -23,10 +23,10 @@
   import { forcePrompt } from "$lib/state/force.svelte";
   import { link, retryLink } from "$lib/state/link.svelte";
   import { modes } from "$lib/state/modes";
+  import { overview } from "$lib/state/overview.svelte";
   import { routeTitle } from "$lib/state/pins.svelte";
   import { rebalance } from "$lib/state/rebalance.svelte";
   import { type Page, route } from "$lib/state/route.svelte";
-  import { openSheet } from "$lib/state/ui.svelte";
   import Activity from "$pages/Activity.svelte";
   import Agents from "$pages/Agents.svelte";
   import Auctions from "$pages/Auctions.svelte";
@@ -53,49 +53,46 @@
 
   const PageView = $derived(pages[route().page]);
   const requests = $derived(cluster.pairing.requests.length);
-  const linkStatus = $derived(
-    (
-      {
-        connecting: { tone: "moving", label: "Connecting" },
-        live: { tone: "ok", label: "Live" },
-        lost: { tone: "bad", label: "Offline" },
-        refused: { tone: "bad", label: "No access" },
-      } as const
-    )[link().kind],
-  );
+  const isStale = $derived(link().kind === "lost" || link().kind === "refused");
+  const clusterName = $derived(cluster.status?.cluster_name ?? "Covey");
   const pendingForce = $derived(forcePrompt());
   const problems = $derived(
     cluster.status?.problems.filter((problem) => !isNotice(problem)).length ?? 0,
   );
-  const nodes = $derived(cluster.nodes.length);
-  const agents = $derived(cluster.agents.length);
+  /** Number of agents, with the copies of a service counted once, as on the page Agents. */
+  const agents = $derived(
+    new Set(cluster.agents.map((agent) => agent.replica_of ?? agent.id)).size,
+  );
   const counts = $derived({
-    agents: { number: count(agents), description: "" },
-    computers: { number: count(nodes), description: "" },
-    ...(alerts.raised.length > 0
-      ? {
-          load: {
-            number: count(alerts.raised.length),
-            description: pluralize(alerts.raised.length, "alert"),
-          },
-        }
-      : {}),
+    home: problems,
+    agents,
+    jobs: overview.batches.length + overview.workflows.length,
+    models: overview.models,
+    sessions: overview.sessions.length,
+    auctions: overview.auctions.length,
+    computers: cluster.nodes.length,
+    load: alerts.raised.length,
   });
   $effect(() => alerts.start());
-  /** Pages that show the load of nodes. */
-  const NODE_LOAD_PAGES: readonly Page[] = ["home", "computers"];
+  $effect(() => overview.follow());
   const page = $derived(route().page);
+  /** Maximum number of agents whose figures on Home follow each change. More update in turns. */
+  const MAX_LIVE_AGENTS = 100;
+  const showsAgentFigures = $derived(
+    page === "agents" || (page === "home" && cluster.agents.length <= MAX_LIVE_AGENTS),
+  );
   $effect(() => {
-    cluster.seeNodes(NODE_LOAD_PAGES.includes(page) ? null : []);
-    // Other pages show only the status of agents, which is always pushed at once.
-    cluster.seeAgents(page === "agents" ? null : []);
+    // The picture on Home chooses the visible computers.
+    if (page !== "home") cluster.seeNodes(page === "computers" ? null : []);
   });
+  // Other pages show only the status of agents, which is always pushed at once.
+  $effect(() => cluster.seeAgents(showsAgentFigures ? null : []));
   /** True on the page that lists the planned moves, where `PlanStrip` is hidden. */
   const isOnMovesPage = $derived(
     route().page === "computers" && route().id === null && route().query["show"] === "rebalance",
   );
 
-  const title = $derived(`${routeTitle(route())} · ${cluster.status?.cluster_name ?? "Covey"}`);
+  const title = $derived(`${routeTitle(route())} · ${clusterName}`);
 
   $effect(() => {
     document.title = title;
@@ -128,50 +125,48 @@
 
 <svelte:window {onkeydown} />
 
-<div class={["frame", { stale: link().kind === "lost" || link().kind === "refused" }]}>
-  <a
-    class="skip"
-    href="#main"
-    onclick={(event) => {
-      event.preventDefault();
-      document.querySelector("main")?.focus();
-    }}>Skip to content</a
-  >
-  <TopBar
-    status={cluster.status}
-    {requests}
-    live={linkStatus}
-    modes={modes()}
-    onsearch={() => openSheet("palette")}
-    ontheme={toggleTheme}
-  >
-    {#snippet menu()}<PageMenu />{/snippet}
-  </TopBar>
-  <Rail page={route().page} {counts} />
-  <main tabindex="-1" aria-label={route().page}>
-    <LinkBanner
-      link={link()}
-      node={cluster.status?.name ?? "the node"}
-      updatedAt={cluster.at}
-      now={now()}
-      onretry={retryLink}
-    />
-    {#if rebalance.plan && rebalance.open && !isOnMovesPage}<PlanStrip plan={rebalance.plan} />{/if}
-    <div class="page">
-      {#if cluster.loaded}
-        <PageView />
-      {:else if link().kind !== "refused"}
-        <p class="loading quiet" role="status">Loading…</p>
+<div class={["frame", { stale: isStale, home: page === "home" }]}>
+  <header>
+    <button type="button" class="skip" onclick={() => document.querySelector("main")?.focus()}>
+      Skip to content
+    </button>
+    <TopBar name={clusterName} {requests} modes={modes()}>
+      {#snippet menu()}<PageMenu />{/snippet}
+    </TopBar>
+  </header>
+  <Rail name={clusterName} {page} {counts} />
+  <main tabindex="-1" aria-label={page}>
+    {#if cluster.status}
+      <Headline
+        status={cluster.status}
+        {problems}
+        view={isStale ? "stale" : page === "home" ? "home" : "link"}
+      />
+    {/if}
+    <div class="content">
+      <LinkBanner
+        link={link()}
+        node={cluster.status?.name}
+        updatedAt={cluster.at}
+        now={now()}
+        onretry={retryLink}
+      />
+      {#if rebalance.plan && rebalance.open && !isOnMovesPage}
+        <PlanStrip plan={rebalance.plan} />
       {/if}
+      <div class="page">
+        {#if cluster.loaded}
+          <PageView />
+        {:else if !isStale}
+          <p class="loading quiet" role="status">Connecting…</p>
+        {/if}
+      </div>
     </div>
+    <!-- Screen readers hear each change of the number of problems. -->
+    <span class="unseen" role="status">
+      {isStale || problems === 0 ? "" : `The cluster has ${pluralize(problems, "problem")}`}
+    </span>
   </main>
-  <StatusBar
-    status={cluster.status}
-    nodes={cluster.nodes}
-    {problems}
-    live={link().kind === "live"}
-    cutOff={cluster.cutOff}
-  />
 </div>
 
 <Notices />
@@ -188,19 +183,44 @@
   .frame {
     display: grid;
     grid-template:
-      "top top" var(--size-top)
-      "rail main" minmax(0, 1fr)
-      "bar bar" var(--size-bottom) / var(--size-rail) minmax(0, 1fr);
+      "rail headline tools" minmax(var(--size-top), auto)
+      "rail page page" minmax(0, 1fr) / var(--size-rail) minmax(0, 1fr) auto;
     height: 100dvh;
   }
 
+  /* The tools lie over a corner of the main area, beside the headline. */
+  header {
+    z-index: var(--layer-sticky);
+    display: flex;
+    grid-area: tools;
+    align-items: center;
+    gap: var(--space-2);
+    padding-right: var(--space-3);
+  }
+
   main {
+    position: relative;
+    display: grid;
+    grid-area: headline / headline / page / page;
+    grid-template: subgrid / subgrid;
+    outline: none;
+  }
+
+  .content {
     display: flex;
     flex-direction: column;
-    grid-area: main;
+    grid-area: 2 / 1 / 3 / -1;
     min-width: 0;
     min-height: 0;
-    outline: none;
+    border-top: var(--border-thin) solid var(--color-line);
+  }
+
+  .home header {
+    padding-right: var(--space-4);
+  }
+
+  .home .content {
+    border-top: none;
   }
 
   .page {
@@ -237,16 +257,41 @@
 
   @media (width < 1100px) {
     .frame {
-      grid-template-columns: var(--size-rail-narrow) minmax(0, 1fr);
+      grid-template-columns: var(--size-rail-narrow) minmax(0, 1fr) auto;
     }
   }
 
   @media (width < 640px) {
     .frame {
       grid-template:
-        "top" var(--size-top)
-        "main" minmax(0, 1fr)
-        "rail" var(--size-tabs) / minmax(0, 1fr);
+        "tools" var(--size-top)
+        "page" minmax(0, 1fr)
+        "rail" auto / minmax(0, 1fr);
+    }
+
+    .frame header {
+      padding: 0 var(--space-1) 0 var(--space-3);
+      background: var(--color-frame);
+    }
+
+    main {
+      display: flex;
+      flex-direction: column;
+      grid-area: page;
+      min-height: 0;
+    }
+
+    .content {
+      flex: 1;
+    }
+
+    /* The headline scrolls with the page. */
+    .home main {
+      overflow: hidden auto;
+    }
+
+    .home :is(.content, .page) {
+      flex: none;
     }
   }
 </style>

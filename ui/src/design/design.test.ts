@@ -80,10 +80,10 @@ test.each(["text", "text-soft", "text-quiet"])("%s has 7:1 in high contrast", (t
   }
 });
 
-test.each(["line-strong", "map-fill", "map-edge"])("%s has 3:1 in high contrast", (part) => {
+test.each(["line", "line-strong"])("%s has 3:1 in high contrast", (part) => {
   const highContrastRules = css.slice(css.indexOf('[data-contrast="more"]'));
   for (const theme of ["light", "dark"] as const) {
-    const ratio = contrast(role(part, highContrastRules)[theme], role("map-node")[theme]);
+    const ratio = contrast(role(part, highContrastRules)[theme], role("raised")[theme]);
 
     expect(ratio, theme).toBeGreaterThanOrEqual(3);
   }

@@ -1,6 +1,6 @@
 <!--
   @component
-  Computers: join requests and discovered computers, members as a list or a map, and the details of
+  Computers: join requests and discovered computers, members, and the details of
   one member.
 -->
 <script lang="ts">
@@ -8,7 +8,6 @@
   import Plus from "@lucide/svelte/icons/plus";
 
   import Button from "$design/Button.svelte";
-  import Help from "$design/Help.svelte";
   import Section from "$design/Section.svelte";
   import Segments from "$design/Segments.svelte";
   import Split from "$design/Split.svelte";
@@ -30,11 +29,9 @@
   import Discovered from "./Discovered.svelte";
   import Joining from "./Joining.svelte";
   import Membership from "./Membership.svelte";
-  import Topology from "./Topology.svelte";
 
   const VIEWS = [
     { value: "list", label: "List" },
-    { value: "map", label: "Map" },
     { value: "membership", label: "Membership", hint: "Roles, invites, and this computer" },
   ] as const;
 
@@ -85,19 +82,6 @@
         }}
       />
       <div class="tools">
-        {#if view === "map"}
-          <Help about="the map">
-            <p>A square is a computer: the more it is filled, the higher its load.</p>
-            <p>
-              Dots are agents. A circle runs, a diamond moves or starts, a triangle needs attention,
-              and a square failed.
-            </p>
-            <p>
-              Lines are connections. A thicker line carries more messages, and a dashed one is slow.
-              Points that travel are messages and moves.
-            </p>
-          </Help>
-        {/if}
         <Button
           aria-pressed={showsRebalance}
           aria-keyshortcuts="g b"
@@ -132,19 +116,15 @@
             </Section>
           </div>
         {/if}
-        {#if view === "map"}
-          <Topology />
-        {:else}
-          <div class="members" style:--local-rows={cluster.nodes.length + 1}>
-            <NodesTable
-              nodes={cluster.nodes}
-              now={now()}
-              {trendOf}
-              selected={id}
-              onselect={(id, isFollowing) => (isFollowing ? follow(id) : inspect(id))}
-            />
-          </div>
-        {/if}
+        <div class="members" style:--local-rows={cluster.nodes.length + 1}>
+          <NodesTable
+            nodes={cluster.nodes}
+            now={now()}
+            {trendOf}
+            selected={id}
+            onselect={(id, isFollowing) => (isFollowing ? follow(id) : inspect(id))}
+          />
+        </div>
         <div data-do="check">
           <Connection asked={intent === "check"} />
         </div>

@@ -1,27 +1,35 @@
-<!-- @component Home: requests and questions, health with problems and remedies, agents, computers, activity. -->
+<!--
+  @component
+  Home: requests, problems and questions above the picture of the cluster; work in progress, planned
+  work and recent events below it. The frame shows the headline.
+-->
 <script lang="ts">
-  import Plus from "@lucide/svelte/icons/plus";
+  import CirclePlus from "@lucide/svelte/icons/circle-plus";
 
   import Button from "$design/Button.svelte";
   import Section from "$design/Section.svelte";
-  import StatusMark from "$design/StatusMark.svelte";
-  import AgentList from "$features/agents/AgentList.svelte";
   import FirstAgent from "$features/agents/FirstAgent.svelte";
+  import KindIcon from "$features/agents/KindIcon.svelte";
   import Recover from "$features/coordination/Recover.svelte";
   import Checks from "$features/doctor/Checks.svelte";
   import RecentEvents from "$features/events/RecentEvents.svelte";
-  import NodeList from "$features/nodes/NodeList.svelte";
+  import Sentence from "$features/events/Sentence.svelte";
+  import ComingUp from "$features/home/ComingUp.svelte";
+  import { recentMoveEvents } from "$features/home/moves";
+  import Picture from "$features/home/Picture.svelte";
+  import Story from "$features/home/Story.svelte";
+  import UnderWay from "$features/home/UnderWay.svelte";
   import Problems from "$features/problems/Problems.svelte";
+  import RunMarks from "$features/schedules/RunMarks.svelte";
   import { foldEvents } from "$lib/format/fold";
-  import { healthSentence } from "$lib/format/health";
   import { isNotice } from "$lib/format/problem";
-  import { adminReason, operatorReason, perform } from "$lib/state/actions";
+  import { adminReason, operatorReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { readRecovery, recoverGroup, applyRemedy } from "$lib/state/commands";
   import { doctor, runDoctor } from "$lib/state/doctor.svelte";
+  import { overview } from "$lib/state/overview.svelte";
   import { go, pageHref } from "$lib/state/route.svelte";
-  import { followTrends, trendOf } from "$lib/state/trend.svelte";
   import { openCreate } from "$lib/state/ui.svelte";
 
   import Discovered from "./Discovered.svelte";
@@ -29,26 +37,30 @@
   import Joining from "./Joining.svelte";
   import Questions from "./Questions.svelte";
 
-  const MAX_RECENT_LINES = 8;
+  const MAX_RECENT_LINES = 5;
   /** Time without a discovered computer after which the connection is checked. */
   const DISCOVERY_TIMEOUT_MS = 10_000;
+  /** Number of computers that fill a row of cards. With fewer, a card offers to add a computer. */
+  const FULL_ROW = 3;
 
   const nodeName = (id: string) => cluster.nodeName(id);
   const recentFolds = $derived(foldEvents(cluster.recent, MAX_RECENT_LINES));
+  const moveEvents = $derived(recentMoveEvents(cluster.recent, now()));
   const problems = $derived(cluster.status?.problems ?? []);
   const quorumProblem = $derived(
     problems.find((problem) => problem.kind === "no_quorum" && !isNotice(problem)),
   );
   /** Problems below the headline. `quorumProblem` has a separate card with the recovery action. */
   const otherProblems = $derived(problems.filter((problem) => problem !== quorumProblem));
-  const isHealthy = $derived(problems.every(isNotice));
+  const isEmpty = $derived(
+    cluster.agentsLoaded && cluster.agents.length === 0 && overview.batches.length === 0,
+  );
 
   const searching = $derived(cluster.alone && cluster.nearby.length === 0);
   const finding = $derived(
     searching ? doctor().report?.checks.find(({ fix }) => fix !== null) : undefined,
   );
 
-  $effect(followTrends);
   $effect(() => {
     if (!searching) return;
     const timer = setTimeout(() => void runDoctor(), DISCOVERY_TIMEOUT_MS);
@@ -58,21 +70,31 @@
   });
 </script>
 
-<div class="page">
-  <h1 class="unseen">Home</h1>
-  <Joining />
-  <Questions />
+{#snippet firstAgent()}<FirstAgent reason={operatorReason()} onchoose={openCreate} />{/snippet}
 
-  {#if cluster.status}
+{#snippet addComputer()}
+  <section class="vacancy" aria-labelledby="vacancy">
+    <CirclePlus aria-hidden="true" />
+    <h2 id="vacancy">Add a computer</h2>
+    <p class="quiet">
+      {cluster.alone
+        ? "With a second computer, agents keep running when this one is off."
+        : "With a third computer, the cluster works fully when any one is off."}
+    </p>
+    <div class="nearby">
+      <Discovered />
+      {#if finding}<Checks checks={[finding]} />{/if}
+    </div>
+    <Button small onclick={() => go({ page: "computers", query: { do: "join" } })}>
+      Use an address or an invite
+    </Button>
+  </section>
+{/snippet}
+
+<div class="home">
+  <Joining />
+  {#if otherProblems.length > 0}
     <section class="card" aria-label="Health">
-      <p class="headline">
-        <StatusMark
-          tone={isHealthy ? "ok" : "warn"}
-          label={isHealthy ? "Healthy" : "Problems"}
-          bare
-        />
-        <span>{healthSentence(cluster.status, cluster.agents)}</span>
-      </p>
       <Problems
         problems={otherProblems}
         now={now()}
@@ -80,158 +102,128 @@
         onremedy={applyRemedy}
       />
     </section>
-    {#if quorumProblem}
-      <section class="card" aria-labelledby="lost">
-        <h2 id="lost" class="what">{quorumProblem.text}</h2>
-        <p>{quorumProblem.detail}</p>
-        <Recover
-          cluster={cluster.status.cluster_name}
-          {nodeName}
-          permitted={adminReason() === null}
-          basis={quorumProblem.text}
-          onread={readRecovery}
-          onrecover={recoverGroup}
-        />
-      </section>
-    {/if}
-    <FoundModels />
-
-    <div class="columns">
-      <div class="column">
-        <Section title="Agents" card>
-          {#snippet tools()}
-            <a href={pageHref("agents")}>All agents</a>
-            <Button
-              small
-              aria-label="Start an agent"
-              reason={operatorReason()}
-              onclick={() => perform("agent.start")}
-            >
-              <Plus aria-hidden="true" />Start
-            </Button>
-          {/snippet}
-          {#if cluster.agents.length > 0}
-            <AgentList agents={cluster.agents} {nodeName} />
-          {:else if cluster.agentsLoaded}
-            <FirstAgent reason={operatorReason()} onchoose={openCreate} />
-          {/if}
-        </Section>
-      </div>
-      <div class="column">
-        <Section title="Computers" card>
-          {#snippet tools()}
-            <a href={pageHref("computers")}>All computers</a>
-            <Button
-              small
-              aria-label="Connect a computer"
-              onclick={() => go({ page: "computers", query: { do: "join" } })}
-            >
-              <Plus aria-hidden="true" />Connect
-            </Button>
-          {/snippet}
-          <NodeList nodes={cluster.nodes} {trendOf} />
-          {#if cluster.alone}
-            <div class="outline">
-              <Discovered />
-              {#if finding}<Checks checks={[finding]} />{/if}
-            </div>
-          {/if}
-        </Section>
-        <Section title="Recent activity" card>
-          {#snippet tools()}<a href={pageHref("activity")}>All activity</a>{/snippet}
-          <RecentEvents folds={recentFolds} now={now()} {nodeName} none="No activity yet." />
-        </Section>
-      </div>
-    </div>
   {/if}
+  <Questions />
+  <Story events={moveEvents}>
+    {#snippet sentence(event)}<Sentence parts={event.sentence} {nodeName} />{/snippet}
+  </Story>
+  {#if cluster.status && quorumProblem}
+    <section class="card" aria-labelledby="lost">
+      <h2 id="lost" class="what">{quorumProblem.text}</h2>
+      <p>{quorumProblem.detail}</p>
+      <Recover
+        cluster={cluster.status.cluster_name}
+        {nodeName}
+        permitted={adminReason() === null}
+        basis={quorumProblem.text}
+        onread={readRecovery}
+        onrecover={recoverGroup}
+      />
+    </section>
+  {/if}
+
+  <Picture
+    {moveEvents}
+    invitation={isEmpty ? firstAgent : undefined}
+    lastCard={cluster.nodes.length < FULL_ROW ? addComputer : undefined}
+  >
+    {#snippet icon(kind)}<KindIcon {kind} size={16} />{/snippet}
+  </Picture>
+  <FoundModels />
+
+  <div class="below">
+    <Section title="Under way" card><UnderWay /></Section>
+    <Section title="Coming up" card>
+      <ComingUp>{#snippet marks(runs)}<RunMarks {runs} />{/snippet}</ComingUp>
+    </Section>
+    <Section title="What happened" card>
+      {#snippet tools()}<a class="all" href={pageHref("activity")}>All activity</a>{/snippet}
+      <RecentEvents folds={recentFolds} now={now()} {nodeName} none="No activity yet." />
+    </Section>
+  </div>
 </div>
 
 <style>
-  .page {
+  .home {
+    position: relative;
     display: flex;
     flex-direction: column;
-    gap: var(--space-3);
-    height: 100%;
-    min-height: var(--size-tall);
-    padding: var(--space-3);
-  }
-
-  .page > :global(*) {
-    flex: none;
+    gap: var(--space-4);
+    min-height: 100%;
+    padding: var(--space-2) var(--space-6) var(--space-5);
   }
 
   .card {
     display: grid;
     gap: var(--space-2);
-    padding: var(--space-3) var(--space-4);
+    padding: var(--space-3);
+    border: var(--border-thin) solid var(--color-line);
+    border-radius: var(--radius-panel);
+    background: var(--color-surface);
+  }
+
+  .vacancy {
+    display: grid;
+    align-content: center;
+    justify-items: center;
+    gap: var(--space-2);
+    min-width: 0;
+    padding: var(--space-6) var(--space-4);
+    border: var(--border-thin) dashed var(--color-line-strong);
+    border-radius: var(--radius-panel);
+  }
+
+  .vacancy > :global(svg) {
+    width: var(--space-8);
+    height: var(--space-8);
+    color: var(--color-accent);
+    stroke-width: 1.25;
+  }
+
+  .vacancy h2 {
+    font-size: var(--text-lead);
+  }
+
+  .vacancy > p {
+    text-align: center;
+    text-wrap: balance;
+  }
+
+  .nearby {
+    display: grid;
+    gap: var(--space-3);
+    width: min(100%, var(--size-inspector));
+    margin: var(--space-2) 0;
+    padding: var(--space-3);
     border: var(--border-thin) solid var(--color-line);
     border-radius: var(--radius-card);
     background: var(--color-surface);
   }
 
-  .headline {
-    display: flex;
-    align-items: center;
-    gap: var(--space-2);
-    font-size: var(--text-lead);
-    font-weight: var(--weight-medium);
-    line-height: var(--line-lead);
+  /* The picture takes most of the spare height. */
+  .home > :global(.cards) {
+    flex-grow: 2;
   }
 
-  .page > .columns {
+  .below {
     display: grid;
-    flex: 1 1 0;
-    grid-template: minmax(0, 1fr) / minmax(0, 8fr) minmax(0, 5fr);
-    gap: var(--space-3);
-    min-height: var(--size-map);
+    flex-grow: 1;
+    grid-template-columns: repeat(auto-fit, minmax(min(100%, var(--size-editor)), 1fr));
+    gap: var(--space-4);
   }
 
-  /* Each column scrolls on overflow, so that the page does not. */
-  .column {
-    display: flex;
-    flex-direction: column;
-    gap: var(--space-3);
-    min-height: 0;
-    overflow: hidden auto;
-    border-radius: var(--radius-card);
-  }
-
-  .column > :global(*) {
-    flex: none;
-  }
-
-  .column > :global(:last-child) {
-    flex: 1 0 auto;
-  }
-
-  .outline {
-    display: grid;
-    gap: var(--space-3);
-    margin-top: var(--space-2);
+  .below > :global(section.card) {
     padding: var(--space-3);
-    border: var(--border-thin) dashed var(--color-line-control);
-    border-radius: var(--radius-control);
+    border-radius: var(--radius-panel);
   }
 
-  @media (width < 900px) {
-    .page {
-      height: auto;
-    }
-
-    .page > .columns {
-      flex: none;
-      grid-template: none / minmax(0, 1fr);
-      min-height: auto;
-    }
-
-    .column {
-      overflow: visible;
-    }
+  .all {
+    font-size: var(--text-small);
   }
 
-  @media (width < 480px) {
-    .page {
-      padding: var(--space-2);
+  @media (width < 640px) {
+    .home {
+      padding: 0 var(--space-3) var(--space-3);
     }
   }
 </style>

@@ -6,7 +6,8 @@
 
   type Props = {
     link: LinkState;
-    node: string;
+    /** Name of the computer; undefined before the first connection. */
+    node: string | undefined;
     /** Time of the last frame from the node. */
     updatedAt: number;
     now: number;
@@ -21,12 +22,13 @@
 
 {#if link.kind === "lost"}
   <div class="banner" role="alert">
-    <p>
-      <strong>Lost connection to {node}.</strong>
-      This page shows the last known state.
-    </p>
+    {#if node === undefined}
+      <p><strong>Connecting…</strong> Covey does not answer yet.</p>
+    {:else}
+      <p><strong>Lost connection to {node}.</strong> This page shows the last known state.</p>
+    {/if}
     <span class="number quiet" aria-hidden="true">
-      Last update {ago(updatedAt, now)}.
+      {#if node !== undefined}Last update {ago(updatedAt, now)}.{/if}
       {seconds > 0 ? `Retrying in ${seconds} s` : "Retrying…"}
     </span>
     <Button small onclick={onretry}>Try now</Button>
@@ -35,7 +37,7 @@
   <div class="banner" role="alert">
     <p>
       <strong>Access token missing or invalid.</strong>
-      Run <code>covey open</code> on this computer to open the panel with a valid one.
+      Open Covey again from its window or its tray icon, or by the address that it printed at its start.
     </p>
   </div>
 {/if}

@@ -32,7 +32,7 @@
   ol {
     position: fixed;
     right: var(--space-4);
-    bottom: calc(var(--size-bottom) + var(--space-4));
+    bottom: var(--space-4);
     z-index: var(--layer-notice);
     display: grid;
     gap: var(--space-2);

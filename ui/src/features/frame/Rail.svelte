@@ -1,49 +1,65 @@
 <!-- @component Main navigation: beside the page, or below it on a phone. -->
 <script lang="ts">
   import Activity from "@lucide/svelte/icons/activity";
-  import Bot from "@lucide/svelte/icons/bot";
+  import Box from "@lucide/svelte/icons/box";
   import Brain from "@lucide/svelte/icons/brain";
+  import Ellipsis from "@lucide/svelte/icons/ellipsis";
   import Gavel from "@lucide/svelte/icons/gavel";
   import Gauge from "@lucide/svelte/icons/gauge";
   import House from "@lucide/svelte/icons/house";
+  import ListChecks from "@lucide/svelte/icons/list-checks";
   import MessagesSquare from "@lucide/svelte/icons/messages-square";
   import Monitor from "@lucide/svelte/icons/monitor";
   import Pin from "@lucide/svelte/icons/pin";
   import Settings from "@lucide/svelte/icons/settings-2";
 
+  import { count, pluralize } from "$lib/format/number";
   import { keysFor } from "$lib/state/actions";
   import { pins } from "$lib/state/pins.svelte";
   import { type Page, pageHref } from "$lib/state/route.svelte";
 
+  import Brand from "./Brand.svelte";
+
   type Props = {
+    /** Name of the cluster. */
+    name: string;
     page: Page;
-    counts: Partial<Record<Page, { number: string; description: string }>>;
+    /** Zero is not shown. */
+    counts: Partial<Record<Page, number>>;
   };
-  const { page, counts }: Props = $props();
+  const { name, page, counts }: Props = $props();
 
   const entries = [
     { page: "home", label: "Home", icon: House },
-    { page: "agents", label: "Agents", icon: Bot },
-    { page: "computers", label: "Computers", icon: Monitor },
-    { page: "sessions", label: "Sessions", icon: MessagesSquare },
+    { page: "agents", label: "Agents", icon: Box },
+    { page: "jobs", label: "Jobs", icon: ListChecks },
     { page: "models", label: "Models", icon: Brain },
+    { page: "sessions", label: "Sessions", icon: MessagesSquare },
     { page: "auctions", label: "Auctions", icon: Gavel },
+    { page: "computers", label: "Computers", icon: Monitor },
     { page: "load", label: "Load", icon: Gauge },
     { page: "activity", label: "Activity", icon: Activity },
     { page: "settings", label: "Settings", icon: Settings },
   ] as const;
-  let bar = $state<HTMLElement>();
+  /** Pages that a phone offers without the button More. */
+  const PHONE_PAGES: readonly Page[] = ["home", "agents", "jobs", "computers"];
+  /** Nouns of the counts that need attention. */
+  const WARNINGS: Partial<Record<Page, string>> = { home: "problem", load: "alert" };
 
-  $effect(() => {
+  /** True while a phone shows all pages. Each navigation resets it. */
+  let isExpanded = $derived.by(() => {
     void page;
-    bar?.querySelector("[aria-current]")?.scrollIntoView({ block: "nearest", inline: "nearest" });
+    return false;
   });
 </script>
 
-<nav aria-label="Pages" bind:this={bar}>
+<nav aria-label="Pages" class={{ expanded: isExpanded }}>
+  <div class="top"><Brand {name} /></div>
   <ul>
     {#each entries as entry (entry.page)}
       {@const { page: to, label, icon: Icon } = entry}
+      {@const total = counts[to] ?? 0}
+      {@const warning = WARNINGS[to]}
       {#if to === "settings"}
         {#each pins() as { title, hash } (hash)}
           <li class="pin">
@@ -54,7 +70,7 @@
           </li>
         {/each}
       {/if}
-      <li class={{ last: to === "settings" }}>
+      <li class={{ last: to === "settings", folded: !PHONE_PAGES.includes(to) }}>
         <a
           href={pageHref(to)}
           aria-current={page === to ? "page" : undefined}
@@ -63,18 +79,27 @@
         >
           <Icon aria-hidden="true" />
           <span class="label">{label}</span>
-          {#if counts[to]}
-            <span class="count number" aria-hidden="true">{counts[to].number}</span>
-            <span class="unseen">{counts[to].description}</span>
+          {#if total > 0}
+            <span class={["count number", { warning }]} aria-hidden="true">{count(total)}</span>
+            {#if warning}<span class="unseen">{pluralize(total, warning)}</span>{/if}
           {/if}
         </a>
       </li>
     {/each}
+    <li class="more">
+      <button
+        type="button"
+        class={{ current: !PHONE_PAGES.includes(page) }}
+        onclick={() => (isExpanded = true)}><Ellipsis aria-hidden="true" />More</button
+      >
+    </li>
   </ul>
 </nav>
 
 <style>
   nav {
+    display: flex;
+    flex-direction: column;
     grid-area: rail;
     min-height: 0;
     padding: var(--space-2);
@@ -87,19 +112,28 @@
     display: flex;
     flex-direction: column;
     gap: var(--space-half);
-    height: 100%;
+    flex: 1;
+  }
+
+  .top {
+    padding: var(--space-2) var(--space-1) var(--space-4);
+  }
+
+  .more {
+    display: none;
   }
 
   .last {
     margin-top: auto;
   }
 
-  a {
+  a,
+  button {
     position: relative;
     display: flex;
     align-items: center;
     gap: var(--space-3);
-    height: var(--size-row);
+    height: calc(var(--size-row) + var(--space-half));
     padding: 0 var(--space-2);
     border-radius: var(--radius-control);
     color: var(--color-text-soft);
@@ -112,19 +146,15 @@
 
   a[aria-current] {
     background: var(--color-selected);
-    color: var(--color-text);
-    font-weight: var(--weight-medium);
+    color: var(--color-link);
+    font-weight: var(--weight-strong);
   }
 
-  a :global(svg) {
+  li :global(svg) {
     flex: none;
     width: var(--space-5);
     height: var(--size-icon);
     stroke-width: 1.75;
-  }
-
-  a[aria-current] :global(svg) {
-    color: var(--color-accent);
   }
 
   .count {
@@ -134,10 +164,38 @@
     font-weight: var(--weight-normal);
   }
 
+  .warning {
+    min-width: var(--line-body);
+    margin-right: calc(-1 * var(--space-1));
+    padding: 0 var(--space-1);
+    border-radius: var(--radius-round);
+    background: var(--color-danger);
+    color: var(--color-text-on-accent);
+    font-size: var(--text-tiny);
+    font-weight: var(--weight-strong);
+    text-align: center;
+  }
+
   @media (width < 1100px) {
+    /* Visually hidden, but still the accessible name of the link. */
     .label,
-    .count {
+    .top :global(strong) {
+      position: absolute;
+      overflow: hidden;
+      clip-path: inset(50%);
+      width: var(--border-thin);
+    }
+
+    .count:not(.warning) {
       display: none;
+    }
+
+    .warning {
+      position: absolute;
+      top: 0;
+      left: 50%;
+      min-width: var(--line-tight);
+      line-height: var(--line-tight);
     }
 
     a {
@@ -149,49 +207,58 @@
   @media (width < 640px) {
     nav {
       padding: 0;
-      overflow: auto hidden;
-      scrollbar-width: none;
       border-top: var(--border-thin) solid var(--color-line);
       border-right: none;
     }
 
     ul {
-      flex-direction: row;
+      display: grid;
+      grid-template-columns: repeat(5, minmax(0, 1fr));
       gap: 0;
-    }
-
-    /* Five fit, and the edge of the sixth shows that the bar scrolls. */
-    li {
-      flex: 0 0 19%;
     }
 
     .last {
       margin-top: 0;
     }
 
-    .pin {
+    .top,
+    .pin,
+    nav:not(.expanded) .folded {
       display: none;
     }
 
-    a {
+    nav:not(.expanded) .more {
+      display: block;
+    }
+
+    a,
+    button {
       flex-direction: column;
       justify-content: center;
       gap: var(--space-half);
-      height: 100%;
+      width: 100%;
+      height: var(--size-tabs);
       padding: 0;
       border-radius: 0;
       font-size: var(--text-tiny);
       line-height: var(--line-tight);
     }
 
-    a[aria-current] {
+    a[aria-current],
+    .current {
       background: none;
       color: var(--color-link);
       font-weight: inherit;
     }
 
     .label {
-      display: inline;
+      position: static;
+      clip-path: none;
+      width: auto;
+    }
+
+    .warning {
+      top: var(--space-1);
     }
   }
 </style>

@@ -1,122 +1,81 @@
-<!-- @component Top bar: cluster name, node, link state and search. -->
+<!-- @component Tools at the top of each page: join requests, modes, search and Add. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
   import Lock from "@lucide/svelte/icons/lock";
-  import Moon from "@lucide/svelte/icons/moon";
+  import Plus from "@lucide/svelte/icons/plus";
   import Search from "@lucide/svelte/icons/search";
-  import Sun from "@lucide/svelte/icons/sun";
   import UserPlus from "@lucide/svelte/icons/user-plus";
 
   import Button from "$design/Button.svelte";
   import Keys from "$design/Keys.svelte";
-  import StatusMark from "$design/StatusMark.svelte";
-  import type { StatusView } from "$lib/ipc/bindings";
   import { pluralize } from "$lib/format/number";
+  import { keysFor, operatorReason } from "$lib/state/actions";
   import type { Mode } from "$lib/state/modes";
   import { pageHref } from "$lib/state/route.svelte";
+  import { openSheet } from "$lib/state/ui.svelte";
 
-  import Mark from "./Mark.svelte";
+  import Brand from "./Brand.svelte";
 
   type Props = {
-    status: StatusView | undefined;
+    /** Name of the cluster, which a phone shows here instead of in the rail. */
+    name: string;
     /** Number of pending join requests. */
     requests: number;
-    live: { tone: "ok" | "warn" | "bad" | "moving"; label: string };
     /** Active modes. A click turns a mode off. */
     modes: readonly Mode[];
-    onsearch: () => void;
-    ontheme: () => void;
     /** Menu for the page that is shown. */
     menu: Snippet;
   };
-  const { status, requests, live, modes, onsearch, ontheme, menu }: Props = $props();
+  const { name, requests, modes, menu }: Props = $props();
 </script>
 
-<header class="top">
-  <a class="home" href={pageHref("home")}>
-    <Mark />
-    <span class="names">
-      <strong class="clip">{status?.cluster_name ?? "Covey"}</strong>
-      <span class="clip view">
-        {#if status === undefined}Connecting…{:else if live.tone === "ok"}Connected to {status.name}{:else}{status.name}{/if}
-      </span>
+<div class="phone"><Brand {name} /></div>
+{#if requests > 0}
+  <a class="requests" href={pageHref("computers")}>
+    <UserPlus aria-hidden="true" />
+    <span aria-hidden="true">
+      <span class="number">{requests}</span>
+      <span class="long">{requests === 1 ? "wants to join" : "want to join"}</span>
     </span>
+    <span class="unseen">{pluralize(requests, "request")} to join</span>
   </a>
-
-  <button type="button" class="search" aria-keyshortcuts="Control+K Meta+K" onclick={onsearch}>
-    <Search aria-hidden="true" />
-    <span class="prompt clip">Search or command</span>
-    <span class="shortcut" aria-hidden="true"><Keys keys="mod+k" /></span>
-  </button>
-
-  <div class="right">
-    {#if requests > 0}
-      <a class="requests" href={pageHref("computers")}>
-        <UserPlus aria-hidden="true" />
-        <span aria-hidden="true">
-          <span class="number">{requests}</span>
-          <span class="long">{requests === 1 ? "wants to join" : "want to join"}</span>
-        </span>
-        <span class="unseen">{pluralize(requests, "request")} to join</span>
-      </a>
-    {/if}
-    {#each modes as mode (mode.label)}
-      <Button small title={mode.hint} onclick={mode.end}>
-        <Lock aria-hidden="true" /><span class="long">{mode.label}</span>
-      </Button>
-    {/each}
-    <span class="live"><StatusMark tone={live.tone} label={live.label} /></span>
-    <Button look="icon" aria-label="Switch between light and dark" title="Theme" onclick={ontheme}>
-      <span class="sun"><Sun aria-hidden="true" /></span>
-      <span class="moon"><Moon aria-hidden="true" /></span>
-    </Button>
-    {@render menu()}
-  </div>
-</header>
+{/if}
+{#each modes as mode (mode.label)}
+  <Button small title={mode.hint} onclick={mode.end}>
+    <Lock aria-hidden="true" /><span class="long">{mode.label}</span>
+  </Button>
+{/each}
+<button
+  type="button"
+  class="search"
+  aria-keyshortcuts="Control+K Meta+K"
+  onclick={() => openSheet("palette")}
+>
+  <Search aria-hidden="true" />
+  <span class="prompt long">Search or command</span>
+  <span class="shortcut" aria-hidden="true"><Keys keys="mod+k" /></span>
+</button>
+<Button
+  look="primary"
+  aria-haspopup="dialog"
+  data-keys={keysFor("agent.start")}
+  reason={operatorReason()}
+  onclick={() => openSheet("create")}><Plus aria-hidden="true" />Add</Button
+>
+{@render menu()}
 
 <style>
-  .top {
-    display: grid;
-    grid-template-columns: minmax(0, 1fr) minmax(0, var(--size-search)) minmax(0, 1fr);
-    grid-area: top;
-    align-items: center;
-    gap: var(--space-4);
-    padding: 0 var(--space-3);
-    border-bottom: var(--border-thin) solid var(--color-line);
-    background: var(--color-frame);
-  }
-
-  .home {
-    display: flex;
-    align-items: center;
-    gap: var(--space-3);
-    min-width: 0;
-    width: fit-content;
-    max-width: 100%;
-    color: var(--color-text);
-  }
-
-  .home:hover {
-    text-decoration: none;
-  }
-
-  .names {
-    display: grid;
-    min-width: 0;
-    line-height: var(--line-tight);
-  }
-
-  .view {
-    color: var(--color-text-quiet);
-    font-size: var(--text-small);
+  .phone {
+    display: none;
   }
 
   .search {
     display: flex;
+    flex: none;
     align-items: center;
     gap: var(--space-2);
+    width: var(--size-editor);
     height: var(--size-control);
-    min-width: 0;
     padding: 0 var(--space-1) 0 var(--space-2);
     border: var(--border-thin) solid var(--color-line-strong);
     border-radius: var(--radius-control);
@@ -140,14 +99,6 @@
     flex: 1;
   }
 
-  .right {
-    display: flex;
-    align-items: center;
-    justify-content: flex-end;
-    gap: var(--space-3);
-    min-width: 0;
-  }
-
   .requests {
     display: inline-flex;
     align-items: center;
@@ -162,53 +113,31 @@
     white-space: nowrap;
   }
 
-  .live {
-    display: inline-flex;
-    font-size: var(--text-small);
-    white-space: nowrap;
-  }
-
-  .sun,
-  .moon {
-    display: contents;
-  }
-
-  :global(:root[data-theme="light"]) .sun,
-  :global(:root[data-theme="dark"]) .moon {
-    display: none;
-  }
-
-  @media (prefers-color-scheme: dark) {
-    :global(:root:not([data-theme])) .moon {
-      display: none;
-    }
-  }
-
-  @media (prefers-color-scheme: light) {
-    :global(:root:not([data-theme])) .sun {
-      display: none;
-    }
-  }
-
-  @media (width < 860px) {
-    .top {
-      grid-template-columns: minmax(0, 1fr) auto auto;
-      gap: var(--space-2);
-    }
-
-    .shortcut,
-    .long {
+  @media (width < 900px) {
+    .shortcut {
       display: none;
     }
 
     /* Visually hidden, but still the accessible name of the button. */
-    .prompt {
+    .long {
       position: absolute;
+      overflow: hidden;
       clip-path: inset(50%);
+      width: var(--border-thin);
+      white-space: nowrap;
     }
 
     .search {
+      width: auto;
       padding: 0 var(--space-2);
+    }
+  }
+
+  @media (width < 640px) {
+    .phone {
+      display: block;
+      flex: 1;
+      min-width: 0;
     }
   }
 </style>

@@ -5,7 +5,6 @@ import { hasRole, ROLES } from "$lib/format/node";
 
 import { appearance, setAppearance, toggleTheme } from "./appearance.svelte";
 import { cluster } from "./cluster.svelte";
-import { computersView } from "./computers";
 import { type Binding } from "./keys";
 import { freezePlacement, isFrozen } from "./modes";
 import { type Group, OFFERS } from "./offers";
@@ -14,7 +13,6 @@ import { steerReason, steerRebalance } from "./rebalance.svelte";
 import { timeRangeOf, adjacentTimeRange } from "./range";
 import { go, inspect, type Page, route, setQuery } from "./route.svelte";
 import { closeSheet, openSheet } from "./ui.svelte";
-import { adjacentZoom, zoomOf } from "./zoom";
 
 export type Action = {
   id: string;
@@ -87,29 +85,23 @@ const steerAction = (step: RebalanceStep, title: string, keywords: string): Acti
   run: () => void steerRebalance(step),
 });
 
-/** Returns the query for the next zoom level of the map or the timeline; null at the limit. */
+/** Returns the query for the next zoom level of the timeline; null at the limit. */
 function zoomQuery(step: 1 | -1): Record<string, string> | null {
-  const { page, query } = route();
-  if (page === "computers") {
-    const next = adjacentZoom(zoomOf(query["zoom"]), step);
-    return next === zoomOf(query["zoom"]) ? null : { zoom: String(next) };
-  }
+  const { query } = route();
   const next = adjacentTimeRange(timeRangeOf(query["range"]), step);
   return next === timeRangeOf(query["range"]) ? null : { range: next.value };
 }
 
-/** Builds the action that zooms the map or the timeline. */
+/** Builds the action that zooms the timeline. */
 function zoomAction(id: string, title: string, keys: string, step: 1 | -1): Action {
   return {
     id,
     title,
     group: "View",
     keys,
-    keywords: "timeline map span time minutes hour all",
+    keywords: "timeline span time minutes hour all",
     reason: () => {
-      const { page } = route();
-      const isMap = page === "computers" && computersView() === "map";
-      if (page !== "activity" && !isMap) return "Only on the map and the placement timeline.";
+      if (route().page !== "activity") return "Only on the placement timeline.";
       return zoomQuery(step) === null ? "Already at the limit." : null;
     },
     run: () => setQuery(zoomQuery(step) ?? {}),
@@ -119,17 +111,14 @@ function zoomAction(id: string, title: string, keys: string, step: 1 | -1): Acti
 /** Returns the query that switches between chart and table; null if the page has no chart. */
 function toggleViewQuery(): Record<string, string | null> | null {
   const { page, query } = route();
-  const view = computersView();
-  if (page === "computers" && view !== "membership")
-    return { view: view === "map" ? "list" : "map" };
   if (page !== "activity" && !(page === "load" && query["tab"] === "charts")) return null;
   return { view: query["view"] === "table" ? null : "table" };
 }
 
 export const ACTIONS: readonly Action[] = [
-  goTo("home", "Home", "g h", "overview status health problems"),
+  goTo("home", "Home", "g h", "overview status health problems map"),
   goTo("agents", "Agents", "g a", "programs services"),
-  goTo("computers", "Computers", "g c", "nodes machines members cluster map"),
+  goTo("computers", "Computers", "g c", "nodes machines members cluster"),
   goTo("sessions", "Sessions", "g s", "votes negotiation allocation protocols"),
   goTo("models", "Models", "g m", "ai llm chat ollama openai tokens"),
   goTo("auctions", "Auctions", "g u", "market credits ledger bids money budgets"),

@@ -22,7 +22,6 @@ const agentsTopic = new Topic(
   },
 );
 const pairingTopic = new Topic("pairing", {});
-const trafficTopic = new Topic("traffic", {});
 const eventsTopic = new Topic("events", {}, { maxRows: MAX_EVENTS });
 /** Topics that every page needs. */
 const TOPICS = [statusTopic, nodesTopic, agentsTopic, pairingTopic, eventsTopic];
@@ -38,7 +37,6 @@ class Cluster {
    */
   agents = $derived(agentsTopic.rows);
   pairing = $derived(pairingTopic.rows[0] ?? NO_PAIRING);
-  traffic = $derived(trafficTopic.rows);
   /** Events in order of arrival. Cheaper than `events`, which is sorted. */
   arrived = $derived(eventsTopic.rows);
   /** Events ordered by stamp, oldest first. */
@@ -90,15 +88,10 @@ class Cluster {
     nodesTopic.see(ids);
   }
 
-  /** Subscribes to the traffic. Returns a function that unsubscribes. */
-  watchTraffic(): () => void {
-    return trafficTopic.start();
-  }
-
   start(): void {
     for (const topic of TOPICS) topic.start();
     const updateVisibility = (): void => {
-      for (const topic of [...TOPICS, trafficTopic]) topic.setHidden(document.hidden);
+      for (const topic of TOPICS) topic.setHidden(document.hidden);
     };
     updateVisibility();
     document.addEventListener("visibilitychange", updateVisibility);

@@ -2,7 +2,7 @@
 
 /**
  * Polls now and every `intervalMs` milliseconds, and returns a function that stops polling. Requests never
- * overlap, so a slow response cannot replace a newer one.
+ * overlap, so a slow response cannot replace a newer one. A hidden window does not poll.
  */
 export function repeat<T>(
   intervalMs: number,
@@ -18,10 +18,17 @@ export function repeat<T>(
     requestInFlight = false;
     if (isActive) onResponse(response);
   };
+  // Unit tests run without a document.
+  const page = globalThis.document as Document | undefined;
+  const pollIfVisible = () => {
+    if (!page?.hidden) void poll();
+  };
   void poll();
-  const timer = setInterval(() => void poll(), intervalMs);
+  const timer = setInterval(pollIfVisible, intervalMs);
+  page?.addEventListener("visibilitychange", pollIfVisible);
   return () => {
     isActive = false;
     clearInterval(timer);
+    page?.removeEventListener("visibilitychange", pollIfVisible);
   };
 }

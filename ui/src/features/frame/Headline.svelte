@@ -1,0 +1,77 @@
+<!-- @component State of the cluster at the top of each page: the headline on Home, a link elsewhere. -->
+<script lang="ts">
+  import StatusMark from "$design/StatusMark.svelte";
+  import { pluralize } from "$lib/format/number";
+  import type { StatusView } from "$lib/ipc/bindings";
+  import { pageHref } from "$lib/state/route.svelte";
+
+  type Props = {
+    status: StatusView;
+    /** Number of problems, as listed on Home. */
+    problems: number;
+    /** `stale` while the node does not respond. */
+    view: "home" | "link" | "stale";
+  };
+  const { status, problems, view }: Props = $props();
+
+  const count = $derived(problems === 0 ? "No problems" : pluralize(problems, "problem"));
+  const isCutOff = $derived(status.problems.some(({ kind }) => kind === "cut_off"));
+</script>
+
+<div class={["headline", view]}>
+  {#if view === "home"}
+    <h1>{status.headline}</h1>
+    <p class="quiet">{status.summary}</p>
+  {:else if view === "link"}
+    <a href={pageHref("home")}>
+      <StatusMark
+        tone={isCutOff ? "bad" : problems === 0 ? "ok" : "warn"}
+        label={isCutOff ? "Cut off from the other computers" : count}
+      />
+    </a>
+    <p class="quiet clip">Connected to {status.name}</p>
+  {:else}
+    <StatusMark tone="bad" label="No connection to {status.name}" />
+  {/if}
+</div>
+
+<style>
+  .headline {
+    display: flex;
+    align-items: center;
+    gap: var(--space-4);
+    min-width: 0;
+    padding-left: var(--space-4);
+    font-size: var(--text-small);
+  }
+
+  .home {
+    display: grid;
+    align-content: center;
+    gap: var(--space-half);
+    padding: var(--space-4) var(--space-4) var(--space-3) var(--space-6);
+    font-size: var(--text-body);
+  }
+
+  h1 {
+    font-size: var(--text-vital);
+    line-height: var(--space-6);
+  }
+
+  a {
+    display: inline-flex;
+    flex: none;
+    color: var(--color-text-soft);
+  }
+
+  @media (width < 640px) {
+    .headline {
+      display: none;
+    }
+
+    .home {
+      display: grid;
+      padding: var(--space-3);
+    }
+  }
+</style>

@@ -1,0 +1,129 @@
+<!-- @component Row of a card: an icon, a linked name, a figure and a status mark. -->
+<script lang="ts">
+  import type { Snippet } from "svelte";
+  import type { HTMLLiAttributes } from "svelte/elements";
+
+  import StatusMark from "$design/StatusMark.svelte";
+  import type { Tone } from "$design/tone";
+
+  type Props = HTMLLiAttributes & {
+    name: string;
+    /** Target of the name; undefined for plain text. */
+    href?: string | undefined;
+    figure: string;
+    look: "plain" | "bad" | "lit" | "dashed" | "dashed-lit";
+    mark?: { tone: Tone; label: string };
+    /** The icon. */
+    children: Snippet;
+  };
+  const { name, href, figure, look, mark, children, ...rest }: Props = $props();
+</script>
+
+<li class={look} {...rest}>
+  <span class="icon">{@render children()}</span>
+  <span class="texts">
+    {#if href === undefined}
+      <span class="name">{name}</span>
+    {:else}
+      <a class="name" {href} draggable="false">{name}</a>
+    {/if}
+    <span class="figure">{figure}</span>
+  </span>
+  {#if mark}<StatusMark {...mark} bare />{/if}
+</li>
+
+<style>
+  li {
+    position: relative;
+    display: flex;
+    align-items: center;
+    gap: var(--space-2);
+    min-height: var(--size-row);
+    padding: var(--space-1) var(--space-2);
+    border: var(--border-thin) solid var(--color-line);
+    border-radius: var(--radius-card);
+    background: var(--color-chip);
+    -webkit-user-select: none;
+    user-select: none;
+    transition:
+      background var(--motion-calm),
+      border-color var(--motion-calm);
+  }
+
+  .plain:hover {
+    border-color: var(--color-line-strong);
+  }
+
+  li > :global(.status) {
+    flex: none;
+  }
+
+  .icon {
+    position: relative;
+    display: inline-flex;
+    flex: none;
+    color: var(--color-text-quiet);
+  }
+
+  .icon :global(svg) {
+    width: var(--size-icon);
+    height: var(--size-icon);
+    stroke-width: 1.75;
+  }
+
+  /* A long name pushes the figure to a second line, so that neither is clipped. */
+  .texts {
+    display: flex;
+    flex: 1;
+    flex-wrap: wrap;
+    align-items: baseline;
+    justify-content: space-between;
+    column-gap: var(--space-2);
+    min-width: 0;
+    overflow-wrap: anywhere;
+  }
+
+  .name {
+    color: var(--color-text);
+    font-weight: var(--weight-strong);
+  }
+
+  .figure {
+    color: var(--color-text-quiet);
+    font-size: var(--text-small);
+  }
+
+  .bad {
+    border-color: var(--color-status-bad);
+    background: var(--color-soft-bad);
+  }
+
+  .bad .figure {
+    color: var(--color-text-bad);
+  }
+
+  .dashed,
+  .dashed-lit {
+    min-height: var(--size-control);
+    padding-block: var(--space-half);
+    border-style: dashed;
+    border-color: var(--color-line-strong);
+    background: none;
+  }
+
+  :is(.dashed, .dashed-lit) .name {
+    color: var(--color-text-quiet);
+    font-weight: var(--weight-normal);
+  }
+
+  .lit,
+  .dashed-lit {
+    border-color: var(--color-accent);
+    background: var(--color-soft-active);
+  }
+
+  :is(.lit, .dashed-lit) :is(.figure, .icon),
+  .dashed-lit .name {
+    color: var(--color-text-soft);
+  }
+</style>

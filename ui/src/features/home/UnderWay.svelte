@@ -1,0 +1,122 @@
+<!-- @component Work in progress: batches of jobs, workflows, sessions and auctions. -->
+<script lang="ts">
+  import Gavel from "@lucide/svelte/icons/gavel";
+  import MessagesSquare from "@lucide/svelte/icons/messages-square";
+  import Play from "@lucide/svelte/icons/play";
+  import Workflow from "@lucide/svelte/icons/workflow";
+
+  import Button from "$design/Button.svelte";
+  import { count, pluralize } from "$lib/format/number";
+  import { sessionTitle } from "$lib/format/session";
+  import { coarseSpan } from "$lib/format/time";
+  import type { BatchView } from "$lib/ipc/bindings";
+  import { operatorReason } from "$lib/state/actions";
+  import { formatRoute } from "$lib/state/address";
+  import { overview } from "$lib/state/overview.svelte";
+  import { go, pageHref } from "$lib/state/route.svelte";
+
+  import Entry from "./Entry.svelte";
+  import More from "./More.svelte";
+  import { rowLimit } from "./picture";
+
+  const MAX_ENTRIES = 4;
+
+  let isOpen = $state(false);
+  const entries = $derived([
+    ...overview.batches.map(describeBatch),
+    ...overview.workflows.map(({ name, state, ended, total, elapsed_ms }) => ({
+      icon: Workflow,
+      name,
+      href: pageHref("jobs", { tab: "workflows" }),
+      text: state === "undoing" ? "is being undone" : `${ended} of ${pluralize(total, "step")}`,
+      aside: `for ${coarseSpan(elapsed_ms)}`,
+      progress: ended / total,
+    })),
+    ...overview.sessions.map((session) => ({
+      icon: MessagesSquare,
+      name: sessionTitle(session),
+      href: formatRoute({ page: "sessions", id: String(session.id) }),
+      text: `${count(session.answered)} of ${count(session.participants)} answered`,
+      aside: `ends in ${coarseSpan(session.remaining_ms)}`,
+      progress: null,
+    })),
+    ...overview.auctions.map(({ auction, lot, bids, remaining_ms }) => ({
+      icon: Gavel,
+      name: lot,
+      href: formatRoute({ page: "auctions", id: String(auction) }),
+      text: bids === 0 ? "no bids yet" : pluralize(bids, "bid"),
+      aside: `closes in ${coarseSpan(remaining_ms ?? 0)}`,
+      progress: null,
+    })),
+  ]);
+  const limit = $derived(rowLimit(entries.length, MAX_ENTRIES));
+
+  function describeBatch({ name, total, succeeded, failed, running, remaining_ms }: BatchView) {
+    const isRunning = Object.values(running).some(Boolean);
+    const failures = failed > 0 ? `, ${count(failed)} failed` : "";
+    const estimate =
+      remaining_ms === undefined ? "running" : `about ${coarseSpan(remaining_ms)} left`;
+    return {
+      icon: Play,
+      name,
+      href: pageHref("jobs"),
+      text: total > 1 ? `${count(succeeded)} of ${count(total)} done${failures}` : "",
+      aside: isRunning ? estimate : "waits for a computer",
+      progress: total > 1 ? (succeeded + failed) / total : null,
+    };
+  }
+</script>
+
+{#if entries.length > 0}
+  <ul>
+    {#each isOpen ? entries : entries.slice(0, limit) as { progress, ...entry }, i (i)}
+      {#if progress === null}
+        <Entry {...entry} />
+      {:else}
+        <Entry {...entry}><progress value={progress} aria-label={entry.name}></progress></Entry>
+      {/if}
+    {/each}
+  </ul>
+  <More hidden={entries.length - limit} bind:isOpen />
+{:else if overview.isComplete}
+  <p class="quiet">No job, session or auction is running.</p>
+  <Button small reason={operatorReason()} onclick={() => go({ page: "jobs", query: { do: "run" } })}
+    >Run a job</Button
+  >
+{:else}
+  <p class="quiet">Not known at the moment.</p>
+{/if}
+
+<style>
+  ul {
+    display: grid;
+    gap: var(--space-3);
+  }
+
+  p {
+    margin-bottom: var(--space-3);
+  }
+
+  progress {
+    display: block;
+    width: 100%;
+    height: var(--space-1);
+    overflow: hidden;
+    border: none;
+    border-radius: var(--radius-round);
+    background: var(--color-grid);
+    appearance: none;
+  }
+
+  progress::-webkit-progress-bar {
+    background: none;
+  }
+
+  progress::-webkit-progress-value {
+    background: var(--color-status-active);
+  }
+
+  progress::-moz-progress-bar {
+    background: var(--color-status-active);
+  }
+</style>

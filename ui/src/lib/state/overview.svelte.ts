@@ -1,0 +1,85 @@
+// Work in progress and planned work of the whole cluster, for the rail and for Home.
+
+import { untrack } from "svelte";
+
+import type { AuctionView, ScheduleView, SessionRow, WorkflowRow } from "$lib/ipc/bindings";
+
+import { batches } from "./batches.svelte";
+import { cluster } from "./cluster.svelte";
+import { type Result, tryCommand } from "./commands";
+import { link } from "./link.svelte";
+import { repeat } from "./repeat";
+
+/** Polling intervals. They differ, so that the responses seldom arrive in the same frame. */
+const POLL_MS = {
+  sessions: 3_100,
+  auctions: 3_700,
+  workflows: 4_300,
+  schedules: 4_700,
+  models: 9_700,
+} as const;
+
+const valueOf = <T>(result: Result<T>): T | undefined => (result.ok ? result.value : undefined);
+
+/** Each list is undefined while it cannot be read, so that no old row is shown as current. */
+class Overview {
+  #sessions = $state.raw<readonly SessionRow[]>();
+  #auctions = $state.raw<readonly AuctionView[]>();
+  #workflows = $state.raw<readonly WorkflowRow[]>();
+  schedules = $state.raw<readonly ScheduleView[]>();
+  /** Number of distinct models. */
+  models = $state(0);
+
+  batches = $derived(
+    batches.rows.filter(
+      ({ queued, running }) => queued > 0 || Object.values(running).some(Boolean),
+    ),
+  );
+  sessions = $derived(this.#sessions?.filter(({ state }) => state === "running") ?? []);
+  auctions = $derived(this.#auctions?.filter(({ remaining_ms }) => remaining_ms !== null) ?? []);
+  workflows = $derived(
+    this.#workflows?.filter(({ state }) => state === "running" || state === "undoing") ?? [],
+  );
+  /** True if empty lists mean that no work is in progress. */
+  isComplete = $derived([this.#sessions, this.#auctions, this.#workflows].every(Boolean));
+
+  readonly #isLive = $derived(link().kind === "live" && cluster.loaded);
+
+  /** Polls while the node responds. Must run in an effect; returns a function that stops polling. */
+  follow(): (() => void) | undefined {
+    if (!this.#isLive) return undefined;
+    const stops = untrack(() => [
+      batches.start(),
+      repeat(
+        POLL_MS.sessions,
+        () => tryCommand("session.list", {}),
+        (result) => (this.#sessions = valueOf(result)),
+      ),
+      repeat(
+        POLL_MS.auctions,
+        () => tryCommand("auction.list", { limit: 1, stale: true }),
+        (result) => (this.#auctions = valueOf(result)),
+      ),
+      repeat(
+        POLL_MS.workflows,
+        () => tryCommand("workflow.list", {}),
+        (result) => (this.#workflows = valueOf(result)),
+      ),
+      repeat(
+        POLL_MS.schedules,
+        () => tryCommand("schedule.list", {}),
+        (result) => (this.schedules = valueOf(result)),
+      ),
+      repeat(
+        POLL_MS.models,
+        () => tryCommand("model.list", {}),
+        (result) => (this.models = new Set(valueOf(result)?.models.map(({ model }) => model)).size),
+      ),
+    ]);
+    return () => {
+      for (const stop of stops) stop();
+    };
+  }
+}
+
+export const overview = new Overview();
