@@ -201,7 +201,7 @@ impl<'a> ActualNetwork<'a> {
         }
     }
 
-    /// Compares the first page of the panel and its status bar.
+    /// Compares the first page of the panel, and the number of problems in its navigation.
     fn compare_panel(&self, panel: &Value) -> Result<(), String> {
         let problems: Vec<&str> = panel["problems"]
             .as_array()
@@ -223,9 +223,9 @@ impl<'a> ActualNetwork<'a> {
             let state = if connected { "Up" } else { "Unreachable" };
             offline != (connected || cut_off) && panel["nodes"][name] == state
         };
-        let bar = panel["bar"].as_str().unwrap();
+        let badge = panel["badge"].as_str().unwrap();
         let count = match problems.len() {
-            0 => "no problems".to_owned(),
+            0 => String::new(),
             1 => "1 problem".to_owned(),
             problem_count => format!("{problem_count} problems"),
         };
@@ -240,13 +240,11 @@ impl<'a> ActualNetwork<'a> {
         let statements = [
             panel["link"] == "Live",
             !cut_off || lost_count + 1 == node_count,
-            bar.starts_with("Cut off") == cut_off,
-            bar.contains(&format!("peers {}/{}", node_count - 1 - lost_count, node_count - 1)),
-            bar.ends_with(&count),
+            badge == count,
             panel["headline"] == headline,
             self.peers.iter().all(is_peer_shown_correctly),
             has_problem("No majority") != self.has_majority(),
         ];
-        if statements == [true; 8] { Ok(()) } else { Err(format!("{statements:?}: {panel}")) }
+        if statements == [true; 6] { Ok(()) } else { Err(format!("{statements:?}: {panel}")) }
     }
 }

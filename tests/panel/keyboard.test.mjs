@@ -112,18 +112,6 @@ test("shortcuts are off in a text field", async () => {
   });
 });
 
-test("T shows the list of computers as a map and back", async () => {
-  await replay("three", {}, async ({ page, go }) => {
-    await go("#/computers");
-    const list = page.getByRole("grid", { name: "Computers" });
-    await list.waitFor();
-    await page.keyboard.press("T");
-    await page.getByRole("img", { name: /^Map of 3 nodes/ }).waitFor();
-    await page.keyboard.press("T");
-    await list.waitFor();
-  });
-});
-
 test("theme is switched by key and kept", async () => {
   await replay("three", {}, async ({ page }) => {
     await page.keyboard.press("Control+Shift+l");

@@ -9,7 +9,6 @@ import { test } from "node:test";
 import { tick } from "./replay/generate.mjs";
 import { setUpPanel, applyAndPaint } from "./support/harness.mjs";
 import {
-  measureFrameRate,
   p95,
   measureUnderLoad,
   watchWrites,
@@ -28,48 +27,43 @@ const HEAP_GROWTH_MIB = 10;
 /** The writes to the page are counted for this many ticks. */
 const TICKS = 5;
 
-test(
-  "agents table under load has no long task and keeps its memory",
-  { timeout: 180_000 },
-  async (t) => {
-    await replay("load", {}, async ({ page, node, go }) => {
-      await go("#/agents");
-      const { tasks, growth, script } = await measureUnderLoad(
-        page,
-        node,
-        SECONDS,
-      );
-      const tickMs = p95(script);
-      t.diagnostic(
-        `script of a tick p95 ${tickMs.toFixed(1)} ms, heap +${growth.toFixed(1)} MiB`,
-      );
-      if (IS_TIMED) {
-        assert.deepEqual(tasks, []);
-        const samples = script.map((ms) => ms.toFixed(1)).join(" ");
-        assert.ok(
-          tickMs <= TICK_P95_MS,
-          `a tick takes ${tickMs} ms of: ${samples}`,
+for (const place of ["home", "agents"])
+  test(
+    `${place} under load has no long task and keeps its memory`,
+    { timeout: 180_000 },
+    async (t) => {
+      await replay("load", {}, async ({ page, node, go }) => {
+        await go(`#/${place}`);
+        const { tasks, growth, script } = await measureUnderLoad(
+          page,
+          node,
+          SECONDS,
         );
-      }
-      assert.ok(growth <= HEAP_GROWTH_MIB, `heap grew by ${growth} MiB`);
-    });
-  },
-);
+        const tickMs = p95(script);
+        t.diagnostic(
+          `script of a tick p95 ${tickMs.toFixed(1)} ms, heap +${growth.toFixed(1)} MiB`,
+        );
+        if (IS_TIMED) {
+          assert.deepEqual(tasks, []);
+          const samples = script.map((ms) => ms.toFixed(1)).join(" ");
+          assert.ok(
+            tickMs <= TICK_P95_MS,
+            `a tick takes ${tickMs} ms of: ${samples}`,
+          );
+        }
+        assert.ok(growth <= HEAP_GROWTH_MIB, `heap grew by ${growth} MiB`);
+      });
+    },
+  );
 
-for (const place of ["home", "activity"]) {
-  test(`${place} under load has no long task`, async (t) => {
-    await replay("load", {}, async ({ page, node, go }) => {
-      await go(`#/${place}`);
-      const { tasks, script } = await measureUnderLoad(
-        page,
-        node,
-        SECONDS / 10,
-      );
-      t.diagnostic(`script of a second p95 ${p95(script).toFixed(1)} ms`);
-      if (IS_TIMED) assert.deepEqual(tasks, []);
-    });
+test("activity under load has no long task", async (t) => {
+  await replay("load", {}, async ({ page, node, go }) => {
+    await go("#/activity");
+    const { tasks, script } = await measureUnderLoad(page, node, SECONDS / 10);
+    t.diagnostic(`script of a second p95 ${p95(script).toFixed(1)} ms`);
+    if (IS_TIMED) assert.deepEqual(tasks, []);
   });
-}
+});
 
 test("a tick writes only the changes of visible rows", async () => {
   await replay("load", {}, async ({ page, node, go }) => {
@@ -90,27 +84,6 @@ test("a tick writes only the changes of visible rows", async () => {
     );
   });
 });
-
-test(
-  "map under load has no long task and keeps its memory",
-  { timeout: 180_000 },
-  async (t) => {
-    await replay("load", {}, async ({ page, node, go }) => {
-      await go("#/computers?view=map");
-      const { tasks, growth, script } = await measureUnderLoad(
-        page,
-        node,
-        SECONDS,
-      );
-      const fps = await measureFrameRate(page);
-      t.diagnostic(
-        `script of a second p95 ${p95(script).toFixed(1)} ms, heap +${growth.toFixed(1)} MiB, ${fps.toFixed(0)} frames/s`,
-      );
-      if (IS_TIMED) assert.deepEqual(tasks, []);
-      assert.ok(growth <= HEAP_GROWTH_MIB, `heap grew by ${growth} MiB`);
-    });
-  },
-);
 
 test(
   "ten thousand agents filter within a frame or two",

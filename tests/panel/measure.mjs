@@ -20,9 +20,6 @@ import { serve } from "./replay/server.mjs";
 const RUNS = 5;
 /** Each of the two pages is under load for this many seconds. */
 const LOAD_SECONDS = 60;
-/** Expected size of the map, and the viewport that yields it. */
-const MAP = "800×480";
-const MAP_VIEWPORT = { width: 886, height: 800 };
 /** Number of agents that are started and crashed. */
 const AGENTS = 30;
 /** Number of node losses. */
@@ -48,10 +45,7 @@ async function measureLoad() {
   const server = await serve(node);
   const browser = await launch();
   const { page } = await open(browser, server.url);
-  await page.setViewportSize(MAP_VIEWPORT);
-  await go(page, "#/computers?view=map");
-  await waitForMapSize(page, MAP);
-  const map = await measureUnderLoad(page, node, LOAD_SECONDS);
+  const home = await measureUnderLoad(page, node, LOAD_SECONDS);
   const frames = [];
   for (let run = 0; run < RUNS; run += 1) {
     const timer = setInterval(() => tick(node), 1_000);
@@ -60,19 +54,11 @@ async function measureLoad() {
   }
   await go(page, "#/agents");
   const agents = await measureUnderLoad(page, node, LOAD_SECONDS);
-  report("tick_p95", agents.script);
-  report("long_tasks", [map.tasks.length, agents.tasks.length]);
+  report("tick_p95", [...home.script, ...agents.script]);
+  report("long_tasks", [home.tasks.length, agents.tasks.length]);
   report("map_fps", frames);
   await browser.close();
   await server.close();
-}
-
-async function waitForMapSize(page, size) {
-  const readSize = () =>
-    page
-      .locator(".map canvas")
-      .evaluate((map) => `${map.clientWidth}×${map.clientHeight}`);
-  await until(`a map of ${size}`, async () => (await readSize()) === size);
 }
 
 /** Measures the delay from an event on one of three real nodes to its pixels in the panel. */

@@ -43,7 +43,7 @@ test("arrow keys announce the cells of the heat map, including gaps", async () =
   });
 });
 
-test("map and links show the computers as another one reaches them", async () => {
+test("links show the computers as another one reaches them", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
     const [, second, third] = node.rows("nodes");
     const report = node
@@ -53,13 +53,6 @@ test("map and links show the computers as another one reaches them", async () =>
       report.links.find((row) => row.node === third.id),
       { state: "down", link: null },
     );
-    await go("#/computers?view=map");
-    const map = page.getByRole("img", { name: /^Map of 3 nodes/ });
-    await map.waitFor();
-    assert.doesNotMatch(await map.getAttribute("aria-label"), /unreachable/);
-    await page.getByLabel("Seen from").selectOption(second.name);
-    await page.getByRole("img", { name: /1 node unreachable/ }).waitFor();
-
     await go(`#/computers/${second.id}`);
     await page.getByText("Links to 2 other computers").click();
     const links = page.getByRole("table", { name: "Links" });
@@ -129,16 +122,14 @@ test("alert is acknowledged and silenced, and no longer counts", async () => {
   });
 });
 
-test("status bar counts the problems without notices, and leads to their list", async () => {
+test("top of a page counts the problems without notices, and leads to their list", async () => {
   await replay("trouble", {}, async ({ page, node, go }) => {
     const problems = node.row("status").problems;
     const count = problems.filter(
       ({ severity }) => severity !== "notice",
     ).length;
     const findProblemsLink = (count) =>
-      page
-        .getByRole("contentinfo")
-        .getByRole("link", { name: `${count} problems` });
+      page.getByRole("main").getByRole("link", { name: `${count} problems` });
     const addAlert = (severity) => {
       const action = { command: "open", arguments: { place: "#/load" } };
       const alert = {

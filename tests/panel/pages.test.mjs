@@ -3,14 +3,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { tick } from "./replay/generate.mjs";
 import { SCENES } from "./replay/scenes.mjs";
-import { SIZES } from "./support/browser.mjs";
 import {
   setUpPanel,
   findSeriousFaults,
   waitUntilSettled,
 } from "./support/harness.mjs";
+import { findChip } from "./support/home.mjs";
 import { AUCTIONS, SESSIONS, VIEWS } from "./support/views.mjs";
 
 const { replay } = setUpPanel();
@@ -114,59 +113,18 @@ test("texts of a table stay in their column beside an inspector at 1024 px", asy
   });
 });
 
-test("names on the map stand out in high contrast, and when it is switched off", async () => {
-  const options = { forcedColors: "active" };
-  await replay("three", options, async ({ page, node, go }) => {
-    await go("#/computers?view=map");
-    await page.evaluate(() => {
-      const { strokeText } = CanvasRenderingContext2D.prototype;
-      CanvasRenderingContext2D.prototype.strokeText = function (...name) {
-        globalThis.strokeColours = {
-          ink: this.fillStyle,
-          rim: this.strokeStyle,
-        };
-        strokeText.apply(this, name);
-      };
-    });
-    tick(node);
-    const strokeColours = await page.waitForFunction(
-      () => globalThis.strokeColours,
-    );
-    const { ink, rim } = await strokeColours.jsonValue();
-    assert.ok(computeContrast(ink, rim) >= 7, `${ink} on ${rim}`);
-
-    await page.emulateMedia({ forcedColors: "none" });
-    await page.waitForFunction(
-      (ink) => globalThis.strokeColours.ink !== ink,
-      ink,
-    );
-  });
-});
-
-/** Returns the contrast of two colours `#rrggbb`, as WCAG 2 defines it. */
-function computeContrast(...colours) {
-  const [low, high] = colours.map(computeLuminance).sort((a, b) => a - b);
-  return (high + 0.05) / (low + 0.05);
-}
-
-function computeLuminance(colour) {
-  const [red, green, blue] = [1, 3, 5].map((start) => {
-    const value = parseInt(colour.slice(start, start + 2), 16) / 255;
-    return value <= 0.04045 ? value / 12.92 : ((value + 0.055) / 1.055) ** 2.4;
-  });
-  return 0.2126 * red + 0.7152 * green + 0.0722 * blue;
-}
-
-test("five pages fit in the navigation of a phone, with whole labels", async () => {
+test("navigation of a phone leads to ten pages, with whole labels", async () => {
   await replay("three", { size: "phone" }, async ({ page, go }) => {
-    const lastItem = page.locator("nav li").nth(4);
-    const { x, width } = await lastItem.boundingBox();
-    assert.ok(x + width <= SIZES.phone.width, `${x + width} px`);
-    for (const hash of ["#/", "#/agents", "#/settings"]) {
+    const links = page
+      .getByRole("navigation", { name: "Pages" })
+      .getByRole("link");
+    for (const hash of ["#/agents", "#/settings"]) {
       await go(hash);
-      await waitUntilSettled(page);
+      assert.equal(await links.count(), 4);
+      await page.getByRole("button", { name: "More", exact: true }).click();
+      assert.equal(await links.count(), 10);
       const clippedLabels = await page.evaluate(() =>
-        [...document.querySelectorAll("nav li")].flatMap((item) => {
+        [...document.querySelectorAll("nav li:has(.label)")].flatMap((item) => {
           const outer = item.getBoundingClientRect();
           const labels = [...item.querySelectorAll(".label")];
           const label = labels.find((label) => label.checkVisibility());
@@ -192,25 +150,7 @@ test("every key in the sheet of shortcuts has a caption", async () => {
   });
 });
 
-/** Returns the pixels by which the elements of `selector` overflow, in total. */
-function measureOverflow(page, selector) {
-  return page
-    .locator(selector)
-    .evaluateAll((boxes) =>
-      boxes
-        .map((box) => box.scrollHeight - box.clientHeight)
-        .reduce((sum, overflow) => sum + overflow, 0),
-    );
-}
-
-test("Home of six nodes fits 1280 × 800 without scrolling", async () => {
-  await replay("trouble", {}, async ({ page }) => {
-    await waitUntilSettled(page);
-    assert.equal(await measureOverflow(page, "main .page"), 0);
-  });
-});
-
-test("Home shows a join request, a problem with its remedy, and the address of an agent", async () => {
+test("Home shows a join request, a problem with its remedy, and the agents", async () => {
   await replay("home", {}, async ({ page, node }) => {
     node.stub("pairing.refuse", () =>
       node.patch("pairing", "pairing", { requests: [] }),
@@ -224,49 +164,18 @@ test("Home shows a join request, a problem with its remedy, and the address of a
       });
     });
     const health = page.getByRole("region", { name: "Health" });
-    await health
-      .getByText("9 of 10 agents are healthy, all 3 computers are reachable")
-      .waitFor();
+    const findHeadline = (name) =>
+      page.getByRole("heading", { level: 1, name });
+    await findHeadline("9 of 10 agents are healthy").waitFor();
     await health
       .getByText("exited with code 3: the ladder slipped", { exact: true })
       .waitFor();
-    const agents = page.getByRole("table", { name: "Agents" });
-    assert.equal(await agents.getByRole("row").count(), 11);
-    await agents.getByRole("link", { name: "site.localhost" }).waitFor();
-    await waitUntilSettled(page);
-    assert.equal(await measureOverflow(page, "main .page"), 0);
+    await findChip(page, "site").getByText("Healthy").waitFor();
 
     await page.getByRole("button", { name: "Decline" }).click();
     await page.locator(".code").waitFor({ state: "detached" });
-    assert.equal(await measureOverflow(page, "main .page, main .column"), 0);
     await health.getByRole("button", { name: "Restart" }).click();
-    await health.getByText("All 10 agents are healthy").waitFor();
-  });
-});
-
-test("texts beside buttons and charts are aligned with them", async () => {
-  await replay("home", {}, async ({ page }) => {
-    await waitUntilSettled(page);
-    const measureMiddle = async (part) => {
-      const { y, height } = await part.boundingBox();
-      return y + height / 2;
-    };
-    const row = page
-      .getByRole("table", { name: "Computers" })
-      .getByRole("row")
-      .nth(1);
-    for (const [text, neighbour] of [
-      [
-        page.getByRole("link", { name: "All agents" }),
-        page.getByRole("button", { name: "Start an agent" }),
-      ],
-      [row.locator(".meter .number"), row.getByRole("link")],
-    ]) {
-      const distance = Math.abs(
-        (await measureMiddle(text)) - (await measureMiddle(neighbour)),
-      );
-      assert.ok(distance <= 1, `${await text.textContent()}: ${distance} px`);
-    }
+    await findHeadline("All 10 agents are healthy").waitFor();
   });
 });
 
@@ -274,7 +183,7 @@ test("token leaves the address bar and survives a reload", async () => {
   await replay("three", {}, async ({ page }) => {
     await page.waitForURL((url) => !url.href.includes("token"));
     await page.reload();
-    await page.getByText("Connected to amber-otter").waitFor();
+    await page.getByRole("region", { name: "amber-otter" }).waitFor();
   });
 });
 

@@ -86,7 +86,7 @@ test("lone computer has a first step on every page, and its doctor skips unteste
     await firewall.getByText("Skipped").waitFor({ state: "attached" });
 
     for (const [hash, step] of [
-      ["#/", "Start an agent"],
+      ["#/", "Web service"],
       ["#/agents", "Start an agent"],
       ["#/computers", "Invite a computer"],
       ["#/sessions", "Start a session"],

@@ -1,12 +1,15 @@
 // Counts the clicks of the first hour with two computers. The user pairs them, starts the web
-// service of the README, opens its page, and loses the computer that runs it.
+// service of the README, opens its page, loses the computer that runs it, and reads on Home what
+// happened.
 
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 
 import { launch, open } from "./support/browser.mjs";
 import { Cluster } from "./support/cluster.mjs";
+import { findCard, findChip } from "./support/home.mjs";
 
 const README = new URL("../../README.md", import.meta.url);
 /** This timeout leaves room for a busy machine. */
@@ -39,14 +42,17 @@ test("five clicks lead to a web service that survives the loss of its computer",
 
   await click(findButton("Ask to join studio"));
   await click(host.getByRole("button", { name: "Accept kitchen" }));
-  await page.getByRole("row", { name: /studio/ }).waitFor();
+  await findCard(page, "studio").waitFor();
   await click(findButton("Web service"));
-  await page.getByLabel("Files", { exact: true }).setInputFiles({
-    name: "hello.py",
-    mimeType: "text/x-python",
-    buffer: Buffer.from(program),
-  });
-  await click(findButton("Start hello"));
+  const path = join(cluster.home, "hello.py");
+  writeFileSync(path, program);
+  const dialog = page.getByRole("dialog");
+  const files = dialog.getByRole("textbox", { name: /Files/ });
+  await files.fill(path);
+  await files.press("Enter");
+  await dialog.getByLabel("Name", { exact: true }).fill("hello");
+  await dialog.getByLabel("Command", { exact: true }).fill("python3 hello.py");
+  await click(dialog.getByRole("button", { name: /^Start/ }));
   const waitUntilRunning = (nodeName) =>
     page
       .locator("main .state", { hasText: new RegExp(`Running.*${nodeName}`) })
@@ -59,11 +65,30 @@ test("five clicks lead to a web service that survives the loss of its computer",
   await click(page.getByRole("button", { name: "Open", exact: true }));
   const tab = await newTab;
   await tab.getByText("Hello from").waitFor();
+  await page
+    .getByRole("navigation", { name: "Pages" })
+    .getByRole("link", { name: "Home" })
+    .click();
+  const [lost, survivor] = [
+    findCard(page, "studio"),
+    findCard(page, "kitchen"),
+  ];
+  await findChip(lost, "hello").waitFor();
+  await findChip(survivor, "hello", "Ready to take over").waitFor();
 
   await studio.kill();
 
   const response = await tab.reload({ timeout: FAILOVER_TIMEOUT_MS });
   assert.equal(response.status(), 200);
   await tab.getByText("Hello from").waitFor();
+  await page
+    .getByRole("status", { name: "Recent moves" })
+    .getByText(/studio.*hello moved to kitchen/)
+    .waitFor();
+  await findChip(survivor, "hello")
+    .getByText("Healthy", { exact: true })
+    .waitFor();
+  await findChip(lost, "hello", "Moved away").waitFor();
+  await lost.getByText(/^Unreachable since/).waitFor();
   assert.ok(clicks <= MAX_CLICKS, `${clicks} clicks`);
 });

@@ -1,34 +1,39 @@
 // Tests the main path on three real nodes: join, start, call, crash, and loss of a node. The panel
-// must paint each event, in its lists and on its map, once its node knows of it. This test prints
+// must paint each event, in its lists and on Home, once its node knows of it. This test prints
 // the delays, and `cargo xtask bench panel` bounds them.
 
 import assert from "node:assert/strict";
-import { mkdirSync, statSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { after, before, describe, test } from "node:test";
 
 import { launch, open } from "./support/browser.mjs";
 import { Cluster } from "./support/cluster.mjs";
 import { go, findSeriousFaults } from "./support/harness.mjs";
-import { waitForListPaint, watchMapPaint } from "./support/paint.mjs";
+import { findCard } from "./support/home.mjs";
+import { waitForListPaint } from "./support/paint.mjs";
 import { PROGRAM } from "./support/program.mjs";
-import { until } from "./support/webdriver.mjs";
 
 /** The test times this many starts, crashes and calls, and this many losses of a node. */
 const SAMPLES = 10;
 const LOSSES = 3;
-/** A dot, the rim of a node, and a node have at least this many pixels of their exact colour. */
-const DOT_PIXELS = 8;
-const RIM_PIXELS = 40;
-const NODE_PIXELS = 400;
 /** Two readings of one machine's clock differ by this at most. */
 const CLOCK_TOLERANCE_MS = 5;
 /** This timeout leaves room for a busy machine. */
 const TIMEOUT_MS = 30_000;
 const OUT = new URL("out/", import.meta.url).pathname;
-const SCREENSHOT = new URL("../../docs/panel.png", import.meta.url).pathname;
-const SCREENSHOT_MAX_SIZE = 200_000;
 
-/** Returns the event, the row and the dot that show the start of an agent. */
+/** Returns the chip of an agent on Home, with a status mark that matches `health`. */
+const describeChip = (name, health) => ({
+  selector: `[data-row="agent ${name}"]`,
+  pattern: health,
+});
+/** Returns the card of a computer on Home, with a text that matches `pattern`. */
+const describeCard = ({ id }, pattern) => ({
+  selector: `[data-computer="${id}"] header`,
+  pattern,
+});
+
+/** Returns the event, the row and the chip that show the start of an agent. */
 const describeStart = (name) => ({
   matches: ({ payload }) =>
     payload.kind === "agent_started" && payload.name === name,
@@ -36,7 +41,7 @@ const describeStart = (name) => ({
     selector: "[role=row]",
     pattern: new RegExp(`${name}\\b.*Running`),
   },
-  dots: { colors: ["status-ok"], by: DOT_PIXELS },
+  shape: describeChip(name, /Healthy/),
 });
 
 function makeSpec(name, runtime, restart = {}) {
@@ -65,7 +70,7 @@ function percentile(values, share) {
 describe("three real nodes", { concurrency: false }, () => {
   const cluster = new Cluster();
   let hasFailed = false;
-  let browser, studio, kitchen, attic, page, faults, map, waitForEvent;
+  let browser, studio, kitchen, attic, page, faults, home, waitForEvent;
   const delays = new Map();
   const seenStamps = new Set();
 
@@ -75,9 +80,7 @@ describe("three real nodes", { concurrency: false }, () => {
     kitchen = await cluster.start("kitchen", "--label", "floor=upper");
     attic = await cluster.start("attic", "--label", "floor=upper");
     ({ page, faults } = await open(browser, studio.panel));
-    // Ripples and pulses have the colours of dots.
-    map = await open(browser, studio.panel, { reducedMotion: "reduce" });
-    await go(map.page, "#/computers?view=map");
+    home = await open(browser, studio.panel);
     waitForEvent = await studio.watchEvents();
   });
 
@@ -115,14 +118,14 @@ describe("three real nodes", { concurrency: false }, () => {
   }
 
   /**
-   * Runs `act`, waits for the event that `matches`, and then until list and map have painted
+   * Runs `act`, waits for the event that `matches`, and then until list and Home have painted
    * it. Nothing may be painted before the node knows of the event. A node knows its own events from
    * their stamp, and other events from when it pushes them. A repeated event is recorded late, and
    * carries the time of its occurrence.
    */
-  async function timePaint(label, { matches, act, row, dots }) {
+  async function timePaint(label, { matches, act, row, shape }) {
     const list = waitForListPaint(page, row.selector, row.pattern);
-    const chart = await watchMapPaint(map.page, dots.colors, dots.by);
+    const picture = waitForListPaint(home.page, shape.selector, shape.pattern);
     await act();
     const isNewMatch = (event) =>
       matches(event) && !seenStamps.has(JSON.stringify(event.stamp));
@@ -134,7 +137,7 @@ describe("three real nodes", { concurrency: false }, () => {
       : pushedAt;
     for (const [view, paintedAt] of [
       ["list", await list],
-      ["map", await chart.painted],
+      ["home", await picture],
     ]) {
       recordDelay(`${label}, ${view}`, paintedAt - knownAt);
       assert.ok(
@@ -153,7 +156,7 @@ describe("three real nodes", { concurrency: false }, () => {
     };
   }
 
-  /** Presses Accept and waits until the list and the map have the computer. */
+  /** Presses Accept and waits until the list and Home have the computer. */
   async function accept(node) {
     // A second admin lets the cluster grow after the loss of the first.
     const card = page.getByRole("region", {
@@ -165,11 +168,8 @@ describe("three real nodes", { concurrency: false }, () => {
         page.getByRole("button", { name: `Accept ${node.name}` }).click(),
       matches: ({ payload }) =>
         payload.kind === "member_admitted" && payload.node === node.id,
-      row: {
-        selector: "table[aria-label=Computers] tr",
-        pattern: new RegExp(node.name),
-      },
-      dots: { colors: ["map-node", "map-fill"], by: NODE_PIXELS },
+      row: describeCard(node, /Up/),
+      shape: describeCard(node, /Up/),
     });
     await card.waitFor({ state: "detached" });
   }
@@ -217,22 +217,22 @@ describe("three real nodes", { concurrency: false }, () => {
         selector: "[role=row]",
         pattern: new RegExp(`${node.name}.*Unreachable`),
       },
-      dots: { colors: ["status-bad"], by: RIM_PIXELS },
+      shape: describeCard(node, /Unreachable/),
     });
   }
 
   /**
-   * Restarts a lost node, and waits until list and map show it, so that the next loss is
+   * Restarts a lost node, and waits until list and Home show it, so that the next loss is
    * distinguishable.
    */
   async function restartNode(node) {
-    const chart = await watchMapPaint(map.page, ["status-bad"], -RIM_PIXELS);
     await node.start();
     await go(page, "#/computers");
     await page
       .getByRole("row", { name: new RegExp(`${node.name}.*Up`) })
       .waitFor({ timeout: TIMEOUT_MS });
-    await chart.painted;
+    const { selector, pattern } = describeCard(node, /Up/);
+    await waitForListPaint(home.page, selector, pattern);
   }
 
   /** Returns the address of each page, and those of an agent and a node. */
@@ -283,7 +283,7 @@ describe("three real nodes", { concurrency: false }, () => {
       await other.page.locator(".code").waitFor();
       assert.deepEqual(await readCode(page), await readCode(other.page));
       await accept(attic);
-      await other.page.getByRole("row", { name: /kitchen/ }).waitFor();
+      await findCard(other.page, "kitchen").waitFor();
       assert.deepEqual(other.faults, []);
       await other.close();
       await go(page, "#/computers");
@@ -353,43 +353,40 @@ describe("three real nodes", { concurrency: false }, () => {
     },
   );
 
-  step(
-    "starts and crashes are painted in the list and on the map",
-    async () => {
-      await go(page, "#/agents");
-      for (let i = 1; i <= SAMPLES; i += 1) {
-        const name = `sample-${i}`;
-        const contents = Buffer.from(PROGRAM).toString("base64");
-        const files = [{ path: "agent.py", contents }];
-        const command = ["python3", "agent.py"];
-        const spec = makeSpec(
-          name,
-          { kind: "program", stdio: "json_rpc", command, files },
-          // The agent stays down long enough to be painted.
-          { backoff_ms: 2_000 },
-        );
-        await timePaint("start", {
-          act: () => studio.call("agent.start", { spec, pin: studio.id }),
-          ...describeStart(name),
-        });
-        await timePaint("crash", {
-          act: () =>
-            assert.rejects(studio.call("agent.call", { name, method: "fall" })),
-          matches: ({ payload }) =>
-            payload.kind === "agent_exited" && payload.name === name,
-          row: {
-            selector: "[role=row]",
-            pattern: new RegExp(`${name}\\b.*Restarting`),
-          },
-          dots: { colors: ["status-ok"], by: -DOT_PIXELS },
-        });
-        await studio.call("agent.remove", { name });
-        await page
-          .getByRole("row", { name: new RegExp(`${name}\\b`) })
-          .waitFor({ state: "detached" });
-      }
-    },
-  );
+  step("starts and crashes are painted in the list and on Home", async () => {
+    await go(page, "#/agents");
+    for (let i = 1; i <= SAMPLES; i += 1) {
+      const name = `sample-${i}`;
+      const contents = Buffer.from(PROGRAM).toString("base64");
+      const files = [{ path: "agent.py", contents }];
+      const command = ["python3", "agent.py"];
+      const spec = makeSpec(
+        name,
+        { kind: "program", stdio: "json_rpc", command, files },
+        // The agent stays down long enough to be painted.
+        { backoff_ms: 2_000 },
+      );
+      await timePaint("start", {
+        act: () => studio.call("agent.start", { spec, pin: studio.id }),
+        ...describeStart(name),
+      });
+      await timePaint("crash", {
+        act: () =>
+          assert.rejects(studio.call("agent.call", { name, method: "fall" })),
+        matches: ({ payload }) =>
+          payload.kind === "agent_exited" && payload.name === name,
+        row: {
+          selector: "[role=row]",
+          pattern: new RegExp(`${name}\\b.*Restarting`),
+        },
+        shape: describeChip(name, /Unhealthy|Starting|Waiting/),
+      });
+      await studio.call("agent.remove", { name });
+      await page
+        .getByRole("row", { name: new RegExp(`${name}\\b`) })
+        .waitFor({ state: "detached" });
+    }
+  });
 
   step("axe finds nothing serious on any page with live data", async () => {
     for (const theme of ["light", "dark"]) {
@@ -435,7 +432,7 @@ describe("three real nodes", { concurrency: false }, () => {
     }
   });
 
-  step("each event was painted in the list and on the map", (t) => {
+  step("each event was painted in the list and on Home", (t) => {
     for (const [label, times] of delays) {
       const [median, p95, max] = [0.5, 0.95, 1].map((share) =>
         percentile(times, share).toFixed(0),
@@ -449,18 +446,18 @@ describe("three real nodes", { concurrency: false }, () => {
     );
     assert.deepEqual(counts, {
       "join, list": 2,
-      "join, map": 2,
+      "join, home": 2,
       "start from the dialog, list": 2,
-      "start from the dialog, map": 2,
+      "start from the dialog, home": 2,
       "call, console": SAMPLES,
       "start, list": SAMPLES,
-      "start, map": SAMPLES,
+      "start, home": SAMPLES,
       "crash, list": SAMPLES,
-      "crash, map": SAMPLES,
+      "crash, home": SAMPLES,
       "loss, list": LOSSES,
-      "loss, map": LOSSES,
+      "loss, home": LOSSES,
     });
-    assert.deepEqual(map.faults, []);
+    assert.deepEqual(home.faults, []);
   });
 
   step("console has no errors, and no other host was contacted", () => {
@@ -468,48 +465,6 @@ describe("three real nodes", { concurrency: false }, () => {
     assert.deepEqual(
       faults.filter((fault) => !/status of 50[0-9]|status of 409/.test(fault)),
       [],
-    );
-  });
-
-  step("Home makes the screenshot of the README", async () => {
-    for (const [builtin, name] of [
-      ["counter", "till"],
-      ["ticker", "clock"],
-      ["echo", "parrot"],
-    ]) {
-      const spec = makeSpec(name, { kind: "builtin", agent: builtin });
-      await studio.call("agent.start", { spec });
-    }
-    await go(page, "#/");
-    await page
-      .getByRole("table", { name: "Agents" })
-      .getByRole("row", { name: /parrot/ })
-      .waitFor();
-    // Nodes are in sync, agents run, and the last notice is gone.
-    const isSettled = async () => {
-      const others = (await studio.call("node.list")).filter(
-        (node) => !node.this,
-      );
-      const agents = await studio.call("agent.list");
-      return (
-        others.every(({ link }) => link?.converged && link.rtt_us !== null) &&
-        agents.every(({ phase }) => phase === "running")
-      );
-    };
-    await until("the cluster is at rest", isSettled, TIMEOUT_MS);
-    await page
-      .getByRole("list", { name: "Notices" })
-      .getByRole("listitem")
-      .waitFor({ state: "detached" });
-    mkdirSync(OUT, { recursive: true });
-    const path =
-      process.env.COVEY_WRITE_SCREENSHOT === "1"
-        ? SCREENSHOT
-        : `${OUT}panel.png`;
-    await page.screenshot({ path });
-    assert.ok(
-      statSync(path).size <= SCREENSHOT_MAX_SIZE,
-      `${statSync(path).size} bytes`,
     );
   });
 });

@@ -51,12 +51,9 @@ test("lost link greys the page, and the panel reconnects by itself", async () =>
       .getByText("Lost connection to amber-otter.")
       .waitFor();
     await page.getByText(/Last update (just now|\d+ s ago)/).waitFor();
-    // The status bar must not claim that all is well.
-    await page
-      .getByRole("contentinfo")
-      .filter({ hasText: "No connection to amber-otter" })
-      .filter({ hasNotText: /In sync|problems/ })
-      .waitFor();
+    // The headline must not claim that all is well.
+    await page.getByText("No connection to amber-otter").waitFor();
+    assert.equal(await page.getByRole("heading", { level: 1 }).count(), 0);
     emit(node, { kind: "agent_stop_requested", name: "came-later" });
     server.restart();
     await page
@@ -66,8 +63,18 @@ test("lost link greys the page, and the panel reconnects by itself", async () =>
   });
 });
 
+test("panel whose first connection fails shows no age", async () => {
+  await replay("three", { expected: /WebSocket/ }, async ({ page, server }) => {
+    server.drop();
+    await page.reload();
+    const banner = page.getByRole("alert");
+    await banner.getByText("Connecting…").waitFor();
+    assert.doesNotMatch(await banner.innerText(), /Last update/);
+  });
+});
+
 test("computer that is cut off shows that, and no status of the others", async () => {
-  await replay("three", {}, async ({ page, node }) => {
+  await replay("three", {}, async ({ page, node, go }) => {
     const since = Date.now() - 12_000;
     for (const id of [1, 2].map(nodeId)) {
       node.patch("nodes", id, { state: "down", since, link: null });
@@ -84,12 +91,13 @@ test("computer that is cut off shows that, and no status of the others", async (
     };
     node.patch("status", "status", { problems: [problem], nodes_alive: 1 });
 
-    const bar = page.getByRole("contentinfo");
-    await bar.getByText("Cut off from the other computers").waitFor();
+    await page.getByText("Does not reach brisk-heron and calm-lynx").waitFor();
     await page.getByText("This computer is cut off").waitFor();
     await page.getByText("amber-otter was cut off").waitFor();
     const text = await page.locator("body").innerText();
     assert.doesNotMatch(text, /\w offline|all online|no problems|in sync \d/i);
+    await go("#/agents");
+    await page.getByText("Cut off from the other computers").waitFor();
   });
 });
 

@@ -94,6 +94,7 @@ export function generateAgents(node, count) {
         ? { ...program, id: `planner-${index}` }
         : { ...builtin, id: `${agent}-${index}`, runtime }),
       node: nodes[index % nodes.length].id,
+      takeover: { node: nodes[(index + 1) % nodes.length].id },
     };
   });
   setAgents(node, agents);

@@ -16,18 +16,17 @@ function readPage() {
   const readText = (element) => element.innerText.replace(/\s+/g, " ").trim();
   const readTexts = (selector) =>
     [...document.querySelectorAll(selector)].map(readText);
-  const nodes = document.querySelectorAll(
-    'main table[aria-label="Computers"] tbody tr',
-  );
+  const cards = document.querySelectorAll("main [data-computer]");
+  const isLive = readTexts("main h1").length > 0;
   return {
-    link: readTexts("header .live").join(),
-    bar: readTexts("footer .item").join(", "),
-    headline: readTexts("main .headline > span:last-child").join(),
+    link: isLive ? "Live" : "Offline",
+    badge: readTexts('nav a[title="Home"] .unseen').join(),
+    headline: readTexts("main h1").join(),
     problems: readTexts("main .what"),
     nodes: Object.fromEntries(
-      [...nodes].map((node) => [
-        readText(node.querySelector("a")),
-        readText(node.querySelector(".status")),
+      [...cards].map((card) => [
+        readText(card.querySelector("h2")),
+        readText(card.querySelector(".condition")),
       ]),
     ),
   };

@@ -1,13 +1,11 @@
 //! Panel: load on the page, and latency from event to screen.
 //!
 //! Measured in Chromium. For the load, a replayed node publishes 50 generated nodes and 1,000
-//! agents that all change each second, for a minute on the map and a minute on the table of agents:
-//! `tick_p95` is the script time of the main thread per second of the table, `long_tasks` are its
-//! tasks over 50 ms on either page, both in thread time; `map_fps` are frames in wall time.
+//! agents that all change each second, for a minute on Home and a minute on the table of agents.
 //!
-//! - `tick_p95`: script time of the main thread per second on the table, in thread time.
+//! - `tick_p95`: script time of the main thread per second on both pages, in thread time.
 //! - `long_tasks`: tasks of the main thread over 50 ms of thread time, on either page.
-//! - `map_fps`: frames per second of wall time on the map.
+//! - `map_fps`: frames per second of wall time on Home, the map of the cluster.
 //!
 //! `event_to_screen_p95` is measured on one of three real nodes. The time starts at the stamp of an
 //! event: the start or crash of a local program, or the loss of another node. It ends with the
