@@ -3,12 +3,12 @@
 // happened.
 
 import assert from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
 import { launch, open } from "./support/browser.mjs";
 import { Cluster } from "./support/cluster.mjs";
+import { dropText } from "./support/drop.mjs";
 import { findCard, findChip } from "./support/home.mjs";
 
 const README = new URL("../../README.md", import.meta.url);
@@ -44,15 +44,9 @@ test("five clicks lead to a web service that survives the loss of its computer",
   await click(host.getByRole("button", { name: "Accept kitchen" }));
   await findCard(page, "studio").waitFor();
   await click(findButton("Web service"));
-  const path = join(cluster.home, "hello.py");
-  writeFileSync(path, program);
-  const dialog = page.getByRole("dialog");
-  const files = dialog.getByRole("textbox", { name: /Files/ });
-  await files.fill(path);
-  await files.press("Enter");
-  await dialog.getByLabel("Name", { exact: true }).fill("hello");
-  await dialog.getByLabel("Command", { exact: true }).fill("python3 hello.py");
-  await click(dialog.getByRole("button", { name: /^Start/ }));
+  await page.getByRole("region", { name: "Files" }).waitFor();
+  await dropText(page, "hello.py", program);
+  await click(findButton("Start hello"));
   const waitUntilRunning = (nodeName) =>
     page
       .locator("main .state", { hasText: new RegExp(`Running.*${nodeName}`) })

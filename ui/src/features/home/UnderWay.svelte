@@ -27,7 +27,7 @@
     ...overview.workflows.map(({ name, state, ended, total, elapsed_ms }) => ({
       icon: Workflow,
       name,
-      href: pageHref("jobs", { tab: "workflows" }),
+      href: pageHref("jobs"),
       text: state === "undoing" ? "is being undone" : `${ended} of ${pluralize(total, "step")}`,
       aside: `for ${coarseSpan(elapsed_ms)}`,
       progress: ended / total,
