@@ -221,6 +221,7 @@ pub(super) enum Verb {
     #[command(after_help = "Examples:
   covey metric ls
   covey metric get kitchen --metric cpu --span 24h
+  covey metric load --span 9h --ago 2h
   covey metric export --format csv > load.csv")]
     Metric {
         #[command(subcommand)]

@@ -2,10 +2,15 @@
 
 use std::time::Duration;
 
-use covey_core::monitor::{Metric, MetricUnit};
-use covey_node::control::{
-    ExportMetrics, GetMetrics, GetMetricsNow, ListMetrics, ListNodes, MetricsNow, MetricsRead,
+use covey_core::monitor::{Metric, MetricUnit, Point};
+use covey_node::{
+    control::{
+        ComputerLoad, ExportMetrics, GetLoad, GetMetrics, GetMetricsNow, ListMetrics, ListNodes,
+        MetricsNow, MetricsRead,
+    },
+    observe::monitor::WorkloadKind,
 };
+use covey_os::clock;
 use covey_types::{
     Name, NodeId, Wall,
     alert::{MetricSubject, Subject},
@@ -43,6 +48,15 @@ pub(super) async fn run(client: &Client, out: &Out, verb: MetricVerb) -> CliResu
             note_silent(out, &response.silent);
             out.result(&response, || series_table(&response));
         }
+        MetricVerb::Load { span, ago } => {
+            let until = ago.map(|ago| Wall(clock::wall().0.saturating_sub(text::millis(ago))));
+            let request = GetLoad { node: None, span_s: span.map(seconds), until };
+            let load = client.request(&request).await?;
+            out.result(&load, || {
+                let rows: Vec<_> = load.computers.iter().flat_map(load_rows).collect();
+                table(&["NODE", "WORKLOAD", ">MEAN CPU", ">PEAK MEMORY"], &rows)
+            });
+        }
         MetricVerb::Export { format, agents, metrics, window } => {
             let (span_s, step_s) = window_seconds(&window);
             let subject_kind =
@@ -56,6 +70,36 @@ pub(super) async fn run(client: &Client, out: &Out, verb: MetricVerb) -> CliResu
         }
     }
     Ok(())
+}
+
+/// Returns a row for a node, and one for each of its workloads. All CPU figures are shares of the
+/// whole machine.
+fn load_rows(computer: &ComputerLoad) -> Vec<Vec<String>> {
+    let series = |metric: Metric| computer.series.iter().find(|series| series.metric == metric);
+    let combine =
+        |values: &[Option<f32>]| Point::combine(values.iter().flatten().copied().map(Point::of));
+    let cpu = series(Metric::Cpu).and_then(|series| combine(&series.mean));
+    let memory = series(Metric::MemoryShare).and_then(|series| combine(&series.max));
+    let mut rows = vec![vec![
+        computer.name.clone(),
+        if computer.answered { "all" } else { "no response" }.to_owned(),
+        format_value(Metric::Cpu, cpu.map(|point| point.mean)),
+        format_value(Metric::MemoryShare, memory.map(|point| point.max)),
+    ]];
+    let cpus = f32::from(computer.cpus.max(1));
+    rows.extend(computer.workloads.iter().flatten().map(|workload| {
+        let kind = match workload.kind {
+            WorkloadKind::Agent => "agent",
+            WorkloadKind::Job => "job",
+        };
+        vec![
+            computer.name.clone(),
+            format!("{kind} {}", workload.name),
+            format_value(Metric::Cpu, workload.cpu_percent.map(|percent| percent / cpus)),
+            format_value(Metric::AgentMemory, workload.memory_bytes),
+        ]
+    }));
+    rows
 }
 
 /// Prints the number of members whose metrics are missing.
@@ -80,6 +124,15 @@ pub(super) async fn top(client: &Client, out: &Out) -> CliResult<()> {
             Metric::Messages,
             Metric::Errors,
         ];
+        // Many clusters have no GPU or no temperature sensor, and get no column for it.
+        let sensor_metrics = [Metric::CpuTemperature, Metric::GpuLoad, Metric::GpuMemoryShare];
+        let is_measured = |metric: &Metric| {
+            rows.iter().flat_map(|row| &row.values).any(|value| value.metric == *metric)
+        };
+        let node_metrics: Vec<Metric> = node_metrics
+            .into_iter()
+            .chain(sensor_metrics.into_iter().filter(is_measured))
+            .collect();
         let agent_metrics = [
             Metric::AgentCpu,
             Metric::AgentMemory,
@@ -176,6 +229,7 @@ fn format_value(metric: Metric, value: Option<f32>) -> String {
         }
         MetricUnit::Count => format!("{value:.0}"),
         MetricUnit::Milliseconds => format!("{value:.3} ms"),
+        MetricUnit::Celsius => format!("{value:.0} °C"),
     }
 }
 
@@ -196,6 +250,9 @@ pub(super) async fn subject(
 
 /// Returns the span and the step of a window, in seconds.
 fn window_seconds(window: &WindowArgs) -> (Option<u32>, Option<u32>) {
-    let seconds = |span: Duration| u32::try_from(span.as_secs()).unwrap_or(u32::MAX);
     (window.span.map(seconds), window.step.map(seconds))
+}
+
+fn seconds(span: Duration) -> u32 {
+    u32::try_from(span.as_secs()).unwrap_or(u32::MAX)
 }

@@ -2,6 +2,7 @@
 
 mod headless;
 mod scheduling;
+mod sensors;
 pub(super) mod store;
 
 use std::{path::Path, time::Duration};
@@ -154,7 +155,11 @@ async fn show(client: &Client, out: &Out, text: Option<&str>) -> CliResult<()> {
     let id = text.map(|text| find::node(text, &find::named(&nodes))).transpose()?;
     let node = nodes.iter().find(|node| id.map_or(node.this, |id| node.id == id));
     let node = node.ok_or_else(|| CliError::Failed("the node is no member".to_owned()))?;
-    out.result(node, || node_table(std::slice::from_ref(node)));
+    out.result(node, || {
+        let lines =
+            [node_table(std::slice::from_ref(node))].into_iter().chain(sensors::lines(node));
+        lines.collect::<Vec<_>>().join("\n")
+    });
     Ok(())
 }
 
@@ -182,6 +187,9 @@ pub(super) fn node_table(nodes: &[NodeView]) -> String {
             node.agents.to_string(),
             format!("{}%", node.cpu_percent),
             format!("{}/{}", node.used_mib, node.memory_mib),
+            sensors::gpu_load(node),
+            sensors::disk_share(node),
+            sensors::temperature(node.temperature_c),
             node.ask.map_or_else(|| "-".to_owned(), |ask| thousandths(u64::from(ask.get()))),
             node.link.map_or_else(
                 || "-".to_owned(),
@@ -195,8 +203,8 @@ pub(super) fn node_table(nodes: &[NodeView]) -> String {
     let rows: Vec<_> = nodes.iter().map(row).collect();
     table(
         &[
-            "NAME", "ID", "STATE", ">SINCE", "ROLE", "PORTABLE", ">AGENTS", ">CPU", ">MIB",
-            ">ASK/s", ">RTT", "PROGRAMS", "SYSTEM", "LABELS",
+            "NAME", "ID", "STATE", ">SINCE", "ROLE", "PORTABLE", ">AGENTS", ">CPU", ">MIB", ">GPU",
+            ">DISK", ">TEMP", ">ASK/s", ">RTT", "PROGRAMS", "SYSTEM", "LABELS",
         ],
         &rows,
     )

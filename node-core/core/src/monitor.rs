@@ -2,7 +2,7 @@
 //!
 //! The shell measures; this module stores and evaluates the measurements. A [`Recorder`] retains
 //! fifteen minutes of all series at one-second resolution, and yields a summary per minute, which
-//! is stored for a day. Percentiles come from a mergeable [`Histogram`]. A [`Watch`] detects a
+//! is stored on disk. Percentiles come from a mergeable [`Histogram`]. A [`Watch`] detects a
 //! breach, in which a value has exceeded its [`AlertThresholds`] for long enough, and the end of
 //! that breach.
 //!
@@ -22,7 +22,7 @@
 //!
 //! # Not here
 //!
-//! Measuring, and the file with the minutes of a day: `covey_node::observe::monitor`. Failure detection:
+//! Measuring, and the files with the history: `covey_node::observe::monitor`. Failure detection:
 //! `membership`.
 
 mod histogram;

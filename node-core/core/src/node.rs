@@ -16,6 +16,7 @@ mod cluster;
 mod command;
 mod confirm;
 mod crdt;
+mod default_names;
 mod event_limit;
 mod graceful_leave;
 mod hand_over;
@@ -41,6 +42,6 @@ pub use input::Input;
 pub use machine::Node;
 pub use restore::{Machine, Restore, StoredState};
 pub use view::{
-    AgentView, CandidateView, DataView, FailoverTargetView, FreezeView, LinkView, NetworkView,
-    NodeState, NodeView, PeerOpinionView, PlacementView, StatusView,
+    AgentView, CandidateView, DataView, FailoverTargetView, FreezeView, GpuView, LinkView,
+    NetworkView, NodeState, NodeView, PeerOpinionView, PlacementView, StatusView,
 };

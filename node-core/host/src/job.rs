@@ -1,8 +1,8 @@
 //! Jobs: programs that run once, and their output, which others read while the program runs.
 
-use std::{collections::VecDeque, io, path::PathBuf, sync::Arc};
+use std::{collections::VecDeque, io, path::PathBuf, sync::Arc, time::Duration};
 
-use covey_types::{agent::Program, secret::SecretName};
+use covey_types::{Name, agent::Program, secret::SecretName};
 use tokio::{
     fs::File,
     io::{
@@ -14,6 +14,8 @@ use tokio::{
 /// Program of a job.
 #[derive(Clone, Debug)]
 pub struct JobProgram {
+    /// Name under which the usage of the job is measured; `None`: not measured.
+    pub name: Option<Name>,
     /// Program with its working folder, which must exist.
     pub program: Program,
     /// Secrets that the program gets as environment variables; the output masks them.
@@ -22,6 +24,15 @@ pub struct JobProgram {
     pub stdin: Option<PathBuf>,
     /// Arguments after those of `program`, each of which ends with a null byte.
     pub arguments: Vec<u8>,
+}
+
+/// Usage of all jobs of one name; `None` for values that cannot be measured.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct JobMeasure {
+    /// CPU time since the previous measurement.
+    pub cpu: Option<Duration>,
+    /// Resident memory in KiB.
+    pub memory_kib: Option<u64>,
 }
 
 /// Reason why a job has no exit code.

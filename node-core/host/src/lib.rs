@@ -46,7 +46,7 @@ pub use config::HostConfig;
 pub use container_network::ContainerNetwork;
 pub use event::HostEvent;
 pub use guard::{GuardProgram, guard_main};
-pub use job::{JobError, JobProgram, JobSpool, JobStream, MissingProgram, OutputFrame};
+pub use job::{JobError, JobMeasure, JobProgram, JobSpool, JobStream, MissingProgram, OutputFrame};
 pub use log::AgentLogStore;
 pub use methods::MethodMeasure;
 pub use node_api::{AgentIdentity, AgentSecrets, FetchError, NodeApi, NodeApiError, NodeApiResult};

@@ -1,14 +1,19 @@
 //! Properties and load of this machine.
 
+mod gpu;
 #[cfg(target_os = "linux")]
 pub(crate) mod proc;
+mod sensors;
+mod sysfs;
 
 use std::{path::Path, time::Duration};
 
 use covey_core::node::Machine;
 use covey_os::volume;
-use covey_types::node_summary::MachineLoad;
+use covey_types::node_summary::{GpuReading, MachineLoad};
 use sysinfo::{CpuRefreshKind, MemoryRefreshKind, RefreshKind, System};
+
+use self::sensors::Sensors;
 
 const MIB: u64 = 1 << 20;
 
@@ -21,6 +26,7 @@ pub struct SampleError(#[from] sysinfo::Error);
 #[derive(Debug)]
 pub struct Sampler {
     system: System,
+    sensors: Sensors,
 }
 
 impl Sampler {
@@ -34,15 +40,17 @@ impl Sampler {
             .with_cpu(CpuRefreshKind::nothing().with_usage())
             .with_memory(MemoryRefreshKind::nothing().with_ram());
         let system = System::new_with_specifics(kinds)?;
+        let sensors = Sensors::start();
         let machine = Machine {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             os: std::env::consts::OS.to_owned(),
             arch: std::env::consts::ARCH.to_owned(),
             cpus: u16::try_from(system.cpus().len().max(1)).unwrap_or(u16::MAX),
             memory_mib: mib(system.total_memory()),
+            gpu: !sensors.latest().gpus.is_empty(),
             ..Machine::default()
         };
-        Ok((Self { system }, machine))
+        Ok((Self { system, sensors }, machine))
     }
 
     /// Measures the load since the last call; calls should be at least 0.2 s apart. Free disk space
@@ -54,6 +62,7 @@ impl Sampler {
         let busy: f32 = self.system.cpus().iter().map(sysinfo::Cpu::usage).sum();
         let used_bytes = self.system.used_memory();
         let (own_usage, disks, network) = totals();
+        let snapshot = self.sensors.latest();
         MachineMeasure {
             load: MachineLoad {
                 cpu_percent: percent(busy),
@@ -67,12 +76,14 @@ impl Sampler {
             own_usage,
             disks,
             network,
+            temperature_c: snapshot.temperature_c,
+            gpus: snapshot.gpus,
         }
     }
 }
 
 /// Load of the machine and of this process. Values that cannot be measured are `None`.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct MachineMeasure {
     /// Load, without [`MachineLoad::messages_per_s`], which the host does not know.
     pub load: MachineLoad,
@@ -89,6 +100,9 @@ pub struct MachineMeasure {
     pub disks: Option<(u64, u64)>,
     /// Bytes received and sent since the machine booted.
     pub network: Option<(u64, u64)>,
+    /// CPU temperature in degrees Celsius.
+    pub temperature_c: Option<u32>,
+    pub gpus: Vec<GpuReading>,
 }
 
 /// Usage of this process, disk totals, and network totals.

@@ -21,6 +21,8 @@ pub enum MetricUnit {
     Count,
     /// Milliseconds.
     Milliseconds,
+    /// Degrees Celsius.
+    Celsius,
 }
 
 /// Way in which the values of a metric are obtained.
@@ -147,6 +149,14 @@ metrics! {
         "95th percentile of the response time of the agent.";
     AgentLatencyP99 "agent_latency_p99" Agent Milliseconds MetricKind::Quantile(9_900),
         "99th percentile of the response time of the agent.";
+    CpuTemperature "cpu_temperature" Node Celsius MetricKind::Value,
+        "Temperature of the CPU; only on Linux.";
+    GpuLoad "gpu_load" Node Percent MetricKind::Value,
+        "Load of the busiest GPU.";
+    GpuMemoryShare "gpu_memory_share" Node Percent MetricKind::Value,
+        "Share of the video memory of all GPUs in use.";
+    GpuTemperature "gpu_temperature" Node Celsius MetricKind::Value,
+        "Temperature of the hottest GPU.";
 }
 
 impl MetricUnit {
@@ -160,6 +170,7 @@ impl MetricUnit {
             Self::PerSecond => "/s",
             Self::Count => "",
             Self::Milliseconds => "ms",
+            Self::Celsius => "°C",
         }
     }
 }

@@ -49,6 +49,9 @@ pub struct NodeSummary {
     pub away_since: Option<Stamp>,
     /// Current local networks of the machine.
     pub networks: Vec<NetworkId>,
+    /// Last readings of temperature, disk, network and GPUs.
+    #[serde(default)]
+    pub sensors: SensorReadings,
 }
 
 impl NodeSummary {
@@ -81,6 +84,7 @@ impl NodeSummary {
             portable: false,
             away_since: None,
             networks: Vec::new(),
+            sensors: SensorReadings::default(),
         }
     }
 }
@@ -115,6 +119,89 @@ pub struct MachineLoad {
     pub used_mib: u32,
     /// Agent messages handled in the last second.
     pub messages_per_s: u32,
+}
+
+/// Readings of a machine besides its load; `None` for a value that is not measured.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SensorReadings {
+    /// CPU temperature in degrees Celsius.
+    pub temperature_c: Option<u32>,
+    /// Size of the volume of the data folder in MiB.
+    pub disk_mib: Option<u32>,
+    /// Space in use on that volume in MiB.
+    pub disk_used_mib: Option<u32>,
+    /// Received plus sent bytes per second.
+    pub network_bytes_per_s: Option<u64>,
+    pub gpus: Vec<GpuReading>,
+}
+
+/// Readings of a GPU; `None` for a value that is not measured, as while the GPU is suspended.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GpuReading {
+    /// Product name.
+    pub name: String,
+    /// Load in percent.
+    pub percent: Option<u32>,
+    /// Video memory in MiB.
+    pub memory_mib: Option<u32>,
+    /// Video memory in use in MiB.
+    pub used_mib: Option<u32>,
+    /// Temperature in degrees Celsius.
+    pub temperature_c: Option<u32>,
+}
+
+impl SensorReadings {
+    /// Smallest significant change of a temperature, in degrees Celsius.
+    const MIN_CELSIUS_CHANGE: u64 = 3;
+    /// Smallest significant change of used disk space or video memory, in MiB.
+    const MIN_MIB_CHANGE: u64 = 100;
+    /// Smallest significant change of the load of a GPU, in percent.
+    const MIN_PERCENT_CHANGE: u64 = 5;
+    /// Smallest significant change of a low network rate, in bytes per second. It exceeds the
+    /// traffic of publishing a summary, which therefore does not cause the next publication.
+    const MIN_RATE_CHANGE: u64 = 16 << 10;
+
+    /// Returns `true` if the difference from `published` is large enough to be worth gossip.
+    #[must_use]
+    pub fn differs_from(&self, published: &Self) -> bool {
+        let rate_change = Self::MIN_RATE_CHANGE.max(published.network_bytes_per_s.unwrap_or(0) / 5);
+        let gpu_differs = |(new, old): (&GpuReading, &GpuReading)| {
+            (&new.name, new.memory_mib) != (&old.name, old.memory_mib)
+                || differ(new.percent, old.percent, Self::MIN_PERCENT_CHANGE)
+                || differ(new.used_mib, old.used_mib, Self::MIN_MIB_CHANGE)
+                || differ(new.temperature_c, old.temperature_c, Self::MIN_CELSIUS_CHANGE)
+        };
+        differ(self.temperature_c, published.temperature_c, Self::MIN_CELSIUS_CHANGE)
+            || differ(self.disk_mib, published.disk_mib, Self::MIN_MIB_CHANGE)
+            || differ(self.disk_used_mib, published.disk_used_mib, Self::MIN_MIB_CHANGE)
+            || differ(self.network_bytes_per_s, published.network_bytes_per_s, rate_change)
+            || self.gpus.len() != published.gpus.len()
+            || self.gpus.iter().zip(&published.gpus).any(gpu_differs)
+    }
+
+    /// Returns the description of the hardware, without the values that change over time.
+    #[must_use]
+    pub fn hardware(&self) -> Self {
+        let gpus = self.gpus.iter().map(GpuReading::hardware).collect();
+        Self { disk_mib: self.disk_mib, gpus, ..Self::default() }
+    }
+}
+
+impl GpuReading {
+    /// Returns the name and the size of the memory, without the values that change over time.
+    #[must_use]
+    pub fn hardware(&self) -> Self {
+        Self { name: self.name.clone(), memory_mib: self.memory_mib, ..Self::default() }
+    }
+}
+
+/// Returns `true` if two values are at least `min` apart, or if only one is measured.
+fn differ<T: Into<u64>>(new: Option<T>, old: Option<T>, min: u64) -> bool {
+    match (new, old) {
+        (Some(new), Some(old)) => u64::abs_diff(new.into(), old.into()) >= min,
+        (None, None) => false,
+        (Some(_), None) | (None, Some(_)) => true,
+    }
 }
 
 /// Join request of a node.

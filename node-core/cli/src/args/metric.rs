@@ -28,6 +28,15 @@ pub(crate) enum MetricVerb {
         #[command(flatten)]
         window: WindowArgs,
     },
+    /// Show the load of each node in a time range, with its busiest agents and jobs
+    Load {
+        /// Length of the range, at most `31d`; default: `15m`
+        #[arg(long, value_parser = text::parse_span)]
+        span: Option<Duration>,
+        /// Time since the end of the range; default: the range ends now
+        #[arg(long, value_parser = text::parse_span)]
+        ago: Option<Duration>,
+    },
     /// Export the metrics of all nodes that are up
     Export {
         /// Output format; default: `csv`, or `json` with `--json`
@@ -46,10 +55,10 @@ pub(crate) enum MetricVerb {
 
 #[derive(Args, Debug)]
 pub(crate) struct WindowArgs {
-    /// Time range back from now, at most `24h`; default: `15m`
+    /// Time range back from now, at most `31d`; default: `15m`
     #[arg(long, value_parser = text::parse_span)]
     pub(crate) span: Option<Duration>,
-    /// Length of a step; whole minutes if the range exceeds 15 minutes
+    /// Length of a step; whole minutes beyond 15 minutes, and multiples of `15m` beyond two days
     #[arg(long, value_parser = text::parse_span)]
     pub(crate) step: Option<Duration>,
 }

@@ -22,7 +22,7 @@ covey node drain kitchen --deadline 5m"
 pub(crate) struct NodeArgs {
     #[command(subcommand)]
     pub(crate) verb: Option<NodeVerb>,
-    /// Name of the node
+    /// Name of the node; default: the previous name, initially the host name
     #[arg(long, value_parser = covey_node::base::options::node_name)]
     pub(crate) name: Option<String>,
     /// Port of the lobby, for nodes that are not members; 0: any

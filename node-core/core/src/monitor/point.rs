@@ -24,19 +24,24 @@ impl Point {
     /// Combines consecutive points with equal weights; `None` without points.
     #[must_use]
     pub fn combine(points: impl IntoIterator<Item = Self>) -> Option<Self> {
+        Self::combine_weighted(points.into_iter().map(|point| (point, 1)))
+    }
+
+    /// Combines consecutive points, each with its positive weight; `None` without points.
+    #[must_use]
+    pub fn combine_weighted(points: impl IntoIterator<Item = (Self, u32)>) -> Option<Self> {
         let mut points = points.into_iter();
-        let first = points.next()?;
-        let mut sum = f64::from(first.mean);
-        let mut count = 1_u32;
-        let mut combined = first;
-        for point in points {
+        let (mut combined, first_weight) = points.next()?;
+        let mut total_weight = f64::from(first_weight);
+        let mut sum = f64::from(combined.mean) * total_weight;
+        for (point, weight) in points {
             combined.min = combined.min.min(point.min);
             combined.max = combined.max.max(point.max);
             combined.last = point.last;
-            sum += f64::from(point.mean);
-            count += 1;
+            sum += f64::from(point.mean) * f64::from(weight);
+            total_weight += f64::from(weight);
         }
-        combined.mean = narrow(sum / f64::from(count));
+        combined.mean = narrow(sum / total_weight);
         Some(combined)
     }
 }

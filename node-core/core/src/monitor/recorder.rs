@@ -1,15 +1,15 @@
 //! Series of one node: the last fifteen minutes by the second, and a summary of each minute.
 
-use std::{
-    borrow::Borrow,
-    collections::{BTreeMap, BTreeSet, VecDeque},
-};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use covey_state::settings::{MetricRule, MetricRules};
 use covey_types::alert::{AlertRule, Subject};
 use serde::{Deserialize, Serialize};
 
-use super::{Histogram, Metric, MetricKind, NodeMinute, Point, SubjectMinute, minute::quantile};
+use super::{
+    Histogram, Metric, MetricKind, NodeMinute, Point, SubjectMinute,
+    minute::{merged, quantile},
+};
 
 /// Measurements of a subject in one second.
 #[derive(Clone, Debug, PartialEq)]
@@ -166,31 +166,45 @@ impl Recorder {
         Some(SubjectSeries { subject: subject.clone(), series: series.collect() })
     }
 
-    /// Summarises the minute `at`, counted from the Unix epoch.
-    fn summarise_minute(&self, at: u64) -> NodeMinute {
-        let from = at * SubjectMinute::SECONDS;
-        let to = (at + 1) * SubjectMinute::SECONDS;
+    /// Summarises the minute that is not complete yet; `None` before the first sample.
+    #[must_use]
+    pub fn current_minute(&self) -> Option<NodeMinute> {
+        Some(self.summarise_minute(minute_of(self.last?)))
+    }
+
+    /// Summarises each subject over the seconds `from..to`, counted from the Unix epoch.
+    #[must_use]
+    pub fn summarise(&self, from: u64, to: u64) -> Vec<SubjectMinute> {
         let subjects = self.series.iter().filter_map(|(subject, series)| {
             let points = series.values.iter();
             let points = points.filter_map(|(metric, live)| Some((*metric, live.point(from, to)?)));
             let points: Vec<_> = points.collect();
             let latency = series.latency(from, to);
+            let seconds = series.values.values().map(|live| live.measured(from, to).count()).max();
+            let seconds = u32::try_from(seconds.unwrap_or(0)).unwrap_or(u32::MAX);
             (!points.is_empty() || latency.is_some())
-                .then(|| SubjectMinute::new(subject.clone(), points, latency))
+                .then(|| SubjectMinute::new(subject.clone(), points, latency).with_seconds(seconds))
         });
-        NodeMinute { at, subjects: subjects.collect() }
+        subjects.collect()
+    }
+
+    /// Summarises the minute `at`, counted from the Unix epoch.
+    fn summarise_minute(&self, at: u64) -> NodeMinute {
+        let from = at * SubjectMinute::SECONDS;
+        NodeMinute { at, subjects: self.summarise(from, from + SubjectMinute::SECONDS) }
     }
 }
 
 impl SeriesQuery {
-    /// Reads from the stored minutes of a day, which are in order.
+    /// Reads from stored summaries, which are in order. A summary counts for the step in which it
+    /// begins.
     #[must_use]
     pub fn from_minutes(&self, subject: &Subject, minutes: &[NodeMinute]) -> Option<SubjectSeries> {
-        let of_subject = |minute: &NodeMinute| -> Option<(u64, SubjectMinute)> {
+        let summaries = minutes.iter().filter_map(|minute| {
             let summary = minute.subjects.iter().find(|summary| summary.subject == *subject)?;
-            Some((minute.at * SubjectMinute::SECONDS, summary.clone()))
-        };
-        let summaries: Vec<(u64, SubjectMinute)> = minutes.iter().filter_map(of_subject).collect();
+            Some((minute.at * SubjectMinute::SECONDS, summary))
+        });
+        let summaries: Vec<(u64, &SubjectMinute)> = summaries.collect();
         if summaries.is_empty() {
             return None;
         }
@@ -199,16 +213,14 @@ impl SeriesQuery {
             .into_iter();
         let series = metrics.map(|metric| {
             let point = |(from, to): (u64, u64)| {
-                let in_span = summaries
-                    .iter()
-                    .filter(|(at, _)| (from..to).contains(at))
-                    .map(|(_, summary)| summary);
+                let first = summaries.partition_point(|(at, _)| *at < from);
+                let in_span = summaries.iter().skip(first).take_while(|(at, _)| *at < to);
                 match metric.kind() {
-                    MetricKind::Value => {
-                        Point::combine(in_span.filter_map(|summary| summary.point(metric)))
-                    }
+                    MetricKind::Value => Point::combine_weighted(
+                        in_span.filter_map(|(_, summary)| summary.weighted_point(metric)),
+                    ),
                     MetricKind::Quantile(parts) => quantile(
-                        &merged(in_span.filter_map(|summary| summary.latency.as_ref()))?,
+                        &merged(in_span.filter_map(|(_, summary)| summary.latency.as_ref()))?,
                         parts,
                     ),
                 }
@@ -287,10 +299,14 @@ impl LiveSeries {
         self.values.get(index).copied().filter(|value| !value.is_nan())
     }
 
-    fn point(&self, from: u64, to: u64) -> Option<Point> {
+    /// Iterates over the measured values of the seconds `from..to`.
+    fn measured(&self, from: u64, to: u64) -> impl Iterator<Item = f32> {
         let end = self.first + self.values.len() as u64;
-        let seconds = from.max(self.first)..to.min(end);
-        Point::combine(seconds.filter_map(|second| self.value_at(second)).map(Point::of))
+        (from.max(self.first)..to.min(end)).filter_map(move |second| self.value_at(second))
+    }
+
+    fn point(&self, from: u64, to: u64) -> Option<Point> {
+        Point::combine(self.measured(from, to).map(Point::of))
     }
 }
 
@@ -302,13 +318,6 @@ fn spans(query: &SeriesQuery) -> impl Iterator<Item = (u64, u64)> {
         let begin = from.saturating_add(index * step);
         (begin, begin.saturating_add(step))
     })
-}
-
-fn merged(histograms: impl IntoIterator<Item = impl Borrow<Histogram>>) -> Option<Histogram> {
-    let mut histograms = histograms.into_iter();
-    let mut total = histograms.next()?.borrow().clone();
-    histograms.for_each(|next| total.merge(next.borrow()));
-    Some(total)
 }
 
 fn minute_of(second: u64) -> u64 {

@@ -10,6 +10,7 @@ use covey_types::{
     time::{Now, Wall},
 };
 
+use super::default_names;
 use crate::{
     crdt::{CrdtCommand, CrdtScope},
     data::DataService,
@@ -402,13 +403,15 @@ impl Node {
         );
     }
 
-    fn rename(&mut self, now: Now, name: &str) -> Result<(), CommandError> {
+    pub(super) fn rename(&mut self, now: Now, name: &str) -> Result<(), CommandError> {
         let Some(name) = Self::valid_name(name).map(str::to_owned) else {
             return Err(CommandError::Invalid { field: "name", value: name.to_owned() });
         };
         let old_name = std::mem::replace(&mut self.profile.name, name.clone());
-        if self.profile.cluster_name == old_name && self.roster.iter().count() == 1 {
-            self.profile.cluster_name.clone_from(&name);
+        let is_named_after_node =
+            self.profile.cluster_name == default_names::cluster_name(&old_name);
+        if is_named_after_node && self.roster.iter().count() == 1 {
+            self.profile.cluster_name = default_names::cluster_name(&name);
         }
         self.store_profile(now, EventKind::NodeRenamed { old: old_name, new: name });
         Ok(())

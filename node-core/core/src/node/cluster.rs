@@ -148,6 +148,10 @@ impl Node {
     pub(super) fn publish_summary(&mut self) {
         let cpus = self.machine.cpus;
         let memory_mib = self.machine.memory_mib;
+        let mut labels = self.profile.labels.clone();
+        if self.machine.gpu || !self.sensors.gpus.is_empty() {
+            labels.entry("gpu".to_owned()).or_insert_with(|| "yes".to_owned());
+        }
         let summary = NodeSummary {
             name: self.profile.name.clone(),
             version: self.machine.version.clone(),
@@ -155,7 +159,7 @@ impl Node {
             arch: self.machine.arch.clone(),
             cpus: self.machine.cpus,
             memory_mib: self.machine.memory_mib,
-            labels: self.profile.labels.clone(),
+            labels,
             programs: self.profile.programs.unwrap_or(ProgramPolicy::Cluster),
             weight: self.machine.weight,
             max_agents: self.machine.max_agents,
@@ -172,6 +176,7 @@ impl Node {
             portable: self.is_portable(),
             away_since: self.profile.whereabouts.away_since,
             networks: self.networks.clone(),
+            sensors: self.sensors.clone(),
         };
         let name = (SharedKey::NodeName(self.me), SharedValue::NodeName(summary.name.clone()));
         // Until the first report, the addresses of the last run remain.

@@ -13,7 +13,7 @@ use covey_types::{
     ids::{Epoch, Name, NodeId, Ticket},
     lease::LockKey,
     network::NetworkId,
-    node_summary::{DiskState, LanAddress, MachineLoad},
+    node_summary::{DiskState, LanAddress, MachineLoad, SensorReadings},
     uplink::Uplink,
 };
 
@@ -153,6 +153,8 @@ pub enum Input {
     Networks(Vec<NetworkId>),
     /// Load sample of this machine.
     Sampled(MachineLoad),
+    /// Sensor readings of this machine, which are published with the next load sample.
+    Sensors(SensorReadings),
     /// Exceeded thresholds of this machine and its agents; reported after every sample, even if
     /// empty.
     Measured(Vec<Breach>),

@@ -12,6 +12,7 @@ use covey_types::{
 };
 use ed25519_dalek::SigningKey;
 
+use super::default_names;
 use crate::{
     crdt::CrdtScope,
     gossip::GossipState,
@@ -71,7 +72,7 @@ impl Node {
     pub(super) fn leave_cluster_if_due(&mut self, now: Now) {
         let Some((tickets, _)) = self.departure.take_if(|(_, at)| *at <= now.at) else { return };
         let key = SigningKey::from_bytes(&self.out.seed());
-        let name = self.profile.name.clone();
+        let name = default_names::cluster_name(&self.profile.name);
         self.join_cluster(now, Certificate::for_founder(&key, self.me, now.wall), name, now.wall);
         self.replies.extend(tickets.into_iter().map(|ticket| (ticket, Ok(CommandOutcome::Done))));
     }

@@ -12,11 +12,12 @@ use covey_types::{
     event::EventBudget,
     ids::{ClusterId, Epoch, Incarnation, Name, NodeId, Ticket},
     network::NetworkId,
-    node_summary::{DiskState, LanAddress, MachineLoad, RequestView},
+    node_summary::{DiskState, LanAddress, MachineLoad, RequestView, SensorReadings},
     time::{Instant, Now, Wall},
 };
 use ed25519_dalek::SigningKey;
 
+use super::default_names;
 use crate::{
     crdt::CrdtState,
     data::DataService,
@@ -36,7 +37,7 @@ use crate::{
     records::{Profile, Whereabouts},
     registry::Registry,
     secrets::Secrets,
-    supervision::Supervision,
+    supervision::{Supervision, summary_of},
 };
 
 /// Borrows the tables of a node, and leaves its remaining fields free.
@@ -76,6 +77,8 @@ pub struct Node {
     pub(super) settings: Values,
     pub(super) started: Wall,
     pub(super) load: MachineLoad,
+    /// Latest sensor readings, which may be newer than the published ones.
+    pub(super) sensors: SensorReadings,
     pub(super) disk: DiskState,
     /// Earliest time of the next published load.
     load_due: Instant,
@@ -236,6 +239,7 @@ impl Node {
             }
             Input::Networks(networks) => self.on_networks(networks),
             Input::Sampled(load) => self.on_sample(load),
+            Input::Sensors(sensors) => self.sensors = sensors,
             Input::Measured(breaches) => self.on_measured(now, breaches),
             Input::AlertNotified(notice) => self.on_alert_notified(&notice),
             Input::Problems(problems) => self.shell_problems = problems,
@@ -375,13 +379,16 @@ impl Node {
         }
     }
 
-    /// Publishes a load sample if it differs enough from the last published one, and a publication
-    /// is due.
+    /// Publishes a load sample if the load or the sensor readings differ enough from the published
+    /// ones, and a publication is due. Also checks that the name of this node is unique.
     fn on_sample(&mut self, load: MachineLoad) {
+        self.resolve_name_conflict();
+        let published = summary_of(&self.gossip, self.me);
         let (percent, mib) = Self::MIN_LOAD_CHANGE;
         let is_similar = load.cpu_percent.abs_diff(self.load.cpu_percent) < percent
             && load.used_mib.abs_diff(self.load.used_mib) < mib
-            && load.messages_per_s == self.load.messages_per_s;
+            && load.messages_per_s == self.load.messages_per_s
+            && published.is_none_or(|summary| !self.sensors.differs_from(&summary.sensors));
         let member_count = u32::try_from(self.roster.iter().count()).unwrap_or(u32::MAX);
         if !is_similar && self.load_due <= self.now.at {
             self.load_due = self.now.at + self.load_interval() * member_count;
@@ -429,7 +436,7 @@ impl std::fmt::Debug for Node {
 impl Profile {
     fn for_new_cluster(name: String, certificate: Certificate, founded: Wall) -> Self {
         Self {
-            cluster_name: name.clone(),
+            cluster_name: default_names::cluster_name(&name),
             name,
             labels: BTreeMap::new(),
             programs: None,

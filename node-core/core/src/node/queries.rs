@@ -217,15 +217,13 @@ impl Node {
         let certificate = self.certificate_of(id);
         let load = summary.as_ref().map(|summary| summary.load).unwrap_or_default();
         let has_summary = summary.is_some();
-        let summary = summary.unwrap_or_else(|| {
-            let placeholder = NodeSummary::placeholder(id);
-            match self.gossip.shared().get(&SharedKey::NodeName(id)) {
-                Some(SharedValue::NodeName(name)) => {
-                    NodeSummary { name: name.clone(), ..placeholder }
-                }
-                Some(_) | None => placeholder,
-            }
-        });
+        let summary = summary.unwrap_or_else(|| self.placeholder_summary(id));
+        // The last readings of an absent member are no longer current.
+        let sensors = if this || peer_state.is_present() {
+            summary.sensors
+        } else {
+            summary.sensors.hardware()
+        };
         NodeView {
             id,
             name: summary.name,
@@ -255,10 +253,24 @@ impl Node {
             certified: certificate.and_then(Certificate::issued),
             portable: summary.portable,
             away: summary.away_since.is_some(),
+            temperature_c: sensors.temperature_c,
+            disk_mib: sensors.disk_mib,
+            disk_used_mib: sensors.disk_used_mib,
+            network_bytes_per_s: sensors.network_bytes_per_s,
+            gpus: sensors.gpus.into_iter().map(Into::into).collect(),
         }
     }
 
-    fn certificate_of(&self, id: NodeId) -> Option<&Certificate> {
+    /// Returns a substitute for the summary of a member, with the member's last known name.
+    fn placeholder_summary(&self, id: NodeId) -> NodeSummary {
+        let placeholder = NodeSummary::placeholder(id);
+        match self.gossip.shared().get(&SharedKey::NodeName(id)) {
+            Some(SharedValue::NodeName(name)) => NodeSummary { name: name.clone(), ..placeholder },
+            Some(_) | None => placeholder,
+        }
+    }
+
+    pub(super) fn certificate_of(&self, id: NodeId) -> Option<&Certificate> {
         match self.gossip.shared().get(&SharedKey::Member(id)) {
             Some(SharedValue::Member(certificate)) => Some(certificate),
             Some(_) | None => None,

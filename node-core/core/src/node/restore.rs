@@ -86,6 +86,10 @@ pub struct Machine {
     pub ask: u32,
     /// `true` if a battery powers the machine.
     pub battery: bool,
+    /// `true` if the machine had a GPU at the start of the node.
+    pub gpu: bool,
+    /// Name that the node derives from the host name; `None` if an option states the name.
+    pub host_name: Option<String>,
 }
 
 impl Default for Machine {
@@ -100,6 +104,8 @@ impl Default for Machine {
             max_agents: NodeSummary::MAX_AGENTS,
             ask: Values::default().market_ask,
             battery: false,
+            gpu: false,
+            host_name: None,
         }
     }
 }

@@ -5,6 +5,7 @@ mod jobs;
 mod problems;
 mod repeated_events;
 mod secrets;
+mod sensors;
 mod settings;
 mod tcp_ports;
 

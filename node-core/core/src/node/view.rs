@@ -9,7 +9,7 @@ use covey_types::{
     certificate::Role,
     credits::Ask,
     ids::{ClusterId, Name, NodeId},
-    node_summary::DiskState,
+    node_summary::{DiskState, GpuReading},
     time::Wall,
     uplink::Witness,
 };
@@ -143,6 +143,55 @@ pub struct NodeView {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[ts(optional, as = "Option<bool>")]
     pub away: bool,
+    /// CPU temperature in degrees Celsius; `None` if not measured.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub temperature_c: Option<u32>,
+    /// Size of the volume of the data folder in MiB; `None` if not measured.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub disk_mib: Option<u32>,
+    /// Space in use on that volume in MiB; `None` if not measured.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub disk_used_mib: Option<u32>,
+    /// Received plus sent bytes per second; `None` if not measured.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub network_bytes_per_s: Option<u64>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[ts(optional, as = "Option<Vec<GpuView>>")]
+    pub gpus: Vec<GpuView>,
+}
+
+/// GPU of a member. Values that are not measured are absent, as while the GPU is suspended.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct GpuView {
+    /// Product name.
+    pub name: String,
+    /// Load in percent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub percent: Option<u32>,
+    /// Video memory in MiB.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub memory_mib: Option<u32>,
+    /// Video memory in use in MiB.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub used_mib: Option<u32>,
+    /// Temperature in degrees Celsius.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub temperature_c: Option<u32>,
+}
+
+impl From<GpuReading> for GpuView {
+    fn from(reading: GpuReading) -> Self {
+        let GpuReading { name, percent, memory_mib, used_mib, temperature_c } = reading;
+        Self { name, percent, memory_mib, used_mib, temperature_c }
+    }
 }
 
 /// View of a member by a remote member.

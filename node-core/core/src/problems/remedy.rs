@@ -110,7 +110,7 @@ impl Remedy {
     /// Shows the alerts.
     #[must_use]
     pub fn view_alerts() -> Self {
-        Self::open("View alert", "alert", "load")
+        Self::open("View alert", "alert", "load?tab=alerts")
     }
 
     /// Shows the log of an agent.

@@ -1,10 +1,12 @@
 //! Metrics of the agents on this node.
 
+use std::collections::BTreeMap;
+
 use covey_core::monitor::Histogram;
 use covey_types::{Epoch, Name};
 
 use super::Host;
-use crate::{methods::MethodMeasure, runtime::instance::Instance};
+use crate::{job::JobMeasure, methods::MethodMeasure, runtime::instance::Instance};
 
 /// Metrics of one instance; `None` for values that cannot be measured.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,6 +50,17 @@ impl Host {
             }
         };
         self.0.table.all().iter().map(|instance| measure_instance(instance)).collect()
+    }
+
+    /// Returns the usage of the jobs on this node since the last call, by name. Blocks to read the
+    /// process table while jobs run.
+    #[must_use]
+    pub fn measure_jobs(&self) -> BTreeMap<Name, JobMeasure> {
+        #[cfg(unix)]
+        let jobs = self.0.programs.job_meter.measure();
+        #[cfg(not(unix))]
+        let jobs = BTreeMap::new();
+        jobs
     }
 
     /// Returns the calls of each method of an agent on this node; empty if this node does not run

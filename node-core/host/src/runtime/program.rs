@@ -9,6 +9,7 @@
 pub(crate) mod files;
 mod format;
 pub(crate) mod job;
+pub(crate) mod job_meter;
 pub(crate) mod mailbox;
 mod node_requests;
 pub(crate) mod pipes;

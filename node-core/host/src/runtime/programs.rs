@@ -29,6 +29,7 @@ use super::{
     program::{
         files::{self, ProgramStartError},
         job,
+        job_meter::JobMeter,
         mailbox::Mailbox,
         run,
         spawner::Spawner,
@@ -54,6 +55,7 @@ pub(crate) struct Programs {
     pub(crate) guard: GuardProgram,
     pub(crate) agent_api: Arc<dyn NodeApi>,
     pub(crate) folders: Arc<DataFolders>,
+    pub(crate) job_meter: JobMeter,
     spawner: io::Result<Spawner>,
     groups: Arc<ProcessGroups>,
     /// Set once the containers of earlier processes of this node are removed.
@@ -143,6 +145,7 @@ impl Programs {
             spawner: Spawner::start(config.guard.clone()),
             guard: config.guard,
             agent_api: config.agent_api,
+            job_meter: JobMeter::default(),
             groups,
             swept,
             container_network,

@@ -29,7 +29,7 @@ pub struct StartOptions {
     /// Program that supervises agent processes; default: [`covey_host::GuardProgram::installed`].
     #[serde(skip)]
     pub guard: Option<PathBuf>,
-    /// Name of the node; default: the name at the previous start, initially two generated words.
+    /// Name of the node; default: the name at the previous start, initially the host name.
     #[serde(deserialize_with = "name")]
     pub name: Option<String>,
     /// Port of the lobby, for nodes that are not members; 0: any free port.

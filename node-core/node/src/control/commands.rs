@@ -568,10 +568,13 @@ commands! {
         ["measure", "gauge", "queue", "custom"] Caller;
     "metrics.get" metrics::get: GetMetrics => MetricsRead,
         Observer T0 "Read metrics" "Read time series of a node or an agent: 15 minutes by the \
-        second, a day by the minute." ["chart", "history", "latency", "cpu", "memory"];
+        second, and a month in longer steps." ["chart", "history", "latency", "cpu", "memory"];
     "metrics.heat" metrics::heat: GetHeat => HeatView,
         Observer T0 "Show the load" "Show one metric of every node over time."
         ["heat", "map", "busy"];
+    "metrics.load" metrics::compare: GetLoad => LoadView,
+        Observer T0 "Compare the load" "Show the load of every computer in a time range, with its \
+        busiest agents and jobs." ["busy", "night", "history", "gpu", "temperature"];
     "metrics.now" metrics::now: GetMetricsNow => Vec<MetricsNow>,
         Observer T0 "Show current metrics" "Show the latest value of every metric."
         ["top", "busy", "ps"];

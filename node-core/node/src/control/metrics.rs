@@ -3,6 +3,7 @@
 mod export;
 mod latest;
 mod links;
+mod load;
 mod report;
 
 use std::collections::BTreeSet;
@@ -22,11 +23,14 @@ use ts_rs::TS;
 pub use export::*;
 pub use latest::*;
 pub use links::*;
+pub use load::*;
 pub use report::*;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, ListMetrics};
 use crate::{
-    observe::monitor::{MetricQuery, MetricResponse, SeriesSubjects},
+    observe::monitor::{
+        MetricQuery, MetricResponse, QUARTER_MINUTES, RETAINED_DAYS, RETAINED_HOURS, SeriesSubjects,
+    },
     rpc::PeerQuery,
 };
 
@@ -51,10 +55,10 @@ pub struct GetMetrics {
     /// Metrics to read; default: all metrics of the subject's kind, and those that the agent reports
     /// itself.
     pub metrics: Option<Vec<Metric>>,
-    /// Time span in seconds, up to now: default 900, at most 86,400.
+    /// Time span in seconds, up to now: default 900, at most 31 days.
     pub span_s: Option<u32>,
     /// Length of a step in seconds: by default, a span has about 180 steps. Spans above 900 seconds
-    /// require whole minutes.
+    /// require whole minutes, and spans above two days whole quarters of an hour.
     pub step_s: Option<u32>,
 }
 
@@ -81,6 +85,17 @@ pub struct SeriesView {
     pub mean: Vec<Option<f32>>,
     /// Maximum of each step.
     pub max: Vec<Option<f32>>,
+}
+
+impl SeriesView {
+    fn new(metric: Metric, points: &[Option<Point>]) -> Self {
+        Self {
+            metric,
+            min: map_points(points, |point| point.min),
+            mean: map_points(points, |point| point.mean),
+            max: map_points(points, |point| point.max),
+        }
+    }
 }
 
 /// Reads one metric of every node.
@@ -133,32 +148,62 @@ struct MetricsWindow {
 
 impl MetricsWindow {
     /// Maximum span in seconds, which equals the retention of metrics.
-    const MAX_SPAN_S: u32 = 86_400;
+    const MAX_SPAN_S: u32 = RETAINED_DAYS * 86_400;
     const DEFAULT_SPAN_S: u32 = 900;
     /// Default number of steps, chosen for charts.
     const DEFAULT_STEPS: u32 = 180;
     const MINUTE_S: u32 = 60;
+    /// Shortest step of a chart in seconds. Single seconds may lack a sample.
+    const MIN_CHART_STEP_S: u32 = 5;
 
+    /// Returns a window that ends now.
     fn new(now: Wall, span: Option<u32>, step: Option<u32>) -> ApiResult<Self> {
-        let invalid =
-            |field, value: u32| ApiError::from(ErrorCode::bad_value(field, value.to_string()));
-        let span = span.unwrap_or(Self::DEFAULT_SPAN_S);
-        if !(1..=Self::MAX_SPAN_S).contains(&span) {
-            return Err(invalid("span_s", span));
-        }
-        // Nodes keep a value for every second of the default span, and older values by minute.
-        let has_seconds = span <= Self::DEFAULT_SPAN_S;
-        let default_step = span.div_ceil(Self::DEFAULT_STEPS);
-        let default_step =
-            if has_seconds { default_step } else { default_step.next_multiple_of(Self::MINUTE_S) };
-        let step = step.unwrap_or(default_step);
-        let is_aligned = has_seconds || step.is_multiple_of(Self::MINUTE_S);
-        if step == 0 || step > span || !is_aligned {
-            return Err(invalid("step_s", step));
+        let span = Self::checked_span(span)?;
+        let resolution = Self::resolution(span.into());
+        let step = step.unwrap_or(span.div_ceil(Self::DEFAULT_STEPS).next_multiple_of(resolution));
+        if step == 0 || step > span || !step.is_multiple_of(resolution) {
+            return Err(ErrorCode::bad_value("step_s", step.to_string()).into());
         }
         let count = span / step;
-        let until = now.0 / 1_000 / u64::from(step) * u64::from(step);
-        Ok(Self { from: until.saturating_sub(u64::from(step) * u64::from(count)), step, count })
+        // Long steps include the step in progress, so that the latest hours are not missing.
+        let now_s = now.0 / 1_000;
+        let end =
+            if resolution == 1 { now_s / u64::from(step) } else { now_s.div_ceil(step.into()) };
+        Ok(Self { from: end.saturating_sub(count.into()) * u64::from(step), step, count })
+    }
+
+    /// Returns a window for a chart that covers the `span` seconds before `until`.
+    fn ending(now: Wall, until: Wall, span: Option<u32>) -> ApiResult<Self> {
+        let span = Self::checked_span(span)?;
+        let until = until.min(now).0 / 1_000;
+        let from = until.saturating_sub(span.into());
+        let resolution = Self::resolution((now.0 / 1_000).saturating_sub(from));
+        let step = span
+            .div_ceil(Self::DEFAULT_STEPS)
+            .next_multiple_of(resolution.max(Self::MIN_CHART_STEP_S));
+        let first = from / u64::from(step);
+        let count =
+            u32::try_from(until.div_ceil(step.into()) - first).unwrap_or(Self::DEFAULT_STEPS);
+        Ok(Self { from: first * u64::from(step), step, count })
+    }
+
+    fn checked_span(span: Option<u32>) -> ApiResult<u32> {
+        let span = span.unwrap_or(Self::DEFAULT_SPAN_S);
+        if !(1..=Self::MAX_SPAN_S).contains(&span) {
+            return Err(ErrorCode::bad_value("span_s", span.to_string()).into());
+        }
+        Ok(span)
+    }
+
+    /// Returns the seconds per value that nodes keep of metrics that are `age` seconds old.
+    fn resolution(age: u64) -> u32 {
+        if age <= u64::from(Self::DEFAULT_SPAN_S) {
+            1
+        } else if age <= u64::from(RETAINED_HOURS) * 3_600 {
+            Self::MINUTE_S
+        } else {
+            QUARTER_MINUTES * Self::MINUTE_S
+        }
     }
 
     fn to_query(self, metrics: Vec<Metric>) -> SeriesQuery {
@@ -225,13 +270,7 @@ pub(super) async fn get(control: &Control, request: GetMetrics) -> ApiResult<Met
     let silent_nodes = silent_nodes.map(|(node, _)| *node).collect();
     let series = responses.into_iter().filter_map(|(_, response)| response).flat_map(series_in);
     let merged = merge(series, &metrics, window.count);
-    let series = merged.iter().map(|(metric, points)| SeriesView {
-        metric: *metric,
-        min: map_points(points, |point| point.min),
-        mean: map_points(points, |point| point.mean),
-        max: map_points(points, |point| point.max),
-    });
-    let series = series.collect();
+    let series = merged.iter().map(|(metric, points)| SeriesView::new(*metric, points)).collect();
     Ok(MetricsRead { from: window.start_time(), step_s: window.step, series, silent: silent_nodes })
 }
 
@@ -353,6 +392,28 @@ mod tests {
             MetricsWindow::new(Wall(0), Some(86_400), Some(30)).is_err(),
             "half a minute is not kept"
         );
+    }
+
+    #[test]
+    fn month_is_read_in_whole_quarters_up_to_the_present() {
+        let now = Wall(1_700_000_003_999);
+
+        let window = MetricsWindow::new(now, Some(30 * 86_400), None).unwrap();
+
+        assert_eq!((window.step, window.count), (14_400, 180));
+        assert!(window.to_query(Vec::new()).until() >= now.0 / 1_000);
+        assert!(MetricsWindow::new(now, Some(30 * 86_400), Some(600)).is_err());
+    }
+
+    #[test]
+    fn steps_of_a_past_range_depend_on_its_age() {
+        let now = Wall(1_700_000_000_000);
+        let step_before = |hours: u64| {
+            let until = Wall(now.0 - hours * 3_600_000);
+            MetricsWindow::ending(now, until, Some(900)).unwrap().step
+        };
+
+        assert_eq!([0, 12, 72].map(step_before), [5, 60, 900]);
     }
 
     #[test]

@@ -1,46 +1,48 @@
-//! Default names of nodes.
+//! Default name of a node: the host name of its machine.
 
-use covey_types::NodeId;
+use covey_core::Node;
 
-/// Returns two words derived from the node's id, such as `amber-otter`: easy to pronounce, and the
-/// same after every start.
-pub(super) fn name_of(node: NodeId) -> String {
-    let [first, second, ..] = node.0;
-    let word = |list: &[&'static str; 32], byte: u8| {
-        list.get(usize::from(byte % 32)).copied().unwrap_or_default()
-    };
-    format!("{}-{}", word(&ADJECTIVES, first), word(&ANIMALS, second))
+/// Name of a machine whose host name tells a person nothing.
+const FALLBACK: &str = "computer";
+/// Maximum length in characters, which leaves room for a suffix such as `-12`.
+const MAX_LEN: usize = Node::MAX_NAME_LEN - 4;
+/// Length of the hexadecimal id that a container has as its host name.
+const CONTAINER_ID_LEN: usize = 12;
+
+/// Returns the default name of a node on this machine.
+pub(super) fn of_this_machine() -> String {
+    from_host_name(&sysinfo::System::host_name().unwrap_or_default())
 }
 
-const ADJECTIVES: [&str; 32] = [
-    "amber", "azure", "bold", "brave", "bright", "calm", "clever", "coral", "crisp", "dapper",
-    "eager", "early", "gentle", "golden", "hazel", "humble", "jolly", "keen", "lively", "lucky",
-    "mellow", "merry", "misty", "noble", "olive", "quick", "quiet", "silver", "sunny", "swift",
-    "tidy", "warm",
-];
-
-const ANIMALS: [&str; 32] = [
-    "badger", "beaver", "bison", "crane", "curlew", "dolphin", "falcon", "ferret", "finch", "fox",
-    "gecko", "hare", "heron", "ibis", "jay", "kestrel", "lark", "lynx", "marten", "mole", "newt",
-    "otter", "owl", "plover", "puffin", "raven", "robin", "seal", "stork", "swan", "tern", "wren",
-];
+/// Returns the first label of a host name in lower case, as a word that commands and rules accept.
+fn from_host_name(host_name: &str) -> String {
+    let label = host_name.split('.').next().unwrap_or_default().to_lowercase();
+    let words = label.split(|c: char| !c.is_alphanumeric() && c != '_');
+    let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
+    let name: String = words.join("-").chars().take(MAX_LEN).collect();
+    let is_container_id =
+        name.len() == CONTAINER_ID_LEN && name.chars().all(|c| c.is_ascii_hexdigit());
+    let is_meaningless = matches!(name.as_str(), "localhost" | "none")
+        || !name.chars().any(char::is_alphabetic)
+        || is_container_id;
+    if is_meaningless { FALLBACK.to_owned() } else { name }
+}
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn name_follows_from_the_id() {
-        let mut key = [9; 32];
-        key[..2].copy_from_slice(&[0, 21]);
-
-        assert_eq!(name_of(NodeId(key)), "amber-otter");
+    fn name_is_the_first_label_of_the_host_name() {
+        assert_eq!(from_host_name("studio.fritz.box"), "studio");
+        assert_eq!(from_host_name("Annas-MacBook Air.local"), "annas-macbook-air");
+        assert_eq!(from_host_name(&"x".repeat(63)).len(), MAX_LEN);
     }
 
     #[test]
-    fn no_word_is_listed_twice() {
-        for list in [ADJECTIVES, ANIMALS] {
-            assert!(list.is_sorted_by(|a, b| a < b));
+    fn meaningless_host_names_are_replaced() {
+        for host_name in ["", "localhost.localdomain", "(none)", "192.168.1.7", "3f9a01c2b7de"] {
+            assert_eq!(from_host_name(host_name), FALLBACK, "{host_name}");
         }
     }
 }

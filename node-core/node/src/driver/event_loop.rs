@@ -308,6 +308,7 @@ impl Driver {
         let change = match &input {
             Input::Message { message: Message::Detector(_), .. }
             | Input::Sampled(_)
+            | Input::Sensors(_)
             | Input::Data { .. }
             | Input::Uplink(_)
             | Input::Networks(_)
@@ -406,7 +407,8 @@ impl Driver {
         self.save_addresses().await;
         self.report_problems().await;
         self.report_networks().await;
-        if let Some(load) = self.parts.monitor.load() {
+        if let Some((load, sensors)) = self.parts.monitor.load() {
+            self.handle(Input::Sensors(sensors)).await;
             self.handle(Input::Sampled(MachineLoad { messages_per_s, ..load })).await;
         }
         self.handle(Input::Measured(self.parts.monitor.breaches())).await;

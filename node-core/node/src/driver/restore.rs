@@ -8,7 +8,7 @@ use covey_core::{
 };
 use covey_os::{clock::Clock, entropy};
 use covey_state::settings::Values;
-use covey_types::{Incarnation, NodeId};
+use covey_types::Incarnation;
 use ed25519_dalek::SigningKey;
 
 use super::{StartError, default_name};
@@ -23,14 +23,15 @@ pub(crate) fn restore_node(
     machine: Machine,
     values: &Values,
 ) -> Result<(Clock, Node), StartError> {
-    let id = NodeId(key.verifying_key().to_bytes());
+    let default_name = options.name.clone().unwrap_or_else(default_name::of_this_machine);
+    let host_name = options.name.is_none().then(|| default_name.clone());
     let restore = Restore {
         key,
         seed: entropy::bytes()?,
-        default_name: options.name.clone().unwrap_or_else(|| default_name::name_of(id)),
+        default_name,
         stored: StoredState { incarnation, ..stored },
         retention: options.retention(),
-        machine: with_configured_limits(machine, values),
+        machine: with_configured_limits(Machine { host_name, ..machine }, values),
         pairing: PairingSettings { join_key: options.join_key.as_ref().map(|key| key.0.clone()) },
     };
     let clock = Clock::start();

@@ -8,7 +8,7 @@ use covey_types::{
     event::{EventBudget, EventKind},
     hlc::Clock,
     ids::NodeId,
-    node_summary::{DiskState, MachineLoad},
+    node_summary::{DiskState, MachineLoad, SensorReadings},
     time::Now,
 };
 use ed25519_dalek::SigningKey;
@@ -60,6 +60,7 @@ impl Node {
             settings: Values::default(),
             started: now.wall,
             load: MachineLoad::default(),
+            sensors: SensorReadings::default(),
             disk: DiskState::Healthy,
             load_due: now.at,
             addresses: Vec::new(),

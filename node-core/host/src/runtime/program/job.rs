@@ -80,6 +80,7 @@ pub(crate) async fn run(
     let mut child = programs.spawner()?.spawn(command, None).await?;
     let group = JobGroup(group_of(&child)?);
     let group_id = group.0.as_raw_pid().unsigned_abs();
+    let metered_job = job.name.map(|name| programs.job_meter.watch(group.0.as_raw_pid(), name));
     let missing = || io::Error::other("the program has no output");
     let (stdout, stderr) = child.stdout.take().zip(child.stderr.take()).ok_or_else(missing)?;
     let mask = SecretMask::new(&secrets);
@@ -98,6 +99,7 @@ pub(crate) async fn run(
             tree::kill(group.0).await;
         }
     }
+    drop(metered_job);
     drop(group);
     programs.spawner()?.report_end(group_id).await;
     let status = child.wait().await?;

@@ -28,10 +28,10 @@ pub struct ExportMetrics {
     pub subject_kind: Option<MetricSubject>,
     /// Metrics to export; default: all metrics of the subjects.
     pub metrics: Option<Vec<Metric>>,
-    /// Time span in seconds, up to now: default 900, at most 86,400.
+    /// Time span in seconds, up to now: default 900, at most 31 days.
     pub span_s: Option<u32>,
     /// Length of a step in seconds: by default, a span has about 180 steps. Spans above 900 seconds
-    /// require whole minutes.
+    /// require whole minutes, and spans above two days whole quarters of an hour.
     pub step_s: Option<u32>,
 }
 

@@ -603,6 +603,11 @@ fn node(id: NodeId, name: &str) -> NodeView {
         certified: None,
         portable: false,
         away: false,
+        temperature_c: None,
+        disk_mib: None,
+        disk_used_mib: None,
+        network_bytes_per_s: None,
+        gpus: Vec::new(),
     }
 }
 

@@ -7,9 +7,13 @@ use std::{
 };
 
 use covey_core::monitor::{AgentVitals, Histogram, Metric, Sample, Vitals};
-use covey_host::{AgentMeasure, Host, MachineMeasure, Sampler};
+use covey_host::{AgentMeasure, Host, JobMeasure, MachineMeasure, Sampler};
 use covey_state::settings::Names;
-use covey_types::{Epoch, Name, NodeId, alert::Subject, node_summary::MachineLoad};
+use covey_types::{
+    DurationExt as _, Epoch, Name, NodeId,
+    alert::Subject,
+    node_summary::{GpuReading, MachineLoad, SensorReadings},
+};
 
 /// Collects metrics, and keeps the previous counters for rates.
 #[derive(Debug)]
@@ -35,7 +39,10 @@ struct PreviousCounters {
 #[derive(Debug)]
 pub(super) struct CollectedMetrics {
     pub(super) load: MachineLoad,
+    pub(super) sensors: SensorReadings,
     pub(super) samples: Vec<Sample>,
+    /// Samples of jobs, which have the subjects and metrics of agents.
+    pub(super) jobs: Vec<Sample>,
     pub(super) vitals: Vitals,
     pub(super) agents: Vec<AgentMeasure>,
 }
@@ -58,6 +65,7 @@ impl MetricsCollector {
         self.seconds += 1;
         let machine = self.sampler.sample(&self.folder);
         let agents = self.host.measure(self.seconds.is_multiple_of(Self::LATENCY_SECONDS));
+        let jobs = self.host.measure_jobs();
         let now = Instant::now();
         let previous = self.previous.take();
         let span = previous.as_ref().map(|previous| now - previous.at);
@@ -97,13 +105,20 @@ impl MetricsCollector {
                 .collect(),
             readings: Vec::new(),
         };
+        let load = machine.load;
+        let sensors = sensor_readings(
+            &machine,
+            value_of(Metric::NetworkIn).zip(value_of(Metric::NetworkOut)),
+        );
+        let jobs =
+            jobs.into_iter().filter_map(|(name, job)| Some(job_sample(name, job, span?))).collect();
         let latency = (!totals.latency.is_empty()).then_some(totals.latency);
         samples.push(Sample { subject: Subject::Node(self.me), values, latency });
         let counters =
             agents.iter().map(|agent| (agent.name.clone(), (agent.epoch, agent.clone())));
         self.previous = Some(PreviousCounters { at: now, machine, agents: counters.collect() });
         let agents = agents.into_iter().filter(|agent| !excluded.has(&agent.name)).collect();
-        CollectedMetrics { load: machine.load, samples, vitals, agents }
+        CollectedMetrics { load, sensors, samples, jobs, vitals, agents }
     }
 }
 
@@ -165,6 +180,10 @@ fn machine_metrics(
     if let Some((_, kib)) = machine.own_usage {
         values.push((Metric::ProcessMemory, to_f32(kib.saturating_mul(1_024))));
     }
+    values.extend(
+        machine.temperature_c.map(|degrees| (Metric::CpuTemperature, to_f32(degrees.into()))),
+    );
+    values.extend(gpu_metrics(&machine.gpus));
     let Some((previous, span)) = baseline else { return values };
     // CPU usage needs a previous sample.
     values.push((Metric::Cpu, machine.busy / to_f32(machine.cpus.max(1) as u64)));
@@ -185,6 +204,53 @@ fn machine_metrics(
         }
     }
     values
+}
+
+/// Returns the highest load and temperature of the GPUs, and the used share of their memory.
+fn gpu_metrics(gpus: &[GpuReading]) -> Vec<(Metric, f32)> {
+    let highest = |value_of: fn(&GpuReading) -> Option<u32>| {
+        gpus.iter().filter_map(value_of).max().map(|value| to_f32(value.into()))
+    };
+    let memories = gpus.iter().filter_map(|gpu| gpu.used_mib.zip(gpu.memory_mib));
+    let (used, total) = memories.fold((0_u64, 0_u64), |sums, (used, total)| {
+        (sums.0 + u64::from(used), sums.1 + u64::from(total))
+    });
+    let values = [
+        (Metric::GpuLoad, highest(|gpu| gpu.percent)),
+        (Metric::GpuMemoryShare, percent(used, total)),
+        (Metric::GpuTemperature, highest(|gpu| gpu.temperature_c)),
+    ];
+    values.into_iter().filter_map(|(metric, value)| Some((metric, value?))).collect()
+}
+
+/// Returns the readings that the node publishes; `network` has the received and the sent rate.
+fn sensor_readings(machine: &MachineMeasure, network: Option<(f32, f32)>) -> SensorReadings {
+    let mib = |bytes: u64| u32::try_from(bytes >> 20).unwrap_or(u32::MAX);
+    let volume = machine.volume.filter(|(_, total)| *total > 0);
+    SensorReadings {
+        temperature_c: machine.temperature_c,
+        disk_mib: volume.map(|(_, total)| mib(total)),
+        disk_used_mib: volume.map(|(free, total)| mib(total.saturating_sub(free))),
+        network_bytes_per_s: network.map(|(received, sent)| whole(received + sent)),
+        gpus: machine.gpus.clone(),
+    }
+}
+
+/// Returns the sample of the jobs of one name, whose usage was measured over `span`.
+fn job_sample(name: Name, job: JobMeasure, span: Duration) -> Sample {
+    let cpu = job.cpu.map(|cpu| (Metric::AgentCpu, rate(cpu.saturating_millis(), 0, span) / 10.0));
+    let memory = job.memory_kib.map(|kib| (Metric::AgentMemory, to_f32(kib.saturating_mul(1_024))));
+    let values = cpu.into_iter().chain(memory).collect();
+    Sample { subject: Subject::Agent(name), values, latency: None }
+}
+
+#[expect(
+    clippy::cast_possible_truncation,
+    clippy::cast_sign_loss,
+    reason = "a rate is not negative, and far below the limit"
+)]
+fn whole(rate: f32) -> u64 {
+    rate as u64
 }
 
 fn vitals_of(agent: &AgentMeasure) -> AgentVitals {

@@ -1,10 +1,14 @@
-//! Metrics of the last day by minute, in hourly files.
+//! Metrics of the last month on disk, in two tiers.
+//!
+//! The minutes of two days are in hourly files. Before such a file is deleted, its minutes are merged
+//! into quarters of an hour, which are in daily files.
 //!
 //! A file begins with a magic number that includes the format version. Each record has a length and
 //! a checksum, and an invalid record ends the file. Files are not synced: a power failure may lose
 //! the last seconds, and leave a torn record, which the next append cuts off.
 
 use std::{
+    collections::{BTreeMap, BTreeSet},
     fs,
     io::{self, Seek as _, SeekFrom, Write as _},
     path::{Path, PathBuf},
@@ -14,25 +18,41 @@ use covey_core::monitor::NodeMinute;
 use covey_types::{alert::Subject, wire};
 use parking_lot::Mutex;
 
-/// Maximum size of all files in bytes; beyond it, the oldest hours are deleted.
+/// Maximum size of the hourly files in bytes. The daily files may take half as much. Beyond these
+/// sizes, the oldest files are deleted.
 ///
-/// A minute of an agent takes 60 bytes when idle, and 350 at ten messages per second. A day takes
-/// 11 MB for a node with 20 busy agents, and 86 MB with 1,000 idle agents. With 1,000 busy agents,
-/// the files cover half a day.
+/// A record of an agent takes 60 bytes when idle, and 350 at ten messages per second. Each tier has
+/// about 2,900 records: 23 MB for a node with 20 busy agents, and 170 MB with 1,000 idle agents.
 pub const MAX_LEN: u64 = 256 << 20;
+/// Number of hours that are kept by the minute, besides the current hour.
+pub(crate) const RETAINED_HOURS: u32 = 48;
+/// Number of days that can be queried.
+pub(crate) const RETAINED_DAYS: u32 = 31;
+/// Length of a record of the daily files in minutes.
+pub(crate) const QUARTER_MINUTES: u32 = 15;
 
 const MAGIC: &[u8; 8] = b"covey-m3";
-/// Number of hours kept besides the current one.
-const RETAINED_HOURS: u64 = 24;
 /// Maximum length of a record in bytes, enough for more than 100,000 agents.
 const MAX_RECORD_LEN: usize = 64 << 20;
 
-/// Hourly files in a folder.
+/// History in a folder.
 #[derive(Debug)]
 pub(super) struct MetricHistory {
+    minutes: HistoryTier,
+    quarters: HistoryTier,
+}
+
+/// Files of one resolution. Each covers a period, and is named by the number of that period.
+#[derive(Debug)]
+struct HistoryTier {
     folder: PathBuf,
+    extension: &'static str,
+    /// Length of a period in minutes.
+    period: u64,
+    /// Number of files kept besides the current one.
+    retained: u32,
     max_len: u64,
-    /// Hour and length of the file after the last complete append. A file that still has this
+    /// Period and length of the file after the last complete append. A file that still has this
     /// length is not checked again.
     last_append: Mutex<Option<(u64, u64)>>,
 }
@@ -40,34 +60,118 @@ pub(super) struct MetricHistory {
 impl MetricHistory {
     /// Returns the history in `folder`, which is created with the first record.
     pub(super) fn new(folder: PathBuf) -> Self {
-        Self { folder, max_len: MAX_LEN, last_append: Mutex::default() }
+        let tier = |folder, extension, period, retained| HistoryTier {
+            folder,
+            extension,
+            period,
+            retained,
+            max_len: 0,
+            last_append: Mutex::default(),
+        };
+        let minutes = tier(folder.clone(), "hour", 60, RETAINED_HOURS);
+        let quarters = tier(folder, "day", 24 * 60, RETAINED_DAYS);
+        Self { minutes, quarters }.with_max_len(MAX_LEN)
     }
 
-    #[cfg(test)]
-    pub(super) fn with_max_len(self, max_len: u64) -> Self {
-        Self { max_len, ..self }
+    /// Replaces the limit [`MAX_LEN`].
+    pub(super) fn with_max_len(mut self, max_len: u64) -> Self {
+        self.minutes.max_len = max_len;
+        self.quarters.max_len = max_len / 2;
+        self
     }
 
-    /// Appends a minute, and deletes hours beyond the age and size limits. A file of another format
-    /// version is replaced, because the minute would be unreadable in that file.
+    /// Appends a minute, and compacts or deletes files beyond the age and size limits.
     ///
     /// # Errors
     ///
     /// I/O errors; the minute is lost.
     pub(super) fn append(&self, minute: &NodeMinute) -> io::Result<()> {
+        self.minutes.append(minute, |expired| {
+            // The file is deleted in any case, since a full disk needs the space.
+            if let Err(error) = self.compact(expired) {
+                tracing::warn!(%error, "cannot compact an hour of metrics");
+            }
+        })
+    }
+
+    /// Merges the minutes of an hourly file into quarters.
+    fn compact(&self, path: &Path) -> io::Result<()> {
+        let mut quarters: BTreeMap<u64, Vec<NodeMinute>> = BTreeMap::new();
+        for_each_minute(&fs::read(path)?, |minute| {
+            let start = minute.at - minute.at % u64::from(QUARTER_MINUTES);
+            quarters.entry(start).or_default().push(minute);
+        });
+        for (start, minutes) in quarters {
+            self.quarters.append(&NodeMinute::merge(start, &minutes), |_| {})?;
+        }
+        Ok(())
+    }
+
+    /// Visits the minutes and quarters that begin in the range of minutes `from..to`, in any order.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors.
+    pub(super) fn visit(
+        &self,
+        from: u64,
+        to: u64,
+        mut visit: impl FnMut(NodeMinute),
+    ) -> io::Result<()> {
+        let mut hours = BTreeSet::new();
+        self.minutes.visit(from, to, |minute| {
+            hours.insert(minute.at / 60);
+            visit(minute);
+        })?;
+        // A crash during a compaction leaves an hour in both tiers, or a quarter twice.
+        let mut quarters = BTreeSet::new();
+        self.quarters.visit(from, to, |quarter| {
+            if !hours.contains(&(quarter.at / 60)) && quarters.insert(quarter.at) {
+                visit(quarter);
+            }
+        })
+    }
+
+    /// Returns the records of [`Self::visit`] in order, with only the subjects selected by
+    /// `is_selected` to save memory.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors.
+    pub(super) fn read(
+        &self,
+        from: u64,
+        to: u64,
+        is_selected: impl Fn(&Subject) -> bool,
+    ) -> io::Result<Vec<NodeMinute>> {
+        let mut minutes = Vec::new();
+        self.visit(from, to, |mut minute| {
+            minute.subjects.retain(|entry| is_selected(&entry.subject));
+            minute.subjects.shrink_to_fit();
+            minutes.push(minute);
+        })?;
+        minutes.sort_by_key(|minute| minute.at);
+        Ok(minutes)
+    }
+}
+
+impl HistoryTier {
+    /// Appends a record, and calls `on_expired` with each old file before deleting that file. A file
+    /// of another format version is replaced, because the record would be unreadable in that file.
+    fn append(&self, record: &NodeMinute, on_expired: impl Fn(&Path)) -> io::Result<()> {
         fs::create_dir_all(&self.folder)?;
-        let body = wire::to_bytes(minute).map_err(io::Error::other)?;
+        let body = wire::to_bytes(record).map_err(io::Error::other)?;
         let len = u32::try_from(body.len()).map_err(io::Error::other)?;
-        let hour = minute.at / 60;
-        let path = self.path(hour);
+        let period = record.at / self.period;
+        let path = self.folder.join(format!("{period}.{}", self.extension));
         let mut last_append = self.last_append.lock();
         if !path.exists() {
-            self.delete_old_files(hour)?;
+            self.delete_old_files(period, on_expired)?;
         }
         let mut file =
             fs::OpenOptions::new().write(true).create(true).truncate(false).open(&path)?;
         let mut end = file.metadata()?.len();
-        if *last_append != Some((hour, end)) {
+        if *last_append != Some((period, end)) {
             end = intact_len(&fs::read(&path)?) as u64;
             file.set_len(end)?;
         }
@@ -80,55 +184,51 @@ impl MetricHistory {
         frame.extend_from_slice(&body);
         file.seek(SeekFrom::Start(end))?;
         file.write_all(&frame)?;
-        *last_append = Some((hour, end + frame.len() as u64));
+        *last_append = Some((period, end + frame.len() as u64));
         Ok(())
     }
 
-    /// Returns the stored minutes in the range `from..to`, in order, with only the subjects
-    /// selected by `is_selected` to save memory.
-    ///
-    /// # Errors
-    ///
-    /// I/O errors.
-    pub(super) fn read(
-        &self,
-        from: u64,
-        to: u64,
-        is_selected: impl Fn(&Subject) -> bool,
-    ) -> io::Result<Vec<NodeMinute>> {
-        let mut minutes = Vec::new();
-        for (hour, path) in self.files()? {
-            if hour * 60 < to && (hour + 1) * 60 > from {
-                for_each_minute(&fs::read(path)?, |mut minute| {
-                    if (from..to).contains(&minute.at) {
-                        minute.subjects.retain(|entry| is_selected(&entry.subject));
-                        minutes.push(minute);
-                    }
-                });
+    fn visit(&self, from: u64, to: u64, mut visit: impl FnMut(NodeMinute)) -> io::Result<()> {
+        for (period, path) in self.files()? {
+            if period * self.period >= to || (period + 1) * self.period <= from {
+                continue;
             }
+            let bytes = match fs::read(path) {
+                // The file has expired since the folder was listed.
+                Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
+                bytes => bytes?,
+            };
+            for_each_minute(&bytes, |record| {
+                if (from..to).contains(&record.at) {
+                    visit(record);
+                }
+            });
         }
-        minutes.sort_by_key(|minute| minute.at);
-        Ok(minutes)
+        Ok(())
     }
 
-    /// Deletes files beyond the limits, before the file of `hour` is created.
-    fn delete_old_files(&self, hour: u64) -> io::Result<()> {
+    /// Deletes files beyond the limits, before the file of `period` is created.
+    fn delete_old_files(&self, period: u64, on_expired: impl Fn(&Path)) -> io::Result<()> {
         let mut files = self.files()?;
         files.sort_unstable();
         let total_len = |files: &[(u64, PathBuf)]| -> u64 {
             files.iter().filter_map(|(_, path)| Some(path.metadata().ok()?.len())).sum()
         };
         // Files are deleted by their count and not by their age, so that a wrong clock deletes at
-        // most one hour.
+        // most one period.
         while !files.is_empty()
-            && (files.len() as u64 > RETAINED_HOURS || total_len(&files) >= self.max_len)
+            && (files.len() as u64 > u64::from(self.retained) || total_len(&files) >= self.max_len)
         {
-            // A clock that was ahead left files of future hours. They are deleted first, but only
-            // after the corrected clock has also written the previous hour.
-            let has_previous_hour = files.iter().any(|(file_hour, _)| file_hour + 1 == hour);
+            // A clock that was ahead left files of future periods. They are deleted first, but only
+            // after the corrected clock has also written the previous period.
+            let has_previous = files.iter().any(|(number, _)| number + 1 == period);
             let future_index =
-                files.iter().rposition(|(file_hour, _)| has_previous_hour && *file_hour > hour + 1);
-            fs::remove_file(files.remove(future_index.unwrap_or(0)).1)?;
+                files.iter().rposition(|(number, _)| has_previous && *number > period + 1);
+            let (_, path) = files.remove(future_index.unwrap_or(0));
+            if future_index.is_none() {
+                on_expired(&path);
+            }
+            fs::remove_file(path)?;
         }
         Ok(())
     }
@@ -138,18 +238,12 @@ impl MetricHistory {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
             entries => entries?,
         };
-        let with_hour = |path: PathBuf| Some((path.file_stem()?.to_str()?.parse().ok()?, path));
+        let is_of_tier =
+            |path: &PathBuf| path.extension().is_some_and(|extension| extension == self.extension);
+        let with_period = |path: PathBuf| Some((path.file_stem()?.to_str()?.parse().ok()?, path));
         let files = entries.flatten().map(|entry| entry.path());
-        Ok(files.filter(|path| is_hour_file(path)).filter_map(with_hour).collect())
+        Ok(files.filter(is_of_tier).filter_map(with_period).collect())
     }
-
-    fn path(&self, hour: u64) -> PathBuf {
-        self.folder.join(format!("{hour}.hour"))
-    }
-}
-
-fn is_hour_file(path: &Path) -> bool {
-    path.extension().is_some_and(|extension| extension == "hour")
 }
 
 fn for_each_minute(bytes: &[u8], mut visit: impl FnMut(NodeMinute)) {

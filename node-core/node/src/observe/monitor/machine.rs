@@ -4,6 +4,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     future::ready,
     io,
+    ops::Range,
     path::PathBuf,
     sync::{
         Arc,
@@ -14,8 +15,8 @@ use std::{
 
 use covey_core::{
     monitor::{
-        AlertEvaluator, Histogram, Metric, NodeMinute, Point, Recorder, SeriesQuery, SubjectMinute,
-        SubjectSeries,
+        AlertEvaluator, Histogram, Metric, NodeMinute, Point, Recorder, Sample, SeriesQuery,
+        SubjectMinute, SubjectSeries,
     },
     records::Breach,
 };
@@ -23,7 +24,9 @@ use covey_host::Sampler;
 use covey_os::{clock, task::propagate_panic};
 use covey_state::settings::Values;
 use covey_types::{
-    Epoch, Instant, Name, NodeId, Now, ShortName, Wall, alert::Subject, node_summary::MachineLoad,
+    Epoch, Instant, Name, NodeId, Now, ShortName, Wall,
+    alert::Subject,
+    node_summary::{MachineLoad, SensorReadings},
 };
 use parking_lot::Mutex;
 use tokio::{
@@ -33,13 +36,14 @@ use tokio::{
 };
 
 use super::{
-    MetricQuery, MetricResponse, MetricValue, SeriesSubjects,
+    MetricQuery, MetricResponse, MetricValue, SeriesSubjects, Workload, WorkloadKind,
     clocks::{self, ClockQuery},
     gather::{CollectedMetrics, MetricsCollector},
-    history::MetricHistory,
+    history::{MAX_LEN, MetricHistory},
     notify::notify,
     prometheus,
     reported::{ReportedMetrics, TooManyMetrics},
+    usage::UsageTotals,
 };
 use crate::{
     base::{Base, ticks::Ticks},
@@ -55,6 +59,8 @@ pub(crate) struct Monitor(Arc<MonitorInner>);
 struct MonitorInner {
     me: NodeId,
     history: MetricHistory,
+    /// History of jobs. It is separate, because a job may have the name of an agent.
+    job_history: MetricHistory,
     /// Median offset of the other clocks in milliseconds, or [`UNKNOWN`].
     clock_offset: AtomicI64,
     /// Median time of the other clocks at the last comparison, and the instant of that comparison.
@@ -67,9 +73,10 @@ struct MonitorInner {
 #[derive(Debug)]
 struct MetricsState {
     recorder: Recorder,
+    job_recorder: Recorder,
     reported: ReportedMetrics,
     evaluator: AlertEvaluator,
-    load: Option<MachineLoad>,
+    load: Option<(MachineLoad, SensorReadings)>,
     breaches: Vec<Breach>,
     /// Response times since the start of the node.
     latency: BTreeMap<Name, Histogram>,
@@ -89,6 +96,7 @@ impl Monitor {
     pub(crate) fn new(me: NodeId, folder: PathBuf) -> Self {
         let state = MetricsState {
             recorder: Recorder::default(),
+            job_recorder: Recorder::default(),
             reported: ReportedMetrics::default(),
             evaluator: AlertEvaluator::new(me),
             load: None,
@@ -98,6 +106,7 @@ impl Monitor {
         };
         Self(Arc::new(MonitorInner {
             me,
+            job_history: MetricHistory::new(folder.join("jobs")).with_max_len(MAX_LEN / 8),
             history: MetricHistory::new(folder),
             clock_offset: AtomicI64::new(UNKNOWN),
             last_comparison: Mutex::default(),
@@ -106,9 +115,10 @@ impl Monitor {
         }))
     }
 
-    /// Returns the latest load, without the message rate; `None` before the first collection.
-    pub(crate) fn load(&self) -> Option<MachineLoad> {
-        self.0.metrics.lock().load
+    /// Returns the latest load, without the message rate, and the sensor readings; `None` before
+    /// the first collection.
+    pub(crate) fn load(&self) -> Option<(MachineLoad, SensorReadings)> {
+        self.0.metrics.lock().load.clone()
     }
 
     /// Returns the current threshold breaches.
@@ -148,6 +158,9 @@ impl Monitor {
             MetricQuery::Series(selection, series_query) => {
                 monitor.series(&selection, &series_query)
             }
+            MetricQuery::Workloads(range) => {
+                monitor.workloads(&range).map(MetricResponse::Workloads)
+            }
         });
         response.await.map_err(io::Error::other)?
     }
@@ -157,39 +170,62 @@ impl Monitor {
         selection: &SeriesSubjects,
         query: &SeriesQuery,
     ) -> io::Result<MetricResponse> {
-        // Steps of whole minutes are always read from the minute files.
-        let is_in_memory = !u64::from(query.step).is_multiple_of(SubjectMinute::SECONDS);
         let points_per_subject = u64::from(query.count).saturating_mul(query.metrics.len() as u64);
         let live_subject_count =
             self.subjects(&self.0.metrics.lock().recorder, selection, &[]).len();
         if let Some(error) = size_error(points_per_subject, live_subject_count) {
             return Ok(error);
         }
-        let minutes = if is_in_memory {
-            Vec::new()
-        } else {
-            let from = query.from / SubjectMinute::SECONDS;
-            let to = query.until().div_ceil(SubjectMinute::SECONDS);
-            self.0.history.read(from, to, |subject| self.is_selected(selection, subject))?
-        };
-        let state = self.0.metrics.lock();
-        let subjects = self.subjects(&state.recorder, selection, &minutes);
-        if let Some(error) = size_error(points_per_subject, subjects.len()) {
-            return Ok(error);
-        }
-        let read_series = |subject: &Subject| -> Option<SubjectSeries> {
-            if is_in_memory {
-                state.recorder.read(subject, query)
-            } else {
-                query.from_minutes(subject, &minutes)
+        let subject_series: Vec<SubjectSeries> = if let Some(range) = minute_range(query) {
+            let is_selected = |subject: &Subject| self.is_selected(selection, subject);
+            let mut minutes = self.0.history.read(range.start, range.end, is_selected)?;
+            let state = self.0.metrics.lock();
+            minutes.extend(
+                state.recorder.current_minute().filter(|minute| range.contains(&minute.at)),
+            );
+            let subjects = self.subjects(&state.recorder, selection, &minutes);
+            drop(state);
+            if let Some(error) = size_error(points_per_subject, subjects.len()) {
+                return Ok(error);
             }
+            minutes.sort_by_key(|minute| minute.at);
+            subjects.iter().filter_map(|subject| query.from_minutes(subject, &minutes)).collect()
+        } else {
+            let state = self.0.metrics.lock();
+            let subjects = self.subjects(&state.recorder, selection, &[]);
+            subjects.iter().filter_map(|subject| state.recorder.read(subject, query)).collect()
         };
-        let subject_series: Vec<SubjectSeries> = subjects.iter().filter_map(read_series).collect();
         // The limit is checked again, because the number of metrics that agents report themselves
         // is known only now.
         let series_count = subject_series.iter().map(|entry| entry.series.len()).sum();
         Ok(size_error(query.count.into(), series_count)
             .unwrap_or(MetricResponse::Series(subject_series)))
+    }
+
+    /// Ranks the agents and jobs by their usage in the range of `query`.
+    fn workloads(&self, query: &SeriesQuery) -> io::Result<Vec<Workload>> {
+        let mut totals = UsageTotals::default();
+        let minutes = minute_range(query);
+        if let Some(range) = &minutes {
+            let histories =
+                [(WorkloadKind::Agent, &self.0.history), (WorkloadKind::Job, &self.0.job_history)];
+            for (kind, history) in histories {
+                history
+                    .visit(range.start, range.end, |minute| totals.add(kind, &minute.subjects))?;
+            }
+        }
+        let state = self.0.metrics.lock();
+        for (kind, recorder) in
+            [(WorkloadKind::Agent, &state.recorder), (WorkloadKind::Job, &state.job_recorder)]
+        {
+            if let Some(range) = &minutes {
+                let current = recorder.current_minute().filter(|minute| range.contains(&minute.at));
+                totals.add(kind, &current.map(|minute| minute.subjects).unwrap_or_default());
+            } else {
+                totals.add(kind, &recorder.summarise(query.from, query.until()));
+            }
+        }
+        Ok(totals.ranking())
     }
 
     fn is_selected(&self, selection: &SeriesSubjects, subject: &Subject) -> bool {
@@ -222,7 +258,8 @@ impl Monitor {
 
     /// Stores and evaluates the metrics of one second.
     fn store(&self, collected: CollectedMetrics, now: Now, values: &Values) {
-        let CollectedMetrics { load, mut samples, mut vitals, agents } = collected;
+        let CollectedMetrics { load, sensors, mut samples, jobs, mut vitals, agents } = collected;
+        self.record_jobs(now.wall.0 / 1_000, jobs);
         let mut state = self.0.metrics.lock();
         let at = std::time::Instant::now();
         state.reported.remove_expired(at);
@@ -232,7 +269,7 @@ impl Monitor {
         }
         let completed_minute = state.recorder.record(now.wall.0 / 1_000, samples);
         vitals.readings = state.recorder.readings(&values.alert_rules);
-        state.load = Some(load);
+        state.load = Some((load, sensors));
         state.breaches = state.evaluator.judge(now, &vitals, values);
         for agent in &agents {
             if let Some(latency) = &agent.latency {
@@ -250,6 +287,16 @@ impl Monitor {
         }
     }
 
+    /// Stores the samples of the jobs of one second.
+    pub(super) fn record_jobs(&self, second: u64, samples: Vec<Sample>) {
+        let completed_minute = self.0.metrics.lock().job_recorder.record(second, samples);
+        if let Some(minute) = completed_minute.filter(|minute| !minute.subjects.is_empty())
+            && let Err(error) = self.0.job_history.append(&minute)
+        {
+            tracing::warn!(%error, "cannot store a minute of job metrics");
+        }
+    }
+
     /// Returns the median offset of the other clocks in milliseconds, if known.
     pub(crate) fn clock_offset(&self) -> Option<i64> {
         Some(self.0.clock_offset.load(Ordering::Relaxed)).filter(|offset| *offset != UNKNOWN)
@@ -262,7 +309,7 @@ impl Monitor {
     }
 
     #[cfg(test)]
-    pub(super) fn record(&self, second: u64, samples: Vec<covey_core::monitor::Sample>) {
+    pub(super) fn record(&self, second: u64, samples: Vec<Sample>) {
         let completed_minute = self.0.metrics.lock().recorder.record(second, samples);
         completed_minute.map(|minute| self.0.history.append(&minute)).transpose().unwrap();
     }
@@ -342,6 +389,14 @@ async fn compare_clocks(base: Base, monitor: Monitor, rpc: NodeRpc) {
             offset.map(|offset| (Wall(wall.0.saturating_add_signed(offset)), at));
         rotation += 1;
     }
+}
+
+/// Returns the range of minutes of a query whose steps are whole minutes, and which is therefore
+/// answered from the files; `None` for a query that is answered from memory.
+fn minute_range(query: &SeriesQuery) -> Option<Range<u64>> {
+    let from = query.from / SubjectMinute::SECONDS;
+    let to = query.until().div_ceil(SubjectMinute::SECONDS);
+    u64::from(query.step).is_multiple_of(SubjectMinute::SECONDS).then_some(from..to)
 }
 
 /// Returns an error response if `count` series of `points_each` points exceed the maximum number of

@@ -88,6 +88,7 @@ fn name_of(metric: Metric) -> (String, f64) {
         MetricUnit::PerSecond => ("_per_second", 1.0),
         MetricUnit::Count => ("", 1.0),
         MetricUnit::Milliseconds => ("_seconds", 0.001),
+        MetricUnit::Celsius => ("_celsius", 1.0),
     };
     let prefix = match metric.subject_kind() {
         MetricSubject::Node => "node_",

@@ -7,6 +7,7 @@ use covey_types::{Name, alert::Subject};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
+use super::Workload;
 use crate::rpc::{MAX_BODY_LEN, PeerQuery};
 
 /// Query for metrics.
@@ -18,11 +19,13 @@ pub enum MetricQuery {
     Latest,
     /// Average of each metric for every subject over a number of seconds.
     Averages(u32),
+    /// Agents and jobs with the highest usage in the range of a query for series.
+    Workloads(SeriesQuery),
 }
 
 impl PeerQuery for MetricQuery {
     const NAME: &'static str = "metrics";
-    /// Time for another node to read a day of metrics.
+    /// Time for another node to read a month of metrics.
     const TIMEOUT: Duration = Duration::from_secs(5);
     type Response = MetricResponse;
 }
@@ -53,6 +56,8 @@ pub enum MetricResponse {
     Latest(Vec<(Subject, Vec<(Metric, f32)>)>),
     /// Averages.
     Averages(Vec<(Subject, Vec<MetricValue>)>),
+    /// Agents and jobs, the busiest first.
+    Workloads(Vec<Workload>),
 }
 
 /// Value of a metric.

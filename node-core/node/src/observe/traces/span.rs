@@ -40,6 +40,9 @@ pub struct TraceSummary {
     pub spans: u32,
     /// Number of failed spans.
     pub errors: u32,
+    /// Agent of the first span; `None` from a node of an earlier version.
+    #[serde(default)]
+    pub agent: Option<Name>,
 }
 
 impl TraceSummary {
@@ -47,7 +50,8 @@ impl TraceSummary {
     pub(super) fn from_span(trace: TraceId, span: &TraceSpan) -> Self {
         let TraceSpan { start_us, duration_us, .. } = *span;
         let errors = span.error.is_some().into();
-        Self { trace, name: span.name.clone(), start_us, duration_us, spans: 1, errors }
+        let agent = Some(span.agent.clone());
+        Self { trace, name: span.name.clone(), start_us, duration_us, spans: 1, errors, agent }
     }
 
     /// Combines two summaries of different spans of a trace.

@@ -17,7 +17,7 @@ use covey_host::{Host, JobError, JobProgram, JobSpool, JobStream};
 use covey_os::folder;
 use covey_state::balancer::{AttemptEnd, Queue, Task, TaskValue};
 use covey_types::{
-    ContentId, DurationExt as _, NodeId,
+    ContentId, DurationExt as _, Name, NodeId,
     agent::{DataFolder, Program, Stdio},
     job::{JobExit, JobOutput, JobResult, JobSpec},
 };
@@ -228,7 +228,8 @@ impl JobExecution {
             Some(_) => tokio::fs::read(input.join(JobSpec::ARGUMENTS_FILE)).await?,
             None => Vec::new(),
         };
-        let program = JobProgram { program, secrets: spec.secrets.clone(), stdin, arguments };
+        let name = task.spec.session.clone().or_else(|| program_name(&spec.command));
+        let program = JobProgram { name, program, secrets: spec.secrets.clone(), stdin, arguments };
         // Makes the job's marker durable (J3). Jobs with several attempts may run twice anyway, and
         // skip the sync, which would slow down a map with thousands of jobs.
         if task.spec.attempts == 1 {
@@ -325,6 +326,24 @@ impl JobExecution {
         content.provide(id);
         Ok(id)
     }
+}
+
+/// Returns the name of the program that a command runs, such as `ffmpeg`. For a shell with a script,
+/// that is the first program of the script.
+fn program_name(command: &[String]) -> Option<Name> {
+    let name_of =
+        |path: &str| Name::new(&Path::new(path).file_name()?.to_str()?.to_lowercase()).ok();
+    let of_script = match command {
+        [_, option, script, ..]
+            if option == "-c" && name_of(command.first()?)?.as_str().ends_with("sh") =>
+        {
+            let steps =
+                script.split(['&', ';', '\n']).filter_map(|step| step.split_whitespace().next());
+            steps.filter(|word| *word != "cd").find_map(name_of)
+        }
+        _ => None,
+    };
+    of_script.or_else(|| name_of(command.first()?))
 }
 
 /// Returns the environment of a job: the variables of its specification, its identity, and its
@@ -558,6 +577,18 @@ mod tests {
         let error = store.restore(files, &work).unwrap_err();
 
         assert_eq!(duplicate_file_name(&error.into(), &work).as_deref(), Some("pages/index.html"));
+    }
+
+    #[test]
+    fn job_without_a_name_is_measured_under_its_program() {
+        let name_of = |words: &[&str]| {
+            let command: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
+            program_name(&command).unwrap().to_string()
+        };
+
+        assert_eq!(name_of(&["/usr/bin/FFmpeg", "-i", "a.mov"]), "ffmpeg");
+        assert_eq!(name_of(&["gzip", "-c", "notes"]), "gzip");
+        assert_eq!(name_of(&["sh", "-c", "cd /srv && restic backup ."]), "restic");
     }
 
     #[test]

@@ -90,7 +90,7 @@ pub(super) async fn tasks(person: &Person<'_>) {
 
 /// Tests the job commands. No node has the required label, so the job stays queued.
 pub(super) async fn jobs(person: &Person<'_>) {
-    let job = json!({ "command": ["true"], "needs": { "gpu": "yes" } });
+    let job = json!({ "command": ["true"], "needs": { "scanner": "yes" } });
     let job = person.run("job.run", json!({ "jobs": [job] })).await["tasks"][0].clone();
     let job_args = json!({ "job": job });
     person.await_value(("job.get", job_args.clone()), "/state", "queued").await;
@@ -152,7 +152,7 @@ pub(super) async fn workflows(person: &Person<'_>) {
     let sum = person.run("workflow.get", json!({ "name": "sum", "wait_ms": 60_000 })).await;
     assert_eq!(sum["workflow"]["state"], "done", "{sum}");
 
-    let steps = json!({ "wait": { "run": { "command": "true", "needs": { "gpu": "yes" } } } });
+    let steps = json!({ "wait": { "run": { "command": "true", "needs": { "scanner": "yes" } } } });
     let name = || json!({ "name": "stuck" });
     person.run("workflow.start", json!({ "name": "stuck", "steps": steps })).await;
     assert_eq!(person.await_row("workflow.list", "name", "stuck").await["state"], "running");

@@ -98,6 +98,8 @@ pub(super) async fn metrics(person: &Person<'_>) {
     assert!(matches!(refusal, ErrorCode::BadValue { .. }), "{refusal:?}");
     let heat = json!({ "metric": "memory", "span_s": 60 });
     person.await_value(("metrics.heat", heat), "/rows/0/name", "otter").await;
+    let load = json!({ "node": person.id(), "span_s": 3_600 });
+    person.await_value(("metrics.load", load), "/computers/0/series/0/metric", "cpu").await;
     let csv = person.run("metrics.export", json!({ "format": "csv", "span_s": 60 })).await;
     assert!(csv["text"].as_str().unwrap().contains(",memory,"), "{csv}");
 }

@@ -1,4 +1,4 @@
-//! A day of metrics on disk: reading, torn writes, and size.
+//! A month of metrics on disk: reading, torn writes, and size.
 
 use std::{fs, path::Path};
 
@@ -106,36 +106,65 @@ fn another_format_is_not_read() {
 }
 
 #[test]
-fn hours_are_deleted_after_a_day_or_above_the_size_limit() {
+fn hours_older_than_two_days_become_quarters() {
     let folder = tempfile::tempdir().unwrap();
     let history = MetricHistory::new(folder.path().to_owned());
-    for hour in HOUR..HOUR + 30 {
-        history.append(&minute(hour * 60, 20)).unwrap();
+    let cpu = |at: u64, value: f32, seconds: u32| {
+        let points = [(Metric::Cpu, Point::of(value))];
+        let node = SubjectMinute::new(Subject::Node(NodeId([1; 32])), points, None);
+        NodeMinute { at, subjects: vec![node.with_seconds(seconds)] }
+    };
+    history.append(&cpu(HOUR * 60 + 16, 10.0, 60)).unwrap();
+    history.append(&cpu(HOUR * 60 + 17, 90.0, 20)).unwrap();
+    let path = folder.path().join(format!("{HOUR}.hour"));
+    let hour_file = fs::read(&path).unwrap();
+
+    for hour in HOUR + 1..HOUR + 50 {
+        history.append(&minute(hour * 60, 0)).unwrap();
     }
-    let minutes = history.read(0, u64::MAX, |_| true).unwrap();
-    assert_eq!(minutes.first().unwrap().at, (HOUR + 5) * 60);
 
-    let small_history = history.with_max_len(4_000);
-    small_history.append(&minute((HOUR + 30) * 60, 20)).unwrap();
-
-    let remaining_size = size(folder.path());
-    assert!(remaining_size <= 4_000 + 4_000, "{remaining_size}");
+    let first_hour = || history.read(HOUR * 60, (HOUR + 1) * 60, |_| true).unwrap();
+    let [quarter] = &first_hour()[..] else { panic!("{:?}", first_hour()) };
+    let expected = Point { min: 10.0, mean: 30.0, max: 90.0, last: 90.0 };
+    assert_eq!((quarter.at, quarter.subjects[0].seconds), (HOUR * 60 + 15, 80));
+    assert_eq!(quarter.subjects[0].point(Metric::Cpu), Some(expected));
+    // A crash before the deletion leaves the hour in both tiers.
+    fs::write(&path, hour_file).unwrap();
+    assert_eq!(first_hour().len(), 2);
 }
 
-/// Disk usage of a day with 50 nodes and 1,000 agents. Each node stores its own 20 agents, and
-/// every metric changes every minute.
 #[test]
-fn day_of_50_nodes_and_1_000_busy_agents_stays_within_550_mb() {
+fn files_are_deleted_after_a_month_or_above_the_size_limit() {
+    let folder = tempfile::tempdir().unwrap();
+    let history = MetricHistory::new(folder.path().to_owned());
+    let end = HOUR + 40 * 24;
+    for hour in HOUR..end {
+        history.append(&minute(hour * 60, 0)).unwrap();
+    }
+    let oldest = history.read(0, u64::MAX, |_| true).unwrap()[0].at;
+    let days = (end * 60 - oldest) / (24 * 60);
+    assert!((31..=34).contains(&days), "{days}");
+
+    let small_history = history.with_max_len(4_000);
+    small_history.append(&minute(end * 60, 0)).unwrap();
+
+    // The newest file of each tier may exceed the limit.
+    let remaining_size = size(folder.path());
+    assert!(remaining_size <= 30_000, "{remaining_size}");
+}
+
+/// Disk usage of a node with 20 agents, of which every metric changes every minute.
+#[test]
+fn month_of_20_busy_agents_stays_within_80_mb() {
+    /// Records of two days by the minute, and of 32 days by the quarter.
+    const RECORDS: u64 = 49 * 60 + 32 * 96;
     let folder = tempfile::tempdir().unwrap();
     let history = MetricHistory::new(folder.path().to_owned());
 
-    for at in 0..60 * 24 {
-        history.append(&minute(HOUR * 60 + at, 20)).unwrap();
-    }
+    history.append(&minute(HOUR * 60, 20)).unwrap();
 
-    let size_per_node = size(folder.path());
-    println!("a day takes {size_per_node} bytes on each node, {} on 50", size_per_node * 50);
-    assert!(size_per_node * 50 <= 550_000_000, "{size_per_node}");
+    let month = size(folder.path()) * RECORDS;
+    assert!(month <= 80_000_000, "{month}");
 }
 
 fn size(folder: &Path) -> u64 {

@@ -3,7 +3,7 @@
 use covey_core::monitor::{Metric, Sample, SeriesQuery};
 use covey_types::{NodeId, alert::Subject};
 
-use crate::observe::monitor::{MetricQuery, MetricResponse, Monitor, SeriesSubjects};
+use crate::observe::monitor::{MetricQuery, MetricResponse, Monitor, SeriesSubjects, WorkloadKind};
 
 const ME: NodeId = NodeId([1; 32]);
 /// Unix time in seconds, at the start of a minute.
@@ -76,6 +76,43 @@ async fn average_includes_its_change_from_the_previous_minute() {
     let [(subject, values)] = &rows[..] else { panic!("{rows:?}") };
     assert_eq!(*subject, Subject::Node(ME));
     assert_eq!((values[0].value, values[0].change), (30.0, Some(18.0)));
+}
+
+#[tokio::test]
+async fn workloads_are_ranked_by_their_cpu_time_also_after_a_restart() {
+    let folder = tempfile::tempdir().unwrap();
+    let monitor = Monitor::new(ME, folder.path().to_owned());
+    let sample = |subject: Subject, metric: Metric, value: f32| Sample {
+        subject,
+        values: vec![(metric, value)],
+        latency: None,
+    };
+    let film = |cpu: f32| sample(Subject::Agent("film".parse().unwrap()), Metric::AgentCpu, cpu);
+    // An agent works steadily, and a job of the same name for a tenth of the time.
+    for second in 0..=120 {
+        let node = sample(Subject::Node(ME), Metric::Cpu, 50.0);
+        monitor.record(START + second, vec![node, film(5.0)]);
+        monitor
+            .record_jobs(START + second, (second < 12).then(|| film(200.0)).into_iter().collect());
+    }
+    let restarted = Monitor::new(ME, folder.path().to_owned());
+
+    for (monitor, range) in
+        [(monitor, cpu_query(START, 5, 24)), (restarted, cpu_query(START, 60, 2))]
+    {
+        let response = monitor.answer(MetricQuery::Workloads(range)).await.unwrap();
+
+        let MetricResponse::Workloads(ranking) = response else { panic!("{response:?}") };
+        let usages: Vec<_> = ranking.iter().map(|entry| (entry.kind, entry.cpu_percent)).collect();
+        assert_eq!(usages, [(WorkloadKind::Job, Some(20.0)), (WorkloadKind::Agent, Some(5.0))]);
+    }
+}
+
+#[tokio::test]
+async fn minute_in_progress_is_included() {
+    let (monitor, _folder) = monitor_with_samples(70);
+
+    assert_eq!(count_points(&monitor, SeriesSubjects::Node, cpu_query(START, 60, 3)).await, 2);
 }
 
 fn monitor_with_samples(seconds: u64) -> (Monitor, tempfile::TempDir) {

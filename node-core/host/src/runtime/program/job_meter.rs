@@ -1,0 +1,105 @@
+//! CPU time and memory of jobs, summed by name.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use covey_types::Name;
+use parking_lot::Mutex;
+
+use crate::{job::JobMeasure, runtime::memory};
+
+/// Measures the process groups of jobs.
+#[derive(Debug, Default)]
+pub(crate) struct JobMeter(Mutex<JobUsage>);
+
+#[derive(Debug, Default)]
+struct JobUsage {
+    /// Running jobs by process group, each with its name and the CPU time that is already counted.
+    running: BTreeMap<i32, (Name, Duration)>,
+    /// Usage since the previous measurement.
+    pending: BTreeMap<Name, JobMeasure>,
+}
+
+/// Job that is measured until this value is dropped.
+#[derive(Debug)]
+pub(crate) struct MeteredJob<'a> {
+    meter: &'a JobMeter,
+    group: i32,
+}
+
+impl JobMeter {
+    /// Starts measuring the process group `group`.
+    pub(crate) fn watch(&self, group: i32, name: Name) -> MeteredJob<'_> {
+        self.0.lock().running.insert(group, (name, Duration::ZERO));
+        MeteredJob { meter: self, group }
+    }
+
+    /// Returns the usage since the previous call. Blocks to read the process table while jobs run.
+    pub(crate) fn measure(&self) -> BTreeMap<Name, JobMeasure> {
+        let groups: BTreeSet<i32> = self.0.lock().running.keys().copied().collect();
+        let usages = if groups.is_empty() { None } else { memory::group_usage(&groups).ok() };
+        let mut jobs = self.0.lock();
+        for (group, usage) in usages.into_iter().flatten() {
+            jobs.count(group, usage.cpu, Some(usage.kib));
+        }
+        std::mem::take(&mut jobs.pending)
+    }
+}
+
+impl JobUsage {
+    /// Adds the part of a group's `total_cpu` that is not counted yet, and the group's memory.
+    fn count(&mut self, group: i32, total_cpu: Option<Duration>, kib: Option<u64>) {
+        let Some((name, counted)) = self.running.get_mut(&group) else { return };
+        let measure = self.pending.entry(name.clone()).or_default();
+        if let Some(total) = total_cpu {
+            *measure.cpu.get_or_insert_default() += total.saturating_sub(*counted);
+            *counted = total.max(*counted);
+        }
+        if let Some(kib) = kib {
+            *measure.memory_kib.get_or_insert_default() += kib;
+        }
+    }
+}
+
+impl Drop for MeteredJob<'_> {
+    /// Counts the final CPU time, which the ended process keeps until it is waited for. Jobs that
+    /// are shorter than the interval of measurements would otherwise be missed.
+    fn drop(&mut self) {
+        let total_cpu = cpu_of_process(self.group);
+        let mut jobs = self.meter.0.lock();
+        jobs.count(self.group, total_cpu, None);
+        jobs.running.remove(&self.group);
+    }
+}
+
+#[cfg(target_os = "linux")]
+fn cpu_of_process(process: i32) -> Option<Duration> {
+    let stat = std::fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
+    crate::sampler::proc::cpu_in_stat(&stat)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn cpu_of_process(_: i32) -> Option<Duration> {
+    None
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn jobs_of_one_name_add_up_and_cpu_time_counts_once() {
+        let name: Name = "film".parse().unwrap();
+        let mut jobs = JobUsage::default();
+        jobs.running.extend([1, 2].map(|group| (group, (name.clone(), Duration::ZERO))));
+        let seconds = |count: u64| Some(Duration::from_secs(count));
+
+        jobs.count(1, seconds(2), Some(100));
+        jobs.count(2, seconds(1), Some(50));
+        jobs.count(1, seconds(3), None);
+
+        assert_eq!(jobs.pending[&name], JobMeasure { cpu: seconds(4), memory_kib: Some(150) });
+    }
+}
