@@ -13,7 +13,7 @@ const HOUR_MS = 3_600_000;
 test("arrow keys announce the cells of the heat map, including gaps", async () => {
   await replay("trouble", {}, async ({ page, go }) => {
     await go("#/load?tab=charts");
-    const map = page.getByRole("button", { name: /^CPU of 6 nodes/ });
+    const map = page.getByRole("button", { name: /^CPU of 6 computers/ });
     await map.focus();
     await page.keyboard.press("ArrowLeft");
     const description = page.locator("figcaption .description");
@@ -67,21 +67,21 @@ test("map and links show the computers as another one reaches them", async () =>
   });
 });
 
-test("table of the heat map counts missing samples, and is exported", async () => {
+test("table of the load names an unreachable computer, and is exported", async () => {
   await replay("trouble", {}, async ({ page, go }) => {
     await go("#/load?tab=charts");
     await page.getByRole("heading", { name: "Load" }).waitFor();
     await page.keyboard.press("Shift+T");
     const row = page.getByRole("row").filter({ hasText: "calm-lynx" });
-    await row.getByText("no response").waitFor();
-    await row.getByText("180 of 180").waitFor();
+    await row.getByText("Cannot be reached").waitFor();
+    assert.doesNotMatch(await row.innerText(), /\d/);
 
     const download = page.waitForEvent("download");
     await page.keyboard.press("Control+k");
-    await page.keyboard.type("export cpu by node");
+    await page.keyboard.type("export load by computer");
     await page.keyboard.press("Enter");
     const fileText = await readFile(await (await download).path(), "utf8");
-    assert.match(fileText, /^Computer,Last,Min,Mean,Max,Missing\r\n/);
+    assert.match(fileText, /^Computer,Busy with,CPU,/);
   });
 });
 
@@ -109,6 +109,7 @@ test("alert is acknowledged and silenced, and no longer counts", async () => {
         name: new RegExp(`Load.*\\b${count} alert`, "s"),
       });
     await go("#/load");
+    await page.getByRole("link", { name: "View 2 active alerts" }).click();
     const list = page.getByRole("list", { name: "Active alerts" });
     const alertItem = list.getByRole("listitem").filter({ hasText: "Offline" });
     await findNavigationLink(2).waitFor();
@@ -140,7 +141,10 @@ test("status bar counts the problems without notices, and leads to their list", 
         .getByRole("contentinfo")
         .getByRole("link", { name: `${count} problems` });
     const addAlert = (severity) => {
-      const action = { command: "open", arguments: { place: "#/load" } };
+      const action = {
+        command: "open",
+        arguments: { place: "#/load?tab=alerts" },
+      };
       const alert = {
         ...problems[0],
         kind: "threshold",
@@ -179,7 +183,7 @@ test("status bar counts the problems without notices, and leads to their list", 
 test("without an alert, the page lists the rules", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
     node.setRows("alerts", []);
-    await go("#/load");
+    await go("#/load?tab=alerts");
     await page.getByText("No active alerts").waitFor();
     await page
       .getByText("Raised at 85 % for 30 s, resolved below 76.5 % for 30 s.")
@@ -190,44 +194,61 @@ test("without an alert, the page lists the rules", async () => {
   });
 });
 
-test("busiest agents are sorted by the chosen column", async () => {
+test("charts share a cursor, and dragging zooms to the dragged time", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
-    node.replyTo("metrics.now").forEach(({ values }, index) => {
-      for (const value of values) value.change = ((index * 5) % 7) - 3;
-    });
-    await go("#/load?tab=charts");
-    const list = page.getByRole("region", { name: "Busiest agents" });
-    await list.getByText("1 min", { exact: true }).click();
-    await list.getByText("Change", { exact: true }).click();
-    await list.getByRole("button", { name: "Mailbox" }).click();
-    await list.getByRole("cell", { name: /^[+−]/ }).first().waitFor();
-    const column = list.locator("tbody td:nth-child(5)");
-    const changes = (await column.allTextContents()).map((text) =>
-      Number(text.replace("−", "-")),
-    );
-    assert.deepEqual(
-      changes,
-      changes.toSorted((a, b) => b - a),
-    );
+    const view = node.replyTo("metrics.load");
+    await go("#/load");
+    const charts = page.getByRole("figure");
+    const plot = charts.first().locator(".u-over");
+    await plot.waitFor();
+    const { x, y, width } = await plot.boundingBox();
+
+    await page.mouse.move(x + width / 4, y + 20);
+    await charts
+      .last()
+      .getByText(/\d\d:\d\d/)
+      .waitFor();
+    await page.mouse.down();
+    await page.mouse.move(x + width / 2, y + 20, { steps: 4 });
+    await page.mouse.up();
+
+    await page.getByRole("button", { name: "Reset zoom" }).waitFor();
+    await page.locator('main [aria-busy="false"]').waitFor();
+    const { span_s, until } = node.requestsOf("metrics.load").at(-1);
+    const seconds = view.steps * view.step_s;
+    assert.ok(Math.abs(span_s - seconds / 4) < 15, `${span_s} s`);
+    assert.ok(Math.abs(until - view.from - seconds * 500) < 15_000);
   });
 });
 
-test("charts of an agent omit metrics that have no samples", async () => {
-  await replay("three", {}, async ({ page, go }) => {
-    await go("#/load?tab=charts&agent=echo-0");
-    await page.getByText(/No data in this time range: CPU, Memory/).waitFor();
-    await page.getByRole("img", { name: /^Mailbox: last/ }).waitFor();
+test("last night is requested from 22:00, and what is not measured has no chart", async () => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    const [computer] = node.replyTo("metrics.load").computers;
+    computer.series = computer.series.filter(({ metric }) => metric === "cpu");
+    await go("#/load");
+    const column = page.getByRole("region", { name: computer.name });
+    await column.getByRole("img", { name: /^CPU: last/ }).waitFor();
+    assert.equal(await column.getByRole("figure").count(), 1);
+
+    await page.getByText("Last night", { exact: true }).click();
+
+    await page.locator('main [aria-busy="false"]').waitFor();
+    const { span_s, until = Date.now() } = node
+      .requestsOf("metrics.load")
+      .at(-1);
+    assert.equal(new Date(until - span_s * 1_000 + 1_800_000).getHours(), 22);
   });
 });
 
 test("chosen trace shows its steps, with their computers and errors", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
-    const [{ name }] = node.replyTo("trace.list").traces;
+    const [{ name, agent }] = node.replyTo("trace.list").traces;
     const failedSpan = node
       .replyTo("trace.get")
       .spans.findLast(({ error }) => error);
     await go("#/load?tab=traces");
     await page.getByRole("button", { name }).first().click();
+    await page.getByRole("heading", { name: `${agent}: ${name}` }).waitFor();
     const step = page.getByRole("row", { name: failedSpan.error }).last();
     await step.getByText(node.row("nodes", failedSpan.node).name).waitFor();
     await step.getByText(failedSpan.name).waitFor();

@@ -121,3 +121,35 @@ step("each task was done with its own number", async ([, { page }]) => {
   assert.ok(answers.every(({ agent }) => WORKERS.includes(agent)));
   three.assertNoFaults();
 });
+
+step(
+  "the page Load tells which computer was busy, and with what",
+  async ([{ page }]) => {
+    const nodes = three.nodes();
+    const attic = nodes.find(({ name }) => name === "attic");
+    const burn = "import time\nwhile time.process_time() < 2: pass";
+    await nodes[0].call("job.run", {
+      jobs: [{ command: ["python3", "-c", burn], node: attic.id }],
+    });
+    const busyWith = (name) =>
+      page.getByRole("table", { name: `What kept ${name} busy` });
+    const job = { name: /^python3 job/ };
+
+    await go(page, "#/load");
+    await busyWith("attic").getByRole("row", job).waitFor();
+    // A day is read by the minute, as last night is.
+    await page.getByText("24 hours", { exact: true }).click();
+    await page.locator('main [aria-busy="false"]').waitFor();
+
+    await busyWith("attic").getByRole("row", job).waitFor();
+    await busyWith("studio")
+      .getByRole("link", { name: /^worker/ })
+      .first()
+      .waitFor();
+    assert.equal(await busyWith("studio").getByRole("row", job).count(), 0);
+    assert.equal(await page.getByText("Busiest", { exact: true }).count(), 1);
+    await takeScreenshot(page, "load");
+    assert.deepEqual(await findSeriousFaults(page), []);
+    three.assertNoFaults();
+  },
+);

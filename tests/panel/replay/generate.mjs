@@ -54,7 +54,9 @@ export function growNodes(node, count) {
   const newNodes = nodes.slice(recordedNodes.length);
   const { members } = node.replyTo("coordination.get").group;
   const { rows: heatRows } = node.replyTo("metrics.heat");
+  const { computers } = node.replyTo("metrics.load");
   for (const { id, name } of newNodes) {
+    computers.push({ ...structuredClone(computers[0]), node: id, name });
     members.push({ node: id, role: "learner", reachable: true, lag: 0 });
     heatRows.push({ ...heatRows[0], node: id, name });
   }
@@ -71,13 +73,26 @@ export function growNodes(node, count) {
   }
 }
 
-/** Fills the heat map with a quarter of an hour of load. A recording has only some seconds. */
+/** Fills the trends and charts with a quarter of an hour of load. A recording has only some seconds. */
 export function generateHeat(node) {
   node.replyTo("metrics.heat").rows.forEach((row, index) => {
     if (!row.answered) return;
     row.values = row.values.map((_, step) =>
       Math.round(45 + 40 * Math.sin(index + step / 20)),
     );
+  });
+  node.replyTo("metrics.load").computers.forEach(({ series }, index) => {
+    for (const line of series) {
+      const level =
+        line.metric === "cpu"
+          ? 45
+          : line.mean.findLast((value) => value !== null);
+      const swing = line.metric === "cpu" ? 0.9 : 0.05;
+      line.mean = line.mean.map(
+        (_, step) => level * (1 + swing * Math.sin(index + step / 20)),
+      );
+      line.min = line.max = line.mean;
+    }
   });
 }
 

@@ -49,6 +49,7 @@ const READS = [
   ...["rebalance.preview", "schedule.list", "session.list", "session.records"],
   ...["setting.history", "setting.list", "task.list", "trace.list"],
   "workflow.list",
+  "metrics.load",
 ];
 const AGENTS = [
   ...["echo-0", "counter-1", "planner-3", "echo-4", "planner-7"],
@@ -209,6 +210,7 @@ async function prepareTrouble({ nodes: [node, , third] }) {
     topics: TOPICS,
     reads: [
       ...["coordination.get", "doctor.run", "node.links", "schedule.list"],
+      "metrics.load",
       HEAT,
       ...["planner-3", "renderer"].map((name) => ["agent.explain", { name }]),
     ],

@@ -48,6 +48,11 @@ class Three {
     }
   }
 
+  /** Returns the nodes, for what a test does without a window. */
+  nodes() {
+    return this.#cluster.nodes;
+  }
+
   /** Saves a screenshot of each window, and returns the end of each node's log. */
   async reportFailure(story) {
     mkdirSync(OUT, { recursive: true });

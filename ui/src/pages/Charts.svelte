@@ -1,223 +1,134 @@
-<!-- @component Load of nodes and agents over time. A part of the page Load. -->
+<!-- @component Computers side by side over time, and what kept each busy. A part of the page Load. -->
 <script lang="ts">
   import Help from "$design/Help.svelte";
   import Section from "$design/Section.svelte";
   import Segments from "$design/Segments.svelte";
-  import Busiest from "$features/load/Busiest.svelte";
-  import Chart from "$features/load/Chart.svelte";
-  import { byLoad } from "$features/load/heat";
+  import ComputerColumn from "$features/load/ComputerColumn.svelte";
   import HeatMap from "$features/load/HeatMap.svelte";
-  import HeatTable from "$features/load/HeatTable.svelte";
-  import { subjectName } from "$lib/format/alert";
-  import { HEAT_METRICS, METRICS, metricDisplay } from "$lib/format/metric";
+  import LoadTable from "$features/load/LoadTable.svelte";
+  import PeriodPicker from "$features/load/PeriodPicker.svelte";
+  import { byLoad, heatOf } from "$features/load/summary";
   import { appearance } from "$lib/state/appearance.svelte";
-  import { cluster } from "$lib/state/cluster.svelte";
-  import {
-    load,
-    type Span,
-    SPANS,
-    type Subject,
-    type Average,
-    AVERAGES,
-  } from "$lib/state/load.svelte";
+  import { LoadHistory } from "$lib/state/load.svelte";
+  import { type Interval, limited, type Period, periodOf, queryOf } from "$lib/state/period";
   import { route, setQuery } from "$lib/state/route.svelte";
 
   import Moment from "./Moment.svelte";
 
-  const SPAN_LABELS = { "15m": "15 min", "1h": "1 h", "24h": "24 h" } as const;
-  const AVERAGE_LABELS = { now: "Now", "10s": "10 s", "1m": "1 min", "5m": "5 min" } as const;
+  /** Number of computers that fit one row of a wide window. More get a heat map as an overview. */
+  const ROW_LENGTH = 4;
+  const MAX_COLUMNS = 2 * ROW_LENGTH;
+  const VIEWS = [
+    { value: "chart", label: "Charts" },
+    { value: "table", label: "Table" },
+  ] as const;
+
+  const history = new LoadHistory();
 
   const query = $derived(route().query);
-  const metric = $derived(HEAT_METRICS.find((metric) => metric === query["metric"]) ?? "cpu");
-  const span = $derived<Span>(
-    Object.keys(SPANS).find((span): span is Span => span === query["span"]) ?? "15m",
-  );
-  const average = $derived<Average>(
-    Object.keys(AVERAGES).find((average): average is Average => average === query["over"]) ?? "now",
-  );
-  const sortsByLoad = $derived(query["order"] === "load");
-  const heat = $derived(
-    load.heat && sortsByLoad ? { ...load.heat, rows: byLoad(load.heat.rows) } : load.heat,
-  );
+  /** Each parameter is derived alone, so that other changes of the address load nothing. */
+  const range = $derived(query["range"] ?? "");
+  const from = $derived(query["from"] ?? "");
+  const to = $derived(query["to"] ?? "");
+  const period = $derived(periodOf({ range, from, to }));
   const showsTable = $derived(query["view"] === "table");
-  const ownId = $derived(cluster.nodes.find((node) => node.this)?.id ?? null);
-  const node = $derived(query["node"] ?? (query["agent"] === undefined ? ownId : null));
-  const agent = $derived(query["agent"] ?? null);
-  const subject = $derived.by((): Subject | null => {
-    if (agent !== null) return { agent };
-    return node === null ? null : { node };
+  const chosen = $derived(query["node"] ?? null);
+  /** Time that the user selected in a chart; null for the present. */
+  const moment = $derived(Number(query["at"] ?? 0) || null);
+
+  const view = $derived(history.view);
+  const computers = $derived(view?.computers ?? []);
+  const ranked = $derived(byLoad(computers.filter(({ series }) => series.length > 0)));
+  const columns = $derived.by(() => {
+    const isChosen = ({ node }: { node: string }) => node === chosen;
+    const preferred = [...ranked.filter(isChosen), ...ranked.filter((other) => !isChosen(other))];
+    const shown = preferred.slice(0, MAX_COLUMNS);
+    return computers.filter((computer) => shown.includes(computer));
   });
-  /** Time that the user selected in the heat map; null for the present. */
-  const selectedTime = $derived(Number(query["at"] ?? 0) || null);
-  const nodeName = (id: string) => cluster.nodeName(id);
-  /** Subject of the loaded charts, which lags behind a new selection. */
-  const chartSubject = $derived(load.series?.subject ?? subject);
-  const title = $derived.by(() => {
-    if (chartSubject === null) return "";
-    return subjectName(chartSubject, nodeName);
-  });
-  /** Only series with samples get a chart. */
-  const charts = $derived(
-    (load.series?.series ?? []).filter(({ mean }) => mean.some((value) => value !== null)),
-  );
-  const emptyMetricLabels = $derived(
-    (load.series?.series ?? [])
-      .filter(({ mean }) => mean.every((value) => value === null))
-      .map((series) => metricDisplay(series.metric).label),
+  const absences = $derived(
+    [
+      { answered: false, text: "Not reachable now, so no history can be shown" },
+      { answered: true, text: "Nothing measured in this time range" },
+    ].flatMap(({ answered, text }) => {
+      const absent = computers.filter(
+        (other) => other.answered === answered && other.series.length === 0,
+      );
+      return absent.length === 0 ? [] : [`${text}: ${absent.map(({ name }) => name).join(", ")}.`];
+    }),
   );
 
-  $effect(() => load.start(() => ({ metric, span, subject, average })));
+  $effect(() => history.follow(period, null));
 
-  const chooseNode = (id: string, selectedTime: number | null) => {
-    setQuery({ node: id, agent: null, at: selectedTime === null ? null : String(selectedTime) });
-  };
-  const chooseAgent = (name: string) => {
-    setQuery({ agent: name, node: null });
-  };
+  const choosePeriod = (next: Period) => setQuery({ ...queryOf(next), at: null });
+  const onzoom = (interval: Interval) =>
+    choosePeriod({ ...period, zoom: limited(interval, Date.now()) });
+  const onpick = (time: number) => setQuery({ at: String(time) });
 </script>
 
 <div class="tools">
-  <label>
-    <span class="unseen">Metric</span>
-    <select
-      value={metric}
-      onchange={(event) => {
-        setQuery({ metric: event.currentTarget.value });
-      }}
-    >
-      {#each HEAT_METRICS as choice (choice)}
-        <option value={choice}>{METRICS[choice].label}</option>
-      {/each}
-    </select>
-  </label>
-  <Segments
-    label="Time range"
-    options={Object.entries(SPAN_LABELS).map(([value, label]) => ({
-      value: value as Span,
-      label,
-    }))}
-    value={span}
-    onchange={(value) => {
-      setQuery({ span: value });
-    }}
-  />
-  <Segments
-    label="Order"
-    options={[
-      { value: "name", label: "By name" },
-      { value: "load", label: "Highest first" },
-    ]}
-    value={sortsByLoad ? "load" : "name"}
-    onchange={(value) => {
-      setQuery({ order: value === "load" ? value : null });
-    }}
-  />
-  <Segments
-    label="View"
-    options={[
-      { value: "chart", label: "Chart" },
-      { value: "table", label: "Table" },
-    ]}
-    value={showsTable ? "table" : "chart"}
-    onchange={(value) => {
-      setQuery({ view: value === "table" ? value : null });
-    }}
-  />
+  <PeriodPicker {period} {view} onchange={choosePeriod} />
+  <div class="view">
+    <Help about="the charts">
+      <p>Drag across a chart to zoom in. Click a chart to see what happened at that time.</p>
+      <p>
+        A line is the average, and the pale area above it the highest value. A gap has no data: the
+        computer was off or asleep.
+      </p>
+      <p>“Everything else” includes programs that Covey did not start.</p>
+    </Help>
+    <Segments
+      label="View"
+      options={VIEWS}
+      value={showsTable ? "table" : "chart"}
+      onchange={(value) => setQuery({ view: value === "table" ? value : null })}
+    />
+  </div>
 </div>
 
-{#if heat && load.fault !== null}<p role="alert">{load.fault}</p>{/if}
-<Section title="{metricDisplay(heat?.metric ?? metric).label} by node" card>
-  {#snippet tools()}
-    <Help about="the heat map">
-      <p>
-        A row is a node, and time goes to the right. The stronger the colour, the higher the value.
-      </p>
-      <p>Hatched parts have no data: the node was off, or did not answer.</p>
-    </Help>
-  {/snippet}
-  {#if heat}
-    <div class="room">
-      {#if showsTable}
-        <HeatTable {heat} chosen={node} onchoose={chooseNode} />
-      {:else}
+{#if history.fault !== null}<p role="alert">{history.fault}</p>{/if}
+{#if view === undefined}
+  {#if history.fault === null}<p class="quiet" role="status">Loading…</p>{/if}
+{:else if showsTable}
+  <Section title="Averages" card><LoadTable {computers} /></Section>
+{:else}
+  {#if computers.length > ROW_LENGTH}
+    <Section title="CPU of all computers" card>
+      <div class="room">
         <HeatMap
-          {heat}
+          heat={heatOf(view)}
           theme={JSON.stringify(appearance())}
-          chosen={node}
-          moment={selectedTime}
-          onchoose={chooseNode}
+          {chosen}
+          {moment}
+          onchoose={(node, at) => setQuery({ node, at: at === null ? null : String(at) })}
         />
-      {/if}
-    </div>
-    {#if heat.rows.length === 1}
-      <p class="quiet">Add a second node to compare.</p>
-    {/if}
-  {:else}
-    <p class="quiet" role="status">{load.fault ?? "Loading…"}</p>
-  {/if}
-</Section>
-
-{#if selectedTime !== null && heat}
-  <Moment at={selectedTime} stepMs={heat.step_s * 1_000} onclose={() => setQuery({ at: null })} />
-{/if}
-
-{#if subject}
-  <Section {title} card>
-    {#if load.series}
-      <div class="charts">
-        {#each charts as series (metricDisplay(series.metric).label)}
-          <Chart
-            {series}
-            from={load.series.from}
-            stepS={load.series.step_s}
-            moment={selectedTime}
-          />
-        {/each}
       </div>
-      {#if emptyMetricLabels.length > 0}
-        <p class="quiet">No data in this time range: {emptyMetricLabels.join(", ")}.</p>
-      {/if}
-    {:else}
-      <p class="quiet" role="status">{load.fault === null ? "Loading…" : "No data."}</p>
-    {/if}
-  </Section>
-{/if}
-
-<Section title="Busiest agents" card>
-  {#snippet tools()}
-    <Segments
-      label="Average over"
-      options={Object.entries(AVERAGE_LABELS).map(([value, label]) => ({
-        value: value as Average,
-        label,
-      }))}
-      value={average}
-      onchange={(value) => {
-        setQuery({ over: value === "now" ? null : value });
-      }}
-    />
-  {/snippet}
-  {#if load.now}
-    <Busiest rows={load.now} {nodeName} chosen={agent} onchoose={chooseAgent} />
-  {:else}
-    <p class="quiet" role="status">Loading…</p>
+    </Section>
   {/if}
-</Section>
+  {#if moment !== null}
+    <Moment at={moment} stepMs={view.step_s * 1_000} onclose={() => setQuery({ at: null })} />
+  {/if}
+  {#each absences as absence (absence)}<p class="quiet">{absence}</p>{/each}
+  {#if ranked.length > columns.length}
+    <p class="quiet">
+      Charts of the busiest {columns.length} of {ranked.length} computers. Choose a name above to see
+      another.
+    </p>
+  {/if}
+  <div class="columns" aria-busy={history.isLoading}>
+    {#each columns as computer (computer.node)}
+      {@const isBusiest = ranked.length > 1 && computer === ranked[0]}
+      <ComputerColumn {computer} {view} {isBusiest} {moment} {onzoom} {onpick} />
+    {/each}
+  </div>
+{/if}
 
 <style>
-  select {
-    min-height: var(--size-control);
-    padding: 0 var(--space-2);
-    border: var(--border-thin) solid var(--color-line-control);
-    border-radius: var(--radius-control);
-    background: var(--color-sunken);
-    color: var(--color-text);
-  }
-
-  .tools {
+  .tools,
+  .view {
     display: flex;
     flex-wrap: wrap;
     align-items: center;
+    justify-content: space-between;
     gap: var(--space-2);
   }
 
@@ -227,14 +138,13 @@
     overflow: hidden auto;
   }
 
-  .charts {
+  .columns {
     display: grid;
-    grid-template-columns: repeat(auto-fill, minmax(min(100%, var(--size-chart)), 1fr));
-    gap: var(--space-4) var(--space-6);
+    grid-template-columns: repeat(auto-fit, minmax(min(100%, var(--size-column)), 1fr));
+    gap: var(--space-3);
   }
 
-  p {
-    margin-top: var(--space-2);
-    font-size: var(--text-small);
+  .columns[aria-busy="true"] :global(canvas) {
+    opacity: 0.4;
   }
 </style>

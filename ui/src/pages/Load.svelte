@@ -1,4 +1,4 @@
-<!-- @component Load: alerts first, then charts, traces, tasks and their strategy, each on its own tab. -->
+<!-- @component Load: the computers side by side, alerts, traces, tasks and their strategy, each on its own tab. -->
 <script lang="ts">
   import Section from "$design/Section.svelte";
   import Segments from "$design/Segments.svelte";
@@ -6,25 +6,26 @@
   import OwnRules from "$features/alerts/OwnRules.svelte";
   import Sentence from "$features/events/Sentence.svelte";
   import Trace from "$features/traces/Trace.svelte";
+  import { pluralize } from "$lib/format/number";
   import { operatorReason } from "$lib/state/actions";
   import { alerts } from "$lib/state/alerts.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
-  import { route, setQuery } from "$lib/state/route.svelte";
+  import { pageHref, route, setQuery } from "$lib/state/route.svelte";
 
   import Charts from "./Charts.svelte";
   import Strategies from "./Strategies.svelte";
   import Tasks from "./Tasks.svelte";
 
   const TABS = [
+    { value: "charts", label: "Computers" },
     { value: "alerts", label: "Alerts" },
-    { value: "charts", label: "Charts" },
     { value: "traces", label: "Traces" },
     { value: "tasks", label: "Tasks" },
     { value: "strategy", label: "Strategy" },
   ] as const;
 
-  const tab = $derived(TABS.find(({ value }) => value === route().query["tab"])?.value ?? "alerts");
+  const tab = $derived(TABS.find(({ value }) => value === route().query["tab"])?.value ?? "charts");
 
   /**
    * Names that an alert rule can refer to. A rule cannot contain a name with a space, so such a
@@ -45,6 +46,13 @@
   </header>
 
   {#if tab === "charts"}
+    {#if alerts.raised.length > 0}
+      <p>
+        <a href={pageHref("load", { tab: "alerts" })}
+          >View {pluralize(alerts.raised.length, "active alert")}</a
+        >
+      </p>
+    {/if}
     <Charts />
   {:else if tab === "traces"}
     <Trace />

@@ -23,6 +23,7 @@ const UNITS = {
   per_second: "per second",
   count: "",
   milliseconds: "ms",
+  celsius: "°C",
 } as const satisfies Record<MetricUnit, string>;
 const MIB = 1_048_576;
 const AGENT_PREFIX = "agent_";

@@ -1,15 +1,25 @@
 <!--
   @component
-  Time series with the mean as a line, and minimum and maximum as a band. Missing samples leave a
-  gap.
+  Time chart: the mean as a line, and the maximum as a pale area. Missing samples leave a gap. All
+  charts of a page share one cursor.
 -->
 <script lang="ts">
+  import "uplot/dist/uPlot.min.css";
+
+  import { untrack } from "svelte";
+  import { MediaQuery } from "svelte/reactivity";
+  import uPlot from "uplot";
+
   import type { SeriesView } from "$lib/ipc/bindings";
   import { scaleMax, formatMetric, metricDisplay } from "$lib/format/metric";
   import { formatTime } from "$lib/format/time";
+  import { appearance } from "$lib/state/appearance.svelte";
+  import type { Interval } from "$lib/state/period";
 
-  import { band, line } from "./chart";
+  import { optionsOf, sizeOf } from "./chart";
+  import { cursor } from "./cursor.svelte";
   import { stepAt } from "./heat";
+  import { type ChartDetails, summarise } from "./summary";
 
   type Props = {
     series: SeriesView;
@@ -17,70 +27,118 @@
     stepS: number;
     /** Selected time; null: now. */
     moment?: number | null;
+    details?: ChartDetails;
+    /** Receives the time span that the user dragged over. */
+    onzoom?: (interval: Interval) => void;
+    /** Receives the time that the user clicked. */
+    onpick?: ((time: number) => void) | undefined;
   };
-  const { series, from, stepS, moment = null }: Props = $props();
+  const { series, from, stepS, moment = null, details, onzoom, onpick }: Props = $props();
 
-  const HEIGHT = 88;
+  const schemes = [
+    "prefers-color-scheme: dark",
+    "prefers-contrast: more",
+    "forced-colors: active",
+  ].map((query) => new MediaQuery(query));
+  let area = $state<HTMLElement>();
+  let probe = $state<HTMLElement>();
   let width = $state(0);
-  let pointerStep = $state<number | null>(null);
+  let plot = $state.raw<uPlot>();
+  let marker = $state.raw<HTMLElement>();
 
-  const metric = $derived(metricDisplay(series.metric));
+  const unit = $derived(metricDisplay(series.metric).unit);
+  const label = $derived(details?.label ?? metricDisplay(series.metric).label);
+  const second = $derived(details?.second);
   const steps = $derived(series.mean.length);
-  const top = $derived(scaleMax(metric.unit, series.max));
-  const scale = $derived({ width, height: HEIGHT, top, steps });
-  const hovered = $derived(pointerStep ?? stepAt({ from, step_s: stepS, steps }, moment));
-  const last = $derived(series.mean.findLast((value) => value !== null));
-  const shownValue = $derived(hovered === null ? last : series.mean[hovered]);
   const timeOfStep = (step: number) => from + step * stepS * 1_000;
-  const empty = $derived(series.mean.every((value) => value === null));
+  const bounds = $derived({
+    from,
+    to: timeOfStep(steps),
+    top: details?.top ?? scaleMax(unit, series.max),
+  });
+  const columns = $derived<uPlot.AlignedData>([
+    series.mean.map((_, step) => timeOfStep(step + 0.5)),
+    series.max,
+    series.mean,
+    second?.series.mean ?? series.mean.map(() => null),
+  ]);
+  const marked = $derived(stepAt({ from, step_s: stepS, steps }, cursor.time ?? moment));
+  const lines = $derived([{ label, series }, ...(second ? [second] : [])]);
+  const hasWidth = $derived(width > 0);
+  const canZoom = $derived(onzoom !== undefined);
 
-  function onpointermove(event: PointerEvent) {
-    const { left } = (event.currentTarget as Element).getBoundingClientRect();
-    const step = Math.floor(((event.clientX - left) / Math.max(1, width)) * steps);
-    pointerStep = Math.min(steps - 1, Math.max(0, step));
+  function describe({ label, series }: { label: string; series: SeriesView }): string {
+    const summary = summarise(series);
+    if (summary === null) return `${label}: no data`;
+    const [last, mean, peak] = [summary.last, summary.mean, summary.peak].map((value) =>
+      formatMetric(unit, value),
+    );
+    const time = formatTime(timeOfStep(summary.peakStep), Date.now());
+    return `${label}: last ${last ?? ""}, average ${mean ?? ""}, highest ${peak ?? ""} at ${time}`;
   }
+
+  $effect(() => {
+    void [appearance(), schemes.map((scheme) => scheme.current)];
+    if (!area || !probe || !hasWidth) return;
+    const onselect = canZoom ? (from: number, to: number) => onzoom?.({ from, to }) : null;
+    const look = { probe, unit, onselect, bounds: () => untrack(() => bounds) };
+    const parent = area;
+    const created = untrack(() => new uPlot(optionsOf({ ...look, width }), columns, parent));
+    const timeAt = ({ clientX }: MouseEvent) =>
+      created.posToVal(clientX - created.over.getBoundingClientRect().left, "x");
+    const leave = () => (cursor.time = null);
+    created.over.addEventListener("pointermove", (event) => (cursor.time = timeAt(event)));
+    created.over.addEventListener("pointerleave", leave);
+    created.over.addEventListener("click", (event) => onpick?.(Math.round(timeAt(event))));
+    const line = Object.assign(document.createElement("div"), { className: "marker" });
+    created.over.append(line);
+    plot = created;
+    marker = line;
+    return () => {
+      if (created.over.matches(":hover")) leave();
+      created.destroy();
+    };
+  });
+  $effect(() => {
+    void bounds;
+    plot?.setData(columns);
+  });
+  $effect(() => plot?.setSize(sizeOf(width)));
+  $effect(() => {
+    if (!marker) return;
+    marker.hidden = marked === null;
+    marker.style.left = `${(((marked ?? 0) + 0.5) / steps) * 100}%`;
+  });
 </script>
 
 <figure>
   <figcaption>
-    <span>{metric.label}</span>
-    <span class="number"
-      >{formatMetric(metric.unit, shownValue)}{#if hovered !== null}
-        <span class="quiet">
-          at {formatTime(timeOfStep(hovered), timeOfStep(steps))}</span
-        >{/if}</span
-    >
+    {#each lines as line, index (index)}
+      <span class="line">
+        {#if second}<i class={{ second: index > 0 }}></i>{/if}
+        {line.label}
+        <strong class="number">
+          {formatMetric(
+            unit,
+            marked === null ? summarise(line.series)?.mean : line.series.mean[marked],
+          )}
+        </strong>
+      </span>
+    {/each}
+    <span class="when number quiet">
+      {marked === null ? "average" : formatTime(timeOfStep(marked), Date.now())}
+    </span>
   </figcaption>
   <div class="plot">
-    <div class="scale number quiet" aria-hidden="true">
-      <span>{formatMetric(metric.unit, top)}</span>
-      <span>{formatMetric(metric.unit, 0)}</span>
-    </div>
-    <div class="area" bind:clientWidth={width}>
-      <svg
-        {width}
-        height={HEIGHT}
-        role="img"
-        aria-label="{metric.label}: last {formatMetric(metric.unit, last)}"
-        {onpointermove}
-        onpointerleave={() => (pointerStep = null)}
-      >
-        <line class="grid" x1="0" x2={width} y1="0.5" y2="0.5" />
-        <line class="grid" x1="0" x2={width} y1={HEIGHT / 2} y2={HEIGHT / 2} />
-        <line class="grid" x1="0" x2={width} y1={HEIGHT - 0.5} y2={HEIGHT - 0.5} />
-        <path class="band" d={band(series, scale)} />
-        <path class="line" d={line(series.mean, scale)} />
-        {#if hovered !== null}
-          {@const x = ((hovered + 0.5) / steps) * width}
-          <line class="cursor" x1={x} x2={x} y1="0" y2={HEIGHT} />
-        {/if}
-      </svg>
-      {#if empty}<p class="none quiet">No data in this time range</p>{/if}
-      <div class="axis number quiet" aria-hidden="true">
-        <span>{formatTime(from, timeOfStep(steps))}</span>
-        <span>{formatTime(timeOfStep(steps), timeOfStep(steps))}</span>
-      </div>
-    </div>
+    <div
+      class={["area", { zoomable: canZoom }]}
+      role="img"
+      aria-label={lines.map(describe).join(". ")}
+      bind:this={area}
+      bind:clientWidth={width}
+    ></div>
+    {#if summarise(series) === null}<p class="none quiet">No data in this time range</p>{/if}
+    <span class="probe" bind:this={probe}></span>
   </div>
 </figure>
 
@@ -89,62 +147,66 @@
     min-width: 0;
   }
 
+  /* The time is left out where it does not fit beside the values. */
   figcaption {
     display: flex;
-    justify-content: space-between;
+    flex-wrap: wrap;
+    align-items: baseline;
     gap: var(--space-2);
-    margin-bottom: var(--space-1);
+    height: var(--line-body);
+    overflow: hidden;
     font-size: var(--text-small);
+    white-space: nowrap;
+  }
+
+  strong {
+    font-weight: var(--weight-strong);
+  }
+
+  i {
+    display: inline-block;
+    width: var(--size-dot);
+    border-top: var(--border-focus) solid var(--color-series-first);
+    vertical-align: middle;
+  }
+
+  i.second {
+    border-top: var(--border-focus) dashed var(--color-series-second);
+  }
+
+  .when {
+    margin-left: auto;
+    font-size: var(--text-tiny);
   }
 
   .plot {
-    display: grid;
-    grid-template-columns: var(--size-scale) minmax(0, 1fr);
-    gap: var(--space-2);
-  }
-
-  .scale {
-    display: flex;
-    flex-direction: column;
-    justify-content: space-between;
-    height: var(--size-plot);
-    font-size: var(--text-tiny);
-    line-height: 1;
-    text-align: right;
-    white-space: nowrap;
-    direction: rtl;
-  }
-
-  .scale span {
-    direction: ltr;
-  }
-
-  .area {
     position: relative;
   }
 
-  svg {
-    display: block;
+  .area {
+    height: var(--size-plot);
+    overflow: hidden;
   }
 
-  .grid {
-    stroke: var(--color-grid);
+  .zoomable :global(.u-over) {
+    cursor: crosshair;
   }
 
-  .band {
-    fill: var(--color-accent);
-    opacity: 0.18;
+  .area :global(.u-select) {
+    background: var(--color-accent);
+    opacity: 0.2;
   }
 
-  .line {
-    fill: none;
-    stroke: var(--color-accent);
-    stroke-width: 1.5;
-    stroke-linejoin: round;
+  .area :global(.marker) {
+    position: absolute;
+    inset-block: 0;
+    border-left: var(--border-thin) solid var(--color-text-quiet);
+    pointer-events: none;
   }
 
-  .cursor {
-    stroke: var(--color-line-control);
+  .probe {
+    position: absolute;
+    font-size: var(--text-tiny);
   }
 
   .none {
@@ -153,11 +215,5 @@
     display: grid;
     place-items: center;
     font-size: var(--text-small);
-  }
-
-  .axis {
-    display: flex;
-    justify-content: space-between;
-    font-size: var(--text-tiny);
   }
 </style>

@@ -114,7 +114,7 @@
       class="cells"
       bind:clientWidth={width}
       aria-label="{metricDisplay(heat.metric).label} of {heat.rows
-        .length} nodes over time. Use the arrow keys to move between cells."
+        .length} computers over time. Use the arrow keys to move between cells."
       {onkeydown}
       onpointermove={(event) => (pointedCell = cellUnderPointer(event))}
       onpointerleave={() => (pointedCell = null)}

@@ -1,47 +1,121 @@
-// SVG paths of a series. Each run of samples has its own path, so that gaps stay visible.
+// Options of uPlot for the time chart.
 
-import type { SeriesView } from "$lib/ipc/bindings";
+import type uPlot from "uplot";
 
-export type Scale = { width: number; height: number; top: number; steps: number };
+import type { MetricUnit } from "$lib/ipc/bindings";
+import { formatMetric } from "$lib/format/metric";
+import { dayOfYear, minuteOfDay, timeOfDay } from "$lib/format/time";
 
-type Run = { step: number; value: number }[];
+type Values = readonly (number | null | undefined)[];
 
-/** Returns the runs of consecutive steps with data. */
-export function runs(values: readonly (number | null)[]): Run[] {
-  const result: Run[] = [];
-  values.forEach((value, step) => {
-    if (value === null) return;
-    const last = result.at(-1);
-    if (last?.at(-1)?.step === step - 1) last.push({ step, value });
-    else result.push([{ step, value }]);
+const HEIGHT = 112;
+const SCALE_WIDTH = 60;
+/** Pointer travel in pixels from which a press is a drag and not a click. */
+const MIN_DRAG = 6;
+const MINUTE_MS = 60_000;
+const DAY_MS = 86_400_000;
+
+/** Returns the steps whose neighbours have no data. A line alone would not show them. */
+export function isolatedSteps(values: Values): number[] {
+  const has = (step: number) => (values[step] ?? null) !== null;
+  return [...values.keys()].filter((step) => has(step) && !has(step - 1) && !has(step + 1));
+}
+
+/** Formats a tick of the time axis, whose ticks are `increment` milliseconds apart. */
+export function formatTick(time: number, increment: number): string {
+  if (increment < MINUTE_MS) return timeOfDay(time);
+  const isMidnight = time === new Date(time).setHours(0, 0, 0, 0);
+  return increment >= DAY_MS || isMidnight ? dayOfYear(time) : minuteOfDay(time);
+}
+
+/** Returns a function that resolves a colour role in the current theme, since a canvas cannot. */
+function paletteOf(probe: HTMLElement): (role: string, opacity?: number) => string {
+  return (role, opacity = 1) => {
+    probe.style.color = `var(--color-${role})`;
+    const [red = 0, green = 0, blue = 0] = getComputedStyle(probe).color.match(/[\d.]+/g) ?? [];
+    return `rgba(${red}, ${green}, ${blue}, ${opacity})`;
+  };
+}
+
+type ChartLook = {
+  /** Element without content, from which colours and the font are read. */
+  probe: HTMLElement;
+  width: number;
+  unit: MetricUnit;
+  /** Returns the ends of the time axis, and the top of the scale. */
+  bounds: () => { from: number; to: number; top: number };
+  /** Receives a dragged time span; without it, dragging selects nothing. */
+  onselect: ((from: number, to: number) => void) | null;
+};
+
+export const sizeOf = (width: number) => ({ width, height: HEIGHT });
+
+/** Returns the options for the columns time, maximum, mean, and mean of the second series. */
+export function optionsOf({ probe, width, unit, bounds, onselect }: ChartLook): uPlot.Options {
+  const colour = paletteOf(probe);
+  const { fontSize, fontFamily } = getComputedStyle(probe);
+  const axis = {
+    font: `${fontSize} ${fontFamily}`,
+    stroke: colour("text-quiet"),
+    ticks: { show: false },
+  };
+  const line = (role: string): uPlot.Series => ({
+    stroke: colour(role),
+    width: 1.5,
+    points: {
+      show: false,
+      size: 4,
+      fill: colour(role),
+      filter: (plot, column) => isolatedSteps(Array.from(plot.data[column] ?? [])),
+    },
   });
-  return result;
-}
-
-/** Returns the SVG path of the line through `values`. */
-export function line(values: readonly (number | null)[], scale: Scale): string {
-  // A single step is drawn one step wide, or it would be invisible.
-  const path = (run: Run) => {
-    const [first] = run;
-    if (run.length === 1 && first) {
-      return `M${left(first.step, scale)},${y(first.value, scale)}H${left(first.step + 1, scale)}`;
-    }
-    return `M${run.map(({ step, value }) => `${x(step, scale)},${y(value, scale)}`).join("L")}`;
+  const select = (plot: uPlot) => {
+    const { left, width } = plot.select;
+    if (width < MIN_DRAG) return;
+    plot.setSelect({ left: 0, top: 0, width: 0, height: 0 }, false);
+    onselect?.(plot.posToVal(left, "x"), plot.posToVal(left + width, "x"));
   };
-  return runs(values).map(path).join("");
-}
-
-/** Returns the SVG path of the area between the minimum and the maximum of a series. */
-export function band({ min, max }: SeriesView, scale: Scale): string {
-  const path = (run: Run) => {
-    const upperPoints = run.map(({ step, value }) => `${x(step, scale)},${y(value, scale)}`);
-    const lowerPoints = run.map(({ step }) => `${x(step, scale)},${y(min[step] ?? 0, scale)}`);
-    return `M${[...upperPoints, ...lowerPoints.reverse()].join("L")}Z`;
+  return {
+    ...sizeOf(width),
+    ms: 1,
+    padding: [8, 14, 0, 0],
+    legend: { show: false },
+    cursor: {
+      x: false,
+      y: false,
+      points: { show: false },
+      drag: { x: onselect !== null, y: false, setScale: false, dist: MIN_DRAG },
+    },
+    scales: {
+      x: { range: () => [bounds().from, bounds().to] },
+      y: { range: () => [0, bounds().top] },
+    },
+    axes: [
+      {
+        ...axis,
+        size: 22,
+        gap: 4,
+        space: 56,
+        grid: { show: false },
+        values: (_plot, ticks, _axis, _space, increment) =>
+          ticks.map((time) => formatTick(time, increment)),
+      },
+      {
+        ...axis,
+        size: SCALE_WIDTH,
+        gap: 4,
+        grid: { stroke: colour("grid"), width: 1 },
+        splits: () => [0, bounds().top / 2, bounds().top],
+        values: (_plot, ticks) =>
+          ticks.map((value) => formatMetric(unit, value).replace(/[.,]0 /, " ")),
+      },
+    ],
+    series: [
+      {},
+      { width: 0, fill: colour("series-first", 0.1), points: { show: false } },
+      { ...line("series-first"), fill: colour("series-first", 0.14) },
+      { ...line("series-second"), dash: [5 * devicePixelRatio, 2 * devicePixelRatio] },
+    ],
+    hooks: { setSelect: [select] },
   };
-  return runs(max).map(path).join("");
 }
-
-const x = (step: number, { width, steps }: Scale) => (((step + 0.5) / steps) * width).toFixed(1);
-const left = (step: number, { width, steps }: Scale) => ((step / steps) * width).toFixed(1);
-const y = (value: number, { height, top }: Scale) =>
-  (height - 1 - (Math.min(value, top) / top) * (height - 2)).toFixed(1);

@@ -111,12 +111,6 @@ export function paint(context: CanvasRenderingContext2D, colors: Colors, plan: P
   );
 }
 
-/** Sorts the rows by their latest value, highest first. Rows without data come last. */
-export function byLoad(rows: readonly HeatRow[]): HeatRow[] {
-  const last = (row: HeatRow) => row.values.findLast((value) => value !== null) ?? -1;
-  return [...rows].sort((a, b) => last(b) - last(a));
-}
-
 /** Returns the ranges of steps without data, with exclusive ends. */
 export function gaps(row: HeatRow, steps: number): [number, number][] {
   const ranges: [number, number][] = [];

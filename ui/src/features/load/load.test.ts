@@ -1,14 +1,50 @@
 import { expect, test } from "vitest";
 
-import { scaleMax, formatChange, formatMetric } from "$lib/format/metric";
+import type { ComputerLoad, Metric } from "$lib/ipc/bindings";
+import { scaleMax, formatMetric } from "$lib/format/metric";
 
-import { line, runs } from "./chart";
-import { byLoad, gaps, stopOf } from "./heat";
+import { isolatedSteps } from "./chart";
+import { gaps, stopOf } from "./heat";
+import { byLoad, chartsOf, summarise, workloadRows } from "./summary";
 
-test("missing samples split the line", () => {
-  expect(runs([1, null, 0, 2]).map((run) => run.map(({ step }) => step))).toEqual([[0], [2, 3]]);
-  const path = line([1, null, 0, 2], { width: 100, height: 50, top: 2, steps: 4 });
-  expect(path.match(/M/g)).toHaveLength(2);
+const series = (metric: Metric, mean: (number | null)[]) => ({
+  metric,
+  mean,
+  min: mean,
+  max: mean,
+});
+const computer = (fields: Partial<ComputerLoad>): ComputerLoad => ({
+  ...{ node: "a", name: "a", cpus: 4, answered: true, series: [], workloads: [] },
+  ...fields,
+});
+
+test("samples between gaps get a dot, and gaps do not lower the average", () => {
+  expect(isolatedSteps([1, null, 0, 2, null, 0])).toEqual([0, 5]);
+  expect(summarise(series("cpu", [10, null, 30]))).toMatchObject({ mean: 20, peakStep: 2 });
+  expect(summarise(series("cpu", [null]))).toBeNull();
+});
+
+test("only measured metrics get a chart, on the scale of all computers", () => {
+  const quiet = computer({ series: [series("network_in", [9]), series("gpu_temperature", [50])] });
+  const loud = computer({ series: [series("network_out", [3_000])] });
+
+  const charts = chartsOf(quiet, [quiet, loud]).map(({ details }) => [details.label, details.top]);
+
+  expect(charts).toEqual([
+    ["Network in", 4_096],
+    ["GPU temperature", 100],
+  ]);
+});
+
+test("workloads and the rest add up to the load of the computer", () => {
+  const film = { kind: "job", name: "film", cpu_percent: 200, memory_bytes: null } as const;
+
+  const rows = workloadRows(computer({ series: [series("cpu", [60])], workloads: [film] }), 3);
+
+  expect(rows.map(({ name, cpu }) => [name, cpu])).toEqual([
+    ["film", 50],
+    ["Everything else", 10],
+  ]);
 });
 
 test("only steps without data are hatched", () => {
@@ -25,13 +61,11 @@ test("node that does not answer is one gap", () => {
   expect(gaps({ node: "a", name: "a", answered: false, values: [] }, 3)).toEqual([[0, 3]]);
 });
 
-test("rows are sorted by their latest value, rows without data last", () => {
-  const row = (name: string, values: (number | null)[]) => ({
-    ...{ node: name, name, values },
-    answered: values.length > 0,
-  });
-  const rows = [row("a", []), row("b", [90, 1]), row("c", [2, 50, null])];
-  expect(byLoad(rows).map(({ name }) => name)).toEqual(["c", "b", "a"]);
+test("computers are ranked by their average, those without data last", () => {
+  const withCpu = (name: string, mean: number[]) =>
+    computer({ name, series: [series("cpu", mean)] });
+  const computers = [computer({}), withCpu("b", [1, 50]), withCpu("c", [90, 1])];
+  expect(byLoad(computers).map(({ name }) => name)).toEqual(["c", "b", "a"]);
 });
 
 test("values have units, and missing data is not zero", () => {
@@ -40,7 +74,7 @@ test("values have units, and missing data is not zero", () => {
   expect(formatMetric("percent", 0.0421)).toBe("0.042 %");
   expect(formatMetric("bytes_per_second", 2_048)).toBe("2.0 KiB/s");
   expect(formatMetric("milliseconds", null)).toBe("No data");
-  expect(formatChange("percent", -12)).toBe("−12 %");
+  expect(formatMetric("celsius", 53.6)).toBe("54 °C");
 });
 
 test("scale ends at a round value above all", () => {

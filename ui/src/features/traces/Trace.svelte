@@ -14,6 +14,9 @@
 
   const steps = $derived(stepsOf(traces.spans));
   const selectedTrace = $derived(traces.list?.find(({ trace }) => trace === traces.selectedId));
+  const title = $derived(
+    [selectedTrace?.agent, selectedTrace?.name ?? "Trace"].filter(Boolean).join(": "),
+  );
   const silentNodeNames = $derived(traces.silentNodes.map((id) => cluster.nodeName(id)).join(", "));
 
   $effect(() => void traces.load());
@@ -29,14 +32,13 @@
   {#if traces.list === null}
     <p class="quiet" role="status">{traces.fault ?? "Loading…"}</p>
   {:else if traces.list.length === 0}
-    <p class="quiet">
-      No traces yet. Requests to services appear here, and calls with <code>--trace</code>.
-    </p>
+    <p class="quiet">No traces yet. Requests to services appear here, each with its steps.</p>
   {:else}
     <Table dense label="Newest traces">
       <thead>
         <tr>
           <th scope="col">Request</th>
+          <th scope="col">Service</th>
           <th scope="col" class="number slim">Began</th>
           <th scope="col" class="number slim">Duration</th>
           <th scope="col" class="number slim roomy">Steps</th>
@@ -53,6 +55,7 @@
                 onclick={() => traces.choose(trace.trace)}>{trace.name}</button
               >
             </th>
+            <td title={trace.agent}>{trace.agent ?? "–"}</td>
             <td class="number">{ago(trace.start_us / 1_000, now())}</td>
             <td class="number">{formatMicros(trace.duration_us)}</td>
             <td class="number roomy">{count(trace.spans)}</td>
@@ -68,7 +71,7 @@
 </Section>
 
 {#if steps.length > 0}
-  <Section title={selectedTrace?.name ?? "Trace"} card>
+  <Section {title} card>
     <Table dense label="Steps of the trace">
       <thead>
         <tr>

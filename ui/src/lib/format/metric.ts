@@ -16,6 +16,10 @@ export const METRICS = {
   disk_write: { label: "Disk writes", unit: "bytes_per_second" },
   network_in: { label: "Received", unit: "bytes_per_second" },
   network_out: { label: "Sent", unit: "bytes_per_second" },
+  cpu_temperature: { label: "CPU temperature", unit: "celsius" },
+  gpu_load: { label: "GPU", unit: "percent" },
+  gpu_memory_share: { label: "GPU memory used", unit: "percent" },
+  gpu_temperature: { label: "GPU temperature", unit: "celsius" },
   process_cpu: { label: "CPU of Covey", unit: "percent" },
   process_memory: { label: "Memory of Covey", unit: "bytes" },
   agents: { label: "Agents", unit: "count" },
@@ -41,18 +45,6 @@ export function metricDisplay(metric: Metric): Display {
   return typeof metric === "string" ? METRICS[metric] : { label: metric.own, unit: "count" };
 }
 
-/** Metrics of nodes that a heat map shows well. */
-export const HEAT_METRICS = [
-  "cpu",
-  "memory_share",
-  "disk_share",
-  "network_in",
-  "network_out",
-  "messages",
-  "errors",
-  "latency_p95",
-] as const satisfies Metric[];
-
 const twoDigitFormat = new Intl.NumberFormat(LANGUAGE, { maximumSignificantDigits: 2 });
 
 /** Rounds to two significant digits, and to whole numbers from 100 on. */
@@ -76,20 +68,15 @@ export function formatMetric(unit: MetricUnit, value: number | null | undefined)
       return formatCompact(value);
     case "milliseconds":
       return `${formatCompact(value)} ms`;
+    case "celsius":
+      return `${count(Math.round(value))} °C`;
   }
 }
 
-/** Formats a change with its sign: `+12 %`. */
-export function formatChange(unit: MetricUnit, change: number | null | undefined): string {
-  if (change === null || change === undefined) return "–";
-  const sign = change === 0 ? "" : change > 0 ? "+" : "−";
-  return `${sign}${formatMetric(unit, Math.abs(change))}`;
-}
-
-/** Returns the top of a scale: 100 for percentages, or a round number above all values. */
+/** Returns the top of a scale: 100 for percentages and temperatures, or a round number above all values. */
 export function scaleMax(unit: MetricUnit, values: readonly (number | null)[]): number {
   const max = Math.max(0, ...values.filter((value) => value !== null));
-  if (unit === "percent") return Math.max(100, max);
+  if (unit === "percent" || unit === "celsius") return Math.max(100, max);
   if (max === 0) return 1;
   const step = unit.startsWith("bytes")
     ? 2 ** Math.floor(Math.log2(max))

@@ -122,7 +122,8 @@ function toggleViewQuery(): Record<string, string | null> | null {
   const view = computersView();
   if (page === "computers" && view !== "membership")
     return { view: view === "map" ? "list" : "map" };
-  if (page !== "activity" && !(page === "load" && query["tab"] === "charts")) return null;
+  if (page !== "activity" && !(page === "load" && (query["tab"] ?? "charts") === "charts"))
+    return null;
   return { view: query["view"] === "table" ? null : "table" };
 }
 
@@ -137,7 +138,7 @@ export const ACTIONS: readonly Action[] = [
     "load",
     "Load",
     "g l",
-    "heat map metrics cpu memory alerts charts tasks balancer strategy queues",
+    "history night busy gpu temperature metrics cpu memory alerts charts tasks balancer strategy queues",
   ),
   goTo(
     "activity",

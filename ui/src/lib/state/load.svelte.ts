@@ -1,75 +1,68 @@
-// Metrics: one metric of all nodes, and the series of the selected node or agent.
+// Load of computers in a period, polled while a page shows it.
 
 import { untrack } from "svelte";
 
-import type { HeatView, Metric, MetricsNow, MetricsRead, Subject } from "$lib/ipc/bindings";
+import type { GetLoad, LoadView } from "$lib/ipc/bindings";
 
 import { tryCommand } from "./commands";
 import { link } from "./link.svelte";
+import { intervalOf, type Period } from "./period";
 import { repeat } from "./repeat";
 
-/** Selectable spans, in seconds. */
-export const SPANS = { "15m": 900, "1h": 3_600, "24h": 86_400 } as const;
-export type Span = keyof typeof SPANS;
+/** Shortest polling interval, equal to one step of the 15-minute chart. */
+const MIN_POLL_MS = 5_000;
+/** Longest polling interval. Computers store their metrics by the minute. */
+const MAX_POLL_MS = 60_000;
+/** Number of polls within the length of a period, about one for each step. */
+const POLLS_PER_PERIOD = 180;
 
-/** Polling interval, equal to one step of the 15-minute chart. */
-const POLL_MS = 5_000;
+/** Returns the request for a period. A period that ends now is ended by the clock of the node. */
+function requestOf(period: Period, node: string | null, now: number): GetLoad {
+  const { from, to } = intervalOf(period, now);
+  return {
+    span_s: Math.ceil((to - from) / 1_000),
+    ...(to < now && { until: to }),
+    ...(node !== null && { node }),
+  };
+}
 
-/** Averaging windows for the busiest agents, in seconds; null: the latest sample. */
-export const AVERAGES = { now: null, "10s": 10, "1m": 60, "5m": 300 } as const;
-export type Average = keyof typeof AVERAGES;
-
-export type { Subject };
-
-/** Series, and the node or agent that they describe. */
-type Series = MetricsRead & { subject: Subject };
-type MetricSelection = { metric: Metric; span: Span; subject: Subject | null; average: Average };
-
-class Load {
-  heat = $state.raw<HeatView>();
-  series = $state.raw<Series>();
-  /** Current metrics for the list of busiest agents; undefined until loaded. */
-  now = $state.raw<MetricsNow[]>();
+export class LoadHistory {
+  view = $state.raw<LoadView>();
   /** Error of the last poll. */
   fault = $state<string | null>(null);
+  /** True from a change of the period until its data arrives. */
+  isLoading = $state(true);
 
   readonly #isLive = $derived(link().kind === "live");
   #latestRequestId = 0;
 
-  /**
-   * Polls the metrics that `getSelection` selects, and at once when the selection changes. Returns
-   * a function that stops polling.
-   */
-  start(getSelection: () => MetricSelection): () => void {
-    return $effect.root(() => {
-      $effect(() => {
-        const selection = getSelection();
-        if (!this.#isLive) return;
-        const read = () => this.read(selection);
-        return untrack(() => repeat(POLL_MS, read, () => undefined));
-      });
+  /** Polls a period of one computer, or of all. Must be called in an effect, and returned from it. */
+  follow(period: Period, node: string | null): (() => void) | undefined {
+    if (!this.#isLive) return undefined;
+    return untrack(() => {
+      const { from, to } = intervalOf(period, Date.now());
+      const pollMs = Math.min(MAX_POLL_MS, Math.max(MIN_POLL_MS, (to - from) / POLLS_PER_PERIOD));
+      const poll = async () => {
+        if (this.isLoading || !document.hidden) await this.read(period, node);
+      };
+      const onVisible = () => void poll();
+      this.isLoading = true;
+      const stop = repeat(pollMs, poll, () => undefined);
+      document.addEventListener("visibilitychange", onVisible);
+      return () => {
+        stop();
+        document.removeEventListener("visibilitychange", onVisible);
+      };
     });
   }
 
-  async read({ metric, span, subject, average }: MetricSelection): Promise<void> {
+  async read(period: Period, node: string | null): Promise<void> {
     const requestId = ++this.#latestRequestId;
-    const span_s = SPANS[span];
-    const average_s = AVERAGES[average];
-    const [heat, now, series] = await Promise.all([
-      tryCommand("metrics.heat", { metric, span_s }),
-      tryCommand("metrics.now", average_s === null ? {} : { average_s }),
-      subject === null ? null : tryCommand("metrics.get", { subject, span_s }),
-    ]);
-    // Discard the responses if a newer request has started in the meantime.
+    const result = await tryCommand("metrics.load", requestOf(period, node, Date.now()));
     if (requestId !== this.#latestRequestId) return;
-    if (heat.ok) this.heat = heat.value;
-    if (now.ok) this.now = now.value;
-    this.series = series?.ok && subject !== null ? { ...series.value, subject } : undefined;
-    const faults = [heat, series].flatMap((result) =>
-      result === null || result.ok ? [] : result.text,
-    );
-    this.fault = faults[0] ?? null;
+    // After an error, the charts of the previous period must not pass for the chosen one.
+    if (result.ok || this.isLoading) this.view = result.ok ? result.value : undefined;
+    this.fault = result.ok ? null : result.text;
+    this.isLoading = false;
   }
 }
-
-export const load = new Load();

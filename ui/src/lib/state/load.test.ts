@@ -4,27 +4,24 @@ import { CommandFault } from "$lib/ipc/backend";
 import { useBackend } from "$lib/ipc/client";
 import { FakeBackend } from "$lib/ipc/fake";
 
-import { load } from "./load.svelte";
+import { LoadHistory } from "./load.svelte";
+import { DEFAULT_PERIOD } from "./period";
 
-test("loaded series record their subject, and a failed request sets the error", async () => {
+test("failed request removes the charts only if they show another period", async () => {
   const fake = new FakeBackend();
-  fake.answer = () => ({ series: [] });
+  fake.answer = () => ({ computers: [] });
   useBackend(fake);
-  const selection = {
-    metric: "cpu",
-    span: "15m",
-    average: "now",
-    subject: { agent: "web" },
-  } as const;
-
-  await load.read(selection);
-  expect(load.series?.subject).toEqual({ agent: "web" });
-
-  fake.answer = (name) => {
-    if (name !== "metrics.get") return {};
+  const history = new LoadHistory();
+  await history.read(DEFAULT_PERIOD, null);
+  fake.answer = () => {
     throw new CommandFault("busy", "", { what: "Nothing was read.", why: "Busy.", next: "" });
   };
-  await load.read(selection);
-  expect(load.series).toBeUndefined();
-  expect(load.fault).toBe("Nothing was read. Busy.");
+
+  await history.read(DEFAULT_PERIOD, null);
+  expect(history.view).toEqual({ computers: [] });
+  expect(history.fault).toBe("Nothing was read. Busy.");
+
+  history.isLoading = true;
+  await history.read({ range: "night", zoom: null }, null);
+  expect(history.view).toBeUndefined();
 });

@@ -110,6 +110,7 @@ export const OFFERS: readonly Offer[] = [
   {
     group: "Load",
     page: "load",
+    query: { tab: "alerts" },
     commands: ["alert.acknowledge", "alert.mute", "alert.unmute"],
   },
   {

@@ -1,0 +1,114 @@
+<!-- @component One computer among several side by side: its charts, and what kept it busy. -->
+<script lang="ts">
+  import type { ComputerLoad, LoadView } from "$lib/ipc/bindings";
+  import { formatMetric } from "$lib/format/metric";
+  import { formatTime } from "$lib/format/time";
+  import type { Interval } from "$lib/state/period";
+  import { nodeHref } from "$lib/state/route.svelte";
+
+  import Chart from "./Chart.svelte";
+  import { chartsOf, type LoadChart, seriesOf, summarise } from "./summary";
+  import Workloads from "./Workloads.svelte";
+
+  type Props = {
+    computer: ComputerLoad;
+    view: LoadView;
+    isBusiest: boolean;
+    moment: number | null;
+    onzoom: (interval: Interval) => void;
+    onpick: (time: number) => void;
+  };
+  const { computer, view, isBusiest, moment, onzoom, onpick }: Props = $props();
+  const id = $props.id();
+
+  const MAX_WORKLOADS = 4;
+
+  const charts = $derived(chartsOf(computer, view.computers));
+  const cpu = $derived(summarise(seriesOf(computer, "cpu")));
+  const peakTime = $derived(view.from + (cpu?.peakStep ?? 0) * view.step_s * 1_000);
+</script>
+
+{#snippet chart({ series, details }: LoadChart)}
+  <Chart {series} {details} from={view.from} stepS={view.step_s} {moment} {onzoom} {onpick} />
+{/snippet}
+
+<section aria-labelledby={id}>
+  <header>
+    <h2 {id}><a href={nodeHref(computer.node)}>{computer.name}</a></h2>
+    {#if isBusiest}<span class="badge">Busiest</span>{/if}
+    {#if cpu}
+      <button title="Show what happened then" onclick={() => onpick(peakTime)}>
+        Peak of {formatMetric("percent", Math.round(cpu.peak))} at {formatTime(
+          peakTime,
+          Date.now(),
+        )}
+      </button>
+    {/if}
+  </header>
+  {#if charts[0]}
+    {@render chart(charts[0])}
+    <Workloads {computer} limit={MAX_WORKLOADS} />
+    <div class="charts">
+      {#each charts.slice(1) as entry (entry.details.label)}{@render chart(entry)}{/each}
+    </div>
+  {/if}
+</section>
+
+<style>
+  /* The parts of neighbouring computers begin at the same height. */
+  section {
+    display: grid;
+    grid-row: span 4;
+    grid-template-columns: minmax(0, 1fr);
+    grid-template-rows: subgrid;
+    gap: var(--space-3);
+    padding: var(--space-3);
+    border: var(--border-thin) solid var(--color-line);
+    border-radius: var(--radius-card);
+    background: var(--color-surface);
+  }
+
+  header {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr) auto;
+    align-items: center;
+    gap: 0 var(--space-2);
+  }
+
+  h2 {
+    font-size: var(--text-lead);
+    overflow-wrap: anywhere;
+  }
+
+  a {
+    color: inherit;
+    text-decoration: none;
+  }
+
+  .badge {
+    padding: 0 var(--space-2);
+    border-radius: var(--radius-round);
+    background: var(--color-soft-active);
+    font-size: var(--text-small);
+    font-weight: var(--weight-medium);
+  }
+
+  button {
+    grid-column: 1 / -1;
+    justify-self: start;
+    min-height: var(--size-control-small);
+    padding: 0;
+    border: 0;
+    background: none;
+    color: var(--color-link);
+    font-size: var(--text-small);
+    cursor: pointer;
+  }
+
+  .charts {
+    display: grid;
+    grid-template-columns: repeat(auto-fit, minmax(min(100%, var(--size-chart)), 1fr));
+    align-content: start;
+    gap: var(--space-3) var(--space-6);
+  }
+</style>

@@ -1,0 +1,75 @@
+<!-- @component The charts of computers as a table: average and highest value of each measurement. -->
+<script lang="ts">
+  import Table from "$design/Table.svelte";
+  import type { ComputerLoad } from "$lib/ipc/bindings";
+  import { formatMetric, METRICS } from "$lib/format/metric";
+
+  import { CHART_LINES, seriesOf, summarise, workloadRows } from "./summary";
+
+  type Props = { computers: readonly ComputerLoad[] };
+  const { computers }: Props = $props();
+
+  const MAX_WORKLOADS = 3;
+
+  const metrics = $derived(
+    CHART_LINES.flatMap((lines) => lines.map(([metric]) => metric)).filter((metric) =>
+      computers.some((computer) => seriesOf(computer, metric) !== undefined),
+    ),
+  );
+
+  function busyWith(computer: ComputerLoad): string {
+    if (!computer.answered) return "Cannot be reached";
+    const rows = workloadRows(computer, MAX_WORKLOADS).filter(({ kind }) => kind !== "rest");
+    return rows.map(({ name }) => name).join(", ") || "–";
+  }
+</script>
+
+<!-- svelte-ignore a11y_no_noninteractive_tabindex -->
+<div class="wide" role="group" aria-label="Table of the load" tabindex="0">
+  <div class="content">
+    <Table layout="auto" label="Load by computer">
+      <thead>
+        <tr>
+          <th scope="col">Computer</th>
+          <th scope="col">Busy with</th>
+          {#each metrics as metric (metric)}
+            <th scope="col" class="number wrap">{METRICS[metric].label}</th>
+          {/each}
+        </tr>
+      </thead>
+      <tbody>
+        {#each computers as computer (computer.node)}
+          <tr>
+            <th scope="row">{computer.name}</th>
+            <td class="wrap">{busyWith(computer)}</td>
+            {#each metrics as metric (metric)}
+              {@const summary = summarise(seriesOf(computer, metric))}
+              {@const { unit } = METRICS[metric]}
+              <td class="number">
+                {#if summary}
+                  {formatMetric(unit, summary.mean)}
+                  <span class="quiet">peak {formatMetric(unit, summary.peak)}</span>
+                {:else}–{/if}
+              </td>
+            {/each}
+          </tr>
+        {/each}
+      </tbody>
+    </Table>
+  </div>
+</div>
+
+<style>
+  .wide {
+    overflow-x: auto;
+  }
+
+  .content {
+    min-width: calc(var(--size-dialog-wide) + var(--size-card));
+  }
+
+  span {
+    display: block;
+    font-size: var(--text-tiny);
+  }
+</style>
