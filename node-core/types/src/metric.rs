@@ -21,6 +21,8 @@ pub enum MetricUnit {
     Count,
     /// Milliseconds.
     Milliseconds,
+    /// Degrees Celsius.
+    Celsius,
 }
 
 /// Way in which the values of a metric are obtained.
@@ -161,6 +163,14 @@ metrics! {
         "Open connections to the service through gateways, including requests in flight.";
     AgentTokens "agent_tokens" Agent PerSecond MetricKind::Value,
         "Tokens that the model server wrote.";
+    CpuTemperature "cpu_temperature" Node Celsius MetricKind::Value,
+        "Temperature of the CPU; only on Linux.";
+    GpuLoad "gpu_load" Node Percent MetricKind::Value,
+        "Load of the busiest GPU.";
+    GpuMemoryShare "gpu_memory_share" Node Percent MetricKind::Value,
+        "Share of the video memory of all GPUs in use.";
+    GpuTemperature "gpu_temperature" Node Celsius MetricKind::Value,
+        "Temperature of the hottest GPU.";
 }
 
 impl MetricUnit {
@@ -174,6 +184,7 @@ impl MetricUnit {
             Self::PerSecond => "/s",
             Self::Count => "",
             Self::Milliseconds => "ms",
+            Self::Celsius => "°C",
         }
     }
 }

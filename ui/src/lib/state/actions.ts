@@ -126,7 +126,7 @@ function zoomAction(id: string, title: string, keys: string, step: 1 | -1): Acti
 /** Returns the query that switches between chart and table; null if the page has no chart. */
 function toggleViewQuery(): Record<string, string | null> | null {
   const { page, query } = route();
-  if (page !== "activity" && !(page === "load" && query["tab"] === "charts")) return null;
+  if (page !== "activity" && !(page === "load" && (query["tab"] ?? "charts") === "charts")) return null;
   return { view: query["view"] === "table" ? null : "table" };
 }
 
@@ -141,7 +141,7 @@ export const ACTIONS: readonly Action[] = [
     "load",
     "Load",
     "g l",
-    "heat map metrics cpu memory alerts charts tasks balancer strategy queues",
+    "history night busy gpu temperature metrics cpu memory alerts charts tasks balancer strategy queues",
   ),
   goTo(
     "activity",
