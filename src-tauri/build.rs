@@ -4,8 +4,16 @@
 use std::{error::Error, fs, path::Path};
 
 /// IPC commands that the panel calls. A page can reach no other function of the app.
-const COMMANDS: &[&str] =
-    &["call", "subscribe", "see", "unsubscribe", "read_switches", "set_switch"];
+const COMMANDS: &[&str] = &[
+    "call",
+    "subscribe",
+    "see",
+    "unsubscribe",
+    "read_switches",
+    "set_switch",
+    "choose_paths",
+    "save_file",
+];
 
 const PLACEHOLDER: &str = "<!doctype html>
 <html lang=\"en\">

@@ -39,7 +39,9 @@ pub(crate) fn run(arguments: &Arguments) -> tauri::Result<()> {
             ipc::see,
             ipc::unsubscribe,
             ipc::read_switches,
-            ipc::set_switch
+            ipc::set_switch,
+            ipc::choose_paths,
+            ipc::save_file
         ])
         .setup(move |app| {
             start(app, &setup_arguments);

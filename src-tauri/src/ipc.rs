@@ -1,4 +1,4 @@
-//! Tauri commands of the panel: the control interface, and the switches of the app.
+//! Tauri commands of the panel: the control interface, the switches of the app, and file dialogs.
 
 #![expect(
     clippy::needless_pass_by_value,
@@ -14,6 +14,7 @@ use tauri::{AppHandle, State, WebviewWindow, ipc::Channel};
 
 use crate::{
     core::Core,
+    files::{self, PathRequest},
     subscriptions::Subscriptions,
     switches::{self, Switch},
     tray,
@@ -72,4 +73,20 @@ pub(crate) fn set_switch(app: AppHandle, caption: &str, on: bool) -> Vec<Switch>
     switches::set(&app, caption, on);
     tray::show_switches(&app);
     switches::all(&app)
+}
+
+/// Asks for files or folders in a dialog of the system.
+#[tauri::command]
+pub(crate) async fn choose_paths(window: WebviewWindow, request: PathRequest) -> Vec<String> {
+    files::choose(&window, request).await
+}
+
+/// Saves a file at a path that the user chooses in a dialog of the system.
+#[tauri::command]
+pub(crate) async fn save_file(
+    window: WebviewWindow,
+    name: String,
+    content: Vec<u8>,
+) -> Result<Option<String>, String> {
+    files::save(&window, name, &content).await
 }

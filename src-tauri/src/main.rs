@@ -8,6 +8,7 @@ mod autostart;
 mod core;
 mod environment;
 mod failure;
+mod files;
 mod headless;
 mod ipc;
 mod links;

@@ -11,7 +11,8 @@ use std::{
 
 use covey_node::base::desktop;
 use tauri::{
-    AppHandle, Manager as _, Url, WebviewUrl, WebviewWindow, WebviewWindowBuilder, WindowEvent,
+    AppHandle, DragDropEvent, Manager as _, Url, WebviewUrl, WebviewWindow, WebviewWindowBuilder,
+    WindowEvent,
     webview::{NewWindowResponse, PageLoadEvent},
 };
 
@@ -19,6 +20,7 @@ use tauri::{
 use crate::environment;
 use crate::{
     core::Core,
+    files,
     preferences::{self, WindowSize},
     subscriptions::Subscriptions,
 };
@@ -184,6 +186,10 @@ fn build(
     window.on_window_event(move |event| {
         if matches!(event, WindowEvent::Destroyed) {
             app.state::<Subscriptions>().end(&label);
+        } else if let WindowEvent::DragDrop(DragDropEvent::Drop { paths, .. }) = event
+            && let Some(window) = app.get_webview_window(&label)
+        {
+            files::forward_drop(&window, paths);
         }
     });
     configure(&window)?;

@@ -2,6 +2,7 @@
      plan of a join. -->
 <script lang="ts">
   import CreateAgent from "$features/agents/CreateAgent.svelte";
+  import PathChooser from "$features/files/PathChooser.svelte";
   import PastNotices from "$features/frame/PastNotices.svelte";
   import JoinPlan from "$features/pairing/JoinPlan.svelte";
   import { exportEntries } from "$features/palette/exports";
@@ -11,6 +12,7 @@
   import { keyedActions } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { startAgent } from "$lib/state/commands";
+  import { pathPrompt } from "$lib/state/files.svelte";
   import { joining } from "$lib/state/joining.svelte";
   import { notify } from "$lib/state/notices.svelte";
   import { type PaletteEntry, paletteEntries, readEntries } from "$lib/state/palette";
@@ -20,6 +22,8 @@
 
   /** Objects that are read when the search opens. */
   let objects = $state.raw<readonly PaletteEntry[]>([]);
+
+  const prompt = $derived(pathPrompt());
 
   $effect(() => {
     if (currentSheet() === "palette") void readEntries().then((entries) => (objects = entries));
@@ -63,3 +67,5 @@
 {#if joining.plan}
   <JoinPlan plan={joining.plan} onanswer={(confirmed) => joining.answer(confirmed)} />
 {/if}
+
+{#if prompt}<PathChooser {prompt} />{/if}

@@ -118,6 +118,9 @@ commands! {
     "data.diff" data::diff: DiffData => FileChanges,
         Operator T0 "Compare snapshots" "List the files that differ between two snapshots."
         ["backup", "changes", "conflict"];
+    "folder.list" data::list_folder: ListFolder => FolderListing,
+        Operator T0 "List a folder" "List the files and folders in a folder of this computer."
+        ["browse", "choose", "ls"];
     "data.get" data::download: DownloadData => WrittenSnapshot,
         Operator T0 "Download a snapshot" "Write the intact files of a snapshot to a folder of this \
         computer." ["backup", "data", "save", "copy"];

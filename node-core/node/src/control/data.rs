@@ -7,6 +7,7 @@
 mod error;
 mod export;
 mod files;
+mod folder;
 mod history;
 mod operations;
 mod paths;
@@ -19,10 +20,15 @@ use covey_types::{Name, NodeId, agent::AgentSpec};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-pub use self::{error::BackupError, view::*};
+pub use self::{
+    error::BackupError,
+    folder::{FolderEntry, FolderListing, ListFolder},
+    view::*,
+};
 pub(super) use self::{
     export::{export, import},
     files::{diff, download, files},
+    folder::list_folder,
     operations::DataOperations,
     replace::{put, restore, start},
 };

@@ -8,7 +8,7 @@
   import Button from "$design/Button.svelte";
   import CommandLine from "$design/CommandLine.svelte";
   import Modal from "$design/Modal.svelte";
-  import TextField from "$design/TextField.svelte";
+  import PathField from "$features/files/PathField.svelte";
 
   type Props = {
     title: string;
@@ -55,18 +55,13 @@
 <Modal {title} {onclose}>
   <form {id} novalidate onsubmit={submit}>
     <p>{sentence}</p>
-    <TextField
-      label="Folder on {computer}"
-      hint="The whole path; ~ is the home folder."
-      code
-      bind:value={folder}
-    />
+    <PathField label="Folder on {computer}" kind="folder" bind:value={folder} />
     <CommandLine line={line(path === "" ? "FOLDER" : path)} />
     {#if errorText !== null}<p class="refusal" role="alert">{errorText}</p>{/if}
   </form>
   {#snippet footer()}
     <Button onclick={onclose}>{busy ? "Close" : "Cancel"}</Button>
-    <Button look="primary" type="submit" form={id} reason={path === "" ? "Enter a folder." : null}>
+    <Button look="primary" type="submit" form={id} reason={path === "" ? "Choose a folder." : null}>
       {busy ? "Copying…" : action}
     </Button>
   {/snippet}

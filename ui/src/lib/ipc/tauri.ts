@@ -20,6 +20,20 @@ export const readSwitches = (): Promise<AppSwitch[]> => invoke("read_switches");
 export const setSwitch = (caption: string, on: boolean): Promise<AppSwitch[]> =>
   invoke("set_switch", { caption, on });
 
+/** Request for files or folders of this computer. */
+export type PathRequest = { title: string; kind: "file" | "folder"; multiple?: boolean };
+
+/** Shows the system's dialog for files or folders. Returns no path if it is cancelled. */
+export const chooseInDialog = (request: PathRequest): Promise<string[]> =>
+  invoke("choose_paths", { request });
+
+/** Saves a file through the system's dialog. Returns its path; null if the dialog is cancelled. */
+export const saveInDialog = (name: string, content: Uint8Array): Promise<string | null> =>
+  invoke("save_file", { name, content: [...content] });
+
+/** Event with the paths that were dropped on the window; `src-tauri/src/files.rs` dispatches it. */
+export const DROP_EVENT = "covey-drop";
+
 export function tauriBackend(): Backend {
   let setState: (state: LinkState) => void = () => undefined;
   let silenceTimer: ReturnType<typeof setTimeout> | undefined;
