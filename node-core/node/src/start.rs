@@ -36,7 +36,7 @@ use crate::{
     rpc::{NodeRpc, Routes, Rpc},
     serve::{gateway, mcp, models, wake::WakeOnLan},
     settings::{self, NodeSettings, SettingsFile},
-    work::{balancer, catalogs, jobs, messages::Messages, power, schedules},
+    work::{balancer, catalogs, jobs, messages::Messages, power, retirement, schedules},
 };
 
 /// Capacity of each input queue of the event loop: a burst of one second.
@@ -185,6 +185,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     let messages = Messages::new(&base, rpc.clone(), traces);
     balancer::start(&base, messages.clone(), settings);
     catalogs::start(&base);
+    retirement::start(&base);
     schedules::start(&base, monitor.clone(), rpc.clone());
     if !options.is_local() {
         power::start(&base, jobs.clone());

@@ -7,4 +7,5 @@ pub(crate) mod event_feeds;
 pub(crate) mod jobs;
 pub mod messages;
 pub(crate) mod power;
+pub(crate) mod retirement;
 pub(crate) mod schedules;

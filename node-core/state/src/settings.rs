@@ -51,7 +51,7 @@ pub use layer::{Resolved, SettingSources};
 pub use machine::Settings;
 pub use mail_server::{MailServer, MailServerError, SmtpUrl};
 pub use names::{NamePatternError, Names};
-pub use schema::{SCHEMA, Setting, SettingScope, Values, public_value, setting};
+pub use schema::{SCHEMA, Setting, SettingScope, SettingTopic, Values, public_value, setting};
 pub use server::{ServerAddress, ServerAddressError};
 pub use span::{parse_span, write_span};
 pub use version::{ChangeOrigin, SettingEdit, SettingsChangeKind, SettingsVersion, StoredSetting};

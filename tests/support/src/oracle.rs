@@ -215,6 +215,7 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
         | Command::UseInvite { .. }
         | Command::Leave
         | Command::LeaveCluster
+        | Command::Retire
         | Command::Rename { .. }
         | Command::SetLabels { .. }
         | Command::SetPrograms { .. }

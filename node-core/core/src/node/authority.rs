@@ -10,6 +10,7 @@ use covey_types::{
     time::{Now, Wall},
 };
 
+use super::joining::OwnAgents;
 use crate::{
     crdt::{CrdtCommand, CrdtScope},
     data::DataService,
@@ -70,6 +71,7 @@ impl Command {
             | Self::UseInvite { .. }
             | Self::Leave
             | Self::LeaveCluster
+            | Self::Retire
             | Self::Rename { .. }
             | Self::SetLabels { .. }
             | Self::SetPrograms { .. }
@@ -203,7 +205,12 @@ impl Node {
             }
             Command::Revoke { node } => self.revoke(now, actor, node)?,
             Command::SetRole { node, role } => self.set_role(now, actor, node, role)?,
-            Command::LeaveCluster => return Ok(self.begin_leaving_cluster(now, ticket)),
+            Command::LeaveCluster => {
+                return Ok(self.begin_leaving_cluster(now, ticket, OwnAgents::Transferred));
+            }
+            Command::Retire => {
+                return Ok(self.begin_leaving_cluster(now, ticket, OwnAgents::LeftBehind));
+            }
             Command::Leave => {
                 self.finish_hand_over();
                 self.leaving = Some(ticket);

@@ -12,7 +12,7 @@ use covey_types::{
     time::Now,
 };
 
-use super::bidder;
+use super::{bidder, joining::OwnAgents};
 use crate::{
     gossip::{mix, words},
     message::{GossipDelta, Referral},
@@ -129,7 +129,7 @@ impl Node {
     pub(super) fn update_pairing(&mut self, now: Now) {
         let identity = LocalIdentity {
             name: self.profile.name.clone(),
-            cluster_name: self.profile.cluster_name.clone(),
+            cluster_name: self.cluster_name(),
             founded: self.profile.founded,
             version: self.machine.version.clone(),
             os: self.machine.os.clone(),
@@ -316,7 +316,13 @@ impl Node {
                     founded,
                     addresses,
                 } => {
-                    self.join_cluster(now, certificate, cluster_name, founded);
+                    self.join_cluster(
+                        now,
+                        certificate,
+                        cluster_name,
+                        founded,
+                        OwnAgents::Transferred,
+                    );
                     self.reset_homes();
                     self.add_member(now, host_id, host, addresses);
                 }

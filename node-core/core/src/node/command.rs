@@ -85,6 +85,8 @@ pub enum Command {
     SetRole { node: NodeId, role: Role },
     /// Leaves the cluster permanently and founds a new cluster of this node alone.
     LeaveCluster,
+    /// Like [`Self::LeaveCluster`], but all agents and secrets stay in the former cluster.
+    Retire,
     /// Leaves gracefully before a stop: hands the agents over and keeps the membership.
     Leave,
     /// Hands over the agents that another node can run, and replies once the members know, or after

@@ -24,6 +24,15 @@ use crate::{
 /// node has synchronized with the new cluster.
 pub(super) type ImportedAgents = BTreeMap<Name, (Arc<Intent>, Arc<AgentSpec>)>;
 
+/// Fate of the agents and secrets of this node's user, when the node changes its cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum OwnAgents {
+    /// Copied to the new cluster.
+    Transferred,
+    /// Kept by the former cluster alone.
+    LeftBehind,
+}
+
 impl Node {
     /// Returns the state of this node in its cluster, divided into transferred and remaining parts.
     #[must_use]
@@ -32,7 +41,7 @@ impl Node {
         let other_members = self.roster.iter().filter(|(node, _)| *node != self.me).count();
         ExportedState {
             cluster: self.cluster(),
-            cluster_name: self.profile.cluster_name.clone(),
+            cluster_name: self.cluster_name(),
             founded: self.profile.founded,
             others: u32::try_from(other_members).unwrap_or(u32::MAX),
             agents: agents.into_values().map(|(_, spec)| spec).collect(),
@@ -54,8 +63,9 @@ impl Node {
         &mut self,
         now: Now,
         ticket: Ticket,
+        own_agents: OwnAgents,
     ) -> Option<CommandOutcome> {
-        if let Some((tickets, _)) = &mut self.departure {
+        if let Some((tickets, ..)) = &mut self.departure {
             tickets.push(ticket);
             return None;
         }
@@ -64,15 +74,19 @@ impl Node {
         }
         self.pairing.disable_automatic_join();
         self.gossip.share(now, SharedKey::Member(self.me), SharedValue::Deleted, &mut self.out);
-        self.departure = Some((vec![ticket], now.at + Self::DEPARTURE_DELAY));
+        self.departure = Some((vec![ticket], now.at + Self::DEPARTURE_DELAY, own_agents));
         None
     }
 
     pub(super) fn leave_cluster_if_due(&mut self, now: Now) {
-        let Some((tickets, _)) = self.departure.take_if(|(_, at)| *at <= now.at) else { return };
+        let Some((tickets, _, own_agents)) = self.departure.take_if(|(_, at, _)| *at <= now.at)
+        else {
+            return;
+        };
         let key = SigningKey::from_bytes(&self.out.seed());
         let name = self.profile.name.clone();
-        self.join_cluster(now, Certificate::for_founder(&key, self.me, now.wall), name, now.wall);
+        let certificate = Certificate::for_founder(&key, self.me, now.wall);
+        self.join_cluster(now, certificate, name, now.wall, own_agents);
         self.replies.extend(tickets.into_iter().map(|ticket| (ticket, Ok(CommandOutcome::Done))));
     }
 
@@ -84,9 +98,11 @@ impl Node {
         certificate: Certificate,
         cluster_name: String,
         founded: Wall,
+        own_agents: OwnAgents,
     ) {
         let state = self.exported_state();
-        let may_start_agents = certificate.role().is_some_and(|role| role >= Role::Operator);
+        let may_start_agents = own_agents == OwnAgents::Transferred
+            && certificate.role().is_some_and(|role| role >= Role::Operator);
         self.imported =
             if may_start_agents { self.split_agents().0 } else { ImportedAgents::new() };
         let secrets = if may_start_agents { self.own_secrets() } else { Vec::new() };

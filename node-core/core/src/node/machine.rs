@@ -27,8 +27,10 @@ use crate::{
     migration::Migration,
     monitor::AlertMonitor,
     node::{
-        Command, Input, Machine, graceful_leave::GracefulLeave, hand_over::PendingHandOver,
-        joining::ImportedAgents,
+        Command, Input, Machine,
+        graceful_leave::GracefulLeave,
+        hand_over::PendingHandOver,
+        joining::{ImportedAgents, OwnAgents},
     },
     outbox::{CommandError, CommandOutcome, Effect, HostReport, Outbox},
     pairing::Pairing,
@@ -125,7 +127,7 @@ pub struct Node {
     /// Join requests last published to the other admins.
     pub(super) published_requests: Vec<RequestView>,
     /// Commands that requested to leave the cluster, and the time of the departure.
-    pub(super) departure: Option<(Vec<Ticket>, Instant)>,
+    pub(super) departure: Option<(Vec<Ticket>, Instant, OwnAgents)>,
     /// Claims deferred until this node has synchronized after a resume, with their actors.
     pub(super) deferred_commands: Vec<(Ticket, NodeId, Command)>,
 }
@@ -321,7 +323,7 @@ impl Node {
         let deadlines = deadlines.chain(self.data.next_timeout());
         let deadlines = deadlines
             .chain(self.omitted_timeout())
-            .chain(self.departure.as_ref().map(|(_, at)| *at));
+            .chain(self.departure.as_ref().map(|(_, at, _)| *at));
         let deadlines = deadlines.chain(self.hand_over.map(|pending| pending.until));
         deadlines.chain(self.events.next_timeout()).chain(self.pairing.next_timeout()).min()
     }

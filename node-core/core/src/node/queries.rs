@@ -163,7 +163,7 @@ impl Node {
             node: self.me,
             name: self.profile.name.clone(),
             cluster: self.cluster(),
-            cluster_name: self.profile.cluster_name.clone(),
+            cluster_name: self.cluster_name(),
             role: self.roster.role(self.me).unwrap_or(Role::Observer),
             default_role: self.default_role(),
             version: self.machine.version.clone(),
@@ -444,6 +444,16 @@ impl Node {
         self.role_of(member) >= Some(Role::Operator)
             || desired_state(&self.gossip, agent)
                 .is_some_and(|desired| may_have_state(&desired, member, self.local_view()))
+    }
+
+    /// Returns `true` if a member may store snapshots of an agent: as a possible host, or as an
+    /// operator if the agent was removed.
+    #[must_use]
+    pub fn may_keep_data(&self, agent: &Name, member: NodeId) -> bool {
+        match desired_state(&self.gossip, agent) {
+            Some(desired) => may_have_state(&desired, member, self.local_view()),
+            None => self.role_of(member) >= Some(Role::Operator),
+        }
     }
 
     /// Explains the placement of an agent; returns `None` if the agent is unknown.

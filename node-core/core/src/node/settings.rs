@@ -23,7 +23,17 @@ impl Node {
             self.events.on_retention(now, retention);
         }
         self.monitor.set_lost_after(values.alert_node_lost);
+        let is_renamed = self.settings.cluster_name != values.cluster_name;
         self.settings = values;
+        if is_renamed {
+            self.update_pairing(now);
+        }
+    }
+
+    /// Returns the name of the cluster: the setting, or else the name from its founding.
+    pub(super) fn cluster_name(&self) -> String {
+        let name = &self.settings.cluster_name;
+        if name.is_empty() { self.profile.cluster_name.clone() } else { name.clone() }
     }
 
     /// Returns the interval between two load publications in the whole cluster.

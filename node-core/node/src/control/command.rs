@@ -38,7 +38,9 @@ pub struct CommandEntry {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum ConfirmationLevel {
-    /// No confirmation: the command only reads, or is easily undone.
+    /// No confirmation: the command only reads. Every other level marks a change.
+    Read,
+    /// No confirmation: the change is easily undone.
     T0,
     /// A sentence and a button.
     T1,

@@ -1,8 +1,8 @@
 //! Command list: the source of routes, IPC, permissions, the command palette and types.
 //!
 //! A row states the wire name, the handler with its arguments and its reply, the least role, the
-//! confirmation, the title, the help text, the search terms, and `Caller` if agents may execute the
-//! command as well.
+//! confirmation or `Read` if the command only reads, the title, the help text, the search terms,
+//! and `Caller` if agents may execute the command as well.
 
 #![expect(unused_qualifications, reason = "a row names the module of its handler")]
 
@@ -50,7 +50,7 @@ commands! {
         Operator T0 "Start an agent" "Run a program, or one of the agents that come with Covey."
         ["run", "create", "new", "deploy"];
     "agent.preview" agent::preview: PreviewAgent => PlacementView,
-        Observer T0 "Preview the start of an agent" "Compare all nodes as hosts of an agent that is \
+        Observer Read "Preview the start of an agent" "Compare all nodes as hosts of an agent that is \
         not started yet." ["plan", "dry run", "candidates", "placement"];
     "agent.stop" agent::stop: StopAgent => (),
         Operator T1 "Stop an agent" "Stop an agent and keep its specification."
@@ -80,46 +80,46 @@ commands! {
         Worker T0 "Call an agent asynchronously" "Send an agent a message and fetch its answer \
         later." ["async", "background", "future"] Caller;
     "agent.result" message::result: GetResult => CallState,
-        Worker T0 "Get the answer of a call" "Fetch the answer to an asynchronous call."
+        Worker Read "Get the answer of a call" "Fetch the answer to an asynchronous call."
         ["async", "await", "future", "handle"] Caller;
     "agent.logs" agent::logs: AgentLogs => LogPage,
-        Observer T0 "Read an agent's log" "Read or search the log of an agent, wherever it ran."
+        Observer Read "Read an agent's log" "Read or search the log of an agent, wherever it ran."
         ["output", "stderr", "search"];
     "agent.explain" agent::explain: ExplainAgent => PlacementView,
-        Observer T0 "Explain a placement" "Compare all nodes as hosts of an agent, with scores and \
+        Observer Read "Explain a placement" "Compare all nodes as hosts of an agent, with scores and \
         exclusions." ["why", "candidates", "score", "waiting", "unplaced"];
     "agent.spec" agent::spec: GetAgentSpec => AgentSpec,
-        Observer T0 "Show an agent's specification" "Return the specification of an agent, \
+        Observer Read "Show an agent's specification" "Return the specification of an agent, \
         with its files." ["definition", "configuration", "export"];
     "agent.lease" agent::lease: GetAgentLease => Option<AgentLeaseView>,
-        Observer T0 "Show an agent's lease" "Show the fencing token and the lease of an exclusive \
+        Observer Read "Show an agent's lease" "Show the fencing token and the lease of an exclusive \
         agent." ["exclusive", "token", "lease", "fencing"];
     "agent.methods" agent::methods: GetAgentMethods => Vec<MethodProfile>,
-        Observer T0 "Show an agent's methods" "Show the calls, errors and response times of each \
+        Observer Read "Show an agent's methods" "Show the calls, errors and response times of each \
         method of an agent." ["profile", "latency", "messages", "slow"];
     "agent.tools" mcp::tools: ListTools => Vec<ToolView>,
-        Observer T0 "List the tools of MCP servers" "List or search the tools of MCP servers, with \
+        Observer Read "List the tools of MCP servers" "List or search the tools of MCP servers, with \
         their arguments." ["mcp", "assistant", "schema", "methods"];
     "agent.state" agent::state: GetAgentState => AgentStateText,
-        Operator T0 "Show an agent's state" "Show the state that an agent exports, without secrets."
+        Operator Read "Show an agent's state" "Show the state that an agent exports, without secrets."
         ["inspect", "memory", "snapshot"];
     "agent.list" views::agents: ListAgents => Vec<AgentView>,
-        Observer T0 "List agents" "List all agents of the cluster." ["ls", "show"] Caller;
+        Observer Read "List agents" "List all agents of the cluster." ["ls", "show"] Caller;
 
     "data.list" data::list: ListData => Vec<DataHistory>,
-        Observer T0 "List the data of agents" "List the newest snapshot and the conflicts of each \
+        Observer Read "List the data of agents" "List the newest snapshot and the conflicts of each \
         agent, also of removed ones." ["backup", "folder", "removed"];
     "data.history" data::history: GetDataHistory => DataHistory,
-        Observer T0 "List snapshots" "List the snapshots of an agent's data on all computers."
+        Observer Read "List snapshots" "List the snapshots of an agent's data on all computers."
         ["backup", "history", "conflict"];
     "data.files" data::files: ListDataFiles => FileListing,
-        Operator T0 "List the files of a snapshot" "List one folder of a snapshot."
+        Operator Read "List the files of a snapshot" "List one folder of a snapshot."
         ["backup", "browse", "ls"];
     "data.diff" data::diff: DiffData => FileChanges,
-        Operator T0 "Compare snapshots" "List the files that differ between two snapshots."
+        Operator Read "Compare snapshots" "List the files that differ between two snapshots."
         ["backup", "changes", "conflict"];
     "folder.list" data::list_folder: ListFolder => FolderListing,
-        Operator T0 "List a folder" "List the files and folders in a folder of this computer."
+        Operator Read "List a folder" "List the files and folders in a folder of this computer."
         ["browse", "choose", "ls"];
     "data.get" data::download: DownloadData => WrittenSnapshot,
         Operator T0 "Download a snapshot" "Write the intact files of a snapshot to a folder of this \
@@ -150,13 +150,13 @@ commands! {
         Worker T0 "Submit tasks" "Submit tasks to any agents with the required capabilities."
         ["work", "job", "queue", "run"] Caller;
     "task.get" task::get: GetTask => TaskView,
-        Observer T0 "Show a task" "Show the state and the result of a task."
+        Observer Read "Show a task" "Show the state and the result of a task."
         ["work", "job", "result"] Caller;
     "task.list" task::list: ListTasks => TaskPage,
-        Observer T0 "List tasks" "List open and recent tasks, newest first."
+        Observer Read "List tasks" "List open and recent tasks, newest first."
         ["work", "jobs", "queue"];
     "task.wait" task::wait: WaitForTasks => TasksWaited,
-        Observer T0 "Wait for tasks" "Wait until tasks end, and return their results."
+        Observer Read "Wait for tasks" "Wait until tasks end, and return their results."
         ["work", "job", "result"] Caller;
     "task.cancel" task::cancel: CancelTasks => TasksCancelled,
         Worker T0 "Cancel tasks" "Cancel open tasks." ["abort", "stop", "job"] Caller;
@@ -164,35 +164,35 @@ commands! {
         Operator T0 "Run a command" "Run commands, each once on the least busy computer."
         ["job", "execute", "batch", "remote", "ssh"];
     "job.get" job::get: GetJob => JobView,
-        Observer T0 "Show a job" "Show a command that a computer runs, and its result."
+        Observer Read "Show a job" "Show a command that a computer runs, and its result."
         ["run", "exit code", "result"];
     "job.list" job::list: ListJobs => Vec<JobView>,
-        Observer T0 "List jobs" "List the commands that computers run or have run, newest first."
+        Observer Read "List jobs" "List the commands that computers run or have run, newest first."
         ["run", "batch"];
     "job.output" job::output: GetJobOutput => JobOutputView,
-        Observer T0 "Show the output of a job" "Show the end of the output of a job, also while the \
+        Observer Read "Show the output of a job" "Show the end of the output of a job, also while the \
         job runs." ["run", "log", "stdout"];
     "balancer.get" task::balancer: GetBalancer => BalancerView,
-        Observer T0 "Show the task balancer" "Show the task queues, their strategies, and the load \
+        Observer Read "Show the task balancer" "Show the task queues, their strategies, and the load \
         of each agent." ["load", "distribution", "agents", "in flight"];
     "balancer.preview" task::preview: PreviewBalancer => Vec<PreviewView>,
-        Observer T0 "Preview a strategy" "Simulate a burst of tasks under the current loads, with \
+        Observer Read "Preview a strategy" "Simulate a burst of tasks under the current loads, with \
         the current and another strategy." ["what if", "simulate", "compare"];
     "balancer.set" task::set: SetBalancer => (),
         Operator T1 "Choose a strategy" "Choose how agents are selected for the tasks of one \
         queue, or of all." ["round robin", "least loaded", "power of two"];
 
     "node.list" views::nodes: ListNodes => Vec<NodeView>,
-        Observer T0 "List nodes" "List all members of the cluster." ["ls", "show", "members"];
+        Observer Read "List nodes" "List all members of the cluster." ["ls", "show", "members"];
     "status.get" views::status: GetStatus => StatusView,
-        Observer T0 "Show the status" "Summarize this node and its cluster."
+        Observer Read "Show the status" "Summarize this node and its cluster."
         ["overview", "health", "problems"];
     "doctor.run" views::doctor: RunDoctor => DoctorReport,
-        Observer T0 "Run the doctor" "Explain why nodes are not found or not reachable, and how to \
+        Observer Read "Run the doctor" "Explain why nodes are not found or not reachable, and how to \
         fix it." ["diagnose", "problems", "firewall", "multicast", "discovery", "network"];
 
     "pairing.get" views::pairing: GetPairing => PairingView,
-        Observer T0 "Show pairing" "List nearby nodes, join requests and invites."
+        Observer Read "Show pairing" "List nearby nodes, join requests and invites."
         ["nearby", "requests", "invites"];
     "pairing.request" pairing::request: RequestJoin => (),
         Observer T0 "Request to join" "Request to join the cluster of a nearby node, or offer a \
@@ -223,13 +223,13 @@ commands! {
         Observer T2 "Leave the cluster" "Leave the cluster and start a new one with the agents of \
         this node's user." ["quit", "exit", "alone", "split"];
     "cluster.plan" archive::plan: GetJoinPlan => JoinPlan,
-        Observer T0 "Preview a join" "List what moves with this node to another cluster, and what \
+        Observer Read "Preview a join" "List what moves with this node to another cluster, and what \
         is archived." ["join", "merge", "leave", "conflict"];
     "archive.list" archive::list: ListArchives => Vec<ArchiveRow>,
-        Observer T0 "List archives" "List the archives of clusters that this node left."
+        Observer Read "List archives" "List the archives of clusters that this node left."
         ["old cluster", "left", "history"];
     "archive.get" archive::get: GetArchive => Archive,
-        Observer T0 "Show an archive" "Show the settings, locks, counters, variables and more of a \
+        Observer Read "Show an archive" "Show the settings, locks, counters, variables and more of a \
         former cluster." ["old cluster", "export"];
     "archive.replay" archive::replay: ReplayArchive => Replayed,
         Operator T1 "Restore an archive" "Restore the contents of an archive that this cluster \
@@ -238,20 +238,26 @@ commands! {
     "member.revoke" node::revoke: RevokeMember => (),
         Admin T2 "Remove a node" "Remove a node from the cluster for good."
         ["evict", "ban", "kick", "remove"];
+    "node.retirement" retirement::get: GetRetirement => RetirementView,
+        Operator Read "Preview a retirement" "List the agents, snapshots and duties that still depend \
+        on a computer." ["remove", "plan", "decommission"];
+    "node.retire" retirement::retire: RetireNode => (),
+        Operator T2 "Retire a computer" "Move all agents and snapshots off a computer, and then \
+        remove it from the cluster." ["remove", "sell", "replace", "decommission"];
     "member.role" node::set_role: SetRole => (),
         Admin T1 "Change the role of a member" "Change the permissions of a member."
         ["admin", "operator", "worker", "observer", "promote", "demote", "permission"];
     "node.get" node::get: GetNode => MemberDetails,
-        Observer T0 "Show a node" "Show one member with its agents."
+        Observer Read "Show a node" "Show one member with its agents."
         ["member", "details", "inspect", "describe"];
     "node.links" metrics::links: ListLinks => Vec<NodeLinks>,
-        Observer T0 "List links" "List the links between all members, as each of them measures its \
+        Observer Read "List links" "List the links between all members, as each of them measures its \
         own." ["latency", "round trip", "network", "wifi"];
     "node.what_if" node::what_if: WhatIfLost => Vec<FailoverTargetView>,
-        Observer T0 "Preview the loss of a node" "List the new node of each agent if this node \
+        Observer Read "Preview the loss of a node" "List the new node of each agent if this node \
         were lost, or the reason for none." ["what if", "failover", "plan", "refuge"];
     "node.log" node::log: ReadNodeLog => Vec<String>,
-        Operator T0 "Read a node's log" "Read or search the newest log lines of a node."
+        Operator Read "Read a node's log" "Read or search the newest log lines of a node."
         ["output", "stderr", "search", "debug"];
     "node.rename" node::rename: RenameNode => (),
         Observer T0 "Rename this node" "Change the name of this node." ["name"];
@@ -284,7 +290,7 @@ commands! {
         Operator T0 "Freeze placement" "Keep running agents on their nodes, or resume placement."
         ["emergency", "stop", "halt", "hold", "moves", "unfreeze", "resume"];
     "rebalance.preview" scheduling::preview: PreviewRebalance => RebalancePreview,
-        Observer T0 "Preview a rebalance" "List the moves that would balance the cluster."
+        Observer Read "Preview a rebalance" "List the moves that would balance the cluster."
         ["plan", "even", "spread"];
     "rebalance.start" scheduling::start: StartRebalance => (),
         Operator T1 "Start rebalancing" "Move agents as previewed, one per interval."
@@ -293,7 +299,7 @@ commands! {
         Operator T0 "Control rebalancing" "Pause, resume or stop the current rebalance."
         ["pause", "resume", "abort"];
     "rebalance.get" scheduling::status: GetRebalance => Option<PlanView>,
-        Observer T0 "Show rebalancing" "Show the moves of the current rebalance and their progress."
+        Observer Read "Show rebalancing" "Show the moves of the current rebalance and their progress."
         ["progress", "plan"];
 
     "topic.publish" message::publish: Publish => Published,
@@ -311,17 +317,17 @@ commands! {
     "name.deregister" name::deregister: Deregister => (),
         Worker T0 "Release names" "Release names that this node holds." ["release", "unregister"];
     "name.lookup" name::lookup: Lookup => Option<NameHolder>,
-        Observer T0 "Look up a name" "Show the node that holds a name."
+        Observer Read "Look up a name" "Show the node that holds a name."
         ["find", "resolve", "whereis"];
 
     "name.search" name::search: NameQuery => NamePage,
-        Observer T0 "Search names" "Search names by metadata, capability, type, state, node or \
+        Observer Read "Search names" "Search names by metadata, capability, type, state, node or \
         namespace." ["find", "query", "filter", "select"] Caller;
     "name.count" name::count: CountNames => NameCount,
-        Observer T0 "Count names" "Count the names that match a search." ["how many", "total"]
+        Observer Read "Count names" "Count the names that match a search." ["how many", "total"]
         Caller;
     "name.wait" name::wait: WaitForName => NameHolder,
-        Observer T0 "Wait for a name" "Wait until any node registers a name."
+        Observer Read "Wait for a name" "Wait until any node registers a name."
         ["await", "until", "ready"];
     "name.set" name::set: SetName => Revision,
         Worker T0 "Set the metadata of a name" "Replace the metadata of a name of this node, if it \
@@ -335,12 +341,12 @@ commands! {
     "group.leave" group::leave: LeaveGroup => (),
         Worker T0 "Leave a group" "Leave a group." ["exit"];
     "group.members" group::members: ListMembers => Vec<MemberView>,
-        Observer T0 "List the members of a group" "List the nodes and agents of a group."
+        Observer Read "List the members of a group" "List the nodes and agents of a group."
         ["owners", "who"] Caller;
     "group.list" group::groups: ListGroups => Vec<GroupSize>,
-        Observer T0 "List groups" "List all groups with members." ["ls", "show"] Caller;
+        Observer Read "List groups" "List all groups with members." ["ls", "show"] Caller;
     "namespace.list" group::namespaces: ListNamespaces => Vec<NamespaceView>,
-        Observer T0 "List namespaces" "List namespaces with their names and agents on each node."
+        Observer Read "List namespaces" "List namespaces with their names and agents on each node."
         ["ls", "show", "statistics"];
     "namespace.set" group::set: SetNamespace => (),
         Operator T1 "Choose the backend of a namespace" "Keep the names of a namespace local to \
@@ -351,10 +357,10 @@ commands! {
         node." ["delete", "remove", "purge", "clear"];
 
     "coordination.get" coordination::coordination: GetCoordination => CoordinationView,
-        Observer T0 "Show coordination" "Show the Raft group with its locks, elections, barriers, \
+        Observer Read "Show coordination" "Show the Raft group with its locks, elections, barriers, \
         counters and variables." ["consensus", "raft", "leader", "quorum", "voters"];
     "coordination.recovery" coordination::recovery: GetRecovery => RecoveryPreview,
-        Observer T0 "Preview a forced recovery" "Show what a forced recovery on this node would \
+        Observer Read "Preview a forced recovery" "Show what a forced recovery on this node would \
         keep, and what it may lose." ["quorum", "majority", "disaster"];
     "coordination.recover" coordination::recover: RecoverGroup => Recovered,
         Admin T2 "Force a recovery" "Recover the Raft group from this node's data, without voters \
@@ -375,7 +381,7 @@ commands! {
         Operator T1 "Revoke a lock" "Revoke the lease of a holder: its token is fenced, and the \
         next in the queue follows." ["force", "unlock", "depose", "break", "evict"];
     "lease.watch" coordination::watch_lease: WatchLease => LockRead,
-        Observer T0 "Watch a lock" "Wait until a lock or an election has another holder."
+        Observer Read "Watch a lock" "Wait until a lock or an election has another holder."
         ["observe", "leader"] Caller;
     "barrier.wait" coordination::wait_at_barrier: WaitAtBarrier => BarrierPassed,
         Worker T0 "Wait at a barrier" "Wait until all parties have arrived."
@@ -387,7 +393,7 @@ commands! {
         Worker T0 "Change a counter" "Add to a counter that loses no update."
         ["increment", "count"] Caller;
     "counter.get" coordination::counter: ReadCounter => CounterRead,
-        Observer T0 "Read a counter" "Read the current value of a counter." ["value"] Caller;
+        Observer Read "Read a counter" "Read the current value of a counter." ["value"] Caller;
     "counter.remove" coordination::discard: RemoveCounter => (),
         Worker T1 "Remove a counter" "Remove a counter of scope cluster." ["delete", "reset"];
     "variable.register" coordination::register: RegisterVariable => VariableSet,
@@ -397,9 +403,9 @@ commands! {
         Worker T0 "Write a variable" "Write a variable, if it is at the expected version."
         ["compare", "swap", "put"] Caller;
     "variable.get" coordination::variable: ReadVariable => VariableRead,
-        Observer T0 "Read a variable" "Read the current value of a variable." ["value"] Caller;
+        Observer Read "Read a variable" "Read the current value of a variable." ["value"] Caller;
     "variable.watch" coordination::watch_variable: WatchVariable => VariableChanges,
-        Observer T0 "Watch a variable" "Wait for writes of a variable; missed writes are reported."
+        Observer Read "Watch a variable" "Wait for writes of a variable; missed writes are reported."
         ["subscribe", "changes"] Caller;
     "variable.remove" coordination::remove: RemoveVariable => (),
         Worker T1 "Remove a variable" "Remove a variable and its history."
@@ -408,7 +414,7 @@ commands! {
         Worker T0 "Propose a decision" "Propose an answer; the first committed one is final."
         ["consensus", "decide", "once"] Caller;
     "decision.get" coordination::decision: ReadDecision => DecisionRead,
-        Observer T0 "Read a decision" "Read the answer to a question."
+        Observer Read "Read a decision" "Read the answer to a question."
         ["consensus", "decided"] Caller;
     "decision.reopen" coordination::reopen: ReopenDecision => (),
         Operator T1 "Reopen a question" "Delete the answer, so that the question can be decided \
@@ -418,12 +424,12 @@ commands! {
         Worker T0 "Start a session" "Let agents vote, negotiate or share resources by a protocol."
         ["vote", "consensus", "negotiate", "allocate", "coordinate", "ballot"] Caller;
     "session.get" session::get: GetSession => SessionView,
-        Observer T0 "Show a session" "Show the participants, messages and result of a session."
+        Observer Read "Show a session" "Show the participants, messages and result of a session."
         ["vote", "tally", "journal", "evidence"] Caller;
     "session.list" session::list: ListSessions => Vec<SessionRow>,
-        Observer T0 "List sessions" "List running and recent sessions." ["ls", "votes"];
+        Observer Read "List sessions" "List running and recent sessions." ["ls", "votes"];
     "session.wait" session::wait_for: WaitForSession => SessionView,
-        Observer T0 "Wait for a session" "Wait until a session ends." ["result", "await"] Caller;
+        Observer Read "Wait for a session" "Wait until a session ends." ["result", "await"] Caller;
     "session.answer" session::answer: AnswerInSession => (),
         Worker T0 "Answer in a session" "Send a message to a session as an agent of this node."
         ["vote", "ballot", "bid", "answer"] Caller;
@@ -434,14 +440,14 @@ commands! {
         Operator T0 "Assess a participant" "Rate an agent after a session; the rating determines \
         its later weights." ["feedback", "rate", "weight", "expertise"];
     "session.records" session::records: ListParticipantRecords => Vec<ParticipantRecordView>,
-        Observer T0 "List participants" "List how often each agent answered in time, agreed with \
+        Observer Read "List participants" "List how often each agent answered in time, agreed with \
         the results, and how it was rated." ["reputation", "rank", "track record", "expertise"];
     "protocol.list" session::protocols: ListProtocols => Vec<ProtocolView>,
-        Observer T0 "List protocols" "List the session protocols and their options."
+        Observer Read "List protocols" "List the session protocols and their options."
         ["vote", "kinds", "options"];
 
     "setting.list" setting::list: ListSettings => SettingsView,
-        Observer T0 "Show the settings" "List all settings with their values on this node and \
+        Observer Read "Show the settings" "List all settings with their values on this node and \
         their authors." ["configuration", "options", "preferences"];
     "setting.change" setting::change: ChangeSettings => SettingsChanged,
         Operator T1 "Change settings" "Set or unset settings for all nodes or for one, without a \
@@ -450,10 +456,10 @@ commands! {
         Observer T0 "Change settings of this node" "Change settings of this node until it stops."
         ["runtime", "try", "temporary"];
     "setting.history" setting::versions: ListSettingVersions => Vec<SettingsVersionView>,
-        Observer T0 "Show the history of the settings" "List changes with author and time."
+        Observer Read "Show the history of the settings" "List changes with author and time."
         ["history", "audit", "versions"];
     "setting.diff" setting::diff: DiffSettings => Vec<SettingEdit>,
-        Observer T0 "Compare versions of the settings" "List the differences between two versions."
+        Observer Read "Compare versions of the settings" "List the differences between two versions."
         ["difference", "compare"];
     "setting.roll_back" setting::roll_back: RollBackSettings => SettingsChanged,
         Operator T1 "Roll back the settings" "Restore all settings of an earlier version, in one \
@@ -466,7 +472,7 @@ commands! {
         ["cancel", "pending"];
 
     "guard.get" guard::get: GetGuard => GuardView,
-        Observer T0 "Show the guards" "Show circuit breakers, bulkheads and rate limits for calls \
+        Observer Read "Show the guards" "Show circuit breakers, bulkheads and rate limits for calls \
         from this node." ["circuit", "breaker", "bulkhead", "rate", "limit", "throttle", "quota"];
     "guard.reset" guard::reset: ResetGuard => GuardReset,
         Operator T1 "Reset a circuit breaker" "Close the circuit breaker of one agent, or of all, \
@@ -485,21 +491,21 @@ commands! {
         Worker T0 "Unsubscribe from events" "Send an agent of this node no more events."
         ["stop", "follow"] Caller;
     "event.query" event::query: EventQuery => EventPage,
-        Observer T0 "Search events" "Search the events of the cluster, newest or oldest first."
+        Observer Read "Search events" "Search the events of the cluster, newest or oldest first."
         ["history", "audit", "log"];
     "event.get" event::get: GetEvent => Option<EventView>,
-        Observer T0 "Show an event" "Show one event by its id." ["show", "read"];
+        Observer Read "Show an event" "Show one event by its id." ["show", "read"];
     "event.trace" event::trace: TraceEvents => EventTrace,
-        Observer T0 "Trace a correlation" "List the events of one correlation id, each after its \
+        Observer Read "Trace a correlation" "List the events of one correlation id, each after its \
         parent." ["chain", "cause", "correlation"];
     "event.follow" event::follow: FollowEvents => EventsFollowed,
-        Observer T0 "Follow events" "Read each event after a position once, and wait for new ones."
+        Observer Read "Follow events" "Read each event after a position once, and wait for new ones."
         ["tail", "replay", "resume", "stream"];
     "event.statistics" event::statistics: GetEventStatistics => EventStatistics,
-        Observer T0 "Show event statistics" "Show the number and size of stored events, and the \
+        Observer Read "Show event statistics" "Show the number and size of stored events, and the \
         lag of each member." ["size", "retention", "lag", "disk"];
     "event.check" event::check: CheckEvents => EventCheck,
-        Observer T0 "Check events" "Verify every stored event, and list faults."
+        Observer Read "Check events" "Verify every stored event, and list faults."
         ["integrity", "verify", "corruption"];
 
     "auction.create" market::create: CreateAuction => AuctionOpened,
@@ -524,19 +530,19 @@ commands! {
         Worker T1 "Cancel an auction" "Cancel an auction, and release all held credits."
         ["withdraw", "refund", "market"] Caller;
     "auction.list" market::list: ListAuctions => Vec<AuctionView>,
-        Observer T0 "List auctions" "List open and recent auctions."
+        Observer Read "List auctions" "List open and recent auctions."
         ["market", "ls", "show"] Caller;
     "auction.get" market::get: GetAuction => AuctionView,
-        Observer T0 "Show an auction" "Show an auction with its bids and outcome."
+        Observer Read "Show an auction" "Show an auction with its bids and outcome."
         ["market", "show", "bids", "outcome"] Caller;
     "auction.kinds" market::kinds: ListAuctionKinds => Vec<AuctionKindView>,
-        Observer T0 "List kinds of auctions" "List the kinds of auctions with their rules and \
+        Observer Read "List kinds of auctions" "List the kinds of auctions with their rules and \
         options." ["market", "rules", "options"] Caller;
     "ledger.accounts" market::accounts: ListAccounts => Vec<AccountView>,
-        Observer T0 "List accounts" "List all accounts and balances."
+        Observer Read "List accounts" "List all accounts and balances."
         ["balance", "money", "credits"];
     "ledger.statement" market::statement: GetStatement => Statement,
-        Observer T0 "Show a statement" "Show the opening balance and the postings of an account."
+        Observer Read "Show a statement" "Show the opening balance and the postings of an account."
         ["account", "credits", "history"] Caller;
     "ledger.issue" market::issue: IssueCredits => PostingMade,
         Admin T1 "Issue credits" "Issue new credits to an account." ["mint", "fund", "grant"];
@@ -553,41 +559,41 @@ commands! {
         Worker T0 "Release a hold" "Return held credits to the payer."
         ["escrow", "refund", "void"] Caller;
     "ledger.holds" market::holds: ListHolds => Vec<CreditHoldView>,
-        Observer T0 "List holds" "List held credits and their expiry." ["escrow"];
+        Observer Read "List holds" "List held credits and their expiry." ["escrow"];
     "ledger.audit" market::audit: AuditLedger => LedgerAudit,
-        Observer T0 "Audit the ledger" "Recompute every balance, and list faults."
+        Observer Read "Audit the ledger" "Recompute every balance, and list faults."
         ["check", "verify", "conservation"];
     "ledger.export" market::export: ExportLedger => Vec<PostingView>,
-        Observer T0 "Export the ledger" "Export all postings with their causes."
+        Observer Read "Export the ledger" "Export all postings with their causes."
         ["csv", "json", "entries"];
     "ledger.costs" market::costs: GetCosts => Vec<CostView>,
-        Observer T0 "Show costs" "Sum the payments of each account by purpose."
+        Observer Read "Show costs" "Sum the payments of each account by purpose."
         ["budget", "spending", "price", "money"];
     "metrics.list" metrics::list: ListMetrics => Vec<MetricRow>,
-        Observer T0 "List metrics" "List the metrics of nodes and agents with their units."
+        Observer Read "List metrics" "List the metrics of nodes and agents with their units."
         ["measure", "monitor", "names"];
     "metrics.report" metrics::report: ReportMetric => (),
         Worker T0 "Report a metric" "Report a number that an agent of this node counts or measures."
         ["measure", "gauge", "queue", "custom"] Caller;
     "metrics.get" metrics::get: GetMetrics => MetricsRead,
-        Observer T0 "Read metrics" "Read time series of a node or an agent: 15 minutes by the \
+        Observer Read "Read metrics" "Read time series of a node or an agent: 15 minutes by the \
         second, a day by the minute." ["chart", "history", "latency", "cpu", "memory"];
     "metrics.heat" metrics::heat: GetHeat => HeatView,
-        Observer T0 "Show the load" "Show one metric of every node over time."
+        Observer Read "Show the load" "Show one metric of every node over time."
         ["heat", "map", "busy"];
     "metrics.now" metrics::now: GetMetricsNow => Vec<MetricsNow>,
-        Observer T0 "Show current metrics" "Show the latest value of every metric."
+        Observer Read "Show current metrics" "Show the latest value of every metric."
         ["top", "busy", "ps"];
     "metrics.export" metrics::export: ExportMetrics => MetricsExport,
-        Observer T0 "Export metrics" "Export the metrics of every node as CSV or JSON."
+        Observer Read "Export metrics" "Export the metrics of every node as CSV or JSON."
         ["csv", "json", "download"];
     "alert.list" alert::list: ListAlerts => Vec<AlertRow>,
-        Observer T0 "Show alerts" "List active and recent alerts." ["alarm", "problem", "warning"];
+        Observer Read "Show alerts" "List active and recent alerts." ["alarm", "problem", "warning"];
     "alert.rules" alert::rules: ListAlertRules => Vec<AlertRuleRow>,
-        Observer T0 "Show alert rules" "List the alert rules with their thresholds."
+        Observer Read "Show alert rules" "List the alert rules with their thresholds."
         ["threshold", "limit", "watch"];
     "alert.history" alert::history: ListPastAlerts => Vec<AlertEpisode>,
-        Observer T0 "Show past alerts" "List past alerts, latest first." ["log", "past"];
+        Observer Read "Show past alerts" "List past alerts, latest first." ["log", "past"];
     "alert.test" alert::test: TestAlertTargets => Vec<AlertTargetOutcome>,
         Operator T0 "Test the notifications" "Send a test to every address of the setting \
         alerts.notify, and list each outcome." ["webhook", "ntfy", "mail", "notify", "alarm"];
@@ -604,22 +610,22 @@ commands! {
         Operator T0 "Set a secret" "Set or change a value that agents get as an environment \
         variable." ["token", "password", "key", "credentials"];
     "secret.list" secret::list: ListSecrets => Vec<SecretView>,
-        Observer T0 "List secrets" "List all secrets without their values."
+        Observer Read "List secrets" "List all secrets without their values."
         ["token", "password", "key", "credentials"];
     "secret.remove" secret::remove: RemoveSecret => (),
         Operator T1 "Remove a secret" "Remove a secret; running agents keep their variable."
         ["delete", "token", "password", "key"];
     "trace.list" trace::list: ListTraces => TraceList,
-        Observer T0 "List traces" "List the newest traced requests, with their duration and errors."
+        Observer Read "List traces" "List the newest traced requests, with their duration and errors."
         ["request", "latency", "span", "slow"];
     "trace.get" trace::get: GetTrace => TraceView,
-        Observer T0 "Show a trace" "Show each step of a request, on all nodes, with its time."
+        Observer Read "Show a trace" "Show each step of a request, on all nodes, with its time."
         ["request", "latency", "span", "slow"];
     "schedule.add" schedule::add: AddSchedule => ScheduleAdded,
         Operator T0 "Add a schedule" "Run a command or a task at planned times, on one node each \
         time." ["cron", "timer", "nightly", "periodic", "job"];
     "schedule.list" schedule::list: ListSchedules => Vec<ScheduleView>,
-        Observer T0 "List schedules" "List schedules with their next and latest runs."
+        Observer Read "List schedules" "List schedules with their next and latest runs."
         ["cron", "timer", "nightly", "periodic", "job"];
     "schedule.run" schedule::run: RunSchedule => ScheduleStarted,
         Operator T0 "Run a schedule now" "Start the work of a schedule besides its planned times."
@@ -634,10 +640,10 @@ commands! {
         Worker T0 "Answer a question" "Answer a question of an agent or a program; the first answer \
         counts." ["approve", "reject", "choose", "form"];
     "person.questions" person::questions: ListQuestions => Vec<QuestionView>,
-        Observer T0 "List questions to people" "List open and recent questions with their answers."
+        Observer Read "List questions to people" "List open and recent questions with their answers."
         ["approval", "waiting", "human"];
     "model.list" model::list: ListModels => ModelCatalog,
-        Observer T0 "List models" "List the models of the cluster, and the model servers that this \
+        Observer Read "List models" "List the models of the cluster, and the model servers that this \
         computer could share." ["ai", "llm", "chat", "ollama", "openai"];
     "model.chat" model::chat: ChatWithModel => String,
         Worker T0 "Chat with a model" "Send a chat to a model, and wait for the answer."
@@ -646,10 +652,10 @@ commands! {
         Worker T0 "Start a workflow" "Run commands and tasks that depend on each other, and undo \
         them after a failure." ["job", "steps", "pipeline", "saga", "graph"] Caller;
     "workflow.get" workflow::get: GetWorkflow => WorkflowView,
-        Observer T0 "Show a workflow" "Show the steps of a workflow and their progress."
+        Observer Read "Show a workflow" "Show the steps of a workflow and their progress."
         ["job", "steps", "pipeline", "saga", "graph"] Caller;
     "workflow.list" workflow::list: ListWorkflows => Vec<WorkflowRow>,
-        Observer T0 "List workflows" "List running workflows and the latest ended ones."
+        Observer Read "List workflows" "List running workflows and the latest ended ones."
         ["job", "steps", "pipeline", "saga"];
     "workflow.cancel" workflow::cancel: CancelWorkflow => (),
         Worker T1 "Cancel a workflow" "Stop the running steps of a workflow, and undo its effects."

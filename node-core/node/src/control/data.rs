@@ -5,6 +5,7 @@
 //! names and attributes.
 
 mod error;
+mod evacuation;
 mod export;
 mod files;
 mod folder;
@@ -26,6 +27,7 @@ pub use self::{
     view::*,
 };
 pub(super) use self::{
+    evacuation::{evacuate, sole_snapshots},
     export::{export, import},
     files::{diff, download, files},
     folder::list_folder,

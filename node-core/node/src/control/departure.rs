@@ -47,10 +47,19 @@ pub(super) async fn transfer_vote(control: &Control) {
 /// Drains another member, and waits until its agents run elsewhere. The member must stay in the
 /// cluster until then, because the new nodes may need its files.
 pub(super) async fn drain(control: &Control, member: NodeId) -> ApiResult<()> {
-    let mut agents = control.node.read(move |node| movable_agents(node, member)).await?;
+    let agents = control.node.read(move |node| movable_agents(node, member)).await?;
     if agents.is_empty() || member == control.node.id() {
         return Ok(());
     }
+    move_agents(control, member, agents).await
+}
+
+/// Drains a member, and waits until `agents` run elsewhere.
+pub(super) async fn move_agents(
+    control: &Control,
+    member: NodeId,
+    mut agents: Vec<Name>,
+) -> ApiResult<()> {
     let deadline = control.node.settings().values().drain_deadline;
     control.execute(Command::Drain { node: member, deadline }).await?;
     let timeout_at = Instant::now() + HAND_OVER_TIMEOUT;

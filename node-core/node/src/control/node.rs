@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use covey_core::{
     Command,
-    node::{AgentView, FailoverTargetView, NodeView},
+    node::{AgentView, FailoverTargetView, NodeState, NodeView},
     problems::Operation,
 };
 use covey_types::{NodeId, agent::ProgramPolicy, certificate::Role};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{ApiResult, Control, ErrorCode, departure, precondition};
+use super::{ApiResult, Control, ErrorCode, data, departure, precondition};
 use crate::{observe::inspect::NodeLogQuery, serve::wake::WakeTarget};
 
 /// Revokes the membership of a node permanently.
@@ -140,6 +140,11 @@ pub struct WakeNode {
 pub(super) async fn revoke(control: &Control, request: RevokeMember) -> ApiResult<()> {
     precondition::check(control, Operation::Retire(request.node), request.force).await?;
     precondition::check_hand_over(departure::drain(control, request.node).await, request.force)?;
+    let is_alive = |node: &NodeView| node.id == request.node && node.state == NodeState::Alive;
+    let has_reachable_history = control.view_now().await?.nodes.iter().any(is_alive);
+    if has_reachable_history && request.node != control.node.id() && !request.force {
+        data::evacuate(control, request.node).await?;
+    }
     control.execute(Command::Revoke { node: request.node }).await
 }
 

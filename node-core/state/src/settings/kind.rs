@@ -75,6 +75,13 @@ pub enum SettingKind {
         /// Default value.
         default: MailServer,
     },
+    /// Line of text.
+    Text {
+        /// Default value.
+        default: String,
+        /// Maximum number of characters.
+        max: usize,
+    },
 }
 
 /// Value of a setting.
@@ -100,6 +107,8 @@ pub enum SettingValue {
     AlertTargets(AlertTargets),
     /// Address of an SMTP server.
     MailServer(MailServer),
+    /// Line of text.
+    Text(String),
 }
 
 /// Log level; each level includes the levels before it.
@@ -150,6 +159,7 @@ impl SettingKind {
             Self::AlertRules { default } => SettingValue::AlertRules(default.clone()),
             Self::AlertTargets { default } => SettingValue::AlertTargets(default.clone()),
             Self::MailServer { default } => SettingValue::MailServer(default.clone()),
+            Self::Text { default, .. } => SettingValue::Text(default.clone()),
         }
     }
 
@@ -207,6 +217,13 @@ impl SettingKind {
                 .parse()
                 .map(SettingValue::MailServer)
                 .map_err(|_cause| SettingProblem::NotMailServer),
+            Self::Text { max, .. } => {
+                if text.chars().count() <= *max && !text.contains(char::is_control) {
+                    return Ok(SettingValue::Text(text.to_owned()));
+                }
+                let longest = format!("{max} printable characters");
+                Err(SettingProblem::out_of_range(&0, &longest))
+            }
         }
     }
 }
@@ -225,6 +242,7 @@ impl fmt::Display for SettingValue {
             Self::AlertRules(rules) => rules.fmt(f),
             Self::AlertTargets(targets) => targets.fmt(f),
             Self::MailServer(server) => server.fmt(f),
+            Self::Text(text) => f.write_str(text),
         }
     }
 }

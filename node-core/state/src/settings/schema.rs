@@ -18,8 +18,23 @@ pub struct Setting {
     pub key: &'static str,
     pub scope: SettingScope,
     pub kind: SettingKind,
+    pub topic: SettingTopic,
+    /// Name for people, of a few words.
+    pub title: &'static str,
     /// Description in one sentence.
     pub doc: &'static str,
+}
+
+/// Part of the page Settings that shows a setting.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize, ts_rs::TS)]
+#[serde(rename_all = "snake_case")]
+pub enum SettingTopic {
+    General,
+    Notifications,
+    Alerts,
+    Data,
+    Network,
+    Developer,
 }
 
 /// Scope in which a setting can be set.
@@ -36,7 +51,7 @@ pub enum SettingScope {
 macro_rules! schema {
     ($(
         $field:ident: $type:ty = $default:expr, $key:literal $scope:ident
-        $kind:ident { $($rule:tt)* } $doc:literal;
+        $kind:ident { $($rule:tt)* } $topic:ident $title:literal $doc:literal;
     )*) => {
         /// Effective values of all settings.
         #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,6 +80,8 @@ macro_rules! schema {
             key: $key,
             scope: SettingScope::$scope,
             kind: SettingKind::$kind { default: $default, $($rule)* },
+            topic: SettingTopic::$topic,
+            title: $title,
             doc: $doc,
         }),*];
     };
@@ -73,141 +90,191 @@ macro_rules! schema {
 schema! {
     alert_after: Duration = Duration::from_secs(30), "alerts.after" Node
         Duration { min: Duration::from_secs(1), max: Duration::from_hours(1) }
-        "Time that a metric must exceed its threshold to raise an alert.";
+        Alerts "Delay before an alert"
+        "Time that a value must be beyond its limit before an alert is raised.";
     alert_clear_after: Duration = Duration::from_secs(30), "alerts.clear_after" Node
         Duration { min: Duration::from_secs(1), max: Duration::from_hours(1) }
-        "Time that a metric must be below its threshold, by `alerts.margin`, to clear an alert.";
+        Alerts "Delay before the all-clear"
+        "Time that a value must be normal again before its alert ends.";
     alert_clock_skew: Duration = Duration::from_secs(2), "alerts.clock_skew" Node
         Duration { min: Duration::from_millis(100), max: Duration::from_hours(1) }
-        "Alert above this difference between the clocks of the nodes.";
+        Alerts "Clocks differ"
+        "Alert if the clocks of two computers differ by more than this.";
     alert_cpu: u32 = 85, "alerts.cpu" Node
         Count { min: 0, max: 100, unit: "%" }
-        "Alert above this CPU usage of the machine; 0: off.";
+        Alerts "High CPU"
+        "Alert above this CPU usage of a computer; 0 turns it off.";
     alert_disk: u32 = 90, "alerts.disk" Node
         Count { min: 0, max: 100, unit: "%" }
-        "Alert above this disk usage on the volume of the data folder; 0: off.";
+        Alerts "Disk almost full"
+        "Alert above this usage of the disk with Covey's data; 0 turns it off.";
     alert_errors: u32 = 10, "alerts.errors" Node
         Count { min: 0, max: 100, unit: "%" }
-        "Alert above this share of failed calls of an agent within a minute; 0: off.";
+        Alerts "Many errors"
+        "Alert above this share of failed calls of an agent within a minute; 0 turns it off.";
     alert_mailbox: u32 = 80, "alerts.mailbox" Node
         Count { min: 0, max: 100, unit: "%" }
-        "Alert above this fill level of an agent's mailbox; 0: off.";
+        Alerts "Messages pile up"
+        "Alert above this fill level of an agent's queue of messages; 0 turns it off.";
     alert_margin: u32 = 10, "alerts.margin" Node
         Count { min: 1, max: 90, unit: "%" }
+        Alerts "Margin of the all-clear"
         "Distance below the threshold at which an alert clears.";
     alert_memory: u32 = 90, "alerts.memory" Node
         Count { min: 0, max: 100, unit: "%" }
-        "Alert above this memory usage of the machine; 0: off.";
+        Alerts "Memory almost full"
+        "Alert above this memory usage of a computer; 0 turns it off.";
     alert_node_lost: Duration = Duration::from_secs(10), "alerts.node_lost" Cluster
         Duration { min: Duration::from_secs(1), max: Duration::from_hours(1) }
-        "Alert if a member is offline for this long without a graceful shutdown.";
+        Alerts "Computer lost"
+        "Alert if a computer is unreachable for this long without having been shut down.";
     alert_targets: AlertTargets = AlertTargets::NONE, "alerts.notify" Cluster
         AlertTargets {}
+        Notifications "Addresses for notifications"
         "Destinations of notifications: `https://example.org/hook ntfy:https://ntfy.sh/topic`.";
     alert_restarts: u32 = 3, "alerts.restarts" Node
         Count { min: 0, max: 1_000, unit: "crashes" }
-        "Alert at this number of crashes of an agent within five minutes; 0: off.";
+        Alerts "Repeated crashes"
+        "Alert at this number of crashes of an agent within five minutes; 0 turns it off.";
     alert_rules: MetricRules = MetricRules::NONE, "alerts.rules" Cluster
         AlertRules {}
+        Alerts "Your own alert rules"
         "Further alert rules: `late: agent worker queue > 100 for 30s`, separated by semicolons.";
     mail_server: MailServer = MailServer::NONE, "alerts.smtp" Cluster
         MailServer {}
+        Notifications "Mail server"
         "Mail server for `mailto:` destinations: `smtps://USER:PASSWORD@HOST`; empty: none.";
     breaker_failures: u32 = 20, "breakers.failures" Node
         Count { min: 0, max: 1_000_000, unit: "calls" }
+        Developer "Failures that open a breaker"
         "Failed calls within `breakers.window` that open the circuit breaker of an agent; 0: off.";
     breaker_percent: u32 = 50, "breakers.percent" Node
         Count { min: 1, max: 100, unit: "%" }
+        Developer "Failure rate that opens a breaker"
         "Share of failed calls within `breakers.window` that opening also requires.";
     breaker_probes: u32 = 1, "breakers.probes" Node
         Count { min: 1, max: 100, unit: "calls" }
+        Developer "Probes of a breaker"
         "Concurrent probes of a half-open circuit breaker.";
     breaker_recovery: Duration = Duration::from_secs(5), "breakers.recovery" Node
         Duration { min: Duration::from_millis(100), max: Duration::from_hours(1) }
+        Developer "Recovery time of a breaker"
         "Time that a circuit breaker stays open before it admits probes.";
     breaker_successes: u32 = 2, "breakers.successes" Node
         Count { min: 1, max: 100, unit: "calls" }
+        Developer "Successes that close a breaker"
         "Successful probes that close a circuit breaker.";
     breaker_window: Duration = Duration::from_secs(10), "breakers.window" Node
         Duration { min: Duration::from_secs(1), max: Duration::from_hours(1) }
+        Developer "Window of a breaker"
         "Time range of the calls that a circuit breaker counts.";
     calls_concurrency: u32 = 4_096, "calls.concurrency" Node
         Count { min: 1, max: 1_000_000, unit: "calls" }
+        Developer "Concurrent calls"
         "Maximum concurrent calls of one agent from the node; further calls are queued.";
     calls_queue: u32 = 4_096, "calls.queue" Node
         Count { min: 0, max: 1_000_000, unit: "calls" }
+        Developer "Queued calls"
         "Maximum queued calls of one agent on the node; further calls are rejected.";
     calls_queue_wait: Duration = Duration::from_secs(5), "calls.queue_wait" Node
         Duration { min: Duration::from_millis(1), max: Duration::from_mins(10) }
+        Developer "Wait of a queued call"
         "Maximum time of a call in the queue.";
     call_timeout: Duration = Duration::from_secs(30), "calls.timeout" Node
         Duration { min: Duration::from_millis(100), max: Duration::from_mins(10) }
-        "Default timeout for calls of agents by users.";
+        Network "Time to answer a call"
+        "Time that you wait for the answer of an agent, unless the call states a timeout.";
+    cluster_name: String = String::new(), "cluster.name" Cluster
+        Text { max: 40 }
+        General "Name of the cluster"
+        "Shown in the window and to nearby computers; if empty, the name of the first computer.";
     content_mib: u32 = 0, "content.quota" Node
         Count { min: 0, max: u32::MAX, unit: "MiB" }
-        "Maximum size of snapshots and other stored files on the node; 0: half of its disk.";
+        Data "Space for snapshots"
+        "Most space for snapshots and other stored files on a computer; 0 means half of its disk.";
     drain_deadline: Duration = Duration::from_mins(10), "drains.deadline" Node
         Duration { min: Duration::from_secs(1), max: Duration::from_hours(24) }
-        "Default deadline of a drain; remaining agents are then stopped.";
+        General "Time to move agents off a computer"
+        "Agents that have not moved by then are stopped, and start on another computer.";
     event_age: Duration = Duration::from_hours(30 * 24), "events.age" Node
         Duration { min: Duration::from_hours(1), max: Duration::from_hours(36_500 * 24) }
-        "Retention time of events; events without a copy on another member are kept longer.";
+        Data "Keep activity for"
+        "Older events are deleted, once another computer has a copy.";
     event_mib: u32 = 1_024, "events.size" Node
         Count { min: 1, max: u32::MAX, unit: "MiB" }
-        "Maximum size of all events on the node's disk; the oldest are deleted first.";
+        Data "Space for activity"
+        "Most space for events on a computer; the oldest are deleted first.";
     invite_age: Duration = Duration::from_mins(10), "invites.age" Node
         Duration { min: Duration::from_mins(1), max: Duration::from_hours(24) }
-        "Default lifetime of an invite.";
+        Network "Invites are valid for"
+        "Lifetime of an invite, unless you choose another.";
     max_invite_age: Duration = Duration::from_hours(24), "invites.max_age" Cluster
         Duration { min: Duration::from_mins(1), max: Duration::from_hours(24) }
+        Network "Longest invite"
         "Maximum lifetime of an invite.";
     loads_per_s: u32 = 50, "loads.per_second" Cluster
         Count { min: 1, max: 1_000, unit: "per second" }
+        Developer "Rate of load reports"
         "Maximum rate of load reports of all nodes together; each reaches every node.";
     lock_lease: Duration = Duration::from_secs(30), "locks.lease" Node
         Duration { min: Duration::from_secs(1), max: Duration::from_hours(12) }
+        Developer "Lease of a lock"
         "Default duration of a lease without renewal.";
     log_level: Level = Level::Info, "log.level" Node
         Level {}
+        Developer "Log level"
         "Log level of the node.";
     log_lines: u32 = 1_000, "logs.lines" Node
         Count { min: 10, max: 1_000, unit: "lines" }
-        "Log lines of each agent that the node keeps in memory.";
+        Data "Recent log lines"
+        "Log lines of each agent that a computer keeps in memory.";
     market_ask: u32 = 1_000, "market.ask" Node
         Count { min: 0, max: 1_000_000_000, unit: "thousandths" }
+        Developer "Price of work"
         "Price of the idle node for a second of work, in thousandths of a credit; 0: none.";
     monitor_exclude: Names = Names::NONE, "monitor.exclude" Node
         Names {}
-        "Agents without metrics and alerts: `ticker, shop/*`.";
+        Alerts "Agents without alerts"
+        "Agents that are not measured, separated by commas; shop/* stands for all agents in shop.";
     max_agents: u32 = NodeSummary::MAX_AGENTS, "placement.max_agents" Node
         Count { min: 0, max: NodeSummary::MAX_AGENTS, unit: "agents" }
-        "Maximum number of agents on the node.";
+        General "Most agents on a computer"
+        "A computer with this many agents takes no more.";
     weight: u32 = DEFAULT_WEIGHT, "placement.weight" Node
         Count { min: 1, max: 255, unit: "" }
-        "Share of agents relative to the weights of other nodes; 10 is the default.";
+        General "Share of agents"
+        "A computer with 20 gets twice as many agents as a computer with 10.";
     rates: RateRules = RateRules::NONE, "rates.rules" Node
         Rates {}
+        Developer "Rate limits"
         "Rate limits: `agent.call:* 100/s burst 200; variable.set 10/m cluster`.";
     move_interval: Duration = Duration::from_millis(500), "rebalance.interval" Node
         Duration { min: Duration::from_millis(50), max: Duration::from_mins(10) }
-        "Default time between two moves of a rebalance.";
+        General "Pause between planned moves"
+        "Time between two moves of a rebalance, unless you choose another.";
     tasks_cpu_percent: u32 = 100, "tasks.cpu" Cluster
         Count { min: 1, max: 100, unit: "%" }
-        "Agents get no tasks above this CPU usage of their node; 100: no limit.";
+        General "CPU limit for tasks"
+        "Agents get no tasks while their computer uses more CPU than this.";
     tasks_in_flight: u32 = 10, "tasks.in_flight" Cluster
         Count { min: 1, max: 10_000, unit: "tasks" }
-        "Maximum concurrent tasks of one agent, over all queues.";
+        General "Tasks at a time"
+        "Most tasks that one agent works on at the same time.";
     tasks_memory_percent: u32 = 95, "tasks.memory" Cluster
         Count { min: 1, max: 100, unit: "%" }
-        "Agents get no tasks above this memory usage of their node.";
+        General "Memory limit for tasks"
+        "Agents get no tasks while their computer uses more memory than this.";
     trace_endpoint: ServerAddress = ServerAddress::NONE, "traces.endpoint" Node
         Server {}
-        "OpenTelemetry collector that gets the traces: `http[s]://HOST:4318`; empty: none.";
+        Network "OpenTelemetry collector"
+        "Address that gets the traces, such as `http://HOST:4318`; empty for none.";
     voter_absence: Duration = Duration::from_secs(60), "voters.absence" Cluster
         Duration { min: Duration::from_secs(10), max: Duration::from_hours(24) }
+        Developer "Absence of a voter"
         "Time that a voter must be offline before another member replaces it.";
     voter_probation: Duration = Duration::from_secs(30), "voters.probation" Cluster
         Duration { min: Duration::from_secs(1), max: Duration::from_hours(1) }
+        Developer "Probation of a voter"
         "Time that a node must be online and synced before it becomes a voter.";
 }
 

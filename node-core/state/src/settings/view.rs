@@ -10,13 +10,17 @@ use ts_rs::TS;
 
 use crate::settings::{
     Level, Resolved, SCHEMA, Setting, SettingEdit, SettingKind, SettingScope, SettingSources,
-    SettingTarget, Settings, SettingsChangeKind, SettingsVersion, setting, write_span,
+    SettingTarget, SettingTopic, Settings, SettingsChangeKind, SettingsVersion, setting,
+    write_span,
 };
 
 /// Setting with its effective value on a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct SettingView {
     pub key: String,
+    pub topic: SettingTopic,
+    /// Name for people, of a few words.
+    pub title: String,
     /// Description in one sentence.
     pub description: String,
     pub scope: SettingScope,
@@ -68,6 +72,11 @@ pub enum SettingKindView {
     AlertTargets,
     /// Address of an SMTP server, such as `smtps://ann:password@mail.example.org`; empty: none.
     MailServer,
+    /// Line of text.
+    Text {
+        /// Maximum number of characters.
+        max: usize,
+    },
 }
 
 /// Value set in one layer.
@@ -118,6 +127,8 @@ impl SettingView {
         });
         Self {
             key: setting.key.to_owned(),
+            topic: setting.topic,
+            title: setting.title.to_owned(),
             description: setting.doc.to_owned(),
             scope: setting.scope,
             kind: SettingKindView::from(&setting.kind),
@@ -191,6 +202,7 @@ impl From<&SettingKind> for SettingKindView {
             SettingKind::AlertRules { .. } => Self::AlertRules,
             SettingKind::AlertTargets { .. } => Self::AlertTargets,
             SettingKind::MailServer { .. } => Self::MailServer,
+            SettingKind::Text { max, .. } => Self::Text { max: *max },
             SettingKind::Level { .. } => {
                 Self::Choice { choices: Level::ALL.map(|level| level.word().to_owned()).to_vec() }
             }

@@ -138,7 +138,12 @@ impl Catalog {
     /// Adds a snapshot taken by another node. All of its files must be stored on this node.
     pub fn add(&mut self, snapshot: DataSnapshot) {
         if self.snapshot(&snapshot.version).is_none() {
-            self.snapshots.push(snapshot);
+            // History that a retiring member passes on is older than the snapshots here.
+            let descendant = self
+                .snapshots
+                .iter()
+                .position(|later| later.version.descends_from(&snapshot.version));
+            self.snapshots.insert(descendant.unwrap_or(self.snapshots.len()), snapshot);
             self.prune();
         }
     }

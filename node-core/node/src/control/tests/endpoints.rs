@@ -36,7 +36,7 @@ async fn every_command_responds_alike_over_http_and_in_process() {
     let mut successes = 0;
     for entry in COMMANDS {
         // The doctor's response contains the age of its checks, which differs between calls.
-        let is_read = (entry.role, entry.tier) == (Role::Observer, ConfirmationLevel::T0)
+        let is_read = (entry.role, entry.tier) == (Role::Observer, ConfirmationLevel::Read)
             && entry.name != "doctor.run";
         let arguments = if is_read { json!({}) } else { json!({ "no_such": 1 }) };
         let call_locally = async || {

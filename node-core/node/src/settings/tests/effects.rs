@@ -31,10 +31,28 @@ async fn check_smtp_server(node: &TestNode, key: &str) {
     node.change(json!([{ "key": "alerts.notify", "value": null }])).await;
 }
 
+async fn check_lock_lease(node: &TestNode, key: &str) {
+    node.set(key, "90s").await;
+    let lock = json!({ "kind": "lock", "name": "door" });
+    node.call("lease.acquire", json!({ "lock": lock })).await.unwrap();
+    let coordination = node.call("coordination.get", json!({})).await.unwrap();
+    assert_eq!(coordination["locks"][0]["leases"][0]["lease_ms"], 90_000);
+}
+
+async fn check_cluster_name(node: &TestNode, key: &str) {
+    node.set(key, "Home lab").await;
+    let is_renamed = async || {
+        let status = node.call("status.get", json!({})).await.unwrap();
+        (status["cluster_name"] == "Home lab").then_some(())
+    };
+    eventually("the cluster is renamed", is_renamed).await;
+}
+
 /// Changes one setting, and checks its effect.
 async fn observe(node: &TestNode, key: &str) {
     match key {
         "calls.timeout" => check_call_timeout(node).await,
+        "cluster.name" => check_cluster_name(node, key).await,
         "drains.deadline" => check_drain_deadline(node).await,
         // `covey_core::event_store::tests` covers the effect of the age.
         "events.age" => {
@@ -56,13 +74,7 @@ let now = covey_os::clock::wall();
             let error = invite(node, two_hours).await.unwrap_err();
             assert!(matches!(error, ErrorCode::BadValue { .. }), "{error:?}");
         }
-        "locks.lease" => {
-            node.set(key, "90s").await;
-            let lock = json!({ "kind": "lock", "name": "door" });
-            node.call("lease.acquire", json!({ "lock": lock })).await.unwrap();
-            let coordination = node.call("coordination.get", json!({})).await.unwrap();
-            assert_eq!(coordination["locks"][0]["leases"][0]["lease_ms"], 90_000);
-        }
+        "locks.lease" => check_lock_lease(node, key).await,
         "alerts.notify" => {
             // No server listens at this port.
             node.set(key, "http://127.0.0.1:1/hook").await;

@@ -17,6 +17,8 @@ fn keys_are_unique_sorted_and_explained() {
         assert_eq!(setting.name().as_str(), setting.key);
         assert!(setting.doc.ends_with('.'), "{}", setting.key);
     }
+    let titles: BTreeSet<&str> = SCHEMA.iter().map(|setting| setting.title).collect();
+    assert!(titles.len() == SCHEMA.len() && !titles.contains(""), "{titles:?}");
 }
 
 #[test]

@@ -241,8 +241,11 @@ pub(super) async fn members([otter, heron, wren]: [&Person<'_>; 3]) {
     })
     .await;
 
+    otter.await_value(("node.retirement", node_arg(heron)), "/obstacles", json!([])).await;
     heron.run("cluster.leave", json!({})).await;
     heron.await_value(("status.get", json!({})), "/nodes_known", 1).await;
+    let refusal = heron.expect_error("node.retire", node_arg(heron)).await;
+    assert!(matches!(refusal, ErrorCode::DataAtRisk { .. }), "the only computer: {refusal:?}");
 }
 
 /// Waits until `person` lists `peer` as nearby. `offers` is the expected state of the peer's offer

@@ -22,6 +22,12 @@ pub(super) async fn data(person: &Person<'_>) {
     });
     let notes = json!({ "name": "notes.1" });
 
+    let listing = person.run("folder.list", json!({ "folder": path("first") })).await;
+    assert_eq!(listing["entries"][0]["name"], "letters");
+    let refusal =
+        expect_backup_error(person, "folder.list", json!({ "folder": path("none") })).await;
+    assert!(matches!(refusal, BackupError::Folder { .. }), "{refusal}");
+
     person.run("data.start", json!({ "spec": spec, "folder": path("first") })).await;
     assert_eq!(person.await_row("data.list", "name", "notes.2").await["snapshots"][0]["files"], 1);
     let first_snapshot =

@@ -1,0 +1,104 @@
+//! Snapshots that a single member stores, and their copy to the other members.
+
+use covey_core::{Node, node::NodeState};
+use covey_types::{Name, NodeId, agent::Catalog};
+
+use super::history::{History, SelectedSnapshot};
+use crate::{
+    control::{ApiResult, Control, ErrorCode},
+    work::retirement::{SnapshotCopy, copy_to},
+};
+
+/// Snapshots of an agent that would be lost with a member.
+#[derive(Debug)]
+pub(in crate::control) struct SoleSnapshots {
+    pub(in crate::control) agent: Name,
+    /// Snapshots, latest first.
+    snapshots: Vec<SelectedSnapshot>,
+    /// Live members that may store the snapshots, best first.
+    keepers: Vec<NodeId>,
+}
+
+impl SoleSnapshots {
+    /// Returns the number of snapshots.
+    pub(in crate::control) fn count(&self) -> usize {
+        self.snapshots.len()
+    }
+
+    /// Returns `true` if another member may store the snapshots.
+    pub(in crate::control) fn has_keeper(&self) -> bool {
+        !self.keepers.is_empty()
+    }
+}
+
+/// Returns the snapshots that only `member` stores, also of stopped and removed agents.
+pub(in crate::control) async fn sole_snapshots(
+    control: &Control,
+    member: NodeId,
+) -> ApiResult<Vec<SoleSnapshots>> {
+    let views = control.view_now().await?;
+    let mut found = Vec::new();
+    for agent in control.node.read(Node::data_names).await? {
+        let history = History::collect(&control.node, &agent).await?;
+        if history.view.silent.contains(&member) {
+            let reason = format!("node {} did not list its snapshots", member.short());
+            return Err(ErrorCode::Unavailable { reason }.into());
+        }
+        let snapshots = retained_only_on(&history, member);
+        if snapshots.is_empty() {
+            continue;
+        }
+        let newest = history.view.snapshots.first();
+        let others = views.nodes.iter().filter(|node| node.id != member);
+        let mut others: Vec<_> = others.filter(|node| node.state == NodeState::Alive).collect();
+        others.sort_by_key(|node| {
+            let has_newest = newest.is_some_and(|newest| newest.nodes.contains(&node.id));
+            (!has_newest, node.scheduling.is_some())
+        });
+        let mut keepers: Vec<NodeId> = others.into_iter().map(|node| node.id).collect();
+        let name = agent.clone();
+        let retain_allowed = move |node: &Node| {
+            keepers.retain(|keeper| node.may_keep_data(&name, *keeper));
+            keepers
+        };
+        let keepers = control.node.read(retain_allowed).await?;
+        found.push(SoleSnapshots { agent, snapshots, keepers });
+    }
+    Ok(found)
+}
+
+/// Copies the snapshots that only `member` stores to other members.
+pub(in crate::control) async fn evacuate(control: &Control, member: NodeId) -> ApiResult<()> {
+    let parts = &control.node.parts;
+    let mut risks = Vec::new();
+    for SoleSnapshots { agent, snapshots, keepers } in sole_snapshots(control, member).await? {
+        'snapshots: for SelectedSnapshot { snapshot, .. } in snapshots {
+            for keeper in &keepers {
+                let (agent, snapshot) = (agent.clone(), snapshot.clone());
+                let copy = SnapshotCopy { agent, snapshot, source: member };
+                if copy_to(&parts.net, &parts.host, *keeper, copy).await {
+                    continue 'snapshots;
+                }
+            }
+            risks.push(format!("No other computer could store all snapshots of {agent}"));
+            break;
+        }
+    }
+    if risks.is_empty() { Ok(()) } else { Err(ErrorCode::DataAtRisk { risks }.into()) }
+}
+
+/// Returns the snapshots that only `member` stores, latest first. Omits those that a node with the
+/// whole history would thin out, since their copies would be deleted at once.
+fn retained_only_on(history: &History, member: NodeId) -> Vec<SelectedSnapshot> {
+    let mut snapshots: Vec<SelectedSnapshot> = history.all().collect();
+    snapshots.sort_by_key(|selected| selected.snapshot.taken);
+    let mut whole = Catalog::default();
+    for selected in &snapshots {
+        whole.add(selected.snapshot.clone());
+    }
+    snapshots.retain(|selected| {
+        selected.view.nodes == [member] && whole.snapshot(&selected.snapshot.version).is_some()
+    });
+    snapshots.reverse();
+    snapshots
+}

@@ -1,0 +1,119 @@
+//! Requests of a retirement to other members: store a snapshot, and end a membership.
+
+use std::{io, time::Duration};
+
+use covey_core::Command;
+use covey_host::Host;
+use covey_net::{Net, Tunnel};
+use covey_types::{
+    Name, NodeId,
+    agent::{DataOperation, DataSnapshot},
+    certificate::Role,
+};
+use futures::FutureExt as _;
+use serde::{Deserialize, Serialize};
+use tokio::time::timeout;
+
+use crate::base::{
+    Base,
+    requests::RequestQueue,
+    tunnel::{self, TunnelRequest},
+};
+
+/// Timeout for each response to a [`RevocationRequest`], which takes one write to a disk.
+const REVOCATION_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Request to fetch a snapshot from `source`. The response is `true` once the snapshot is stored.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct SnapshotCopy {
+    pub(crate) agent: Name,
+    pub(crate) snapshot: DataSnapshot,
+    pub(crate) source: NodeId,
+}
+
+impl TunnelRequest for SnapshotCopy {
+    const NAME: &'static str = "snapshot_copy";
+}
+
+/// Request of a member to an admin, to revoke that member. The first response is `true` if the
+/// admin agrees, and the second `true` after the revocation.
+#[derive(Debug, Serialize, Deserialize)]
+struct RevocationRequest {}
+
+impl TunnelRequest for RevocationRequest {
+    const NAME: &'static str = "revocation";
+}
+
+/// Serves the requests of other members.
+pub(crate) fn start(base: &Base) {
+    // Errors are dropped, because the other side may close the tunnel at any time.
+    let (me, host, requests) = (base.id, base.host.clone(), base.requests.clone());
+    base.tunnels.register(move |from, copy: SnapshotCopy, tunnel| {
+        serve_copy(me, host.clone(), requests.clone(), from, copy, tunnel).map(drop)
+    });
+    let requests = base.requests.clone();
+    base.tunnels.register(move |from, _: RevocationRequest, tunnel| {
+        serve_revocation(me, requests.clone(), from, tunnel).map(drop)
+    });
+}
+
+/// Makes `keeper` store a snapshot. Returns `true` if the snapshot is stored.
+pub(crate) async fn copy_to(net: &Net, host: &Host, keeper: NodeId, copy: SnapshotCopy) -> bool {
+    if keeper == net.node() {
+        return store(host, copy).await;
+    }
+    let Ok(mut tunnel) = tunnel::open(net, keeper, &copy).await else { return false };
+    tunnel::read(&mut tunnel).await.unwrap_or(false)
+}
+
+/// Makes `admin` revoke this node. Unlike a departure, a revocation rewrites the shared values of
+/// this node, which would otherwise be void for later members. Returns `false` after a refusal.
+pub(crate) async fn request_revocation(net: &Net, admin: NodeId) -> bool {
+    let Ok(mut tunnel) = tunnel::open(net, admin, &RevocationRequest {}).await else {
+        return false;
+    };
+    // The revocation closes the tunnel, so the second response may be lost.
+    read_response(&mut tunnel).await == Some(true)
+        && read_response(&mut tunnel).await != Some(false)
+}
+
+async fn read_response(tunnel: &mut Tunnel) -> Option<bool> {
+    timeout(REVOCATION_TIMEOUT, tunnel::read(tunnel)).await.ok()?.ok()
+}
+
+async fn store(host: &Host, copy: SnapshotCopy) -> bool {
+    let SnapshotCopy { agent, snapshot, source } = copy;
+    let version = snapshot.version.clone();
+    let fetch = DataOperation::Fetch { snapshot, sources: vec![source], is_standby: false };
+    host.operate_on_data(agent.clone(), fetch).await;
+    host.catalog(&agent).snapshot(&version).is_some()
+}
+
+async fn serve_copy(
+    me: NodeId,
+    host: Host,
+    requests: RequestQueue,
+    from: NodeId,
+    copy: SnapshotCopy,
+    mut tunnel: Tunnel,
+) -> io::Result<()> {
+    let agent = copy.agent.clone();
+    let is_allowed = requests.read(move |node| {
+        node.role_of(from) >= Some(Role::Operator) && node.may_keep_data(&agent, me)
+    });
+    let is_stored = is_allowed.await.unwrap_or(false) && store(&host, copy).await;
+    tunnel::write(&mut tunnel, &is_stored).await
+}
+
+async fn serve_revocation(
+    me: NodeId,
+    requests: RequestQueue,
+    from: NodeId,
+    mut tunnel: Tunnel,
+) -> io::Result<()> {
+    let is_admin = requests.read(move |node| node.role_of(me) == Some(Role::Admin));
+    let is_admin = is_admin.await.unwrap_or(false);
+    tunnel::write(&mut tunnel, &is_admin).await?;
+    let is_revoked = is_admin && requests.command(me, Command::Revoke { node: from }).await.is_ok();
+    tunnel::write(&mut tunnel, &is_revoked).await
+}
