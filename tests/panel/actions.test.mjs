@@ -1,7 +1,10 @@
 // Tests actions on two real nodes: agents, logs, members, events and settings.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { readFile } from "node:fs/promises";
+import { createServer } from "node:http";
+import { text } from "node:stream/consumers";
 import { test } from "node:test";
 
 import { setUpPanel } from "./support/harness.mjs";
@@ -314,28 +317,30 @@ test("setting is rejected with its bounds, changed, overridden, and rolled back"
   await real({ expected: /status of 4/ }, async ({ page, node, go }) => {
     const readVersion = async () => (await node.call("setting.list")).version;
     const initialVersion = await readVersion();
-    await go("#/settings?tab=cluster");
+    await go("#/settings");
     await page.getByRole("searchbox", { name: "Search" }).fill("lock renewal");
     const row = page.locator('[data-key="locks.lease"]');
     await row.waitFor();
     assert.equal(await page.locator("[data-key]").count(), 1);
-    await row.getByRole("button", { name: "Change locks.lease" }).click();
-    const value = row.getByLabel("Value");
-    await value.fill("13h");
+    const value = row.getByRole("spinbutton", { name: "Lease of a lock" });
+    const unit = row.getByLabel("Unit of");
+    await value.fill("13");
+    await unit.selectOption("hours");
     await row.getByRole("button", { name: "Save", exact: true }).click();
     await row.getByText("expected 1s to 12h").waitFor();
     assert.equal(await readVersion(), initialVersion);
 
-    await value.fill("90s");
+    await value.fill("90");
+    await unit.selectOption("seconds");
     await row.getByRole("button", { name: "Save", exact: true }).click();
     await page
       .locator('[data-key="locks.lease"][data-layer="cluster"]')
       .waitFor();
     const firstVersion = await readVersion();
 
-    await row.getByRole("button", { name: "Change locks.lease" }).click();
+    await value.fill("5");
+    await unit.selectOption("minutes");
     await row.getByLabel("Applies to").selectOption("here");
-    await row.getByLabel("Value").fill("5m");
     await row.getByRole("button", { name: "Save", exact: true }).click();
     await page
       .locator('[data-key="locks.lease"][data-layer="runtime"]')
@@ -345,12 +350,61 @@ test("setting is rejected with its bounds, changed, overridden, and rolled back"
     await node.call("setting.change", {
       changes: [{ key, target: "cluster", value: "4m" }],
     });
-    await page.getByText("90s → 4m").waitFor();
+    await page.getByRole("link", { name: "Changes", exact: true }).click();
+    await page.getByText("90 s → 4 min").waitFor();
     await page.getByRole("button", { name: "Roll back…" }).first().click();
     await page.getByRole("button", { name: "Roll back", exact: true }).click();
-    await row.getByText("90s", { exact: true }).waitFor();
+    await page.getByText("4 min → 90 s").waitFor();
     assert.deepEqual((await node.call("setting.history")).at(-1).kind, {
       rolled_back: { to: firstVersion },
     });
+  });
+});
+
+test("address is added and tested, and is notified when a service fails", async (t) => {
+  const bodies = [];
+  const hook = createServer(async (request, response) => {
+    bodies.push(await text(request));
+    response.end();
+  });
+  await once(hook.listen(0, "127.0.0.1"), "listening");
+  t.after(() => hook.close().closeAllConnections());
+  const working = `http://127.0.0.1:${hook.address().port}/hook`;
+  const broken = "http://127.0.0.1:1/hook";
+
+  await real({}, async ({ page, node, go }) => {
+    await go("#/settings");
+    await page.getByRole("link", { name: "Alerts", exact: true }).click();
+    const delay = page.getByRole("spinbutton", {
+      name: "Delay before an alert",
+    });
+    await delay.fill("1");
+    await delay.press("Enter");
+    await page.getByText("Delay before an alert: 1 s").waitFor();
+    await page.getByRole("link", { name: "Notifications" }).click();
+    await page.getByText("Webhook", { exact: true }).click();
+    const addresses = page.getByRole("list", { name: "Addresses" });
+    const rowOf = (url) =>
+      addresses.getByRole("listitem").filter({ hasText: url });
+    for (const url of [working, broken]) {
+      await page.getByLabel("Web address").fill(url);
+      await page.getByRole("button", { name: "Add address" }).click();
+      await rowOf(url).waitFor();
+    }
+
+    await page.getByRole("button", { name: "Send a test" }).click();
+    await rowOf(working).getByText("Test delivered").waitFor();
+    await rowOf(broken).getByText("Test not delivered").waitFor();
+    await page.getByRole("button", { name: `Remove ${broken}` }).click();
+    await rowOf(broken).waitFor({ state: "detached" });
+
+    const runtime = { kind: "program", command: ["false"], stdio: "log" };
+    await node.call("agent.start", { spec: { name: "shaky", runtime } });
+    await until(
+      "the failure is notified",
+      () => bodies.some((body) => body.includes("shaky")),
+      TIMEOUT_MS,
+    );
+    await node.call("agent.remove", { name: "shaky" });
   });
 });

@@ -61,7 +61,6 @@ test("map and links show the computers as another one reaches them", async () =>
     await page.getByRole("img", { name: /1 node unreachable/ }).waitFor();
 
     await go(`#/computers/${second.id}`);
-    await page.getByText("Links to 2 other computers").click();
     const links = page.getByRole("table", { name: "Links" });
     await links.getByRole("row", { name: /calm-lynx Unreachable/ }).waitFor();
   });
@@ -184,9 +183,9 @@ test("without an alert, the page lists the rules", async () => {
     await page
       .getByText("Raised at 85 % for 30 s, resolved below 76.5 % for 30 s.")
       .waitFor();
-    await page.getByRole("link", { name: "alerts.cpu" }).click();
-    const search = page.getByRole("searchbox", { name: "Search" });
-    assert.equal(await search.inputValue(), "alerts.cpu");
+    await page.getByRole("link", { name: "Change High CPU" }).click();
+    const limit = page.getByRole("spinbutton", { name: "High CPU" });
+    assert.equal(await limit.inputValue(), "85");
   });
 });
 

@@ -260,17 +260,19 @@ test("node is cordoned, drained after a preview, and uncordoned", async () => {
     );
     node.stub("node.drain", () => setDrain(makeDrain(0)));
     await go(HEALTHY_NODE);
-    await page.getByRole("button", { name: "Cordon", exact: true }).click();
-    await page.getByRole("button", { name: "Cordon dusty-wren" }).click();
-    await page.getByRole("row", { name: /dusty-wren.*Cordoned/ }).waitFor();
+    await page.getByRole("button", { name: "Take no new agents" }).click();
+    await page
+      .getByRole("button", { name: "Keep new agents off dusty-wren" })
+      .click();
+    await page.getByText("No new agents. Running agents stay.").waitFor();
 
-    await page.getByRole("button", { name: "Drain…" }).click();
+    await page.getByRole("button", { name: "Move agents off…" }).click();
     await page
       .getByRole("dialog")
-      .getByText("All 5 agents would move to 1 other node.")
+      .getByText("All 5 agents would move to 1 other computer.")
       .waitFor();
     await page.getByLabel("Deadline").selectOption({ label: "5 minutes" });
-    await page.getByRole("button", { name: "Drain dusty-wren" }).click();
+    await page.getByRole("button", { name: "Empty dusty-wren" }).click();
     await page.getByText("5 agents left, 0 moved.").waitFor();
     assert.deepEqual(node.requestsOf("node.drain"), [
       { node: id, deadline_ms: 300_000 },
@@ -280,8 +282,10 @@ test("node is cordoned, drained after a preview, and uncordoned", async () => {
     await page.getByText("4 agents left, 1 moved.").waitFor();
     await page.getByText("1 of 5").waitFor();
 
-    await page.getByRole("button", { name: "End drain" }).click();
-    await page.getByRole("button", { name: "End drain of dusty-wren" }).click();
+    await page.getByRole("button", { name: "Take agents again" }).click();
+    await page
+      .getByRole("button", { name: "Allow agents on dusty-wren" })
+      .click();
     await page
       .getByRole("region", { name: "No new agents" })
       .waitFor({ state: "detached" });

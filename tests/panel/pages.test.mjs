@@ -56,7 +56,7 @@ for (const theme of ["light", "dark"]) {
       await page.keyboard.press("Escape");
       // The page removes the intent from its address.
       await page.evaluate(() => {
-        location.hash = "#/settings?do=report";
+        location.hash = "#/settings?tab=about&do=report";
       });
       const report = page.getByRole("dialog", { name: "Support report" });
       await report.getByText(/^computers /).waitFor();
@@ -91,7 +91,7 @@ test("texts of a table stay in their column beside an inspector at 1024 px", asy
   const viewport = { width: 1024, height: 768 };
   await replay("trouble", { viewport }, async ({ page, go }) => {
     for (const hash of [
-      `#/computers/${"00a3".repeat(16)}?view=list`,
+      "#/computers?show=rebalance",
       AUCTIONS[0],
       SESSIONS[0],
     ]) {

@@ -23,7 +23,7 @@ test("portable computer is away until its network is marked as home", async () =
       setNetwork(home);
       node.patch("nodes", nodeId(0), { away: !home });
     });
-    await go("#/computers?view=membership");
+    await go(`#/computers/${nodeId(0)}`);
     await page.getByRole("switch", { name: "Portable" }).click();
     await page.getByText("This computer is portable").waitFor();
     await page.getByRole("button", { name: "Forget network" }).click();

@@ -159,10 +159,10 @@ test("without a quorum, settings are queued, and the panel forces a recovery", a
 
 /** Changes a setting without a quorum, which queues the change, and withdraws it. */
 async function queueAndWithdraw(page) {
-  await go(page, "#/settings?tab=cluster");
+  await go(page, "#/settings?q=locks.lease");
   const row = page.locator('[data-key="locks.lease"]');
-  await row.getByRole("button", { name: "Change locks.lease" }).click();
-  await row.getByLabel("Value").fill("2m");
+  await row.getByRole("spinbutton").fill("2");
+  await row.getByLabel("Unit of").selectOption("minutes");
   await row.getByRole("button", { name: "Save", exact: true }).click();
   await row.getByRole("button", { name: "Queue change" }).click();
   await page.getByText("locks.lease=2m", { exact: true }).waitFor();

@@ -1,5 +1,5 @@
 // Tests a rebalance on real nodes. One window starts a plan, and the window of another node follows
-// and ends it.
+// and ends it. Also tests the retirement of computers.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -7,6 +7,7 @@ import { after, before, test } from "node:test";
 import { launch, open } from "./support/browser.mjs";
 import { Cluster } from "./support/cluster.mjs";
 import { go } from "./support/harness.mjs";
+import { findAgent, join, waitForLeader } from "./support/seed.mjs";
 import { until } from "./support/webdriver.mjs";
 
 const AGENTS = 8;
@@ -89,4 +90,70 @@ test("agents of a full node move to one that joined, as planned in the panel", a
     assert.deepEqual(window.faults, []);
   }
   assert.equal(await countAgents(kitchen), AGENTS / 2);
+});
+
+test("another computer and then this one are retired without a loss", async () => {
+  const [garage, attic, cellar] = await Promise.all(
+    ["garage", "attic", "cellar"].map((name) => cluster.start(name)),
+  );
+  await waitForLeader(garage);
+  await garage.call("node.programs", { programs: "cluster" });
+  // The data is older than the cluster, so its history begins on one computer.
+  const command = ["sh", "-c", 'echo "$$" >>"$COVEY_DATA/log"; exec sleep 600'];
+  const runtime = { kind: "program", command, stdio: "log" };
+  const readSnapshots = async (node, name) =>
+    (await node.call("data.history", { name })).snapshots;
+  for (const name of ["diary", "old-notes"]) {
+    const spec = { name, runtime, data: {} };
+    await garage.call("agent.start", { spec, pin: garage.id });
+    await until(
+      `${name} has a snapshot`,
+      async () => (await readSnapshots(garage, name)).length > 0,
+      TIMEOUT_MS,
+    );
+  }
+  await garage.call("agent.remove", { name: "old-notes" });
+  for (const node of [attic, cellar]) {
+    await join(garage, node);
+    await node.call("node.programs", { programs: "cluster" });
+  }
+  const [firstSnapshot] = await readSnapshots(garage, "diary");
+  const { page, faults } = await open(browser, garage.panel);
+  page.setDefaultTimeout(4 * TIMEOUT_MS);
+  const dialog = page.getByRole("dialog");
+  async function openRetirement({ name }) {
+    await go(page, "#/computers");
+    await page.getByRole("row", { name: new RegExp(name) }).click();
+    await page.getByRole("button", { name: "Retire this computer…" }).click();
+    await dialog.getByLabel(`Type ${name} to confirm`).fill(name);
+  }
+  async function retire({ name }) {
+    await dialog.getByRole("button", { name: `Retire ${name}` }).click();
+    await dialog.getByRole("heading", { name: `${name} is retired` }).waitFor();
+    await dialog.getByRole("button", { name: "Done" }).click();
+  }
+
+  await openRetirement(cellar);
+  await retire(cellar);
+  await openRetirement(garage);
+  await dialog.getByRole("button", { name: "Make attic an admin" }).click();
+  await retire(garage);
+
+  assert.deepEqual(await garage.call("agent.list"), []);
+  await garage.kill();
+  await until(
+    "attic is alone, and runs the agent",
+    async () =>
+      (await attic.call("node.list")).length === 1 &&
+      (await findAgent(attic, "diary"))?.phase === "running",
+    TIMEOUT_MS,
+  );
+  const kept = await readSnapshots(attic, "diary");
+  assert.ok(kept.some(({ id }) => id === firstSnapshot.id));
+  assert.notDeepEqual(await readSnapshots(attic, "old-notes"), []);
+  // A poll of the steps may meet the moment of the removal.
+  assert.deepEqual(
+    faults.filter((fault) => !/status of [45]/.test(fault)),
+    [],
+  );
 });

@@ -245,7 +245,7 @@ describe("three real nodes", { concurrency: false }, () => {
       `#/computers/${kitchen.id}`,
       "#/computers?view=membership",
       "#/activity",
-      "#/settings?tab=cluster",
+      "#/settings",
     ];
   }
 

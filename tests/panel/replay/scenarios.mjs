@@ -68,7 +68,7 @@ async function prepareAlone(cluster) {
     topics: TOPICS,
     reads: [
       ...READS,
-      ...["alert.rules", "auction.kinds", "protocol.list"],
+      ...["alert.rules", "auction.kinds", "metrics.list", "protocol.list"],
       ["node.log", { node: node.id, lines: 5 }],
       ["node.what_if", { node: node.id }],
       HEAT,

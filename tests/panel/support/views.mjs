@@ -70,7 +70,11 @@ export const VIEWS = {
     "#/activity",
     "#/activity?kind=member_down",
     "#/settings",
-    "#/settings?tab=cluster",
+    "#/settings?tab=notifications",
+    "#/settings?tab=alerts",
+    "#/settings?tab=appearance",
+    "#/settings?tab=changes",
+    "#/settings?tab=about",
     "#/settings?tab=developer",
   ],
 };

@@ -1,38 +1,46 @@
-<!--
-  @component
-  Details of one computer, or the planned moves of a rebalance. A part of the page Computers.
--->
+<!-- @component Page of one computer: state, measures, agents, charts, details and actions. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
+  import Confirm from "$design/Confirm.svelte";
   import Empty from "$design/Empty.svelte";
+  import Section from "$design/Section.svelte";
+  import StatusMark from "$design/StatusMark.svelte";
   import RecentEvents from "$features/events/RecentEvents.svelte";
+  import ComputerCharts from "$features/load/ComputerCharts.svelte";
+  import Draining from "$features/nodes/Draining.svelte";
+  import Links from "$features/nodes/Links.svelte";
   import NodeActions from "$features/nodes/NodeActions.svelte";
-  import NodeInspector from "$features/nodes/NodeInspector.svelte";
+  import NodeDetails from "$features/nodes/NodeDetails.svelte";
+  import NodeLoad from "$features/nodes/NodeLoad.svelte";
   import NodeLog from "$features/nodes/NodeLog.svelte";
-  import Rebalance from "$features/rebalance/Rebalance.svelte";
+  import RenameNode from "$features/nodes/RenameNode.svelte";
+  import Retire from "$features/nodes/Retire.svelte";
+  import WhatIf from "$features/nodes/WhatIf.svelte";
   import { mentions } from "$lib/format/event";
   import { foldOf } from "$lib/format/fold";
-  import { canWake } from "$lib/format/node";
-  import { operatorReason, perform } from "$lib/state/actions";
+  import { canWake, DISK_STATES, isReachable, NODE_STATES } from "$lib/format/node";
+  import { formatDateTime, span } from "$lib/format/time";
+  import { operatorReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { agentsOf, cluster } from "$lib/state/cluster.svelte";
-  import { cordonNode, drainNode, wakeNode } from "$lib/state/commands";
+  import { cordonNode, drainNode, stopNode, wakeNode } from "$lib/state/commands";
   import { followLinks, linksOf } from "$lib/state/links.svelte";
-  import { rebalance, startRebalance, steerRebalance } from "$lib/state/rebalance.svelte";
-  import { go, inspect, setQuery } from "$lib/state/route.svelte";
+  import { inspect, pageHref, takeIntent } from "$lib/state/route.svelte";
   import { agentMemoryOf, followUsage } from "$lib/state/usage.svelte";
 
-  type Props = {
-    /** Id of the computer to show; null shows the rebalance panel. */
-    id: string | null;
-  };
+  import ComputerAgents from "./ComputerAgents.svelte";
+  import ComputerOptions from "./ComputerOptions.svelte";
+
+  type Props = { id: string };
   const { id }: Props = $props();
 
-  const node = $derived(id === null ? undefined : cluster.nodeById.get(id));
+  let dialog = $state<"log" | "rename">();
+  /** Computer whose retirement is shown. The dialog outlives the membership. */
+  let retiring = $state.raw<{ id: string; name: string; this: boolean }>();
+
+  const node = $derived(cluster.nodeById.get(id));
   const nodeName = (id: string) => cluster.nodeName(id);
-  /** Node whose log is open. */
-  let logNode = $state.raw<{ id: string; name: string }>();
-  const hostedAgents = $derived(node === undefined ? [] : agentsOf(cluster.agents, node.id));
+  const hostedAgents = $derived(agentsOf(cluster.agents, id));
   /**
    * Fingerprint that reloads the previews. It changes with the agents of the node and their
    * eligible targets, but not with each metric sample.
@@ -45,97 +53,163 @@
       ),
     ].join(),
   );
-  const measured = $derived({
-    agentMib: id === null ? undefined : agentMemoryOf(id),
-    links: id === null ? undefined : linksOf(id)?.links,
-  });
+  const links = $derived(linksOf(id)?.links ?? []);
   const recentEvents = $derived(
-    id === null
-      ? []
-      : cluster.recent.filter((event) => mentions(event).nodes.includes(id)).slice(0, 8),
+    cluster.recent.filter((event) => mentions(event).nodes.includes(id)).slice(0, 8),
   );
 
-  $effect(() => (id === null ? undefined : followLinks()));
-  $effect(() => (id === null ? undefined : followUsage(id)));
+  $effect(followLinks);
+  $effect(() => followUsage(id));
+  $effect(() => {
+    if (takeIntent("rename")) dialog = "rename";
+  });
 </script>
 
-{#if id === null}
-  <Rebalance
-    plan={rebalance.plan}
-    fault={rebalance.fault}
-    nodes={cluster.nodes}
-    now={now()}
-    reason={operatorReason()}
-    {nodeName}
-    actions={{
-      start: startRebalance,
-      steer: steerRebalance,
-      read: () => rebalance.read(),
-    }}
-    onclose={() => setQuery({ show: null })}
-  />
-{:else if node}
-  <NodeInspector
-    {node}
-    agents={hostedAgents}
-    {measured}
-    {basis}
-    now={now()}
-    {nodeName}
-    onclose={() => inspect(null)}
-  >
-    {#snippet actions()}
-      <div class="actions">
-        <Button small onclick={() => go({ page: "agents", query: { node: node.id } })}>
-          Show agents
-        </Button>
-        {#if node.this}
-          <Button small onclick={() => perform("node.rename")}>Rename</Button>
-        {/if}
-        <Button small onclick={() => go({ page: "computers", query: { view: "membership" } })}>
-          Membership
-        </Button>
-        <Button small onclick={() => (logNode = node)}>Log</Button>
+{#if node}
+  <div class="page">
+    <header>
+      <div>
+        <a href={pageHref("computers")}>All computers</a>
+        <h1>{node.name}</h1>
+        <p class="state">
+          <StatusMark {...NODE_STATES[node.state]} />
+          <span class="quiet" title={formatDateTime(node.since)}>
+            for {span(now() - node.since)}{node.this ? " · This computer" : ""}
+          </span>
+        </p>
+      </div>
+      <div class="buttons">
+        {#if node.this}<Button small onclick={() => (dialog = "rename")}>Rename</Button>{/if}
         {#if canWake(node.state)}
-          <Button small reason={operatorReason()} onclick={() => wakeNode(node.id, node.name)}>
+          <Button small reason={operatorReason()} onclick={() => wakeNode(id, node.name)}>
             Wake
           </Button>
         {/if}
-        {#key node.id}
-          <NodeActions
-            {node}
-            {basis}
-            reason={operatorReason()}
-            {nodeName}
-            actions={{ cordon: cordonNode, drain: drainNode }}
-          />
-        {/key}
+        <Button small onclick={() => (dialog = "log")}>Log</Button>
+        <NodeActions
+          {node}
+          {basis}
+          reason={operatorReason()}
+          {nodeName}
+          actions={{ cordon: cordonNode, drain: drainNode }}
+        />
+        <div class="buttons" data-do="retire">
+          {#if node.this}
+            <Confirm
+              action="Stop Covey"
+              sentence="Its agents move to other computers where they can. This window stops working until you start Covey again."
+              onconfirm={stopNode}>Stop Covey…</Confirm
+            >
+          {/if}
+          {#if !cluster.alone}
+            <Button small aria-haspopup="dialog" onclick={() => (retiring = node)}>
+              Retire this computer…
+            </Button>
+          {/if}
+        </div>
       </div>
-    {/snippet}
-    {#snippet events()}
-      <RecentEvents
-        folds={recentEvents.map(foldOf)}
-        now={now()}
-        {nodeName}
-        none="No recent activity."
-      />
-    {/snippet}
-  </NodeInspector>
+    </header>
+    {#if isReachable(node.state) && node.disk !== "healthy"}
+      <Section title="Disk" card>
+        <StatusMark label={DISK_STATES[node.disk].label} tone={DISK_STATES[node.disk].tone} />
+        <p class="quiet">{DISK_STATES[node.disk].now}</p>
+      </Section>
+    {/if}
+    {#if node.scheduling}
+      <Section title="No new agents" card>
+        <Draining scheduling={node.scheduling} now={now()} />
+      </Section>
+    {/if}
+    {#if isReachable(node.state)}<NodeLoad {node} agentMib={agentMemoryOf(id)} />{/if}
+    <div class="columns">
+      <div class="column">
+        <ComputerAgents node={id} />
+        {#if hostedAgents.length > 0}
+          <Section title="If {node.name} were lost" card>
+            <WhatIf node={id} {basis} {nodeName} />
+          </Section>
+        {/if}
+        <ComputerCharts node={id} />
+        <Section title="Recent activity" card>
+          <RecentEvents
+            folds={recentEvents.map(foldOf)}
+            now={now()}
+            {nodeName}
+            none="No recent activity."
+          />
+        </Section>
+      </div>
+      <div class="column">
+        <Section title="Details" card><NodeDetails {node} now={now()} /></Section>
+        {#if links.length > 0}
+          <Section title="Links to the others" card><Links {links} {nodeName} /></Section>
+        {/if}
+        {#if node.this}<ComputerOptions />{/if}
+      </div>
+    </div>
+  </div>
+  {#if dialog === "log"}
+    <NodeLog {node} reason={operatorReason()} onclose={() => (dialog = undefined)} />
+  {:else if dialog === "rename"}
+    <RenameNode name={node.name} onclose={() => (dialog = undefined)} />
+  {/if}
 {:else}
   <Empty title="Computer not found" text="It may have been removed from the cluster.">
     <Button onclick={() => inspect(null)}>Back to computers</Button>
   </Empty>
 {/if}
 
-{#if logNode}
-  <NodeLog node={logNode} reason={operatorReason()} onclose={() => (logNode = undefined)} />
+{#if retiring}
+  <Retire
+    node={retiring}
+    onclose={() => {
+      retiring = undefined;
+      if (node === undefined) inspect(null);
+    }}
+  />
 {/if}
 
 <style>
-  .actions {
+  .page,
+  .column {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: var(--space-3);
+  }
+
+  .page {
+    padding: var(--space-3) var(--space-4) var(--space-6);
+  }
+
+  header,
+  .buttons,
+  .state {
     display: flex;
     flex-wrap: wrap;
+    align-items: center;
     gap: var(--space-2);
-    margin-top: var(--space-2);
+  }
+
+  header {
+    align-items: end;
+    justify-content: space-between;
+  }
+
+  h1 {
+    margin: var(--space-1) 0;
+    overflow-wrap: anywhere;
+  }
+
+  .columns {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr) var(--size-inspector);
+    align-items: start;
+    gap: var(--space-3);
+  }
+
+  @media (width < 1000px) {
+    .columns {
+      grid-template-columns: minmax(0, 1fr);
+    }
   }
 </style>

@@ -1,28 +1,28 @@
 <!--
   @component
-  Computers: join requests and discovered computers, members as a list or a map, and the details of
-  one member.
+  Computers: join requests and discovered computers, the members, and the page of one member.
 -->
 <script lang="ts">
   import { tick } from "svelte";
   import Plus from "@lucide/svelte/icons/plus";
 
   import Button from "$design/Button.svelte";
-  import Help from "$design/Help.svelte";
   import Section from "$design/Section.svelte";
   import Segments from "$design/Segments.svelte";
   import Split from "$design/Split.svelte";
   import NodesTable from "$features/nodes/NodesTable.svelte";
+  import Resilience from "$features/nodes/Resilience.svelte";
   import JoinForm from "$features/pairing/JoinForm.svelte";
+  import Rebalance from "$features/rebalance/Rebalance.svelte";
   import { pluralize } from "$lib/format/number";
-  import { adminReason, perform } from "$lib/state/actions";
+  import { adminReason, operatorReason, perform } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { dial, join } from "$lib/state/commands";
-  import { computersView } from "$lib/state/computers";
   import { runDoctor } from "$lib/state/doctor.svelte";
   import { joining } from "$lib/state/joining.svelte";
-  import { follow, go, inspect, route, setQuery, takeIntent } from "$lib/state/route.svelte";
+  import { rebalance, startRebalance, steerRebalance } from "$lib/state/rebalance.svelte";
+  import { go, inspect, route, setQuery, takeIntent } from "$lib/state/route.svelte";
   import { followTrends, trendOf } from "$lib/state/trend.svelte";
 
   import Computer from "./Computer.svelte";
@@ -30,39 +30,33 @@
   import Discovered from "./Discovered.svelte";
   import Joining from "./Joining.svelte";
   import Membership from "./Membership.svelte";
-  import Topology from "./Topology.svelte";
 
   const VIEWS = [
-    { value: "list", label: "List" },
-    { value: "map", label: "Map" },
-    { value: "membership", label: "Membership", hint: "Roles, invites, and this computer" },
+    { value: "list", label: "Overview" },
+    { value: "membership", label: "Roles and invites" },
   ] as const;
 
-  const view = $derived(computersView());
+  const view = $derived(route().query["view"] === "membership" ? "membership" : "list");
   const id = $derived(route().id);
-  /** A selected node takes precedence over the planned moves. */
-  const showsRebalance = $derived(id === null && route().query["show"] === "rebalance");
+  const showsRebalance = $derived(route().query["show"] === "rebalance");
   const requestedIntent = $derived(route().query["do"]);
   /** Part of the page that the last action opened. */
   let intent = $state<string>();
-  const showsJoinSection = $derived(
-    cluster.alone || cluster.nearby.length > 0 || intent === "join",
-  );
-  let parts: HTMLElement;
+  const nodeName = (id: string) => cluster.nodeName(id);
 
   $effect(() => {
     if (requestedIntent === undefined) return;
     intent = requestedIntent;
     void showPart(requestedIntent);
   });
-  $effect(() => (view === "list" ? followTrends() : undefined));
+  $effect(() => (view === "list" && id === null ? followTrends() : undefined));
 
   /**
    * Shows a part of the page, and removes the intent from the address so that it can be repeated.
    */
   async function showPart(partName: string) {
     await tick();
-    const part = parts.querySelector(`[data-do="${CSS.escape(partName)}"]`);
+    const part = document.querySelector(`main [data-do="${CSS.escape(partName)}"]`);
     if (part === null || !takeIntent(partName)) return;
     part.scrollIntoView({ block: "center" });
     part.querySelector<HTMLElement>("input, button")?.focus();
@@ -70,51 +64,43 @@
   }
 </script>
 
-<Split inspecting={(id !== null || showsRebalance) && cluster.loaded}>
-  {#snippet main()}
-    <header>
-      <h1>Computers</h1>
-      <p class="quiet">{pluralize(cluster.nodes.length, "member")}</p>
-      <Segments
-        label="View"
-        options={VIEWS}
-        value={view}
-        onchange={(view) => {
-          intent = undefined;
-          setQuery({ view });
-        }}
-      />
-      <div class="tools">
-        {#if view === "map"}
-          <Help about="the map">
-            <p>A square is a computer: the more it is filled, the higher its load.</p>
-            <p>
-              Dots are agents. A circle runs, a diamond moves or starts, a triangle needs attention,
-              and a square failed.
-            </p>
-            <p>
-              Lines are connections. A thicker line carries more messages, and a dashed one is slow.
-              Points that travel are messages and moves.
-            </p>
-          </Help>
-        {/if}
-        <Button
-          aria-pressed={showsRebalance}
-          aria-keyshortcuts="g b"
-          onclick={() => (showsRebalance ? setQuery({ show: null }) : perform("rebalance"))}
-          >Rebalance</Button
-        >
-        <Button onclick={() => go({ page: "computers", query: { do: "join" } })}>
-          <Plus aria-hidden="true" />Connect a computer
-        </Button>
-      </div>
-    </header>
-    <div class="parts" bind:this={parts}>
-      <Joining all />
-      {#if view === "membership"}
-        <Membership />
-      {:else}
-        {#if showsJoinSection}
+{#if id !== null}
+  {#key id}<Computer {id} />{/key}
+{:else}
+  <Split inspecting={showsRebalance}>
+    {#snippet main()}
+      <header>
+        <h1>Computers</h1>
+        <p class="quiet">{pluralize(cluster.nodes.length, "computer")}</p>
+        <Segments
+          label="View"
+          options={VIEWS}
+          value={view}
+          onchange={(view) => {
+            intent = undefined;
+            setQuery({ view });
+          }}
+        />
+        <div class="tools">
+          <Button
+            aria-pressed={showsRebalance}
+            aria-keyshortcuts="g b"
+            onclick={() => (showsRebalance ? setQuery({ show: null }) : perform("rebalance"))}
+            >Rebalance</Button
+          >
+          <Button onclick={() => go({ page: "computers", query: { do: "join" } })}>
+            <Plus aria-hidden="true" />Connect a computer
+          </Button>
+        </div>
+      </header>
+      <div class="parts">
+        <Joining all />
+        {#if view === "membership"}
+          <Membership />
+        {:else}
+          <div class="members" style:--local-rows={cluster.nodes.length + 1}>
+            <NodesTable nodes={cluster.nodes} now={now()} {trendOf} onselect={inspect} />
+          </div>
           <div data-do="join">
             <Section title={cluster.alone ? "Connect to another computer" : "Nearby"} card>
               <Discovered />
@@ -131,28 +117,31 @@
               </p>
             </Section>
           </div>
-        {/if}
-        {#if view === "map"}
-          <Topology />
-        {:else}
-          <div class="members" style:--local-rows={cluster.nodes.length + 1}>
-            <NodesTable
-              nodes={cluster.nodes}
-              now={now()}
-              {trendOf}
-              selected={id}
-              onselect={(id, isFollowing) => (isFollowing ? follow(id) : inspect(id))}
-            />
+          {#if !cluster.alone}
+            <Section title="If a computer is lost" card>
+              <Resilience agents={cluster.agents} {nodeName} />
+            </Section>
+          {/if}
+          <div data-do="check">
+            <Connection asked={intent === "check"} />
           </div>
         {/if}
-        <div data-do="check">
-          <Connection asked={intent === "check"} />
-        </div>
-      {/if}
-    </div>
-  {/snippet}
-  {#snippet inspector()}<Computer {id} />{/snippet}
-</Split>
+      </div>
+    {/snippet}
+    {#snippet inspector()}
+      <Rebalance
+        plan={rebalance.plan}
+        fault={rebalance.fault}
+        nodes={cluster.nodes}
+        now={now()}
+        reason={operatorReason()}
+        {nodeName}
+        actions={{ start: startRebalance, steer: steerRebalance, read: () => rebalance.read() }}
+        onclose={() => setQuery({ show: null })}
+      />
+    {/snippet}
+  </Split>
+{/if}
 
 <style>
   header {

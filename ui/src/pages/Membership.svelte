@@ -1,16 +1,11 @@
-<!-- @component Members with their roles, invites, and the part of this computer in the cluster. A part of
-     the page Computers. -->
+<!-- @component Members with their roles, invites and archives. A part of the page Computers. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Section from "$design/Section.svelte";
   import Convergence from "$features/pairing/Convergence.svelte";
   import Invites from "$features/pairing/Invites.svelte";
-  import Labels from "$features/pairing/Labels.svelte";
   import ClusterArchives from "$features/pairing/ClusterArchives.svelte";
   import Members from "$features/pairing/Members.svelte";
-  import ProgramsSwitch from "$features/pairing/ProgramsSwitch.svelte";
-  import ThisDevice from "$features/pairing/ThisDevice.svelte";
-  import HomeNetwork from "$features/pairing/HomeNetwork.svelte";
   import { adminReason, operatorReason } from "$lib/state/actions";
   import { archives } from "$lib/state/archives.svelte";
   import { now } from "$lib/state/clock.svelte";
@@ -53,48 +48,19 @@
         />
       </Section>
     </div>
+  </div>
+  <div class="column">
     <Section title="Sync" card>
       <Convergence nodes={cluster.nodes} {nodeName} {lagOf} />
     </Section>
-  </div>
-  <div class="column">
-    {#if cluster.self && cluster.status}
-      <Section title="This computer" card>
-        <ThisDevice
-          node={cluster.self}
-          cluster={cluster.status.cluster_name}
-          onrename={commands.renameNode}
-        />
+    {#if !cluster.alone}
+      <Section title="Leave cluster" card>
+        <p class="quiet">
+          This computer becomes a separate cluster. Shows first what moves along and what stays. To
+          give up this computer and keep its agents in the cluster, retire it on its own page.
+        </p>
+        <Button onclick={() => joining.begin(commands.leaveCluster)}>Leave cluster…</Button>
       </Section>
-      <div data-do="programs">
-        <Section title="Hosting" card>
-          <ProgramsSwitch programs={cluster.self.programs} onchange={commands.setPrograms} />
-        </Section>
-      </div>
-      <div data-do="portable">
-        <Section title="Home and away" card>
-          <HomeNetwork
-            portable={cluster.self.portable === true}
-            away={cluster.status.away === true}
-            network={cluster.status.network}
-            onportable={commands.setPortable}
-            onhome={commands.setHome}
-          />
-        </Section>
-      </div>
-      <div data-do="label">
-        <Section title="Labels" card>
-          <Labels labels={cluster.self.labels} onset={commands.labelNode} />
-        </Section>
-      </div>
-      {#if !cluster.alone}
-        <Section title="Leave cluster" card>
-          <p class="quiet">
-            This computer becomes a separate cluster. Shows first what moves along and what stays.
-          </p>
-          <Button onclick={() => joining.begin(commands.leaveCluster)}>Leave cluster…</Button>
-        </Section>
-      {/if}
     {/if}
     {#if archives.rows.length > 0}
       <Section title="Archives" card>

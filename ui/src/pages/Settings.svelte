@@ -1,212 +1,218 @@
-<!-- @component Settings: appearance of the panel on this device first, then the cluster and developer tools. -->
+<!-- @component Settings by topic, with a search across all topics. -->
 <script lang="ts">
+  import Field from "$design/Field.svelte";
   import Properties from "$design/Properties.svelte";
   import Section from "$design/Section.svelte";
-  import Segments from "$design/Segments.svelte";
-  import Toggle from "$design/Toggle.svelte";
-  import KeyList from "$features/palette/KeyList.svelte";
-  import Rebind from "$features/palette/Rebind.svelte";
+  import OwnRules from "$features/alerts/OwnRules.svelte";
+  import Secrets from "$features/secrets/Secrets.svelte";
   import AppSwitches from "$features/settings/AppSwitches.svelte";
-  import { shortId } from "$lib/format/id";
-  import { keyedActions } from "$lib/state/actions";
-  import { appearance, setAppearance } from "$lib/state/appearance.svelte";
+  import Pending from "$features/settings/Pending.svelte";
+  import SettingList from "$features/settings/SettingList.svelte";
+  import { operatorReason } from "$lib/state/actions";
+  import { alerts } from "$lib/state/alerts.svelte";
+  import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
-  import { appSwitches, toggleSwitch, loadSwitches } from "$lib/state/device.svelte";
-  import { route, setQuery } from "$lib/state/route.svelte";
+  import { appSwitches, loadSwitches } from "$lib/state/device.svelte";
+  import { pageHref, route, setQuery } from "$lib/state/route.svelte";
+  import { settings } from "$lib/state/settings.svelte";
 
-  import ClusterSettings from "./ClusterSettings.svelte";
+  import Appearance from "./Appearance.svelte";
   import DeveloperTools from "./DeveloperTools.svelte";
+  import NotificationSettings from "./NotificationSettings.svelte";
+  import SettingsHistory from "./SettingsHistory.svelte";
   import SupportReport from "./SupportReport.svelte";
 
   const TABS = [
+    { value: "general", label: "General" },
+    { value: "notifications", label: "Notifications" },
+    { value: "alerts", label: "Alerts" },
+    { value: "secrets", label: "Secrets" },
+    { value: "data", label: "Data and history" },
+    { value: "network", label: "Network" },
     { value: "appearance", label: "Appearance" },
-    { value: "cluster", label: "Cluster" },
+    { value: "changes", label: "Changes" },
+    { value: "about", label: "About" },
     { value: "developer", label: "Developer tools" },
   ] as const;
 
-  const tab = $derived(
-    TABS.find(({ value }) => value === route().query["tab"])?.value ?? "appearance",
-  );
+  const tab = $derived(TABS.find(({ value }) => value === route().query["tab"]) ?? TABS[0]);
+  const search = $derived(route().query["q"] ?? "");
+  const terms = $derived(search.toLowerCase().split(/\s+/u).filter(Boolean));
+  const version = $derived(settings.view?.version);
 
+  /**
+   * Names that an alert rule can refer to. A rule cannot contain a name with a space, so such a
+   * computer is listed by the prefix of its id.
+   */
+  const names = $derived({
+    agent: cluster.agents.map(({ id }) => id),
+    node: cluster.nodes.map(({ id, name }) => (/\s/u.test(name) ? id.slice(0, 8) : name)),
+  });
+
+  $effect(() => settings.start());
   $effect(() => void loadSwitches());
-
-  const themes = [
-    { value: "system", label: "System" },
-    { value: "light", label: "Light" },
-    { value: "dark", label: "Dark" },
-  ] as const;
-  const contrasts = [
-    { value: "system", label: "System" },
-    { value: "more", label: "High" },
-  ] as const;
-  const densities = [
-    { value: "compact", label: "Compact" },
-    { value: "standard", label: "Standard" },
-    { value: "comfortable", label: "Comfortable" },
-  ] as const;
-  const motions = [
-    { value: "system", label: "System" },
-    { value: "full", label: "Full" },
-    { value: "still", label: "Reduced" },
-  ] as const;
+  // An undo or a change on another computer may alter the rules.
+  $effect(() => {
+    if (tab.value === "alerts" && version !== undefined) void alerts.loadRules();
+  });
 </script>
 
 <div class="page">
-  <header>
+  <div class="side">
     <h1>Settings</h1>
-    <Segments label="Part" options={TABS} value={tab} onchange={(tab) => setQuery({ tab })} />
-  </header>
-  {#if tab === "cluster"}
-    <ClusterSettings />
-  {:else if tab === "developer"}
-    <DeveloperTools />
-  {:else}
-    <div class="columns">
-      <div class="column">
-        <Section title="Appearance" card>
-          <div class="rows">
-            <div class="row">
-              <span>Theme</span>
-              <Segments
-                label="Theme"
-                options={themes}
-                value={appearance().theme}
-                onchange={(theme) => setAppearance({ theme })}
-              />
-            </div>
-            <div class="row">
-              <span>Contrast</span>
-              <Segments
-                label="Contrast"
-                options={contrasts}
-                value={appearance().contrast}
-                onchange={(contrast) => setAppearance({ contrast })}
-              />
-            </div>
-            <div class="row">
-              <span>Table density</span>
-              <Segments
-                label="Table density"
-                options={densities}
-                value={appearance().density}
-                onchange={(density) => setAppearance({ density })}
-              />
-            </div>
-            <div class="row">
-              <span>
-                Motion<br /><span class="quiet">Reduced hides animations, but no data.</span>
-              </span>
-              <Segments
-                label="Motion"
-                options={motions}
-                value={appearance().motion}
-                onchange={(motion) => setAppearance({ motion })}
-              />
-            </div>
-            <Toggle
-              label="Observe only"
-              on={appearance().observing}
-              hint="This panel changes nothing until you end it here or in the top bar."
-              onchange={(observing) => setAppearance({ observing })}
-            />
-          </div>
-          <p class="quiet">Saved on this device only.</p>
-        </Section>
-        {#if appSwitches().length > 0}
-          <Section title="This app" card>
-            <AppSwitches switches={appSwitches()} ontoggle={toggleSwitch} />
-          </Section>
-        {/if}
-        <Section title="About" card>
-          <Properties>
-            <dt>Covey</dt>
-            <dd>{cluster.status?.version ?? "–"}</dd>
-            <dt>Node</dt>
-            <dd>
-              {cluster.status?.name ?? "–"}
-              <code>{shortId(cluster.status?.node ?? "")}</code>
-            </dd>
-            <dt>Cluster</dt>
-            <dd>
-              {cluster.status?.cluster_name ?? "–"}
-              <code>{shortId(cluster.status?.cluster ?? "")}</code>
-            </dd>
-            <dt>License</dt>
-            <dd>Apache-2.0 or MIT</dd>
-            <dt>Network</dt>
-            <dd>The panel connects to this node only.</dd>
-          </Properties>
-          <div class="report"><SupportReport /></div>
-        </Section>
-      </div>
-      <Section title="Keyboard shortcuts" card>
-        <div class="switch">
-          <Toggle
-            label="Shortcuts without Ctrl or ⌘"
-            on={appearance().singleKeys}
-            hint="For example g a and /. Off while you type."
-            onchange={(singleKeys) => setAppearance({ singleKeys })}
-          />
-        </div>
-        <KeyList actions={keyedActions()} />
-        <Rebind />
+    <Field label="Search">
+      {#snippet children({ id })}
+        <input
+          {id}
+          data-filter
+          type="search"
+          value={search}
+          oninput={(event) => setQuery({ q: event.currentTarget.value })}
+          autocomplete="off"
+          spellcheck="false"
+        />
+      {/snippet}
+    </Field>
+    <ul aria-label="Topics">
+      {#each TABS as { value, label } (value)}
+        <li>
+          <a
+            href={pageHref("settings", { tab: value })}
+            aria-current={value === tab.value && terms.length === 0 ? "true" : undefined}>{label}</a
+          >
+        </li>
+      {/each}
+    </ul>
+  </div>
+  <div class={["cards", { wide: tab.value === "developer" }]}>
+    {#if settings.view && settings.view.pending.length > 0}
+      <Section title="Pending changes" card>
+        <Pending
+          pending={settings.view.pending}
+          now={now()}
+          onwithdraw={(id) => settings.withdraw(id)}
+        />
       </Section>
-    </div>
-  {/if}
+    {/if}
+    {#if terms.length > 0}
+      <SettingList
+        title="Results"
+        filter={({ key, title, description }) =>
+          terms.every((term) => `${key} ${title} ${description}`.toLowerCase().includes(term))}
+      />
+    {:else if tab.value === "notifications"}
+      <NotificationSettings />
+    {:else if tab.value === "alerts"}
+      <Section title="Your own alert rules" card>
+        <OwnRules
+          rules={alerts.rules}
+          {names}
+          reason={operatorReason()}
+          onchange={(edit) => alerts.change(edit)}
+        />
+      </Section>
+      <SettingList
+        title="Built-in alerts"
+        filter={({ topic, kind }) => topic === "alerts" && kind.kind !== "alert_rules"}
+      />
+    {:else if tab.value === "secrets"}
+      <Secrets />
+    {:else if tab.value === "appearance"}
+      <Appearance />
+    {:else if tab.value === "changes"}
+      <SettingsHistory />
+    {:else if tab.value === "about"}
+      <Section title="About" card>
+        <Properties>
+          <dt>Version of Covey</dt>
+          <dd>{cluster.status?.version}</dd>
+          <dt>This computer</dt>
+          <dd>{cluster.status?.name}</dd>
+          <dt>Cluster</dt>
+          <dd>{cluster.status?.cluster_name}</dd>
+          <dt>License</dt>
+          <dd>Apache-2.0 or MIT</dd>
+          <dt>Privacy</dt>
+          <dd>This window connects only to Covey on this computer.</dd>
+        </Properties>
+      </Section>
+      <Section title="Report a problem" card><SupportReport /></Section>
+    {:else if tab.value === "developer"}
+      <DeveloperTools />
+      <SettingList title="Advanced settings" filter={({ topic }) => topic === "developer"} />
+    {:else}
+      {#if tab.value === "general" && appSwitches().length > 0}
+        <Section title="This app" card>
+          <AppSwitches
+            switches={appSwitches().slice(0, 1)}
+            note="Covey then starts in the tray, so this computer hosts agents as soon as you log in."
+          />
+        </Section>
+      {/if}
+      <SettingList title={tab.label} filter={({ topic }) => topic === tab.value} />
+    {/if}
+  </div>
 </div>
 
 <style>
   .page {
     display: grid;
-    gap: var(--space-3);
-    padding: var(--space-3) var(--space-4) var(--space-6);
-  }
-
-  header {
-    display: flex;
-    flex-wrap: wrap;
-    align-items: center;
-    gap: var(--space-2) var(--space-4);
-  }
-
-  .columns {
-    display: grid;
-    grid-template-columns: minmax(0, 3fr) minmax(0, 2fr);
-    gap: var(--space-3);
+    grid-template-columns: var(--size-facets) minmax(0, 1fr);
     align-items: start;
+    gap: var(--space-3) var(--space-6);
+    padding: var(--space-4) var(--space-4) var(--space-6);
   }
 
-  .column {
+  .side {
+    position: sticky;
+    top: var(--space-4);
     display: grid;
     gap: var(--space-3);
   }
 
-  .rows {
-    display: grid;
-    gap: var(--space-3);
-    margin-bottom: var(--space-3);
-  }
-
-  .row {
+  a {
     display: flex;
-    flex-wrap: wrap;
     align-items: center;
-    justify-content: space-between;
-    gap: var(--space-2) var(--space-4);
+    min-height: var(--size-row);
+    padding: 0 var(--space-3);
+    border-radius: var(--radius-control);
+    color: var(--color-text-soft);
   }
 
-  .report {
-    margin-top: var(--space-3);
+  a:hover {
+    background: var(--color-hover);
+    text-decoration: none;
   }
 
-  .switch {
-    margin-bottom: var(--space-4);
+  a[aria-current] {
+    background: var(--color-selected);
+    color: var(--color-text);
+    font-weight: var(--weight-medium);
   }
 
-  @media (width < 1000px) {
-    .columns {
+  .cards {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: var(--space-3);
+    max-width: calc(var(--size-dialog-wide) + var(--size-card));
+  }
+
+  .wide {
+    max-width: none;
+  }
+
+  @media (width < 900px) {
+    .page {
       grid-template-columns: minmax(0, 1fr);
-      max-width: var(--size-dialog-wide);
+    }
+
+    .side {
+      position: static;
+    }
+
+    ul {
+      display: flex;
+      flex-wrap: wrap;
     }
   }
 </style>

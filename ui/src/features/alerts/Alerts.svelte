@@ -9,7 +9,10 @@
   import { ruleKey, SEVERITIES, subjectKey } from "$lib/format/alert";
   import { count } from "$lib/format/number";
   import { ago, formatDateTime, span } from "$lib/format/time";
+  import { cluster } from "$lib/state/cluster.svelte";
   import { pageHref } from "$lib/state/route.svelte";
+
+  import { describeRule } from "./rule";
 
   export type AlertActions = {
     acknowledge: (alert: AlertRow) => void;
@@ -123,12 +126,13 @@
     {#each rules as rule (ruleKey(rule.rule))}
       <dt>
         {rule.title}
-        <span class="quiet">{rule.subject_kind}</span>
       </dt>
       <dd>
-        {rule.condition}
+        {rule.definition === null ? rule.condition : describeRule(rule.definition, cluster.nodes)}
         {#if rule.setting !== null}
-          <a href={pageHref("settings", { tab: "cluster", q: rule.setting })}>{rule.setting}</a>
+          <a href={pageHref("settings", { tab: "alerts" })} aria-label="Change {rule.title}"
+            >Change</a
+          >
         {/if}
       </dd>
     {/each}

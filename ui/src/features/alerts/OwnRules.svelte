@@ -1,15 +1,21 @@
 <!-- @component User-defined alert rules, with a form for a new rule. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
-  import Field from "$design/Field.svelte";
   import NumberField from "$design/NumberField.svelte";
   import SelectField from "$design/SelectField.svelte";
-  import TextField from "$design/TextField.svelte";
-  import type { AlertRuleRow } from "$lib/ipc/bindings";
-  import type { RulesEdit } from "$lib/state/alerts.svelte";
+  import type { AlertRuleRow, MetricRow } from "$lib/ipc/bindings";
+  import { readMetricList, type RulesEdit } from "$lib/state/alerts.svelte";
+  import { cluster } from "$lib/state/cluster.svelte";
   import type { Result } from "$lib/state/commands";
 
-  import { metricNames, type RuleDraft, ruleText, unitLabel } from "./rule";
+  import {
+    describeRule,
+    describeSubject,
+    metricOptions,
+    type RuleDraft,
+    ruleText,
+    unitLabel,
+  } from "./rule";
 
   type Props = {
     rules: readonly AlertRuleRow[];
@@ -20,12 +26,10 @@
     onchange: (edit: RulesEdit) => Promise<Result<unknown>>;
   };
   const { rules, names, reason, onchange }: Props = $props();
-  const id = $props.id();
 
   const KINDS = { agent: { label: "Agent" }, node: { label: "Computer" } };
   const COMPARISONS = { above: { label: "Above" }, below: { label: "Below" } };
   const EMPTY: RuleDraft = {
-    name: "",
     kind: "agent",
     subject: "*",
     metric: "memory",
@@ -36,12 +40,27 @@
 
   let draft = $state({ ...EMPTY });
   let fault = $state<string>();
+  let metrics = $state.raw<readonly MetricRow[]>([]);
 
   const definitions = $derived(rules.flatMap(({ definition }) => definition ?? []));
   const unit = $derived(unitLabel(draft));
-  const incompleteReason = $derived(
-    draft.name === "" ? "Name the rule first." : draft.limit === null ? "State a limit." : null,
+  const subjects = $derived(
+    Object.fromEntries(
+      ["*", ...names[draft.kind]].map((name) => [
+        name,
+        { label: describeSubject(draft.kind, name, cluster.nodes) },
+      ]),
+    ),
   );
+  const incompleteReason = $derived(
+    draft.limit === null ? "State a limit." : draft.seconds === null ? "State a time." : null,
+  );
+
+  async function loadMetrics() {
+    const result = await readMetricList();
+    if (result.ok) metrics = result.value;
+    else fault = result.text;
+  }
 
   async function change(edit: RulesEdit): Promise<boolean> {
     const result = await onchange(edit);
@@ -52,20 +71,21 @@
   async function add(event: SubmitEvent) {
     event.preventDefault();
     if ((reason ?? incompleteReason) !== null) return;
-    if (await change((definitions) => [...definitions, ruleText(draft)])) draft = { ...EMPTY };
+    if (await change((definitions) => [...definitions, ruleText(draft, definitions)]))
+      draft = { ...EMPTY };
   }
 </script>
 
 {#if definitions.length > 0}
   <ul>
     {#each definitions as rule (rule)}
-      {@const [name = rule] = rule.split(":")}
+      {@const sentence = describeRule(rule, cluster.nodes)}
       <li>
-        <code>{rule}</code>
+        <span>{sentence}</span>
         <Button
           small
           {reason}
-          aria-label="Remove the rule {name}"
+          aria-label="Remove the rule {sentence}"
           onclick={() =>
             change((definitions) => definitions.filter((definition) => definition !== rule))}
           >Remove</Button
@@ -73,28 +93,26 @@
       </li>
     {/each}
   </ul>
+{:else}
+  <p class="quiet none">
+    Get an alert when a value passes a limit, such as the memory of an agent or the temperature of a
+    computer.
+  </p>
 {/if}
-<details>
+<details ontoggle={loadMetrics}>
   <summary>Add a rule</summary>
-  <form onsubmit={add}>
-    <TextField label="Name" placeholder="late" bind:value={draft.name} />
-    <SelectField label="Of" options={KINDS} bind:value={draft.kind} />
-    <Field label="Which" hint="* for all">
-      {#snippet children({ id: field, describedby })}
-        <input
-          id={field}
-          list="{id}-names"
-          bind:value={draft.subject}
-          aria-describedby={describedby}
-          required
-        />
-      {/snippet}
-    </Field>
-    <Field label="Metric">
-      {#snippet children({ id: field })}
-        <input id={field} list="{id}-metrics" bind:value={draft.metric} required />
-      {/snippet}
-    </Field>
+  <form novalidate onsubmit={add}>
+    <SelectField
+      label="Watch"
+      options={KINDS}
+      bind:value={() => draft.kind, (kind) => (draft = { ...EMPTY, kind })}
+    />
+    <SelectField label="Which" options={subjects} bind:value={draft.subject} />
+    <SelectField
+      label="Value"
+      options={metricOptions(metrics, draft.kind)}
+      bind:value={draft.metric}
+    />
     <SelectField label="Is" options={COMPARISONS} bind:value={draft.comparison} />
     <NumberField
       label={unit === "" ? "Limit" : `Limit (${unit})`}
@@ -102,18 +120,13 @@
       bind:value={draft.limit}
     />
     <NumberField label="For seconds" min={1} bind:value={draft.seconds} />
-    <Button type="submit" reason={reason ?? incompleteReason}>Add rule</Button>
-    <datalist id="{id}-names">
-      {#each names[draft.kind] as name (name)}<option value={name}></option>{/each}
-    </datalist>
-    <datalist id="{id}-metrics">
-      {#each metricNames(draft.kind) as { name, label } (name)}
-        <option value={name}>{label}</option>
-      {/each}
-    </datalist>
+    <p class="preview">
+      {incompleteReason === null ? describeRule(ruleText(draft, []), cluster.nodes) : ""}
+      <Button type="submit" look="primary" reason={reason ?? incompleteReason}>Add rule</Button>
+    </p>
   </form>
 </details>
-{#if fault}<p role="alert">{fault}</p>{/if}
+{#if fault}<p class="fault" role="alert">{fault}</p>{/if}
 
 <style>
   ul {
@@ -138,16 +151,26 @@
 
   form {
     display: grid;
-    grid-template-columns: repeat(auto-fill, minmax(var(--size-label), 1fr));
+    grid-template-columns: repeat(auto-fill, minmax(var(--size-card), 1fr));
+    align-items: start;
     gap: var(--space-2) var(--space-3);
     margin-top: var(--space-2);
   }
 
-  form > :global(.button) {
-    margin-top: calc(var(--line-body) + var(--space-1));
+  .preview {
+    display: flex;
+    flex-wrap: wrap;
+    grid-column: 1 / -1;
+    align-items: center;
+    justify-content: flex-end;
+    gap: var(--space-3);
   }
 
-  p {
+  .none {
+    margin-bottom: var(--space-2);
+  }
+
+  .fault {
     margin-top: var(--space-2);
     color: var(--color-text-bad);
   }

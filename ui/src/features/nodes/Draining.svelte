@@ -22,7 +22,7 @@
         ? "Shutting down. Its agents are moving."
         : "No new agents. Running agents stay."}
     {:else if drain.remaining === 0}
-      No agents left. The node can be stopped.
+      No agents left. The computer can be switched off.
     {:else}
       {pluralize(drain.remaining, "agent")} left, {count(drain.moved)} moved.
     {/if}

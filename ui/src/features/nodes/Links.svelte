@@ -4,7 +4,7 @@
   import Table from "$design/Table.svelte";
   import type { MemberLink } from "$lib/ipc/bindings";
   import { NODE_STATES } from "$lib/format/node";
-  import { count, pluralize, percent, formatMicros } from "$lib/format/number";
+  import { pluralize, percent, formatMicros } from "$lib/format/number";
   import { nodeHref } from "$lib/state/route.svelte";
 
   type Props = { links: readonly MemberLink[]; nodeName: (id: string) => string };
@@ -20,46 +20,30 @@
   );
 </script>
 
-<details>
-  <summary>Links to {pluralize(links.length, "other computer")}</summary>
-  <Table dense label="Links">
-    <thead>
+<Table dense label="Links">
+  <thead>
+    <tr>
+      <th scope="col">To</th>
+      <th scope="col" class="number" title="Median of a minute">Delay</th>
+      <th scope="col" class="number" title="Share of late replies within a minute">Late</th>
+    </tr>
+  </thead>
+  <tbody>
+    {#each worstLinks as { node, state, link } (node)}
       <tr>
-        <th scope="col">To</th>
-        <th scope="col" class="number" title="Median of a minute">Round trip</th>
-        <th scope="col" class="number" title="Heartbeats of a minute without a timely reply"
-          >Late</th
-        >
-        <th scope="col" class="number" title="Agent messages in both directions">Msgs/s</th>
+        <th scope="row"><a class="clip" href={nodeHref(node)}>{nodeName(node)}</a></th>
+        {#if link}
+          <td class="number" title="95 % within {formatMicros(link.rtt_p95_us)}"
+            >{formatMicros(link.rtt_us)}</td
+          >
+          <td class="number">{percent(link.late_percent)}</td>
+        {:else}
+          <td colspan="2"><StatusMark {...NODE_STATES[state]} /></td>
+        {/if}
       </tr>
-    </thead>
-    <tbody>
-      {#each worstLinks as { node, state, link, sent_per_s, received_per_s } (node)}
-        <tr>
-          <th scope="row"><a class="clip" href={nodeHref(node)}>{nodeName(node)}</a></th>
-          {#if link}
-            <td class="number" title="95 % within {formatMicros(link.rtt_p95_us)}"
-              >{formatMicros(link.rtt_us)}</td
-            >
-            <td class="number">{percent(link.late_percent)}</td>
-            <td class="number">{count(sent_per_s + received_per_s)}</td>
-          {:else}
-            <td colspan="3"><StatusMark {...NODE_STATES[state]} /></td>
-          {/if}
-        </tr>
-      {/each}
-    </tbody>
-  </Table>
-  {#if links.length > MAX_SHOWN}
-    <p class="quiet">and {pluralize(links.length - MAX_SHOWN, "more", "more")}</p>
-  {/if}
-</details>
-
-<style>
-  summary {
-    width: fit-content;
-    margin-top: var(--space-2);
-    color: var(--color-text-soft);
-    cursor: pointer;
-  }
-</style>
+    {/each}
+  </tbody>
+</Table>
+{#if links.length > MAX_SHOWN}
+  <p class="quiet">and {pluralize(links.length - MAX_SHOWN, "more", "more")}</p>
+{/if}

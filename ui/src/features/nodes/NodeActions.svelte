@@ -35,32 +35,33 @@
 
 {#if scheduling?.cordoned}
   <Confirm
-    action={draining ? `End drain of ${node.name}` : `Uncordon ${node.name}`}
+    action="Allow agents on {node.name}"
     sentence="{cordonEffect(node.name, false)}{draining ? ' Agents that moved do not return.' : ''}"
     {reason}
     line={commandLineOf("node.uncordon", node.name)}
-    onconfirm={() => actions.cordon(node.id, false, node.name)}
-    >{draining ? "End drain" : "Uncordon"}</Confirm
+    onconfirm={() => actions.cordon(node.id, false, node.name)}>Take agents again</Confirm
   >
 {:else if scheduling?.leaving !== true}
   <Confirm
-    action="Cordon {node.name}"
+    action="Keep new agents off {node.name}"
     sentence={cordonEffect(node.name, true)}
     {reason}
     line={commandLineOf("node.cordon", node.name)}
-    onconfirm={() => actions.cordon(node.id, true, node.name)}>Cordon</Confirm
+    onconfirm={() => actions.cordon(node.id, true, node.name)}>Take no new agents</Confirm
   >
 {/if}
 {#if !draining && scheduling?.leaving !== true}
-  <Button small {reason} aria-haspopup="dialog" onclick={() => (isDialogOpen = true)}>Drain…</Button
+  <Button small {reason} aria-haspopup="dialog" onclick={() => (isDialogOpen = true)}
+    >Move agents off…</Button
   >
 {/if}
 
 {#if isDialogOpen}
-  <Modal title="Drain {node.name}?" onclose={() => (isDialogOpen = false)}>
+  <Modal title="Move all agents off {node.name}?" onclose={() => (isDialogOpen = false)}>
     <div class="body">
       <p>
-        Moves all agents off {node.name}. It accepts no new ones until it is uncordoned.
+        Use this before maintenance. {node.name} stays in the cluster, and takes no new agents until you
+        allow them again.
       </p>
       <Field
         label="Deadline"
@@ -86,7 +87,7 @@
         onclick={() => {
           isDialogOpen = false;
           actions.drain(node.id, minutes * MINUTE_MS, node.name);
-        }}>Drain {node.name}</Button
+        }}>Empty {node.name}</Button
       >
     {/snippet}
   </Modal>

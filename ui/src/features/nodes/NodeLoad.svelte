@@ -1,9 +1,8 @@
-<!-- @component Load of a computer, with the share of memory that agents use. -->
+<!-- @component Current measures of a computer. A measure that the computer lacks is omitted. -->
 <script lang="ts">
-  import Properties from "$design/Properties.svelte";
-  import Meter from "$design/Meter.svelte";
+  import Bar from "$design/Bar.svelte";
   import type { NodeView } from "$lib/ipc/bindings";
-  import { count, pluralize, memory, percent } from "$lib/format/number";
+  import { bytes, count, memory, percent, pluralize } from "$lib/format/number";
 
   type Props = {
     node: NodeView;
@@ -12,29 +11,83 @@
   };
   const { node, agentMib }: Props = $props();
 
-  const cpuShare = $derived(node.cpus === 0 ? 0 : node.cpu_percent / node.cpus / 100);
-  const memoryShare = (mib: number) => (node.memory_mib === 0 ? 0 : mib / node.memory_mib);
+  /** `share` is in percent. */
+  type Measure = { label: string; value: string; note?: string; share?: number };
+
+  function usage(label: string, used?: number, total?: number, more = ""): Measure[] {
+    if (used === undefined || !total) return [];
+    const note = `of ${memory(total)}${more}`;
+    return [{ label, value: memory(used), note, share: (100 * used) / total }];
+  }
+  const load = (label: string, note: string, share?: number): Measure[] =>
+    share === undefined ? [] : [{ label, value: percent(share), note, share }];
+  const heat = (label: string, celsius?: number): Measure[] =>
+    celsius === undefined ? [] : [{ label, value: `${count(celsius)} °C` }];
+
+  const measures = $derived<Measure[]>([
+    ...load(
+      "CPU",
+      `of ${pluralize(node.cpus, "core")}`,
+      node.cpus === 0 ? undefined : node.cpu_percent / node.cpus,
+    ),
+    ...usage(
+      "Memory",
+      node.used_mib,
+      node.memory_mib,
+      agentMib === undefined ? "" : `; agents use ${memory(agentMib)}`,
+    ),
+    ...usage("Disk", node.disk_used_mib, node.disk_mib),
+    ...(node.gpus ?? []).flatMap((gpu) => [
+      ...load("GPU", gpu.name, gpu.percent),
+      ...usage("GPU memory", gpu.used_mib, gpu.memory_mib),
+      ...heat("GPU temperature", gpu.temperature_c),
+    ]),
+    ...heat("Temperature", node.temperature_c),
+    ...(node.network_bytes_per_s === undefined
+      ? []
+      : [{ label: "Network", value: `${bytes(node.network_bytes_per_s)}/s` }]),
+  ]);
 </script>
 
-<Properties>
-  <dt>CPU</dt>
-  <dd>
-    <Meter
-      share={cpuShare}
-      text="{percent(100 * cpuShare)} of {pluralize(node.cpus, 'core')}"
-      label="CPU"
-    />
-  </dd>
-  <dt>Memory</dt>
-  <dd>
-    <Meter
-      share={memoryShare(node.used_mib)}
-      part={agentMib === undefined ? undefined : memoryShare(agentMib)}
-      text="{memory(node.used_mib)} of {memory(node.memory_mib)}"
-      label="Memory"
-    />
-    {#if agentMib !== undefined}<span class="quiet">Agents use {memory(agentMib)}</span>{/if}
-  </dd>
-  <dt>Messages</dt>
-  <dd class="number">{count(node.messages_per_s)} /s</dd>
-</Properties>
+<ul aria-label="Measures">
+  {#each measures as { label, value, note, share }, index (index)}
+    <li>
+      <p class="quiet">{label}</p>
+      <p class="value number">{value}</p>
+      {#if share !== undefined}<Bar share={Math.min(100, share)} />{/if}
+      {#if note}<p class="quiet note">{note}</p>{/if}
+    </li>
+  {/each}
+</ul>
+
+<style>
+  ul {
+    display: grid;
+    grid-template-columns: repeat(auto-fit, minmax(var(--size-label), 1fr));
+    gap: var(--space-4) var(--space-6);
+    padding: var(--space-3) var(--space-4);
+    border: var(--border-thin) solid var(--color-line);
+    border-radius: var(--radius-card);
+    background: var(--color-surface);
+  }
+
+  li {
+    display: grid;
+    align-content: start;
+    gap: var(--space-1);
+  }
+
+  li :global(svg) {
+    height: var(--size-meter);
+  }
+
+  .value {
+    font-size: var(--text-vital);
+    font-weight: var(--weight-strong);
+    line-height: var(--line-lead);
+  }
+
+  .note {
+    font-size: var(--text-small);
+  }
+</style>

@@ -74,7 +74,7 @@
       value={level}
       onchange={(event) => changeLevel(event.currentTarget)}
     >
-      <option value="">Level of all nodes</option>
+      <option value="">Level of all computers</option>
       {#each levels as level (level)}<option value={level}>{level}</option>{/each}
     </select>
   </form>

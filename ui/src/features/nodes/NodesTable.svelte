@@ -11,12 +11,12 @@
     nodeStatus,
     NODE_STATES,
     osLabel,
-    replicationStatus,
+    plainAddresses,
     ROLES,
     versionsOf,
   } from "$lib/format/node";
   import { byName } from "$lib/format/id";
-  import { count, pluralize, memory, percent, formatMicros } from "$lib/format/number";
+  import { count, pluralize, memory, percent } from "$lib/format/number";
   import { coarseSpan } from "$lib/format/time";
   import type { Trend } from "$lib/state/trend.svelte";
 
@@ -24,15 +24,18 @@
     nodes: readonly NodeView[];
     now: number;
     trendOf: (node: string) => Trend | undefined;
-    selected: string | null;
-    onselect: (id: string, follow: boolean) => void;
+    onselect: (id: string) => void;
   };
-  const { nodes, now, trendOf, selected, onselect }: Props = $props();
+  const { nodes, now, trendOf, onselect }: Props = $props();
 
   const cpuShare = (node: NodeView): number =>
     node.cpus === 0 ? 0 : node.cpu_percent / node.cpus / 100;
   const memoryShare = (node: NodeView): number =>
     node.memory_mib === 0 ? 0 : node.used_mib / node.memory_mib;
+  const diskShare = ({ disk_mib, disk_used_mib }: NodeView): number =>
+    disk_mib ? (disk_used_mib ?? 0) / disk_mib : 0;
+  const diskText = ({ state, disk_used_mib }: NodeView): string =>
+    isReachable(state) && disk_used_mib !== undefined ? memory(disk_used_mib) : "";
   const states = Object.keys(NODE_STATES);
   const uptimeOf = ({ state, started }: NodeView): string =>
     started === null || !isReachable(state) ? "–" : coarseSpan(now - started);
@@ -65,7 +68,7 @@
     {
       key: "state",
       title: "State",
-      width: "96px",
+      width: "124px",
       order: (a, b) => states.indexOf(a.state) - states.indexOf(b.state),
       plain: (node) => nodeStatus(node).label,
     },
@@ -94,30 +97,19 @@
       plain: (node) => count(node.agents),
     },
     {
-      key: "messages",
-      title: "Msgs/s",
-      width: "64px",
-      align: "end",
-      from: 640,
-      order: (a, b) => a.messages_per_s - b.messages_per_s,
-      plain: (node) => (isReachable(node.state) ? count(node.messages_per_s) : ""),
-    },
-    {
-      key: "rtt",
-      title: "RTT",
-      width: "68px",
-      align: "end",
-      from: 560,
-      order: (a, b) => (a.link?.rtt_us ?? 0) - (b.link?.rtt_us ?? 0),
-      plain: ({ link }) => (link === null ? "" : formatMicros(link.rtt_us)),
-    },
-    {
-      key: "replication",
-      title: "Sync",
-      width: "112px",
+      key: "disk",
+      title: "Disk",
+      width: "148px",
       from: 930,
-      order: (a, b) => Number(a.link?.converged ?? true) - Number(b.link?.converged ?? true),
-      plain: (node) => replicationStatus(node)?.label ?? "",
+      order: (a, b) => diskShare(a) - diskShare(b),
+      plain: (node) => diskText(node),
+    },
+    {
+      key: "address",
+      title: "Address",
+      width: "minmax(112px, 0.8fr)",
+      from: 640,
+      plain: (node) => plainAddresses(node.addresses)[0] ?? "",
     },
     {
       key: "role",
@@ -148,7 +140,7 @@
   rows={nodes}
   columns={visibleColumns}
   id={(node) => node.id}
-  {selected}
+  selected={null}
   {onselect}
 >
   {#snippet cell(node, key)}
@@ -170,10 +162,12 @@
       {node.version || "–"}
     {:else if key === "role"}
       {ROLES[node.role].label}
+    {:else if key === "address"}
+      <span class="clip quiet">{plainAddresses(node.addresses)[0] ?? "–"}</span>
     {:else if key === "system"}
       <span class="clip quiet">{osLabel(node.os)} {node.arch}</span>
     {:else if !isReachable(node.state)}
-      <span class="quiet" title="No data while the node is offline">–</span>
+      <span class="quiet" title="No data while the computer is offline">–</span>
     {:else if key === "cpu"}
       <Meter
         share={cpuShare(node)}
@@ -191,19 +185,10 @@
       />
     {:else if key === "uptime"}
       {uptimeOf(node)}
-    {:else if key === "messages"}
-      {count(node.messages_per_s)}
-    {:else if key === "replication"}
-      {@const replication = replicationStatus(node)}
-      {#if replication}
-        <StatusMark {...replication} />
-      {:else}
-        <span class="quiet">–</span>
-      {/if}
-    {:else if node.this}
-      <span class="quiet">–</span>
+    {:else if diskText(node) === ""}
+      <span class="quiet" title="Not measured">–</span>
     {:else}
-      {node.link === null ? "–" : formatMicros(node.link.rtt_us)}
+      <Meter share={diskShare(node)} text={diskText(node)} label="Disk" />
     {/if}
   {/snippet}
 </DataGrid>

@@ -53,7 +53,7 @@
     {#if strandedCount === 0}
       {targets.length === 1 ? "1 agent" : `All ${count(targets.length)} agents`} would move to {pluralize(
         groups.length,
-        "other node",
+        "other computer",
       )}.
     {:else}
       {count(strandedCount)} of {pluralize(targets.length, "agent")} could not move.

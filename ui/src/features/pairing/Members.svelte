@@ -88,7 +88,7 @@
                 `${node.name} is disconnected immediately. To return, it must join again.`,
                 node.agents === 0
                   ? "No agents run there."
-                  : `${pluralize(node.agents, "agent")} there ${node.agents === 1 ? "moves" : "move"} to other eligible nodes, or ${node.agents === 1 ? "waits" : "wait"}.`,
+                  : `${pluralize(node.agents, "agent")} there ${node.agents === 1 ? "moves" : "move"} to other computers, or ${node.agents === 1 ? "waits" : "wait"}.`,
                 "Computers that it admitted stay members. Remove unknown ones.",
               ]}
               onconfirm={() => onrevoke(node.id, node.name)}>Remove…</Danger

@@ -71,6 +71,11 @@
           </span>
           {#if alone && host.offers}
             <strong>{host.name} invites this computer</strong>
+          {:else if alone && host.members === 1}
+            <span class="note">
+              Ask on the computer that is off more often. The one that accepts should stay on, and
+              gives the cluster its name until you change it in Settings.
+            </span>
           {:else if !alone && host.members > 1}
             <span class="note">To join it, leave this cluster first.</span>
           {:else if invitedNodes.includes(host.node)}

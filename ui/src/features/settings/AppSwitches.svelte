@@ -1,38 +1,20 @@
-<!-- @component Switches of the desktop app: start at login, and notifications by subject. -->
+<!-- @component Switches of the desktop app on this computer. -->
 <script lang="ts">
   import Toggle from "$design/Toggle.svelte";
-  import type { AppSwitch } from "$lib/state/device.svelte";
+  import { type AppSwitch, toggleSwitch } from "$lib/state/device.svelte";
 
-  type Props = {
-    /** The switch for the start at login, followed by the switches for notifications. */
-    switches: readonly AppSwitch[];
-    ontoggle: (appSwitch: AppSwitch) => unknown;
-  };
-  const { switches, ontoggle }: Props = $props();
-
-  const [autostart, ...notifications] = $derived(switches);
+  type Props = { switches: readonly AppSwitch[]; note: string };
+  const { switches, note }: Props = $props();
 </script>
 
-{#if autostart}
-  <Toggle
-    label={autostart.caption}
-    on={autostart.on}
-    hint="Covey starts in the tray, so this computer hosts agents as soon as you log in."
-    onchange={() => ontoggle(autostart)}
-  />
-{/if}
-<h3>Notifications</h3>
 <div>
-  {#each notifications as subject (subject.caption)}
-    <Toggle label={subject.caption} on={subject.on} onchange={() => ontoggle(subject)} />
+  {#each switches as appSwitch (appSwitch.caption)}
+    <Toggle label={appSwitch.caption} on={appSwitch.on} onchange={() => toggleSwitch(appSwitch)} />
   {/each}
+  <p class="quiet">{note}</p>
 </div>
 
 <style>
-  h3 {
-    margin: var(--space-4) 0 var(--space-2);
-  }
-
   div {
     display: grid;
     gap: var(--space-2);

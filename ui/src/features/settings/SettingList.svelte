@@ -1,64 +1,48 @@
-<!-- @component All settings, with a text filter. -->
+<!-- @component Card with the settings that `filter` selects. -->
 <script lang="ts">
-  import Field from "$design/Field.svelte";
-  import type { SettingsView } from "$lib/ipc/bindings";
-  import { route, setQuery } from "$lib/state/route.svelte";
+  import Section from "$design/Section.svelte";
+  import type { SettingView } from "$lib/ipc/bindings";
+  import { operatorReason } from "$lib/state/actions";
+  import { pageHref } from "$lib/state/route.svelte";
+  import { settings } from "$lib/state/settings.svelte";
 
-  import type { Onset } from "./ChangeForm.svelte";
   import SettingRow from "./SettingRow.svelte";
 
-  type Props = {
-    view: SettingsView;
-    now: number;
-    nodes: readonly { id: string; name: string; this: boolean }[];
-    reason: string | null;
-    onset: Onset;
-  };
-  const { view, now, nodes, reason, onset }: Props = $props();
+  type Props = { title: string; filter: (setting: SettingView) => boolean };
+  const { title, filter }: Props = $props();
 
-  const text = $derived(route().query["q"] ?? "");
-  const matchingSettings = $derived.by(() => {
-    const terms = text.toLowerCase().split(/\s+/u).filter(Boolean);
-    return view.settings.filter(({ key, description }) => {
-      const searchText = `${key} ${description}`.toLowerCase();
-      return terms.every((term) => searchText.includes(term));
-    });
-  });
+  /** Kinds of settings that their topic shows in a form of their own. */
+  const OWN_FORMS = ["alert_rules", "alert_targets", "mail_server"];
+
+  const rows = $derived(settings.view?.settings.filter(filter));
 </script>
 
-<Field label="Search" hint="Changes apply immediately.">
-  {#snippet children({ id, describedby })}
-    <input
-      {id}
-      aria-describedby={describedby}
-      data-filter
-      type="search"
-      placeholder="invite, log, voters…"
-      value={text}
-      oninput={(event) => setQuery({ q: event.currentTarget.value })}
-      autocomplete="off"
-      spellcheck="false"
-    />
-  {/snippet}
-</Field>
-{#if matchingSettings.length === 0}
-  <p class="quiet none" role="status">No matching settings.</p>
-{:else}
-  <ul>
-    {#each matchingSettings as setting (setting.key)}
-      <SettingRow {setting} {now} {nodes} {reason} {onset} />
-    {/each}
-  </ul>
-{/if}
-{#each view.unknown as { key, value } (JSON.stringify([key, value]))}
-  <p class="quiet">
-    <code>{key}</code> is <code>{value}</code>, set by a newer version. It has no effect here.
-  </p>
-{/each}
+<Section {title} card>
+  {#if rows === undefined}
+    <p class="quiet" role="status">{settings.fault ?? "Loading…"}</p>
+  {:else if rows.length === 0}
+    <p class="quiet" role="status">No matching settings.</p>
+  {:else}
+    {#if settings.fault}<p role="status">These values may be out of date. {settings.fault}</p>{/if}
+    <ul>
+      {#each rows as setting (setting.key)}
+        {#if OWN_FORMS.includes(setting.kind.kind)}
+          <li><a href={pageHref("settings", { tab: setting.topic })}>{setting.title}</a></li>
+        {:else}
+          <SettingRow {setting} reason={operatorReason()} />
+        {/if}
+      {/each}
+    </ul>
+  {/if}
+</Section>
 
 <style>
-  ul,
-  .none {
-    margin-top: var(--space-3);
+  ul {
+    margin-bottom: calc(-1 * var(--space-3));
+  }
+
+  li {
+    padding: var(--space-3) 0;
+    border-top: var(--border-thin) solid var(--color-line);
   }
 </style>

@@ -5,6 +5,7 @@
   import { commandLineOf } from "$lib/format/shell";
   import { ago, formatDateTime } from "$lib/format/time";
   import type { SettingsVersionView } from "$lib/ipc/bindings";
+  import { settings } from "$lib/state/settings.svelte";
 
   type Props = {
     /** The newest first. */
@@ -46,8 +47,9 @@
         </div>
         {#each edits.slice(0, MAX_EDITS) as edit (JSON.stringify([edit.key, edit.target]))}
           <p class="edit">
-            <code>{edit.key}</code>
-            {describeEdit(edit)} <span class="quiet">{formatTarget(edit.target, nodeName)}</span>
+            {settings.get(edit.key)?.title ?? edit.key}:
+            {describeEdit(edit, settings.get(edit.key)?.kind)}
+            <span class="quiet">{formatTarget(edit.target, nodeName)}</span>
           </p>
         {/each}
         {#if edits.length > MAX_EDITS}<p class="quiet edit">

@@ -31,7 +31,7 @@ export const DISK_STATES = {
   filling: {
     label: "Restoring",
     tone: "moving",
-    now: "Other nodes send the data. This takes about a minute.",
+    now: "Other computers send the data. This takes about a minute.",
   },
   full: {
     label: "Disk full",
@@ -41,7 +41,7 @@ export const DISK_STATES = {
   read_only: {
     label: "Read-only",
     tone: "bad",
-    now: "Remount the disk as writable. Until then the node rejects changes.",
+    now: "Remount the disk as writable. Until then the computer rejects changes.",
   },
   failing: {
     label: "Disk error",
@@ -65,10 +65,10 @@ export function schedulingStatus({ leaving, drain }: SchedulingView): {
 } {
   if (drain !== null) {
     return drain.remaining > 0
-      ? { label: "Draining", tone: "moving" }
-      : { label: "Drained", tone: "idle" };
+      ? { label: "Emptying", tone: "moving" }
+      : { label: "Emptied", tone: "idle" };
   }
-  return leaving ? { label: "Leaving", tone: "moving" } : { label: "Cordoned", tone: "idle" };
+  return leaving ? { label: "Leaving", tone: "moving" } : { label: "No new agents", tone: "idle" };
 }
 
 /** Returns the most important status of a node: liveness, then disk, then scheduling. */
@@ -132,6 +132,13 @@ export function lastSeenAt(
 /** Host of the first address: `192.168.1.7` of `/ip4/192.168.1.7/tcp/4701`. */
 export function addressHost([address]: readonly string[]): string {
   return address?.split("/")[2] ?? "–";
+}
+
+/** Returns the hosts of all addresses, each once and without those of the loopback interface. */
+export function plainAddresses(addresses: readonly string[]): string[] {
+  const hosts = [...new Set(addresses.map((address) => addressHost([address])))];
+  const external = hosts.filter((host) => host !== "::1" && !host.startsWith("127."));
+  return external.length > 0 ? external : hosts;
 }
 
 /** Versions of the nodes that reported one, each once. */

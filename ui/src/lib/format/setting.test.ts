@@ -1,20 +1,23 @@
 import { describe, expect, it } from "vitest";
 
-import { describeEdit, describeChangeKind, kindHint, formatTarget } from "./setting";
+import { describeEdit, describeChangeKind, describeValue, formatTarget } from "./setting";
 
 describe("formatting of settings", () => {
-  it("describes the valid values of a setting", () => {
-    expect(kindHint({ kind: "count", min: 10, max: 1_000, unit: "lines" })).toBe(
-      "10 to 1,000 lines",
+  it("shows a value with its unit, and no password", () => {
+    const lines = { kind: "count", min: 10, max: 1_000, unit: "lines" } as const;
+
+    expect(describeValue(lines, "200")).toBe("200 lines");
+    expect(describeValue({ kind: "duration", min: "1s", max: "12h" }, "5m")).toBe("5 min");
+    expect(describeValue({ kind: "mail_server" }, "smtps://ann:pw@example.org")).toBe(
+      "example.org",
     );
-    expect(kindHint({ kind: "count", min: 1, max: 255, unit: "" })).toBe("1 to 255");
-    expect(kindHint({ kind: "duration", min: "1s", max: "12h" })).toContain("1s to 12h");
+    expect(describeValue({ kind: "alert_targets" }, "ntfy:https://ntfy.sh/a")).toBe("1 address");
   });
 
   it("describes an edit and its scope", () => {
     expect(describeEdit({ old: null, new: "1m" })).toBe("not set → 1m");
     expect(describeEdit({ old: "1m", new: null })).toBe("1m → not set");
-    expect(formatTarget("cluster", (id) => id)).toBe("for all nodes");
+    expect(formatTarget("cluster", (id) => id)).toBe("for all computers");
     expect(formatTarget({ node: "a" }, () => "otter")).toBe("for otter");
   });
 

@@ -4,50 +4,52 @@ import type {
   SettingChange,
   SettingEdit,
   SettingKindView,
-  SettingLayer,
   SettingTarget,
   SettingsChangeKind,
 } from "$lib/ipc/bindings";
 
-export const LAYERS = {
-  default: "Default",
-  file: "Config file",
-  cluster: "Cluster",
-  node: "This node",
-  runtime: "This node, until restart",
-} as const satisfies Record<SettingLayer, string>;
+import { parseMailServer } from "./notification";
+import { count, pluralize } from "./number";
 
 /** Scope of a change. */
 export type Target = "cluster" | "here" | { node: string };
 
-/** Describes the valid values of a setting. */
-export function kindHint(kind: SettingKindView): string {
-  switch (kind.kind) {
-    case "boolean":
-      return "On or off";
-    case "count":
-      return `${kind.min.toLocaleString("en")} to ${kind.max.toLocaleString("en")} ${kind.unit}`.trim();
-    case "duration":
-      return `${kind.min} to ${kind.max}, for example 500ms, 30s, 10m or 2h`;
-    case "choice":
-      return kind.choices.join(", ");
-    case "rates":
-      return "For example agent.call:* 100/s burst 200; variable.set 10/m cluster";
-    case "names":
-      return "Names or patterns, for example ticker, shop/*";
-    case "server":
-      return "For example http://127.0.0.1:4318 or https://otel.example.org; empty for none";
-    case "alert_rules":
-      return "For example late: agent worker queue > 100 for 30s; hot: node * cpu > 80 for 5m";
-    case "alert_targets":
-      return "Addresses, for example https://example.org/hook ntfy:https://ntfy.sh/topic mailto:ann@example.org";
-    case "mail_server":
-      return "For example smtps://ann@example.org:password@mail.example.org; smtp://… for STARTTLS";
-  }
+/** Units of durations, by their symbols in the node's syntax. */
+export const DURATION_UNITS = {
+  ms: { ms: 1, label: "milliseconds", short: "ms" },
+  s: { ms: 1_000, label: "seconds", short: "s" },
+  m: { ms: 60_000, label: "minutes", short: "min" },
+  h: { ms: 3_600_000, label: "hours", short: "h" },
+  d: { ms: 86_400_000, label: "days", short: "d" },
+} as const;
+export type DurationUnit = keyof typeof DURATION_UNITS;
+
+/** Splits a duration such as `90s` into its amount, as typed, and its unit. */
+export function splitDuration(text: string): { amount: string; unit: DurationUnit } {
+  const [, amount = text, unit = "s"] = /^(.*?)(ms|s|m|h|d)$/u.exec(text) ?? [];
+  return { amount, unit: unit as DurationUnit };
+}
+
+/** Formats a duration of the node's syntax: `5m` becomes `5 min`. */
+export function describeDuration(text: string): string {
+  const { amount, unit } = splitDuration(text);
+  return `${amount} ${DURATION_UNITS[unit].short}`;
+}
+
+/** Formats a value with its unit. Omits addresses, which contain passwords. */
+export function describeValue(kind: SettingKindView | undefined, value: string): string {
+  if (value === "") return "none";
+  if (kind?.kind === "count") return `${count(Number(value))} ${kind.unit}`.trim();
+  if (kind?.kind === "duration") return describeDuration(value);
+  if (kind?.kind === "mail_server") return parseMailServer(value).host;
+  if (kind?.kind === "alert_targets")
+    return pluralize(value.split(" ").length, "address", "addresses");
+  if (kind?.kind === "alert_rules") return pluralize(value.split(";").length, "rule");
+  return value;
 }
 
 export function formatTarget(target: SettingTarget, nodeName: (id: string) => string): string {
-  return target === "cluster" ? "for all nodes" : `for ${nodeName(target.node)}`;
+  return target === "cluster" ? "for all computers" : `for ${nodeName(target.node)}`;
 }
 
 export function describeChangeKind(changeKind: SettingsChangeKind): string {
@@ -55,9 +57,14 @@ export function describeChangeKind(changeKind: SettingsChangeKind): string {
   return changeKind === "reset" ? "Reset" : `Rolled back to ${changeKind.rolled_back.to}`;
 }
 
-/** Formats an edit, such as `30s → 1m`, and marks unset values. */
-export function describeEdit({ old, new: newValue }: Pick<SettingEdit, "old" | "new">): string {
-  return `${old ?? "not set"} → ${newValue ?? "not set"}`;
+/** Formats an edit, such as `30 s → 1 min`, and marks unset values. */
+export function describeEdit(
+  edit: Pick<SettingEdit, "old" | "new">,
+  kind?: SettingKindView,
+): string {
+  const describe = (value: string | null) =>
+    value === null ? "not set" : describeValue(kind, value);
+  return `${describe(edit.old)} → ${describe(edit.new)}`;
 }
 
 /** Returns the change that sets or unsets `key` in the scope `target`. */

@@ -77,6 +77,11 @@ const openMembership = (intent: string) => () => {
   go({ page: "computers", query: { view: "membership", do: intent } });
 };
 
+/** Returns a handler that opens the page of this computer at the part that `intent` names. */
+const openThisComputer = (intent: string) => () => {
+  go({ page: "computers", id: cluster.self?.id ?? null, query: { do: intent } });
+};
+
 /** Builds the action that pauses, resumes or ends the planned moves. */
 const steerAction = (step: RebalanceStep, title: string, keywords: string): Action => ({
   id: `rebalance.${step}`,
@@ -196,16 +201,18 @@ export const ACTIONS: readonly Action[] = [
     reason: joinReason,
     run: () => go({ page: "computers", query: { do: "join" } }),
   }),
-  commandAction("node.label", { group: "Cluster", run: openMembership("label") }),
-  commandAction("node.programs", { group: "Cluster", run: openMembership("programs") }),
-  commandAction("node.portable", { group: "Cluster", run: openMembership("portable") }),
-  commandAction("node.home", { group: "Cluster", run: openMembership("portable") }),
+  commandAction("node.label", { group: "Cluster", run: openThisComputer("label") }),
+  commandAction("node.programs", { group: "Cluster", run: openThisComputer("programs") }),
+  commandAction("node.portable", { group: "Cluster", run: openThisComputer("portable") }),
+  commandAction("node.home", { group: "Cluster", run: openThisComputer("portable") }),
   commandAction("cluster.join", {
     group: "Cluster",
     reason: joinReason,
     run: () => go({ page: "computers", query: { do: "join" } }),
   }),
-  commandAction("node.rename", { group: "Cluster", run: openMembership("rename") }),
+  commandAction("node.retire", { group: "Cluster", run: openThisComputer("retire") }),
+  commandAction("node.stop", { group: "Cluster", run: openThisComputer("retire") }),
+  commandAction("node.rename", { group: "Cluster", run: openThisComputer("rename") }),
   {
     id: "view.table",
     title: "Switch between chart and table",
@@ -318,7 +325,7 @@ export const ACTIONS: readonly Action[] = [
     title: "Save a support report",
     group: "Help",
     keywords: "bug bundle diagnostics export",
-    run: () => go({ page: "settings", query: { do: "report" } }),
+    run: () => go({ page: "settings", query: { tab: "about", do: "report" } }),
   },
   {
     id: "keys",

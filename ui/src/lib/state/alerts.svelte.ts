@@ -79,4 +79,6 @@ type AlertKey = { rule: AlertRow["rule"]; subject: Subject };
 /** Maps the current rules to the new rules. */
 export type RulesEdit = (customRules: readonly string[]) => readonly string[];
 
+export const readMetricList = () => tryCommand("metrics.list", {});
+
 export const alerts = new Alerts();

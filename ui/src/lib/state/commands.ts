@@ -26,36 +26,12 @@ import { go } from "./route.svelte";
 
 export type Result<T> = { ok: true; value: T } | { ok: false; fault: CommandFault; text: string };
 
-/** Commands that change state although the lowest role may run them. */
-const UNPRIVILEGED_CHANGES: readonly CommandName[] = [
-  "pairing.request",
-  "pairing.withdraw",
-  "pairing.confirm",
-  "lobby.dial",
-  "cluster.join",
-  "cluster.leave",
-  "node.rename",
-  "node.label",
-  "node.programs",
-  "node.portable",
-  "node.home",
-  "setting.override",
-];
-/** Read-only commands that need a higher role. */
-const PRIVILEGED_READS: readonly CommandName[] = [
-  "agent.state",
-  "node.log",
-  "data.files",
-  "data.diff",
-];
 const CANCELLED = "Nothing was changed.";
 const OBSERVING = "Nothing was changed: this panel only observes. The top bar ends that.";
 
-function isChange(name: CommandName): boolean {
-  const entry = COMMANDS.find((entry) => entry.name === name);
-  if (PRIVILEGED_READS.includes(name)) return false;
-  return entry?.role !== "observer" || UNPRIVILEGED_CHANGES.includes(name);
-}
+const isChange = (name: CommandName): boolean =>
+  COMMANDS.find((entry) => entry.name === name)?.tier !== "read";
+
 /** Returns the name of the node with this id prefix. An error may carry only the first digits. */
 const nodeNameByPrefix = (id: string): string =>
   cluster.nodes.find((node) => node.id.startsWith(id))?.name ?? id.slice(0, 8);
@@ -184,7 +160,7 @@ export const setLogLevel = (
   previous: string | null,
 ): Promise<boolean> =>
   runCommand(
-    level === null ? `${name} logs like all nodes` : `${name} logs from level ${level} on`,
+    level === null ? `${name} logs like all computers` : `${name} logs from level ${level} on`,
     "setting.change",
     { changes: [changeFor("log.level", { node: id }, level)], queue: false },
     () => setLogLevel({ id, name }, previous, level),
@@ -236,11 +212,17 @@ export function renameNode(name: string): Promise<boolean> {
   return runCommand(`Renamed to ${name}`, "node.rename", { name }, () => renameNode(previous));
 }
 export const cordonNode = (node: string, on: boolean, name: string): Promise<boolean> =>
-  runCommand(on ? `${name} cordoned` : `${name} uncordoned`, "node.cordon", { node, on }, () =>
-    cordonNode(node, !on, name),
+  runCommand(
+    on ? `${name} takes no new agents` : `${name} takes agents again`,
+    "node.cordon",
+    { node, on },
+    () => cordonNode(node, !on, name),
   );
 export const drainNode = (node: string, deadline_ms: number, name: string) =>
-  runCommand(`Draining ${name}…`, "node.drain", { node, deadline_ms });
+  runCommand(`Moving the agents off ${name}…`, "node.drain", { node, deadline_ms });
+export const stopNode = () => runCommand("Covey stops on this computer…", "node.stop", {});
+export const readRetirement = (node: string) => tryCommand("node.retirement", { node });
+export const retireNode = (node: string) => tryCommand("node.retire", { node });
 export const wakeNode = (node: string, name: string) =>
   runCommand(`Wake-up signal sent to ${name}`, "node.wake", { node });
 export function labelNode(labels: Record<string, string>): Promise<boolean> {

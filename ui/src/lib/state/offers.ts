@@ -44,9 +44,15 @@ export const OFFERS: readonly Offer[] = [
   {
     group: "Cluster",
     page: "settings",
-    query: { tab: "cluster" },
-    commands: ["setting.change", "setting.override", "setting.roll_back", "setting.withdraw"],
+    commands: ["setting.change", "setting.override", "setting.withdraw"],
   },
+  {
+    group: "Cluster",
+    page: "settings",
+    query: { tab: "changes" },
+    commands: ["setting.roll_back", "setting.reset"],
+  },
+  { group: "Cluster", page: "settings", query: { tab: "notifications" }, commands: ["alert.test"] },
   {
     group: "Sessions",
     page: "sessions",

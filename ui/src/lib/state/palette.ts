@@ -120,9 +120,9 @@ export async function readEntries(): Promise<PaletteEntry[]> {
     run: () => void,
   ): PaletteEntry => ({ id: `${kind}-${id}`, kind, title, note, keywords, run });
   return [
-    ...(settings.ok ? settings.value.settings : []).map(({ key, value, description }) =>
-      entry("setting", key, key, `Setting, ${value}`, description, () =>
-        go({ page: "settings", query: { tab: "cluster", q: key } }),
+    ...(settings.ok ? settings.value.settings : []).map(({ key, title, description }) =>
+      entry("setting", key, title, "Setting", `${key} ${description}`, () =>
+        go({ page: "settings", query: { q: title } }),
       ),
     ),
     ...(sessions.ok ? sessions.value : []).map(({ id, protocol, subject }) =>

@@ -2,8 +2,8 @@
 
 import { untrack } from "svelte";
 
-import type { SettingsVersionView, SettingsView } from "$lib/ipc/bindings";
-import { changeFor, type Target } from "$lib/format/setting";
+import type { SettingsVersionView, SettingsView, SettingView } from "$lib/ipc/bindings";
+import { changeFor, describeValue, type Target } from "$lib/format/setting";
 
 import { tryCommand, type Result, notifyError } from "./commands";
 import { link } from "./link.svelte";
@@ -37,6 +37,39 @@ class Settings {
         };
       });
     });
+  }
+
+  get(key: string): SettingView | undefined {
+    return this.view?.settings.find((setting) => setting.key === key);
+  }
+
+  /** Edits the addresses for notifications. Fails if a setting changes concurrently. */
+  async changeTargets(edit: (targets: string[]) => string[]): Promise<Result<unknown>> {
+    const list = await tryCommand("setting.list", {});
+    if (!list.ok) return list;
+    const current = list.value.settings.find(({ key }) => key === "alerts.notify")?.value ?? "";
+    const targets = [...new Set(edit(current.split(" ").filter(Boolean)))];
+    const value = targets.length === 0 ? null : targets.join(" ");
+    return this.set("alerts.notify", "cluster", value, false, list.value.version);
+  }
+
+  /** Sends a test to every address for notifications. */
+  testTargets() {
+    return tryCommand("alert.test", {});
+  }
+
+  /** Unsets all settings of the cluster. */
+  async reset(): Promise<void> {
+    const previousVersion = this.view?.version;
+    const result = await tryCommand("setting.reset", {});
+    const version = result.ok && result.value.outcome === "committed" && result.value.version;
+    const undo =
+      version && previousVersion !== undefined
+        ? () => this.rollBack(previousVersion, version)
+        : undefined;
+    if (result.ok) notify("ok", "All settings were reset", undo);
+    else notifyError(result);
+    void this.#refresh();
   }
 
   /**
@@ -93,8 +126,10 @@ class Settings {
   ): Result<T> {
     if (result.ok) {
       const queued = isQueued(result.value);
-      const successText = value === null ? `${key} reset` : `${key} set to ${value}`;
-      notify("ok", queued ? `${key} will change once a majority is reachable` : successText, undo);
+      const setting = this.get(key);
+      const title = setting?.title ?? key;
+      const change = value === null ? "reset" : describeValue(setting?.kind, value);
+      notify("ok", `${title}: ${queued ? "changes once enough computers are on" : change}`, undo);
     }
     void this.#refresh();
     return result;

@@ -1,0 +1,84 @@
+<!-- @component Facts about a computer: addresses, system, role, and the reports of other members. -->
+<script lang="ts">
+  import Copy from "$design/Copy.svelte";
+  import Properties from "$design/Properties.svelte";
+  import StatusMark from "$design/StatusMark.svelte";
+  import type { NodeView } from "$lib/ipc/bindings";
+  import { NODE_STATES, osLabel, plainAddresses, replicationStatus, ROLES } from "$lib/format/node";
+  import { ago, formatDateTime } from "$lib/format/time";
+  import { WITNESSES } from "$lib/format/witness";
+  import { cluster } from "$lib/state/cluster.svelte";
+  import { pageHref } from "$lib/state/route.svelte";
+
+  type Props = { node: NodeView; now: number };
+  const { node, now }: Props = $props();
+
+  const replication = $derived(replicationStatus(node));
+  const witness = $derived(
+    node.this && cluster.status && !cluster.alone ? WITNESSES[cluster.status.witness] : null,
+  );
+</script>
+
+<Properties>
+  <dt>Addresses</dt>
+  <dd>
+    {#each plainAddresses(node.addresses) as address (address)}
+      <p>{address} <Copy text={address} what="the address {address}" /></p>
+    {:else}
+      Not known
+    {/each}
+  </dd>
+  <dt>System</dt>
+  <dd>{osLabel(node.os)} {node.arch}</dd>
+  <dt>Covey</dt>
+  <dd>
+    {node.version}{#if node.started}, <span title={formatDateTime(node.started)}
+        >started {ago(node.started, now)}</span
+      >{/if}
+  </dd>
+  <dt>Role</dt>
+  <dd>
+    <a href={pageHref("computers", { view: "membership" })}>{ROLES[node.role].label}</a><br />
+    <span class="quiet">{ROLES[node.role].can}</span>
+  </dd>
+  {#if replication}
+    <dt>Connection</dt>
+    <dd><StatusMark {...replication} /><br /><span class="quiet">Direct and encrypted</span></dd>
+  {/if}
+  {#if witness}
+    <dt>Reference point</dt>
+    <dd>{witness.label}<br /><span class="quiet">{witness.meaning}</span></dd>
+  {/if}
+  {#each node.seen_by as view (view.node)}
+    <dt>{cluster.nodeName(view.node)} reports</dt>
+    <dd><StatusMark {...NODE_STATES[view.state]} /></dd>
+  {/each}
+  {#if !node.this}
+    <dt>Hosting</dt>
+    <dd>{node.programs === "cluster" ? "Agents of all computers" : "Only agents started there"}</dd>
+    <dt>Portable</dt>
+    <dd>{node.portable ? (node.away ? "Yes, and away from home" : "Yes") : "No"}</dd>
+    <dt>Labels</dt>
+    <dd>
+      {Object.entries(node.labels)
+        .map(([key, value]) => `${key}=${value}`)
+        .join(", ") || "None"}
+    </dd>
+  {/if}
+</Properties>
+{#if !node.this}
+  <p class="quiet note">
+    Name, hosting, labels and portability are changed in the window of {node.name} itself.
+  </p>
+{/if}
+
+<style>
+  .note {
+    margin-top: var(--space-3);
+    font-size: var(--text-small);
+  }
+
+  a {
+    text-decoration: underline;
+  }
+</style>

@@ -1,0 +1,33 @@
+<!-- @component Dialog that renames this computer. -->
+<script lang="ts">
+  import { untrack } from "svelte";
+
+  import Button from "$design/Button.svelte";
+  import Modal from "$design/Modal.svelte";
+  import TextField from "$design/TextField.svelte";
+  import { renameNode } from "$lib/state/commands";
+
+  type Props = { name: string; onclose: () => void };
+  const { name, onclose }: Props = $props();
+  const id = $props.id();
+
+  let draft = $state(untrack(() => name));
+
+  async function submit(event: SubmitEvent) {
+    event.preventDefault();
+    const newName = draft.trim();
+    if (newName === name || (newName !== "" && (await renameNode(newName)))) onclose();
+  }
+</script>
+
+<Modal title="Rename {name}" {onclose}>
+  <form {id} onsubmit={submit}>
+    <TextField label="Name of this computer" maxlength={40} bind:value={draft} />
+  </form>
+  {#snippet footer()}
+    <Button onclick={onclose}>Cancel</Button>
+    <Button look="primary" type="submit" form={id} reason={draft.trim() ? null : "Enter a name."}>
+      Rename
+    </Button>
+  {/snippet}
+</Modal>

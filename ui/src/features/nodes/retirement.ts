@@ -1,0 +1,62 @@
+// Steps of a retirement, from the node's report of the things that still depend on a computer.
+
+import type { Tone } from "$design/tone";
+import type { RetirementObstacle, RetirementView } from "$lib/ipc/bindings";
+import { pluralize } from "$lib/format/number";
+
+export type RetirementStep = {
+  title: string;
+  state: keyof typeof STEP_STATES;
+  detail: string;
+  obstacles: RetirementObstacle[];
+};
+
+export const STEP_STATES = {
+  done: { tone: "ok", label: "Done" },
+  open: { tone: "idle", label: "To do" },
+  running: { tone: "moving", label: "Under way" },
+  blocked: { tone: "bad", label: "Needs you" },
+} as const satisfies Record<string, { tone: Tone; label: string }>;
+
+const MAX_NAMES = 6;
+
+function listNames(names: readonly string[]): string {
+  const rest = names.length - MAX_NAMES;
+  return names.slice(0, MAX_NAMES).join(", ") + (rest > 0 ? ` and ${rest} more` : "");
+}
+
+/** Returns the steps in order. While the retirement runs, the first open step is under way. */
+export function retirementSteps(view: RetirementView, isRunning: boolean): RetirementStep[] {
+  const step = (title: string, kind: string, isOpen: boolean, detail: string): RetirementStep => {
+    const obstacles = view.obstacles.filter((obstacle) => obstacle.kind === kind);
+    const state = obstacles.length > 0 ? "blocked" : isOpen ? "open" : "done";
+    return { title, state, detail: state === "blocked" ? "" : detail, obstacles };
+  };
+  const { agents, data, snapshots } = view;
+  const steps = [
+    step("Schedules", "schedule", false, "No schedule depends on it."),
+    step("Admin role", "admin", false, "Another computer is an admin."),
+    step(
+      "Agents",
+      "agent",
+      agents.length > 0,
+      agents.length > 0
+        ? `To move, with their data: ${listNames(agents)}.`
+        : "No agent runs there.",
+    ),
+    step(
+      "Data and its history",
+      "data",
+      data.length > 0 || agents.length > 0,
+      data.length > 0
+        ? `To copy: ${pluralize(snapshots, "snapshot")} of ${listNames(data)}.`
+        : agents.length > 0
+          ? "Checked again once the agents have moved."
+          : "Every snapshot is on another computer.",
+    ),
+    step("Removal from the cluster", "computer", true, "Happens last, and only if all is safe."),
+  ];
+  const current = steps.find(({ state }) => state !== "done");
+  if (isRunning && current?.state === "open") current.state = "running";
+  return steps;
+}

@@ -1,0 +1,56 @@
+<!-- @component Addresses and subjects of notifications. A part of the page Settings. -->
+<script lang="ts">
+  import Section from "$design/Section.svelte";
+  import AppSwitches from "$features/settings/AppSwitches.svelte";
+  import MailServerForm from "$features/settings/MailServerForm.svelte";
+  import NotificationTargets from "$features/settings/NotificationTargets.svelte";
+  import { describeDuration } from "$lib/format/setting";
+  import { operatorReason } from "$lib/state/actions";
+  import { appSwitches } from "$lib/state/device.svelte";
+  import { pageHref } from "$lib/state/route.svelte";
+  import { settings } from "$lib/state/settings.svelte";
+
+  const delay = $derived(settings.get("alerts.after")?.value);
+  const mailServer = $derived(settings.get("alerts.smtp")?.value);
+</script>
+
+<NotificationTargets reason={operatorReason()} />
+<Section title="What you are told about" card>
+  <ul>
+    <li>A service or another agent keeps crashing, fails its health check, or cannot start.</li>
+    <li>A computer is lost, or its CPU, memory or disk is almost full.</li>
+    <li>A schedule fails, hangs or misses its time.</li>
+    <li>Data has no second copy, or an agent waits for its data.</li>
+    <li>
+      One of <a href={pageHref("settings", { tab: "alerts" })}>your own alert rules</a> applies.
+    </li>
+  </ul>
+  <p class="quiet">
+    You get one message when a problem has lasted{delay ? ` for ${describeDuration(delay)}` : ""},
+    and one when it is over, also while this window is closed.
+  </p>
+</Section>
+{#if appSwitches().length > 1}
+  <Section title="On this desktop" card>
+    <AppSwitches switches={appSwitches().slice(1)} note="Shown on this computer only." />
+  </Section>
+{/if}
+{#if mailServer !== undefined}
+  <Section title="Mail server" card>
+    {#key mailServer}<MailServerForm saved={mailServer} reason={operatorReason()} />{/key}
+  </Section>
+{/if}
+
+<style>
+  ul {
+    display: grid;
+    gap: var(--space-1);
+    margin-bottom: var(--space-2);
+    padding-left: var(--space-4);
+    list-style: disc;
+  }
+
+  a {
+    text-decoration: underline;
+  }
+</style>
