@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { createServer } from "node:http";
-import { text } from "node:stream/consumers";
+import * as consumers from "node:stream/consumers";
 import { test } from "node:test";
 
 import { setUpPanel } from "./support/harness.mjs";
@@ -364,7 +364,7 @@ test("setting is rejected with its bounds, changed, overridden, and rolled back"
 test("address is added and tested, and is notified when a service fails", async (t) => {
   const bodies = [];
   const hook = createServer(async (request, response) => {
-    bodies.push(await text(request));
+    bodies.push(await consumers.text(request));
     response.end();
   });
   await once(hook.listen(0, "127.0.0.1"), "listening");
@@ -400,10 +400,8 @@ test("address is added and tested, and is notified when a service fails", async 
 
     const runtime = { kind: "program", command: ["false"], stdio: "log" };
     await node.call("agent.start", { spec: { name: "shaky", runtime } });
-    await until(
-      "the failure is notified",
-      () => bodies.some((body) => body.includes("shaky")),
-      TIMEOUT_MS,
+    await waitUntil("the failure is notified", () =>
+      bodies.some((body) => body.includes("shaky")),
     );
     await node.call("agent.remove", { name: "shaky" });
   });

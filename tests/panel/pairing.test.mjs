@@ -185,7 +185,7 @@ test("member adds lone computers, and must leave before it joins another cluster
       0,
     );
 
-    await page.getByText("Membership", { exact: true }).click();
+    await page.getByText("Roles and invites", { exact: true }).click();
     await page.getByRole("button", { name: "Leave cluster…" }).click();
     const dialog = page.getByRole("dialog", { name: "Leave home?" });
     await dialog.getByText("Other members (2)").waitFor();

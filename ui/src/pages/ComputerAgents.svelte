@@ -25,7 +25,7 @@
 <Section title="Runs here" card>
   {#snippet tools()}
     {#if hosted.length > 0}
-      <a href={pageHref("agents", { node })}>Show all {count(hosted.length)}</a>
+      <a href={pageHref("agents", { node })}>Open in Agents ({count(hosted.length)})</a>
     {/if}
   {/snippet}
   <ul>

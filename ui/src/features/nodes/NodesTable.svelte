@@ -73,6 +73,13 @@
       plain: (node) => nodeStatus(node).label,
     },
     {
+      key: "agents",
+      title: "Agents",
+      width: "60px",
+      order: (a, b) => a.agents - b.agents,
+      plain: (node) => count(node.agents),
+    },
+    {
       key: "cpu",
       title: "CPU",
       width: "124px",
@@ -87,14 +94,6 @@
       from: 800,
       order: (a, b) => memoryShare(a) - memoryShare(b),
       plain: (node) => (isReachable(node.state) ? memory(node.used_mib) : ""),
-    },
-    {
-      key: "agents",
-      title: "Agents",
-      width: "60px",
-      align: "end",
-      order: (a, b) => a.agents - b.agents,
-      plain: (node) => count(node.agents),
     },
     {
       key: "disk",
