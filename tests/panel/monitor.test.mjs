@@ -54,7 +54,6 @@ test("links show the computers as another one reaches them", async () => {
       { state: "down", link: null },
     );
     await go(`#/computers/${second.id}`);
-    await page.getByText("Links to 2 other computers").click();
     const links = page.getByRole("table", { name: "Links" });
     await links.getByRole("row", { name: /calm-lynx Unreachable/ }).waitFor();
   });
@@ -182,9 +181,9 @@ test("without an alert, the page lists the rules", async () => {
     await page
       .getByText("Raised at 85 % for 30 s, resolved below 76.5 % for 30 s.")
       .waitFor();
-    await page.getByRole("link", { name: "alerts.cpu" }).click();
-    const search = page.getByRole("searchbox", { name: "Search" });
-    assert.equal(await search.inputValue(), "alerts.cpu");
+    await page.getByRole("link", { name: "Change High CPU" }).click();
+    const limit = page.getByRole("spinbutton", { name: "High CPU" });
+    assert.equal(await limit.inputValue(), "85");
   });
 });
 

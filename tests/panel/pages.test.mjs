@@ -108,7 +108,7 @@ for (const theme of IS_SHORT ? ["dark"] : ["light", "dark"]) {
       await page.keyboard.press("Escape");
       // The page removes the intent from its address.
       await page.evaluate(() => {
-        location.hash = "#/settings?do=report";
+        location.hash = "#/settings?tab=about&do=report";
       });
       const report = page.getByRole("dialog", { name: "Support report" });
       await report.getByText(/^computers /).waitFor();
@@ -121,7 +121,7 @@ test("texts of a table stay in their column at 1024 px", async () => {
   const viewport = { width: 1024, height: 768 };
   await replay("trouble", { viewport }, async ({ page, go }) => {
     for (const hash of [
-      `#/computers/${"00a3".repeat(16)}?view=list`,
+      "#/computers?show=rebalance",
       AUCTIONS[0],
       "#/sessions",
     ]) {

@@ -69,7 +69,8 @@ async function prepareAlone(cluster) {
     topics: TOPICS,
     reads: [
       ...READS,
-      ...["alert.rules", "auction.kinds", "protocol.list", "secret.list"],
+      ...["alert.rules", "auction.kinds", "metrics.list", "protocol.list"],
+      "secret.list",
       ["node.log", { node: node.id, lines: 5 }],
       ["node.what_if", { node: node.id }],
       HEAT,

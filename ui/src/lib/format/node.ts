@@ -134,6 +134,13 @@ export function addressHost([address]: readonly string[]): string {
   return address?.split("/")[2] ?? "–";
 }
 
+/** Returns the hosts of all addresses, each once and without those of the loopback interface. */
+export function plainAddresses(addresses: readonly string[]): string[] {
+  const hosts = [...new Set(addresses.map((address) => addressHost([address])))];
+  const external = hosts.filter((host) => host !== "::1" && !host.startsWith("127."));
+  return external.length > 0 ? external : hosts;
+}
+
 /** Versions of the nodes that reported one, each once. */
 export function versionsOf(nodes: readonly Pick<NodeView, "version">[]): string[] {
   const versions = nodes.map(({ version }) => version);
