@@ -46,7 +46,7 @@ pub(super) use data::DataVerb;
 pub(super) use event::{AppendArgs, EventExportFormat, EventVerb, FilterArgs, QueryArgs, TailArgs};
 pub(super) use guard::GuardVerb;
 pub(super) use import::ImportArgs;
-pub(super) use job::{JobArgs, JobVerb, MapArgs, RunArgs};
+pub(super) use job::{BatchVerb, JobArgs, JobVerb, MapArgs, RunArgs};
 pub(super) use mcp::{McpArgs, OfferArgs};
 pub(super) use metric::{MetricVerb, WindowArgs, export_format};
 pub(super) use model::ModelVerb;

@@ -6,6 +6,7 @@ use covey_node::{
     base::options::OptionsError,
     control::{ApiError, ErrorCode, http::HttpEndpointError},
     driver::{Holder, StartError, StoreQuarantineError},
+    work::batches::JobSetupError,
 };
 
 /// Outcome of a command line.
@@ -128,6 +129,12 @@ impl CliError {
 impl From<ApiError> for CliError {
     fn from(error: ApiError) -> Self {
         Self::Refused(Box::new(error))
+    }
+}
+
+impl From<JobSetupError> for CliError {
+    fn from(error: JobSetupError) -> Self {
+        Self::Usage(error.to_string())
     }
 }
 

@@ -1,16 +1,17 @@
 //! Implements `covey run`, `covey map` and `covey job`.
 
+mod batch;
 mod download;
-mod expansion;
 pub(super) mod files;
 mod map;
-mod replacement;
-mod script;
 mod socket;
 
 use std::{env, path::Path, pin::pin, time::Duration};
 
-use covey_node::control::{CancelTasks, GetJob, ListJobs, ListNodes, RunJobs, WaitForTasks};
+use covey_node::{
+    control::{CancelTasks, GetJob, ListJobs, ListNodes, RunJobs, WaitForTasks},
+    work::batches::{Downloads, FetchPattern},
+};
 use covey_state::balancer::{JobView, TaskPhase};
 use covey_types::job::{JobExit, JobSpec};
 use tokio::time::sleep;
@@ -24,7 +25,6 @@ use super::{
     task,
     text::{self, NodeNameTable},
 };
-use download::{Downloads, FetchPattern};
 use socket::{JobMessage, JobSocket};
 
 pub(super) use map::run as map;
@@ -43,13 +43,13 @@ pub(super) async fn run(client: &Client, out: &Out, args: RunArgs) -> CliResult<
     let RunArgs { send, fetch, no_input, detach, job, command } = args;
     let base_spec = spec(client, job).await?;
     let patterns = fetch.iter().map(|pattern| FetchPattern::new(pattern, Path::new(".")));
-    let patterns = patterns.collect::<CliResult<Vec<_>>>()?;
+    let patterns = patterns.collect::<Result<Vec<_>, _>>()?;
     let send = files::send(client, send).await?;
     let stdin = if no_input { None } else { files::send_input(client, out).await? };
     let downloads = Downloads::begin();
     let base_spec = JobSpec { send, stdin, fetch, ..base_spec };
     let jobs = vec![files::with_command(client, &command, base_spec).await?];
-    let jobs = RunJobs { jobs, name: None, attempts: None, parent: parent() };
+    let jobs = RunJobs { jobs, name: None, attempts: None, parent: parent(), batch: None };
     if detach {
         let response = client.request(&jobs).await?;
         let number = response.tasks.first().copied().ok_or(CliError::MalformedResponse(None))?;
@@ -72,7 +72,7 @@ pub(super) async fn run(client: &Client, out: &Out, args: RunArgs) -> CliResult<
             }
         }
     };
-    let fetch_result = downloads.fetch(client, &view, &patterns).await;
+    let fetch_result = download::fetch(client, &downloads, &view, &patterns).await;
     finish(client, out, &view, fetch_result).await
 }
 
@@ -199,6 +199,7 @@ pub(super) async fn manage(client: &Client, out: &Out, verb: JobVerb) -> CliResu
         JobVerb::Logs { job, follow } => {
             JobSocket::open(client).await?.print(out, job, follow).await?;
         }
+        JobVerb::Batch { verb } => batch::run(client, out, verb).await?,
         JobVerb::Wait { job } => wait(client, out, job).await?,
         JobVerb::Cancel { jobs } => {
             let response = client.request(&CancelTasks { tasks: jobs }).await?;

@@ -46,7 +46,8 @@ pub(super) async fn run(client: &Client, out: &Out, verb: ScheduleVerb) -> CliRe
 }
 
 async fn add(client: &Client, out: &Out, args: ScheduleArgs) -> CliResult<()> {
-    let ScheduleArgs { name, cron, tz, missed, overlap, alone, send, job, cap, command } = args;
+    let ScheduleArgs { name, cron, tz, missed, overlap, alone, replace, send, job, cap, command } =
+        args;
     let work = if cap.is_empty() {
         let send = files::send(client, send).await?;
         let job = JobSpec { command, send, ..job::spec(client, job).await? };
@@ -55,7 +56,8 @@ async fn add(client: &Client, out: &Out, args: ScheduleArgs) -> CliResult<()> {
         let timeout_ms = job.timeout.map(text::millis);
         ScheduledWork::Task(NewTaskRequest { timeout_ms, ..task(cap, &command)? })
     };
-    let request = AddSchedule { name: name.clone(), cron, zone: tz, missed, overlap, alone, work };
+    let request =
+        AddSchedule { name: name.clone(), cron, zone: tz, missed, overlap, alone, work, replace };
     let response = client.request(&request).await?;
     out.result(&response, || {
         format!(
@@ -136,6 +138,7 @@ fn schedule_details(schedule: &ScheduleView) -> String {
 fn state_label(state: RunState) -> &'static str {
     match state {
         RunState::Waiting => "waiting",
+        RunState::Queued => "queued",
         RunState::Running => "running",
         RunState::Done => "done",
         RunState::Failed => "failed",

@@ -1,6 +1,6 @@
 //! Implements `covey workflow`.
 
-use std::{collections::BTreeMap, fs, path::Path, time::Duration};
+use std::{collections::BTreeMap, time::Duration};
 
 use covey_node::control::{CancelWorkflow, GetWorkflow, ListWorkflows, StartWorkflow};
 use covey_state::workflows::{StepState, StepView, WorkflowPhase, WorkflowRow, WorkflowView};
@@ -10,7 +10,6 @@ use crate::{
     CliError, CliResult,
     args::WorkflowVerb,
     client::Client,
-    import::yaml::Yaml,
     job::parent,
     out::{Out, table},
     text,
@@ -24,7 +23,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: WorkflowVerb) -> CliRe
         WorkflowVerb::Start { file, wait } => {
             let file_error =
                 |error: String| CliError::Usage(format!("{}: {error}", file.display()));
-            let workflow = read(&file).map_err(file_error)?;
+            let workflow = StartWorkflow::read(&file).map_err(file_error)?;
             let workflow = StartWorkflow { parent: parent(), ..workflow };
             client.request(&workflow).await?;
             if wait {
@@ -46,13 +45,6 @@ pub(super) async fn run(client: &Client, out: &Out, verb: WorkflowVerb) -> CliRe
     Ok(())
 }
 
-/// Reads a workflow from a YAML file; JSON works too, as a subset of YAML.
-fn read(file: &Path) -> Result<StartWorkflow, String> {
-    let text = fs::read_to_string(file).map_err(|error| error.to_string())?;
-    let value = Yaml::read(&text, |text| Ok(text.to_owned()))?;
-    serde_json::from_value(value.to_json()).map_err(|error| error.to_string())
-}
-
 /// Prints the steps as they end, and the workflow at its end.
 async fn follow(client: &Client, out: &Out, name: Name) -> CliResult<()> {
     let request = GetWorkflow { name, wait_ms: Some(CHECK_INTERVAL_MS) };
@@ -61,7 +53,12 @@ async fn follow(client: &Client, out: &Out, name: Name) -> CliResult<()> {
         let view = client.request(&request).await?;
         for step in &view.steps {
             let has_changed = last_states.insert(step.name.clone(), step.state) != Some(step.state);
-            if has_changed && !matches!(step.state, StepState::Waiting | StepState::Running) {
+            if has_changed
+                && !matches!(
+                    step.state,
+                    StepState::Waiting | StepState::Queued | StepState::Running
+                )
+            {
                 out.note(&format!("{}: {}", step.name, step_state_text(step)));
             }
         }
@@ -83,7 +80,7 @@ fn workflow_table(workflows: &[WorkflowRow]) -> String {
     let row = |row: &WorkflowRow| {
         vec![
             row.name.to_string(),
-            phase(row.state).to_owned(),
+            if row.is_queued { "queued" } else { phase(row.state) }.to_owned(),
             format!("{}/{}", row.ended, row.total),
             text::format_time(row.at),
             text::span(Duration::from_millis(row.elapsed_ms)),
@@ -118,6 +115,7 @@ fn details(view: &WorkflowView) -> String {
 fn step_state_text(step: &StepView) -> String {
     let state = match step.state {
         StepState::Waiting => "waiting",
+        StepState::Queued => "queued",
         StepState::Running => "running",
         StepState::Done => "done",
         StepState::Failed => "failed",
@@ -140,27 +138,5 @@ fn phase(phase: WorkflowPhase) -> &'static str {
         WorkflowPhase::Undoing => "undoing",
         WorkflowPhase::Done => "done",
         WorkflowPhase::Failed => "failed",
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn yaml_scalars_become_typed_json_values() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join("release.yaml");
-        let text = "name: release\nsteps:\n  build:\n    run: |\n      make\n    retries: 3\n    \
-                    each: [1, \"1\", true, v1]\n    if:\n";
-        fs::write(&file, text).unwrap();
-
-        let workflow = read(&file).unwrap();
-
-        let each = json!([1, "1", true, "v1"]);
-        let build = json!({ "run": "make\n", "retries": 3, "each": each, "if": null });
-        assert_eq!(workflow.steps["build"], build);
     }
 }

@@ -36,7 +36,7 @@ use crate::{
     rpc::{NodeRpc, Routes, Rpc},
     serve::{gateway, mcp, models, wake::WakeOnLan},
     settings::{self, NodeSettings, SettingsFile},
-    work::{balancer, catalogs, jobs, messages::Messages, power, schedules},
+    work::{balancer, batches, catalogs, jobs, messages::Messages, power, schedules},
 };
 
 /// Capacity of each input queue of the event loop: a burst of one second.
@@ -184,6 +184,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
 
     let messages = Messages::new(&base, rpc.clone(), traces);
     balancer::start(&base, messages.clone(), settings);
+    let batches = batches::start(&base, content.clone(), options.path("batches"));
     catalogs::start(&base);
     schedules::start(&base, monitor.clone(), rpc.clone());
     if !options.is_local() {
@@ -209,6 +210,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         monitor,
         content,
         jobs,
+        batches,
         gateway,
         mcp,
         messages,

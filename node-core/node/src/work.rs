@@ -1,6 +1,7 @@
 //! Work that the cluster distributes: tasks, jobs, schedules, and the data of agents.
 
 pub(crate) mod balancer;
+pub mod batches;
 pub(crate) mod catalogs;
 pub(crate) mod data;
 pub(crate) mod event_feeds;

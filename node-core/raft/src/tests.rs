@@ -497,6 +497,7 @@ fn submit_task() -> balancer::TaskCommand {
         pay: None,
         check: None,
         trace: None,
+        batch: None,
     }])
 }
 

@@ -69,7 +69,7 @@ pub use queue::{Capabilities, Queue, QueueError};
 pub use random::RandomSource;
 pub use record::TaskRecord;
 pub use strategy::{Award, CandidateState, StrategyKind, TaskStrategy};
-pub use task::{NewTask, Preference, Task, TaskEnd, TaskState};
+pub use task::{BatchPosition, NewTask, Preference, Task, TaskEnd, TaskState};
 pub use tasks::{OpenTasks, Tasks};
 pub use view::{
     AgentLoadView, BalancerView, QueueView, StrategyView, Stuck, TaskFilter, TaskPage, TaskPhase,

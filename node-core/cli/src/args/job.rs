@@ -131,4 +131,25 @@ pub(crate) enum JobVerb {
         #[arg(required = true)]
         jobs: Vec<u64>,
     },
+    /// List, cancel and resume whole maps
+    Batch {
+        #[command(subcommand)]
+        verb: BatchVerb,
+    },
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum BatchVerb {
+    /// List maps and single jobs with their progress, open ones first
+    Ls,
+    /// End the open jobs of a map, and start no further ones
+    Cancel {
+        /// Name or id; of several with one name, the first in the list
+        batch: String,
+    },
+    /// Run the failed and cancelled jobs of a map that the panel of this computer started
+    Resume {
+        /// Name or id; of several with one name, the first in the list
+        batch: String,
+    },
 }

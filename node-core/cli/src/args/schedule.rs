@@ -57,6 +57,9 @@ pub(crate) struct ScheduleArgs {
     /// Rule for the computer without a majority, when the other of two is lost
     #[arg(long, value_parser = choice::<AloneRule>(ALONE_RULES), default_value = "run")]
     pub(crate) alone: AloneRule,
+    /// Change the existing schedule of this name, which keeps its runs
+    #[arg(long)]
+    pub(crate) replace: bool,
     /// Files and folders to send along; their paths in the current folder stay the same
     #[arg(long, value_name = "PATH", num_args = 1..)]
     pub(crate) send: Vec<PathBuf>,

@@ -1,305 +1,41 @@
-//! Downloads the output files of jobs into the folders of the caller.
-//!
-//! A fetched file replaces an existing file of the same name, as with `cp`. The existing file is
-//! kept, and the fetched one gets another name, in three cases: another job of the same command
-//! wrote it, it changed while the command ran, or the job failed.
+//! Downloads the output files of jobs from the node.
 
-use std::{
-    collections::BTreeSet,
-    fs::{self, File, Metadata},
-    io::{self, BufRead as _, BufReader, ErrorKind},
-    path::{Path, PathBuf},
-    sync::Arc,
-    time::SystemTime,
-};
+use std::{collections::BTreeSet, io};
 
+use covey_node::work::batches::{Downloads, FetchPattern};
 use covey_state::balancer::JobView;
-use covey_types::job::JobSpec;
-use glob::Pattern;
-use parking_lot::Mutex;
 use tokio::task::spawn_blocking;
 
 use crate::{CliError, CliResult, client::Client};
 
-/// Pattern of files to fetch, with the local folder into which they are written.
-#[derive(Clone, Debug)]
-pub(super) struct FetchPattern {
-    pub(super) pattern: String,
-    pub(super) folder: PathBuf,
-}
-
-/// State that the downloads of all jobs of one command share; cheap to clone.
-#[derive(Clone, Debug)]
-pub(super) struct Downloads {
-    /// Start time of the command.
-    started_at: SystemTime,
-    /// Paths that jobs of the command have written.
-    written_paths: Arc<Mutex<BTreeSet<PathBuf>>>,
-}
-
-/// Fetched files of one job.
-#[derive(Debug)]
-struct JobDownload {
-    downloads: Downloads,
-    job: u64,
-    has_succeeded: bool,
-    /// One message for each file that was written under another name.
-    conflicts: Vec<String>,
-}
-
-impl FetchPattern {
-    /// Checks a pattern before its job runs.
-    pub(super) fn new(pattern: &str, folder: &Path) -> CliResult<Self> {
-        let usage_error =
-            |reason: &str| CliError::Usage(format!("cannot fetch {pattern}: {reason}"));
-        let outside_error = || usage_error("only files in the folder of the job are fetched");
-        let pattern = JobSpec::relative_pattern(pattern).ok_or_else(outside_error)?;
-        Pattern::new(&pattern).map_err(|error| usage_error(error.msg))?;
-        Ok(Self { pattern, folder: folder.to_owned() })
+/// Writes the fetched files of a job. No file is replaced before all have arrived.
+///
+/// # Errors
+///
+/// [`CliError::Failed`] if a file was written under another name because of a conflict. All files
+/// are written even then.
+pub(super) async fn fetch(
+    client: &Client,
+    downloads: &Downloads,
+    view: &JobView,
+    patterns: &[FetchPattern],
+) -> CliResult<()> {
+    let Some(result) = &view.result else { return Ok(()) };
+    let Some(id) = result.fetched else { return Ok(()) };
+    let write_error = |source| CliError::Io { what: "write the files", source };
+    let job = view.job;
+    let exit = result.exit;
+    let mut conflicts = Vec::new();
+    for folder in patterns.iter().map(|pattern| &pattern.folder).collect::<BTreeSet<_>>() {
+        let staging_folder = tempfile::tempdir_in(folder).map_err(write_error)?;
+        client.fetch_files(&format!("content/tree/{id}"), staging_folder.path(), false).await?;
+        let downloads = downloads.clone();
+        let patterns = patterns.to_vec();
+        let folder = folder.clone();
+        let move_task = spawn_blocking(move || {
+            downloads.deliver(job, exit, staging_folder.path(), &folder, &patterns)
+        });
+        conflicts.extend(move_task.await.map_err(io::Error::other).flatten().map_err(write_error)?);
     }
-
-    /// Returns `true` if the first component of the pattern matches `name`, an entry of the job's
-    /// folder.
-    fn begins_with(&self, name: &str) -> bool {
-        let first_component = self.pattern.split('/').next().unwrap_or_default();
-        Pattern::new(first_component).is_ok_and(|first_component| first_component.matches(name))
-    }
-}
-
-impl Downloads {
-    /// Begins the downloads of a command that is about to submit its jobs.
-    pub(super) fn begin() -> Self {
-        Self { started_at: SystemTime::now(), written_paths: Arc::default() }
-    }
-
-    /// Writes the fetched files of a job. No file is replaced before all have arrived.
-    ///
-    /// # Errors
-    ///
-    /// [`CliError::Failed`] if a file was written under another name because of a conflict. All
-    /// files are written even then.
-    pub(super) async fn fetch(
-        &self,
-        client: &Client,
-        view: &JobView,
-        patterns: &[FetchPattern],
-    ) -> CliResult<()> {
-        let Some(result) = &view.result else { return Ok(()) };
-        let Some(id) = result.fetched else { return Ok(()) };
-        let write_error = |source| CliError::Io { what: "write the files", source };
-        let mut conflicts = Vec::new();
-        for folder in patterns.iter().map(|pattern| &pattern.folder).collect::<BTreeSet<_>>() {
-            let staging_folder = tempfile::tempdir_in(folder).map_err(write_error)?;
-            client.fetch_files(&format!("content/tree/{id}"), staging_folder.path(), false).await?;
-            let downloads = self.clone();
-            let has_succeeded = result.exit.is_success();
-            let download = JobDownload { downloads, job: view.job, has_succeeded, conflicts };
-            let patterns = patterns.to_vec();
-            let folder = folder.clone();
-            let move_task = spawn_blocking(move || {
-                download.move_all(staging_folder.path(), &folder, &patterns)
-            });
-            conflicts = move_task.await.map_err(io::Error::other).flatten().map_err(write_error)?;
-        }
-        if conflicts.is_empty() { Ok(()) } else { Err(CliError::Failed(conflicts.join("\n"))) }
-    }
-}
-
-impl JobDownload {
-    /// Moves the entries of `staging_folder` into `folder`, except those whose pattern names
-    /// another folder. Returns the conflicts.
-    fn move_all(
-        mut self,
-        staging_folder: &Path,
-        folder: &Path,
-        patterns: &[FetchPattern],
-    ) -> io::Result<Vec<String>> {
-        for entry in fs::read_dir(staging_folder)?.collect::<io::Result<Vec<_>>>()? {
-            let name = entry.file_name();
-            let matching_pattern =
-                patterns.iter().find(|pattern| pattern.begins_with(&name.to_string_lossy()));
-            if matching_pattern.is_none_or(|pattern| pattern.folder == folder) {
-                self.move_entry(&entry.path(), &folder.join(name))?;
-            }
-        }
-        Ok(self.conflicts)
-    }
-
-    /// Moves a file, a link, or the contents of a folder. Never follows a link, because an earlier
-    /// job may have returned one that points outside the folder.
-    fn move_entry(&mut self, from: &Path, to: &Path) -> io::Result<()> {
-        let new = from.symlink_metadata()?;
-        let old = match to.symlink_metadata() {
-            Err(error) if error.kind() == ErrorKind::NotFound => None,
-            old => Some(old?),
-        };
-        if let Some(old) = &old
-            && let Some(reason) = self.reason_to_keep(to, old, &new)
-            && !is_same(from, to)
-        {
-            let alternative_path = unused_path(to, self.job);
-            let job = self.job;
-            let existing_name = to.display();
-            let alternative_name = alternative_path.display();
-            self.conflicts.push(format!(
-                "{existing_name} is kept, as {reason}; job {job} wrote {alternative_name}"
-            ));
-            return self.move_entry(from, &alternative_path);
-        }
-        if !new.is_dir() {
-            self.downloads.written_paths.lock().insert(to.to_owned());
-            return fs::rename(from, to);
-        }
-        fs::create_dir_all(to)?;
-        // Make the staged folder writable, or its entries cannot be moved out.
-        #[cfg(unix)]
-        fs::set_permissions(from, std::os::unix::fs::PermissionsExt::from_mode(0o700))?;
-        for entry in fs::read_dir(from)?.collect::<io::Result<Vec<_>>>()? {
-            self.move_entry(&entry.path(), &to.join(entry.file_name()))?;
-        }
-        if old.is_none() { fs::set_permissions(to, new.permissions()) } else { Ok(()) }
-    }
-
-    /// Returns the reason why the existing entry `old` at `path` must not be replaced by `new`;
-    /// `None` if it may be.
-    fn reason_to_keep(&self, path: &Path, old: &Metadata, new: &Metadata) -> Option<&'static str> {
-        if old.is_dir() || new.is_dir() {
-            (old.is_dir() != new.is_dir()).then_some("only one of the two is a folder")
-        } else if self.downloads.written_paths.lock().contains(path) {
-            Some("an earlier job wrote it")
-        } else if changed_at(old).is_some_and(|time| time > self.downloads.started_at) {
-            Some("it has changed meanwhile")
-        } else {
-            (!self.has_succeeded).then_some("the job failed")
-        }
-    }
-}
-
-/// Returns an unused path, made by appending `.job-N` to `path` as often as needed.
-fn unused_path(path: &Path, job: u64) -> PathBuf {
-    let mut candidate = path.to_owned();
-    while candidate.symlink_metadata().is_ok() {
-        candidate.as_mut_os_string().push(format!(".job-{job}"));
-    }
-    candidate
-}
-
-/// Returns `true` for two files with the same bytes, and for two links with the same target.
-fn is_same(left_path: &Path, right_path: &Path) -> bool {
-    if left_path.is_symlink() || right_path.is_symlink() {
-        return left_path.read_link().ok() == right_path.read_link().ok();
-    }
-    left_path.is_file()
-        && right_path.is_file()
-        && has_same_bytes(left_path, right_path).unwrap_or(false)
-}
-
-fn has_same_bytes(left_file: &Path, right_file: &Path) -> io::Result<bool> {
-    let mut left_file = BufReader::new(File::open(left_file)?);
-    let mut right_file = BufReader::new(File::open(right_file)?);
-    loop {
-        let left_bytes = left_file.fill_buf()?;
-        let right_bytes = right_file.fill_buf()?;
-        let length = left_bytes.len().min(right_bytes.len());
-        if length == 0 || left_bytes.get(..length) != right_bytes.get(..length) {
-            return Ok(left_bytes == right_bytes);
-        }
-        left_file.consume(length);
-        right_file.consume(length);
-    }
-}
-
-/// Returns the `ctime` of a file, which this computer's clock has set. The `mtime` is not used,
-/// because for a fetched file it comes from the clock of another computer.
-#[cfg(unix)]
-fn changed_at(file: &Metadata) -> Option<SystemTime> {
-    use std::{os::unix::fs::MetadataExt as _, time::Duration};
-
-    let since_epoch =
-        Duration::new(file.ctime().try_into().ok()?, file.ctime_nsec().try_into().ok()?);
-    SystemTime::UNIX_EPOCH.checked_add(since_epoch)
-}
-
-#[cfg(not(unix))]
-fn changed_at(file: &Metadata) -> Option<SystemTime> {
-    file.modified().ok()
-}
-
-#[cfg(test)]
-#[cfg(unix)]
-mod tests {
-    use std::{os::unix::fs::symlink, time::Duration};
-
-    use super::*;
-
-    #[test]
-    fn only_the_first_job_replaces_an_existing_file() {
-        let folder = folder_with(&[("out/a", "old")]);
-        let downloads = downloads_starting_later();
-
-        let conflicts = [(1, "one"), (2, "one"), (3, "three")]
-            .map(|(job, text)| deliver(download(&downloads, job), text, folder.path()));
-
-        assert_eq!(conflicts, [0, 0, 1]);
-        assert_eq!([read(&folder, "out/a"), read(&folder, "out/a.job-3")], ["one", "three"]);
-    }
-
-    #[test]
-    fn file_is_kept_if_it_has_changed_or_the_job_failed() {
-        let earlier_downloads =
-            Downloads { started_at: SystemTime::UNIX_EPOCH, ..Downloads::begin() };
-        let failed_download =
-            JobDownload { has_succeeded: false, ..download(&downloads_starting_later(), 1) };
-        for download in [download(&earlier_downloads, 1), failed_download] {
-            let folder = folder_with(&[("out/a", "good")]);
-
-            assert_eq!(deliver(download, "new", folder.path()), 1);
-
-            assert_eq!([read(&folder, "out/a"), read(&folder, "out/a.job-1")], ["good", "new"]);
-        }
-    }
-
-    #[test]
-    fn fetched_file_is_not_written_through_a_link() {
-        let folder = folder_with(&[]);
-        let link_target = folder_with(&[("a", "private")]);
-        symlink(link_target.path(), folder.path().join("out")).unwrap();
-
-        deliver(download(&downloads_starting_later(), 1), "new", folder.path());
-
-        assert_eq!([read(&link_target, "a"), read(&folder, "out.job-1/a")], ["private", "new"]);
-    }
-
-    /// Returns downloads that start in the future, so that no file counts as changed meanwhile.
-    fn downloads_starting_later() -> Downloads {
-        Downloads { started_at: SystemTime::now() + Duration::from_hours(1), ..Downloads::begin() }
-    }
-
-    fn download(downloads: &Downloads, job: u64) -> JobDownload {
-        JobDownload {
-            downloads: downloads.clone(),
-            job,
-            has_succeeded: true,
-            conflicts: Vec::new(),
-        }
-    }
-
-    /// Delivers the file `out/a`, and returns the number of conflicts.
-    fn deliver(download: JobDownload, text: &str, folder: &Path) -> usize {
-        download.move_all(folder_with(&[("out/a", text)]).path(), folder, &[]).unwrap().len()
-    }
-
-    fn folder_with(files: &[(&str, &str)]) -> tempfile::TempDir {
-        let folder = tempfile::tempdir().unwrap();
-        for (name, text) in files {
-            let path = folder.path().join(name);
-            fs::create_dir_all(path.parent().unwrap()).unwrap();
-            fs::write(path, text).unwrap();
-        }
-        folder
-    }
-
-    fn read(folder: &tempfile::TempDir, name: &str) -> String {
-        fs::read_to_string(folder.path().join(name)).unwrap()
-    }
+    if conflicts.is_empty() { Ok(()) } else { Err(CliError::Failed(conflicts.join("\n"))) }
 }

@@ -10,18 +10,19 @@ use std::{
 };
 
 use covey_host::JobStream;
-use covey_node::control::{ErrorCode, RunJobs, to_json};
-use covey_state::balancer::JobView;
+use covey_node::{
+    control::{ErrorCode, RunJobs, to_json},
+    work::batches::{Downloads, MapCommand, MapJob, split_input},
+};
+use covey_os::clock;
+use covey_state::balancer::{BatchPosition, JobView, TaskPhase};
 use covey_types::{Name, job::JobSpec};
 use futures::{FutureExt as _, StreamExt as _, stream};
 use indicatif::{ProgressBar, ProgressStyle};
 use tokio::{sync::watch, task::spawn_blocking, time::sleep};
 
 use super::{
-    describe_failure, describe_missing_files,
-    download::Downloads,
-    expansion::{MapCommand, MapJob, split_input},
-    files, parent,
+    describe_failure, describe_missing_files, download, files, parent,
     socket::{JobMessage, JobSocket},
     spec,
 };
@@ -67,6 +68,10 @@ struct JobSeries<'a> {
     command: &'a MapCommand,
     downloads: Downloads,
     name: Option<Name>,
+    /// Id of the batch that the jobs form.
+    id: u64,
+    /// `true` once a job was cancelled; no further job is submitted then.
+    is_cancelled: bool,
     /// Number of all jobs.
     total: usize,
     /// Indexes of the jobs of each submission for which the node has not returned numbers yet.
@@ -108,6 +113,8 @@ pub(crate) async fn run(client: &Client, out: &Out, args: MapArgs) -> CliResult<
         command: &command,
         downloads: Downloads::begin(),
         name,
+        id: clock::wall().0,
+        is_cancelled: false,
         total: command.count(),
         submitted: VecDeque::new(),
         open: BTreeMap::new(),
@@ -124,7 +131,7 @@ pub(crate) async fn run(client: &Client, out: &Out, args: MapArgs) -> CliResult<
         open_count_sender.send_replace(has_begun.then_some(open));
         let free_slots = max_open.saturating_sub(open);
         tokio::select! {
-            Some(first_spec) = specs.next(), if free_slots > 0 => {
+            Some(first_spec) = specs.next(), if free_slots > 0 && !series.is_cancelled => {
                 // Batch only the jobs that are ready; the files of the next one may still be
                 // uploading.
                 let next = || specs.next().now_or_never().flatten();
@@ -142,7 +149,7 @@ pub(crate) async fn run(client: &Client, out: &Out, args: MapArgs) -> CliResult<
         }
         let should_stop = series.failed_count > 0 && !keep_going;
         series.print(should_stop).await?;
-        if should_stop || out.closed() {
+        if should_stop || out.closed() || series.is_cancelled && series.count_open() == 0 {
             break;
         }
         series.show_progress();
@@ -253,7 +260,8 @@ impl JobSeries<'_> {
         self.submitted.push_back((first..first + jobs.len()).collect());
         let name = self.name.clone();
         let attempts = Some(MAX_ATTEMPTS);
-        self.socket.run(RunJobs { jobs, name, attempts, parent: parent() }).await
+        let batch = Some(BatchPosition { id: self.id, index: first, size: self.total });
+        self.socket.run(RunJobs { jobs, name, attempts, parent: parent(), batch }).await
     }
 
     fn on_message(&mut self, message: JobMessage) {
@@ -267,6 +275,7 @@ impl JobSeries<'_> {
             JobMessage::Ended(views) => {
                 for view in views {
                     let indexes = self.open.remove(&view.job).unwrap_or_default();
+                    self.is_cancelled |= view.state == TaskPhase::Cancelled;
                     if !is_success(&view) {
                         self.failed_count += indexes.len();
                     }
@@ -315,7 +324,7 @@ impl JobSeries<'_> {
             self.out.note(&text);
         }
         let patterns = self.command.job(index)?.fetch;
-        if let Err(error) = self.downloads.fetch(self.client, view, &patterns).await {
+        if let Err(error) = download::fetch(self.client, &self.downloads, view, &patterns).await {
             self.out.note(&failure(&error));
             // A job that failed by itself is counted already.
             self.failed_count += usize::from(is_success(view));
@@ -326,7 +335,11 @@ impl JobSeries<'_> {
     fn finish(mut self) -> CliResult<()> {
         self.progress = None;
         let unfinished_count = self.total - self.printed_count;
-        if unfinished_count > 0 && !self.out.closed() {
+        if unfinished_count > 0 && self.is_cancelled {
+            self.out.note(&format!(
+                "covey: cancelled: {unfinished_count} jobs were not run to their end"
+            ));
+        } else if unfinished_count > 0 && !self.out.closed() {
             let rest = format!(
                 "{unfinished_count} jobs were not run to their end; `--keep-going` runs all"
             );

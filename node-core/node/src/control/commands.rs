@@ -43,6 +43,7 @@ use crate::{
         inspect::{AgentStateText, MethodProfile},
     },
     settings::SettingsView,
+    work::batches::{BatchItemView, BatchView},
 };
 
 commands! {
@@ -169,6 +170,24 @@ commands! {
     "job.output" job::output: GetJobOutput => JobOutputView,
         Observer T0 "Show the output of a job" "Show the end of the output of a job, also while the \
         job runs." ["run", "log", "stdout"];
+    "batch.start" batch::start: StartBatch => BatchStarted,
+        Operator T0 "Run a job with files" "Run a command once, or once for each file, and write \
+        the results to a folder of this computer." ["map", "convert", "many files", "parallel"];
+    "batch.preview" batch::preview: PreviewBatch => BatchPreview,
+        Operator T0 "Preview a job for many files" "Count the files, and list the first commands."
+        ["map", "dry run"];
+    "batch.list" batch::list: ListBatches => Vec<BatchView>,
+        Observer T0 "List maps and jobs" "List maps and single jobs with their progress."
+        ["batch", "progress"];
+    "batch.items" batch::items: ListBatchItems => Vec<BatchItemView>,
+        Observer T0 "List the jobs of a map" "List the jobs of a map, failed ones first."
+        ["batch", "failed"];
+    "batch.cancel" batch::cancel: CancelBatch => (),
+        Operator T0 "Cancel a job" "End a job, or all open jobs of a map; results so far are kept."
+        ["batch", "map", "abort", "stop"];
+    "batch.resume" batch::resume: ResumeBatch => (),
+        Operator T0 "Resume a job" "Run the failed and cancelled jobs of a map again."
+        ["batch", "map", "continue", "retry"];
     "balancer.get" task::balancer: GetBalancer => BalancerView,
         Observer T0 "Show the task balancer" "Show the task queues, their strategies, and the load \
         of each agent." ["load", "distribution", "agents", "in flight"];
@@ -615,6 +634,9 @@ commands! {
     "schedule.add" schedule::add: AddSchedule => ScheduleAdded,
         Operator T0 "Add a schedule" "Run a command or a task at planned times, on one node each \
         time." ["cron", "timer", "nightly", "periodic", "job"];
+    "schedule.preview" schedule::preview: PreviewSchedule => SchedulePreview,
+        Observer T0 "Preview a schedule" "List the next planned times of a cron line."
+        ["cron", "timer", "next"];
     "schedule.list" schedule::list: ListSchedules => Vec<ScheduleView>,
         Observer T0 "List schedules" "List schedules with their next and latest runs."
         ["cron", "timer", "nightly", "periodic", "job"];
@@ -642,6 +664,9 @@ commands! {
     "workflow.start" workflow::start: StartWorkflow => (),
         Worker T0 "Start a workflow" "Run commands and tasks that depend on each other, and undo \
         them after a failure." ["job", "steps", "pipeline", "saga", "graph"] Caller;
+    "workflow.start_file" workflow::start_file: StartWorkflowFile => WorkflowStarted,
+        Operator T0 "Start a workflow from a file" "Start the workflow of a YAML or JSON file on \
+        this computer." ["job", "steps", "pipeline", "yaml"];
     "workflow.get" workflow::get: GetWorkflow => WorkflowView,
         Observer T0 "Show a workflow" "Show the steps of a workflow and their progress."
         ["job", "steps", "pipeline", "saga", "graph"] Caller;

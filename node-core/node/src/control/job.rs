@@ -2,7 +2,7 @@
 
 use covey_host::{JobSpool, JobStream, OutputFrame};
 use covey_os::task::Task;
-use covey_state::balancer::{JobClass, JobView, NewTask, TaskPhase};
+use covey_state::balancer::{BatchPosition, JobClass, JobView, NewTask, TaskPhase};
 use covey_types::{Name, job::JobSpec};
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
@@ -26,6 +26,8 @@ pub struct RunJobs {
     pub attempts: Option<u32>,
     /// Job whose program submits these jobs: they do not wait for its CPU.
     pub parent: Option<u64>,
+    /// Position of the first job in its batch; the other jobs follow in order.
+    pub batch: Option<BatchPosition>,
 }
 
 /// Lists jobs, newest first, without their output.
@@ -93,19 +95,28 @@ const MAX_LIST_LIMIT: u32 = 1_000;
 pub(super) const FRAME_QUEUE_CAPACITY: usize = 16;
 
 pub(super) async fn run(control: &Control, request: RunJobs) -> ApiResult<TasksSubmitted> {
-    let RunJobs { jobs, name, attempts, parent } = request;
+    let RunJobs { jobs, name, attempts, parent, batch } = request;
     let task_client = &control.caller.task_client;
     let level = task_client.job_level(parent)?;
-    let task = |spec: JobSpec| -> ApiResult<NewTask> {
+    let class =
+        if batch.is_some() && level == 0 { JobClass::Batch } else { JobClass::Level(level) };
+    let task = |(offset, spec): (usize, JobSpec)| -> ApiResult<NewTask> {
         if spec.command.first().is_none_or(String::is_empty) {
             return Err(ErrorCode::bad_value("command", "").into());
         }
-        let task = NewTask::job_of_class(&spec, control.node.id(), JobClass::Level(level));
+        let task = NewTask::job_of_class(&spec, control.node.id(), class);
         let invalid = |_| ErrorCode::bad_value("needs", describe_needs(&spec));
         let task = task.map_err(invalid)?;
-        Ok(NewTask { attempts: attempts.unwrap_or(task.attempts), session: name.clone(), ..task })
+        let batch =
+            batch.map(|first| BatchPosition { index: first.index.saturating_add(offset), ..first });
+        Ok(NewTask {
+            attempts: attempts.unwrap_or(task.attempts),
+            session: name.clone(),
+            batch,
+            ..task
+        })
     };
-    let jobs: Vec<NewTask> = jobs.into_iter().map(task).collect::<Result<_, _>>()?;
+    let jobs: Vec<NewTask> = jobs.into_iter().enumerate().map(task).collect::<Result<_, _>>()?;
     // For each job, the id of an equal job that succeeded under `name` and can be reused.
     let mut reused_ids = match &name {
         Some(name) => task_client.successful_jobs(name, &jobs)?,

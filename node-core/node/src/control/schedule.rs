@@ -1,9 +1,11 @@
 //! Commands about schedules.
 
+use std::iter::successors;
+
 use covey_os::clock;
 use covey_raft::{PROPOSE_TIMEOUT, ProposeError};
 use covey_state::{
-    balancer::{JobClass, NewTask, QueueError, TaskPayload},
+    balancer::{JobClass, NewTask, QueueError, TaskPayload, Tasks},
     cluster_state::{ApplyResponse, ClusterState},
     schedules::{
         AloneRule, MissedRule, OverlapRule, Schedule, ScheduleCommand, SchedulePlan,
@@ -42,6 +44,29 @@ pub struct AddSchedule {
     #[ts(as = "Option<AloneRule>", optional)]
     pub alone: AloneRule,
     pub work: ScheduledWork,
+    /// `true` changes the existing schedule of this name, which keeps its runs.
+    #[serde(default)]
+    #[ts(as = "Option<bool>", optional)]
+    pub replace: bool,
+}
+
+/// Computes the next planned times of a cron line.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct PreviewSchedule {
+    pub cron: String,
+    /// Name of the time zone; default: that of this computer.
+    pub zone: Option<String>,
+}
+
+/// Next planned times of a cron line.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct SchedulePreview {
+    pub times: Vec<Wall>,
+    pub zone: String,
+    /// Reason why the line has no planned times.
+    pub problem: Option<String>,
 }
 
 /// Work of a schedule.
@@ -49,7 +74,7 @@ pub struct AddSchedule {
 #[serde(rename_all = "snake_case")]
 pub enum ScheduledWork {
     /// Command, without standard input. A run whose computer is lost starts again on another one.
-    Job(JobSpec),
+    Job(#[ts(type = "Partial<JobSpec>")] JobSpec),
     /// Task for an agent, without key and payment.
     Task(NewTaskRequest),
 }
@@ -89,6 +114,8 @@ pub struct ScheduleView {
     pub timeout_ms: Option<u64>,
     /// Command line of the job, or method and capabilities of the task.
     pub work: String,
+    /// Job of each run; `None` for a task.
+    pub job: Option<JobSpec>,
     /// Node whose user added the schedule.
     pub owner: NodeId,
     /// Next planned time.
@@ -97,10 +124,11 @@ pub struct ScheduleView {
     pub runs: Vec<ScheduledRun>,
 }
 
+/// Number of planned times in a preview.
+const PREVIEWED_TIMES: usize = 3;
+
 pub(super) async fn add(control: &Control, request: AddSchedule) -> ApiResult<ScheduleAdded> {
-    let AddSchedule { name, cron, zone, missed, overlap, alone, work } = request;
-    // A system without a time zone uses UTC.
-    let local_zone = || iana_time_zone::get_timezone().unwrap_or_else(|_| "UTC".to_owned());
+    let AddSchedule { name, cron, zone, missed, overlap, alone, work, replace } = request;
     let zone = zone.unwrap_or_else(local_zone);
     let now = clock::wall();
     let next = Calendar::new(&cron, &zone).and_then(|calendar| calendar.next(now));
@@ -111,15 +139,45 @@ pub(super) async fn add(control: &Control, request: AddSchedule) -> ApiResult<Sc
     };
     let task = NewTask { session: Some(name.clone()), ..task };
     let plan = Box::new(SchedulePlan { cron, zone: zone.clone(), missed, overlap, task, alone });
-    propose(control, ScheduleCommand::Add { name, plan, after: now }).await?;
+    let command = if replace {
+        // This node becomes the owner, so it has to keep the files of the job from now on.
+        let files: Vec<_> = plan.task.payload.job().into_iter().flat_map(JobSpec::files).collect();
+        for id in files {
+            control.node.parts.content.fetch(id, &[]).await?;
+        }
+        ScheduleCommand::Change { name, plan, after: now }
+    } else {
+        ScheduleCommand::Add { name, plan, after: now }
+    };
+    propose(control, command).await?;
     Ok(ScheduleAdded { next, zone })
+}
+
+pub(super) async fn preview(_: &Control, request: PreviewSchedule) -> ApiResult<SchedulePreview> {
+    let zone = request.zone.unwrap_or_else(local_zone);
+    let times = Calendar::new(&request.cron, &zone).and_then(|calendar| {
+        let first = calendar.next(clock::wall())?;
+        let times = successors(Some(first), |time| calendar.next(*time).ok());
+        Ok(times.take(PREVIEWED_TIMES).collect::<Vec<_>>())
+    });
+    let problem = times.as_ref().err().map(ToString::to_string);
+    Ok(SchedulePreview { times: times.unwrap_or_default(), zone, problem })
+}
+
+/// Returns the time zone of this computer; UTC for a system without a time zone.
+fn local_zone() -> String {
+    iana_time_zone::get_timezone().unwrap_or_else(|_| "UTC".to_owned())
 }
 
 pub(super) async fn list(control: &Control, _: ListSchedules) -> ApiResult<Vec<ScheduleView>> {
     let group = control.node.primitives().wait_for_group().await?;
     let now = clock::wall();
     let views = |state: &ClusterState| {
-        state.schedules().iter().map(|(name, schedule)| view(name, schedule, now)).collect()
+        state
+            .schedules()
+            .iter()
+            .map(|(name, schedule)| view(name, schedule, state.tasks(), now))
+            .collect()
     };
     Ok(group.read_tasks(views))
 }
@@ -163,8 +221,8 @@ fn job_task(job: &JobSpec, owner: NodeId, alone: AloneRule) -> ApiResult<NewTask
     Ok(NewTask::job_of_class(job, owner, JobClass::Scheduled(alone)).map_err(invalid)?)
 }
 
-fn view(name: &Name, schedule: &Schedule, now: Wall) -> ScheduleView {
-    let Schedule { plan, owner, last, runs } = schedule;
+fn view(name: &Name, schedule: &Schedule, tasks: &Tasks, now: Wall) -> ScheduleView {
+    let Schedule { plan, owner, last, .. } = schedule;
     let SchedulePlan { cron, zone, missed, overlap, task, alone } = plan;
     let next = Calendar::new(cron, zone).and_then(|calendar| calendar.next(now.max(*last)));
     ScheduleView {
@@ -176,9 +234,13 @@ fn view(name: &Name, schedule: &Schedule, now: Wall) -> ScheduleView {
         alone: *alone,
         timeout_ms: task.stated_timeout_ms(),
         work: work_text(task),
+        job: task
+            .payload
+            .job()
+            .map(|job| JobSpec { timeout_ms: task.stated_timeout_ms(), ..job.clone() }),
         owner: *owner,
         next: next.ok(),
-        runs: runs.iter().cloned().collect(),
+        runs: schedule.run_views(tasks),
     }
 }
 

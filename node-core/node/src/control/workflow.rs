@@ -2,9 +2,12 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    fs,
+    path::Path,
     time::Duration,
 };
 
+use covey_import::Yaml;
 use covey_raft::ProposeError;
 use covey_state::{
     balancer::{JobClass, NewTask},
@@ -16,12 +19,14 @@ use covey_state::{
 use covey_types::{Name, certificate::Role, job::JobSpec};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
+use tokio::task::spawn_blocking;
 use ts_rs::TS;
 
 use super::{
     ApiResult, Control, ErrorCode, ListWorkflows,
     caller::Caller,
     core::{key, wait_time},
+    data::local_folder,
     task::NewTaskRequest,
 };
 
@@ -40,6 +45,19 @@ pub struct StartWorkflow {
     /// Job whose program starts the workflow: the commands do not wait for its CPU.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub parent: Option<u64>,
+}
+
+/// Starts the workflow of a YAML or JSON file on this computer.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct StartWorkflowFile {
+    pub path: String,
+}
+
+/// Started workflow.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct WorkflowStarted {
+    pub name: Name,
 }
 
 /// Step of a workflow: a command, or a task for an agent. Texts may contain the values of earlier
@@ -103,6 +121,44 @@ pub struct CancelWorkflow {
 
 /// Longest wait for a workflow.
 const MAX_WAIT: Duration = Duration::from_mins(10);
+/// Maximum size of a workflow file in bytes: sixteen times the limit of the steps, for comments.
+const MAX_FILE_LEN: u64 = 1 << 20;
+
+impl StartWorkflow {
+    /// Reads a workflow from a YAML file; JSON works too, as a subset of YAML. Blocks the thread.
+    ///
+    /// # Errors
+    ///
+    /// The reason why the file is unreadable, or no workflow.
+    pub fn read(file: &Path) -> Result<Self, String> {
+        if fs::metadata(file).is_ok_and(|metadata| metadata.len() > MAX_FILE_LEN) {
+            return Err("the file is too large for a workflow".to_owned());
+        }
+        let text = fs::read_to_string(file).map_err(|error| error.to_string())?;
+        let value = Yaml::read(&text, |text| Ok(text.to_owned()))?;
+        serde_json::from_value(value.to_json()).map_err(|error| error.to_string())
+    }
+}
+
+pub(super) async fn start_file(
+    control: &Control,
+    request: StartWorkflowFile,
+) -> ApiResult<WorkflowStarted> {
+    let file = local_folder(&request.path)?;
+    let reading = spawn_blocking(move || {
+        // A device or a pipe might never end.
+        if file.is_file() {
+            StartWorkflow::read(&file)
+        } else {
+            Err("there is no such file".to_owned())
+        }
+    });
+    let invalid = |error| ErrorCode::BadArguments { reason: format!("{}: {error}", request.path) };
+    let workflow = reading.await.map_err(|_ended| ErrorCode::Stopping)?.map_err(invalid)?;
+    let name = workflow.name.clone();
+    start(&control.caller, workflow).await?;
+    Ok(WorkflowStarted { name })
+}
 
 pub(super) async fn start(caller: &Caller, request: StartWorkflow) -> ApiResult<()> {
     let StartWorkflow { name, steps, key: raw_key, parent } = request;
@@ -246,6 +302,21 @@ fn stringify_scalars(value: &mut Value) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn yaml_scalars_become_typed_json_values() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("release.yaml");
+        let text = "name: release\nsteps:\n  build:\n    run: |\n      make\n    retries: 3\n    \
+                    each: [1, \"1\", true, v1]\n    if:\n";
+        fs::write(&file, text).unwrap();
+
+        let workflow = StartWorkflow::read(&file).unwrap();
+
+        let each = json!([1, "1", true, "v1"]);
+        let build = json!({ "run": "make\n", "retries": 3, "each": each, "if": null });
+        assert_eq!(workflow.steps["build"], build);
+    }
 
     #[test]
     fn run_accepts_a_shell_line_an_argument_list_or_a_specification() {

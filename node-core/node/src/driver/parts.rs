@@ -17,7 +17,7 @@ use crate::{
     observe::monitor::Monitor,
     rpc::NodeRpc,
     serve::{gateway::Gateway, mcp::McpServers, models::Models, wake::WakeOnLan},
-    work::{jobs::Jobs, messages::Messages},
+    work::{batches::Batches, jobs::Jobs, messages::Messages},
 };
 
 /// Components of a node other than the event loop; cheap to clone.
@@ -38,6 +38,7 @@ pub(crate) struct NodeParts {
     pub(crate) monitor: Monitor,
     pub(crate) content: Content,
     pub(crate) jobs: Jobs,
+    pub(crate) batches: Batches,
     pub(crate) gateway: Gateway,
     pub(crate) mcp: McpServers,
     pub(crate) messages: Messages,

@@ -78,7 +78,9 @@ impl TaskClient {
                 || !matches!(timeout_at(deadline, changes.changed()).await, Ok(Ok(())))
             {
                 let clock = group.raft_clock();
-                let view = |state: &ClusterState| Some(state.workflows().get(name)?.view(clock));
+                let view = |state: &ClusterState| {
+                    Some(state.workflows().get(name)?.view(clock, state.tasks()))
+                };
                 return Ok(group.read_local(view).0);
             }
             sleep_until(deadline.min(Instant::now() + MIN_CHECK_INTERVAL)).await;
@@ -94,7 +96,7 @@ impl TaskClient {
         let group = self.consensus.group().ok_or(ProposeError::NoLeader)?;
         let clock = group.raft_clock();
         let rows = |state: &ClusterState| {
-            state.workflows().iter().map(|workflow| workflow.row(clock)).collect()
+            state.workflows().iter().map(|workflow| workflow.row(clock, state.tasks())).collect()
         };
         Ok(group.read_local(rows).0)
     }

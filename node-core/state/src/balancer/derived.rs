@@ -34,7 +34,8 @@ impl Task {
 
     /// Returns the reason why an ended task failed, which includes a job with an unsuccessful exit;
     /// `None` if the task succeeded or is still open.
-    pub(crate) fn failure(&self) -> Option<Excerpt> {
+    #[must_use]
+    pub fn failure(&self) -> Option<Excerpt> {
         let TaskState::Ended { ending, .. } = &self.state else { return None };
         match ending {
             TaskEnd::Done { .. } => match self.exit()? {

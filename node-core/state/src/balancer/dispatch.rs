@@ -180,8 +180,11 @@ impl Dispatcher {
         pool.retain(|name| candidates_by_name.contains_key(name));
         let other_class_jobs = tasks.jobs_of_other_classes(queue);
         for candidate in candidates_by_name.values() {
-            let worker = worker(tasks, clock, candidate)
-                .with_extra_room(other_class_jobs.get(&candidate.agent));
+            let other_jobs = other_class_jobs.get(&candidate.agent);
+            let worker = worker(tasks, clock, candidate).with_extra_room(other_jobs);
+            // Jobs of another class may keep all CPUs busy for hours.
+            let worker =
+                if other_jobs.is_some() { worker.within_cpu_limit(limits) } else { worker };
             pool.set(&candidate.agent, worker);
         }
     }

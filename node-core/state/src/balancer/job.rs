@@ -102,7 +102,7 @@ impl NewTask {
             ttl_ms: None,
             timeout_ms: spec.timeout_ms.unwrap_or(Self::MAX_TIMEOUT_MS),
             attempts: match class {
-                JobClass::Level(_) => 1,
+                JobClass::Level(_) | JobClass::Batch => 1,
                 JobClass::Scheduled(_) => Self::ATTEMPTS,
             },
             key: None,
@@ -110,6 +110,7 @@ impl NewTask {
             pay: None,
             check: None,
             trace: None,
+            batch: None,
         })
     }
 
@@ -226,8 +227,8 @@ mod tests {
 
     use super::*;
     use crate::balancer::{
-        AloneRule, ApplyContext, AttemptEnd, Dispatcher, LoadLimits, Settlement, TaskCandidate,
-        TaskCommand, TaskError,
+        AloneRule, ApplyContext, AttemptEnd, Dispatcher, LoadLimits, NodeLoad, Settlement,
+        TaskCandidate, TaskCommand, TaskError,
     };
 
     const OWN_NODE: NodeId = NodeId([1; 32]);
@@ -290,7 +291,8 @@ mod tests {
     }
 
     #[test]
-    fn run_of_a_schedule_does_not_wait_behind_other_jobs() {
+    fn single_jobs_and_runs_of_schedules_do_not_wait_behind_a_batch() {
+        let item = NewTask::job_of_class(&JobSpec::default(), OWN_NODE, JobClass::Batch).unwrap();
         let job = NewTask::job(&JobSpec::default(), OWN_NODE).unwrap();
         let class = JobClass::Scheduled(AloneRule::Run);
         let run = NewTask::job_of_class(&JobSpec::default(), OWN_NODE, class).unwrap();
@@ -304,11 +306,15 @@ mod tests {
             ask: None,
             concurrency,
         };
-        let candidates = [&job, &run].map(|task| (task.queue.clone(), vec![node.clone()])).into();
+        let node_load = Some(NodeLoad { cpu_percent: 100, memory_percent: 0 });
+        let busy_node = TaskCandidate { node_load, ..node.clone() };
+        let candidates = [(&item, node), (&job, busy_node.clone()), (&run, busy_node)];
+        let candidates = candidates.map(|(task, node)| (task.queue.clone(), vec![node])).into();
         let context = ApplyContext { clock: 1, by: OWN_NODE, at: Wall(1) };
         let mut tasks = Tasks::default();
 
-        let started_ids = [vec![job.clone(), job], vec![run]].map(|batch| {
+        let submissions = [vec![item.clone(), item], vec![job.clone(), job], vec![run]];
+        let started_ids = submissions.map(|batch| {
             tasks.apply(context, TaskCommand::Submit(batch), &mut Vec::new()).unwrap();
             let round = Dispatcher::new(7).round(&tasks, 1, &candidates, LoadLimits::default());
             let started_ids: Vec<u64> = round.choices.iter().map(|choice| choice.task).collect();
@@ -317,8 +323,8 @@ mod tests {
             started_ids
         });
 
-        assert_eq!(started_ids, [[1], [3]]);
-        assert_eq!(tasks.level_within(3), 1);
+        assert_eq!(started_ids, [[1], [3], [5]]);
+        assert_eq!([1, 5].map(|job| tasks.level_within(job)), [1, 1]);
     }
 
     #[test]

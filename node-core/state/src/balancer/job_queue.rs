@@ -32,6 +32,8 @@ pub enum JobClass {
     Level(usize),
     /// Run of a schedule.
     Scheduled(AloneRule),
+    /// Job of a batch that no job submitted.
+    Batch,
 }
 
 /// Behaviour of a schedule in a cluster of two computers, on the one that remains without a
@@ -104,6 +106,7 @@ impl JobQueue {
         let mut words = vec![Self::WORD.to_owned(), format!("from:{}", hex(&self.submitter.0))];
         words.extend(match self.class {
             JobClass::Level(0) => None,
+            JobClass::Batch => Some("from:/batch".to_owned()),
             JobClass::Level(level) => Some(format!("from:/{level}")),
             JobClass::Scheduled(AloneRule::Run) => Some("from:/schedule".to_owned()),
             JobClass::Scheduled(AloneRule::Wait) => Some("from:/schedule-with-majority".to_owned()),
@@ -125,6 +128,7 @@ impl JobQueue {
                 labels.insert(name.to_owned(), value.to_owned());
             } else if let Some(text) = word.strip_prefix("from:/") {
                 class = match text {
+                    "batch" => JobClass::Batch,
                     "schedule" => JobClass::Scheduled(AloneRule::Run),
                     "schedule-with-majority" => JobClass::Scheduled(AloneRule::Wait),
                     level => JobClass::Level(level.parse().ok()?),
@@ -143,21 +147,26 @@ impl Queue {
     /// Number of nesting levels that have their own job slots. Jobs nested deeper share the slots
     /// of the last level, so that a command that submits itself does not fill the memory.
     pub const JOB_LEVELS: usize = 8;
-    /// Number of job classes: the levels, and the runs of schedules.
-    pub const JOB_CLASSES: usize = Self::JOB_LEVELS + 1;
+    /// Number of job classes: the levels, the runs of schedules, and the jobs of batches.
+    pub const JOB_CLASSES: usize = Self::JOB_LEVELS + 2;
 
     /// Returns the index of the class of these jobs, below [`Self::JOB_CLASSES`]. The runs of
-    /// schedules have their own class, so they wait behind no other kind of job.
+    /// schedules have their own class, so they wait behind no other kind of job. So do the jobs of
+    /// batches, so that no single job waits behind them.
     #[must_use]
     pub fn job_class(&self) -> usize {
-        if self.alone_rule().is_some() { Self::JOB_LEVELS } else { self.job_level() }
+        match self.job().map(|jobs| jobs.class) {
+            Some(JobClass::Scheduled(_)) => Self::JOB_LEVELS,
+            Some(JobClass::Batch) => Self::JOB_LEVELS + 1,
+            Some(JobClass::Level(_)) | None => self.job_level(),
+        }
     }
 
     /// Returns the rule of the schedules whose runs are in this queue; `None` for other queues.
     #[must_use]
     pub fn alone_rule(&self) -> Option<AloneRule> {
         match self.job()?.class {
-            JobClass::Level(_) => None,
+            JobClass::Level(_) | JobClass::Batch => None,
             JobClass::Scheduled(rule) => Some(rule),
         }
     }
@@ -177,7 +186,7 @@ impl Queue {
     pub fn job_level(&self) -> usize {
         match self.job().map(|jobs| jobs.class) {
             Some(JobClass::Level(level)) => level.min(Self::JOB_LEVELS - 1),
-            Some(JobClass::Scheduled(_)) | None => 0,
+            Some(JobClass::Scheduled(_) | JobClass::Batch) | None => 0,
         }
     }
 }
@@ -194,6 +203,7 @@ mod tests {
         let spec = JobSpec { node: Some(NodeId([2; 32])), needs, ..JobSpec::default() };
         for (class, word) in [
             (JobClass::Level(0), ""),
+            (JobClass::Batch, "+from:/batch"),
             (JobClass::Level(2), "+from:/2"),
             (JobClass::Scheduled(AloneRule::Run), "+from:/schedule"),
             (JobClass::Scheduled(AloneRule::Wait), "+from:/schedule-with-majority"),

@@ -13,6 +13,7 @@ use covey_types::{
     trace::TraceContext,
 };
 use serde::{Deserialize, Serialize};
+use ts_rs::TS;
 
 use super::{Pay, Price, Queue, TaskFailure, TaskPayload, TaskValue};
 use crate::request_key::RequestKey;
@@ -40,6 +41,20 @@ pub struct NewTask {
     pub check: Option<String>,
     /// Trace context of the submission.
     pub trace: Option<TraceContext>,
+    /// Position of a job in its batch; `None` for single jobs, and for tasks of agents.
+    #[serde(default)]
+    pub batch: Option<BatchPosition>,
+}
+
+/// Position of a job in a batch: the jobs of one map.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct BatchPosition {
+    /// Id of the batch: its start in milliseconds since 1970, by the clock of the submitter.
+    pub id: u64,
+    /// Zero-based index of the job. A later job with the same index replaces the earlier job.
+    pub index: usize,
+    /// Number of all jobs, including those that are not submitted yet.
+    pub size: usize,
 }
 
 impl NewTask {
@@ -168,6 +183,12 @@ impl Task {
     pub(super) fn lease_holder(&self, clock: u64) -> Option<&Name> {
         let Some(Preference::Same(agent)) = &self.prefers else { return None };
         (clock < self.held_until).then_some(agent)
+    }
+
+    /// Returns `true` if the task waits for an agent or a node.
+    #[must_use]
+    pub fn is_queued(&self) -> bool {
+        matches!(self.state, TaskState::Queued { .. })
     }
 
     /// Returns `true` if the task has ended.

@@ -90,6 +90,7 @@ fn new_task(capability: &str) -> NewTask {
         pay: None,
         check: None,
         trace: None,
+        batch: None,
     }
 }
 

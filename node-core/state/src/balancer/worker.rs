@@ -55,6 +55,16 @@ impl AgentWorker {
         Self { room: self.room.map(|room| room.saturating_add(other_class_jobs)), ..self }
     }
 
+    /// Returns the agent with the CPU usage of its node capped at the limit. The node then counts
+    /// as busy, and is still admitted.
+    pub(super) fn within_cpu_limit(self, limits: LoadLimits) -> Self {
+        let cap = |load: NodeLoad| NodeLoad {
+            cpu_percent: load.cpu_percent.min(limits.cpu_percent),
+            ..load
+        };
+        Self { node_load: self.node_load.map(cap), ..self }
+    }
+
     /// Returns the price of one more task: the ask for the time until its completion, after the
     /// tasks in flight. `None` without a bid, or before the first measurement.
     #[must_use]

@@ -89,7 +89,9 @@ impl Overlay {
         let tasks = &self.state.tasks;
         if let Proposal::Schedules(command) = proposal {
             return match command {
-                ScheduleCommand::Add { .. } | ScheduleCommand::Remove { .. } => true,
+                ScheduleCommand::Add { .. }
+                | ScheduleCommand::Change { .. }
+                | ScheduleCommand::Remove { .. } => true,
                 ScheduleCommand::Start { name }
                 | ScheduleCommand::Run { name, .. }
                 | ScheduleCommand::Miss { name, .. }
@@ -129,7 +131,9 @@ impl Overlay {
         if let Proposal::Tasks(command) = &entry.proposal {
             ending_tasks = command.ending_tasks();
         } else if let Proposal::Schedules(
-            ScheduleCommand::Add { name, .. } | ScheduleCommand::Remove { name },
+            ScheduleCommand::Add { name, .. }
+            | ScheduleCommand::Change { name, .. }
+            | ScheduleCommand::Remove { name },
         ) = &entry.proposal
         {
             edited_schedule = Some(name.clone());

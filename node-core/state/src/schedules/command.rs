@@ -56,6 +56,13 @@ pub enum ScheduleCommand {
         /// Time up to which planned times count as decided from now on.
         last: Wall,
     },
+    /// Replaces the plan of a schedule, and keeps its runs. The proposing node becomes the owner.
+    Change {
+        name: Name,
+        plan: Box<SchedulePlan>,
+        /// Time of the request; planned times up to it do not run.
+        after: Wall,
+    },
 }
 
 impl ScheduleCommand {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use covey_types::{
     event::{EventKind, Excerpt},
-    ids::Name,
+    ids::{Name, NodeId},
     time::Wall,
 };
 use serde::{Deserialize, Serialize};
@@ -104,15 +104,9 @@ impl Schedules {
                 self.open.extend(running_tasks.into_iter().map(|task| (task, name.clone())));
                 self.settle(context, tasks, events);
             }
-            ScheduleCommand::Realign { name, after, last } => {
-                let schedule = self.get_mut(&name)?;
-                if after != schedule.last {
-                    return Err(ScheduleError::Decided { name });
-                }
-                schedule.last = last;
-                // Planned times after the corrected time lie in the future, so they were not
-                // missed.
-                schedule.runs.retain(|run| run.state != RunState::Missed || run.planned <= last);
+            ScheduleCommand::Realign { name, after, last } => self.realign(name, after, last)?,
+            ScheduleCommand::Change { name, plan, after } => {
+                self.change(&name, *plan, context.by, after, tasks)?;
             }
         }
         self.changes += 1;
@@ -175,6 +169,36 @@ impl Schedules {
         self.changes
     }
 
+    /// Corrects the latest decided time, if that time is still `after`.
+    fn realign(&mut self, name: Name, after: Wall, last: Wall) -> Result<(), ScheduleError> {
+        let schedule = self.get_mut(&name)?;
+        if after != schedule.last {
+            return Err(ScheduleError::Decided { name });
+        }
+        schedule.last = last;
+        // Planned times after the corrected time lie in the future, so they were not
+        // missed.
+        schedule.runs.retain(|run| run.state != RunState::Missed || run.planned <= last);
+        Ok(())
+    }
+
+    /// Replaces the plan and the owner of a schedule.
+    fn change(
+        &mut self,
+        name: &Name,
+        plan: SchedulePlan,
+        owner: NodeId,
+        after: Wall,
+        tasks: &Tasks,
+    ) -> Result<(), ScheduleError> {
+        Self::check_plan(&plan, tasks)?;
+        let schedule = self.get_mut(name)?;
+        schedule.plan = plan;
+        schedule.owner = owner;
+        schedule.last = schedule.last.max(after);
+        Ok(())
+    }
+
     /// Adds the schedule, and replaces a schedule of the same name if its plan differs.
     fn replace(
         &mut self,
@@ -211,6 +235,10 @@ impl Schedules {
         if self.schedules.len() >= Self::CAPACITY {
             return Err(ScheduleError::Full { capacity: Self::CAPACITY });
         }
+        Self::check_plan(plan, tasks)
+    }
+
+    fn check_plan(plan: &SchedulePlan, tasks: &Tasks) -> Result<(), ScheduleError> {
         let bytes = plan.size();
         if bytes > Self::MAX_SIZE {
             return Err(ScheduleError::TooLarge { bytes, capacity: Self::MAX_SIZE });

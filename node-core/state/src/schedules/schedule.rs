@@ -91,6 +91,9 @@ pub enum RunState {
     Missed,
     /// The previous run had not ended at the planned time.
     Skipped,
+    /// The task waits for a free computer or agent. Only views have this state: the cluster state
+    /// records such a run as running.
+    Queued,
 }
 
 impl SchedulePlan {
@@ -114,6 +117,18 @@ impl Schedule {
     #[must_use]
     pub fn open_task(&self) -> Option<u64> {
         self.runs.iter().find(|run| run.state == RunState::Running)?.task
+    }
+
+    /// Returns the latest runs as people see them: a run whose task has not begun is queued.
+    #[must_use]
+    pub fn run_views(&self, tasks: &Tasks) -> Vec<ScheduledRun> {
+        let view = |run: &ScheduledRun| {
+            let task = run.task.and_then(|task| tasks.get(task));
+            let state =
+                if task.is_some_and(Task::is_queued) { RunState::Queued } else { run.state };
+            ScheduledRun { state, ..run.clone() }
+        };
+        self.runs.iter().map(view).collect()
     }
 
     /// Submits the task as the owner, and returns the id.

@@ -165,6 +165,20 @@ fn removed_schedule_frees_its_name_and_its_task_runs_on() {
 }
 
 #[test]
+fn changed_schedule_keeps_its_runs_and_a_run_is_queued_until_it_begins() {
+    let mut log = Log::with_schedule(OverlapRule::Skip);
+    log.run(20).unwrap();
+    let plan = log.state.schedules().get(&name()).unwrap().plan.clone();
+    let plan = Box::new(SchedulePlan { overlap: OverlapRule::Wait, ..plan });
+
+    log.apply(ScheduleCommand::Change { name: name(), plan, after: Wall(25) }).unwrap();
+
+    let schedule = log.state.schedules().get(&name()).unwrap();
+    assert_eq!((schedule.plan.overlap, schedule.last), (OverlapRule::Wait, Wall(25)));
+    assert_eq!(schedule.run_views(log.state.tasks())[0].state, RunState::Queued);
+}
+
+#[test]
 fn files_of_a_schedule_are_needed_until_it_is_removed() {
     let mut log = Log::with_schedule(OverlapRule::Skip);
     assert_eq!(log.state.job_inputs(OWNER), [SCRIPT]);

@@ -143,7 +143,7 @@ fn cancelled_workflow_ends_its_tasks_and_frees_its_name() {
     assert!([1, 2].iter().all(|task| log.state.tasks().get(*task).unwrap().is_over()));
     assert_eq!(log.command(3), "undo", "the stopped program may have had its effect");
     log.complete_task(3, &json!({ "exit": { "code": 0 } }));
-    let states = log.workflow().view(0).steps.into_iter().map(|step| step.state);
+    let states = log.workflow().view(0, log.state.tasks()).steps.into_iter().map(|step| step.state);
     assert_eq!(states.collect::<Vec<_>>(), [StepState::Undone, StepState::Failed]);
     log.apply(start(steps())).unwrap();
 }
@@ -227,7 +227,7 @@ impl Log {
     }
 
     fn phase(&self) -> WorkflowPhase {
-        self.workflow().row(0).state
+        self.workflow().row(0, self.state.tasks()).state
     }
 
     fn events(&self) -> Vec<EventKind> {

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{PartPhase, StepRun, StepState, Workflow, WorkflowPhase};
+use crate::balancer::{Task, Tasks};
 
 /// Workflow without its steps.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -27,6 +28,8 @@ pub struct WorkflowRow {
     pub ended: usize,
     /// Number of steps.
     pub total: usize,
+    /// `true` if the workflow is open, and all steps that could run are queued.
+    pub is_queued: bool,
 }
 
 /// Workflow with its steps.
@@ -54,12 +57,15 @@ pub struct StepView {
     pub ended: usize,
     /// Number of runs; 0 before the step begins.
     pub total: usize,
+    /// Job whose output explains the step: the first that failed, or else the first that began.
+    pub job: Option<u64>,
 }
 
 impl Workflow {
     /// Returns the workflow without its steps, at `clock`.
     #[must_use]
-    pub fn row(&self, clock: u64) -> WorkflowRow {
+    pub fn row(&self, clock: u64, tasks: &Tasks) -> WorkflowRow {
+        let has_step = |state| self.steps.values().any(|step| step_state(step, tasks) == state);
         WorkflowRow {
             name: self.name.clone(),
             state: self.phase,
@@ -69,17 +75,20 @@ impl Workflow {
             elapsed_ms: self.ended.unwrap_or(clock).saturating_sub(self.began) / 1_000_000,
             ended: self.steps.values().filter(|step| step.has_ended()).count(),
             total: self.steps.len(),
+            is_queued: self.phase == WorkflowPhase::Running
+                && has_step(StepState::Queued)
+                && !has_step(StepState::Running),
         }
     }
 
     /// Returns the workflow with its steps, at `clock`.
     #[must_use]
-    pub fn view(&self, clock: u64) -> WorkflowView {
+    pub fn view(&self, clock: u64, tasks: &Tasks) -> WorkflowView {
         let mut steps: Vec<StepView> =
-            self.steps.iter().map(|(name, step)| step_view(name, step)).collect();
+            self.steps.iter().map(|(name, step)| step_view(name, step, tasks)).collect();
         // The sort is stable, so steps of one layer stay in the order of their names.
         steps.sort_by_key(|step| step.layer);
-        WorkflowView { workflow: self.row(clock), steps }
+        WorkflowView { workflow: self.row(clock, tasks), steps }
     }
 
     /// Returns `true` if the workflow has ended.
@@ -89,16 +98,30 @@ impl Workflow {
     }
 }
 
-fn step_view(name: &str, step: &StepRun) -> StepView {
+/// Returns the state of a step as people see it: the step is queued while all its open tasks are.
+fn step_state(step: &StepRun, tasks: &Tasks) -> StepState {
+    if step.state != StepState::Running {
+        return step.state;
+    }
+    let step_tasks = step.parts.iter().filter_map(|part| tasks.get(part.task?));
+    let is_queued = step_tasks.filter(|task| !task.is_over()).all(Task::is_queued);
+    if is_queued { StepState::Queued } else { StepState::Running }
+}
+
+fn step_view(name: &str, step: &StepRun, tasks: &Tasks) -> StepView {
+    let step_tasks =
+        step.parts.iter().filter_map(|part| Some((part.task?, tasks.get(part.task?)?)));
+    let begun_jobs = step_tasks.filter(|(_, task)| task.spec.queue.is_job() && task.attempt > 0);
     let has_ended = |phase: PartPhase| matches!(phase, PartPhase::Done | PartPhase::Failed);
     StepView {
         name: name.to_owned(),
-        state: step.state,
+        state: step_state(step, tasks),
         layer: step.layer,
         needs: step.needs.iter().cloned().collect(),
         reason: step.reason.clone().filter(|_| step.state != StepState::Done),
         tasks: step.parts.iter().filter_map(|part| part.task).collect(),
         ended: step.parts.iter().filter(|part| has_ended(part.phase)).count(),
         total: step.parts.len(),
+        job: begun_jobs.min_by_key(|(_, task)| task.failure().is_none()).map(|(id, _)| id),
     }
 }

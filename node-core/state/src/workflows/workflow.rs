@@ -76,6 +76,9 @@ pub enum StepState {
     Undone,
     /// The undo failed, so the effect remains.
     UndoFailed,
+    /// The tasks wait for a free computer or agent. Only views have this state: the cluster state
+    /// records such a step as running.
+    Queued,
 }
 
 /// Progress of a step.

@@ -203,6 +203,7 @@ fn task() -> Result<NewTask, BenchError> {
         pay: None,
         check: None,
         trace: None,
+        batch: None,
     })
 }
 

@@ -125,5 +125,6 @@ pub(super) fn task() -> NewTask {
         pay: None,
         check: None,
         trace: None,
+        batch: None,
     }
 }

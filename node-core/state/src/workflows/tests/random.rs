@@ -187,18 +187,19 @@ impl World {
             return;
         }
         assert!(open_parts.all(|(_, other)| other != part), "seed {seed}: {part:?} runs twice");
-        let view = self.log.workflow().view(0);
+        let view = self.log.workflow().view(0, self.log.state.tasks());
         assert_eq!(view.workflow.state, WorkflowPhase::Running, "seed {seed}");
         let step = view.steps.iter().find(|step| step.name == part.0).unwrap();
         let mut dependencies = view.steps.iter().filter(|other| step.needs.contains(&other.name));
-        let is_open = |state| matches!(state, StepState::Waiting | StepState::Running);
+        let is_open =
+            |state| matches!(state, StepState::Waiting | StepState::Queued | StepState::Running);
         assert!(!dependencies.any(|other| is_open(other.state)), "seed {seed}: {part:?} is early");
     }
 
     /// Checks the remaining effects, and returns the kind of the end.
     fn check_end(&self) -> &'static str {
         let seed = self.seed;
-        let view = self.log.workflow().view(0);
+        let view = self.log.workflow().view(0, self.log.state.tasks());
         assert_eq!(self.log.state.tasks().open_count(), 0, "seed {seed}");
         let has_failed = view.workflow.state == WorkflowPhase::Failed;
         for step in &view.steps {

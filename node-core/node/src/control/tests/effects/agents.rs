@@ -97,6 +97,21 @@ pub(super) async fn jobs(person: &Person<'_>) {
     person.await_value(("job.list", json!({})), "/0/job", job.clone()).await;
     assert_eq!(person.run("job.output", job_args).await["text"], "");
     person.run("task.cancel", json!({ "tasks": [job] })).await;
+
+    // No node has the requested id.
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("a.log"), "").unwrap();
+    let mut map = json!({ "command": "gzip {}", "inputs": [folder.path()] });
+    assert_eq!(person.run("batch.preview", map.clone()).await["commands"], json!(["gzip a.log"]));
+    map["node"] = json!(covey_types::NodeId([9; 32]));
+    let batch = person.run("batch.start", map).await;
+    let list = || ("batch.list", json!({}));
+    person.await_value(list(), "/0/queued", 1).await;
+    person.run("batch.cancel", batch.clone()).await;
+    person.await_value(list(), "/0/can_resume", true).await;
+    person.run("batch.resume", batch.clone()).await;
+    person.await_value(("batch.items", batch.clone()), "/0/state", "queued").await;
+    person.run("batch.cancel", batch).await;
 }
 
 pub(super) async fn schedules(person: &Person<'_>) {
@@ -112,6 +127,8 @@ pub(super) async fn schedules(person: &Person<'_>) {
     person.run("schedule.remove", json!({ "name": "ticks" })).await;
     person.await_no_row("schedule.list", "name", "ticks").await;
 
+    let preview = person.run("schedule.preview", json!({ "cron": "0 0 1 1 *" })).await;
+    assert_eq!(preview["times"].as_array().map(Vec::len), Some(3));
     add("yearly", "0 0 1 1 *").await;
     let run = person.run("schedule.run", json!({ "name": "yearly" })).await;
     person.await_value(list(), "/0/runs/0/task", run["task"].clone()).await;
@@ -154,8 +171,11 @@ pub(super) async fn workflows(person: &Person<'_>) {
 
     let steps = json!({ "wait": { "run": { "command": "true", "needs": { "gpu": "yes" } } } });
     let name = || json!({ "name": "stuck" });
-    person.run("workflow.start", json!({ "name": "stuck", "steps": steps })).await;
-    assert_eq!(person.await_row("workflow.list", "name", "stuck").await["state"], "running");
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, json!({ "name": "stuck", "steps": steps }).to_string()).unwrap();
+    assert_eq!(person.run("workflow.start_file", json!({ "path": file.path() })).await, name());
+    assert_eq!(person.await_row("workflow.list", "name", "stuck").await["is_queued"], true);
+    person.await_value(("workflow.get", name()), "/steps/0/state", "queued").await;
     person.run("workflow.cancel", name()).await;
     person.await_value(("workflow.get", name()), "/workflow/state", "failed").await;
 }

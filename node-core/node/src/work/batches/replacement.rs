@@ -1,11 +1,11 @@
 //! Replacement strings, as in GNU parallel. Arguments are bytes, like the names of files.
 
-use crate::{CliError, CliResult};
+use super::JobSetupError;
 
 /// Values for the replacement strings of one job: one argument from each list, and the job's
 /// number.
 #[derive(Clone, Debug)]
-pub(super) struct Replacement {
+pub(super) struct JobValues {
     pub(super) arguments: Vec<Vec<u8>>,
     pub(super) number: usize,
 }
@@ -50,7 +50,7 @@ impl Template {
     /// Parses the replacement strings `{}`, `{.}`, `{/}`, `{//}`, `{/.}` and `{#}`, and their forms
     /// with a list number up to `list_count`, such as `{2}` and `{1/.}`. The shell variables `${1}`
     /// and `${#}` stay text.
-    pub(super) fn parse(text: &str, list_count: usize) -> CliResult<Self> {
+    pub(super) fn parse(text: &str, list_count: usize) -> Result<Self, JobSetupError> {
         let mut template = Self::default();
         let mut rest = text;
         while let Some((before, after)) = rest.split_once('{') {
@@ -94,7 +94,7 @@ impl Template {
     }
 
     /// Returns the text for one job.
-    pub(super) fn apply(&self, job: &Replacement) -> CliResult<Vec<u8>> {
+    pub(super) fn apply(&self, job: &JobValues) -> Result<Vec<u8>, JobSetupError> {
         let mut bytes = Vec::new();
         for part in &self.0 {
             match part {
@@ -110,7 +110,7 @@ impl Template {
                     if value.parse::<i64>().is_err() {
                         let text =
                             format!("{value:?} is no integer, and the shell computes with it");
-                        return Err(CliError::Usage(text));
+                        return Err(JobSetupError(text));
                     }
                     bytes.extend(value.bytes());
                 }
@@ -122,7 +122,7 @@ impl Template {
 
 impl TemplatePart {
     /// Reads the text between two braces; `None` if it is no replacement string.
-    fn parse(inside: &str, list_count: usize) -> CliResult<Option<Self>> {
+    fn parse(inside: &str, list_count: usize) -> Result<Option<Self>, JobSetupError> {
         let suffix = inside.trim_start_matches(|c: char| c.is_ascii_digit());
         let form = match suffix {
             "#" if inside == suffix => return Ok(Some(Self::Number)),
@@ -135,7 +135,7 @@ impl TemplatePart {
         };
         let number = match inside.strip_suffix(suffix).unwrap_or_default() {
             "" if list_count > 1 => {
-                return Err(CliError::Usage(format!(
+                return Err(JobSetupError(format!(
                     "{{{suffix}}} is ambiguous with {list_count} lists of arguments: write \
                      {{1{suffix}}} or {{2{suffix}}}"
                 )));
@@ -149,7 +149,7 @@ impl TemplatePart {
 }
 
 impl Placeholder {
-    fn value(self, job: &Replacement) -> &[u8] {
+    fn value(self, job: &JobValues) -> &[u8] {
         let path = job.arguments.get(self.list).map_or(&[][..], Vec::as_slice);
         let name = split_at_last(path, b'/').map_or(path, |(_, name)| name);
         match self.form {
@@ -217,6 +217,6 @@ mod tests {
     fn expand(arguments: &[&str], text: &str) -> String {
         let template = Template::parse(text, arguments.len()).unwrap();
         let arguments = arguments.iter().map(|argument| argument.as_bytes().to_vec()).collect();
-        String::from_utf8(template.apply(&Replacement { arguments, number: 7 }).unwrap()).unwrap()
+        String::from_utf8(template.apply(&JobValues { arguments, number: 7 }).unwrap()).unwrap()
     }
 }

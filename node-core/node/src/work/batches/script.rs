@@ -5,8 +5,10 @@
 //! that variable. If [`ScriptScanner`] misjudges a script, the shell may split an argument into
 //! words, but never executes it.
 
-use super::replacement::{Template, TemplatePart};
-use crate::{CliError, CliResult};
+use super::{
+    JobSetupError,
+    replacement::{Template, TemplatePart},
+};
 
 /// Shells with the syntax of POSIX.
 const SHELLS: [&str; 8] = ["sh", "bash", "dash", "ash", "ksh", "mksh", "zsh", "yash"];
@@ -50,9 +52,12 @@ struct ScriptScanner {
 ///
 /// The script of a POSIX shell is rewritten to read its arguments from variables. A replacement
 /// string in the code of another interpreter is an error.
-pub(super) fn parse_command(words: &[String], list_count: usize) -> CliResult<Vec<Template>> {
+pub(super) fn parse_command(
+    words: &[String],
+    list_count: usize,
+) -> Result<Vec<Template>, JobSetupError> {
     let results = words.iter().map(|word| Template::parse(word, list_count));
-    let mut templates = results.collect::<CliResult<Vec<_>>>()?;
+    let mut templates = results.collect::<Result<Vec<_>, JobSetupError>>()?;
     for (index, word) in words.iter().enumerate() {
         let name = word.rsplit('/').next().unwrap_or(word);
         let name = name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '.');
@@ -65,7 +70,7 @@ pub(super) fn parse_command(words: &[String], list_count: usize) -> CliResult<Ve
         if interpreter.is_none() {
             *code = move_arguments_to_variables(code)?;
         } else if code.0.iter().any(|part| matches!(part, TemplatePart::Value(_))) {
-            return Err(CliError::Usage(format!(
+            return Err(JobSetupError(format!(
                 "{{}} in the code of {word} would run each argument as code: put it after the code, \
                  and read it there as an argument, as in `python3 -c 'import sys; \
                  print(sys.argv[1])' {{}}`"
@@ -95,7 +100,7 @@ fn find_code(words: &[String], first: usize, letters: &str) -> Option<usize> {
 
 /// Rewrites `script` to assign each argument to a variable `covey_N` first, and to reference that
 /// variable in place of the replacement string.
-fn move_arguments_to_variables(script: &Template) -> CliResult<Template> {
+fn move_arguments_to_variables(script: &Template) -> Result<Template, JobSetupError> {
     let mut scanner = ScriptScanner::default();
     let mut body = Template::default();
     let mut variables = Vec::new();
@@ -110,7 +115,7 @@ fn move_arguments_to_variables(script: &Template) -> CliResult<Template> {
         scanner.is_in_word = true;
         let quote = match scanner.open.last() {
             Some(ScriptContext::SingleQuotes | ScriptContext::HereDocument) => {
-                return Err(CliError::Usage(
+                return Err(JobSetupError(
                     "{} is within single quotes or a here-document of the script: write it without \
                      quotes, as in `sh -c 'wc -c < {}'`; Covey quotes each argument"
                         .to_owned(),
@@ -205,7 +210,7 @@ mod tests {
     use std::{ffi::OsString, os::unix::ffi::OsStringExt as _, process::Command};
 
     use super::*;
-    use crate::job::replacement::Replacement;
+    use crate::work::batches::replacement::JobValues;
 
     const HOSTILE_ARGUMENTS: [&[u8]; 9] = [
         b"x; echo INJECTED",
@@ -257,15 +262,15 @@ mod tests {
         assert!(is_accepted(&["python3", "train.py", "-c", "{}"]));
     }
 
-    fn parse(words: &[&str]) -> CliResult<Vec<Template>> {
+    fn parse(words: &[&str]) -> Result<Vec<Template>, JobSetupError> {
         parse_command(&words.iter().map(|word| (*word).to_owned()).collect::<Vec<_>>(), 1)
     }
 
-    fn run(words: &[&str], argument: &[u8]) -> CliResult<Vec<u8>> {
-        let job = Replacement { arguments: vec![argument.to_vec()], number: 1 };
+    fn run(words: &[&str], argument: &[u8]) -> Result<Vec<u8>, JobSetupError> {
+        let job = JobValues { arguments: vec![argument.to_vec()], number: 1 };
         let words = parse(words)?.into_iter().map(|word| word.apply(&job).map(OsString::from_vec));
-        let words = words.collect::<CliResult<Vec<_>>>()?;
+        let words = words.collect::<Result<Vec<_>, JobSetupError>>()?;
         let output = Command::new("env").args(words).output();
-        Ok(output.map_err(|source| CliError::Io { what: "run the shell", source })?.stdout)
+        Ok(output.map_err(|error| JobSetupError(error.to_string()))?.stdout)
     }
 }

@@ -1,4 +1,4 @@
-//! Expansion of the command line of `covey map` into its jobs.
+//! Expansion of the command of a map into its jobs.
 
 use std::{
     ffi::OsString,
@@ -8,12 +8,12 @@ use std::{
 use glob::Pattern;
 
 use super::{
+    JobSetupError,
     download::FetchPattern,
     files::{is_inside, sent_name},
-    replacement::{Replacement, Template},
+    replacement::{JobValues, Template},
     script,
 };
-use crate::{CliError, CliResult};
 
 /// Word before each list of arguments.
 const SEPARATOR: &str = ":::";
@@ -22,45 +22,53 @@ const UNSUPPORTED_SEPARATORS: [&str; 3] = [":::+", "::::", "::::+"];
 
 /// Command and paths with replacement strings, and the lists of arguments.
 #[derive(Debug)]
-pub(super) struct MapCommand {
+pub struct MapCommand {
     command: Vec<Template>,
     send: Vec<Template>,
     fetch: Vec<Template>,
     /// Each combination of one argument per list is a job.
-    pub(super) lists: Vec<Vec<OsString>>,
+    pub lists: Vec<Vec<OsString>>,
 }
 
 /// Job that a [`MapCommand`] expands to.
 #[derive(Debug)]
-pub(super) struct MapJob {
-    pub(super) command: Vec<OsString>,
-    pub(super) send: Vec<PathBuf>,
-    pub(super) fetch: Vec<FetchPattern>,
+pub struct MapJob {
+    pub command: Vec<OsString>,
+    pub send: Vec<PathBuf>,
+    pub fetch: Vec<FetchPattern>,
 }
 
 impl MapCommand {
     /// Parses the words after `--`, and the paths of `--send` and `--fetch`. Without a `:::`,
     /// `lists` is empty, and the caller must add the single list from standard input.
-    pub(super) fn parse(words: &[OsString], send: &[String], fetch: &[String]) -> CliResult<Self> {
+    ///
+    /// # Errors
+    ///
+    /// The command is missing, or would run an argument as code.
+    pub fn parse(
+        words: &[OsString],
+        send: &[String],
+        fetch: &[String],
+    ) -> Result<Self, JobSetupError> {
         let is_used = |separator: &&&str| words.iter().any(|word| word == **separator);
         if let Some(separator) = UNSUPPORTED_SEPARATORS.iter().find(is_used) {
             let text =
                 format!("'{separator}' is not supported: use '{SEPARATOR}' or standard input");
-            return Err(CliError::Usage(text));
+            return Err(JobSetupError(text));
         }
         let mut parts = words.split(|word| word == SEPARATOR);
         let to_text = |word: &OsString| {
-            let utf8_error = || CliError::Usage(format!("{} is not valid UTF-8", word.display()));
+            let utf8_error = || JobSetupError(format!("{} is not valid UTF-8", word.display()));
             word.to_str().map(str::to_owned).ok_or_else(utf8_error)
         };
         let command = parts.next().unwrap_or_default().iter().map(to_text);
-        let command = command.collect::<CliResult<Vec<_>>>()?;
+        let command = command.collect::<Result<Vec<_>, JobSetupError>>()?;
         if command.is_empty() {
-            return Err(CliError::Usage(format!("a command is missing before '{SEPARATOR}'")));
+            return Err(JobSetupError(format!("a command is missing before '{SEPARATOR}'")));
         }
         let lists: Vec<_> = parts.map(<[_]>::to_vec).collect();
         let list_count = lists.len().max(1);
-        let parse = |texts: &[String]| -> CliResult<Vec<Template>> {
+        let parse = |texts: &[String]| -> Result<Vec<Template>, JobSetupError> {
             texts.iter().map(|text| Template::parse(text, list_count)).collect()
         };
         let mut command = script::parse_command(&command, list_count)?;
@@ -73,7 +81,7 @@ impl MapCommand {
     }
 
     /// Returns the number of jobs.
-    pub(super) fn count(&self) -> usize {
+    pub fn count(&self) -> usize {
         self.lists.iter().map(Vec::len).fold(1, usize::saturating_mul)
     }
 
@@ -81,11 +89,15 @@ impl MapCommand {
     ///
     /// A sent file from outside the current folder arrives in the job's folder under its file name
     /// only. The argument is shortened to match; otherwise the command would use the original path.
-    pub(super) fn job(&self, index: usize) -> CliResult<MapJob> {
+    ///
+    /// # Errors
+    ///
+    /// An argument does not fit its place in the command or in a pattern.
+    pub fn job(&self, index: usize) -> Result<MapJob, JobSetupError> {
         let mut arguments = self.arguments(index);
         let original_values = replacement(&arguments, index);
         let send = self.send.iter().map(|path| Ok(os_string(path.apply(&original_values)?).into()));
-        let send = send.collect::<CliResult<Vec<PathBuf>>>()?;
+        let send = send.collect::<Result<Vec<PathBuf>, JobSetupError>>()?;
         let mut origins = Vec::new();
         for (list, argument) in arguments.iter_mut().enumerate() {
             let origin = self.origin(list, Path::new(argument), &send);
@@ -113,8 +125,8 @@ impl MapCommand {
             FetchPattern::new(&String::from_utf8_lossy(&pattern), origin.unwrap_or(Path::new(".")))
         };
         Ok(MapJob {
-            command: self.command.iter().map(expand_word).collect::<CliResult<_>>()?,
-            fetch: self.fetch.iter().map(expand_pattern).collect::<CliResult<_>>()?,
+            command: self.command.iter().map(expand_word).collect::<Result<_, JobSetupError>>()?,
+            fetch: self.fetch.iter().map(expand_pattern).collect::<Result<_, JobSetupError>>()?,
             send,
         })
     }
@@ -147,7 +159,7 @@ impl MapCommand {
 }
 
 /// Splits the standard input into arguments: at null bytes, or at line ends of any system.
-pub(super) fn split_input(input: &[u8], separator: u8) -> Vec<OsString> {
+pub fn split_input(input: &[u8], separator: u8) -> Vec<OsString> {
     let argument = |line: &[u8]| {
         let line = line.strip_suffix(&[separator]).unwrap_or(line);
         os_string(line.strip_suffix(b"\r").filter(|_| separator == b'\n').unwrap_or(line).to_vec())
@@ -155,9 +167,9 @@ pub(super) fn split_input(input: &[u8], separator: u8) -> Vec<OsString> {
     input.split_inclusive(|byte| *byte == separator).map(argument).collect()
 }
 
-fn replacement(arguments: &[OsString], index: usize) -> Replacement {
+fn replacement(arguments: &[OsString], index: usize) -> JobValues {
     let arguments = arguments.iter().map(|argument| argument.as_encoded_bytes().to_vec());
-    Replacement { arguments: arguments.collect(), number: index + 1 }
+    JobValues { arguments: arguments.collect(), number: index + 1 }
 }
 
 /// Returns a relative path in a form that no program reads as an option.
@@ -220,7 +232,7 @@ mod tests {
         assert!(split_input(b"", b'\n').is_empty());
     }
 
-    fn map(line: &str, send: &str, fetch: &str) -> CliResult<MapCommand> {
+    fn map(line: &str, send: &str, fetch: &str) -> Result<MapCommand, JobSetupError> {
         let texts = |text: &str| text.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
         let words: Vec<OsString> = line.split(' ').map(Into::into).collect();
         MapCommand::parse(&words, &texts(send), &texts(fetch))

@@ -1,0 +1,169 @@
+//! Commands about batches: maps and single jobs, with files of this computer.
+
+use std::{collections::BTreeMap, path::PathBuf};
+
+use covey_state::balancer::Tasks;
+use covey_types::{Name, NodeId, job::JobSpec, secret::SecretName};
+use serde::{Deserialize, Serialize};
+use tokio::task::spawn_blocking;
+use ts_rs::TS;
+
+use super::{ApiError, ApiResult, Control, ErrorCode, data::local_folder, requests::requests_with};
+use crate::work::batches::{
+    BatchError, BatchItemView, BatchPlan, BatchView, JobSetupError, find_inputs,
+};
+
+/// Number of commands in a preview.
+const PREVIEWED_COMMANDS: usize = 3;
+
+/// Runs a command once, or once for each input. This node drives the jobs, also after a restart.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields, default)]
+#[ts(optional_fields)]
+pub struct StartBatch {
+    /// Name in lists; default: the name of the program.
+    pub name: Option<Name>,
+    /// Command line, as for a shell. With inputs, `{}` and its forms stand for the file.
+    pub command: String,
+    /// Files with one job each, at most 10,000; a folder stands for the visible files directly in
+    /// it. Empty for a single job.
+    pub inputs: Vec<String>,
+    /// Pattern that the names of the inputs must match, such as `*.wav`.
+    pub pattern: Option<String>,
+    /// Files and folders that every job gets.
+    pub files: Vec<String>,
+    /// Folder for the files that successful jobs create or change. No existing file is replaced.
+    pub results: Option<String>,
+    /// Computer of the jobs; default: the least busy one.
+    pub node: Option<NodeId>,
+    #[ts(type = "Record<string, string>")]
+    pub env: BTreeMap<String, String>,
+    /// Secrets that the jobs get as environment variables.
+    pub secrets: Vec<SecretName>,
+}
+
+/// Started batch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct BatchStarted {
+    pub batch: u64,
+}
+
+/// Expands the command of a map without running it; the fields are those of [`StartBatch`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct PreviewBatch {
+    pub command: String,
+    pub inputs: Vec<String>,
+    pub pattern: Option<String>,
+}
+
+/// First commands of a map.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct BatchPreview {
+    /// Number of inputs; 0 if they cannot be listed.
+    pub total: usize,
+    pub commands: Vec<String>,
+    /// Reason why the map cannot start.
+    pub problem: Option<String>,
+}
+
+requests_with! {
+    {}
+    /// Lists at most 200 maps and single jobs of the cluster: the open ones first, then the newest.
+    ListBatches
+}
+
+requests_with! {
+    {
+        /// Id of the batch.
+        pub batch: u64,
+    }
+    /// Lists at most 200 jobs of a batch, the failed ones first.
+    ListBatchItems
+    /// Ends the open jobs of a batch, and starts no further jobs.
+    CancelBatch
+    /// Runs the failed and cancelled jobs of a batch of this node again.
+    ResumeBatch
+}
+
+pub(super) async fn start(control: &Control, request: StartBatch) -> ApiResult<BatchStarted> {
+    let StartBatch { name, command, inputs, pattern, files, results, node, env, secrets } = request;
+    let inputs = local_paths(&inputs)?;
+    let mut plan = BatchPlan {
+        name,
+        line: command,
+        inputs: Vec::new(),
+        files: local_paths(&files)?,
+        results: results.as_deref().map(local_folder).transpose()?,
+        common: JobSpec { node, env, secrets, ..JobSpec::default() },
+    };
+    let preparation = spawn_blocking(move || -> Result<BatchPlan, JobSetupError> {
+        if !inputs.is_empty() || pattern.is_some() {
+            plan.inputs = find_inputs(&inputs, pattern.as_deref())?;
+        }
+        plan.prepare()?;
+        Ok(plan)
+    });
+    let plan = preparation.await.map_err(|_ended| ErrorCode::Stopping)?;
+    let plan = plan.map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
+    Ok(BatchStarted { batch: control.node.parts.batches.add(plan).await? })
+}
+
+pub(super) async fn preview(_: &Control, request: PreviewBatch) -> ApiResult<BatchPreview> {
+    let PreviewBatch { command, inputs, pattern } = request;
+    let expansion = spawn_blocking(move || {
+        let mut plan = BatchPlan { line: command, ..BatchPlan::default() };
+        let mut expand = || -> Result<Vec<String>, String> {
+            let paths = local_paths(&inputs).map_err(|error| error.why.into_string())?;
+            plan.inputs =
+                find_inputs(&paths, pattern.as_deref()).map_err(|error| error.to_string())?;
+            plan.preview(PREVIEWED_COMMANDS).map_err(|error| error.to_string())
+        };
+        let result = expand();
+        let problem = result.as_ref().err().cloned();
+        BatchPreview { total: plan.inputs.len(), commands: result.unwrap_or_default(), problem }
+    });
+    Ok(expansion.await.map_err(|_ended| ErrorCode::Stopping)?)
+}
+
+pub(super) async fn list(control: &Control, _: ListBatches) -> ApiResult<Vec<BatchView>> {
+    control.node.primitives().wait_for_group().await?;
+    Ok(control.node.parts.batches.list()?)
+}
+
+pub(super) async fn items(
+    control: &Control,
+    request: ListBatchItems,
+) -> ApiResult<Vec<BatchItemView>> {
+    Ok(control.node.parts.batches.items(request.batch)?)
+}
+
+pub(super) async fn cancel(control: &Control, request: CancelBatch) -> ApiResult<()> {
+    let open_jobs = control.node.parts.batches.halt(request.batch).await?;
+    for jobs in open_jobs.chunks(Tasks::MAX_SUBMISSION) {
+        control.caller.task_client.cancel(jobs.to_vec()).await?;
+    }
+    Ok(())
+}
+
+pub(super) async fn resume(control: &Control, request: ResumeBatch) -> ApiResult<()> {
+    Ok(control.node.parts.batches.resume(request.batch).await?)
+}
+
+fn local_paths(texts: &[String]) -> ApiResult<Vec<PathBuf>> {
+    texts.iter().map(|text| local_folder(text).map_err(ApiError::from)).collect()
+}
+
+impl From<BatchError> for ApiError {
+    fn from(error: BatchError) -> Self {
+        let reason = error.to_string();
+        match error {
+            BatchError::Unknown | BatchError::NotResumable => {
+                ErrorCode::BadArguments { reason }.into()
+            }
+            BatchError::Disk(_) => ErrorCode::Unavailable { reason }.into(),
+            BatchError::State(error) => error.into(),
+        }
+    }
+}

@@ -1,0 +1,270 @@
+//! Batches: one command for each of many inputs, with the files of the caller's computer.
+//!
+//! `covey map` and the node share the expansion of the command, the packing of files and the
+//! delivery of results. The command line drives its own batches. `Batches` drives those that the
+//! panel starts, so that they continue without a client, and after a restart of the node.
+//!
+//! The cluster state has no batches. Each job names its position in a batch, and every node derives
+//! the progress from the jobs. Only the starting node has a record of the inputs and their outcomes.
+
+mod download;
+mod expansion;
+mod files;
+mod plan;
+mod replacement;
+mod runner;
+mod script;
+mod view;
+
+pub use download::{Downloads, FetchPattern};
+pub use expansion::{MapCommand, MapJob, split_input};
+pub use files::{check_paths, pack};
+pub(crate) use plan::{BatchPlan, find_inputs};
+pub use view::{BatchItemView, BatchKind, BatchView};
+
+use std::{
+    collections::BTreeMap,
+    fs,
+    io::{self, Write as _},
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use covey_os::{clock, folder};
+use covey_raft::{ConsensusHandle, ProposeError};
+use covey_state::balancer::TaskPhase;
+use covey_types::NodeId;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use tempfile::NamedTempFile;
+use tokio::task::spawn_blocking;
+
+use self::{runner::BatchRunner, view::Batch};
+use crate::{
+    base::{Base, supervisor::Supervisor},
+    content::Content,
+};
+
+/// Number of records above which the oldest ended batches are forgotten. With the largest batches,
+/// the records then take about 100 MB.
+const MAX_RECORDS: usize = 50;
+
+/// Reason why a command or its files cannot become jobs. Nothing was started.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct JobSetupError(String);
+
+/// Reason why a batch was not started, read or changed.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum BatchError {
+    /// The batch is no longer retained, or never existed.
+    #[error("there is no such job any more")]
+    Unknown,
+    /// The batch is open or complete, or this node has no record of it.
+    #[error(
+        "only a job that was started in the panel of this computer, and has ended unfinished, can be resumed"
+    )]
+    NotResumable,
+    /// The record cannot be written; the remedy is free space on the disk.
+    #[error("the job cannot be saved: {0}")]
+    Disk(#[from] io::Error),
+    /// The cluster state cannot be read.
+    #[error(transparent)]
+    State(#[from] ProposeError),
+}
+
+/// Batches of the cluster, and the runners of those that this node drives; cheap to clone.
+#[derive(Clone, Debug)]
+pub(crate) struct Batches {
+    node: NodeId,
+    consensus: ConsensusHandle,
+    supervisor: Supervisor,
+    content: Content,
+    /// Folder with one file for each record.
+    folder: PathBuf,
+    records: Arc<Mutex<BTreeMap<u64, BatchRecord>>>,
+    /// Held while a record is written, so that an older version never replaces a newer version.
+    disk: Arc<Mutex<()>>,
+}
+
+/// Batch that this node drives.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct BatchRecord {
+    plan: Arc<BatchPlan>,
+    /// Lowest number of a job since the batch was last started or resumed.
+    first_job: u64,
+    is_cancelled: bool,
+    /// Outcome of each input. A success is recorded after its results are in their folder.
+    outcomes: Vec<Option<BatchItemView>>,
+}
+
+/// Loads the records in `folder`, and continues the open batches.
+pub(crate) fn start(base: &Base, content: Content, folder: PathBuf) -> Batches {
+    let entries = fs::read_dir(&folder).into_iter().flatten().flatten();
+    let records: BTreeMap<_, _> = entries.filter_map(|entry| load(&entry.path())).collect();
+    let open_ids: Vec<u64> =
+        records.iter().filter(|(_, record)| record.is_open()).map(|(id, _)| *id).collect();
+    let batches = Batches {
+        node: base.id,
+        consensus: base.consensus.clone(),
+        supervisor: base.supervisor.clone(),
+        content,
+        folder,
+        records: Arc::new(Mutex::new(records)),
+        disk: Arc::default(),
+    };
+    for id in open_ids {
+        batches.spawn_runner(id);
+    }
+    batches
+}
+
+/// Reads the record in a file that is named after the id of its batch.
+fn load(path: &Path) -> Option<(u64, BatchRecord)> {
+    let id = path.file_name()?.to_str()?.strip_suffix(".json")?.parse().ok()?;
+    let parse = |bytes: Vec<u8>| serde_json::from_slice(&bytes).map_err(io::Error::other);
+    match fs::read(path).and_then(parse) {
+        Ok(record) => Some((id, record)),
+        Err(error) => {
+            tracing::warn!(%error, path = %path.display(), "record of a batch cannot be read");
+            None
+        }
+    }
+}
+
+impl BatchRecord {
+    fn is_open(&self) -> bool {
+        self.outcomes.iter().any(Option::is_none)
+    }
+
+    fn has_outcome(&self, state: TaskPhase) -> bool {
+        self.outcomes.iter().flatten().any(|outcome| outcome.state == state)
+    }
+
+    fn can_resume(&self) -> bool {
+        !self.is_open()
+            && (self.has_outcome(TaskPhase::Failed) || self.has_outcome(TaskPhase::Cancelled))
+    }
+}
+
+impl Batches {
+    /// Starts a batch, and returns its id. On return, the batch survives a restart of the node.
+    pub(crate) async fn add(&self, plan: BatchPlan) -> Result<u64, BatchError> {
+        let record = BatchRecord {
+            first_job: self.next_job()?,
+            is_cancelled: false,
+            outcomes: vec![None; plan.size()],
+            plan: Arc::new(plan),
+        };
+        let id = {
+            let mut records = self.records.lock();
+            let id = clock::wall().0.max(records.keys().next_back().map_or(0, |last| last + 1));
+            records.insert(id, record);
+            id
+        };
+        if let Err(error) = self.save(id).await {
+            self.records.lock().remove(&id);
+            return Err(error.into());
+        }
+        self.spawn_runner(id);
+        if let Some(oldest) = self.forget_oldest() {
+            self.save_or_warn(oldest).await;
+        }
+        Ok(id)
+    }
+
+    /// Lists the batches of the cluster: the open ones first, then the newest.
+    pub(crate) fn list(&self) -> Result<Vec<BatchView>, BatchError> {
+        self.read(view::list)
+    }
+
+    /// Lists the jobs of a batch, the failed ones first.
+    pub(crate) fn items(&self, id: u64) -> Result<Vec<BatchItemView>, BatchError> {
+        self.read(|batches| batches.get(&id).map(Batch::item_views))?.ok_or(BatchError::Unknown)
+    }
+
+    /// Stops the submission of further jobs, and returns the open jobs, which the caller cancels.
+    pub(crate) async fn halt(&self, id: u64) -> Result<Vec<u64>, BatchError> {
+        if self.update(id, |record| record.is_cancelled = true).is_some() {
+            self.save_or_warn(id).await;
+        }
+        self.read(|batches| batches.get(&id).map(Batch::open_jobs))?.ok_or(BatchError::Unknown)
+    }
+
+    /// Runs the failed and the cancelled jobs of an ended batch again.
+    pub(crate) async fn resume(&self, id: u64) -> Result<(), BatchError> {
+        let first_job = self.next_job()?;
+        let is_resumed = self.update(id, |record| {
+            if !record.can_resume() {
+                return false;
+            }
+            record.first_job = first_job;
+            record.is_cancelled = false;
+            for outcome in &mut record.outcomes {
+                outcome.take_if(|outcome| outcome.state != TaskPhase::Done);
+            }
+            true
+        });
+        if is_resumed != Some(true) {
+            return Err(BatchError::NotResumable);
+        }
+        self.spawn_runner(id);
+        self.save_or_warn(id).await;
+        Ok(())
+    }
+
+    fn spawn_runner(&self, id: u64) {
+        let batches = self.clone();
+        let run = move || BatchRunner::new(batches.clone(), id).run();
+        self.supervisor.spawn(self.supervisor.supervise("batch", run));
+    }
+
+    fn next_job(&self) -> Result<u64, ProposeError> {
+        let group = self.consensus.group().ok_or(ProposeError::NoLeader)?;
+        Ok(group.read_tasks(|state| state.tasks().next_id()))
+    }
+
+    /// Reads all batches, by id.
+    fn read<T>(&self, read: impl FnOnce(&BTreeMap<u64, Batch<'_>>) -> T) -> Result<T, BatchError> {
+        let group = self.consensus.group().ok_or(ProposeError::NoLeader)?;
+        let records = self.records.lock();
+        Ok(group.read_tasks(|state| read(&view::collect(state, &records))))
+    }
+
+    /// Changes a record in memory; returns `None` if there is no such record.
+    fn update<T>(&self, id: u64, change: impl FnOnce(&mut BatchRecord) -> T) -> Option<T> {
+        self.records.lock().get_mut(&id).map(change)
+    }
+
+    /// Removes the oldest ended record above [`MAX_RECORDS`] from memory, and returns its id.
+    fn forget_oldest(&self) -> Option<u64> {
+        let mut records = self.records.lock();
+        let oldest = *records.iter().find(|(_, record)| !record.is_open())?.0;
+        (records.len() > MAX_RECORDS && records.remove(&oldest).is_some()).then_some(oldest)
+    }
+
+    /// Writes a record to its file, or deletes the file of a forgotten record.
+    async fn save(&self, id: u64) -> io::Result<()> {
+        let batches = self.clone();
+        let write = move || -> io::Result<()> {
+            let _writing = batches.disk.lock();
+            let path = batches.folder.join(format!("{id}.json"));
+            let record = batches.records.lock().get(&id).cloned();
+            let Some(record) = record else { return fs::remove_file(path) };
+            folder::create_private(&batches.folder)?;
+            let mut file = NamedTempFile::new_in(&batches.folder)?;
+            file.write_all(&serde_json::to_vec(&record)?)?;
+            file.as_file().sync_all()?;
+            file.persist(path)?;
+            folder::sync(&batches.folder)
+        };
+        spawn_blocking(write).await.map_err(io::Error::other)?
+    }
+
+    /// Saves progress. After a failure, a restart of the node repeats some work, and loses no result.
+    async fn save_or_warn(&self, id: u64) {
+        if let Err(error) = self.save(id).await {
+            tracing::warn!(%error, batch = id, "progress of a batch cannot be saved");
+        }
+    }
+}

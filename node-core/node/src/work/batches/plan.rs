@@ -1,0 +1,196 @@
+//! Command, inputs and results folder of a batch that the node drives.
+
+use std::{
+    ffi::OsString,
+    fs, io,
+    path::{Path, PathBuf},
+};
+
+use covey_state::balancer::Tasks;
+use covey_types::{Name, job::JobSpec};
+use glob::{MatchOptions, Pattern};
+use serde::{Deserialize, Serialize};
+
+use super::{
+    JobSetupError, MapCommand, MapJob, check_paths,
+    replacement::{JobValues, Template},
+};
+
+/// Characters with a meaning for a shell, besides quotes and spaces.
+const SHELL_CHARACTERS: &str = "|&;<>()$`*?[~\n";
+
+/// Work of a batch.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct BatchPlan {
+    pub(crate) name: Option<Name>,
+    /// Command line, as typed into a shell.
+    pub(crate) line: String,
+    /// Files with one job each; empty for a single job.
+    pub(crate) inputs: Vec<PathBuf>,
+    /// Files and folders that every job gets.
+    pub(crate) files: Vec<PathBuf>,
+    /// Folder for the files that the jobs create or change; `None` discards those files.
+    pub(crate) results: Option<PathBuf>,
+    /// Computer, variables and secrets of all jobs.
+    pub(crate) common: JobSpec,
+}
+
+impl BatchPlan {
+    /// Returns the number of jobs.
+    pub(crate) fn size(&self) -> usize {
+        self.inputs.len().max(1)
+    }
+
+    /// Checks the first job and its files, and creates the results folder. Blocks the thread.
+    pub(crate) fn prepare(&self) -> Result<(), JobSetupError> {
+        check_paths(&self.job(0)?.send)?;
+        let Some(folder) = &self.results else { return Ok(()) };
+        let probe = fs::create_dir_all(folder).and_then(|()| tempfile::tempdir_in(folder));
+        probe.map(drop).map_err(|error| {
+            JobSetupError(format!("cannot write to {}: {error}", folder.display()))
+        })
+    }
+
+    /// Returns the first `count` command lines as a person would write them.
+    pub(crate) fn preview(&self, count: usize) -> Result<Vec<String>, JobSetupError> {
+        let template = Template::parse(&self.line, 1)?;
+        let line = |index: usize| -> Result<String, JobSetupError> {
+            self.job(index)?;
+            let arguments = vec![self.label(index).into_bytes()];
+            let line = template.apply(&JobValues { arguments, number: index + 1 })?;
+            Ok(String::from_utf8_lossy(&line).into_owned())
+        };
+        (0..count.min(self.inputs.len())).map(line).collect()
+    }
+
+    /// Returns the name of an input, or the command line of a single job.
+    pub(super) fn label(&self, index: usize) -> String {
+        let name = self.inputs.get(index).and_then(|input| input.file_name());
+        name.map_or_else(|| self.line.clone(), |name| name.to_string_lossy().into_owned())
+    }
+
+    /// Returns the command and the files of a job.
+    pub(super) fn job(&self, index: usize) -> Result<MapJob, JobSetupError> {
+        let words = words(&self.line)?;
+        if self.inputs.is_empty() {
+            return Ok(MapJob { command: words, send: self.files.clone(), fetch: Vec::new() });
+        }
+        if Template::parse(&self.line, 1)?.is_literal() {
+            return Err(JobSetupError("write {} where the name of the file belongs".to_owned()));
+        }
+        let mut command = MapCommand::parse(&words, &["{}".to_owned()], &[])?;
+        if !command.lists.is_empty() {
+            return Err(JobSetupError("the files replace ':::' and its arguments".to_owned()));
+        }
+        // The arguments before `index` stay empty, since only their number matters.
+        let mut arguments = vec![OsString::new(); index];
+        arguments.extend(self.inputs.get(index).map(OsString::from));
+        command.lists.push(arguments);
+        let mut job = command.job(index)?;
+        job.send.extend_from_slice(&self.files);
+        Ok(job)
+    }
+}
+
+/// Splits a command line into words. A line that needs a shell becomes the script of `sh -c`.
+///
+/// Other lines run without a shell, so that a computer without the program passes the job on.
+fn words(line: &str) -> Result<Vec<OsString>, JobSetupError> {
+    let needs_shell = line.contains(|c| SHELL_CHARACTERS.contains(c))
+        || line.split_whitespace().next().is_some_and(|first| first.contains('='));
+    let words = if needs_shell {
+        Some(["sh", "-c", line].map(str::to_owned).to_vec())
+    } else {
+        shlex::split(line)
+    };
+    match words {
+        None => Err(JobSetupError("a quotation mark in the command is not closed".to_owned())),
+        Some(words) if words.is_empty() => Err(JobSetupError("the command is missing".to_owned())),
+        Some(words) => Ok(words.into_iter().map(OsString::from).collect()),
+    }
+}
+
+/// Returns the files among `paths`, and the visible files directly in the folders among them, as far
+/// as their names match `pattern`. Blocks the thread.
+pub(crate) fn find_inputs(
+    paths: &[PathBuf],
+    pattern: Option<&str>,
+) -> Result<Vec<PathBuf>, JobSetupError> {
+    let pattern = Pattern::new(pattern.unwrap_or("*"))
+        .map_err(|error| JobSetupError(format!("the pattern is invalid: {}", error.msg)))?;
+    let options = MatchOptions { case_sensitive: false, ..MatchOptions::new() };
+    let mut inputs = Vec::new();
+    for path in paths {
+        let read_error = |error| JobSetupError(format!("cannot read {}: {error}", path.display()));
+        inputs.extend(files_in(path).map_err(read_error)?);
+    }
+    inputs.retain(|input| {
+        input.file_name().is_some_and(|name| pattern.matches_with(&name.to_string_lossy(), options))
+    });
+    inputs.sort();
+    inputs.dedup();
+    if let Some(input) = inputs.iter().find(|input| input.to_str().is_none()) {
+        return Err(JobSetupError(format!("the name {} is not valid UTF-8", input.display())));
+    }
+    // The cluster retains no more ended jobs, and their results could be evicted before delivery.
+    let max = Tasks::MAX_ENDED;
+    match inputs.len() {
+        0 => Err(JobSetupError("no file was found".to_owned())),
+        count if count > max => {
+            Err(JobSetupError(format!("{count} files are more than the limit of {max}")))
+        }
+        _ => Ok(inputs),
+    }
+}
+
+fn files_in(path: &Path) -> io::Result<Vec<PathBuf>> {
+    if !fs::metadata(path)?.is_dir() {
+        return Ok(vec![path.to_owned()]);
+    }
+    let mut files = Vec::new();
+    for entry in fs::read_dir(path)? {
+        let entry = entry?;
+        if entry.path().is_file() && !entry.file_name().to_string_lossy().starts_with('.') {
+            files.push(entry.path());
+        }
+    }
+    Ok(files)
+}
+
+#[cfg(test)]
+#[cfg(unix)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn line_runs_in_a_shell_only_if_it_needs_one() {
+        let command = |line: &str| plan(line).job(1).unwrap().command;
+
+        assert_eq!(command("lame {} '{#} {.}.mp3'"), ["lame", "b c.wav", "2 b c.mp3"]);
+        assert_eq!(command("wc < {}"), ["sh", "-c", "covey_1='b c.wav'; wc < \"${covey_1}\""]);
+        assert_eq!(plan("wc < {}").preview(3).unwrap(), ["wc < a.wav", "wc < b c.wav"]);
+        for line in ["", "lame", "lame '{}", "lame {} ::: a"] {
+            assert!(plan(line).job(0).is_err(), "{line}");
+        }
+    }
+
+    #[test]
+    fn folder_stands_for_its_visible_files_that_match() {
+        let folder = tempfile::tempdir().unwrap();
+        for name in ["b.WAV", "a.wav", ".c.wav", "d.txt"] {
+            fs::write(folder.path().join(name), "").unwrap();
+        }
+        fs::create_dir(folder.path().join("e.wav")).unwrap();
+        let paths = [folder.path().to_owned(), folder.path().join("a.wav")];
+
+        let inputs = find_inputs(&paths, Some("*.wav")).unwrap();
+
+        assert_eq!(inputs, ["a.wav", "b.WAV"].map(|name| folder.path().join(name)));
+        assert!(find_inputs(&paths, Some("*.mp3")).is_err());
+    }
+
+    fn plan(line: &str) -> BatchPlan {
+        let inputs = vec!["/music/a.wav".into(), "/music/b c.wav".into()];
+        BatchPlan { line: line.to_owned(), inputs, ..BatchPlan::default() }
+    }
+}

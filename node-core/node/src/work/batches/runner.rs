@@ -1,0 +1,312 @@
+//! Runner of one batch: submits a job for each input without an outcome, and delivers the results.
+//!
+//! Each round compares the record with the cluster state. After a restart, the runner therefore
+//! finds the jobs that continued meanwhile, and does not submit them again.
+
+use std::{collections::BTreeMap, io, sync::Arc, time::Duration};
+
+use covey_raft::{PROPOSE_TIMEOUT, ProposeError, RaftGroup};
+use covey_state::{
+    balancer::{BatchPosition, JobClass, NewTask, Task, TaskCommand, TaskPhase, Tasks},
+    cluster_state::ApplyResponse,
+};
+use covey_types::job::{JobResult, JobSpec};
+use tokio::{
+    task::spawn_blocking,
+    time::{Instant, sleep},
+};
+
+use super::{
+    BatchItemView, BatchPlan, BatchRecord, Batches, Downloads, MapJob, check_paths,
+    download::remove_unchanged,
+    files::{sent_name, store_files},
+};
+
+/// Pause between two rounds; a quarter of the interval at which the panel reads the progress.
+const ROUND_INTERVAL: Duration = Duration::from_millis(250);
+/// Time after which a round submits the jobs that are ready, instead of storing further files.
+const STORING_TIME: Duration = Duration::from_secs(1);
+/// Pause after a full content store or a failed proposal.
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+/// Number of attempts to store files in a full store without any open job. The node releases the
+/// files of ended jobs within 15 seconds.
+const MAX_IDLE_RETRIES: u32 = 4;
+/// Maximum number of open jobs, all of which one proposal can cancel.
+const MAX_OPEN_JOBS: usize = Tasks::MAX_SUBMISSION;
+/// Size in bytes at which a submission is closed, so that its last job still fits into a log entry.
+const SUBMISSION_SIZE: usize = 24 << 10;
+/// Size in bytes that a job adds to a submission besides [`NewTask::size`].
+const JOB_OVERHEAD: usize = 128;
+
+/// Runner of a batch of this node.
+pub(super) struct BatchRunner {
+    batches: Batches,
+    id: u64,
+    downloads: Downloads,
+    /// Consecutive attempts to store files that failed while no job was open.
+    idle_retries: u32,
+    /// Time before which no job is submitted.
+    retry_at: Instant,
+}
+
+/// Reason why an input has not become a job.
+enum InputError {
+    /// The content store is full; ending jobs may free space.
+    Full(String),
+    /// The input fails.
+    Unusable(String),
+}
+
+impl BatchRunner {
+    pub(super) fn new(batches: Batches, id: u64) -> Self {
+        let downloads = Downloads::without_replacing();
+        Self { batches, id, downloads, idle_retries: 0, retry_at: Instant::now() }
+    }
+
+    /// Runs until every input has an outcome.
+    pub(super) async fn run(mut self) {
+        while let Some(record) = self.record().filter(BatchRecord::is_open) {
+            let is_current = |group: &Arc<RaftGroup>| group.has_overlay() || !group.is_replaying();
+            if let Some(group) = self.batches.consensus.group().filter(is_current) {
+                let outcomes = self.round(&group, &record).await;
+                if self.enter(outcomes).await == Some(false) {
+                    return;
+                }
+            }
+            sleep(ROUND_INTERVAL).await;
+        }
+    }
+
+    fn record(&self) -> Option<BatchRecord> {
+        self.batches.records.lock().get(&self.id).cloned()
+    }
+
+    /// Records outcomes. Returns `Some(false)` if the batch has ended with them.
+    async fn enter(&self, outcomes: Vec<(usize, BatchItemView)>) -> Option<bool> {
+        if outcomes.is_empty() {
+            return None;
+        }
+        let is_open = self.batches.update(self.id, |record| {
+            for (index, outcome) in outcomes {
+                if let Some(slot) = record.outcomes.get_mut(index) {
+                    *slot = Some(outcome);
+                }
+            }
+            record.is_open()
+        });
+        self.batches.save_or_warn(self.id).await;
+        is_open
+    }
+
+    /// Delivers results, and submits or cancels jobs. Returns the new outcomes by index.
+    async fn round(
+        &mut self,
+        group: &RaftGroup,
+        record: &BatchRecord,
+    ) -> Vec<(usize, BatchItemView)> {
+        let plan = &record.plan;
+        let mut jobs = group.read_tasks(|state| self.current_jobs(state.tasks(), record));
+        let mut outcomes = Vec::new();
+        let mut open_jobs = Vec::new();
+        let mut unsubmitted = Vec::new();
+        for (index, outcome) in record.outcomes.iter().enumerate() {
+            match jobs.remove(&index) {
+                Some((job, task)) if task.is_over() => {
+                    outcomes.push((index, self.finish(plan, index, job, &task).await));
+                }
+                Some((job, _)) => open_jobs.push(job),
+                None if outcome.is_none() => unsubmitted.push(index),
+                None => {}
+            }
+        }
+        // Another computer cancels a batch by cancelling its open jobs.
+        let is_halted = record.is_cancelled
+            || record.has_outcome(TaskPhase::Cancelled)
+            || outcomes.iter().any(|(_, outcome)| outcome.state == TaskPhase::Cancelled);
+        if is_halted {
+            let cancel = |index| {
+                (index, BatchItemView::without_job(plan.label(index), TaskPhase::Cancelled))
+            };
+            outcomes.extend(unsubmitted.into_iter().map(cancel));
+        } else if self.retry_at <= Instant::now() {
+            unsubmitted.truncate(MAX_OPEN_JOBS.saturating_sub(open_jobs.len()));
+            let is_idle = open_jobs.is_empty();
+            for (index, reason) in self.submit(group, plan, unsubmitted, is_idle).await {
+                let failure = BatchItemView::without_job(plan.label(index), TaskPhase::Failed);
+                outcomes.push((index, BatchItemView { note: Some(reason), ..failure }));
+            }
+        }
+        // These jobs were submitted while a person cancelled the batch.
+        if record.is_cancelled && !open_jobs.is_empty() {
+            let withdraw = TaskCommand::Withdraw { tasks: open_jobs, session: None };
+            if let Err(error) = group.propose(withdraw, None, PROPOSE_TIMEOUT).await {
+                tracing::debug!(%error, batch = self.id, "cannot cancel the jobs of a batch");
+            }
+        }
+        outcomes
+    }
+
+    /// Returns the latest job of each input without an outcome, by index.
+    fn current_jobs(&self, tasks: &Tasks, record: &BatchRecord) -> BTreeMap<usize, (u64, Task)> {
+        let mut jobs = BTreeMap::new();
+        for (job, task) in tasks.iter().rev().take_while(|(job, _)| *job >= record.first_job) {
+            if let Some(BatchPosition { id, index, .. }) = task.spec.batch
+                && (id, task.by) == (self.id, self.batches.node)
+                && record.outcomes.get(index).is_some_and(Option::is_none)
+            {
+                jobs.entry(index).or_insert_with(|| (job, task.clone()));
+            }
+        }
+        jobs
+    }
+
+    /// Submits jobs for the first of `indexes`. Returns the inputs that failed, with the reasons.
+    async fn submit(
+        &mut self,
+        group: &RaftGroup,
+        plan: &BatchPlan,
+        indexes: Vec<usize>,
+        is_idle: bool,
+    ) -> Vec<(usize, String)> {
+        let deadline = Instant::now() + STORING_TIME;
+        let mut failures = Vec::new();
+        let mut tasks = Vec::new();
+        let mut size = 0;
+        for index in indexes {
+            match self.new_task(plan, index).await {
+                Ok(task) => {
+                    self.idle_retries = 0;
+                    size += task.size() + JOB_OVERHEAD;
+                    tasks.push(task);
+                }
+                Err(InputError::Full(_)) if self.idle_retries < MAX_IDLE_RETRIES => {
+                    self.idle_retries += u32::from(is_idle && tasks.is_empty());
+                    self.retry_at = Instant::now() + RETRY_INTERVAL;
+                    break;
+                }
+                Err(InputError::Full(reason) | InputError::Unusable(reason)) => {
+                    failures.push((index, reason))
+                }
+            }
+            if size >= SUBMISSION_SIZE || deadline <= Instant::now() {
+                break;
+            }
+        }
+        if tasks.is_empty() {
+            return failures;
+        }
+        let submitted: Vec<usize> =
+            tasks.iter().filter_map(|task| Some(task.batch?.index)).collect();
+        match propose_jobs(group, tasks).await {
+            Ok(()) => {}
+            Err(
+                error @ (ProposeError::Refused(_)
+                | ProposeError::Forbidden
+                | ProposeError::TooLarge { .. }),
+            ) => {
+                failures.extend(submitted.into_iter().map(|index| (index, error.to_string())));
+            }
+            Err(error) => {
+                tracing::debug!(%error, batch = self.id, "cannot submit the jobs of a batch");
+                self.retry_at = Instant::now() + RETRY_INTERVAL;
+            }
+        }
+        failures
+    }
+
+    /// Stores the files of an input, and returns its job.
+    async fn new_task(&self, plan: &BatchPlan, index: usize) -> Result<NewTask, InputError> {
+        let MapJob { command, send: paths, .. } =
+            plan.job(index).map_err(|error| InputError::Unusable(error.to_string()))?;
+        let stored = self.batches.content.run(move |store| {
+            check_paths(&paths).map_err(io::Error::other)?;
+            (!paths.is_empty()).then(|| store_files(store, &paths)).transpose()
+        });
+        let send = stored.await.map_err(|error| {
+            if error.is_full() {
+                InputError::Full(error.to_string())
+            } else {
+                InputError::Unusable(error.to_string())
+            }
+        })?;
+        if let Some(files) = send {
+            self.batches.content.provide(files);
+        }
+        let command = command.iter().map(|word| word.to_string_lossy().into_owned()).collect();
+        let fetch = plan.results.iter().map(|_| "*".to_owned()).collect();
+        let spec = JobSpec { command, send, fetch, ..plan.common.clone() };
+        // A single job never begins twice, since its command may have had its effect.
+        let (class, attempts) = if plan.inputs.is_empty() {
+            (JobClass::Level(0), 1)
+        } else {
+            (JobClass::Batch, NewTask::ATTEMPTS)
+        };
+        let task = NewTask::job_of_class(&spec, self.batches.node, class)
+            .map_err(|error| InputError::Unusable(error.to_string()))?;
+        let batch = Some(BatchPosition { id: self.id, index, size: plan.size() });
+        Ok(NewTask { attempts, session: plan.name.clone(), batch, ..task })
+    }
+
+    /// Delivers the results of an ended job, and returns the outcome of its input. The files of a
+    /// failed job are not delivered, because they may be incomplete.
+    async fn finish(&self, plan: &BatchPlan, index: usize, job: u64, task: &Task) -> BatchItemView {
+        let outcome = BatchItemView::of_job(plan.label(index), job, task);
+        if outcome.state != TaskPhase::Done {
+            return outcome;
+        }
+        let delivery = match task.job_result() {
+            Some(result) => self.deliver(plan, index, job, result).await,
+            None => Err(io::Error::other("the cluster no longer has them")),
+        };
+        match delivery {
+            Ok(conflicts) if conflicts.is_empty() => outcome,
+            Ok(conflicts) => BatchItemView { note: Some(conflicts.join("\n")), ..outcome },
+            Err(error) => {
+                let note = Some(format!("the results were not saved: {error}"));
+                BatchItemView { state: TaskPhase::Failed, note, ..outcome }
+            }
+        }
+    }
+
+    /// Writes the files that a job created or changed to the results folder. Returns the conflicts.
+    async fn deliver(
+        &self,
+        plan: &BatchPlan,
+        index: usize,
+        job: u64,
+        result: &JobResult,
+    ) -> io::Result<Vec<String>> {
+        let (Some(folder), Some(files)) = (plan.results.clone(), result.fetched) else {
+            return Ok(Vec::new());
+        };
+        let sent_paths = plan.job(index).map_err(io::Error::other)?.send;
+        let staging_folder = tempfile::tempdir_in(&folder)?;
+        let fetched = staging_folder.path().join("files");
+        let holders = [result.node];
+        self.batches
+            .content
+            .restore(files, &holders, fetched.clone())
+            .await
+            .map_err(io::Error::other)?;
+        let downloads = self.downloads.clone();
+        let exit = result.exit;
+        let move_task = spawn_blocking(move || {
+            for path in sent_paths {
+                if let Ok(original) = path.canonicalize() {
+                    remove_unchanged(&fetched.join(sent_name(&path)), &original);
+                }
+            }
+            let conflicts = downloads.deliver(job, exit, &fetched, &folder, &[]);
+            drop(staging_folder);
+            conflicts
+        });
+        move_task.await.map_err(io::Error::other)?
+    }
+}
+
+/// Submits jobs, and waits until the local state has them, so that the next round finds them.
+async fn propose_jobs(group: &RaftGroup, tasks: Vec<NewTask>) -> Result<(), ProposeError> {
+    let response = group.propose(TaskCommand::Submit(tasks), None, PROPOSE_TIMEOUT).await?;
+    let ApplyResponse::Tasks(response) = response else { return Err(ProposeError::Unknown) };
+    group.follow_tasks(&response.ids()).await
+}

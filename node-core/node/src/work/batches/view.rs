@@ -1,0 +1,315 @@
+//! Progress of batches, derived from the jobs in the cluster state and the records of this node.
+
+use std::{cmp::Reverse, collections::BTreeMap};
+
+use covey_state::{
+    balancer::{Task, TaskEnd, TaskPhase, TaskState},
+    cluster_state::ClusterState,
+};
+use covey_types::{Name, NodeId, Wall};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use super::BatchRecord;
+
+/// Maximum number of listed batches, and of listed jobs of a batch: a few screens of rows.
+const MAX_ROWS: usize = 200;
+
+/// Map or single job, with its progress.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[ts(optional_fields)]
+pub struct BatchView {
+    pub id: u64,
+    pub kind: BatchKind,
+    /// Given name, or else the name of the program.
+    pub name: String,
+    /// Command line; of the first job, unless this node drives the batch.
+    pub command: String,
+    /// Number of jobs, each of which is counted in one of the following fields.
+    pub total: usize,
+    pub succeeded: usize,
+    pub failed: usize,
+    pub cancelled: usize,
+    /// Number of jobs that wait for a computer.
+    pub queued: usize,
+    /// Number of running jobs on each computer.
+    #[ts(type = "Record<string, number>")]
+    pub running: BTreeMap<NodeId, usize>,
+    /// Time of the start, by the clock of the starting node.
+    pub at: Wall,
+    /// Estimated time until the end, in milliseconds; absent until a job has succeeded.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub remaining_ms: Option<u64>,
+    /// Folder of this computer that gets the results.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub results: Option<String>,
+    /// Number of jobs whose results got other names, because their names were taken.
+    pub renamed: usize,
+    /// `true` if this node can run the failed and cancelled jobs again.
+    pub can_resume: bool,
+}
+
+/// Origin of a batch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum BatchKind {
+    /// Single job.
+    Job,
+    /// One job for each input.
+    Map,
+    /// Open run of a schedule.
+    Schedule,
+    /// Open jobs of a workflow.
+    Workflow,
+}
+
+/// Job of a batch.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct BatchItemView {
+    /// Name of the input, or the command line.
+    pub label: String,
+    /// State of the job; `failed` also after an exit code other than 0.
+    pub state: TaskPhase,
+    /// Number of the job, once submitted.
+    pub job: Option<u64>,
+    /// Computer that runs or ran the job.
+    pub node: Option<NodeId>,
+    /// Reason of a failure, or the results that got other names.
+    pub note: Option<String>,
+}
+
+/// Jobs of one batch.
+pub(super) struct Batch<'a> {
+    kind: BatchKind,
+    at: Wall,
+    /// Latest job of each index, with its number.
+    jobs: BTreeMap<usize, (u64, &'a Task)>,
+    record: Option<&'a BatchRecord>,
+}
+
+/// Groups the jobs of the cluster and the records of this node into batches, by id. A batch without
+/// an id of its own has the number of its first job.
+pub(super) fn collect<'a>(
+    state: &'a ClusterState,
+    records: &'a BTreeMap<u64, BatchRecord>,
+) -> BTreeMap<u64, Batch<'a>> {
+    let mut batches = BTreeMap::new();
+    for (id, record) in records {
+        let kind = if record.plan.inputs.is_empty() { BatchKind::Job } else { BatchKind::Map };
+        batches.insert(
+            *id,
+            Batch { kind, at: Wall(*id), jobs: BTreeMap::new(), record: Some(record) },
+        );
+    }
+    let mut workflow_ids = BTreeMap::<&Name, u64>::new();
+    for (job, task) in state.tasks().iter().filter(|(_, task)| task.spec.queue.is_job()) {
+        let workflow =
+            task.spec.session.as_ref().filter(|name| state.workflows().get(name).is_some());
+        let (id, kind) = match (task.spec.batch, workflow) {
+            (Some(position), _) if position.size > 1 => (position.id, BatchKind::Map),
+            (Some(position), _) => (position.id, BatchKind::Job),
+            (None, _) if task.spec.queue.alone_rule().is_some() => (job, BatchKind::Schedule),
+            (None, Some(name)) => (*workflow_ids.entry(name).or_insert(job), BatchKind::Workflow),
+            (None, None) => (job, BatchKind::Job),
+        };
+        // Schedules and workflows list their ended jobs themselves.
+        if task.is_over() && matches!(kind, BatchKind::Schedule | BatchKind::Workflow) {
+            continue;
+        }
+        let new_batch = || Batch { kind, at: task.at, jobs: BTreeMap::new(), record: None };
+        let batch = batches.entry(id).or_insert_with(new_batch);
+        let index = task.spec.batch.map_or(batch.jobs.len(), |position| position.index);
+        batch.jobs.insert(index, (job, task));
+    }
+    batches
+}
+
+/// Returns the views of the open batches, and then of the newest ended batches.
+pub(super) fn list(batches: &BTreeMap<u64, Batch<'_>>) -> Vec<BatchView> {
+    let mut rows: Vec<_> = batches.iter().collect();
+    rows.sort_by_cached_key(|(id, batch)| Reverse((batch.is_open(), batch.at, **id)));
+    rows.into_iter().take(MAX_ROWS).map(|(id, batch)| batch.view(*id)).collect()
+}
+
+impl BatchItemView {
+    pub(super) fn without_job(label: String, state: TaskPhase) -> Self {
+        Self { label, state, job: None, node: None, note: None }
+    }
+
+    pub(super) fn of_job(label: String, job: u64, task: &Task) -> Self {
+        let failure = task.failure();
+        let (state, agent) = match &task.state {
+            TaskState::Queued { .. } => (TaskPhase::Queued, None),
+            TaskState::Running { agent, .. } => (TaskPhase::Running, Some(agent)),
+            TaskState::Ended { ending: TaskEnd::Cancelled, agent, .. } => {
+                (TaskPhase::Cancelled, agent.as_ref())
+            }
+            TaskState::Ended { agent, .. } if failure.is_some() => {
+                (TaskPhase::Failed, agent.as_ref())
+            }
+            TaskState::Ended { agent, .. } => (TaskPhase::Done, agent.as_ref()),
+        };
+        let node = agent.and_then(|agent| agent.as_str().parse().ok());
+        let note =
+            failure.filter(|_| state == TaskPhase::Failed).map(|reason| reason.as_str().to_owned());
+        Self { label, state, job: Some(job), node, note }
+    }
+}
+
+impl Batch<'_> {
+    /// Returns the numbers of the jobs that have not ended.
+    pub(super) fn open_jobs(&self) -> Vec<u64> {
+        self.jobs.values().filter(|(_, task)| !task.is_over()).map(|(job, _)| *job).collect()
+    }
+
+    /// Returns the jobs that need attention first: failed, renamed, running, and then the rest.
+    pub(super) fn item_views(&self) -> Vec<BatchItemView> {
+        let mut items = self.items();
+        items.sort_by_key(|(_, item)| {
+            (item.state != TaskPhase::Failed, item.note.is_none(), item.state != TaskPhase::Running)
+        });
+        let with_label = |(index, item): (usize, BatchItemView)| BatchItemView {
+            label: self.label(index),
+            ..item
+        };
+        items.into_iter().take(MAX_ROWS).map(with_label).collect()
+    }
+
+    fn is_open(&self) -> bool {
+        match self.record {
+            Some(record) => record.is_open(),
+            None => self.jobs.values().any(|(_, task)| !task.is_over()),
+        }
+    }
+
+    fn label(&self, index: usize) -> String {
+        match (self.record, self.jobs.get(&index)) {
+            (Some(record), _) => record.plan.label(index),
+            (None, Some((_, task))) => command_line(task),
+            (None, None) => String::new(),
+        }
+    }
+
+    /// Returns the known jobs with their indexes. Their labels may be empty.
+    fn items(&self) -> Vec<(usize, BatchItemView)> {
+        let of_job = |(job, task): &(u64, &Task)| BatchItemView::of_job(String::new(), *job, task);
+        let Some(record) = self.record else {
+            return self.jobs.iter().map(|(index, job)| (*index, of_job(job))).collect();
+        };
+        let open_item = |index: usize| {
+            match self.jobs.get(&index).filter(|(job, _)| *job >= record.first_job).map(of_job) {
+                // The results are still on their way to the folder.
+                Some(item) if item.state == TaskPhase::Done => {
+                    BatchItemView { state: TaskPhase::Running, ..item }
+                }
+                Some(item) => item,
+                None => BatchItemView::without_job(String::new(), TaskPhase::Queued),
+            }
+        };
+        let outcomes = record.outcomes.iter().cloned().enumerate();
+        outcomes
+            .map(|(index, outcome)| (index, outcome.unwrap_or_else(|| open_item(index))))
+            .collect()
+    }
+
+    /// Returns the number of jobs that another driver has yet to submit.
+    fn unsubmitted_count(&self) -> usize {
+        let last = self.jobs.values().next_back().and_then(|(_, task)| task.spec.batch);
+        let last = last.filter(|_| self.record.is_none() && self.is_open());
+        last.map_or(0, |last| last.size.saturating_sub(last.index).saturating_sub(1))
+    }
+
+    /// Estimates the time left from the mean duration of the successful jobs. A running job counts
+    /// as half done.
+    fn remaining_ms(&self, queued: usize, running: usize) -> Option<u64> {
+        let results = self.jobs.values().filter_map(|(_, task)| task.job_result());
+        let durations: Vec<u64> = results
+            .filter(|result| result.exit.is_success())
+            .map(|result| result.took_ms)
+            .collect();
+        let mean = durations.iter().sum::<u64>().checked_div(durations.len() as u64)?;
+        let halves = (queued as u64).saturating_mul(2).saturating_add(running as u64);
+        mean.saturating_mul(halves).checked_div(2 * running as u64)
+    }
+
+    fn view(&self, id: u64) -> BatchView {
+        let items = self.items();
+        let count = |state: TaskPhase| items.iter().filter(|(_, item)| item.state == state).count();
+        let mut running = BTreeMap::<NodeId, usize>::new();
+        for (_, item) in items.iter().filter(|(_, item)| item.state == TaskPhase::Running) {
+            if let Some(node) = item.node {
+                *running.entry(node).or_default() += 1;
+            }
+        }
+        let unsubmitted_count = self.unsubmitted_count();
+        let queued = count(TaskPhase::Queued).saturating_add(unsubmitted_count);
+        let plan = self.record.map(|record| &record.plan);
+        let (name, command) = match (plan, self.jobs.values().next()) {
+            (Some(plan), _) => (plan.name.as_ref(), plan.line.clone()),
+            (None, Some((_, task))) => (task.spec.session.as_ref(), command_line(task)),
+            (None, None) => (None, String::new()),
+        };
+        let is_renamed =
+            |item: &BatchItemView| item.state == TaskPhase::Done && item.note.is_some();
+        BatchView {
+            id,
+            kind: self.kind,
+            name: name.map_or_else(|| program_name(&command), ToString::to_string),
+            command,
+            total: items.len().saturating_add(unsubmitted_count),
+            succeeded: count(TaskPhase::Done),
+            failed: count(TaskPhase::Failed),
+            cancelled: count(TaskPhase::Cancelled),
+            queued,
+            running,
+            at: self.at,
+            remaining_ms: self.remaining_ms(queued, count(TaskPhase::Running)),
+            results: plan.and_then(|plan| Some(plan.results.as_ref()?.display().to_string())),
+            renamed: items.iter().filter(|(_, item)| is_renamed(item)).count(),
+            can_resume: self.record.is_some_and(BatchRecord::can_resume),
+        }
+    }
+}
+
+/// Returns the command of a job as a line for a shell.
+fn command_line(task: &Task) -> String {
+    match task.spec.payload.job().map(|job| job.command.as_slice()).unwrap_or_default() {
+        [shell, option, script] if shell == "sh" && option == "-c" => script.clone(),
+        words => {
+            shlex::try_join(words.iter().map(String::as_str)).unwrap_or_else(|_| words.join(" "))
+        }
+    }
+}
+
+/// Returns the name of the first program in a command line.
+fn program_name(line: &str) -> String {
+    let words = shlex::split(line).unwrap_or_default();
+    let program = words.iter().find(|word| !word.contains('=') && *word != "exec");
+    program.and_then(|path| path.rsplit('/').next()).unwrap_or("job").to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use covey_state::balancer::{ApplyContext, BatchPosition, NewTask, TaskCommand, Tasks};
+    use covey_types::job::JobSpec;
+
+    use super::*;
+
+    #[test]
+    fn jobs_that_are_not_submitted_yet_count_as_queued() {
+        let node = NodeId([1; 32]);
+        let command = ["sh", "-c", "covey_1='a b'; /bin/gzip \"${covey_1}\""].map(str::to_owned);
+        let job = NewTask::job(&JobSpec { command: command.to_vec(), ..JobSpec::default() }, node);
+        let job =
+            NewTask { batch: Some(BatchPosition { id: 7, index: 0, size: 40 }), ..job.unwrap() };
+        let context = ApplyContext { clock: 1, by: node, at: Wall(7) };
+        let mut tasks = Tasks::default();
+        tasks.apply(context, TaskCommand::Submit(vec![job]), &mut Vec::new()).unwrap();
+        let jobs = tasks.iter().enumerate().collect();
+
+        let view = Batch { kind: BatchKind::Map, at: Wall(7), jobs, record: None }.view(7);
+
+        assert_eq!((view.name.as_str(), view.total, view.queued), ("gzip", 40, 40));
+        assert_eq!((view.running.len(), view.remaining_ms), (0, None));
+    }
+}
