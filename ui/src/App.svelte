@@ -32,6 +32,7 @@
   import Auctions from "$pages/Auctions.svelte";
   import Computers from "$pages/Computers.svelte";
   import Home from "$pages/Home.svelte";
+  import Jobs from "$pages/Jobs.svelte";
   import Load from "$pages/Load.svelte";
   import Models from "$pages/Models.svelte";
   import Sessions from "$pages/Sessions.svelte";
@@ -42,6 +43,7 @@
   const pages = {
     home: Home,
     agents: Agents,
+    jobs: Jobs,
     computers: Computers,
     sessions: Sessions,
     models: Models,

@@ -1,4 +1,4 @@
-<!-- @component Load: alerts first, then charts, traces, tasks and their strategy, each on its own tab. -->
+<!-- @component Load: alerts first, then charts and traces, each on its own tab. -->
 <script lang="ts">
   import Section from "$design/Section.svelte";
   import Segments from "$design/Segments.svelte";
@@ -13,15 +13,11 @@
   import { route, setQuery } from "$lib/state/route.svelte";
 
   import Charts from "./Charts.svelte";
-  import Strategies from "./Strategies.svelte";
-  import Tasks from "./Tasks.svelte";
 
   const TABS = [
     { value: "alerts", label: "Alerts" },
     { value: "charts", label: "Charts" },
     { value: "traces", label: "Traces" },
-    { value: "tasks", label: "Tasks" },
-    { value: "strategy", label: "Strategy" },
   ] as const;
 
   const tab = $derived(TABS.find(({ value }) => value === route().query["tab"])?.value ?? "alerts");
@@ -48,10 +44,6 @@
     <Charts />
   {:else if tab === "traces"}
     <Trace />
-  {:else if tab === "tasks"}
-    <Tasks />
-  {:else if tab === "strategy"}
-    <Strategies />
   {:else}
     <Section title="Alerts" card>
       {#if alerts.loaded}

@@ -30,7 +30,7 @@
   );
 </script>
 
-<h3>By node</h3>
+<h3>By computer</h3>
 <Bars rows={nodes} />
 <h3>By agent</h3>
 <Table dense label="Tasks by agent">

@@ -17,7 +17,7 @@
     if ("agent" in part) return agentHref(part.agent);
     if ("session" in part) return formatRoute({ page: "sessions", id: String(part.session) });
     if ("auction" in part) return formatRoute({ page: "auctions", id: String(part.auction) });
-    return pageHref("load", { tab: "tasks" });
+    return pageHref("jobs");
   }
 </script>
 

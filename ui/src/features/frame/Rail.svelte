@@ -6,6 +6,7 @@
   import Gavel from "@lucide/svelte/icons/gavel";
   import Gauge from "@lucide/svelte/icons/gauge";
   import House from "@lucide/svelte/icons/house";
+  import ListChecks from "@lucide/svelte/icons/list-checks";
   import MessagesSquare from "@lucide/svelte/icons/messages-square";
   import Monitor from "@lucide/svelte/icons/monitor";
   import Pin from "@lucide/svelte/icons/pin";
@@ -24,6 +25,7 @@
   const entries = [
     { page: "home", label: "Home", icon: House },
     { page: "agents", label: "Agents", icon: Bot },
+    { page: "jobs", label: "Jobs", icon: ListChecks },
     { page: "computers", label: "Computers", icon: Monitor },
     { page: "sessions", label: "Sessions", icon: MessagesSquare },
     { page: "models", label: "Models", icon: Brain },

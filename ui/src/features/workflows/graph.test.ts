@@ -14,6 +14,7 @@ test("step is placed to the right of its dependencies, with a line from each", (
     tasks: [],
     ended: 0,
     total: 0,
+    job: null,
   });
 
   const graph = graphOf([step("a", 0, []), step("b", 0, []), step("c", 1, ["a", "b"])]);

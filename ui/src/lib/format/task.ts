@@ -1,6 +1,6 @@
 // Labels and tones for tasks and jobs.
 
-import type { JobExit, JobView, Stuck, TaskPhase, TaskView } from "$lib/ipc/bindings";
+import type { Stuck, TaskPhase, TaskView } from "$lib/ipc/bindings";
 
 import type { Tone } from "./agent";
 
@@ -16,7 +16,7 @@ export const TASK_STATUSES = {
 export const STUCK_LABELS = {
   no_suitable_agent: "No running agent has these capabilities.",
   all_overloaded: "All agents with these capabilities are busy.",
-  no_bids: "No bids yet: agents are being tested, or their nodes accept no work.",
+  no_bids: "No bids yet: agents are being tested, or their computers accept no work.",
   too_expensive: "All agents with these capabilities cost more than the budget.",
 } as const satisfies Record<Stuck, string>;
 
@@ -24,20 +24,4 @@ export const STUCK_LABELS = {
 export function formatPay({ pay, price }: Pick<TaskView, "pay" | "price">): string {
   if (pay === undefined) return "";
   return price === undefined ? `≤ ${pay}` : `${price} of ${pay}`;
-}
-
-/**
- * Returns the status of a job. A job that exits with an error has failed, although its task is
- * done.
- */
-export function jobStatus({ state, result }: Pick<JobView, "state" | "result">) {
-  const failed = result !== undefined && exitLabel(result.exit) !== "0";
-  return TASK_STATUSES[failed ? "failed" : state];
-}
-
-/** Exit code of a job, or the signal or timeout that ended it. */
-export function exitLabel(exit: JobExit | undefined): string {
-  if (exit === undefined) return "–";
-  if ("timeout" in exit) return "timeout";
-  return "code" in exit ? String(exit.code) : `signal ${exit.signal}`;
 }

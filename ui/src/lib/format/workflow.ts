@@ -9,6 +9,7 @@ type Mark = { tone: Tone; label: string };
 
 const STEPS = {
   waiting: { tone: "idle", label: "Waiting" },
+  queued: { tone: "idle", label: "Waiting for a free computer" },
   running: { tone: "active", label: "Running" },
   done: { tone: "ok", label: "Done" },
   failed: { tone: "bad", label: "Failed" },
@@ -31,4 +32,5 @@ export function stepMark({ state, ended, total }: StepView): Mark {
   return { tone, label: total > 1 ? `${label}, ${count(ended)} of ${count(total)}` : label };
 }
 
-export const workflowMark = ({ state }: WorkflowRow): Mark => WORKFLOWS[state];
+export const workflowMark = ({ state, is_queued }: WorkflowRow): Mark =>
+  is_queued ? STEPS.queued : WORKFLOWS[state];

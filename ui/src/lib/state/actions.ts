@@ -129,16 +129,12 @@ function toggleViewQuery(): Record<string, string | null> | null {
 export const ACTIONS: readonly Action[] = [
   goTo("home", "Home", "g h", "overview status health problems"),
   goTo("agents", "Agents", "g a", "programs services"),
+  goTo("jobs", "Jobs", "g j", "run map schedules backup workflows tasks strategy"),
   goTo("computers", "Computers", "g c", "nodes machines members cluster map"),
   goTo("sessions", "Sessions", "g s", "votes negotiation allocation protocols"),
   goTo("models", "Models", "g m", "ai llm chat ollama openai tokens"),
   goTo("auctions", "Auctions", "g u", "market credits ledger bids money budgets"),
-  goTo(
-    "load",
-    "Load",
-    "g l",
-    "heat map metrics cpu memory alerts charts tasks balancer strategy queues",
-  ),
+  goTo("load", "Load", "g l", "heat map metrics cpu memory alerts charts"),
   goTo(
     "activity",
     "Activity",

@@ -3,6 +3,7 @@
 export const PAGES = [
   "home",
   "agents",
+  "jobs",
   "computers",
   "sessions",
   "models",

@@ -44,6 +44,7 @@ const UNPRIVILEGED_CHANGES: readonly CommandName[] = [
 /** Read-only commands that need a higher role. */
 const PRIVILEGED_READS: readonly CommandName[] = [
   "agent.state",
+  "batch.preview",
   "node.log",
   "data.files",
   "data.diff",

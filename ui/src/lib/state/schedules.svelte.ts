@@ -1,8 +1,11 @@
 // Schedules, polled every two seconds while a page shows them.
 
+import { describeCron } from "$lib/format/schedule";
 import type { ScheduleView } from "$lib/ipc/bindings";
+import type { Args } from "$lib/ipc/protocol";
 
 import { tryCommand, runCommand } from "./commands";
+import { notify } from "./notices.svelte";
 import { repeat } from "./repeat";
 
 const POLL_MS = 2_000;
@@ -15,7 +18,7 @@ class Schedules {
 
   /** Starts polling. Returns a function that stops it. */
   start(): () => void {
-    return repeat(
+    const stop = repeat(
       POLL_MS,
       () => tryCommand("schedule.list", {}),
       (result) => {
@@ -23,10 +26,29 @@ class Schedules {
         this.fault = result.ok ? null : result.text;
       },
     );
+    return () => {
+      stop();
+      this.list = undefined;
+    };
+  }
+
+  /** Adds or changes a schedule. Returns the error, or null. */
+  async save(args: Args<"schedule.add">): Promise<string | null> {
+    const result = await tryCommand("schedule.add", args);
+    if (!result.ok) return result.text;
+    notify("ok", `${args.name} runs ${describeCron(args.cron)}`);
+    await this.#read();
+    return null;
+  }
+
+  async #read(): Promise<void> {
+    const result = await tryCommand("schedule.list", {});
+    if (result.ok) this.list = result.value;
   }
 
   async run(name: string): Promise<void> {
     await runCommand(`${name} started`, "schedule.run", { name });
+    await this.#read();
   }
 
   async remove(name: string): Promise<void> {

@@ -2,14 +2,7 @@
 
 import { untrack } from "svelte";
 
-import type {
-  BalancerView,
-  JobOutputView,
-  JobView,
-  NewTaskRequest,
-  StrategyKind,
-  TaskPage,
-} from "$lib/ipc/bindings";
+import type { BalancerView, NewTaskRequest, StrategyKind, TaskPage } from "$lib/ipc/bindings";
 import { pluralize } from "$lib/format/number";
 
 import { tryCommand, runCommand } from "./commands";
@@ -24,12 +17,6 @@ class Tasks {
   page = $state.raw<TaskPage>();
   /** Distribution of the tasks; undefined until loaded. */
   balance = $state.raw<BalancerView>();
-  /** The newest jobs. */
-  jobs = $state.raw<JobView[]>([]);
-  /** Job whose output is shown. */
-  selectedJob = $state<number | null>(null);
-  /** Tail of the output of `selectedJob`; undefined until loaded. */
-  output = $state.raw<JobOutputView>();
   /** Error of the last poll. */
   fault = $state<string | null>(null);
 
@@ -45,6 +32,8 @@ class Tasks {
         const timer = setInterval(() => void this.#read(), POLL_MS);
         return () => {
           clearInterval(timer);
+          this.page = undefined;
+          this.balance = undefined;
         };
       });
     });
@@ -67,13 +56,6 @@ class Tasks {
     void this.#read();
   }
 
-  /** Shows the output of a job, or of none. */
-  show(job: number | null): void {
-    this.selectedJob = job;
-    this.output = undefined;
-    void this.#read();
-  }
-
   /** Sets the balancing strategy of one queue, or the default of all queues. */
   async choose(queue: string | null, strategy: StrategyKind, label: string): Promise<void> {
     const scopeText = queue ?? "all queues";
@@ -90,18 +72,11 @@ class Tasks {
   async #read(): Promise<void> {
     if (this.#requestInFlight) return;
     this.#requestInFlight = true;
-    const selectedJob = this.selectedJob;
-    const [page, balance, jobs, output] = [
+    const [page, balance] = [
       await tryCommand("task.list", { limit: MAX_ROWS }),
       await tryCommand("balancer.get", {}),
-      await tryCommand("job.list", { limit: MAX_ROWS }),
-      selectedJob === null ? null : await tryCommand("job.output", { job: selectedJob }),
     ];
     this.#requestInFlight = false;
-    if (jobs.ok) this.jobs = jobs.value;
-    if (output !== null && this.selectedJob === selectedJob) {
-      this.output = output.ok ? output.value : { text: output.text, is_cut: false };
-    }
     if (page.ok) this.page = page.value;
     if (balance.ok) this.balance = balance.value;
     this.fault = page.ok ? (balance.ok ? null : balance.text) : page.text;

@@ -3,6 +3,7 @@
 import type { WorkflowRow, WorkflowView } from "$lib/ipc/bindings";
 
 import { tryCommand, runCommand } from "./commands";
+import { notify } from "./notices.svelte";
 import { repeat } from "./repeat";
 
 const POLL_MS = 2_000;
@@ -19,7 +20,7 @@ class Workflows {
 
   /** Starts polling. Returns a function that stops it. */
   start(): () => void {
-    return repeat(
+    const stop = repeat(
       POLL_MS,
       () => tryCommand("workflow.list", {}),
       (result) => {
@@ -28,6 +29,20 @@ class Workflows {
         void this.#readSteps();
       },
     );
+    return () => {
+      stop();
+      this.list = undefined;
+      this.choose(null);
+    };
+  }
+
+  /** Starts the workflow of a file, and shows its steps. Returns the error, or null. */
+  async startFile(path: string): Promise<string | null> {
+    const result = await tryCommand("workflow.start_file", { path });
+    if (!result.ok) return result.text;
+    notify("ok", `Workflow ${result.value.name} started`);
+    this.choose(result.value.name);
+    return null;
   }
 
   /** Shows the steps of a workflow, or of none. */

@@ -1,0 +1,61 @@
+<!-- @component Jobs of a map, the failed ones first; of a single job, the output. -->
+<script lang="ts">
+  import { asSentence } from "$lib/format/batch";
+  import { count } from "$lib/format/number";
+  import { TASK_STATUSES } from "$lib/format/task";
+  import type { BatchItemView, BatchView } from "$lib/ipc/bindings";
+  import { POLL_MS } from "$lib/state/batches.svelte";
+  import { cluster } from "$lib/state/cluster.svelte";
+  import { type Result, tryCommand } from "$lib/state/commands";
+  import { repeat } from "$lib/state/repeat";
+
+  import JobOutput from "./JobOutput.svelte";
+  import Outcomes from "./Outcomes.svelte";
+
+  type Props = { batch: BatchView };
+  const { batch }: Props = $props();
+
+  let items = $state.raw<Result<BatchItemView[]>>();
+  const id = $derived(batch.id);
+  const outcomes = $derived(
+    (items?.ok ? items.value : []).map(({ label, state, job, node, note }, index) => ({
+      key: job === null ? `${index} ${label}` : String(job),
+      label,
+      mark: TASK_STATUSES[state],
+      detail: node === null ? undefined : `on ${cluster.nodeName(node)}`,
+      note: note === null || state === "done" ? note : asSentence(note),
+      job: node === null ? null : job,
+    })),
+  );
+
+  $effect(() => {
+    const args = { batch: id };
+    return repeat(
+      POLL_MS,
+      () => tryCommand("batch.items", args),
+      (result) => (items = result),
+    );
+  });
+</script>
+
+{#if items === undefined}
+  <p class="quiet" role="status">Loading…</p>
+{:else if !items.ok}
+  <p role="alert">{items.text}</p>
+{:else if batch.kind === "map"}
+  <Outcomes
+    label="Jobs of {batch.name}"
+    {outcomes}
+    first={outcomes.find(({ mark }) => mark.tone === "bad")?.key}
+  />
+  {#if outcomes.length < batch.total}
+    <p class="quiet">And {count(batch.total - outcomes.length)} more.</p>
+  {/if}
+{:else}
+  {#each outcomes as { key, mark, detail, note, job } (key)}
+    {#if detail !== undefined || note !== null}
+      <p>{detail === undefined ? "" : `${mark.label} ${detail}.`} {note}</p>
+    {/if}
+    {#if job !== null}<JobOutput {job} label={batch.name} isLive={mark.tone === "active"} />{/if}
+  {/each}
+{/if}

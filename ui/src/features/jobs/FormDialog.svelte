@@ -1,0 +1,56 @@
+<!-- @component Dialog with a form, which stays open with its input if the node refuses it. -->
+<script lang="ts">
+  import type { Snippet } from "svelte";
+
+  import Button from "$design/Button.svelte";
+  import Modal from "$design/Modal.svelte";
+  import { operatorReason } from "$lib/state/actions";
+
+  type Props = {
+    title: string;
+    action: string;
+    /** Sends the form. Returns the error, or null. */
+    onsubmit: () => Promise<string | null>;
+    onclose: () => void;
+    children: Snippet;
+  };
+  const { title, action, onsubmit, onclose, children }: Props = $props();
+  const id = $props.id();
+
+  let fault = $state<string | null>(null);
+  let isSending = false;
+
+  async function submit(event: SubmitEvent) {
+    // The form of a dialog within this dialog is not this form.
+    if (event.target !== event.currentTarget) return;
+    event.preventDefault();
+    if (isSending) return;
+    isSending = true;
+    fault = await onsubmit();
+    isSending = false;
+    if (fault === null) onclose();
+  }
+</script>
+
+<Modal {title} {onclose}>
+  <form {id} novalidate onsubmit={submit}>{@render children()}</form>
+  {#snippet footer()}
+    {#if fault !== null}<p role="alert">{fault.replaceAll("`", "")}</p>{/if}
+    <Button onclick={onclose}>Cancel</Button>
+    <Button look="primary" type="submit" form={id} reason={operatorReason()}>{action}</Button>
+  {/snippet}
+</Modal>
+
+<style>
+  form {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: var(--space-3);
+  }
+
+  p {
+    flex-basis: 100%;
+    color: var(--color-text-bad);
+    overflow-wrap: anywhere;
+  }
+</style>

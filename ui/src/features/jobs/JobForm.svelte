@@ -1,0 +1,127 @@
+<!-- @component Form of a single job, or of one job for each of many files. -->
+<script lang="ts">
+  import Columns from "$design/Columns.svelte";
+  import Segments from "$design/Segments.svelte";
+  import TextField from "$design/TextField.svelte";
+  import PathField from "$features/files/PathField.svelte";
+  import PathList from "$features/files/PathList.svelte";
+  import { batches } from "$lib/state/batches.svelte";
+
+  import ComputerField from "./ComputerField.svelte";
+  import Environment from "./Environment.svelte";
+  import FormDialog from "./FormDialog.svelte";
+  import MapPreview from "./MapPreview.svelte";
+  import { envOf, optionsOf, toName, variablesFault } from "./options";
+
+  const SOURCES = [
+    { value: "folder", label: "All in a folder" },
+    { value: "files", label: "Chosen files" },
+  ] as const;
+
+  type Props = { isMap: boolean; onclose: () => void };
+  const { isMap, onclose }: Props = $props();
+
+  let source = $state<"folder" | "files">("folder");
+  let folder = $state("");
+  let pattern = $state("");
+  let paths = $state<string[]>([]);
+  let sharedFile = $state("");
+  let command = $state("");
+  let results = $state("");
+  let name = $state("");
+  let options = $state(optionsOf());
+
+  const filled = (text: string) => (text.trim() === "" ? [] : [text.trim()]);
+  const map = $derived({
+    command,
+    inputs: source === "folder" ? filled(folder) : [...paths],
+    ...(source === "folder" && pattern.trim() !== "" ? { pattern: pattern.trim() } : {}),
+  });
+
+  function findFault(): string | null {
+    if (isMap && map.inputs.length === 0) return "Choose the files.";
+    if (command.trim() === "") return "Enter a command.";
+    if (isMap && results.trim() === "") return "Choose a folder for the results.";
+    return variablesFault(options);
+  }
+
+  async function submit() {
+    return (
+      findFault() ??
+      (await batches.run({
+        ...(isMap ? { ...map, files: filled(sharedFile) } : { command, inputs: [], files: paths }),
+        ...(toName(name) === "" ? {} : { name: toName(name) }),
+        ...(results.trim() === "" ? {} : { results: results.trim() }),
+        ...(options.node === "" ? {} : { node: options.node }),
+        env: envOf(options),
+        secrets: options.secrets,
+      }))
+    );
+  }
+</script>
+
+<FormDialog
+  title={isMap ? "Job for many files" : "Run a job"}
+  action="Start"
+  onsubmit={submit}
+  {onclose}
+>
+  {#if isMap}
+    <div>
+      <Segments
+        label="Source"
+        options={SOURCES}
+        value={source}
+        onchange={(value) => (source = value)}
+      />
+    </div>
+    {#if source === "folder"}
+      <PathField label="Folder with the files" kind="folder" bind:value={folder} />
+      <TextField
+        label="Only names like"
+        placeholder="All files, or for example *.wav"
+        bind:value={pattern}
+      />
+    {:else}
+      <PathList label="Files" bind:paths />
+    {/if}
+    <TextField
+      label="Command"
+      code
+      placeholder={"ffmpeg -i {} {.}.mp3"}
+      hint={"Runs once for each file. {} stands for its name, such as song.wav, and {.} for the name without its ending, such as song."}
+      bind:value={command}
+    />
+    {#if map.inputs.length > 0}<MapPreview request={map} />{/if}
+  {:else}
+    <TextField
+      label="Command"
+      code
+      placeholder="python3 report.py"
+      hint="Runs in a new folder that has copies of the files below."
+      bind:value={command}
+    />
+    <PathList label="Files that the command needs" bind:paths />
+  {/if}
+  <PathField
+    label="Folder for the results"
+    kind="folder"
+    hint="Files that the command creates or changes are saved here; none of yours is replaced.{isMap
+      ? ''
+      : ' Without a folder, only the printed output is kept.'}"
+    bind:value={results}
+  />
+  <Columns>
+    <ComputerField any={isMap ? "All computers" : "The least busy one"} bind:value={options.node} />
+    <TextField label="Name" placeholder="Optional" bind:value={name} />
+  </Columns>
+  {#if isMap}
+    <PathField
+      label="Script that every job needs"
+      kind="file"
+      hint="Optional. It is copied beside each file."
+      bind:value={sharedFile}
+    />
+  {/if}
+  <Environment bind:options />
+</FormDialog>

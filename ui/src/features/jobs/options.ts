@@ -1,0 +1,41 @@
+// Options that the forms of jobs and schedules share.
+
+import type { JobSpec } from "$lib/ipc/bindings";
+
+export type JobOptions = {
+  /** Id of the computer; empty for any computer. */
+  node: string;
+  variables: { name: string; value: string }[];
+  secrets: string[];
+};
+
+export function optionsOf(job?: Pick<JobSpec, "node" | "env" | "secrets"> | null): JobOptions {
+  const variables = Object.entries(job?.env ?? {}).map(([name, value]) => ({ name, value }));
+  return { node: job?.node ?? "", variables, secrets: [...(job?.secrets ?? [])] };
+}
+
+export const envOf = ({ variables }: JobOptions): Record<string, string> =>
+  Object.fromEntries(
+    variables
+      .filter(({ name }) => name.trim() !== "")
+      .map(({ name, value }) => [name.trim(), value]),
+  );
+
+/** Returns the problem of the variables, or null. */
+export function variablesFault({ variables }: JobOptions): string | null {
+  const isValid = ({ name, value }: JobOptions["variables"][number]) =>
+    /^[A-Za-z_]\w*$/u.test(name.trim()) || (name.trim() === "" && value === "");
+  return variables.every(isValid)
+    ? null
+    : "The name of a variable has letters, digits and underscores, such as LOG_LEVEL.";
+}
+
+/** Turns a typed text into a name that the node accepts; empty if no such name is left. */
+export const toName = (text: string): string =>
+  text
+    .normalize("NFD")
+    .replaceAll(/\p{M}/gu, "")
+    .toLowerCase()
+    .replaceAll(/[^a-z0-9._-]+/gu, "-")
+    .replaceAll(/^[._-]+|-+$/gu, "")
+    .slice(0, 64);
