@@ -91,7 +91,7 @@ test("lone computer has a first step on every page, and its doctor skips unteste
       ["#/computers", "Invite a computer"],
       ["#/sessions", "Start a session"],
       ["#/auctions", "Start an auction"],
-      ["#/load?tab=tasks", "Submit"],
+      ["#/jobs?tab=tasks", "Submit"],
     ]) {
       await go(hash);
       await page.getByRole("button", { name: step }).first().waitFor();

@@ -1,7 +1,19 @@
 // Submits a hundred tasks through the panel, which spread over the workers of three real nodes.
+// Then backs up a folder, converts files, and runs a workflow.
 
 import assert from "node:assert/strict";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after } from "node:test";
 
+import { Conversion } from "./support/conversion.mjs";
 import { go, findSeriousFaults } from "./support/harness.mjs";
 import {
   readCells,
@@ -49,7 +61,7 @@ step("workers in Python run on three nodes", async ([{ page }]) => {
 
 step("a hundred tasks spread over all nodes, and end", async (windows) => {
   const [{ page }] = windows;
-  for (const window of windows) await go(window.page, "#/load?tab=tasks");
+  for (const window of windows) await go(window.page, "#/jobs?tab=tasks");
   await takeScreenshot(page, "none");
   await page.getByLabel("Capabilities").fill("work");
   await page.getByLabel("Parameters").fill('{"page": {n}}');
@@ -62,7 +74,7 @@ step("a hundred tasks spread over all nodes, and end", async (windows) => {
   await takeScreenshot(
     page,
     "running",
-    page.getByText("By node", { exact: true }),
+    page.getByText("By computer", { exact: true }),
   );
   await page
     .locator('tr[data-state="done"]')
@@ -121,3 +133,97 @@ step("each task was done with its own number", async ([, { page }]) => {
   assert.ok(answers.every(({ agent }) => WORKERS.includes(agent)));
   three.assertNoFaults();
 });
+
+const home = mkdtempSync(join(tmpdir(), "covey-jobs-"));
+after(() => rmSync(home, { recursive: true, force: true }));
+
+const rowOf = (page, name) => page.getByRole("listitem", { name, exact: true });
+const press = (part, name) =>
+  part.getByRole("button", { name, exact: true }).click();
+const fill = (page, label, text) =>
+  page.getByRole("dialog").getByLabel(label, { exact: true }).fill(text);
+
+step("a nightly backup fails, shows why, and is mended", async ([{ page }]) => {
+  const [photos, disk] = ["photos", "disk"].map((name) => join(home, name));
+  for (const folder of [photos, disk]) mkdirSync(folder);
+  writeFileSync(join(photos, "cat.jpg"), "cat");
+  await page
+    .getByRole("navigation")
+    .getByRole("link", { name: "Jobs" })
+    .click();
+  await press(page, "Add a schedule");
+  await fill(page, "Folder to back up", photos);
+  await fill(page, "Save backups in", `${disk}-unplugged`);
+  await page.getByText(/Runs every day at 2:00 .* Next:/s).waitFor();
+  assert.deepEqual(await findSeriousFaults(page), []);
+  await press(page, "Save");
+
+  const row = rowOf(page, "backup-photos");
+  await press(row, "Run now");
+  await row.getByText(`The folder ${disk}-unplugged does not exist.`).waitFor();
+  await takeScreenshot(page, "backup");
+  await press(row, "Edit…");
+  await fill(page, "Save backups in", disk);
+  await press(page, "Save");
+  await press(row, "Run now");
+
+  await row.getByText(`Saved ${disk}/photos-`).waitFor();
+  assert.match(readdirSync(disk).join(), /^photos-[\d-]+\.tar\.gz$/);
+  await row.getByTitle(/failed: exit code 1/).waitFor();
+});
+
+step(
+  "forty files are converted, with a cancellation in between",
+  async ([{ page }, other]) => {
+    const conversion = new Conversion(join(home, "conversion"));
+    await press(page, "Job for many files");
+    for (const [label, text] of conversion.fields)
+      await fill(page, label, text);
+    await page.getByText("40 files, one job for each").waitFor();
+    await press(page, "Start");
+
+    const row = rowOf(page, "shout");
+    await row.getByText(/^10 of 40 done/).waitFor();
+    await go(other.page, "#/jobs");
+    await rowOf(other.page, "shout")
+      .getByText(/^10 of 40 done/)
+      .waitFor();
+    for (const { name } of three.windows)
+      await row.getByText(new RegExp(`\\d on ${name}`)).waitFor();
+    await takeScreenshot(page, "map");
+    assert.deepEqual(await findSeriousFaults(page), []);
+    await press(row, "Cancel…");
+    await press(page, "Cancel shout");
+    await row.getByText(/^10 of 40 done · 30 cancelled/).waitFor();
+
+    conversion.release();
+    await press(row, "Resume");
+    await row.getByText(/^40 of 40 done/).waitFor();
+    conversion.assertResults();
+  },
+);
+
+step(
+  "a workflow from a file shows the step that failed",
+  async ([{ page }]) => {
+    const file = join(home, "album.yaml");
+    writeFileSync(
+      file,
+      `name: album
+steps:
+  scan: { run: echo scanned }
+  print: { needs: [scan], run: "echo The printer has no paper.; exit 3" }
+  send: { needs: [print], run: echo sent }`,
+    );
+    await press(page, "Start a workflow");
+    await fill(page, "Workflow file", file);
+    await press(page, "Start");
+
+    await page.getByRole("img", { name: "Graph of 3 steps" }).waitFor();
+    await rowOf(page, "print").getByText("Failed", { exact: true }).waitFor();
+    await rowOf(page, "print").getByText("The printer has no paper.").waitFor();
+    await rowOf(page, "send").getByText("Skipped").waitFor();
+    await takeScreenshot(page, "workflow");
+    three.assertNoFaults();
+  },
+);

@@ -23,9 +23,11 @@ async function runJob(node, script) {
   return (await node.call("job.run", { jobs })).tasks[0];
 }
 
+const rowOf = (page, name) => page.getByRole("listitem", { name, exact: true });
+
 test("tasks offer a payment only where they are auctioned", async () => {
   await real({}, async ({ page, node, go }) => {
-    await go("#/load?tab=tasks");
+    await go("#/jobs?tab=tasks");
     await page.getByText("No tasks yet").waitFor();
     assert.equal(await page.getByLabel("Budget").count(), 0);
 
@@ -46,7 +48,7 @@ test("tasks offer a payment only where they are auctioned", async () => {
 test("another strategy is previewed before it is chosen", async () => {
   await real({}, async ({ page, node, go }) => {
     await submit(node, "plan");
-    await go("#/load?tab=strategy");
+    await go("#/jobs?tab=tasks");
     await page
       .getByRole("combobox", { name: "Strategy" })
       .selectOption("least_loaded");
@@ -66,7 +68,7 @@ test("another strategy is previewed before it is chosen", async () => {
 test("task without a suitable agent shows the reason, and is cancelled", async () => {
   await real({}, async ({ page, node, go }) => {
     const task = await submit(node, "fly");
-    await go("#/load?tab=tasks");
+    await go("#/jobs?tab=tasks");
     await page
       .getByText("No running agent has these capabilities.")
       .first()
@@ -78,22 +80,29 @@ test("task without a suitable agent shows the reason, and is cancelled", async (
 
 test("job shows its exit code and its output, and is cancelled", async () => {
   await real({}, async ({ page, node, go }) => {
-    const failedJob = await runJob(node, "echo $((6 * 7)) apples; exit 2");
-    const runningJob = await runJob(node, "exec sleep 900");
-    await go("#/load?tab=tasks");
+    await runJob(node, "exec sleep 900");
+    await go("#/jobs?do=run");
+    await page
+      .getByLabel("Command", { exact: true })
+      .fill("echo $((6 * FACTOR)) apples; exit 2");
+    await page.getByText("Variables and secrets").click();
+    await page.getByRole("button", { name: "Add a variable" }).click();
+    await page.getByLabel("Variable 1", { exact: true }).fill("FACTOR");
+    await page.getByLabel("Value 1").fill("7");
+    await page.getByRole("button", { name: "Start", exact: true }).click();
 
-    const failedRow = page.getByRole("row", { name: /sh -c 'echo .*' Failed/ });
-    await failedRow.getByRole("cell", { name: "2", exact: true }).waitFor();
-    await page
-      .getByRole("button", { name: `Output of job ${failedJob}` })
-      .click();
-    await page.getByText("42 apples").waitFor();
-    await page
-      .getByRole("button", { name: `Cancel job ${runningJob}` })
-      .click();
-    await page
-      .locator('tr[data-state="cancelled"]', { hasText: "sleep" })
-      .waitFor();
+    await rowOf(page, "echo").getByText("Exit code 2.").waitFor();
+    await rowOf(page, "echo").getByText("42 apples").waitFor();
+    await rowOf(page, "sleep").getByRole("button", { name: "Cancel…" }).click();
+    await page.getByRole("button", { name: "Cancel sleep" }).click();
+    await rowOf(page, "sleep").getByText("Cancelled").waitFor();
+
+    await go("#/jobs?tab=tasks");
+    await page.getByRole("combobox", { name: "Strategy" }).waitFor();
+    assert.doesNotMatch(
+      await page.getByRole("main").textContent(),
+      /covey-run|[0-9a-f]{64}/,
+    );
   });
 });
 
@@ -109,12 +118,12 @@ test("schedule shows its runs, is run at once, and is removed", async () => {
       work: { job: { command: ["sh", "-c", script], timeout_ms: 14_400_000 } },
     });
     await node.call("schedule.run", { name: "backup" });
-    await go("#/load?tab=tasks");
-    const row = page.locator('tr[data-schedule="backup"]');
+    await go("#/jobs?schedule=backup");
+    const row = rowOf(page, "backup");
     await row.getByTitle(/failed: .*code 1/).waitFor();
-    await row.getByRole("cell", { name: /^4\s?h/ }).waitFor();
+    await row.getByText(/ended after 4\s?h/).waitFor();
 
-    await row.getByRole("button", { name: "Run backup now" }).click();
+    await row.getByRole("button", { name: "Run now" }).click();
     await row.getByTitle("running").waitFor();
     await row.getByRole("button", { name: "Remove…" }).click();
     await page.getByText("covey schedule rm backup").waitFor();
@@ -135,17 +144,14 @@ test("workflow shows its steps, and is cancelled", async () => {
       },
     };
     await node.call("workflow.start", { name: "album", steps });
-    await go("#/load?tab=tasks");
+    await go("#/jobs");
 
-    await page.getByRole("button", { name: "Steps of album" }).click();
+    await page.getByRole("button", { name: "album", exact: true }).click();
     await page.getByRole("img", { name: "Graph of 2 steps" }).waitFor();
-    await page
-      .getByRole("row", { name: /^page Running, \d of 3 list/ })
+    await rowOf(page, "page")
+      .getByText(/^Running, \d of 3/)
       .waitFor();
-    await page
-      .locator('tr[data-workflow="album"]')
-      .getByRole("button", { name: "Cancel…" })
-      .click();
+    await rowOf(page, "album").getByRole("button", { name: "Cancel…" }).click();
     await page.getByRole("button", { name: "Cancel album" }).click();
 
     await page.locator("p", { hasText: /^cancelled$/ }).waitFor();

@@ -4,8 +4,11 @@
 //   COVEY_DESKTOP=target/debug/covey-desktop xvfb-run dbus-run-session -- node --test window.test.mjs
 
 import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { afterEach, beforeEach, describe, test } from "node:test";
 
+import { Conversion } from "./support/conversion.mjs";
 import { Desktop, runApp } from "./support/desktop.mjs";
 import { until } from "./support/webdriver.mjs";
 
@@ -168,4 +171,39 @@ describe("without a display", () => {
     assert.match(panel, /^http:\/\/127\.0\.0\.1:\d+\/#token=[0-9a-f]{64}$/);
     await desktop.call("status.get");
   });
+});
+
+test("the window converts forty files, with a cancellation in between", async (t) => {
+  const desktop = await Desktop.make();
+  const home = mkdtempSync(`${tmpdir()}/covey-conversion-`);
+  t.after(() => desktop.end());
+  t.after(() => rmSync(home, { recursive: true, force: true }));
+  const conversion = new Conversion(home);
+  const app = await desktop.open();
+  const see = (text) =>
+    until(text, async () => (await app.text()).includes(text), 60_000);
+
+  await app.clickButton("Jobs", "a");
+  await app.clickButton("Job for many files");
+  await see("Folder with the files");
+  await app.run(
+    `for (const [text, value] of arguments[0]) {
+      const labels = [...document.querySelectorAll("dialog label")];
+      const { control } = labels.find((label) => label.textContent === text);
+      control.value = value;
+      control.dispatchEvent(new Event("input", { bubbles: true }));
+    }`,
+    conversion.fields,
+  );
+  await see("40 files, one job for each");
+  await app.clickButton("Start");
+  await see("10 of 40 done");
+  await app.clickButton("Cancel…");
+  await app.clickButton("Cancel shout");
+  await see("30 cancelled");
+  conversion.release();
+  await app.clickButton("Resume");
+
+  await see("40 of 40 done");
+  conversion.assertResults();
 });

@@ -44,11 +44,12 @@ const TOPICS = [
 const READS = [
   ...["archive.list", "auction.list", "balancer.get", "cluster.plan"],
   ...["coordination.get", "data.list", "doctor.run", "event.statistics"],
-  ...["guard.get", "job.list", "ledger.accounts", "ledger.costs"],
+  ...["guard.get", "batch.list", "ledger.accounts", "ledger.costs"],
   ...["metrics.now", "model.list", "node.links", "rebalance.get"],
   ...["rebalance.preview", "schedule.list", "session.list", "session.records"],
   ...["setting.history", "setting.list", "task.list", "trace.list"],
   "workflow.list",
+  ["schedule.preview", { cron: "0 2 * * *" }],
 ];
 const AGENTS = [
   ...["echo-0", "counter-1", "planner-3", "echo-4", "planner-7"],
@@ -193,7 +194,7 @@ async function prepareTrouble({ nodes: [node, , third] }) {
     zone: "Europe/Berlin",
     work: { job: { command: ["false"] } },
   });
-  await node.call("schedule.run", { name: "backup" });
+  const { task: job } = await node.call("schedule.run", { name: "backup" });
   await waitForProblem(node, "schedule_failed");
   await changeSetting(node, "alerts.node_lost", "1s");
   await third.kill();
@@ -209,6 +210,8 @@ async function prepareTrouble({ nodes: [node, , third] }) {
     topics: TOPICS,
     reads: [
       ...["coordination.get", "doctor.run", "node.links", "schedule.list"],
+      "batch.list",
+      ["job.output", { job }],
       HEAT,
       ...["planner-3", "renderer"].map((name) => ["agent.explain", { name }]),
     ],
