@@ -5,7 +5,7 @@
 //! panel starts, so that they continue without a client, and after a restart of the node.
 //!
 //! The cluster state has no batches. Each job names its position in a batch, and every node derives
-//! the progress from the jobs. Only the starting node has a record of the inputs and their outcomes.
+//! the progress from the jobs. Only the starting node records the inputs and their outcomes.
 
 mod download;
 mod expansion;
@@ -61,9 +61,7 @@ pub(crate) enum BatchError {
     #[error("there is no such job any more")]
     Unknown,
     /// The batch is open or complete, or this node has no record of it.
-    #[error(
-        "only a job that was started in the panel of this computer, and has ended unfinished, can be resumed"
-    )]
+    #[error("only an unfinished job from the panel of this computer can be resumed, after its end")]
     NotResumable,
     /// The record cannot be written; the remedy is free space on the disk.
     #[error("the job cannot be saved: {0}")]
@@ -261,7 +259,7 @@ impl Batches {
         spawn_blocking(write).await.map_err(io::Error::other)?
     }
 
-    /// Saves progress. After a failure, a restart of the node repeats some work, and loses no result.
+    /// Saves progress. After a failure, a restart repeats some work, and loses no result.
     async fn save_or_warn(&self, id: u64) {
         if let Err(error) = self.save(id).await {
             tracing::warn!(%error, batch = id, "progress of a batch cannot be saved");

@@ -35,7 +35,11 @@
       .join(", ");
 
   const summaryOf = (batch: BatchView) =>
-    [batch.kind === "map" ? describeProgress(batch) : "", computersOf(batch), ago(batch.at, now())]
+    [
+      batch.kind === "map" ? describeProgress(batch) : "",
+      computersOf(batch),
+      `started ${ago(batch.at, now())}`,
+    ]
       .filter((part) => part !== "")
       .join(" · ");
 

@@ -92,8 +92,6 @@
 
   .detail {
     flex: 1;
-    white-space: nowrap;
-    overflow: hidden;
-    text-overflow: ellipsis;
+    overflow-wrap: normal;
   }
 </style>

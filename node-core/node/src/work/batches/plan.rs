@@ -110,8 +110,8 @@ fn words(line: &str) -> Result<Vec<OsString>, JobSetupError> {
     }
 }
 
-/// Returns the files among `paths`, and the visible files directly in the folders among them, as far
-/// as their names match `pattern`. Blocks the thread.
+/// Returns the files among `paths`, and the visible files directly in the folders among them, as
+/// far as their names match `pattern`. Blocks the thread.
 pub(crate) fn find_inputs(
     paths: &[PathBuf],
     pattern: Option<&str>,
