@@ -1,4 +1,4 @@
-<!-- @component Load: the computers side by side, alerts, traces, tasks and their strategy, each on its own tab. -->
+<!-- @component Load: the computers side by side, alerts and traces, each on its own tab. -->
 <script lang="ts">
   import Section from "$design/Section.svelte";
   import Segments from "$design/Segments.svelte";
@@ -14,15 +14,11 @@
   import { pageHref, route, setQuery } from "$lib/state/route.svelte";
 
   import Charts from "./Charts.svelte";
-  import Strategies from "./Strategies.svelte";
-  import Tasks from "./Tasks.svelte";
 
   const TABS = [
     { value: "charts", label: "Computers" },
     { value: "alerts", label: "Alerts" },
     { value: "traces", label: "Traces" },
-    { value: "tasks", label: "Tasks" },
-    { value: "strategy", label: "Strategy" },
   ] as const;
 
   const tab = $derived(TABS.find(({ value }) => value === route().query["tab"])?.value ?? "charts");
@@ -56,10 +52,6 @@
     <Charts />
   {:else if tab === "traces"}
     <Trace />
-  {:else if tab === "tasks"}
-    <Tasks />
-  {:else if tab === "strategy"}
-    <Strategies />
   {:else}
     <Section title="Alerts" card>
       {#if alerts.loaded}

@@ -32,6 +32,7 @@ pub(super) use self::{
     files::{diff, download, files},
     folder::list_folder,
     operations::DataOperations,
+    paths::local_folder,
     replace::{put, restore, start},
 };
 use self::{history::History, selector::SnapshotSelector};
