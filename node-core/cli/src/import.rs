@@ -1,48 +1,26 @@
 //! Implements `covey import`: turns compose files, Procfiles, the MCP servers of assistants and running
 //! model servers into agents.
 
-mod assistant;
-mod compose;
-mod plan;
-mod procfile;
 mod running;
 mod start;
 #[cfg(test)]
 mod tests;
-mod variables;
-pub(super) mod yaml;
+mod text;
 
 use std::{
     collections::BTreeMap,
     env,
-    ffi::OsStr,
-    fs,
-    io::{self, ErrorKind, IsTerminal as _},
-    path::{Path, PathBuf},
+    io::{self, IsTerminal as _},
+    path::Path,
 };
 
-use covey_types::Name;
+use covey_import::{ImportOptions, ImportPlan};
 
 use super::{
     CliError, CliResult,
     args::{ImportArgs, NodeSelector},
     out::Out,
 };
-use plan::ImportPlan;
-
-/// File to import, with its context.
-#[derive(Debug)]
-struct ImportSource<'a> {
-    text: String,
-    /// Absolute path of the folder with the file.
-    folder: PathBuf,
-    /// Contents of the file `.env` in this folder; empty without the file.
-    dot_env: String,
-    environment: BTreeMap<String, String>,
-    prefix: Option<&'a Name>,
-    /// Profiles of services to include.
-    profiles: &'a [String],
-}
 
 /// Error message for a file from which no agent can be made.
 const NO_SERVICE_MESSAGE: &str = "the file has no service that can be an agent";
@@ -57,12 +35,12 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -
         None => running::plan(&selector.client()?).await?,
     };
     if args.consent.plan {
-        out.result(&plan, || plan.text());
+        out.result(&plan, || text::describe(&plan));
         return Ok(());
     }
     let client = selector.client()?;
     if !out.json {
-        out.line(&plan.text());
+        out.line(&text::describe(&plan));
     }
     if plan.agents.is_empty() {
         let reason = if args.running { running::NO_SERVER_MESSAGE } else { NO_SERVICE_MESSAGE };
@@ -88,27 +66,10 @@ fn plan_from_file(
     args: &ImportArgs,
     environment: BTreeMap<String, String>,
 ) -> Result<ImportPlan, String> {
-    let with_file_name = |error: &dyn std::fmt::Display| format!("{}: {error}", file.display());
-    let text = fs::read_to_string(file).map_err(|error| with_file_name(&error))?;
-    let path = file.canonicalize().map_err(|error| with_file_name(&error))?;
-    let folder = path.parent().unwrap_or(Path::new("/")).to_owned();
-    let dot_env = match fs::read_to_string(folder.join(".env")) {
-        Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
-        result => result.map_err(|error| format!("{}: {error}", folder.join(".env").display()))?,
+    let options = ImportOptions {
+        environment,
+        prefix: args.prefix.clone(),
+        profiles: args.with_profile.clone(),
     };
-    let prefix = args.prefix.as_ref();
-    let profiles = args.with_profile.as_slice();
-    let source = ImportSource { text, folder, dot_env, environment, prefix, profiles };
-    let is_procfile = path.file_stem() == Some(OsStr::new("Procfile"));
-    let plan = match path.extension().and_then(OsStr::to_str) {
-        _ if is_procfile => procfile::plan(&source),
-        Some("yaml" | "yml") => compose::plan(&source),
-        Some("json") => assistant::plan(&source),
-        _ => {
-            Err("expected a compose file ending in `.yaml` or `.yml`, a Procfile, or the `.json` \
-                  file of an assistant"
-                .to_owned())
-        }
-    };
-    plan.map_err(|error| with_file_name(&error))
+    covey_import::plan_file(file, &options).map_err(|error| error.message)
 }

@@ -5,17 +5,15 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use covey_content::append_files;
+use covey_import::SERVER_START_MS;
 use covey_types::agent::{
     AgentLimits, AgentSpec, Container, HealthCheck, Port, PortProtocol, PortReach, Program,
     Runtime, SpecError, SpecFile, Stdio, relative_program,
 };
 use serde_json::Value;
-use tar::Header;
 
 use super::{CliError, CliResult, args::StartArgs, client::Client, text};
-
-/// Timeout for the start of a program with a port, in milliseconds: servers load data first.
-pub(super) const SERVER_START_MS: u64 = 60_000;
 
 /// Returns the specification that `args` describe, including the contents of its files. The result
 /// may exceed the size limit; `store_large_files` then moves the files out.
@@ -68,15 +66,7 @@ pub(super) async fn store_large_files(client: &Client, spec: &mut AgentSpec) -> 
         return Ok(());
     }
     let files = mem::take(&mut program.files);
-    let upload = client.store_files(move |archive| {
-        for SpecFile { path, contents, executable } in &files {
-            let mut header = Header::new_gnu();
-            header.set_size(contents.len() as u64);
-            header.set_mode(if *executable { 0o755 } else { 0o644 });
-            archive.append_data(&mut header, path, &contents[..])?;
-        }
-        Ok(())
-    });
+    let upload = client.store_files(move |archive| append_files(archive, &files));
     program.tree = Some(upload.await?.id);
     Ok(())
 }

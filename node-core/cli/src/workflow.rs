@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, fs, path::Path, time::Duration};
 
+use covey_import::Yaml;
 use covey_node::control::{CancelWorkflow, GetWorkflow, ListWorkflows, StartWorkflow};
 use covey_state::workflows::{StepState, StepView, WorkflowPhase, WorkflowRow, WorkflowView};
 use covey_types::{Name, event::Excerpt};
@@ -10,7 +11,6 @@ use crate::{
     CliError, CliResult,
     args::WorkflowVerb,
     client::Client,
-    import::yaml::Yaml,
     job::parent,
     out::{Out, table},
     text,

@@ -67,7 +67,7 @@ impl ContentStore {
         Ok(tree.finish(root.agent, root.folder)?.0)
     }
 
-    fn entries_at(
+    pub(crate) fn entries_at(
         &self,
         id: ContentId,
         scope: &TreePath,

@@ -23,6 +23,7 @@ pub mod http;
 
 mod agent;
 mod agent_api;
+mod agent_files;
 mod alert;
 mod archive;
 mod caller;
@@ -37,6 +38,7 @@ mod event;
 mod frame;
 mod group;
 mod guard;
+mod import;
 mod invite;
 mod job;
 mod local;
@@ -85,6 +87,7 @@ pub use viewport::Viewport;
 
 // Arguments and replies of the commands.
 pub use agent::*;
+pub use agent_files::*;
 pub use alert::*;
 pub use archive::*;
 pub use coordination::*;
@@ -92,6 +95,7 @@ pub use data::*;
 pub use event::*;
 pub use group::*;
 pub use guard::*;
+pub use import::*;
 pub use job::*;
 pub use market::*;
 pub use mcp::{ListTools, ToolView};

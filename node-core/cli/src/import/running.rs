@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use covey_import::{ImportNotes, ImportPlan, ImportedAgent};
 use covey_node::control::{ListModels, ModelOffer};
 
-use super::plan::{ImportNotes, ImportPlan, ImportedAgent};
 use crate::{CliError, CliResult, client::Client};
 
 /// Error message for `--running` if no model server is found.

@@ -1,22 +1,12 @@
 //! Starts the agents of an import.
 
-use std::time::Duration;
-
 use covey_core::node::AgentView;
+use covey_import::{ImportPlan, ImportedAgent};
 use covey_node::control::{GetStatus, ListAgents, ListSecrets, StartAgent};
-use covey_types::{
-    Name,
-    agent::{AgentPhase, PlacementStrategy},
-    secret::SecretName,
-};
+use covey_types::{Name, agent::AgentPhase, secret::SecretName};
 use serde_json::{Value, json};
 
-use super::plan::{ImportPlan, ImportedAgent};
 use crate::{CliError, CliResult, agent, client::Client, node, out::Out};
-
-/// Start timeout of an agent. Most of it is for pulling the image, since 1 GB takes 7 minutes at 20
-/// Mbit/s.
-const START_TIMEOUT: Duration = Duration::from_mins(15);
 
 /// Checks that the names of the agents are free, unless `replace` is `true`, and that their secrets
 /// are set.
@@ -93,22 +83,17 @@ async fn start_one(
 ) -> CliResult<Vec<Value>> {
     let spec = &agent.spec;
     let agents = client.request(&ListAgents {}).await?;
-    let is_pinned = spec.placement.strategy == PlacementStrategy::Pinned;
-    let pin = if is_pinned { Some(client.request(&GetStatus {}).await?.node) } else { None };
+    let pin =
+        if agent.is_pinned() { Some(client.request(&GetStatus {}).await?.node) } else { None };
     let replace = Some(replace);
     let wait_for_quorum_ms = None;
     client.request(&StartAgent { spec: spec.clone(), pin, replace, wait_for_quorum_ms }).await?;
-    let is_done = |view: &AgentView| match view.phase {
-        Some(AgentPhase::Finished) => {
-            view.last_exit.as_ref().is_some_and(|exit| exit.reason.is_clean())
-        }
-        phase => phase == Some(AgentPhase::Running) && !agent.ends_first,
-    };
+    let is_done = |view: &AgentView| agent.has_started(view.phase, view.last_exit.as_ref());
+    let limit = ImportedAgent::START_TIMEOUT;
     let mut instances = Vec::new();
     for name in spec.instances() {
         let previous_view = agents.iter().find(|agent| agent.id == name);
-        let view =
-            agent::wait_for(client, out, &name, previous_view, START_TIMEOUT, is_done).await?;
+        let view = agent::wait_for(client, out, &name, previous_view, limit, is_done).await?;
         let node = view.node.unwrap_or(view.owner);
         if !out.json {
             let node_names = node::names(client).await?;

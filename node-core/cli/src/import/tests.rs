@@ -3,10 +3,11 @@
 use std::{collections::BTreeMap, env, fs, path::Path};
 
 use clap::Parser as _;
+use covey_import::{ImportPlan, Yaml};
 use covey_types::agent::{AgentLimits, Runtime};
 use serde_json::json;
 
-use super::{plan::ImportPlan, plan_from_file, variables::Variables, yaml::Yaml};
+use super::{plan_from_file, text::describe};
 use crate::args::{Covey, Verb};
 
 /// Test cases as `(folder, file to import, further arguments)`. Each folder holds the expected plan
@@ -39,7 +40,7 @@ fn plan_states_every_difference_from_the_file() {
         if file.ends_with("ml") {
             assert_complete(&plan, &format!("{folder}/{file}"));
         }
-        let text = plan.text().replace(folder, "FOLDER") + "\n";
+        let text = describe(&plan).replace(folder, "FOLDER") + "\n";
         let expected = format!("{folder}/plan.txt");
         if env::var_os("COVEY_WRITE_PLANS").is_some() {
             fs::write(&expected, &text).unwrap();
@@ -105,7 +106,7 @@ services:
     fs::write(&file, text).unwrap();
     fs::write(folder.path().join("web.env"), "TZ=UTC\n").unwrap();
 
-    let plan = plan(file.to_str().unwrap(), &[]).unwrap().text();
+    let plan = describe(&plan(file.to_str().unwrap(), &[]).unwrap());
 
     assert!(plan.contains("ports at 10.0.0.1: "), "{plan}");
     assert!(plan.contains("env_file.format: "), "{plan}");
@@ -166,55 +167,10 @@ secrets:
 "#;
     fs::write(&file, text).unwrap();
 
-    let plan = plan(file.to_str().unwrap(), &[]).unwrap().text();
+    let plan = describe(&plan(file.to_str().unwrap(), &[]).unwrap());
 
     assert!(plan.contains("`covey secret set KEY < 'a; reboot'`"), "{plan}");
     assert!(!plan.contains("\nTaken over: unknown key"), "{plan}");
-}
-
-#[test]
-fn references_follow_the_rules_of_compose() {
-    let environment = BTreeMap::from([("SET".to_owned(), "a".to_owned())]);
-    let file = "# comment\nexport QUOTED=\"x $SET\\n\\$\" # more\nSET=b\nEMPTY=\nRAW='$SET'\n";
-    let mut variables = Variables::new(environment, file).unwrap();
-
-    for (text, expanded) in [
-        ("$SET-${SET}$$SET", "a-a$SET"),
-        ("${QUOTED}", "x a\n$"),
-        ("$RAW", "$SET"),
-        ("${EMPTY:-d}${EMPTY-d}${UNSET-d}", "dd"),
-        ("${UNSET:-${SET}/x}", "a/x"),
-        ("${SET:+yes}${EMPTY:+no}${EMPTY+yes}", "yesyes"),
-    ] {
-        assert_eq!(variables.expand(text).as_deref(), Ok(expanded), "{text}");
-    }
-    assert_eq!(variables.unset().count(), 0);
-    assert_eq!(variables.expand("<$UNSET>").as_deref(), Ok("<>"));
-    assert_eq!(variables.unset().collect::<Vec<_>>(), ["UNSET"]);
-    for text in ["$5", "${SET", "${SET!}", "${EMPTY:?gone}"] {
-        assert!(variables.expand(text).is_err(), "{text}");
-    }
-}
-
-#[test]
-fn exponential_expansion_is_refused_before_it_fills_the_memory() {
-    let lines = (1..60).map(|line| format!("V{line}=$V{0}$V{0}\n", line - 1));
-    let file = format!("V0=xx\n{}", lines.collect::<String>());
-
-    let message = Variables::new(BTreeMap::new(), &file).unwrap_err();
-
-    assert!(message.contains("more than"), "{message}");
-}
-
-#[test]
-fn own_keys_take_precedence_over_merged_ones() {
-    let text = "a: &a { x: 1, y: 1 }\nb: &b { y: 2, z: 2 }\nc: { <<: [*a, *b], x: 3 }\n";
-    let root = Yaml::read(text, |text| Ok(text.to_owned())).unwrap();
-
-    let merged = root.get("c").unwrap().pairs();
-
-    let merged: Vec<_> = merged.iter().map(|(key, value)| (&**key, value.text())).collect();
-    assert_eq!(merged, [("x", Some("3")), ("y", Some("1")), ("z", Some("2"))]);
 }
 
 /// Returns the plan for a file, with an empty environment.

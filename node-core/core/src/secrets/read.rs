@@ -1,6 +1,7 @@
 //! Reads of secrets and of their keys.
 
 use covey_types::{
+    Name,
     ids::NodeId,
     secret::{SecretName, SecretValue},
     time::Wall,
@@ -27,6 +28,8 @@ pub struct SecretView {
     pub readers: Vec<NodeId>,
     /// Names of former members that could read the value, which should be changed therefore.
     pub exposed_to: Vec<String>,
+    /// Agents whose specifications use the secret.
+    pub agents: Vec<Name>,
 }
 
 /// Secret that this node cannot read: no user set it, or its key has not arrived.
@@ -37,6 +40,10 @@ pub struct MissingSecret(pub SecretName);
 /// Returns all secrets, ordered by name.
 #[must_use]
 pub fn views(gossip: &GossipState) -> Vec<SecretView> {
+    let specs = gossip.shared().iter().filter_map(|(_, value)| {
+        if let SharedValue::Spec(spec) = value { Some(spec) } else { None }
+    });
+    let specs: Vec<_> = specs.filter(|spec| !spec.secrets.is_empty()).collect();
     let view = |(name, secret): (&SecretName, &SealedSecret)| {
         let keys = wrapped_keys(name, gossip).filter(|(_, key)| key.version == secret.version);
         let (removed_members, members): (Vec<_>, Vec<_>) =
@@ -50,6 +57,11 @@ pub fn views(gossip: &GossipState) -> Vec<SecretView> {
             exposed_to: removed_members
                 .into_iter()
                 .map(|(node, _)| node_name(node, gossip))
+                .collect(),
+            agents: specs
+                .iter()
+                .filter(|spec| spec.secrets.contains(name))
+                .map(|spec| spec.name.clone())
                 .collect(),
         }
     };

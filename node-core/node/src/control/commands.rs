@@ -52,6 +52,18 @@ commands! {
     "agent.preview" agent::preview: PreviewAgent => PlacementView,
         Observer T0 "Preview the start of an agent" "Compare all nodes as hosts of an agent that is \
         not started yet." ["plan", "dry run", "candidates", "placement"];
+    "agent.pack" agent_files::pack: PackAgentFiles => PackedFiles,
+        Operator T0 "Pack the files of an agent" "Combine files and folders of this computer for \
+        the specification of a program." ["upload", "folder", "files"];
+    "import.identify" import::identify: IdentifyFile => FileIdentity,
+        Operator T0 "Show the kind of a file" "Recognize a compose file, a Procfile, an MCP \
+        configuration, a workflow or a folder." ["drop", "format"];
+    "import.plan" import::plan: PlanImport => ImportPreview,
+        Operator T0 "Preview an import" "List the agents of a compose file, a Procfile or an MCP \
+        configuration, and all that differs." ["docker", "compose", "procfile", "mcp"];
+    "import.start" import::start: StartImport => Vec<ImportOutcome>,
+        Operator T1 "Import a file" "Start the agents of a compose file, a Procfile or an MCP \
+        configuration in order." ["docker", "compose", "procfile", "mcp", "yaml"];
     "agent.stop" agent::stop: StopAgent => (),
         Operator T1 "Stop an agent" "Stop an agent and keep its specification."
         ["halt", "end", "pause", "suspend"];

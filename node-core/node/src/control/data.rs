@@ -24,6 +24,7 @@ pub(super) use self::{
     export::{export, import},
     files::{diff, download, files},
     operations::DataOperations,
+    paths::local_folder,
     replace::{put, restore, start},
 };
 use self::{history::History, selector::SnapshotSelector};

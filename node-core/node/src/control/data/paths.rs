@@ -13,7 +13,7 @@ use super::BackupError;
 const ESCAPE: &str = "\\x";
 
 /// Returns the folder of this computer that a text names; `~` is the home folder.
-pub(super) fn local_folder(text: &str) -> Result<PathBuf, BackupError> {
+pub(in crate::control) fn local_folder(text: &str) -> Result<PathBuf, BackupError> {
     let path = Path::new(text);
     let path = match (path.strip_prefix("~"), env::home_dir()) {
         (Ok(rest), Some(home)) => home.join(rest),

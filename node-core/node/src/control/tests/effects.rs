@@ -4,6 +4,7 @@ mod agents;
 mod cluster;
 mod cluster_state;
 mod data;
+mod import;
 
 use std::{cell::RefCell, collections::BTreeSet};
 
@@ -44,6 +45,8 @@ async fn every_command_has_its_documented_effect() {
     agents::sessions(&otter).await;
     agents::people(&otter).await;
     agents::secrets(&otter).await;
+    import::import(&otter).await;
+    import::files(&otter).await;
     data::data(&otter).await;
     cluster_state::coordination(&otter).await;
     cluster_state::settings(&otter).await;

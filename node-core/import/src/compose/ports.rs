@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use super::values::{parse_value, text};
-use crate::import::yaml::Yaml;
+use crate::yaml::Yaml;
 
 /// Port of a service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Values for the references in a file.
 #[derive(Debug)]
-pub(super) struct Variables {
+pub(crate) struct Variables {
     values: BTreeMap<String, String>,
     /// Names that were referenced but have no value.
     unset: BTreeSet<String>,
@@ -17,25 +17,25 @@ impl Variables {
 
     /// Combines the variables of the environment with those of the file `.env`; the environment
     /// takes precedence.
-    pub(super) fn new(environment: BTreeMap<String, String>, file: &str) -> Result<Self, String> {
+    pub(crate) fn new(environment: BTreeMap<String, String>, file: &str) -> Result<Self, String> {
         let mut variables = Self { values: environment, unset: BTreeSet::new() };
         variables.read_lines(file)?;
         Ok(variables)
     }
 
     /// Returns the value of a variable.
-    pub(super) fn get(&self, name: &str) -> Option<&str> {
+    pub(crate) fn get(&self, name: &str) -> Option<&str> {
         self.values.get(name).map(String::as_str)
     }
 
-    /// Returns the names that were referenced without a value, and so expanded to an empty text.
-    pub(super) fn unset(&self) -> impl Iterator<Item = &str> {
+    /// Returns the names that were referenced without a value.
+    pub(crate) fn unset(&self) -> impl Iterator<Item = &str> {
         self.unset.iter().map(String::as_str)
     }
 
     /// Returns the variables of an environment file. They are visible to references within that
     /// file, but not to later expansions.
-    pub(super) fn read_file(&mut self, text: &str) -> Result<Vec<(String, String)>, String> {
+    pub(crate) fn read_file(&mut self, text: &str) -> Result<Vec<(String, String)>, String> {
         let values = self.values.clone();
         let pairs = self.read_lines(text);
         self.values = values;
@@ -45,7 +45,7 @@ impl Variables {
     /// Replaces the references in `text`: `$NAME`, `${NAME}`, and with an operator
     /// `${NAME:-default}`, `${NAME:?error}` or `${NAME:+replacement}`. Without the colon, an empty
     /// variable counts as set.
-    pub(super) fn expand(&mut self, text: &str) -> Result<String, String> {
+    pub(crate) fn expand(&mut self, text: &str) -> Result<String, String> {
         let mut out = String::new();
         let mut rest = text;
         while let Some((before, after)) = rest.split_once('$') {
@@ -93,7 +93,10 @@ impl Variables {
             })),
             Some('-') => value.map_or_else(|| self.expand(operand), Ok),
             Some('+') => value.map_or_else(|| Ok(String::new()), |_| self.expand(operand)),
-            Some('?') => value.ok_or_else(|| format!("the variable {name} is required: {operand}")),
+            Some('?') => value.ok_or_else(|| {
+                self.unset.insert(name.to_owned());
+                format!("the variable {name} is required: {operand}")
+            }),
             Some(_) => Err(format!("`${{{reference}}}` has an unknown operator")),
         }
     }

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use covey_state::settings::parse_span;
 
-use crate::import::yaml::Yaml;
+use crate::yaml::Yaml;
 
 /// Returns the text of a value.
 pub(super) fn text(value: &Yaml) -> Result<&str, String> {

@@ -16,10 +16,7 @@ use super::{
     ports::{ServicePort, default_port},
     service::{ComposeService, ServiceDependency},
 };
-use crate::{
-    import::plan::{ImportNoteKind, ImportNotes, ImportedAgent, http_address},
-    spec::SERVER_START_MS,
-};
+use crate::plan::{ImportNoteKind, ImportNotes, ImportedAgent, SERVER_START_MS, http_address};
 
 /// First port number that programs may use without the rights of root.
 const FIRST_UNPRIVILEGED_PORT: u16 = 1_024;

@@ -3,7 +3,10 @@
 use std::path::{Component, Path, PathBuf};
 
 use super::{service::ServiceReader, values::text};
-use crate::import::{plan::ImportNoteKind, yaml::Yaml};
+use crate::{
+    plan::{ImportNeed, ImportNoteKind},
+    yaml::Yaml,
+};
 
 /// Options that agents support.
 const OPTIONS: [&str; 4] = ["ro", "rw", "z", "Z"];
@@ -37,12 +40,14 @@ impl ServiceReader<'_> {
         };
         if is_path && !Path::new(&source).exists() {
             let note = format!("create {source}: Compose would make an empty folder there");
-            self.notes.add(ImportNoteKind::ToDo, Some(service), note);
+            let need = ImportNeed::Folder { path: source.clone() };
+            self.notes.add_need(ImportNoteKind::ToDo, Some(service), note, need);
         } else if is_shared {
             // If the containers of Compose still run, two databases may write the same files and
             // corrupt them.
             let note = "`docker compose down`: the agent uses the same files as Compose";
-            self.notes.add(ImportNoteKind::ToDo, Some(service), note.to_owned());
+            let need = ImportNeed::ComposeDown;
+            self.notes.add_need(ImportNoteKind::ToDo, Some(service), note.to_owned(), need);
         }
         let options = if supported_options.is_empty() {
             String::new()
@@ -59,7 +64,7 @@ impl ServiceReader<'_> {
                 let home = self.variables.get("HOME").ok_or("HOME is not set")?;
                 PathBuf::from(format!("{home}{rest}"))
             }
-            None => self.folder.join(source),
+            None => self.resolve(source)?,
         };
         Ok(normalize_path(&path).display().to_string())
     }
@@ -82,7 +87,9 @@ impl ServiceReader<'_> {
         if let Some(name) = declared_name.filter(|name| *name != compose_name) {
             return (name.to_owned(), true);
         }
-        let volume = format!("{project}-{source}");
+        // A second import of a file under a prefix must not write to the volumes of the first.
+        let prefix = self.prefix.map(|prefix| format!("{prefix}-")).unwrap_or_default();
+        let volume = format!("{prefix}{project}-{source}");
         let note = format!("{volume} is a new volume; {compose_name} of Compose keeps its data");
         self.notes.add(ImportNoteKind::Changed, Some(service), note);
         (volume, false)

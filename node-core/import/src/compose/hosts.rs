@@ -1,6 +1,6 @@
 //! Host names of services, and the search for addresses that use them.
 
-use crate::import::yaml::Yaml;
+use crate::yaml::Yaml;
 
 /// Substrings that mark an environment variable as holding a host name.
 const HOST_VARIABLES: [&str; 3] = ["HOST", "SERVER", "ADDR"];

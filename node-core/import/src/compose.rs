@@ -10,34 +10,41 @@ mod service;
 mod values;
 mod volumes;
 
-use super::{
-    ImportSource,
-    plan::{ImportNoteKind, ImportNotes, ImportPlan},
+use crate::{
+    plan::{ImportNeed, ImportNoteKind, ImportNotes, ImportPlan},
+    source::{ImportError, ImportSource},
     variables::Variables,
     yaml::Yaml,
 };
 use service::ServiceReader;
 
 /// Returns the plan for a compose file.
-pub(super) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
-    let variables = Variables::new(source.environment.clone(), &source.dot_env);
+pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, ImportError> {
+    let variables = Variables::new(source.options.environment.clone(), &source.dot_env);
     let mut variables = variables.map_err(|error| format!(".env: {error}"))?;
+    read(source, &mut variables).map_err(|message| ImportError {
+        message,
+        variables: variables.unset().map(str::to_owned).collect(),
+    })
+}
+
+fn read(source: &ImportSource<'_>, variables: &mut Variables) -> Result<ImportPlan, String> {
     let root = Yaml::read(&source.text, |text| variables.expand(text))?;
     let mut notes = ImportNotes::default();
     note_unsupported_keys(&root, &mut notes);
     let declared_name = root.get("name").and_then(Yaml::text);
     let project =
         declared_name.or_else(|| variables.get("COMPOSE_PROJECT_NAME")).map(str::to_owned);
-    let project = project.unwrap_or_else(|| default_project_name(source));
+    let project = project.unwrap_or_else(|| default_project_name(source, &root));
     let profiles = variables.get("COMPOSE_PROFILES").unwrap_or_default().to_owned();
     let profiles: Vec<&str> =
-        source.profiles.iter().map(String::as_str).chain(profiles.split(',')).collect();
+        source.options.profiles.iter().map(String::as_str).chain(profiles.split(',')).collect();
     let mut reader = ServiceReader {
-        folder: &source.folder,
+        folder: source.folder.as_deref(),
         project: &project,
-        prefix: source.prefix,
+        prefix: source.options.prefix.as_ref(),
         root: &root,
-        variables: &mut variables,
+        variables: &mut *variables,
         notes: &mut notes,
     };
     let mut services = Vec::new();
@@ -51,15 +58,13 @@ pub(super) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
                 .any(|profile| profiles.contains(profile) || profiles.contains(&"*"))
         {
             let note = format!("belongs to a profile; add `--with-profile {first_profile}`");
-            reader.notes.add(ImportNoteKind::LeftOut, Some(name), note);
+            let need = ImportNeed::Profile { name: first_profile.to_owned() };
+            reader.notes.add_need(ImportNoteKind::LeftOut, Some(name), note, need);
             continue;
         }
         services.extend(reader.service(name, value)?);
     }
-    for name in variables.unset() {
-        let note = format!("the variable {name} is not set, and stands for an empty text");
-        notes.add(ImportNoteKind::ToDo, None, note);
-    }
+    notes.add_unset(variables.unset());
     let agents = agents::from_services(services, &mut notes);
     ImportPlan::new(agents, notes)
 }
@@ -92,9 +97,16 @@ fn note_unsupported_keys(root: &Yaml, notes: &mut ImportNotes) {
 }
 
 /// Returns the default project name of Compose, which is derived from the name of the file's
-/// folder.
-fn default_project_name(source: &ImportSource<'_>) -> String {
-    let name = source.folder.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
+/// folder. Without a folder, the first service gives the name, so that the volumes of different
+/// files stay apart.
+fn default_project_name(source: &ImportSource<'_>, root: &Yaml) -> String {
+    let name = match &source.folder {
+        Some(folder) => folder.file_name().unwrap_or_default().to_string_lossy().to_lowercase(),
+        None => {
+            let first_service = root.get("services").and_then(|services| services.pairs().first());
+            first_service.map(|(name, _)| name.to_lowercase()).unwrap_or_default()
+        }
+    };
     let name: String =
         name.chars().filter(|c| c.is_ascii_alphanumeric() || "_-".contains(*c)).collect();
     let name = name.trim_start_matches(['_', '-']);

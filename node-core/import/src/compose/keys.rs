@@ -17,7 +17,7 @@ pub(super) fn reason(key: &str) -> &'static str {
         }
         "network_mode" => "each container has its own network",
         "annotations" | "label_file" | "labels" => "no part of Covey reads them",
-        "logging" => "`covey logs NAME` shows the output",
+        "logging" => "the log of the agent has the output",
         "attach" | "stdin_open" | "tty" => "agents have no terminal",
         "pull_policy" => "only missing images are pulled",
         "stop_signal" => "a stop is the signal of the image",

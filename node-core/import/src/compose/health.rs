@@ -3,7 +3,7 @@
 use covey_types::agent::HealthCheck;
 
 use super::values::{milliseconds, parse_value, text, texts};
-use crate::import::yaml::Yaml;
+use crate::yaml::Yaml;
 
 /// Host names by which a health check addresses its own container.
 const LOCAL_HOSTS: [&str; 4] = ["localhost", "127.0.0.1", "0.0.0.0", "[::1]"];

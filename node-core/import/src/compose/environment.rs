@@ -8,7 +8,10 @@ use super::{
     service::{ComposeService, ServiceReader},
     values::{quoted, text},
 };
-use crate::import::{plan::ImportNoteKind, yaml::Yaml};
+use crate::{
+    plan::{ImportNeed, ImportNoteKind},
+    yaml::Yaml,
+};
 
 /// Folder in which containers of Compose find their secrets.
 const SECRETS: &str = "/run/secrets";
@@ -24,7 +27,7 @@ impl ServiceReader<'_> {
     ) -> Result<BTreeMap<String, String>, String> {
         let mut variables = BTreeMap::new();
         for file in value.get("env_file").into_iter().flat_map(Yaml::items) {
-            let path = self.folder.join(text(file.get("path").unwrap_or(file))?);
+            let path = self.resolve(text(file.get("path").unwrap_or(file))?)?;
             if file.get("format").is_some() {
                 let reason = "the file is read like `.env`, with its variables replaced";
                 self.note_unsupported(service, "env_file.format", reason);
@@ -55,11 +58,11 @@ impl ServiceReader<'_> {
                 Some(value) => {
                     variables.insert(name.to_owned(), value.to_owned());
                 }
-                None => self.note_unsupported(
-                    service,
-                    &format!("environment {name}"),
-                    "it has no value",
-                ),
+                None => {
+                    let note = format!("environment {name}: it has no value");
+                    let need = ImportNeed::Variable { name: name.to_owned() };
+                    self.notes.add_need(ImportNoteKind::NotTakenOver, Some(service), note, need);
+                }
             }
         }
         Ok(variables)
@@ -99,7 +102,9 @@ impl ServiceReader<'_> {
                 let note = format!(
                     "`covey secret set {secret}{redirection}`: the secret replaces {replaced}"
                 );
-                self.notes.add(ImportNoteKind::ToDo, Some(&service.name), note);
+                let need =
+                    ImportNeed::Secret { name: secret.clone(), file: file.map(str::to_owned) };
+                self.notes.add_need(ImportNoteKind::ToDo, Some(&service.name), note, need);
                 service.spec.secrets.push(secret);
             }
         }

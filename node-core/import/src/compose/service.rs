@@ -1,6 +1,9 @@
 //! Services of a compose file, with the values for their agents.
 
-use std::{collections::BTreeSet, path::Path};
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
 
 use covey_types::{
     Name,
@@ -16,8 +19,9 @@ use super::{
     ports::{self, ServicePort},
     values::{mebibytes, milliseconds, parse_value, quoted, text, texts, words},
 };
-use crate::import::{
-    plan::{ImportNoteKind, ImportNotes, agent_name},
+use crate::{
+    plan::{ImportNeed, ImportNoteKind, ImportNotes, agent_name},
+    source::needs_folder,
     variables::Variables,
     yaml::Yaml,
 };
@@ -51,7 +55,8 @@ pub(super) struct ServiceDependency {
 /// Reader of services, with the context of their file.
 #[derive(Debug)]
 pub(super) struct ServiceReader<'f> {
-    pub(super) folder: &'f Path,
+    /// Folder of the file, if known.
+    pub(super) folder: Option<&'f Path>,
     /// Name of the project in Compose.
     pub(super) project: &'f str,
     pub(super) prefix: Option<&'f Name>,
@@ -115,12 +120,16 @@ impl ServiceReader<'_> {
         if value.get("build").is_some() {
             let image = &mut service.container.image;
             if image.is_empty() {
+                if self.folder.is_none() {
+                    return Err(with_service_name(needs_folder("the source of its image")));
+                }
                 // The name that Compose gives to the image.
                 *image = format!("{}-{name}", self.project);
             }
             let quoted_name = quoted(name);
             let note = format!("`docker compose build {quoted_name}`: agents do not build {image}");
-            self.notes.add(ImportNoteKind::ToDo, Some(name), note);
+            let need = ImportNeed::Image { name: image.clone() };
+            self.notes.add_need(ImportNoteKind::ToDo, Some(name), note, need);
         }
         let swarm_restart = value.get("deploy").and_then(|deploy| deploy.get("restart_policy"));
         if value.get("restart").or(swarm_restart).is_none() {
@@ -284,6 +293,15 @@ impl ServiceReader<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Returns the absolute form of a path that is stated relative to the file.
+    pub(super) fn resolve(&self, path: &str) -> Result<PathBuf, String> {
+        match self.folder {
+            Some(folder) => Ok(folder.join(path)),
+            None if path.starts_with('/') => Ok(PathBuf::from(path)),
+            None => Err(needs_folder(path)),
+        }
     }
 
     /// Adds a note that `key` of `service` is not supported.

@@ -11,7 +11,7 @@ const MAX_DEPTH: usize = 64;
 /// Value of a YAML document. Scalars keep their text, since the reader of a field knows its type.
 /// Aliases share the value of their anchor.
 #[derive(Clone, Debug)]
-pub(crate) enum Yaml {
+pub enum Yaml {
     Null,
     /// Text without quotes, which may be a number.
     Scalar(String),
@@ -24,7 +24,11 @@ pub(crate) enum Yaml {
 
 impl Yaml {
     /// Reads the only document of `text`; `expand` replaces the variables in a value.
-    pub(crate) fn read(
+    ///
+    /// # Errors
+    ///
+    /// The text is invalid, or `expand` fails; the message begins with the line.
+    pub fn read(
         text: &str,
         expand: impl FnMut(&str) -> Result<String, String>,
     ) -> Result<Self, String> {
@@ -56,22 +60,24 @@ impl Yaml {
     }
 
     /// Returns the value of a key; `None` without the key.
-    pub(super) fn get(&self, key: &str) -> Option<&Self> {
+    #[must_use]
+    pub fn get(&self, key: &str) -> Option<&Self> {
         self.pairs().iter().find(|(name, _)| name == key).map(|(_, value)| value)
     }
 
     /// Returns the text of a scalar.
-    pub(super) fn text(&self) -> Option<&str> {
+    pub(crate) fn text(&self) -> Option<&str> {
         if let Self::Scalar(text) | Self::Quoted(text) = self { Some(text) } else { None }
     }
 
     /// Returns keys and values; an empty slice for values other than mappings.
-    pub(super) fn pairs(&self) -> &[(String, Self)] {
+    #[must_use]
+    pub fn pairs(&self) -> &[(String, Self)] {
         if let Self::Map(pairs) = self { pairs } else { &[] }
     }
 
     /// Returns the elements of a list; a single value counts as a list of one.
-    pub(super) fn items(&self) -> &[Self] {
+    pub(crate) fn items(&self) -> &[Self] {
         match self {
             Self::Null => &[],
             Self::List(items) => items,
@@ -80,7 +86,8 @@ impl Yaml {
     }
 
     /// Returns the value as JSON.
-    pub(crate) fn to_json(&self) -> Value {
+    #[must_use]
+    pub fn to_json(&self) -> Value {
         match self {
             Self::Null => Value::Null,
             Self::Scalar(text) => {

@@ -13,12 +13,14 @@ use covey_types::{
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{
-    ImportSource,
-    plan::{ImportNoteKind, ImportNotes, ImportPlan, ImportedAgent, agent_name},
+use crate::{
+    plan::{
+        ImportNeed, ImportNoteKind, ImportNotes, ImportPlan, ImportedAgent, SERVER_START_MS,
+        agent_name,
+    },
+    source::{ImportSource, needs_folder},
     variables::Variables,
 };
-use crate::spec::SERVER_START_MS;
 
 /// Configuration of an assistant; the part about MCP servers.
 #[derive(Deserialize)]
@@ -48,8 +50,8 @@ const SETTINGS_FOLDERS: [&str; 2] = [".vscode", ".cursor"];
 const INPUT_PREFIX: &str = "${input:";
 
 /// Returns the plan for the configuration of an assistant.
-pub(super) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
-    if !source.profiles.is_empty() {
+pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
+    if !source.options.profiles.is_empty() {
         return Err("a configuration has no profiles; leave out `--with-profile`".to_owned());
     }
     let AssistantConfiguration { servers } =
@@ -58,9 +60,11 @@ pub(super) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
         return Err("the file has neither `mcpServers` nor `servers`".to_owned());
     }
     let is_project = |folder: &&Path| !SETTINGS_FOLDERS.iter().any(|name| folder.ends_with(name));
-    let project = source.folder.ancestors().find(is_project).unwrap_or(&source.folder);
-    let mut environment = source.environment.clone();
-    environment.insert("workspaceFolder".to_owned(), project.display().to_string());
+    let project = source.folder.as_deref().and_then(|folder| folder.ancestors().find(is_project));
+    let mut environment = source.options.environment.clone();
+    environment.extend(
+        project.map(|project| ("workspaceFolder".to_owned(), project.display().to_string())),
+    );
     let home = environment.get("HOME").cloned().unwrap_or_default();
     environment.insert("userHome".to_owned(), home);
     let mut variables = Variables::new(environment, "")?;
@@ -89,7 +93,9 @@ pub(super) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
             let note = format!("{key}: it has no counterpart");
             notes.add(ImportNoteKind::NotTakenOver, Some(&name), note);
         }
-        let mut spec = server_spec(agent_name(source.prefix, &name)?, server, project);
+        let agent = agent_name(source.options.prefix.as_ref(), &name)?;
+        let mut spec =
+            server_spec(agent, server, project).map_err(|error| format!("{name}: {error}"))?;
         if spec.placement.strategy == PlacementStrategy::Pinned {
             let note = "stays on this computer, where its files are".to_owned();
             notes.add(ImportNoteKind::Changed, Some(&name), note);
@@ -100,10 +106,7 @@ pub(super) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
         let taken_over = BTreeSet::new();
         agents.push(ImportedAgent { service: name, spec, after, ends_first: false, taken_over });
     }
-    for name in variables.unset() {
-        let note = format!("the variable {name} is not set, and stands for an empty text");
-        notes.add(ImportNoteKind::ToDo, None, note);
-    }
+    notes.add_unset(variables.unset());
     let note = "assistants reach the servers by `covey mcp`, in place of their entries in the file";
     notes.add(ImportNoteKind::Changed, None, note.to_owned());
     ImportPlan::new(agents, notes)
@@ -144,7 +147,8 @@ fn take_inputs(
         let secret =
             SecretName::new(&name).map_err(|error| format!("{server}: {name}: {error}"))?;
         let note = format!("`covey secret set {name}`");
-        notes.add(ImportNoteKind::ToDo, Some(server), note);
+        let need = ImportNeed::Secret { name: secret.clone(), file: None };
+        notes.add_need(ImportNoteKind::ToDo, Some(server), note, need);
         secrets.push(secret);
     }
     Ok(secrets)
@@ -152,13 +156,26 @@ fn take_inputs(
 
 /// Returns the specification of a server. A server that uses files of this computer is pinned to
 /// it.
-fn server_spec(name: Name, server: ConfiguredServer, project: &Path) -> AgentSpec {
+fn server_spec(
+    name: Name,
+    server: ConfiguredServer,
+    project: Option<&Path>,
+) -> Result<AgentSpec, String> {
     let ConfiguredServer { command, args, env, cwd, .. } = server;
-    let is_file =
-        |word: &String| (word.contains('/') || word.contains('.')) && project.join(word).exists();
+    let is_relative = |word: &&String| matches!(word.split('/').next(), Some("." | ".."));
+    if project.is_none()
+        && let Some(path) = args.iter().chain([&command]).find(is_relative)
+    {
+        return Err(needs_folder(path));
+    }
+    let is_file = |word: &String| match project {
+        Some(project) => (word.contains('/') || word.contains('.')) && project.join(word).exists(),
+        None => word.starts_with('/') && Path::new(word).exists(),
+    };
     let has_relative_path =
         args.iter().chain([&command]).any(|word| !word.starts_with('/') && is_file(word));
-    let folder = cwd.or_else(|| has_relative_path.then(|| project.display().to_string()));
+    let folder = cwd
+        .or_else(|| project.filter(|_| has_relative_path).map(|path| path.display().to_string()));
     let uses_local_files = folder.is_some() || args.iter().any(is_file);
     let command = std::iter::once(command).chain(args).collect();
     let program = Program { command, env, folder, stdio: Stdio::Mcp, ..Program::default() };
@@ -168,5 +185,5 @@ fn server_spec(name: Name, server: ConfiguredServer, project: &Path) -> AgentSpe
     if uses_local_files {
         spec.placement.strategy = PlacementStrategy::Pinned;
     }
-    spec
+    Ok(spec)
 }

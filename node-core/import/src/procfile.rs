@@ -4,12 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::agent::{AgentLimits, AgentSpec, Port, Program, RestartPolicy, Runtime};
 
-use super::{
-    ImportSource,
-    plan::{ImportNoteKind, ImportNotes, ImportPlan, ImportedAgent, agent_name},
+use crate::{
+    plan::{ImportNoteKind, ImportNotes, ImportPlan, ImportedAgent, SERVER_START_MS, agent_name},
+    source::{ImportSource, needs_folder},
     variables::Variables,
 };
-use crate::spec::SERVER_START_MS;
 
 /// Name of the process that serves HTTP at the port `PORT`.
 const WEB: &str = "web";
@@ -17,14 +16,15 @@ const WEB: &str = "web";
 const RELEASE: &str = "release";
 
 /// Returns the plan for a Procfile.
-pub(super) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
-    if !source.profiles.is_empty() {
+pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
+    if !source.options.profiles.is_empty() {
         return Err("a Procfile has no profiles; leave out `--with-profile`".to_owned());
     }
-    let mut variables = Variables::new(source.environment.clone(), "")?;
+    let mut variables = Variables::new(source.options.environment.clone(), "")?;
     let env = variables.read_file(&source.dot_env).map_err(|error| format!(".env: {error}"))?;
     let env: BTreeMap<String, String> = env.into_iter().collect();
-    let folder = source.folder.display().to_string();
+    let folder = source.folder.as_ref().ok_or_else(|| needs_folder("the programs"))?;
+    let folder = folder.display().to_string();
     let mut notes = ImportNotes::default();
     let note = format!("the agents work in {folder}; a computer without this folder runs none");
     notes.add(ImportNoteKind::Changed, None, note);
@@ -44,7 +44,7 @@ pub(super) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
         }
         let command = ["sh", "-c", command.trim()].map(str::to_owned).to_vec();
         let program = Program { command, env, folder: Some(folder.clone()), ..Program::default() };
-        let agent = agent_name(source.prefix, name)?;
+        let agent = agent_name(source.options.prefix.as_ref(), name)?;
         let mut spec = AgentSpec::new(agent, Runtime::Program(program));
         spec.limits.memory_mib = AgentLimits::MAX_MEMORY_MIB;
         if name == WEB {

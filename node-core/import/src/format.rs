@@ -1,0 +1,102 @@
+//! Formats of files, and the choice of their reader.
+
+use std::{ffi::OsStr, fmt::Display, fs, io::ErrorKind, path::Path};
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use ts_rs::TS;
+
+use crate::{
+    assistant, compose,
+    plan::ImportPlan,
+    procfile,
+    source::{ImportError, ImportOptions, ImportSource},
+    yaml::Yaml,
+};
+
+/// Format of a file that describes agents or work.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum FileFormat {
+    Compose,
+    Procfile,
+    /// Configuration of an assistant with MCP servers.
+    Assistant,
+    /// Workflow, which is started and not imported.
+    Workflow,
+}
+
+impl FileFormat {
+    /// Recognizes a file by its name and its top-level keys.
+    #[must_use]
+    pub fn of(name: &Path, text: &str) -> Option<Self> {
+        let format = Self::by_name(name)?;
+        let yaml = || Yaml::read(text, |text| Ok(text.to_owned())).ok();
+        let json = || serde_json::from_str::<Value>(text).ok();
+        // A file with a syntax error keeps the format of its name, so that its plan shows the error.
+        let (is_workflow, is_format) = match format {
+            Self::Compose => yaml().map_or((false, true), |root| {
+                (root.get("steps").is_some(), root.get("services").is_some())
+            }),
+            Self::Assistant => json().map_or((false, true), |root| {
+                let servers = root.get("mcpServers").or_else(|| root.get("servers"));
+                (root.get("steps").is_some(), servers.is_some())
+            }),
+            Self::Procfile | Self::Workflow => (false, true),
+        };
+        if is_format { Some(format) } else { is_workflow.then_some(Self::Workflow) }
+    }
+
+    fn by_name(name: &Path) -> Option<Self> {
+        match name.extension().and_then(OsStr::to_str) {
+            _ if name.file_stem() == Some(OsStr::new("Procfile")) => Some(Self::Procfile),
+            Some("yaml" | "yml") => Some(Self::Compose),
+            Some("json") => Some(Self::Assistant),
+            _ => None,
+        }
+    }
+}
+
+/// Reads a file and the files beside it that it uses, and returns its plan.
+///
+/// # Errors
+///
+/// A file is unreadable or invalid; the message begins with its path.
+pub fn plan_file(file: &Path, options: &ImportOptions) -> Result<ImportPlan, ImportError> {
+    let with_file_name = |error: &dyn Display| format!("{}: {error}", file.display());
+    let text = fs::read_to_string(file).map_err(|error| with_file_name(&error))?;
+    let path = file.canonicalize().map_err(|error| with_file_name(&error))?;
+    let folder = path.parent().unwrap_or(Path::new("/")).to_owned();
+    let dot_env = match fs::read_to_string(folder.join(".env")) {
+        Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
+        result => result.map_err(|error| format!("{}: {error}", folder.join(".env").display()))?,
+    };
+    plan(&path, &ImportSource { text, folder: Some(folder), dot_env, options })
+        .map_err(|error| ImportError { message: with_file_name(&error.message), ..error })
+}
+
+/// Returns the plan for the text of a file whose folder is unknown.
+///
+/// # Errors
+///
+/// The text is invalid, or needs files from its folder.
+pub fn plan_text(
+    name: &Path,
+    text: String,
+    options: &ImportOptions,
+) -> Result<ImportPlan, ImportError> {
+    plan(name, &ImportSource { text, folder: None, dot_env: String::new(), options })
+}
+
+fn plan(name: &Path, source: &ImportSource<'_>) -> Result<ImportPlan, ImportError> {
+    match FileFormat::by_name(name) {
+        Some(FileFormat::Procfile) => Ok(procfile::plan(source)?),
+        Some(FileFormat::Compose) => compose::plan(source),
+        Some(FileFormat::Assistant) => Ok(assistant::plan(source)?),
+        Some(FileFormat::Workflow) | None => {
+            let text = "expected a compose file ending in `.yaml` or `.yml`, a Procfile, or the \
+                        `.json` file of an assistant";
+            Err(text.to_owned().into())
+        }
+    }
+}

@@ -1,0 +1,198 @@
+//! Plan of an import: the agents, and their differences from the file.
+
+use std::{collections::BTreeSet, time::Duration};
+
+use covey_types::{
+    Name,
+    agent::{AgentExit, AgentPhase, AgentSpec, PlacementStrategy},
+    secret::SecretName,
+};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+/// Timeout for the start of a program with a port, in milliseconds: servers load data first.
+pub const SERVER_START_MS: u64 = 60_000;
+
+/// Agents that an import starts, and their differences from the file.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ImportPlan {
+    /// Agents in start order: each comes after the agents that it waits for.
+    pub agents: Vec<ImportedAgent>,
+    pub notes: ImportNotes,
+}
+
+/// Service of a file as an agent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ImportedAgent {
+    /// Name in the file.
+    pub service: String,
+    pub spec: AgentSpec,
+    /// Agents that start earlier, in addition to the dependencies.
+    pub after: Vec<Name>,
+    /// `true` if the following agents start only after this agent has exited successfully.
+    pub ends_first: bool,
+    /// Keys of the file that the specification contains.
+    pub taken_over: BTreeSet<String>,
+}
+
+/// Differences between a file and the agents; equal notes about several services are joined.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ImportNotes(pub Vec<ImportNote>);
+
+/// Difference between a file and its agents.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ImportNote {
+    pub kind: ImportNoteKind,
+    /// Services that the note is about; empty for a note about the whole file.
+    pub services: Vec<String>,
+    /// Sentence for the command line.
+    pub text: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub need: Option<ImportNeed>,
+}
+
+/// Kind of a difference, in the order in which a plan shows them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum ImportNoteKind {
+    /// Service that does not become an agent.
+    LeftOut,
+    /// Step that the user must take before the start.
+    ToDo,
+    /// Value that differs in the agent.
+    Changed,
+    /// Key that agents do not support.
+    NotTakenOver,
+}
+
+/// Remedy of a note as data, for which the panel offers a control.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case", tag = "kind")]
+pub enum ImportNeed {
+    /// Variable without a value.
+    Variable { name: String },
+    /// Secret that an agent uses; Compose reads the value from `file`.
+    Secret { name: SecretName, file: Option<String> },
+    /// Folder of a volume that does not exist.
+    Folder { path: String },
+    /// Profile that includes the service.
+    Profile { name: String },
+    /// Image that has to be built.
+    Image { name: String },
+    /// End of the containers of Compose, which use the same files.
+    ComposeDown,
+}
+
+impl ImportedAgent {
+    /// Start timeout of an agent. Most of it is for pulling the image, since 1 GB takes 7 minutes
+    /// at 20 Mbit/s.
+    pub const START_TIMEOUT: Duration = Duration::from_mins(15);
+
+    /// Returns `true` if the agent stays on the importing computer.
+    #[must_use]
+    pub fn is_pinned(&self) -> bool {
+        self.spec.placement.strategy == PlacementStrategy::Pinned
+    }
+
+    /// Returns `true` if an instance in this state lets the next agent start: the instance runs,
+    /// or has done its work.
+    #[must_use]
+    pub fn has_started(&self, phase: Option<AgentPhase>, last_exit: Option<&AgentExit>) -> bool {
+        if phase == Some(AgentPhase::Finished) {
+            return last_exit.is_some_and(|exit| exit.reason.is_clean());
+        }
+        phase == Some(AgentPhase::Running) && !self.ends_first
+    }
+}
+
+impl ImportPlan {
+    /// Creates a plan with the agents sorted into start order.
+    ///
+    /// # Errors
+    ///
+    /// The dependencies form a circle.
+    pub fn new(mut unsorted: Vec<ImportedAgent>, notes: ImportNotes) -> Result<Self, String> {
+        let mut agents = Vec::new();
+        while !unsorted.is_empty() {
+            let is_ready = |agent: &ImportedAgent| {
+                let mut prerequisites = agent
+                    .spec
+                    .depends_on
+                    .iter()
+                    .map(|dependency| &dependency.on)
+                    .chain(&agent.after);
+                !prerequisites
+                    .any(|name| unsorted.iter().any(|candidate| candidate.spec.name == *name))
+            };
+            let Some(next) = unsorted.iter().position(is_ready) else {
+                let names: Vec<&str> = unsorted.iter().map(|agent| &*agent.service).collect();
+                return Err(format!("circular dependency among {}", names.join(", ")));
+            };
+            agents.push(unsorted.remove(next));
+        }
+        Ok(Self { agents, notes })
+    }
+}
+
+impl ImportNotes {
+    /// Adds a note about a service, or about the whole file.
+    pub(crate) fn add(&mut self, kind: ImportNoteKind, service: Option<&str>, text: String) {
+        self.push(kind, service, text, None);
+    }
+
+    /// Adds a note with its remedy.
+    pub(crate) fn add_need(
+        &mut self,
+        kind: ImportNoteKind,
+        service: Option<&str>,
+        text: String,
+        need: ImportNeed,
+    ) {
+        self.push(kind, service, text, Some(need));
+    }
+
+    /// Adds a note for each variable that was referenced without a value.
+    pub(crate) fn add_unset<'n>(&mut self, names: impl Iterator<Item = &'n str>) {
+        for name in names {
+            let text = format!("the variable {name} is not set, and stands for an empty text");
+            let need = ImportNeed::Variable { name: name.to_owned() };
+            self.add_need(ImportNoteKind::ToDo, None, text, need);
+        }
+    }
+
+    fn push(
+        &mut self,
+        kind: ImportNoteKind,
+        service: Option<&str>,
+        text: String,
+        need: Option<ImportNeed>,
+    ) {
+        let same_note = self.0.iter_mut().find(|note| note.kind == kind && note.text == text);
+        match (same_note, service) {
+            (Some(note), Some(service)) if !note.services.iter().any(|name| name == service) => {
+                note.services.push(service.to_owned());
+            }
+            (Some(_), _) => {}
+            (None, service) => {
+                let services = service.map(str::to_owned).into_iter().collect();
+                self.0.push(ImportNote { kind, services, text, need });
+            }
+        }
+    }
+}
+
+/// Returns the address of an agent with an HTTP port, at the usual port of the panel.
+#[must_use]
+pub fn http_address(agent: &Name) -> String {
+    format!("http://{agent}.localhost:4702")
+}
+
+/// Returns the name of the agent for a service: lower-case letters, digits and hyphens.
+pub(crate) fn agent_name(prefix: Option<&Name>, service: &str) -> Result<Name, String> {
+    let sanitize = |c: char| if c.is_ascii_alphanumeric() { c.to_ascii_lowercase() } else { '-' };
+    let name: String = service.chars().map(sanitize).collect();
+    let name = name.trim_matches('-');
+    let name = prefix.map_or_else(|| name.to_owned(), |prefix| format!("{prefix}-{name}"));
+    Name::new(&name).map_err(|error| format!("{service}: no name for an agent: {error}"))
+}

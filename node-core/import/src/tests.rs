@@ -1,0 +1,116 @@
+//! Variables, YAML, and plans of texts without a folder. The plans of real files are tested in
+//! `covey_cli`, with their display.
+
+use std::{collections::BTreeMap, path::Path};
+
+use covey_types::{Name, agent::Runtime};
+
+use crate::{
+    FileFormat, ImportError, ImportNeed, ImportOptions, ImportPlan, Yaml, plan_text,
+    variables::Variables,
+};
+
+#[test]
+fn references_follow_the_rules_of_compose() {
+    let environment = BTreeMap::from([("SET".to_owned(), "a".to_owned())]);
+    let file = "# comment\nexport QUOTED=\"x $SET\\n\\$\" # more\nSET=b\nEMPTY=\nRAW='$SET'\n";
+    let mut variables = Variables::new(environment, file).unwrap();
+
+    for (text, expanded) in [
+        ("$SET-${SET}$$SET", "a-a$SET"),
+        ("${QUOTED}", "x a\n$"),
+        ("$RAW", "$SET"),
+        ("${EMPTY:-d}${EMPTY-d}${UNSET-d}", "dd"),
+        ("${UNSET:-${SET}/x}", "a/x"),
+        ("${SET:+yes}${EMPTY:+no}${EMPTY+yes}", "yesyes"),
+    ] {
+        assert_eq!(variables.expand(text).as_deref(), Ok(expanded), "{text}");
+    }
+    assert_eq!(variables.unset().count(), 0);
+    assert_eq!(variables.expand("<$UNSET>").as_deref(), Ok("<>"));
+    assert_eq!(variables.unset().collect::<Vec<_>>(), ["UNSET"]);
+    for text in ["$5", "${SET", "${SET!}", "${EMPTY:?gone}"] {
+        assert!(variables.expand(text).is_err(), "{text}");
+    }
+}
+
+#[test]
+fn exponential_expansion_is_refused_before_it_fills_the_memory() {
+    let lines = (1..60).map(|line| format!("V{line}=$V{0}$V{0}\n", line - 1));
+    let file = format!("V0=xx\n{}", lines.collect::<String>());
+
+    let message = Variables::new(BTreeMap::new(), &file).unwrap_err();
+
+    assert!(message.contains("more than"), "{message}");
+}
+
+#[test]
+fn own_keys_take_precedence_over_merged_ones() {
+    let text = "a: &a { x: 1, y: 1 }\nb: &b { y: 2, z: 2 }\nc: { <<: [*a, *b], x: 3 }\n";
+    let root = Yaml::read(text, |text| Ok(text.to_owned())).unwrap();
+
+    let merged = root.get("c").unwrap().pairs();
+
+    let merged: Vec<_> = merged.iter().map(|(key, value)| (&**key, value.text())).collect();
+    assert_eq!(merged, [("x", Some("3")), ("y", Some("1")), ("z", Some("2"))]);
+}
+
+#[test]
+fn format_is_recognized_by_name_and_keys() {
+    for (name, text, format) in [
+        ("stack.yml", "services: {}", Some(FileFormat::Compose)),
+        ("compose.yaml", "services: [", Some(FileFormat::Compose)),
+        ("release.yaml", "steps: {}", Some(FileFormat::Workflow)),
+        ("release.json", r#"{ "steps": {} }"#, Some(FileFormat::Workflow)),
+        (".mcp.json", r#"{ "mcpServers": {} }"#, Some(FileFormat::Assistant)),
+        ("Procfile", "web: serve", Some(FileFormat::Procfile)),
+        ("package.json", "{}", None),
+        ("hello.py", "services: 1", None),
+    ] {
+        assert_eq!(FileFormat::of(Path::new(name), text), format, "{name}");
+    }
+}
+
+#[test]
+fn text_that_needs_its_folder_is_refused() {
+    for (name, text) in [
+        ("compose.yaml", "services: { a: { image: x, volumes: ['./data:/data'] } }"),
+        ("compose.yaml", "services: { a: { image: x, env_file: a.env } }"),
+        ("compose.yaml", "services: { a: { build: . } }"),
+        ("Procfile", "web: serve"),
+        ("mcp.json", r#"{ "servers": { "a": { "command": "files", "args": ["."] } } }"#),
+    ] {
+        let error = plan_text(Path::new(name), text.to_owned(), &ImportOptions::default());
+
+        assert!(error.unwrap_err().message.contains("beside the file"), "{text}");
+    }
+}
+
+#[test]
+fn missing_variables_are_named_with_a_plan_and_with_an_error() {
+    let options = ImportOptions::default();
+
+    let plan = compose("services: { a: { image: 'x', user: '${WHO}' } }", &options).unwrap();
+    let error = compose("services: { a: { image: 'x:${TAG:?}' } }", &options).unwrap_err();
+
+    let needs: Vec<_> = plan.notes.0.into_iter().filter_map(|note| note.need).collect();
+    assert_eq!(needs, [ImportNeed::Variable { name: "WHO".to_owned() }]);
+    assert_eq!(error.variables, ["TAG"]);
+}
+
+#[test]
+fn import_under_a_prefix_has_separate_volumes() {
+    let text = "services: { db: { image: x, volumes: ['data:/data'] } }";
+    for (prefix, volume) in [(None, "db-data:/data"), (Some("new"), "new-db-data:/data")] {
+        let prefix = prefix.map(|prefix| Name::new(prefix).unwrap());
+
+        let plan = compose(text, &ImportOptions { prefix, ..ImportOptions::default() }).unwrap();
+
+        let Runtime::Container(container) = &plan.agents[0].spec.runtime else { panic!() };
+        assert_eq!(container.volumes, [volume]);
+    }
+}
+
+fn compose(text: &str, options: &ImportOptions) -> Result<ImportPlan, ImportError> {
+    plan_text(Path::new("compose.yaml"), text.to_owned(), options)
+}

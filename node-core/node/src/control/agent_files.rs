@@ -1,0 +1,72 @@
+//! Command that prepares the files of a program for its specification.
+
+use std::time::Duration;
+
+use covey_types::{ContentId, agent::SpecFile};
+use serde::{Deserialize, Serialize};
+use tokio::time::sleep;
+use ts_rs::TS;
+
+use super::{ApiResult, Control, data::local_folder};
+
+/// Time for which a new tree is spared from eviction. The client starts its agent at once, and the
+/// node looks for the trees of agents every five seconds.
+const UNOWNED_TTL: Duration = Duration::from_secs(15);
+
+/// Combines `tree`, `files` and `paths`; a later file replaces an earlier file of the same path.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct PackAgentFiles {
+    /// Stored files that the program has already.
+    pub tree: Option<ContentId>,
+    pub files: Vec<SpecFile>,
+    pub paths: Vec<PackedPath>,
+}
+
+/// File or folder of this computer, with its place among the files of a program.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct PackedPath {
+    pub path: String,
+    /// Name in the working folder; an empty name puts the contents of a folder there.
+    pub name: String,
+}
+
+/// Values for `runtime.files` and `runtime.tree`: small files travel with the specification, and
+/// large files through the content store.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct PackedFiles {
+    pub files: Vec<SpecFile>,
+    pub tree: Option<ContentId>,
+}
+
+pub(super) async fn pack(control: &Control, request: PackAgentFiles) -> ApiResult<PackedFiles> {
+    let PackAgentFiles { tree, files, paths } = request;
+    let mut sources = Vec::new();
+    for PackedPath { path, name } in paths {
+        sources.push((local_folder(&path)?, name));
+    }
+    let content = &control.node.parts.content;
+    let guard = content.store().guard();
+    if let Some(tree) = tree {
+        content.fetch(tree, &[]).await?;
+    }
+    let work = content.run(move |store| {
+        let mut id = store.add_files(tree, &files)?;
+        for (path, name) in &sources {
+            id = store.add_path(id, path, name)?;
+        }
+        Ok((id, store.spec_files(id)?))
+    });
+    let (id, small_files) = work.await?;
+    if let Some(files) = small_files {
+        return Ok(PackedFiles { files, tree: None });
+    }
+    content.provide(id);
+    control.node.parts.tasks.spawn(async move {
+        sleep(UNOWNED_TTL).await;
+        drop(guard);
+    });
+    Ok(PackedFiles { files: Vec::new(), tree: Some(id) })
+}

@@ -1,0 +1,45 @@
+//! Commands that read the files of agents from this computer.
+
+use std::fs;
+
+use serde_json::json;
+
+use super::Person;
+use crate::control::ErrorCode;
+
+/// Imports a Procfile whose first line needs a new folder; a second import is refused.
+pub(super) async fn import(person: &Person<'_>) {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("Procfile");
+    fs::write(&path, "release: test -d uploads\nclock: exec sleep 900\n").unwrap();
+
+    let identity = person.run("import.identify", json!({ "path": path })).await;
+    assert_eq!(identity["format"], "procfile");
+    let preview = person.run("import.plan", json!({ "path": path, "prefix": "lab" })).await;
+    let agents = &preview["plan"]["agents"];
+    let request = json!({ "agents": agents, "folders": [folder.path().join("uploads")] });
+    let outcomes = person.run("import.start", request.clone()).await;
+    let success = |name: &str| json!({ "name": name, "error": null });
+    assert_eq!(outcomes, json!([success("lab-release"), success("lab-clock")]));
+
+    let refusal = person.expect_error("import.start", request).await;
+    assert!(matches!(refusal, ErrorCode::AgentExists { .. }), "{refusal:?}");
+    for name in ["lab-release", "lab-clock"] {
+        person.run("agent.remove", json!({ "name": name })).await;
+        person.await_no_row("agent.list", "id", name).await;
+    }
+}
+
+/// Packs a small folder into a specification, and a large folder into the content store.
+pub(super) async fn files(person: &Person<'_>) {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("hello.py"), "").unwrap();
+    let request = json!({ "files": [], "paths": [{ "path": folder.path(), "name": "" }] });
+
+    let small = person.run("agent.pack", request.clone()).await;
+    fs::write(folder.path().join("model.bin"), vec![7_u8; 2 << 20]).unwrap();
+    let large = person.run("agent.pack", request).await;
+
+    assert_eq!(small["files"][0]["path"], "hello.py");
+    assert!(small["tree"].is_null() && large["tree"].is_string(), "{small} {large}");
+}
