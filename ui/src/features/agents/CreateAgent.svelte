@@ -3,7 +3,7 @@
   Form that starts an agent from a template, duplicates an agent, or edits an agent.
 -->
 <script lang="ts">
-  import { untrack } from "svelte";
+  import { tick, untrack } from "svelte";
 
   import Button from "$design/Button.svelte";
   import Columns from "$design/Columns.svelte";
@@ -16,43 +16,43 @@
   import { jsonFault } from "$lib/format/fault";
   import { nameFault } from "$lib/format/id";
   import { pluralize } from "$lib/format/number";
-  import type { Result } from "$lib/state/commands";
-  import type { AgentModel } from "$lib/state/ui.svelte";
+  import { startAgent } from "$lib/state/commands";
+  import { type Dropped, onDrop } from "$lib/state/files.svelte";
+  import { secrets } from "$lib/state/secrets.svelte";
+  import type { AddStep } from "$lib/state/ui.svelte";
 
   import Changes from "./Changes.svelte";
-  import { changesOf, draftOf, applyDraft, formOf } from "./edit";
+  import DataFields from "./DataFields.svelte";
+  import { additionsOf, changesOf, draftOf, applyDraft, formOf, withEntries } from "./edit";
+  import Environment from "./Environment.svelte";
   import { faultsOf } from "./faults";
+  import { addFiles, withFiles } from "./files";
   import Forecast from "./Forecast.svelte";
   import MoreOptions from "./MoreOptions.svelte";
   import PlacementFields from "./PlacementFields.svelte";
   import ProgramFields from "./ProgramFields.svelte";
-  import { emptyDraft, isBuiltin, switchTemplate, type Template, toSpec } from "./spec";
-  import Templates from "./Templates.svelte";
+  import ProgramFiles from "./ProgramFiles.svelte";
+  import { emptyDraft, filled, isBuiltin, switchTemplate, toSpec } from "./spec";
+  import { TITLES } from "./titles";
 
   type Props = {
-    /** Initial template. */
-    first: Template;
-    /** Agent to edit or to duplicate. */
-    model: AgentModel | undefined;
+    /** Initial template with dropped files, or an agent to edit or to duplicate. */
+    first: Extract<AddStep, { kind: "form" }>;
     nodes: readonly NodeView[];
     /** Returns `true` for the name of an agent or a replicated service. */
     known: (name: string) => boolean;
-    start: (
-      spec: SpecDraft,
-      pin: string | null,
-      replace: boolean,
-      folder: string,
-    ) => Promise<Result<unknown>>;
     onstarted: (name: string, copies: number) => void;
+    onback: () => void;
     onclose: () => void;
   };
-  const { first, model, nodes, known, start, onstarted, onclose }: Props = $props();
+  const { first, nodes, known, onstarted, onback, onclose }: Props = $props();
 
-  const edits = $derived(model?.edits ?? false);
-  let draft = $state(untrack(() => (model ? draftOf(model.spec) : emptyDraft(first))));
-  let pin = $state(untrack(() => model?.pin ?? ""));
+  const { template, dropped, model } = untrack(() => first);
+  const edits = model?.edits ?? false;
+  let draft = $state(model ? draftOf(model.spec) : emptyDraft(template));
+  let pin = $state(model?.pin ?? "");
   /** Specification that is being edited; undefined for a new agent. */
-  let base = $state.raw(untrack(() => model?.spec));
+  let base = $state.raw(model?.spec);
   /**
    * JSON text of the specification while the JSON editor is open; undefined in the form view.
    */
@@ -65,6 +65,7 @@
   let tried = $state(false);
   let busy = $state(false);
   let startError = $state<string>();
+  let fileError = $state<string>();
 
   /** Form values parsed from the JSON text. */
   const form = $derived(jsonText === undefined ? undefined : formOf(jsonText));
@@ -76,7 +77,6 @@
     return nameFault(name) ?? (jsonText === undefined ? faults.address : undefined);
   });
   const exists = $derived(nameError === undefined && known(name));
-  const showsFolderField = $derived(jsonText === undefined && draft.data && !exists);
   const changes = $derived.by(() => {
     const newSpec = jsonText === undefined ? currentSpec() : parsed?.spec;
     if (!model?.edits || newSpec === undefined) return [];
@@ -84,6 +84,7 @@
     const to = nodeName(pin) ?? "any computer";
     return [
       ...changesOf(model.spec, newSpec),
+      ...additionsOf(draft),
       ...(from === to ? [] : [{ path: "run on", from, to }]),
     ];
   });
@@ -105,6 +106,22 @@
       : "Unique in the cluster.";
   });
 
+  const takesFiles = $derived(["web", "program", "mcp"].includes(draft.template));
+
+  $effect(() => secrets.start());
+  $effect(() => onDrop(add));
+
+  /** Resolves once all files are in the form, with `false` if the latest were refused. */
+  let adding = Promise.resolve(true);
+  if (dropped) add(dropped);
+
+  function add(items: readonly Dropped[]) {
+    adding = adding.then(async () => {
+      fileError = takesFiles ? await addFiles(draft, items) : "This kind of agent takes no files.";
+      return fileError === undefined;
+    });
+  }
+
   const nodeName = (id: string) => nodes.find((node) => node.id === id)?.name;
 
   function currentSpec(): SpecDraft {
@@ -119,43 +136,72 @@
     }
   }
 
-  function choose(template: Template) {
-    draft = switchTemplate(form?.draft ?? draft, template);
-    base = undefined;
-    jsonText = undefined;
-  }
-
   /** Switches between the form and the JSON text. */
   function toggleJson() {
     const formJson = JSON.stringify(currentSpec(), null, 2);
     // Takes over the JSON text only if the user has changed it.
     if (form !== undefined && jsonText !== formJson) {
       base = form.spec;
-      draft = form.draft;
+      draft = withEntries(form.draft, draft);
     }
     jsonText = jsonText === undefined ? formJson : undefined;
   }
 
   async function submit(event: SubmitEvent) {
     event.preventDefault();
+    const element = event.currentTarget as HTMLElement;
+    // A refusal of files stops the start only if the user has not seen it yet.
+    const seenError = fileError;
+    if (!(await adding) && fileError !== seenError) return;
     tried = true;
     const spec = jsonText === undefined ? currentSpec() : parsed?.spec;
     const isInvalid = nameError !== undefined || (jsonText === undefined && isFaulty);
-    if (busy || spec === undefined || isInvalid) return;
+    if (busy || spec === undefined) return;
+    startError = undefined;
+    if (isInvalid) return showFault(element);
     busy = true;
-    const folder = spec.data && !exists ? dataFrom.trim() : "";
-    const result = await start(spec, pin === "" ? null : pin, exists, folder);
+    startError = await start(spec);
     busy = false;
-    startError = result.ok ? undefined : result.text;
-    if (result.ok) onstarted(spec.name, spec.replicas ?? 1);
+    if (startError === undefined) onstarted(spec.name, spec.replicas ?? 1);
+  }
+
+  async function showFault(element: HTMLElement) {
+    await tick();
+    element
+      .querySelector('[aria-invalid="true"], [role="alert"]')
+      ?.scrollIntoView({ block: "center" });
+  }
+
+  /** Packs the files, sets the secrets, and starts the agent. Returns the first error. */
+  async function start(spec: SpecDraft): Promise<string | undefined> {
+    const rows = filled(draft.secrets).filter(({ key }) => spec.secrets?.includes(key));
+    const unset = rows.find(({ key, value }) => value === "" && secrets.list && !secrets.find(key));
+    if (unset) return `The secret ${unset.key} needs a value.`;
+    const packed = await withFiles(spec, draft.paths);
+    if (!packed.ok) return packed.text;
+    const newValues = rows.filter(({ value }) => value !== "");
+    const fault = await secrets.set(newValues.map(({ key, value }) => ({ name: key, value })));
+    if (fault !== undefined) return fault;
+    const folder = spec.data && !exists ? dataFrom.trim() : "";
+    const result = await startAgent(packed.value, pin === "" ? null : pin, exists, folder);
+    return result.ok ? undefined : result.text;
   }
 </script>
 
-<Modal title={edits ? `Edit ${name}` : "Start an agent"} wide {onclose}>
+<Modal title={edits ? `Edit ${name}` : TITLES[draft.template]} wide {onclose}>
   <form id="create-agent" novalidate onsubmit={submit}>
-    {#if model === undefined}<Templates chosen={draft.template} onchoose={choose} />{/if}
-
     {#if jsonText === undefined}
+      {#if dropped}
+        {@const isWeb = draft.template === "web"}
+        <p class="guess">
+          This looks like {isWeb ? "a web service" : "a program without a web page"}.
+          <Button small onclick={() => (draft = switchTemplate(draft, isWeb ? "program" : "web"))}>
+            {isWeb ? "It has no web page" : "It serves a web page"}
+          </Button>
+        </p>
+      {/if}
+      {#if takesFiles}<ProgramFiles bind:draft onadd={add} />{/if}
+      {#if fileError}<p class="refusal" role="alert">{fileError}</p>{/if}
       <Columns>
         <TextField
           label="Name"
@@ -181,23 +227,18 @@
       </Columns>
       {#if !isBuiltin(draft.template)}
         <ProgramFields bind:draft {faults} {tried} />
-        {#if showsFolderField}
-          <TextField
-            label="Begin with the files of"
-            hint="A folder on this computer, which is copied before the program starts. Empty: no files."
-            placeholder="~/notes"
-            code
-            bind:value={dataFrom}
-          />
+        <Environment bind:draft {faults} {tried} />
+        {#if draft.template !== "endpoint"}
+          <DataFields bind:keeps={draft.data} bind:folder={dataFrom} isNew={!exists} />
         {/if}
         {#if otherNodes.length > 0 && restrictedCount > 0}
           <p class="note">
             {#if restrictedCount === otherNodes.length}
               {name === "" ? "The agent" : name} will not survive the loss of its computer.
             {/if}
-            {restrictedCount} of {pluralize(otherNodes.length, "other node")}
+            {restrictedCount} of {pluralize(otherNodes.length, "other computer")}
             {restrictedCount === 1 ? "does" : "do"} not accept agents from other computers. Allow them
-            there under Computers, Membership.
+            in the settings of each.
           </p>
         {/if}
       {/if}
@@ -219,11 +260,20 @@
     {/if}
 
     {#if edits}<Changes {changes} {name} />{/if}
-    {#if startError}<p class="refusal" role="alert">{startError}</p>{/if}
+    {#if startError}
+      <p
+        class="refusal"
+        role="alert"
+        {@attach (element) => element.scrollIntoView({ block: "nearest" })}
+      >
+        {startError}
+      </p>
+    {/if}
   </form>
 
   {#snippet footer()}
     <span class="raw">
+      {#if model === undefined}<Button look="ghost" onclick={onback}>Back</Button>{/if}
       <Button
         look="ghost"
         aria-pressed={jsonText !== undefined}
@@ -252,7 +302,15 @@
 <style>
   form {
     display: grid;
+    grid-template-columns: minmax(0, 1fr);
     gap: var(--space-4);
+  }
+
+  .guess {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: center;
+    gap: var(--space-2);
   }
 
   .note {

@@ -1,4 +1,4 @@
-<!-- @component Rarely changed options: restarts, limits, secrets, group and dependencies. -->
+<!-- @component Rarely changed options: restarts, limits, group and dependencies. -->
 <script lang="ts">
   import NumberField from "$design/NumberField.svelte";
   import SelectField from "$design/SelectField.svelte";
@@ -7,7 +7,7 @@
 
   import type { Faults } from "./faults";
   import Options from "./Options.svelte";
-  import { type Draft, isBuiltin, MAX_STOP_MS, defaultStopTimeoutMs, UNLIMITED_MIB } from "./spec";
+  import { type Draft, MAX_STOP_MS, defaultStopTimeoutMs, UNLIMITED_MIB } from "./spec";
 
   type Props = { draft: Draft; faults: Faults };
   let { draft = $bindable(), faults }: Props = $props();
@@ -32,36 +32,25 @@
 <Options
   title="More options"
   faults={[
-    faults.healthPath,
     faults.healthTimeout,
     faults.memory,
     faults.start,
     faults.stop,
-    faults.secrets,
     faults.group,
     faults.order,
     faults.dependsOn,
   ]}
 >
-  {#if draft.protocol === "http"}
-    <TextField
-      label="Health check path"
-      hint="Must answer with a status below 400. Empty: the port must accept connections."
-      fault={faults.healthPath}
-      bind:value={draft.healthPath}
-      placeholder="/health"
+  {#if draft.protocol !== "tcp" && draft.protocol !== "" && draft.healthPath.trim() !== ""}
+    <NumberField
+      label="Health check timeout (ms)"
+      hint="A server that handles one request at a time needs the time of its longest."
+      fault={faults.healthTimeout}
+      min={100}
+      max={86_400_000}
+      bind:value={draft.healthMs}
+      placeholder="5000"
     />
-    {#if draft.healthPath.trim() !== ""}
-      <NumberField
-        label="Health check timeout (ms)"
-        hint="A server that handles one request at a time needs the time of its longest."
-        fault={faults.healthTimeout}
-        min={100}
-        max={86_400_000}
-        bind:value={draft.healthMs}
-        placeholder="5000"
-      />
-    {/if}
   {/if}
   <SelectField
     label="Restart policy"
@@ -99,15 +88,6 @@
     placeholder={String(defaultStopTimeoutMs(draft))}
   />
   <TextField label="Capabilities" hint="Separated by commas." bind:value={draft.capabilities} />
-  {#if !isBuiltin(draft.template)}
-    <TextField
-      label="Secrets"
-      hint="Names, separated by commas. The program gets each as an environment variable."
-      fault={faults.secrets}
-      bind:value={draft.secrets}
-      placeholder="API_TOKEN"
-    />
-  {/if}
   <TextField
     label="Group"
     hint="Members of a group start in order."

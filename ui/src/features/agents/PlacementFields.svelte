@@ -18,20 +18,20 @@
   let { draft = $bindable(), faults, known }: Props = $props();
 
   const STRATEGIES = {
-    rendezvous: { label: "Automatic", hint: "Spreads agents by the weight of the nodes." },
-    least_loaded: { label: "Least loaded", hint: "The node with the most idle CPU." },
+    rendezvous: { label: "Automatic", hint: "Spreads agents by the weight of the computers." },
+    least_loaded: { label: "Least loaded", hint: "The computer with the most idle CPU." },
     spread: {
       label: "Spread",
-      hint: "The node with the fewest agents, and copies on different nodes.",
+      hint: "The computer with the fewest agents, and copies on different computers.",
     },
-    pinned: { label: "Pinned", hint: "Only the node chosen above." },
-    random: { label: "Random", hint: "Any suitable node." },
-    auction: { label: "Auction", hint: "The node with the lowest price." },
+    pinned: { label: "Pinned", hint: "Only the computer chosen above." },
+    random: { label: "Random", hint: "Any suitable computer." },
+    auction: { label: "Auction", hint: "The computer with the lowest price." },
   } as const satisfies Record<PlacementStrategy, { label: string; hint: string }>;
   const CLASSES = {
     witnessed: {
       label: "Wait for evidence",
-      hint: "Starts elsewhere once its node is known to be lost, not when the router restarts.",
+      hint: "Starts elsewhere once its computer is known to be lost, not when the router restarts.",
     },
     any_partition: {
       label: "Run on every side",
@@ -43,7 +43,7 @@
     },
     exclusive: {
       label: "At most one",
-      hint: "Runs under an exclusive lease, never on two nodes at once.",
+      hint: "Runs under an exclusive lease, never on two computers at once.",
     },
   } as const satisfies Record<PartitionClass, { label: string; hint: string }>;
   const SYSTEMS = {
@@ -54,7 +54,7 @@
   };
   const HANDOFF_OPTIONS = {
     no: { label: "Not saved", hint: "Lost when the agent moves." },
-    yes: { label: "Saved", hint: "Transferred to the new node." },
+    yes: { label: "Saved", hint: "Transferred to the new computer." },
   };
   const REDISTRIBUTE_OPTIONS = { no: { label: "Stay" }, yes: { label: "Move if chosen" } };
 
@@ -86,7 +86,7 @@
     label="Copies"
     hint={draft.replicas > 1
       ? `Named ${draft.name}.1 to ${draft.name}.${draft.replicas}.`
-      : "Each copy has its own name and node."}
+      : "Each copy has its own name and computer."}
     fault={faults.replicas ?? faults.name}
     min={1}
     max={256}
@@ -95,13 +95,13 @@
   {#if canSpreadByLabel(draft)}
     <TextField
       label="Spread by label"
-      hint="For example room. Empty: by node."
+      hint="For example room. Empty: by computer."
       bind:value={draft.spreadBy}
     />
   {/if}
-  <TextField label="Same node as" hint={nearHint} fault={faults.near} bind:value={draft.near} />
+  <TextField label="Same computer as" hint={nearHint} fault={faults.near} bind:value={draft.near} />
   <TextField
-    label="Different node from"
+    label="Different computer from"
     hint="Agents to keep apart, separated by commas."
     fault={faults.apart}
     bind:value={draft.apart}
@@ -131,15 +131,15 @@
   {#if keepsState(draft)}
     <NumberField
       label="Checkpoint interval (ms)"
-      hint="Copies the state to a second node, for recovery after a crash."
+      hint="Copies the state to a second computer, for recovery after a crash."
       fault={faults.checkpoint}
       min={100}
       max={3_600_000}
       bind:value={draft.checkpointMs}
     />
     <SelectField
-      label="When a node joins"
-      hint="A new node can take over its share of the agents."
+      label="When a computer joins"
+      hint="A new computer can take over its share of the agents."
       options={REDISTRIBUTE_OPTIONS}
       bind:value={
         () => (draft.redistribute ? "yes" : "no"),

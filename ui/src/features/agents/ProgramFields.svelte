@@ -1,15 +1,18 @@
-<!-- @component Fields of the program: source, image or command, and port. -->
+<!-- @component Fields of the program: source, image or command, ports and volumes. -->
 <script lang="ts">
+  import CheckField from "$design/CheckField.svelte";
   import Columns from "$design/Columns.svelte";
   import Field from "$design/Field.svelte";
   import NumberField from "$design/NumberField.svelte";
   import SelectField from "$design/SelectField.svelte";
   import TextField from "$design/TextField.svelte";
+  import PathField from "$features/files/PathField.svelte";
+  import { FILE_SERVER } from "$lib/format/program";
   import type { PortProtocol, Stdio } from "$lib/ipc/bindings";
 
   import type { Faults } from "./faults";
-  import ProgramFiles from "./ProgramFiles.svelte";
-  import { type Draft, defaultStartTimeoutMs } from "./spec";
+  import Rows from "./Rows.svelte";
+  import { type Draft, defaultStartTimeoutMs, newPort } from "./spec";
 
   type Props = {
     draft: Draft;
@@ -21,13 +24,15 @@
 
   const COMMANDS = {
     web: {
-      example: "python3 -m http.server ${PORT} --bind 127.0.0.1",
-      hint: "From the files below or the PATH of the node. ${PORT} stands for the port.",
+      example: FILE_SERVER,
+      hint: "Listens at the port in the variable PORT, or written as ${PORT}.",
     },
     program: {
-      example: "python3 agent.py --fast",
-      hint: "From the files below or the PATH of the node.",
+      example: "python3 bot.py",
+      hint: "One of the files, or a program that is installed.",
     },
+    mcp: { example: "uvx mcp-server-time", hint: "The command that an assistant would start." },
+    container: { example: "", hint: "Empty: the command of the image." },
   };
   const STREAMS = {
     log: { label: "Output is a log", hint: "Standard output and standard error go to the log." },
@@ -48,29 +53,14 @@
     openai: { label: "Models", hint: "Language models in the API of OpenAI, over HTTP." },
   } as const satisfies Record<PortProtocol | "", { label: string; hint?: string }>;
 
-  const texts = $derived(COMMANDS[draft.template === "web" ? "web" : "program"]);
-  const folder = $derived(draft.folder.trim());
-
-  /** Suggests the command for a chosen file. An HTML page gets a web server. */
-  function commandOf(file: string): string {
-    if (file.endsWith(".html")) return COMMANDS.web.example;
-    return file.endsWith(".py") ? `python3 ${file}` : `./${file}`;
-  }
+  const isContainer = $derived(draft.template === "container");
+  const texts = $derived(COMMANDS[draft.template as keyof typeof COMMANDS]);
+  const speaksHttp = $derived(draft.protocol !== "" && draft.protocol !== "tcp");
 
   function setProtocol(protocol: Draft["protocol"]) {
     if (draft.startMs === defaultStartTimeoutMs(draft.protocol))
       draft.startMs = defaultStartTimeoutMs(protocol);
     draft.protocol = protocol;
-  }
-
-  /** Fills empty fields from the first file that was picked. */
-  function suggest(file: string) {
-    if (draft.command === "") draft.command = commandOf(file);
-    if (draft.name !== "") return;
-    draft.name = file
-      .toLowerCase()
-      .replace(/\.[a-z0-9]+$/, "")
-      .replaceAll(/[^a-z0-9._-]+/g, "-");
   }
 </script>
 
@@ -88,17 +78,14 @@
         spellcheck="false"></textarea>
     {/snippet}
   </Field>
-{:else}
-  {#if draft.template === "container"}
-    <TextField
-      label="Image"
-      hint="A computer without the image pulls it."
-      fault={tried ? faults.image : undefined}
-      bind:value={draft.image}
-      placeholder="nginx:1"
-      code
-    />
+{:else if draft.template === "endpoint"}
+  {#if draft.endpointPort === 0}
+    <TextField label="Address of the API" code bind:value={draft.url} />
   {:else}
+    <NumberField label="Port of the server" min={1} max={65_535} bind:value={draft.endpointPort} />
+  {/if}
+{:else}
+  {#snippet command()}
     <TextField
       label="Command"
       hint={texts.hint}
@@ -107,12 +94,24 @@
       placeholder={texts.example}
       code
     />
-  {/if}
+  {/snippet}
+  {#if !isContainer}{@render command()}{/if}
   <Columns>
+    {#if isContainer}
+      <TextField
+        label="Image"
+        hint="A computer without the image downloads it."
+        fault={tried ? faults.image : undefined}
+        bind:value={draft.image}
+        placeholder="nginx:1"
+        code
+      />
+      {@render command()}
+    {/if}
     {#if draft.template === "program"}
       <SelectField label="Input and output" options={STREAMS} bind:value={draft.stdio} />
     {/if}
-    {#if draft.template !== "web"}
+    {#if draft.template === "program" || isContainer}
       <SelectField
         label="Protocol"
         options={PROTOCOLS}
@@ -122,9 +121,9 @@
     {#if draft.protocol !== ""}
       <NumberField
         label="Port"
-        hint={draft.template === "container"
-          ? "Port in the container. Empty: automatic; the container gets the number as PORT."
-          : "Empty: automatic. The program gets the number as PORT."}
+        hint={isContainer
+          ? "Port in the container, such as 80. Empty: it gets a number as PORT."
+          : "Only for a program that always uses one number."}
         fault={faults.port}
         min={1}
         max={65_535}
@@ -132,38 +131,68 @@
         placeholder="Automatic"
       />
     {/if}
-    {#if draft.template === "container"}
+    {#if speaksHttp}
       <TextField
-        label="Volumes"
-        hint="For example notes:/data, separated by commas. They stay on their computer."
-        fault={faults.volumes}
-        bind:value={draft.volumes}
+        label="Health check path"
+        hint="Restarts the agent if this page fails. Empty: the port must be open."
+        fault={faults.healthPath}
+        bind:value={draft.healthPath}
+        placeholder="/health"
       />
-    {:else}
-      <TextField
+    {/if}
+    {#if !isContainer}
+      <PathField
         label="Working folder"
-        hint={folder === ""
-          ? "Empty: a new folder with the files below."
-          : "The agent runs only on nodes that have this folder."}
-        fault={faults.folder}
+        kind="folder"
+        hint="In place of files. Runs only on computers that have this folder."
+        error={faults.folder}
         bind:value={draft.folder}
       />
     {/if}
+    {#if speaksHttp}
+      <CheckField
+        label="Open to phones and other devices"
+        hint="Everybody on your network can then use it, without a password."
+        bind:checked={draft.lan}
+      />
+    {/if}
   </Columns>
-  {#if folder === "" && draft.template !== "container"}
-    <ProgramFiles bind:files={draft.files} onpick={suggest} />
+  {#if isContainer || draft.morePorts.length > 0}
+    <Rows
+      noun="port"
+      hint="Further ports, at localhost on every computer."
+      fault={faults.morePorts}
+      create={() => newPort(draft.morePorts)}
+      bind:rows={draft.morePorts}
+    >
+      {#snippet fields(row)}
+        <NumberField
+          label="Further {row.protocol.toUpperCase()} port"
+          min={1}
+          max={65_535}
+          placeholder="Automatic"
+          bind:value={row.number}
+        />
+      {/snippet}
+    </Rows>
+  {/if}
+  {#if isContainer}
+    <Rows
+      noun="volume"
+      hint="Files that outlast the container. They stay on their computer."
+      fault={tried ? faults.volumes : undefined}
+      create={() => ({ key: "", value: "" })}
+      bind:rows={draft.volumes}
+    >
+      {#snippet fields(row)}
+        <TextField
+          label="Volume or folder"
+          placeholder="notes, or /srv/notes"
+          code
+          bind:value={row.key}
+        />
+        <TextField label="Path in the container" placeholder="/data" code bind:value={row.value} />
+      {/snippet}
+    </Rows>
   {/if}
 {/if}
-<label>
-  <input type="checkbox" bind:checked={draft.data} />
-  Keep the files in the folder COVEY_DATA when the agent moves or its computer is lost
-</label>
-
-<style>
-  label {
-    display: inline-flex;
-    align-items: center;
-    gap: var(--space-1);
-    font-size: var(--text-small);
-  }
-</style>

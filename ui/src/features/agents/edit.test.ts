@@ -71,3 +71,35 @@ test("program written in the panel opens as its source", () => {
   expect(draftOf(spec)).toMatchObject({ template: "python", source });
   expect(after.runtime).toMatchObject({ files: [{ contents: btoa("print(1)\n") }] });
 });
+
+test("edit keeps stored files, the options of a container, and the address of an API", () => {
+  const container = { kind: "container", image: "db:1", stdio: "log", env: { A: "a\nb" } } as const;
+  const runtimes: AgentSpec["runtime"][] = [
+    { kind: "program", command: ["./run"], env: {}, files: [], stdio: "log", tree: "ab12" },
+    {
+      ...container,
+      command: ["a b"],
+      entrypoint: ["sh"],
+      volumes: ["/my files:/d:ro,z"],
+      user: "7",
+    },
+    { kind: "endpoint", port: 0, url: "https://api.example.org/v1" },
+  ];
+
+  for (const runtime of runtimes) {
+    const spec = { ...base, runtime, secrets: ["KEY"] };
+    expect(applyDraft(spec, { ...draftOf(spec), replicas: 2 })).toEqual({ ...spec, replicas: 2 });
+  }
+});
+
+test("removal of a port or a dependency leaves the others as they are", () => {
+  const depends_on = [
+    { on: "cache", loss: "stop" },
+    { on: "db", loss: "ignore" },
+  ] as AgentSpec["depends_on"];
+  const spec = { ...base, depends_on };
+
+  const after = applyDraft(spec, { ...draftOf(spec), protocol: "", dependsOn: "db" });
+
+  expect([after.ports, after.depends_on]).toEqual([[base.ports[1]], [depends_on[1]]]);
+});

@@ -4,7 +4,15 @@ import { pluralize } from "$lib/format/number";
 import { shellQuote } from "$lib/format/shell";
 import type { AgentSpec, Program } from "$lib/ipc/bindings";
 
-import { type Draft, emptyDraft, type Template, toSpec, UNLIMITED_MIB } from "./spec";
+import {
+  type Draft,
+  emptyDraft,
+  filled,
+  type Pair,
+  type Template,
+  toSpec,
+  UNLIMITED_MIB,
+} from "./spec";
 
 /** Changed value at a path such as `limits.memory_mib`. */
 export type Change = { path: string; from: string; to: string };
@@ -19,7 +27,7 @@ const MAX_VALUE_LENGTH = 80;
 /** Returns the form values for an existing specification. */
 export function draftOf(spec: AgentSpec): Draft {
   const { runtime, placement, limits, handoff, group } = spec;
-  const [port] = spec.ports;
+  const [port, ...morePorts] = spec.ports;
   const labels = Object.entries(placement.labels).map((pair) => pair.join("="));
   return {
     ...emptyDraft(templateOf(spec)),
@@ -27,10 +35,12 @@ export function draftOf(spec: AgentSpec): Draft {
     name: spec.name,
     protocol: port?.protocol ?? "",
     port: port?.number ?? null,
+    lan: port?.reach === "lan",
+    morePorts: morePorts.map((entry) => ({ ...entry })),
     healthPath: port?.health.path ?? "",
     healthMs: port?.health.timeout_ms ?? null,
     data: spec.data !== null,
-    secrets: joinList(spec.secrets),
+    secrets: spec.secrets.map((key) => ({ key, value: "" })),
     capabilities: joinList(spec.capabilities),
     policy: spec.restart.policy,
     memoryMib: limits.memory_mib === UNLIMITED_MIB ? null : limits.memory_mib,
@@ -60,7 +70,8 @@ const joinList = (names: readonly string[]): string => names.join(", ");
 function templateOf({ runtime, ports }: AgentSpec): Template {
   if (runtime.kind === "builtin") return runtime.agent;
   if (runtime.kind === "container") return "container";
-  if (runtime.kind === "endpoint") return "web";
+  if (runtime.kind === "endpoint") return "endpoint";
+  if (runtime.stdio === "mcp" && ports.length === 0) return "mcp";
   if (sourceOf(runtime) !== undefined && ports.length === 0) return "python";
   return ports[0]?.protocol === "http" ? "web" : "program";
 }
@@ -68,21 +79,38 @@ function templateOf({ runtime, ports }: AgentSpec): Template {
 function runtimeDraft(runtime: AgentSpec["runtime"]): Partial<Draft> {
   switch (runtime.kind) {
     case "builtin":
-    case "endpoint":
       return {};
+    case "endpoint":
+      return { url: runtime.url ?? "", endpointPort: runtime.port };
     case "container":
-      return { image: runtime.image, volumes: joinList(runtime.volumes) };
+      return {
+        image: runtime.image,
+        command: joinCommand(runtime.command),
+        variables: pairsOf(runtime.env),
+        volumes: runtime.volumes.map(volumePair),
+      };
     case "program": {
-      const { command, files, folder = "", stdio } = runtime;
+      const { command, files, tree = "", folder = "", stdio } = runtime;
       return {
         command: joinCommand(command),
         files,
+        tree,
+        variables: pairsOf(runtime.env),
         folder,
         stdio,
         source: sourceOf(runtime) ?? "",
       };
     }
   }
+}
+
+/** Typed JSON may lack the variables. */
+const pairsOf = (env: Program["env"] | undefined): Pair[] =>
+  Object.entries(env ?? {}).map(([key, value]) => ({ key, value }));
+
+function volumePair(volume: string): Pair {
+  const [key = "", ...rest] = volume.split(":");
+  return { key, value: rest.join(":") };
 }
 
 /** Returns the source of a program that was written in the form. */
@@ -125,7 +153,32 @@ export function formOf(text: string): { spec: AgentSpec; draft: Draft } | undefi
  * show are preserved.
  */
 export function applyDraft(base: AgentSpec, draft: Draft): AgentSpec {
-  return applyDiff(base, toSpec(draftOf(base)), toSpec(draft)) as AgentSpec;
+  const before = draftOf(base);
+  const spec = applyDiff(base, toSpec(before), toSpec(draft)) as AgentSpec;
+  // Lists are compared by position, which would give hidden values to another entry after a removal.
+  const [firstPort] = draft.protocol === "" ? [] : spec.ports;
+  const ports = [...(firstPort ? [firstPort] : []), ...draft.morePorts];
+  const depends_on = spec.depends_on.map(({ on }) => {
+    const old = base.depends_on.find((dependency) => dependency.on === on);
+    return old && draft.onLoss === before.onLoss ? old : { on, loss: draft.onLoss };
+  });
+  return { ...spec, ports, depends_on };
+}
+
+/** Returns `draft` with the entries of `old` that no specification contains. */
+export function withEntries(draft: Draft, old: Draft): Draft {
+  const valueOf = (name: string) => filled(old.secrets).find(({ key }) => key === name)?.value;
+  const secrets = draft.secrets.map(({ key }) => ({ key, value: valueOf(key) ?? "" }));
+  return { ...draft, secrets, paths: old.paths };
+}
+
+/** Lists the changes that no specification shows: picked files, and secrets without their values. */
+export function additionsOf({ paths, secrets }: Draft): Change[] {
+  const newSecrets = new Set(filled(secrets).flatMap(({ key, value }) => (value ? [key] : [])));
+  return [
+    ...paths.map(({ path }) => ({ path, from: "–", to: "copied" })),
+    ...[...newSecrets].map((key) => ({ path: `secret ${key}`, from: "–", to: "new value" })),
+  ];
 }
 
 /** Applies the differences between `before` and `after` to `base`. */

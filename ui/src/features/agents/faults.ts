@@ -1,9 +1,17 @@
 // Validation of the agent form.
 
-import { nameFault } from "$lib/format/id";
+import { nameFault, secretNameFault } from "$lib/format/id";
 import { count } from "$lib/format/number";
 
-import { type Draft, keepsState, MAX_STOP_MS, toSpec, UNLIMITED_MIB, splitList } from "./spec";
+import {
+  type Draft,
+  filled,
+  keepsState,
+  MAX_STOP_MS,
+  toSpec,
+  UNLIMITED_MIB,
+  splitList,
+} from "./spec";
 
 /** Validation errors of the fields other than the name. */
 export type Faults = Partial<
@@ -20,7 +28,9 @@ export type Faults = Partial<
     | "memory"
     | "start"
     | "stop"
+    | "variables"
     | "secrets"
+    | "morePorts"
     | "near"
     | "apart"
     | "checkpoint"
@@ -37,7 +47,6 @@ const MAX_RELATIONS = 32;
 const IMAGE = /^[A-Za-z0-9][\w.\-/:@]*$/;
 /** `NAME:/PATH` or `/FOLDER:/PATH`, with options such as `ro`. */
 const VOLUME = /^(?:[A-Za-z0-9][\w.-]*|\/[^:]*):\/[^:]*(?::[a-zA-Z,]+)?$/;
-const SECRET = /^(?!COVEY_)[A-Za-z_]\w{0,63}$/;
 /** Maximum length of a name. */
 const MAX_NAME = 64;
 
@@ -61,13 +70,17 @@ export function faultsOf(draft: Draft): Faults {
   const hasCommand = runtime.kind !== "program" || runtime.command.length > 0;
   const isImage = draft.template !== "container" || IMAGE.test(draft.image.trim());
   const invalidVolume = volumes.find((volume) => !VOLUME.test(volume));
-  const invalidSecret = spec.secrets?.find((secret) => !SECRET.test(secret));
+  const secrets = spec.secrets ?? [];
+  const variables = "env" in runtime ? filled(draft.variables).map(({ key }) => key) : [];
+  const hasFiles = draft.files.length + draft.paths.length > 0 || draft.tree !== "";
   const hasSlash = draft.protocol === "http" && spec.name.includes("/");
   const faults: Record<keyof Faults, string | undefined> = {
     command: hasCommand ? undefined : "Enter the command of the program",
     image: isImage ? undefined : "Enter the name of an image, for example nginx:1",
-    volumes: invalidVolume && `${invalidVolume}: use NAME:/PATH or /FOLDER:/PATH`,
-    folder: isRelative(folder) ? "An absolute path, for example /srv/photos" : undefined,
+    volumes:
+      invalidVolume &&
+      `${invalidVolume}: enter a name or a whole path, and a whole path in the container`,
+    folder: folderFault(folder, hasFiles),
     port: port?.number == null ? undefined : outOfBounds(port.number, 1, 65_535),
     healthPath: isRelative(port?.health.path ?? "") ? "A path, for example /health" : undefined,
     healthTimeout: outOfBounds(port?.health.timeout_ms ?? 100, 100, 86_400_000),
@@ -76,7 +89,13 @@ export function faultsOf(draft: Draft): Faults {
     memory: draft.memoryMib === null ? undefined : outOfBounds(draft.memoryMib, 1, UNLIMITED_MIB),
     start: outOfBounds(draft.startMs, 1, 3_600_000),
     stop: outOfBounds(draft.stopMs ?? 0, 0, MAX_STOP_MS),
-    secrets: invalidSecret && `${invalidSecret}: use letters, digits and _, as in API_TOKEN`,
+    variables: variables.some((name) => name === "" || name.includes("="))
+      ? "Each variable needs a name without =."
+      : repetitionFault([...variables, ...new Set(secrets)]),
+    secrets: secrets.map(secretNameFault).find(Boolean) ?? repetitionFault(secrets),
+    morePorts: draft.morePorts
+      .map(({ number }) => (number === null ? undefined : outOfBounds(number, 1, 65_535)))
+      .find(Boolean),
     checkpoint: outOfBounds(draft.checkpointMs, 100, 3_600_000),
     class: draft.class === "exclusive" ? exclusiveFault(draft) : undefined,
     group: group === "" ? undefined : nameFault(group),
@@ -85,7 +104,7 @@ export function faultsOf(draft: Draft): Faults {
       relationFault(near, spec.name) ??
       (conflictingName === undefined
         ? undefined
-        : `${conflictingName} cannot be on the same and on a different node`),
+        : `${conflictingName} cannot be on the same and on a different computer`),
     apart: relationFault(apart),
     dependsOn: relationFault(splitList(draft.dependsOn), spec.name),
     name:
@@ -96,6 +115,18 @@ export function faultsOf(draft: Draft): Faults {
   return Object.fromEntries(
     Object.entries(faults).filter((pair): pair is [string, string] => pair[1] !== undefined),
   );
+}
+
+function folderFault(folder: string, hasFiles: boolean): string | undefined {
+  if (isRelative(folder)) return "An absolute path, for example /srv/photos";
+  return folder !== "" && hasFiles
+    ? "Empty this field, or remove the files: an agent has one or the other"
+    : undefined;
+}
+
+function repetitionFault(names: readonly string[]): string | undefined {
+  const repeated = names.find((name, index) => names.indexOf(name) !== index);
+  return repeated === undefined ? undefined : `${repeated} is listed twice.`;
 }
 
 function exclusiveFault(draft: Draft): string | undefined {

@@ -11,6 +11,8 @@ import {
   toSpec,
 } from "./spec";
 
+const pair = (key: string, value = "") => ({ key, value });
+
 test("command is split as a shell splits it", () => {
   expect(splitCommand("python3 agent.py --fast")).toEqual(["python3", "agent.py", "--fast"]);
   expect(splitCommand(`a "b c" 'd "e"' f\\ g ""`)).toEqual(["a", "b c", 'd "e"', "f g", ""]);
@@ -54,7 +56,13 @@ test("web service gets a port, a longer start timeout and no memory limit", () =
 test("another template keeps the entries, and ignores those that it has no field for", () => {
   const files = [{ path: "site.py", contents: "", executable: false }];
   const entries = { name: "site", command: "python3 site.py", files, folder: "srv", group: "shop" };
-  const draft = { ...emptyDraft("web"), ...entries, port: 70_000, secrets: "1st", data: true };
+  const draft = {
+    ...emptyDraft("web"),
+    ...entries,
+    port: 70_000,
+    secrets: [pair("1st")],
+    data: true,
+  };
   const echo = switchTemplate(draft, "echo");
 
   expect(switchTemplate(draft, "program")).toMatchObject({
@@ -73,15 +81,39 @@ test("another template keeps the entries, and ignores those that it has no field
 });
 
 test("container has an image, volumes and a port, and programs get secrets", () => {
-  const draft = { ...emptyDraft("container"), image: "db:1", volumes: "data:/data", port: 5_432 };
+  const draft = {
+    ...emptyDraft("container"),
+    image: "db:1",
+    volumes: [pair("data", "/data")],
+    port: 5_432,
+  };
 
-  expect(toSpec({ ...draft, protocol: "tcp", secrets: "TOKEN, KEY" })).toMatchObject({
+  expect(
+    toSpec({ ...draft, protocol: "tcp", secrets: [pair("TOKEN"), pair("KEY")] }),
+  ).toMatchObject({
     runtime: { kind: "container", image: "db:1", volumes: ["data:/data"], stdio: "log" },
     ports: [{ name: "tcp", protocol: "tcp", number: 5_432 }],
     secrets: ["TOKEN", "KEY"],
   });
-  const faults = faultsOf({ ...draft, image: "", volumes: "./data:/data", secrets: "1st" });
+  const faults = faultsOf({
+    ...draft,
+    image: "",
+    volumes: [pair("./data", "/data")],
+    secrets: [pair("1st")],
+  });
   expect(Object.keys(faults)).toEqual(["image", "volumes", "secrets"]);
+});
+
+test("variables enter the specification, and the values of secrets never do", () => {
+  const variables = [pair(" CITY ", "Bern"), pair("")];
+  const draft = { ...emptyDraft("web"), command: "bot", lan: true, variables };
+
+  const spec = toSpec({ ...draft, secrets: [pair("TOKEN", "hunter2")] });
+
+  expect(spec).toMatchObject({ secrets: ["TOKEN"], ports: [{ reach: "lan" }] });
+  expect(spec.runtime).toHaveProperty("env", { CITY: "Bern" });
+  expect(JSON.stringify(spec)).not.toContain("hunter2");
+  expect(faultsOf({ ...draft, secrets: [pair("CITY")] }).variables).toBe("CITY is listed twice.");
 });
 
 test("program with a working directory has no files", () => {
@@ -186,7 +218,7 @@ test("affinity and anti-affinity become the placement", () => {
 test("unsatisfiable relations are rejected", () => {
   const faults = faultsOf({ ...emptyDraft("echo"), near: "cache db", apart: "db" });
 
-  expect(faults.near).toBe("db cannot be on the same and on a different node");
+  expect(faults.near).toBe("db cannot be on the same and on a different computer");
   expect(faultsOf({ ...emptyDraft("echo"), near: "echo" }).near).toBe(
     "echo cannot wait for itself",
   );
@@ -210,7 +242,7 @@ test("required label without a value matches any value", () => {
 });
 
 test("placement is summed up in a line", () => {
-  expect(describePlacement(emptyDraft("echo"))).toBe("one copy, on any node");
+  expect(describePlacement(emptyDraft("echo"))).toBe("one copy, on any computer");
   expect(
     describePlacement({
       ...emptyDraft("echo"),
@@ -221,6 +253,6 @@ test("placement is summed up in a line", () => {
       handoff: true,
     }),
   ).toBe(
-    "3 copies, same node as cache, different node from db and logs, majority only, state saved",
+    "3 copies, same computer as cache, different computer from db and logs, majority only, state saved",
   );
 });

@@ -13,8 +13,15 @@ import type {
   Stdio,
 } from "$lib/ipc/bindings";
 import type { SpecDraft } from "$lib/ipc/protocol";
+import type { NewTemplate } from "$lib/state/ui.svelte";
 
-export type Template = "web" | "program" | "container" | "python" | Builtin;
+/** Kind of the form. `endpoint` edits a shared model server or a hosted API. */
+export type Template = NewTemplate | "endpoint";
+
+/** Row of two fields. */
+export type Pair = { key: string; value: string };
+/** File or folder of this computer. With `unpacks`, a folder gives its contents without its name. */
+export type PickedPath = { path: string; isFolder: boolean; unpacks: boolean };
 
 export type Draft = {
   template: Template;
@@ -22,22 +29,36 @@ export type Draft = {
   source: string;
   command: string;
   files: readonly SpecFile[];
+  /** Large files of the agent in the content store; empty without them. */
+  tree: string;
+  /** Files and folders that the node adds to `files` and `tree` before the start. */
+  paths: PickedPath[];
+  variables: Pair[];
   /** Working directory on the node. If empty, the program gets a new directory with the files. */
   folder: string;
   /** Agents with `json_rpc` accept messages. */
   stdio: Stdio;
   image: string;
-  volumes: string;
+  /** Volume or folder of the computer, and the path in the container with its options. */
+  volumes: Pair[];
+  /** URL of a hosted API; empty for a server at `endpointPort`. */
+  url: string;
+  endpointPort: number;
   /** Protocol of the port; empty: the program has no port. */
   protocol: PortProtocol | "";
   /** Port number; null: any free port. */
   port: number | null;
+  /** True if devices on the local network can open the port. */
+  lan: boolean;
+  /** Ports after the first. */
+  morePorts: Port[];
   healthPath: string;
   /** Timeout of the health check; null: the interval of the checks. */
   healthMs: number | null;
   /** True if the program has a data folder that follows it from node to node. */
   data: boolean;
-  secrets: string;
+  /** Names, each with a new value or an empty text. No value enters the specification. */
+  secrets: Pair[];
   capabilities: string;
   policy: RestartPolicy;
   /** Memory limit; null: none. */
@@ -64,7 +85,7 @@ export type Draft = {
   onLoss: OnLoss;
 };
 
-/** Maximum total size of an agent's files. The node rejects more. */
+/** Maximum total size of the files in a specification. Larger files are passed by their paths. */
 export const MAX_FILES_SIZE = 1_048_576;
 /** Memory limit above the memory of any machine. */
 export const UNLIMITED_MIB = 1_048_576;
@@ -101,7 +122,7 @@ for line in sys.stdin:
 `;
 
 export function isBuiltin(template: Template): template is Builtin {
-  return !["web", "program", "container", "python"].includes(template);
+  return !["web", "program", "container", "mcp", "python", "endpoint"].includes(template);
 }
 
 /** Default start timeout. Servers take longer to listen than agents to respond. */
@@ -123,20 +144,28 @@ export function emptyDraft(template: Template): Draft {
     source: PYTHON_SOURCE,
     command: "",
     files: [],
+    tree: "",
+    paths: [],
+    variables: [],
     folder: "",
-    stdio: isUserProgram ? "log" : "json_rpc",
+    stdio: template === "mcp" ? "mcp" : isUserProgram ? "log" : "json_rpc",
     image: "",
-    volumes: "",
+    volumes: [],
+    url: "",
+    endpointPort: 0,
     protocol,
     port: null,
+    lan: false,
+    morePorts: [],
     healthPath: "",
     healthMs: null,
     data: false,
-    secrets: "",
+    secrets: [],
     capabilities: template === "python" ? "greet" : "",
     policy: "permanent",
     memoryMib: isUserProgram ? null : 512,
-    startMs: defaultStartTimeoutMs(protocol),
+    // An MCP server may download its package at the first start.
+    startMs: defaultStartTimeoutMs(template === "mcp" ? "mcp" : protocol),
     stopMs: null,
     os: "",
     labels: "",
@@ -221,8 +250,8 @@ export function toSpec(draft: Draft): SpecDraft {
             order: draft.groupOrder,
           },
     depends_on: splitList(draft.dependsOn).map((on) => ({ on, loss: draft.onLoss })),
-    ports: draft.protocol === "" ? [] : [portOf(draft, draft.protocol)],
-    secrets: isBuiltin(draft.template) ? [] : splitList(draft.secrets),
+    ports: [...(draft.protocol === "" ? [] : [portOf(draft, draft.protocol)]), ...draft.morePorts],
+    secrets: isBuiltin(draft.template) ? [] : filled(draft.secrets).map(({ key }) => key),
     data: draft.data
       ? { copy_every_s: 5, exclude: [], takeover_after_s: 30, max_loss_s: 60, unattended: false }
       : null,
@@ -234,11 +263,26 @@ export function keepsState({ handoff, stdio, data }: Draft): boolean {
   return handoff && stdio === "json_rpc" && !data;
 }
 
-function portOf({ port, healthPath, healthMs }: Draft, protocol: PortProtocol): Port {
+function portOf({ port, lan, healthPath, healthMs }: Draft, protocol: PortProtocol): Port {
   const path = protocol === "tcp" ? "" : healthPath.trim();
   const timeout = path === "" || healthMs === null ? {} : { timeout_ms: healthMs };
   const health = { path: path === "" ? null : path, every_ms: 5_000, failures: 3, ...timeout };
-  return { name: protocol === "tcp" ? "tcp" : "web", protocol, number: port, health };
+  const reach = lan && protocol !== "tcp" ? { reach: "lan" as const } : {};
+  return { name: protocol === "tcp" ? "tcp" : "web", protocol, number: port, health, ...reach };
+}
+
+/** Returns a further TCP port, with a name that none of `ports` has. */
+export function newPort(ports: readonly Port[]): Port {
+  let suffix = ports.length + 2;
+  while (ports.some(({ name }) => name === `tcp-${suffix}`)) suffix += 1;
+  const health = { path: null, every_ms: 5_000, failures: 3 };
+  return { name: `tcp-${suffix}`, protocol: "tcp", number: null, health };
+}
+
+/** Returns the rows that are not empty, with trimmed keys. */
+export function filled(rows: readonly Pair[]): Pair[] {
+  const trimmed = rows.map(({ key, value }) => ({ key: key.trim(), value }));
+  return trimmed.filter(({ key, value }) => key !== "" || value !== "");
 }
 
 /** Returns `true` if the replicas can be spread by a label. */
@@ -252,18 +296,19 @@ export function describePlacement(draft: Draft): string {
   const apart = splitList(draft.apart);
   const parts = [
     draft.replicas === 1 ? "one copy" : `${draft.replicas} copies`,
-    near.length > 0 ? `same node as ${near.join(" and ")}` : "",
-    apart.length > 0 ? `different node from ${apart.join(" and ")}` : "",
-    draft.os === "" && draft.labels.trim() === "" ? "" : "on matching nodes",
+    near.length > 0 ? `same computer as ${near.join(" and ")}` : "",
+    apart.length > 0 ? `different computer from ${apart.join(" and ")}` : "",
+    draft.os === "" && draft.labels.trim() === "" ? "" : "on matching computers",
     draft.class === "majority_only" ? "majority only" : "",
     draft.class === "exclusive" ? "exclusive" : "",
     keepsState(draft) ? "state saved" : "",
     draft.data ? "data kept" : "",
   ].filter((part) => part !== "");
-  return parts.length === 1 ? `${parts.join()}, on any node` : parts.join(", ");
+  return parts.length === 1 ? `${parts.join()}, on any computer` : parts.join(", ");
 }
 
 function runtime(draft: Draft): SpecDraft["runtime"] {
+  const env = Object.fromEntries(filled(draft.variables).map(({ key, value }) => [key, value]));
   switch (draft.template) {
     case "echo":
     case "counter":
@@ -275,32 +320,38 @@ function runtime(draft: Draft): SpecDraft["runtime"] {
       const contents = base64(new TextEncoder().encode(draft.source));
       const file = { path: "agent.py", contents, executable: false };
       const command = ["python3", "agent.py"];
-      return { kind: "program", command, env: {}, files: [file], stdio: "json_rpc" };
+      return { kind: "program", command, env, files: [file], stdio: "json_rpc" };
+    }
+    case "endpoint": {
+      const url = draft.url.trim();
+      return { kind: "endpoint", port: draft.endpointPort, ...(url === "" ? {} : { url }) };
     }
     case "container": {
-      const [image, volumes] = [draft.image.trim(), splitList(draft.volumes)];
+      const volumes = filled(draft.volumes).map(({ key, value }) => `${key}:${value.trim()}`);
       return {
         kind: "container",
-        image,
-        command: [],
-        env: {},
+        image: draft.image.trim(),
+        command: splitCommand(draft.command),
+        env,
         volumes,
         stdio: "log",
         entrypoint: [],
       };
     }
     case "web":
+    case "mcp":
     case "program": {
       const folder = draft.folder.trim();
       return {
         kind: "program",
         command: splitCommand(draft.command),
-        env: {},
+        env,
         // With a working directory, the program would not find the files, which are written to
         // another folder.
         files: folder === "" ? [...draft.files] : [],
         stdio: draft.stdio,
         ...(folder === "" ? {} : { folder }),
+        ...(folder === "" && draft.tree !== "" ? { tree: draft.tree } : {}),
       };
     }
   }

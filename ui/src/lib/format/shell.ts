@@ -13,6 +13,7 @@ const LINES = {
   "agent.remove": `covey rm NAME`,
   "agent.call": `covey agent call NAME METHOD`,
   "agent.logs": `covey logs NAME`,
+  "import.start": `covey import FILE`,
   "data.start": `covey start NAME --keep-data --data-from FOLDER -- PROGRAM`,
   "data.get": `covey data get NAME SNAPSHOT FOLDER`,
   "data.put": `covey data put NAME FOLDER`,

@@ -31,6 +31,7 @@ const LONG_COMMAND_TIMEOUT_MS = 3_600_000 + COMMAND_TIMEOUT_MS;
 const LONG_COMMANDS: readonly CommandName[] = [
   "agent.broadcast",
   "agent.call",
+  "agent.pack",
   "agent.result",
   "archive.replay",
   "barrier.wait",
@@ -45,6 +46,7 @@ const LONG_COMMANDS: readonly CommandName[] = [
   "data.restore",
   "data.start",
   "event.follow",
+  "import.start",
   "lease.acquire",
   "lease.watch",
   "member.revoke",

@@ -13,7 +13,7 @@ import { togglePin } from "./pins.svelte";
 import { steerReason, steerRebalance } from "./rebalance.svelte";
 import { timeRangeOf, adjacentTimeRange } from "./range";
 import { go, inspect, type Page, route, setQuery } from "./route.svelte";
-import { closeSheet, openSheet } from "./ui.svelte";
+import { closeSheet, openAdd, openSheet } from "./ui.svelte";
 import { adjacentZoom, zoomOf } from "./zoom";
 
 export type Action = {
@@ -155,6 +155,7 @@ export const ACTIONS: readonly Action[] = [
     run: () => go({ page: "settings", query: { tab: "developer" } }),
   },
   commandAction("agent.start", { group: "Agents", keys: "n", run: () => openSheet("create") }),
+  commandAction("import.start", { group: "Agents", run: () => openAdd({ kind: "import" }) }),
   {
     id: "agents.failed",
     title: "Show failed agents",

@@ -47,6 +47,8 @@ const PRIVILEGED_READS: readonly CommandName[] = [
   "node.log",
   "data.files",
   "data.diff",
+  "import.identify",
+  "import.plan",
 ];
 const CANCELLED = "Nothing was changed.";
 const OBSERVING = "Nothing was changed: this panel only observes. The top bar ends that.";
@@ -166,6 +168,7 @@ export function startAgent(spec: SpecDraft, pin: string | null, replace: boolean
     ? tryCommand("agent.start", { ...agent, replace })
     : tryCommand("data.start", { ...agent, folder });
 }
+export const packAgentFiles = (args: Args<"agent.pack">) => tryCommand("agent.pack", args);
 export const previewAgent = (spec: SpecDraft, pin: string | null) =>
   tryCommand("agent.preview", { spec, ...(pin === null ? {} : { pin }) });
 export const callAgent = (name: string, method: string, params: unknown) =>

@@ -1,34 +1,45 @@
 // The open sheet. At most one is open.
 
-import type { AgentSpec } from "$lib/ipc/bindings";
+import type { AgentSpec, Builtin } from "$lib/ipc/bindings";
+
+import type { Dropped } from "./files.svelte";
+import type { ImportFile } from "./import";
 
 export type Sheet = "palette" | "keys" | "create" | "notices" | null;
-/** Templates of a first agent, with which the sheet `create` can open. */
+/** Templates of a first agent. */
 export type FirstTemplate = "web" | "program";
+/** Kinds of the form for a new agent. */
+export type NewTemplate = FirstTemplate | "container" | "mcp" | "python" | Builtin;
 /**
  * Existing agent that prefills the sheet `create`. With `edits`, the sheet edits that agent;
  * otherwise it starts a similar agent.
  */
 export type AgentModel = { spec: AgentSpec; pin: string | null; edits: boolean };
+/** Content of the sheet `create`. */
+export type AddStep =
+  | { kind: "choice" }
+  | { kind: "form"; template: NewTemplate; dropped?: readonly Dropped[]; model?: AgentModel }
+  | { kind: "import"; file?: ImportFile };
 
 let sheet = $state<Sheet>(null);
-let template = $state<FirstTemplate>("web");
-let model = $state.raw<AgentModel>();
+let step = $state.raw<AddStep>({ kind: "choice" });
 
 export function openSheet(newSheet: Exclude<Sheet, null>): void {
   sheet = newSheet;
-  template = "web";
-  model = undefined;
+  step = { kind: "choice" };
 }
 
-export function openCreate(initialTemplate: FirstTemplate): void {
-  openSheet("create");
-  template = initialTemplate;
+export function openAdd(newStep: AddStep): void {
+  sheet = "create";
+  step = newStep;
 }
 
-export function openModel(newModel: AgentModel): void {
-  openSheet("create");
-  model = newModel;
+export function openCreate(template: NewTemplate): void {
+  openAdd({ kind: "form", template });
+}
+
+export function openModel(model: AgentModel): void {
+  openAdd({ kind: "form", template: "program", model });
 }
 
 export function closeSheet(): void {
@@ -39,10 +50,6 @@ export function currentSheet(): Sheet {
   return sheet;
 }
 
-export function firstTemplate(): FirstTemplate {
-  return template;
-}
-
-export function agentModel(): AgentModel | undefined {
-  return model;
+export function addStep(): AddStep {
+  return step;
 }

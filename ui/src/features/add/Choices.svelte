@@ -1,0 +1,224 @@
+<!-- @component First step of Add: the kinds of things that the cluster can run. -->
+<script lang="ts">
+  import Brain from "@lucide/svelte/icons/brain";
+  import CalendarClock from "@lucide/svelte/icons/calendar-clock";
+  import Cloud from "@lucide/svelte/icons/cloud";
+  import Container from "@lucide/svelte/icons/container";
+  import FileDown from "@lucide/svelte/icons/file-down";
+  import Files from "@lucide/svelte/icons/files";
+  import Globe from "@lucide/svelte/icons/globe";
+  import Play from "@lucide/svelte/icons/play";
+  import SquareTerminal from "@lucide/svelte/icons/square-terminal";
+  import Workflow from "@lucide/svelte/icons/workflow";
+  import Wrench from "@lucide/svelte/icons/wrench";
+
+  import Button from "$design/Button.svelte";
+  import Modal from "$design/Modal.svelte";
+  import { go, type Page } from "$lib/state/route.svelte";
+  import { type NewTemplate, openAdd, openCreate } from "$lib/state/ui.svelte";
+
+  type Props = { onclose: () => void };
+  const { onclose }: Props = $props();
+  const id = $props.id();
+
+  const form = (template: NewTemplate) => () => openCreate(template);
+  const intent = (page: Page, name: string) => () => {
+    onclose();
+    go({ page, query: { do: name } });
+  };
+  const choice = (title: string, Icon: typeof Globe, text: string, run: () => void) => ({
+    title,
+    Icon,
+    text,
+    run,
+  });
+
+  const GROUPS = [
+    {
+      title: "Keep it running",
+      choices: [
+        choice(
+          "Web service",
+          Globe,
+          "A script or site, at one address on every computer.",
+          form("web"),
+        ),
+        choice("Container", Container, "An image, run by Docker or Podman.", form("container")),
+        choice(
+          "Program",
+          SquareTerminal,
+          "A bot, a database, or any other command.",
+          form("program"),
+        ),
+      ],
+    },
+    {
+      title: "Get work done",
+      choices: [
+        choice("Job", Play, "A command, once, on the least busy computer.", intent("jobs", "run")),
+        choice(
+          "Job for many files",
+          Files,
+          "One command for each file, on all computers.",
+          intent("jobs", "map"),
+        ),
+        choice(
+          "Schedule",
+          CalendarClock,
+          "A command at set times, such as a nightly backup.",
+          intent("jobs", "schedule"),
+        ),
+        choice(
+          "Workflow",
+          Workflow,
+          "Steps that depend on each other, from a file.",
+          intent("jobs", "workflow"),
+        ),
+      ],
+    },
+    {
+      title: "Models and tools",
+      choices: [
+        choice("MCP server", Wrench, "Tools for the assistants on all computers.", form("mcp")),
+        choice(
+          "Model server",
+          Brain,
+          "Share Ollama, LM Studio or the like.",
+          intent("models", "share"),
+        ),
+        choice(
+          "Hosted API",
+          Cloud,
+          "Models of a provider, with your key kept secret.",
+          intent("models", "hosted"),
+        ),
+      ],
+    },
+  ];
+  const IMPORT = choice(
+    "Import a file",
+    FileDown,
+    "A compose file, a Procfile or an MCP file, with its plan first. You can also drop any file or folder on this window.",
+    () => openAdd({ kind: "import" }),
+  );
+  const SAMPLES: readonly (readonly [NewTemplate, string, string])[] = [
+    ["python", "Python", "Write and run a program here."],
+    ["echo", "Echo", "Returns what you send."],
+    ["counter", "Counter", "Adds up numbers."],
+    ["ticker", "Ticker", "Counts and logs seconds."],
+    ["bidder", "Bidder", "Bids in auctions on request."],
+    ["delegate", "Delegate", "Votes and bids by CPU load."],
+  ];
+
+  let body: HTMLElement;
+  $effect(() => body.querySelector("button")?.focus());
+</script>
+
+{#snippet card({ title, Icon, text, run }: typeof IMPORT)}
+  {@const textId = `${id}-${title.replaceAll(" ", "-")}`}
+  <button type="button" class="card" aria-label={title} aria-describedby={textId} onclick={run}>
+    <Icon aria-hidden="true" />
+    <strong>{title}</strong>
+    <span id={textId}>{text}</span>
+  </button>
+{/snippet}
+
+<Modal title="Add" wide {onclose}>
+  <div class="choices" bind:this={body}>
+    {#each GROUPS as { title, choices } (title)}
+      <section aria-label={title}>
+        <h3>{title}</h3>
+        <div class={["cards", { pairs: choices.length % 2 === 0 }]}>
+          {#each choices as entry (entry.title)}{@render card(entry)}{/each}
+        </div>
+      </section>
+    {/each}
+    <div class="import">{@render card(IMPORT)}</div>
+    <section class="samples" aria-label="Samples">
+      <h3>Samples</h3>
+      {#each SAMPLES as [template, title, text] (template)}
+        <Button small look="ghost" title={text} onclick={form(template)}>{title}</Button>
+      {/each}
+    </section>
+  </div>
+</Modal>
+
+<style>
+  .choices,
+  section,
+  .import {
+    display: grid;
+    gap: var(--space-2);
+  }
+
+  .choices {
+    gap: var(--space-4);
+  }
+
+  h3 {
+    color: var(--color-text-quiet);
+    font-size: var(--text-small);
+    font-weight: var(--weight-medium);
+  }
+
+  .cards {
+    display: grid;
+    grid-template-columns: repeat(3, minmax(0, 1fr));
+    gap: var(--space-2);
+  }
+
+  .pairs {
+    grid-template-columns: repeat(2, minmax(0, 1fr));
+  }
+
+  .card {
+    display: grid;
+    grid-template-columns: auto minmax(0, 1fr);
+    align-content: start;
+    gap: var(--space-half) var(--space-3);
+    padding: var(--space-3);
+    border: var(--border-thin) solid var(--color-line-strong);
+    border-radius: var(--radius-card);
+    text-align: left;
+    transition: background var(--motion-quick);
+  }
+
+  .card:hover {
+    border-color: var(--color-accent);
+    background: var(--color-hover);
+  }
+
+  .card :global(svg) {
+    grid-row: span 2;
+    width: var(--space-5);
+    height: var(--space-5);
+    color: var(--color-accent);
+    stroke-width: 1.75;
+  }
+
+  .card span {
+    color: var(--color-text-soft);
+    font-size: var(--text-small);
+    line-height: var(--line-tight);
+  }
+
+  strong {
+    font-weight: var(--weight-strong);
+  }
+
+  .import .card {
+    border-style: dashed;
+  }
+
+  .samples {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: center;
+  }
+
+  @media (width < 700px) {
+    .cards {
+      grid-template-columns: minmax(0, 1fr);
+    }
+  }
+</style>

@@ -1,0 +1,158 @@
+<!-- @component Plan of an import with the fields that it needs, and then the outcome of its start. -->
+<script lang="ts">
+  import { untrack } from "svelte";
+
+  import Button from "$design/Button.svelte";
+  import Modal from "$design/Modal.svelte";
+  import { pluralize } from "$lib/format/number";
+  import { operatorReason } from "$lib/state/actions";
+  import { fileName, type ImportFile } from "$lib/state/import";
+  import { secrets } from "$lib/state/secrets.svelte";
+
+  import { ImportDraft } from "./draft.svelte";
+  import { sentencesOf } from "./plan";
+  import PlanFields from "./PlanFields.svelte";
+  import PlannedAgent from "./PlannedAgent.svelte";
+
+  type Props = {
+    file: ImportFile;
+    /** Returns `true` for the name of an agent or a replicated service. */
+    known: (name: string) => boolean;
+    onback: () => void;
+    onclose: () => void;
+  };
+  const { file, known, onback, onclose }: Props = $props();
+
+  const NOTES = [
+    { kind: "to_do", title: "Before you start", open: true },
+    { kind: "left_out", title: "Left out", open: true },
+    { kind: "changed", title: "Different from the file", open: true },
+    { kind: "not_taken_over", title: "Ignored", open: false },
+  ] as const;
+
+  let draft = $state.raw(untrack(() => new ImportDraft(file)));
+
+  const agents = $derived(draft.plan?.agents ?? []);
+  const hasStarted = $derived(draft.before !== undefined);
+  const conflicts = $derived(agents.map(({ spec }) => spec.name).filter(known));
+  const reason = $derived.by(() => {
+    if (!draft.isCurrent) return "The plan is being read.";
+    if (agents.length === 0) return "There is nothing to start.";
+    if (conflicts.length > 0 && !draft.replace) return "Some names are taken.";
+    const secret = draft.missingSecrets.find(({ name }) => !draft.secretValues[name]);
+    return secret ? `Enter the secret ${secret.name}.` : (draft.prefixFault ?? operatorReason());
+  });
+  const summary = $derived.by(() => {
+    const total = pluralize(agents.length, "agent");
+    if (!hasStarted) {
+      if (agents.length === 0) return "The file has no service that can be started.";
+      return agents.length === 1
+        ? "Covey starts 1 agent."
+        : `Covey starts ${total}, in this order.`;
+    }
+    if (draft.outcomes === undefined) return "Starting. This continues if you close the dialog.";
+    const started = draft.outcomes.filter(({ error }) => error === null).length;
+    return started === agents.length ? `${total} started.` : `${started} of ${total} started.`;
+  });
+
+  $effect(() => draft.refresh());
+  $effect(() => secrets.start());
+
+  function submit(event: SubmitEvent) {
+    event.preventDefault();
+    if (reason === null) void draft.start();
+  }
+</script>
+
+<Modal title="Import {fileName(file.path)}" wide {onclose}>
+  <form id="import-plan" novalidate onsubmit={submit}>
+    {#if draft.error}<p class="bad" role="alert">{draft.error}</p>{/if}
+    {#if draft.plan}
+      <p role="status"><strong>{summary}</strong></p>
+      <ol>
+        {#each agents as agent, index (index)}<PlannedAgent {agent} {draft} {onclose} />{/each}
+      </ol>
+    {:else if draft.error === undefined}
+      <p class="quiet">Reading the file…</p>
+    {/if}
+    {#if !hasStarted}
+      <PlanFields bind:draft {conflicts} />
+      {#each NOTES as { kind, title, open } (kind)}
+        {@const sentences = draft.plan ? sentencesOf(draft.plan, kind) : []}
+        {#if sentences.length > 0}
+          <details {open} class={{ warn: kind === "to_do" }}>
+            <summary>{title} <span class="quiet">{sentences.length}</span></summary>
+            <ul>
+              {#each sentences as sentence, index (index)}<li>{sentence}</li>{/each}
+            </ul>
+          </details>
+        {/if}
+      {/each}
+      {#if file.text !== undefined}
+        <p class="quiet small">
+          Only this text was read, and no file beside it, such as .env. To include those, go back
+          and choose the file.
+        </p>
+      {/if}
+    {/if}
+  </form>
+  {#snippet footer()}
+    {#if hasStarted}
+      <Button look={draft.outcomes ? "primary" : "plain"} onclick={onclose}>
+        {draft.outcomes ? "Done" : "Continue in the background"}
+      </Button>
+    {:else}
+      <span class="back"><Button look="ghost" onclick={onback}>Back</Button></span>
+      <Button onclick={onclose}>Cancel</Button>
+      <Button look="primary" type="submit" form="import-plan" {reason}>
+        {agents.length === 0 ? "Start" : `Start ${pluralize(agents.length, "agent")}`}
+      </Button>
+    {/if}
+  {/snippet}
+</Modal>
+
+<style>
+  form {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: var(--space-4);
+    overflow-wrap: anywhere;
+  }
+
+  ol {
+    display: grid;
+    gap: var(--space-2);
+  }
+
+  summary {
+    width: fit-content;
+    font-weight: var(--weight-medium);
+    cursor: pointer;
+  }
+
+  ul {
+    padding: var(--space-1) 0 0 var(--space-5);
+    color: var(--color-text-soft);
+    list-style: disc;
+  }
+
+  ul,
+  .small {
+    font-size: var(--text-small);
+  }
+
+  .warn {
+    padding: var(--space-2) var(--space-3);
+    border-left: var(--size-stripe) solid var(--color-status-warn);
+    border-radius: var(--radius-small);
+    background: var(--color-soft-warn);
+  }
+
+  .bad {
+    color: var(--color-text-bad);
+  }
+
+  .back {
+    margin-right: auto;
+  }
+</style>

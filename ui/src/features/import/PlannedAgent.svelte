@@ -1,0 +1,116 @@
+<!-- @component Agent of an import: its workload, addresses and data, and after the start its state. -->
+<script lang="ts">
+  import StatusMark from "$design/StatusMark.svelte";
+  import type { Tone } from "$design/tone";
+  import { exitCause, STATUSES, statusOf } from "$lib/format/agent";
+  import type { ImportedAgent } from "$lib/ipc/bindings";
+  import { cluster, replicasOf } from "$lib/state/cluster.svelte";
+  import { previewAgent } from "$lib/state/commands";
+  import { agentHref } from "$lib/state/route.svelte";
+
+  import type { ImportDraft } from "./draft.svelte";
+  import { addressesOf, dataOf, workloadOf } from "./plan";
+
+  type Props = { agent: ImportedAgent; draft: ImportDraft; onclose: () => void };
+  const { agent, draft, onclose }: Props = $props();
+
+  type Progress = { tone: Tone; label: string; detail?: string | undefined };
+
+  /** Reason why no computer can run the agent at present. */
+  let obstacle = $state<string>();
+
+  const spec = $derived(agent.spec);
+  const pin = $derived(spec.placement.strategy === "pinned" ? (cluster.self?.id ?? null) : null);
+  /** Instance that the import has started; an earlier agent of the same name does not count. */
+  const view = $derived(
+    [cluster.agent(spec.name), ...replicasOf(cluster.agents, spec.name)].find(
+      (row) => row !== undefined && draft.before?.get(row.id) !== row.since,
+    ),
+  );
+  const progress = $derived.by((): Progress | undefined => {
+    if (draft.before === undefined) return undefined;
+    const outcome = draft.outcomes?.find(({ name }) => name === spec.name);
+    if (outcome?.error) {
+      const detail = [outcome.error, view?.last_exit?.tail.at(-1)].filter(Boolean).join(" ");
+      return { tone: "bad", label: "Failed", detail };
+    }
+    if (draft.outcomes && outcome === undefined) return { tone: "idle", label: "Not started" };
+    if (view === undefined) return { tone: "idle", label: "Waiting" };
+    const status = statusOf(view);
+    const { tone, label } = STATUSES[status];
+    const exit = tone === "warn" || tone === "bad" ? view.last_exit : null;
+    return {
+      tone,
+      label: view.node === null ? label : `${label} on ${cluster.nodeName(view.node)}`,
+      detail: view.waiting[0] ?? (exit ? exitCause(exit.reason) : undefined),
+    };
+  });
+
+  $effect(() => {
+    let isCurrent = true;
+    void previewAgent(spec, pin).then((result) => {
+      if (!isCurrent) return;
+      const candidates = result.ok ? result.value.candidates : [];
+      const isExcluded = candidates.length > 0 && candidates.every(({ score }) => score === null);
+      const reasons = new Set(candidates.flatMap(({ excluded }) => excluded));
+      obstacle = isExcluded ? [...reasons].join("; ") : undefined;
+    });
+    return () => (isCurrent = false);
+  });
+</script>
+
+<li aria-label={spec.name}>
+  <header>
+    {#if progress && view}
+      <a href={agentHref(spec.name)} onclick={onclose}>{spec.name}</a>
+    {:else}
+      <strong>{spec.name}</strong>
+    {/if}
+    <code class="quiet">{workloadOf(spec)}</code>
+    {#if progress}<StatusMark tone={progress.tone} label={progress.label} />{/if}
+  </header>
+  {#if spec.replicas > 1}<p>Runs as {spec.replicas} copies.</p>{/if}
+  {#if agent.ends_first}<p>Runs once, before the next one starts.</p>{/if}
+  {#each addressesOf(spec) as address (address)}
+    <p>Opens at <code>{address}</code> on every computer.</p>
+  {/each}
+  {#if progress === undefined}
+    {#each dataOf(spec, draft.folders) as sentence, index (index)}<p>{sentence}</p>{/each}
+    {#if obstacle !== undefined}<p class="bad">No computer can run it yet: {obstacle}</p>{/if}
+  {:else if progress.detail}
+    <p class={{ bad: progress.tone === "bad" }}>{progress.detail}</p>
+  {/if}
+</li>
+
+<style>
+  li {
+    padding: var(--space-2) var(--space-3);
+    border: var(--border-thin) solid var(--color-line);
+    border-radius: var(--radius-control);
+  }
+
+  header {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: baseline;
+    gap: 0 var(--space-3);
+  }
+
+  header code {
+    flex: 1 1 var(--size-label);
+  }
+
+  a,
+  strong {
+    font-weight: var(--weight-strong);
+  }
+
+  p {
+    color: var(--color-text-soft);
+    font-size: var(--text-small);
+  }
+
+  .bad {
+    color: var(--color-text-bad);
+  }
+</style>

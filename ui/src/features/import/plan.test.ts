@@ -1,0 +1,38 @@
+import { expect, test } from "vitest";
+
+import type { AgentSpec, ImportPlan } from "$lib/ipc/bindings";
+
+import { dataOf, needsOf, sentencesOf } from "./plan";
+
+const secret = { kind: "secret", name: "KEY", file: null } as const;
+const plan: ImportPlan = {
+  agents: [],
+  notes: [
+    { kind: "to_do", services: ["db"], text: "`covey secret set KEY`", need: secret },
+    { kind: "to_do", services: ["web"], text: "`covey secret set KEY < key`", need: secret },
+    {
+      kind: "to_do",
+      services: ["db"],
+      text: "`docker compose down`",
+      need: { kind: "compose_down" },
+    },
+    { kind: "changed", services: ["db", "web"], text: "healthcheck `true`: a connection" },
+  ],
+};
+
+test("notes name no command, and a field replaces its note", () => {
+  expect(needsOf(plan, "secret")).toEqual([secret]);
+  expect(sentencesOf(plan, "to_do")).toEqual([expect.stringMatching(/^db: stop it in Docker/)]);
+  expect(sentencesOf(plan, "changed")).toEqual(["db and web: healthcheck true: a connection"]);
+});
+
+test("each volume says where its data is", () => {
+  const volumes = ["shop-db:/data", "/srv/new:/uploads", "/srv/site:/www:ro"];
+  const spec = { runtime: { kind: "container", volumes } } as AgentSpec;
+
+  expect(dataOf(spec, ["/srv/new"])).toEqual([
+    "Keeps /data in the volume shop-db, on this computer only.",
+    "Keeps /uploads in the new, empty folder /srv/new, on this computer only.",
+    "Reads /www from /srv/site.",
+  ]);
+});

@@ -1,0 +1,78 @@
+// Plan of an import in plain words.
+
+import { addressOf } from "$lib/format/agent";
+import { joinList } from "$lib/format/text";
+import type { AgentSpec, ImportNeed, ImportNote, ImportPlan } from "$lib/ipc/bindings";
+
+type Need<Kind> = Extract<ImportNeed, { kind: Kind }>;
+
+/** Returns the needs of one kind, each once. */
+export function needsOf<Kind extends ImportNeed["kind"]>(
+  plan: ImportPlan | null | undefined,
+  kind: Kind,
+): Need<Kind>[] {
+  const needs = (plan?.notes ?? []).flatMap(({ need }) => (need?.kind === kind ? [need] : []));
+  const keyOf = (need: ImportNeed) => ("name" in need ? need.name : JSON.stringify(need));
+  return [...new Map(needs.map((need) => [keyOf(need), need as Need<Kind>])).values()];
+}
+
+/** Returns the sentences of the notes of one kind. Notes that have a field are omitted. */
+export function sentencesOf(plan: ImportPlan, kind: ImportNote["kind"]): string[] {
+  return plan.notes.flatMap((note) => {
+    const text = note.kind === kind ? noteText(note) : undefined;
+    if (text === undefined) return [];
+    const services = joinList(note.services).join("");
+    return [
+      services === "" ? text.charAt(0).toUpperCase() + text.slice(1) : `${services}: ${text}`,
+    ];
+  });
+}
+
+function noteText({ need, text }: ImportNote): string | undefined {
+  switch (need?.kind) {
+    case undefined:
+      return text.replaceAll("`", "");
+    case "profile":
+      return `belongs to the profile ${need.name}`;
+    case "image":
+      return `Covey builds no images: ${need.name} has to be on a computer already`;
+    case "compose_down":
+      return "stop it in Docker Compose first, if it runs there: both would write the same files";
+    case "variable":
+    case "secret":
+    case "folder":
+      return undefined;
+  }
+}
+
+/** Returns the image or the command of an agent. */
+export function workloadOf({ runtime }: AgentSpec): string {
+  if (runtime.kind === "container") return runtime.image;
+  if (runtime.kind !== "program") return "";
+  const [shell, option, line] = runtime.command;
+  return shell === "sh" && option === "-c" ? (line ?? "") : runtime.command.join(" ");
+}
+
+/** Returns the addresses at which every computer reaches an agent. */
+export function addressesOf({ name, ports }: AgentSpec): string[] {
+  const hosts = ports.map((port) => addressOf({ id: name, replica_of: null, ports: [port] })?.host);
+  return [...new Set(hosts)].filter((host) => host !== undefined);
+}
+
+/** Describes where a container keeps its data. `newFolders` are created at the start. */
+export function dataOf({ runtime }: AgentSpec, newFolders: readonly string[]): string[] {
+  if (runtime.kind !== "container") return [];
+  if (runtime.volumes.length === 0) return ["Keeps no data: its files end with the container."];
+  return runtime.volumes.map((volume) => {
+    const [source = "", target = "", options = ""] = volume.split(":");
+    const folder = newFolders.includes(source) ? `the new, empty folder ${source}` : source;
+    const place = source.startsWith("/") ? folder : `the volume ${source}`;
+    return options.split(",").includes("ro")
+      ? `Reads ${target} from ${place}.`
+      : `Keeps ${target} in ${place}, on this computer only.`;
+  });
+}
+
+/** Returns a file name for a pasted text, by which the node chooses the format. */
+export const pastedName = (text: string): string =>
+  text.trimStart().startsWith("{") ? "mcp.json" : "compose.yaml";

@@ -1,0 +1,131 @@
+<!-- @component Secrets with the agents that use them. No value is ever shown. -->
+<script lang="ts">
+  import KeyRound from "@lucide/svelte/icons/key-round";
+  import Plus from "@lucide/svelte/icons/plus";
+
+  import Button from "$design/Button.svelte";
+  import Confirm from "$design/Confirm.svelte";
+  import Section from "$design/Section.svelte";
+  import { commandLineOf } from "$lib/format/shell";
+  import { joinList } from "$lib/format/text";
+  import { ago } from "$lib/format/time";
+  import { operatorReason } from "$lib/state/actions";
+  import { now } from "$lib/state/clock.svelte";
+  import { agentHref, route, setQuery } from "$lib/state/route.svelte";
+  import { secrets } from "$lib/state/secrets.svelte";
+
+  import SetSecret from "./SetSecret.svelte";
+
+  let isAdding = $state(false);
+  const chosen = $derived(route().query["secret"]);
+
+  $effect(() => secrets.start());
+
+  const removal = (agents: readonly string[]) =>
+    agents.length === 0
+      ? "The value is deleted on all computers. No agent uses it."
+      : `The value is deleted on all computers. ${joinList(agents).join("")} cannot start again without it.`;
+</script>
+
+<Section title="Secrets" card>
+  {#snippet tools()}
+    <Button small reason={operatorReason()} onclick={() => (isAdding = true)}>
+      <Plus aria-hidden="true" />Add a secret
+    </Button>
+  {/snippet}
+  <p class="quiet">
+    Passwords and tokens that programs get as environment variables, on every computer. They are
+    stored encrypted, and cannot be read back.
+  </p>
+  {#if secrets.fault}<p class="bad" role="alert">{secrets.fault}</p>{/if}
+  <ul>
+    {#each secrets.list ?? [] as { name, at, agents, exposed_to } (name)}
+      <li aria-label={name}>
+        <KeyRound aria-hidden="true" />
+        <div class="text">
+          <code>{name}</code>
+          <p class="quiet">
+            {#if agents.length === 0}
+              No agent uses it
+            {:else}
+              Used by
+              {#each agents as agent, index (agent)}
+                {index > 0 ? ", " : ""}<a href={agentHref(agent)}>{agent}</a>
+              {/each}
+            {/if}
+            · set {ago(at, now())}
+          </p>
+          {#if exposed_to.length > 0}
+            <p class="bad">
+              Change it: {joinList(exposed_to).join("")} could read it, and left the cluster.
+            </p>
+          {/if}
+        </div>
+        <div class="actions">
+          <Button small reason={operatorReason()} onclick={() => setQuery({ secret: name })}>
+            Change
+          </Button>
+          <Confirm
+            action="Remove {name}"
+            sentence={removal(agents)}
+            reason={operatorReason()}
+            line={commandLineOf("secret.remove", name)}
+            onconfirm={() => secrets.remove(name)}>Remove</Confirm
+          >
+        </div>
+      </li>
+    {:else}
+      {#if secrets.list}<li>No secrets yet.</li>{/if}
+    {/each}
+  </ul>
+</Section>
+
+{#if chosen !== undefined}
+  {#key chosen}<SetSecret name={chosen} onclose={() => setQuery({ secret: null })} />{/key}
+{:else if isAdding}
+  <SetSecret onclose={() => (isAdding = false)} />
+{/if}
+
+<style>
+  ul {
+    margin-top: var(--space-3);
+  }
+
+  li {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: center;
+    gap: var(--space-2) var(--space-3);
+    padding: var(--space-2) 0;
+    border-top: var(--border-thin) solid var(--color-line);
+  }
+
+  li > :global(svg) {
+    width: var(--size-icon);
+    color: var(--color-text-quiet);
+  }
+
+  .text {
+    flex: 1 1 var(--size-card);
+    min-width: 0;
+    font-size: var(--text-small);
+    overflow-wrap: anywhere;
+  }
+
+  code {
+    font-weight: var(--weight-strong);
+  }
+
+  a {
+    text-decoration: underline;
+  }
+
+  .actions {
+    display: flex;
+    gap: var(--space-2);
+  }
+
+  .bad {
+    color: var(--color-text-bad);
+  }
+</style>

@@ -1,0 +1,34 @@
+// Recognition of dropped files, and the import of compose files, Procfiles and MCP files.
+
+import type { Args } from "$lib/ipc/protocol";
+
+import { tryCommand } from "./commands";
+import type { Dropped } from "./files.svelte";
+
+/** Path of a file on this computer, or the name and text of a file whose folder is unknown. */
+export type ImportFile = { path: string; text?: string };
+
+/** Maximum size of a text that is sent; with its escapes, the text fits into a request. */
+const MAX_TEXT_SIZE = 262_144;
+
+export const UNREADABLE_DROP =
+  "A browser does not pass on folders. Choose the folder with the button instead.";
+
+export const identifyFile = (file: ImportFile) => tryCommand("import.identify", file);
+export const planImport = (args: Args<"import.plan">) => tryCommand("import.plan", args);
+export const startImport = (args: Args<"import.start">) => tryCommand("import.start", args);
+
+/** Returns a dropped item as the node takes it; undefined for a folder in a browser. */
+export async function importFileOf(item: Dropped): Promise<ImportFile | undefined> {
+  if ("path" in item) return { path: item.path };
+  const { file } = item;
+  try {
+    return { path: file.name, text: file.size > MAX_TEXT_SIZE ? "" : await file.text() };
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns the last part of a path. */
+export const fileName = (path: string): string =>
+  path.split(/[/\\]/).findLast((part) => part !== "") ?? path;
