@@ -33,13 +33,16 @@ fn services_started_in_the_panel_open_on_every_computer() {
 }
 
 /// Starts a folder of files, a WebSocket, a server at a TCP port and a container by the form of one
-/// panel. Opens each on three computers, by the address that their panels show.
+/// panel, and a compose file by its plan. Opens each on three computers, by the address that their
+/// panels show.
 pub(crate) fn open_everywhere(server: &TcpServer<'_>) {
     let Some(cluster) = Cluster::new(3, 0) else { return };
     let _podman = Podman::beside(&cluster.nodes[2]);
     let photos = tempfile::tempdir().unwrap();
     fs::write(photos.path().join("holiday.txt"), "").unwrap();
     let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("../panel").canonicalize().unwrap();
+    let compose =
+        format!("services:\n  wiki:\n    image: {}\n    ports: ['8080:80']\n", Podman::IMAGE);
     let services = json!([
         {
             "name": "photos",
@@ -73,6 +76,7 @@ pub(crate) fn open_everywhere(server: &TcpServer<'_>) {
             "fields": { "Image": Podman::IMAGE, "Port": "80" },
             "shows": Podman::PAGE,
         },
+        { "name": "wiki", "compose": compose, "shows": Podman::PAGE },
     ]);
     for (index, node) in cluster.nodes.iter().enumerate() {
         let mut browser = Command::new("node");

@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 
-import { setUpPanel } from "./support/harness.mjs";
+import { dropScript, dropText } from "./support/drop.mjs";
+import { findSeriousFaults, setUpPanel } from "./support/harness.mjs";
 import {
   findAgent,
   moveAgent,
@@ -12,6 +13,13 @@ import {
   pythonRuntime,
   startAgents,
 } from "./support/seed.mjs";
+
+const EXAMPLES = new URL("../../examples/import/", import.meta.url).pathname;
+/** Logs a variable, and the length of a secret. */
+const BOT = `import os, time
+print(os.environ["CITY"], len(os.environ["BOT_TOKEN"]), flush=True)
+time.sleep(900)
+`;
 
 /** Writes the parameter of each call to its log. */
 const LOGGER = `import json, sys
@@ -221,10 +229,70 @@ test("frozen placement is shown in the top bar, which ends it", async () => {
   });
 });
 
+test("bot starts with a variable and a secret, and restarts with a changed secret", async () => {
+  await real({}, async ({ page, go }) => {
+    const dialog = page.getByRole("dialog");
+    const waitForLog = async (text) => {
+      await go("#/agents/bot?tab=logs");
+      await page.getByText(text).first().waitFor();
+    };
+    await dropText(page, "bot.py", BOT);
+    await dialog.getByRole("button", { name: "Add a variable" }).click();
+    await dialog.getByLabel("Variable", { exact: true }).fill("CITY");
+    await dialog.getByLabel("Value", { exact: true }).fill("Bern");
+    await dialog.getByRole("button", { name: "Add a secret" }).click();
+    await dialog.getByLabel("Secret", { exact: true }).fill("BOT_TOKEN");
+    await dialog.getByLabel("Secret value").fill("first-token");
+    await dialog.getByRole("button", { name: "Start bot" }).click();
+    await dialog.waitFor({ state: "detached" });
+    await waitForLog("Bern 11");
+
+    await go("#/settings?tab=secrets");
+    const row = page.getByRole("listitem", { name: "BOT_TOKEN" });
+    await row.getByRole("link", { name: "bot" }).waitFor();
+    await row.getByRole("button", { name: "Change" }).click();
+    await dialog.getByLabel("New value").fill("the-second-token");
+    assert.deepEqual(await findSeriousFaults(page), []);
+    assert.doesNotMatch(await page.content(), /first-token|second-token/);
+    await dialog.getByRole("button", { name: "Save" }).click();
+    await dialog.getByRole("button", { name: "Restart bot" }).click();
+    await waitForLog("Bern 16");
+  });
+});
+
+// Containers are started from a dropped compose file in `tests/cluster/panel.rs`, which has an engine.
+test("dropped compose file shows its plan, and a Procfile starts from its plan", async () => {
+  await real({}, async ({ page, node }) => {
+    const dialog = page.getByRole("dialog");
+    const compose = await readFile(`${EXAMPLES}compose.yaml`, "utf8");
+    await dropText(page, "compose.yaml", compose.replace(":-changeme", ":?"));
+    await dialog.getByLabel("DB_PASSWORD").fill("changed");
+    await dialog.getByText("Covey starts 2 agents, in this order.").waitFor();
+    const database = dialog.getByRole("listitem", { name: "db", exact: true });
+    await database.getByText("localhost:5432").waitFor();
+    await database.getByText("in the volume library-data").waitFor();
+    assert.deepEqual(await findSeriousFaults(page), []);
+
+    await node.call("agent.start", {
+      spec: { name: "clock", runtime: { kind: "builtin", agent: "ticker" } },
+    });
+    await page.evaluate(dropScript(`${EXAMPLES}Procfile`));
+    await dialog.getByText("clock exists already").waitFor();
+    await dialog.getByLabel("Prefix for the new names").fill("lab");
+    await dialog.getByRole("listitem", { name: "lab-clock" }).waitFor();
+    await dialog.getByRole("button", { name: "Start 2 agents" }).click();
+    await dialog.getByText("2 agents started.").waitFor();
+    await dialog
+      .getByRole("listitem", { name: "lab-web" })
+      .getByText("Running on")
+      .waitFor();
+  });
+});
+
 test("edit lists its changes, and replaces the agent with them", async () => {
   await real({}, async ({ page, node, go }) => {
     await go("#/agents/planner-3?tab=settings");
-    await page.getByText("one copy, on any node").waitFor();
+    await page.getByText("one copy, on any computer").waitFor();
     await page.getByRole("button", { name: "Edit", exact: true }).click();
     const dialog = page.getByRole("dialog", { name: "Edit planner-3" });
     await dialog.getByText("More options").click();

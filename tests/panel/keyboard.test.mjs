@@ -49,13 +49,13 @@ test("rows are navigated and opened, and the keyboard resumes at the same row", 
   });
 });
 
-test("entries of a form survive another template and the first Escape", async () => {
+test("entries of a form survive the first Escape", async () => {
   await replay("three", {}, async ({ page }) => {
     await page.keyboard.press("n");
     const form = page.getByRole("dialog");
     const command = form.getByLabel("Command", { exact: true });
+    await form.getByRole("button", { name: "Web service" }).press("Enter");
     await command.fill("./serve");
-    await form.getByText("Program", { exact: true }).click();
     await page.keyboard.press("Escape");
     assert.equal(await command.inputValue(), "./serve");
 

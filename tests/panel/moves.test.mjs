@@ -389,23 +389,26 @@ test("placement fields are validated, summarized, and sent", async () => {
     await page.keyboard.press("n");
     const dialog = page.getByRole("dialog");
     await dialog.getByText("Echo", { exact: true }).click();
-    await dialog.getByText("one copy, on any node").waitFor();
-    assert.equal(await dialog.getByLabel("Same node as").isVisible(), false);
+    await dialog.getByText("one copy, on any computer").waitFor();
+    assert.equal(
+      await dialog.getByLabel("Same computer as").isVisible(),
+      false,
+    );
     await dialog.getByText("Placement", { exact: true }).click();
-    await dialog.getByLabel("Same node as").fill("echo-0, tomorrow");
+    await dialog.getByLabel("Same computer as").fill("echo-0, tomorrow");
     await dialog
       .getByText("Waits for tomorrow, which does not exist yet.")
       .waitFor();
-    await dialog.getByLabel("Different node from").fill("echo-0 counter-1");
+    await dialog.getByLabel("Different computer from").fill("echo-0 counter-1");
     await dialog.getByLabel("Name").fill("worker");
     await dialog.getByRole("button", { name: "Start worker" }).click();
     await dialog
-      .getByText("echo-0 cannot be on the same and on a different node")
+      .getByText("echo-0 cannot be on the same and on a different computer")
       .waitFor();
     assert.equal(node.requestsOf("agent.start").length, 0);
     assert.deepEqual(await findSeriousFaults(page), []);
 
-    await dialog.getByLabel("Different node from").fill("counter-1");
+    await dialog.getByLabel("Different computer from").fill("counter-1");
     await dialog.getByLabel("Required labels").fill("gpu room=lab");
     await dialog
       .getByLabel("During a network split")
@@ -413,7 +416,7 @@ test("placement fields are validated, summarized, and sent", async () => {
     await dialog.getByText("Waits where less than half").waitFor();
     await dialog
       .getByText(
-        "one copy, same node as echo-0 and tomorrow, different node from counter-1, on matching nodes, majority only",
+        "one copy, same computer as echo-0 and tomorrow, different computer from counter-1, on matching computers, majority only",
       )
       .waitFor();
     await dialog.getByRole("button", { name: "JSON", exact: true }).click();

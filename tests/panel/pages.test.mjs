@@ -43,7 +43,9 @@ for (const theme of ["light", "dark"]) {
       await check("keys");
       await page.keyboard.press("Escape");
       await page.keyboard.press("n");
-      await page.getByText("Python", { exact: true }).click();
+      await check("add");
+      await page.getByRole("button", { name: "Web service" }).last().click();
+      await page.getByRole("button", { name: "Add a secret" }).click();
       await check("start an agent");
       await page.keyboard.press("Escape");
       await go("#/agents/counter-1");

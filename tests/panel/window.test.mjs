@@ -7,7 +7,10 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, test } from "node:test";
 
 import { Desktop, runApp } from "./support/desktop.mjs";
+import { dropScript } from "./support/drop.mjs";
 import { until } from "./support/webdriver.mjs";
+
+const resolve = (path) => new URL(`../../${path}`, import.meta.url).pathname;
 
 describe("the window", () => {
   let desktop;
@@ -16,7 +19,7 @@ describe("the window", () => {
   });
   afterEach(() => desktop.end());
 
-  test("shows the live node, and a click in it starts an agent", async () => {
+  test("shows the live node, and starts a dropped script and an imported file", async () => {
     const app = await desktop.open({ LANG: "C.UTF-8", LC_ALL: "" });
     const { name } = await desktop.call("status.get");
 
@@ -24,7 +27,9 @@ describe("the window", () => {
       (await app.text()).includes(name),
     );
     await app.clickButton("Agents", "a");
-    await app.clickButton("Try a sample");
+    await app.clickButton("Web service");
+    await app.run(dropScript(resolve("ui/src/features/agents/sample.py")));
+    await app.clickButton("Start sample");
 
     await until("the agent serves its page", async () =>
       (await desktop.visit("sample")).includes("This page comes from"),
@@ -33,6 +38,16 @@ describe("the window", () => {
       (await app.text()).includes("Running"),
     );
     assert.equal(await app.run("return navigator.language"), "en-US");
+
+    const shows = (text) =>
+      until(text, async () => (await app.text()).includes(text));
+    await app.run(dropScript(resolve("examples/import/compose.yaml")));
+    await shows("in the volume library-data");
+    await app.run(dropScript(resolve("examples/import/Procfile")));
+    await shows("python3 -m http.server");
+    await app.clickButton("Start 2 agents");
+    await app.clickButton("Done");
+    assert.match(await desktop.visit("web"), /Procfile/);
 
     await app.run('location.hash = "#/settings"');
     assert.equal(desktop.startsAtLogin(), false);

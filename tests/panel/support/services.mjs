@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 
 import { launch, open } from "./browser.mjs";
+import { dropText } from "./drop.mjs";
 import { go } from "./harness.mjs";
 
 /** This timeout leaves room for a container on a busy machine. */
@@ -16,7 +17,8 @@ try {
   page.context().setDefaultTimeout(TIMEOUT_MS);
   const serviceList = JSON.parse(services);
   if (role === "start")
-    for (const service of serviceList) await start(page, service);
+    for (const service of serviceList)
+      await (service.compose ? importCompose : start)(page, service);
   for (const service of serviceList) await visit(page, service);
 } finally {
   await browser.close();
@@ -26,7 +28,7 @@ try {
 async function start(page, { name, template, protocol, fields }) {
   await go(page, "#/agents");
   await page.getByRole("button", { name: "Start an agent" }).first().click();
-  const form = page.getByRole("dialog", { name: "Start an agent" });
+  const form = page.getByRole("dialog");
   await form.getByText(template, { exact: true }).click();
   if (protocol !== undefined)
     await form.getByLabel("Protocol").selectOption({ label: protocol });
@@ -34,6 +36,14 @@ async function start(page, { name, template, protocol, fields }) {
     await form.getByLabel(label, { exact: true }).fill(text);
   await form.getByRole("button", { name: `Start ${name}` }).click();
   await form.waitFor({ state: "detached" });
+}
+
+/** Drops a compose file, and starts its one service. */
+async function importCompose(page, { compose }) {
+  await dropText(page, "compose.yaml", compose);
+  await page.getByRole("button", { name: "Start 1 agent" }).click();
+  await page.getByText("1 agent started.").waitFor();
+  await page.getByRole("button", { name: "Done" }).click();
 }
 
 /** Opens a web service. For other services, the panel shows only the address. */

@@ -6,6 +6,7 @@ import { after, before, test } from "node:test";
 
 import { launch, open, SIZES } from "./browser.mjs";
 import { Cluster } from "./cluster.mjs";
+import { dropScript } from "./drop.mjs";
 import { go, waitUntilSettled } from "./harness.mjs";
 import { until } from "./webdriver.mjs";
 
@@ -124,12 +125,12 @@ export async function startAgents(
 ) {
   await go(page, "#/agents");
   await page.getByRole("button", { name: "Start an agent" }).first().click();
-  const dialog = page.getByRole("dialog", { name: "Start an agent" });
+  const dialog = page.getByRole("dialog");
   await dialog.getByText(template, { exact: true }).click();
   if (example !== undefined) {
-    await dialog
-      .getByLabel("Files", { exact: true })
-      .setInputFiles(`${EXAMPLES}${example}`);
+    await dialog.getByRole("region", { name: "Files" }).waitFor();
+    await page.evaluate(dropScript(`${EXAMPLES}${example}`));
+    await dialog.getByRole("button", { name: `Remove ${example}` }).waitFor();
     await dialog
       .getByLabel("Input and output")
       .selectOption({ label: "Accepts messages (JSON-RPC)" });
