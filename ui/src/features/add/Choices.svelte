@@ -116,11 +116,11 @@
 
 {#snippet card({ title, Icon, text, run }: typeof IMPORT)}
   {@const textId = `${id}-${title.replaceAll(" ", "-")}`}
-  <button type="button" class="card" aria-label={title} aria-describedby={textId} onclick={run}>
+  <div class="card">
     <Icon aria-hidden="true" />
-    <strong>{title}</strong>
+    <button type="button" aria-describedby={textId} onclick={run}>{title}</button>
     <span id={textId}>{text}</span>
-  </button>
+  </div>
 {/snippet}
 
 <Modal title="Add" wide {onclose}>
@@ -172,6 +172,7 @@
   }
 
   .card {
+    position: relative;
     display: grid;
     grid-template-columns: auto minmax(0, 1fr);
     align-content: start;
@@ -179,7 +180,6 @@
     padding: var(--space-3);
     border: var(--border-thin) solid var(--color-line-strong);
     border-radius: var(--radius-card);
-    text-align: left;
     transition: background var(--motion-quick);
   }
 
@@ -202,8 +202,23 @@
     line-height: var(--line-tight);
   }
 
-  strong {
+  button {
+    outline: none;
     font-weight: var(--weight-strong);
+    text-align: left;
+  }
+
+  /* The whole card is the target of the button. */
+  button::after {
+    position: absolute;
+    inset: 0;
+    border-radius: var(--radius-card);
+    content: "";
+  }
+
+  button:focus-visible::after {
+    outline: var(--border-focus) solid var(--color-focus);
+    outline-offset: var(--space-half);
   }
 
   .import .card {

@@ -71,7 +71,7 @@
   </header>
   {#if spec.replicas > 1}<p>Runs as {spec.replicas} copies.</p>{/if}
   {#if agent.ends_first}<p>Runs once, before the next one starts.</p>{/if}
-  {#each addressesOf(spec) as address (address)}
+  {#each progress === undefined || progress.tone === "ok" ? addressesOf(spec) : [] as address (address)}
     <p>Opens at <code>{address}</code> on every computer.</p>
   {/each}
   {#if progress === undefined}
