@@ -23,6 +23,7 @@ pub mod http;
 
 mod agent;
 mod agent_api;
+mod agent_files;
 mod alert;
 mod archive;
 mod batch;
@@ -38,6 +39,7 @@ mod event;
 mod frame;
 mod group;
 mod guard;
+mod import;
 mod invite;
 mod job;
 mod local;
@@ -87,6 +89,7 @@ pub use viewport::Viewport;
 
 // Arguments and replies of the commands.
 pub use agent::*;
+pub use agent_files::*;
 pub use alert::*;
 pub use archive::*;
 pub use batch::*;
@@ -95,6 +98,7 @@ pub use data::*;
 pub use event::*;
 pub use group::*;
 pub use guard::*;
+pub use import::*;
 pub use job::*;
 pub use market::*;
 pub use mcp::{ListTools, ToolView};

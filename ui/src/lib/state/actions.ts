@@ -12,7 +12,7 @@ import { togglePin } from "./pins.svelte";
 import { steerReason, steerRebalance } from "./rebalance.svelte";
 import { timeRangeOf, adjacentTimeRange } from "./range";
 import { go, inspect, type Page, route, setQuery } from "./route.svelte";
-import { closeSheet, openSheet } from "./ui.svelte";
+import { closeSheet, openAdd, openSheet } from "./ui.svelte";
 
 export type Action = {
   id: string;
@@ -160,6 +160,7 @@ export const ACTIONS: readonly Action[] = [
     run: () => go({ page: "settings", query: { tab: "developer" } }),
   },
   commandAction("agent.start", { group: "Agents", keys: "n", run: () => openSheet("create") }),
+  commandAction("import.start", { group: "Agents", run: () => openAdd({ kind: "import" }) }),
   {
     id: "form.import",
     title: "Import a compose, Procfile or MCP file",

@@ -150,6 +150,7 @@ export function startAgent(spec: SpecDraft, pin: string | null, replace: boolean
     ? tryCommand("agent.start", { ...agent, replace })
     : tryCommand("data.start", { ...agent, folder });
 }
+export const packAgentFiles = (args: Args<"agent.pack">) => tryCommand("agent.pack", args);
 export const previewAgent = (spec: SpecDraft, pin: string | null) =>
   tryCommand("agent.preview", { spec, ...(pin === null ? {} : { pin }) });
 export const callAgent = (name: string, method: string, params: unknown) =>
