@@ -2,7 +2,6 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use covey_import::Yaml;
 use covey_node::control::{CancelWorkflow, GetWorkflow, ListWorkflows, StartWorkflow};
 use covey_state::workflows::{StepState, StepView, WorkflowPhase, WorkflowRow, WorkflowView};
 use covey_types::{Name, event::Excerpt};

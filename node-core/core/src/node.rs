@@ -45,6 +45,7 @@ pub use input::Input;
 pub use machine::Node;
 pub use restore::{Machine, Restore, StoredState};
 pub use view::{
-    AgentHealth, AgentTraffic, AgentView, CandidateView, DataView, FailoverTargetView, FreezeView, GpuView, LinkView,
-    NetworkView, NodeState, NodeView, PeerOpinionView, PlacementView, StatusView, TakeoverView,
+    AgentHealth, AgentTraffic, AgentView, CandidateView, DataView, FailoverTargetView, FreezeView,
+    GpuView, LinkView, NetworkView, NodeState, NodeView, PeerOpinionView, PlacementView,
+    StatusView, TakeoverView,
 };

@@ -57,10 +57,10 @@ commands! {
         Operator T0 "Pack the files of an agent" "Combine files and folders of this computer for \
         the specification of a program." ["upload", "folder", "files"];
     "import.identify" import::identify: IdentifyFile => FileIdentity,
-        Operator T0 "Show the kind of a file" "Recognize a compose file, a Procfile, an MCP \
+        Operator Read "Show the kind of a file" "Recognize a compose file, a Procfile, an MCP \
         configuration, a workflow or a folder." ["drop", "format"];
     "import.plan" import::plan: PlanImport => ImportPreview,
-        Operator T0 "Preview an import" "List the agents of a compose file, a Procfile or an MCP \
+        Operator Read "Preview an import" "List the agents of a compose file, a Procfile or an MCP \
         configuration, and all that differs." ["docker", "compose", "procfile", "mcp"];
     "import.start" import::start: StartImport => Vec<ImportOutcome>,
         Operator T1 "Import a file" "Start the agents of a compose file, a Procfile or an MCP \
@@ -189,13 +189,13 @@ commands! {
         Operator T0 "Run a job with files" "Run a command once, or once for each file, and write \
         the results to a folder of this computer." ["map", "convert", "many files", "parallel"];
     "batch.preview" batch::preview: PreviewBatch => BatchPreview,
-        Operator T0 "Preview a job for many files" "Count the files, and list the first commands."
+        Operator Read "Preview a job for many files" "Count the files, and list the first commands."
         ["map", "dry run"];
     "batch.list" batch::list: ListBatches => Vec<BatchView>,
-        Observer T0 "List maps and jobs" "List maps and single jobs with their progress."
+        Observer Read "List maps and jobs" "List maps and single jobs with their progress."
         ["batch", "progress"];
     "batch.items" batch::items: ListBatchItems => Vec<BatchItemView>,
-        Observer T0 "List the jobs of a map" "List the jobs of a map, failed ones first."
+        Observer Read "List the jobs of a map" "List the jobs of a map, failed ones first."
         ["batch", "failed"];
     "batch.cancel" batch::cancel: CancelBatch => (),
         Operator T0 "Cancel a job" "End a job, or all open jobs of a map; results so far are kept."
@@ -616,7 +616,7 @@ commands! {
         Observer Read "Show the load" "Show one metric of every node over time."
         ["heat", "map", "busy"];
     "metrics.load" metrics::compare: GetLoad => LoadView,
-        Observer T0 "Compare the load" "Show the load of every computer in a time range, with its \
+        Observer Read "Compare the load" "Show the load of every computer in a time range, with its \
         busiest agents and jobs." ["busy", "night", "history", "gpu", "temperature"];
     "metrics.now" metrics::now: GetMetricsNow => Vec<MetricsNow>,
         Observer Read "Show current metrics" "Show the latest value of every metric."
@@ -662,7 +662,7 @@ commands! {
         Operator T0 "Add a schedule" "Run a command or a task at planned times, on one node each \
         time." ["cron", "timer", "nightly", "periodic", "job"];
     "schedule.preview" schedule::preview: PreviewSchedule => SchedulePreview,
-        Observer T0 "Preview a schedule" "List the next planned times of a cron line."
+        Observer Read "Preview a schedule" "List the next planned times of a cron line."
         ["cron", "timer", "next"];
     "schedule.list" schedule::list: ListSchedules => Vec<ScheduleView>,
         Observer Read "List schedules" "List schedules with their next and latest runs."
