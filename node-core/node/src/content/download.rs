@@ -63,6 +63,8 @@ struct ContentHolder {
     lacking: BTreeSet<ObjectId>,
     /// `true` once an object had a wrong hash.
     is_faulty: bool,
+    /// `true` if its last transfer ended because no object was left for it.
+    is_idle: bool,
 }
 
 impl MissingObjects {
@@ -93,6 +95,11 @@ impl MissingObjects {
             }
         }
         batch
+    }
+
+    /// Returns `true` if an object is left that `holder` may have.
+    fn has_work_for(&self, holder: &ContentHolder) -> bool {
+        !self.unrequested.lock().is_subset(&holder.lacking)
     }
 }
 
@@ -181,6 +188,12 @@ impl Content {
                 Some(result) = transfers.next() => {
                     let (node, holder) = result?;
                     holders.insert(node, holder);
+                    // Objects that this holder did not send go to those that have run out of work.
+                    let idle_holders = holders
+                        .extract_if(.., |_, holder| holder.is_idle && missing.has_work_for(holder));
+                    for (node, holder) in idle_holders {
+                        transfers.push(self.fetch_from(node, holder, missing));
+                    }
                 }
                 _ = searches.tick(), if !transfers.is_empty() => {
                     providers = Some(self.net.providers(id).await);
@@ -204,6 +217,7 @@ impl Content {
         mut holder: ContentHolder,
         missing: &MissingObjects,
     ) -> Result<(NodeId, ContentHolder), ContentFetchError> {
+        holder.is_idle = false;
         let Ok(mut tunnel) = tunnel::open(&self.net, node, &ContentRequest::Objects).await else {
             return Ok((node, holder));
         };
@@ -212,6 +226,7 @@ impl Content {
         while is_open && !holder.is_faulty {
             let mut batch = missing.take(&mut next, &holder.lacking);
             if batch.is_empty() {
+                holder.is_idle = true;
                 break;
             }
             let result = receive(&self.store, &mut tunnel, &mut batch, &mut holder).await;
