@@ -153,8 +153,9 @@ impl ImportNotes {
     }
 
     /// Adds a note for each variable that was referenced without a value.
-    pub(crate) fn add_unset<'n>(&mut self, names: impl Iterator<Item = &'n str>) {
+    pub(crate) fn add_unset(&mut self, names: impl Iterator<Item = impl AsRef<str>>) {
         for name in names {
+            let name = name.as_ref();
             let text = format!("the variable {name} is not set, and stands for an empty text");
             let need = ImportNeed::Variable { name: name.to_owned() };
             self.add_need(ImportNoteKind::ToDo, None, text, need);

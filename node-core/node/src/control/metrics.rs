@@ -26,7 +26,7 @@ pub use links::*;
 pub use load::*;
 pub use report::*;
 
-use super::{ApiError, ApiResult, Control, ErrorCode, ListMetrics};
+use super::{ApiResult, Control, ErrorCode, ListMetrics};
 use crate::{
     observe::monitor::{
         MetricQuery, MetricResponse, QUARTER_MINUTES, RETAINED_DAYS, RETAINED_HOURS, SeriesSubjects,

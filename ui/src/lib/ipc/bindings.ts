@@ -127,7 +127,11 @@ overlap?: OverlapRule,
 /**
  * Rule for the computer without a majority, when the other of two is lost.
  */
-alone?: AloneRule, work: ScheduledWork, };
+alone?: AloneRule, work: ScheduledWork, 
+/**
+ * `true` changes the existing schedule of this name, which keeps its runs.
+ */
+replace?: boolean, };
 
 /**
  * Adds to a counter.
@@ -163,6 +167,16 @@ tail: Array<string>,
  * `true` if the instance ended while it handled a message.
  */
 handling: boolean, };
+
+/**
+ * Health of an agent.
+ */
+export type AgentHealth = "healthy" | "starting" | "unhealthy" | "waiting" | "stopped";
+
+/**
+ * Kind of an agent: the service that it offers, or else its runtime.
+ */
+export type AgentKind = "web" | "tcp" | "model" | "mcp" | "container" | "program" | "builtin";
 
 /**
  * Lease of an exclusive agent, as applied by this node.
@@ -327,9 +341,38 @@ size: number,
 text: string | null, };
 
 /**
+ * Recent traffic of a service. Figures that do not apply to its kind are absent.
+ */
+export type AgentTraffic = { 
+/**
+ * Requests in the last minute.
+ */
+requests_per_min?: number, 
+/**
+ * Responses with a status of 500 or above in the last minute.
+ */
+errors_per_min?: number, 
+/**
+ * Open connections through gateways, including requests in flight.
+ */
+connections?: number, 
+/**
+ * Speed at which a model server wrote in the last minute; `None` without output.
+ */
+tokens_per_s?: number, 
+/**
+ * Tools of an MCP server; `None` until the server has listed them.
+ */
+tools?: number, };
+
+/**
  * Agent.
  */
-export type AgentView = { id: string, 
+export type AgentView = { id: string, kind: AgentKind, 
+/**
+ * Recent traffic over all gateways; `None` for an agent that is not a service.
+ */
+traffic?: AgentTraffic, 
 /**
  * Runtime, without the contents of its files.
  */
@@ -347,6 +390,19 @@ stop_ms?: number,
  * `true` if the agent should run.
  */
 should_run: boolean, 
+/**
+ * Health, which also takes recent exits into account, unlike the phase.
+ */
+health: AgentHealth, 
+/**
+ * Reason for the health in a few words, such as `crashed 14 times`.
+ */
+health_note?: string, 
+/**
+ * Node that would take over after the loss of the hosting node; `None` without a definite
+ * one. The views of a running node add it from [`Node::takeovers`](super::Node::takeovers).
+ */
+takeover?: TakeoverView, 
 /**
  * Phase on the hosting node; `None` if no live node hosts the agent.
  */
@@ -1143,6 +1199,36 @@ arrived: Array<LeaseHolder>,
 last: BarrierOutcome | null, };
 
 /**
+ * Job of a batch.
+ */
+export type BatchItemView = { 
+/**
+ * Name of the input, or the command line.
+ */
+label: string, 
+/**
+ * State of the job; `failed` also after an exit code other than 0.
+ */
+state: TaskPhase, 
+/**
+ * Number of the job, once submitted.
+ */
+job: number | null, 
+/**
+ * Computer that runs or ran the job.
+ */
+node: string | null, 
+/**
+ * Reason of a failure, or the results that got other names.
+ */
+note: string | null, };
+
+/**
+ * Origin of a batch.
+ */
+export type BatchKind = "job" | "map" | "schedule" | "workflow";
+
+/**
  * Position of an event in a batch.
  */
 export type BatchPlace = { 
@@ -1154,6 +1240,86 @@ index: number,
  * Size of the batch.
  */
 size: number, };
+
+/**
+ * Position of a job in a batch: the jobs of one map.
+ */
+export type BatchPosition = { 
+/**
+ * Id of the batch: its start in milliseconds since 1970, by the clock of the submitter.
+ */
+id: number, 
+/**
+ * Zero-based index of the job. A later job with the same index replaces the earlier job.
+ */
+index: number, 
+/**
+ * Number of all jobs, including those that are not submitted yet.
+ */
+size: number, };
+
+/**
+ * First commands of a map.
+ */
+export type BatchPreview = { 
+/**
+ * Number of inputs; 0 if they cannot be listed.
+ */
+total: number, commands: Array<string>, 
+/**
+ * Reason why the map cannot start.
+ */
+problem: string | null, };
+
+/**
+ * Started batch.
+ */
+export type BatchStarted = { batch: number, };
+
+/**
+ * Map or single job, with its progress.
+ */
+export type BatchView = { id: number, kind: BatchKind, 
+/**
+ * Given name, or else the name of the program.
+ */
+name: string, 
+/**
+ * Command line; of the first job, unless this node drives the batch.
+ */
+command: string, 
+/**
+ * Number of jobs, each of which is counted in one of the following fields.
+ */
+total: number, succeeded: number, failed: number, cancelled: number, 
+/**
+ * Number of jobs that wait for a computer.
+ */
+queued: number, 
+/**
+ * Number of running jobs on each computer.
+ */
+running: Record<string, number>, 
+/**
+ * Time of the start, by the clock of the starting node.
+ */
+at: number, 
+/**
+ * Estimated time until the end, in milliseconds; absent until a job has succeeded.
+ */
+remaining_ms?: number, 
+/**
+ * Folder of this computer that gets the results.
+ */
+results?: string, 
+/**
+ * Number of jobs whose results got other names, because their names were taken.
+ */
+renamed: number, 
+/**
+ * `true` if this node can run the failed and cancelled jobs again.
+ */
+can_resume: boolean, };
 
 /**
  * Places an open bid.
@@ -1350,6 +1516,15 @@ export type CancelAuction = { auction: number,
  * Reason for display, at most 256 bytes.
  */
 reason?: string, };
+
+/**
+ * Ends the open jobs of a batch, and starts no further jobs.
+ */
+export type CancelBatch = { 
+/**
+ * Id of the batch.
+ */
+batch: number, };
 
 /**
  * Cancels a session, which then has no result.
@@ -1577,6 +1752,27 @@ opening?: BidOpening,
 key?: string, };
 
 /**
+ * Load of one member.
+ */
+export type ComputerLoad = { node: string, name: string, 
+/**
+ * Logical CPUs.
+ */
+cpus: number, 
+/**
+ * `true` if the member replied.
+ */
+answered: boolean, 
+/**
+ * Series of CPU, GPU, memory, disk, network and temperature; only those with a measurement.
+ */
+series: Array<SeriesView>, 
+/**
+ * Agents and jobs with the highest CPU usage, the busiest first; `None` without a reply.
+ */
+workloads: Array<Workload> | null, };
+
+/**
  * Confirms that both nodes show the same code, in answer to an offer of the membership.
  */
 export type ConfirmCode = Record<symbol, never>;
@@ -1584,7 +1780,7 @@ export type ConfirmCode = Record<symbol, never>;
 /**
  * Confirmation that a command requires of a person.
  */
-export type ConfirmationLevel = "t0" | "t1" | "t2" | "t3";
+export type ConfirmationLevel = "read" | "t0" | "t1" | "t2" | "t3";
 
 /**
  * One of several concurrent writes.
@@ -2170,7 +2366,7 @@ to: number, };
 /**
  * Content of an event.
  */
-export type EventKind = { "kind": "node_started", version: string, } | { "kind": "node_renamed", old: string, new: string, } | { "kind": "programs_allowed", cluster: boolean, } | { "kind": "labels_set", labels: Array<string>, } | { "kind": "member_admitted", node: string, name: string, role: Role, } | { "kind": "member_revoked", node: string, } | { "kind": "role_changed", node: string, role: Role, } | { "kind": "member_up", node: string, } | { "kind": "member_suspected", node: string, } | { "kind": "member_down", node: string, cause: DownCause, } | { "kind": "member_left", node: string, } | { "kind": "member_sleeping", node: string, } | { "kind": "join_requested", node: string, name: string, code: string, } | { "kind": "join_refused", node: string, } | { "kind": "invite_created", role: Role, } | { "kind": "agent_start_requested", name: string, } | { "kind": "agent_stop_requested", name: string, } | { "kind": "agent_restart_requested", name: string, } | { "kind": "agent_move_requested", name: string, to: string, } | { "kind": "agent_removed", name: string, } | { "kind": "agent_placed", name: string, reason: PlacementReason, } | { "kind": "agent_started", name: string, } | { "kind": "agent_exited", name: string, reason: ExitReason, next: AgentPhase, } | { "kind": "agent_handed_over", name: string, to: string, } | { "kind": "hand_over_failed", name: string, to: string, reason: string, } | { "kind": "state_restored", name: string, snapshot_node: string, } | { "kind": "state_lost", name: string, snapshot_node: string, } | { "kind": "node_cordoned", node: string, cordoned: boolean, } | { "kind": "drain_requested", node: string, until: number, } | { "kind": "drained", moved: number, } | { "kind": "rebalance_set", phase: PlanPhase, moves: number, } | { "kind": "claim_lost", name: string, winner: string, reason: Precedence, lost: { [key in string]: string | string[] }, won: { [key in string]: string | string[] }, } | { "kind": "namespace_set", namespace: string, backend: NameBackend, } | { "kind": "namespace_cleaned", namespace: string, } | { "kind": "clock_ahead", node: string, } | { "kind": "reported" } & AppEvent | { "kind": "setting_changed", key: string, layer: SettingLayer, node: string | null, old: string | null, new: string | null, version: number | null, } | { "kind": "settings_queued", change: string, } | { "kind": "settings_dropped", change: string, reason: string, } | { "kind": "store_quarantined", path: string, } | { "kind": "group_recovered", revision: number, } | { "kind": "lease_granted", lock: LockKey, holder: LeaseHolder, token: number, } | { "kind": "lease_ended", lock: LockKey, holder: LeaseHolder, token: number, reason: ReleaseReason, } | { "kind": "barrier_ended", barrier: string, generation: number, parties: number, outcome: BarrierOutcome, } | { "kind": "counter_created", counter: string, } | { "kind": "counter_removed", counter: string, value: string, } | { "kind": "variable_changed", variable: string, old: Excerpt | null, new: Excerpt | null, old_version: number, version: number, } | { "kind": "question_settled", question: string, answer: Excerpt, } | { "kind": "question_reopened", question: string, answer: Excerpt, } | { "kind": "changes_omitted", name: string | null, count: number | null, } | { "kind": "events_lost", from: number, to: number, } | { "kind": "cluster_entered", from: string, agents: number, } | { "kind": "breaker_changed", name: string, to: BreakerTransition, } | { "kind": "rate_reset", operation: string, actor: string | null, } | { "kind": "counter_changed", counter: string, by: number, value: string, } | { "kind": "variable_written", variable: string, scope: ReplicationScope, old: Excerpt | null, new: Excerpt | null, removed: boolean, } | { "kind": "events_omitted", name: string | null, count: number | null, } | { "kind": "agent_conflicted", name: string, } | { "kind": "credits_issued", to: Account, amount: Credits, } | { "kind": "auction_opened", auction: number, auction_kind: string, lot: Excerpt, seller: Account, } | { "kind": "auction_closed", auction: number, auction_kind: string, lot: Excerpt, seller: Account, winner: Account | null, price: Credits | null, } | { "kind": "auction_cancelled", auction: number, auction_kind: string, lot: Excerpt, reason: Excerpt, } | { "kind": "session_started", session: number, protocol: string, participants: number, subject: Excerpt, } | { "kind": "session_ended", session: number, protocol: string, outcome: SessionOutcome, summary: Excerpt, } | { "kind": "alert_raised", rule: AlertRule, subject: Subject, severity: AlertSeverity, value: number | null, episode: number, } | { "kind": "alert_cleared", rule: AlertRule, subject: Subject, raised: number, episode: number, } | { "kind": "alert_muted", rule: AlertRule, subject: Subject, until: number | null, } | { "kind": "alert_unmuted", rule: AlertRule, subject: Subject, } | { "kind": "alert_acknowledged", rule: AlertRule, subject: Subject, } | { "kind": "secret_set", name: string, } | { "kind": "secret_removed", name: string, } | { "kind": "schedule_failed", schedule: string, planned: number, task: number | null, reason: Excerpt, } | { "kind": "schedule_missed", schedule: string, planned: number, count: number, } | { "kind": "data_restored", name: string, node: string, age_ms: number, } | { "kind": "data_conflicted", name: string, snapshot: string, } | { "kind": "placement_frozen", frozen: boolean, } | { "kind": "person_asked", question: number, text: Excerpt, agent: string | null, } | { "kind": "person_answered", question: number, answer: Excerpt | null, in_time: boolean, } | { "kind": "workflow_done", workflow: string, } | { "kind": "workflow_failed", workflow: string, reason: Excerpt, } | { "kind": "data_discarded", name: string, snapshot: string, } | { "kind": "data_loss_accepted", name: string, node: string, };
+export type EventKind = { "kind": "node_started", version: string, } | { "kind": "node_renamed", old: string, new: string, } | { "kind": "programs_allowed", cluster: boolean, } | { "kind": "labels_set", labels: Array<string>, } | { "kind": "member_admitted", node: string, name: string, role: Role, } | { "kind": "member_revoked", node: string, } | { "kind": "role_changed", node: string, role: Role, } | { "kind": "member_up", node: string, } | { "kind": "member_suspected", node: string, } | { "kind": "member_down", node: string, cause: DownCause, } | { "kind": "member_left", node: string, } | { "kind": "member_sleeping", node: string, } | { "kind": "join_requested", node: string, name: string, code: string, } | { "kind": "join_refused", node: string, } | { "kind": "invite_created", role: Role, } | { "kind": "agent_start_requested", name: string, } | { "kind": "agent_stop_requested", name: string, } | { "kind": "agent_restart_requested", name: string, } | { "kind": "agent_move_requested", name: string, to: string, } | { "kind": "agent_removed", name: string, } | { "kind": "agent_placed", name: string, reason: PlacementReason, } | { "kind": "agent_started", name: string, } | { "kind": "agent_exited", name: string, reason: ExitReason, next: AgentPhase, } | { "kind": "agent_handed_over", name: string, to: string, } | { "kind": "hand_over_failed", name: string, to: string, reason: string, } | { "kind": "state_restored", name: string, snapshot_node: string, } | { "kind": "state_lost", name: string, snapshot_node: string, } | { "kind": "node_cordoned", node: string, cordoned: boolean, } | { "kind": "drain_requested", node: string, until: number, } | { "kind": "drained", moved: number, } | { "kind": "rebalance_set", phase: PlanPhase, moves: number, } | { "kind": "claim_lost", name: string, winner: string, reason: Precedence, lost: { [key in string]: string | string[] }, won: { [key in string]: string | string[] }, } | { "kind": "namespace_set", namespace: string, backend: NameBackend, } | { "kind": "namespace_cleaned", namespace: string, } | { "kind": "clock_ahead", node: string, } | { "kind": "reported" } & AppEvent | { "kind": "setting_changed", key: string, layer: SettingLayer, node: string | null, old: string | null, new: string | null, version: number | null, } | { "kind": "settings_queued", change: string, } | { "kind": "settings_dropped", change: string, reason: string, } | { "kind": "store_quarantined", path: string, } | { "kind": "group_recovered", revision: number, } | { "kind": "lease_granted", lock: LockKey, holder: LeaseHolder, token: number, } | { "kind": "lease_ended", lock: LockKey, holder: LeaseHolder, token: number, reason: ReleaseReason, } | { "kind": "barrier_ended", barrier: string, generation: number, parties: number, outcome: BarrierOutcome, } | { "kind": "counter_created", counter: string, } | { "kind": "counter_removed", counter: string, value: string, } | { "kind": "variable_changed", variable: string, old: Excerpt | null, new: Excerpt | null, old_version: number, version: number, } | { "kind": "question_settled", question: string, answer: Excerpt, } | { "kind": "question_reopened", question: string, answer: Excerpt, } | { "kind": "changes_omitted", name: string | null, count: number | null, } | { "kind": "events_lost", from: number, to: number, } | { "kind": "cluster_entered", from: string, agents: number, } | { "kind": "breaker_changed", name: string, to: BreakerTransition, } | { "kind": "rate_reset", operation: string, actor: string | null, } | { "kind": "counter_changed", counter: string, by: number, value: string, } | { "kind": "variable_written", variable: string, scope: ReplicationScope, old: Excerpt | null, new: Excerpt | null, removed: boolean, } | { "kind": "events_omitted", name: string | null, count: number | null, } | { "kind": "agent_conflicted", name: string, } | { "kind": "credits_issued", to: Account, amount: Credits, } | { "kind": "auction_opened", auction: number, auction_kind: string, lot: Excerpt, seller: Account, } | { "kind": "auction_closed", auction: number, auction_kind: string, lot: Excerpt, seller: Account, winner: Account | null, price: Credits | null, } | { "kind": "auction_cancelled", auction: number, auction_kind: string, lot: Excerpt, reason: Excerpt, } | { "kind": "session_started", session: number, protocol: string, participants: number, subject: Excerpt, } | { "kind": "session_ended", session: number, protocol: string, outcome: SessionOutcome, summary: Excerpt, } | { "kind": "alert_raised", rule: AlertRule, subject: Subject, severity: AlertSeverity, value: number | null, episode: number, } | { "kind": "alert_cleared", rule: AlertRule, subject: Subject, raised: number, episode: number, } | { "kind": "alert_muted", rule: AlertRule, subject: Subject, until: number | null, } | { "kind": "alert_unmuted", rule: AlertRule, subject: Subject, } | { "kind": "alert_acknowledged", rule: AlertRule, subject: Subject, } | { "kind": "secret_set", name: string, } | { "kind": "secret_removed", name: string, } | { "kind": "schedule_failed", schedule: string, planned: number, task: number | null, reason: Excerpt, } | { "kind": "schedule_missed", schedule: string, planned: number, count: number, } | { "kind": "data_restored", name: string, node: string, age_ms: number, } | { "kind": "data_conflicted", name: string, snapshot: string, } | { "kind": "placement_frozen", frozen: boolean, } | { "kind": "person_asked", question: number, text: Excerpt, agent: string | null, } | { "kind": "person_answered", question: number, answer: Excerpt | null, in_time: boolean, } | { "kind": "workflow_done", workflow: string, } | { "kind": "workflow_failed", workflow: string, reason: Excerpt, } | { "kind": "data_discarded", name: string, snapshot: string, } | { "kind": "data_loss_accepted", name: string, node: string, } | { "kind": "agent_moved", name: string, from: string, to: string, cause: MoveCause, downtime_ms: number | null, };
 
 /**
  * Replication lag of a member.
@@ -2467,12 +2663,12 @@ subject_kind?: MetricSubject,
  */
 metrics?: Array<Metric>, 
 /**
- * Time span in seconds, up to now: default 900, at most 86,400.
+ * Time span in seconds, up to now: default 900, at most 31 days.
  */
 span_s?: number, 
 /**
  * Length of a step in seconds: by default, a span has about 180 steps. Spans above 900 seconds
- * require whole minutes.
+ * require whole minutes, and spans above two days whole quarters of an hour.
  */
 step_s?: number, };
 
@@ -2558,6 +2754,28 @@ changes: Array<PathChange>,
 total: number, };
 
 /**
+ * Format of a file that describes agents or work.
+ */
+export type FileFormat = "compose" | "procfile" | "assistant" | "workflow";
+
+/**
+ * Kind of a file or folder.
+ */
+export type FileIdentity = { 
+/**
+ * `None` for a folder, and for any file that describes no agents and no workflow.
+ */
+format: FileFormat | null, 
+/**
+ * Sorted names in a folder; `None` for a file.
+ */
+names: Array<string> | null, 
+/**
+ * `true` for a text that mentions the variable `PORT`, as the source of a web service does.
+ */
+uses_port: boolean, };
+
+/**
  * Files of one folder of a snapshot.
  */
 export type FileListing = { 
@@ -2569,6 +2787,40 @@ entries: Array<ListedFile>,
  * Number of all entries.
  */
 total: number, };
+
+/**
+ * File or folder in a [`FolderListing`].
+ */
+export type FolderEntry = { name: string, 
+/**
+ * Absolute path.
+ */
+path: string, 
+/**
+ * `true` for a folder, and for a link to a folder.
+ */
+is_folder: boolean, };
+
+/**
+ * Entries of a folder of this computer.
+ */
+export type FolderListing = { 
+/**
+ * Absolute path of the folder.
+ */
+folder: string, 
+/**
+ * Folder above; `None` for the root.
+ */
+parent: string | null, 
+/**
+ * First entries: folders, then files, each in the order of their names.
+ */
+entries: Array<FolderEntry>, 
+/**
+ * `true` if the folder has too many entries, or entries with names that are not UTF-8.
+ */
+incomplete: boolean, };
 
 /**
  * Reads the events after a position, and waits if there are none.
@@ -2803,6 +3055,23 @@ export type GetJobOutput = { job: number, };
 export type GetJoinPlan = Record<symbol, never>;
 
 /**
+ * Reads the load of computers in a time range, with their busiest agents and jobs.
+ */
+export type GetLoad = { 
+/**
+ * Member to read; default: all members.
+ */
+node?: string, 
+/**
+ * Length of the range in seconds: default 900, at most 31 days.
+ */
+span_s?: number, 
+/**
+ * End of the range; default: now.
+ */
+until?: number, };
+
+/**
  * Reads time series of a node or an agent. Series of an agent combine all nodes that ran the
  * agent.
  */
@@ -2817,12 +3086,12 @@ subject: Subject,
  */
 metrics?: Array<Metric>, 
 /**
- * Time span in seconds, up to now: default 900, at most 86,400.
+ * Time span in seconds, up to now: default 900, at most 31 days.
  */
 span_s?: number, 
 /**
  * Length of a step in seconds: by default, a span has about 180 steps. Spans above 900 seconds
- * require whole minutes.
+ * require whole minutes, and spans above two days whole quarters of an hour.
  */
 step_s?: number, };
 
@@ -2874,6 +3143,11 @@ export type GetResult = { handle: string,
 wait_ms?: number, };
 
 /**
+ * Lists the agents, snapshots and duties that still depend on a member.
+ */
+export type GetRetirement = { node: string, };
+
+/**
  * Reads a session.
  */
 export type GetSession = { session: number, };
@@ -2914,6 +3188,31 @@ export type GetWorkflow = { name: string,
  * Time to wait for the end, in milliseconds: default 0, at most 600,000.
  */
 wait_ms?: number, };
+
+/**
+ * GPU of a member. Values that are not measured are absent, as while the GPU is suspended.
+ */
+export type GpuView = { 
+/**
+ * Product name.
+ */
+name: string, 
+/**
+ * Load in percent.
+ */
+percent?: number, 
+/**
+ * Video memory in MiB.
+ */
+memory_mib?: number, 
+/**
+ * Video memory in use in MiB.
+ */
+used_mib?: number, 
+/**
+ * Temperature in degrees Celsius.
+ */
+temperature_c?: number, };
 
 /**
  * Quarantined store.
@@ -3133,6 +3432,19 @@ duration_ms: number,
 key?: string, };
 
 /**
+ * Recognizes a file or a folder.
+ */
+export type IdentifyFile = { 
+/**
+ * Path on this computer; with `text`, the name of the file.
+ */
+path: string, 
+/**
+ * Contents of a file whose folder is unknown.
+ */
+text?: string, };
+
+/**
  * Agents of one node that a rebalance cannot move, for one reason.
  */
 export type ImmovableAgents = { node: string, agents: number, reason: string, };
@@ -3149,6 +3461,87 @@ folder: string,
  * Names of agents; default: all in the folder.
  */
 names?: Array<string>, };
+
+/**
+ * Reason why a file has no plan. The remedy is to correct the file, or to set `variables`.
+ */
+export type ImportError = { message: string, 
+/**
+ * Variables that the file references without a value, which may be the cause.
+ */
+variables: Array<string>, };
+
+/**
+ * Remedy of a note as data, for which the panel offers a control.
+ */
+export type ImportNeed = { "kind": "variable", name: string, } | { "kind": "secret", name: string, file: string | null, } | { "kind": "folder", path: string, } | { "kind": "profile", name: string, } | { "kind": "image", name: string, } | { "kind": "compose_down" };
+
+/**
+ * Difference between a file and its agents.
+ */
+export type ImportNote = { kind: ImportNoteKind, 
+/**
+ * Services that the note is about; empty for a note about the whole file.
+ */
+services: Array<string>, 
+/**
+ * Sentence for the command line.
+ */
+text: string, need?: ImportNeed, };
+
+/**
+ * Kind of a difference, in the order in which a plan shows them.
+ */
+export type ImportNoteKind = "left_out" | "to_do" | "changed" | "not_taken_over";
+
+/**
+ * Differences between a file and the agents; equal notes about several services are joined.
+ */
+export type ImportNotes = Array<ImportNote>;
+
+/**
+ * Outcome of the start of one agent. The agents after a failure have no outcome.
+ */
+export type ImportOutcome = { name: string, 
+/**
+ * Cause of the failure; `None` if the agent runs or has done its work.
+ */
+error: string | null, };
+
+/**
+ * Agents that an import starts, and their differences from the file.
+ */
+export type ImportPlan = { 
+/**
+ * Agents in start order: each comes after the agents that it waits for.
+ */
+agents: Array<ImportedAgent>, notes: ImportNotes, };
+
+/**
+ * Plan of a file, or the reason why the file has no plan.
+ */
+export type ImportPreview = { plan: ImportPlan | null, error: ImportError | null, };
+
+/**
+ * Service of a file as an agent.
+ */
+export type ImportedAgent = { 
+/**
+ * Name in the file.
+ */
+service: string, spec: AgentSpec, 
+/**
+ * Agents that start earlier, in addition to the dependencies.
+ */
+after: Array<string>, 
+/**
+ * `true` if the following agents start only after this agent has exited successfully.
+ */
+ends_first: boolean, 
+/**
+ * Keys of the file that the specification contains.
+ */
+taken_over: Array<string>, };
 
 /**
  * Agent that starts from an export.
@@ -3710,6 +4103,20 @@ limit?: number,
 stale?: boolean, };
 
 /**
+ * Lists at most 200 jobs of a batch, the failed ones first.
+ */
+export type ListBatchItems = { 
+/**
+ * Id of the batch.
+ */
+batch: number, };
+
+/**
+ * Lists at most 200 maps and single jobs of the cluster: the open ones first, then the newest.
+ */
+export type ListBatches = Record<symbol, never>;
+
+/**
  * Lists the names with data, each with its newest snapshot and its conflicts but without history.
  */
 export type ListData = Record<symbol, never>;
@@ -3730,6 +4137,15 @@ path?: string,
  * Maximum number of files: default 1,000, at most [`MAX_LISTED_FILES`].
  */
 limit?: number, };
+
+/**
+ * Lists a folder of this computer.
+ */
+export type ListFolder = { 
+/**
+ * Whole path; `~` is the home folder.
+ */
+folder: string, };
 
 /**
  * Lists the groups that have members.
@@ -3907,6 +4323,23 @@ size: number, modified: number | null, };
  * Kind of a [`ListedFile`].
  */
 export type ListedKind = "folder" | "file" | "link";
+
+/**
+ * Load of computers in a time range, which is widened to whole steps.
+ */
+export type LoadView = { 
+/**
+ * Start of the first step.
+ */
+from: number, 
+/**
+ * Length of a step in seconds.
+ */
+step_s: number, steps: number, 
+/**
+ * Members, ordered by name.
+ */
+computers: Array<ComputerLoad>, };
 
 /**
  * Lock key: kind and name. Each kind has a separate namespace.
@@ -4087,7 +4520,7 @@ p95_us: number | null, };
 /**
  * Metric. The position in the list is the number on disk and on the wire.
  */
-export type Metric = { "own": string } | "cpu" | "memory" | "memory_share" | "disk_free" | "disk_share" | "disk_read" | "disk_write" | "network_in" | "network_out" | "process_cpu" | "process_memory" | "agents" | "messages" | "errors" | "clock_offset" | "latency_p50" | "latency_p95" | "latency_p99" | "agent_cpu" | "agent_memory" | "agent_mailbox" | "agent_messages" | "agent_errors" | "agent_restarts" | "agent_latency_p50" | "agent_latency_p95" | "agent_latency_p99";
+export type Metric = { "own": string } | "cpu" | "memory" | "memory_share" | "disk_free" | "disk_share" | "disk_read" | "disk_write" | "network_in" | "network_out" | "process_cpu" | "process_memory" | "agents" | "messages" | "errors" | "clock_offset" | "latency_p50" | "latency_p95" | "latency_p99" | "agent_cpu" | "agent_memory" | "agent_mailbox" | "agent_messages" | "agent_errors" | "agent_restarts" | "agent_latency_p50" | "agent_latency_p95" | "agent_latency_p99" | "agent_requests" | "agent_successes" | "agent_redirects" | "agent_client_errors" | "agent_server_errors" | "agent_connections" | "agent_tokens" | "cpu_temperature" | "gpu_load" | "gpu_memory_share" | "gpu_temperature";
 
 /**
  * Description of a metric.
@@ -4106,7 +4539,7 @@ export type MetricSubject = "node" | "agent";
 /**
  * Unit of a metric.
  */
-export type MetricUnit = "percent" | "bytes" | "bytes_per_second" | "per_second" | "count" | "milliseconds";
+export type MetricUnit = "percent" | "bytes" | "bytes_per_second" | "per_second" | "count" | "milliseconds" | "celsius";
 
 /**
  * Value of a metric.
@@ -4281,6 +4714,13 @@ to: string | null,
  * `true` proceeds even if data would be lost or stranded; default `false`.
  */
 force?: boolean, };
+
+/**
+ * Reason why an agent left its node, as far as the next node knows it.
+ *
+ * New causes go to the end, because messages identify a cause by its position.
+ */
+export type MoveCause = "lost" | "unreachable" | "sleep" | "shutdown" | "left_home" | "left_cluster" | "drain" | "requested" | "rebalance" | "return" | "placement";
 
 /**
  * State of a planned move.
@@ -4688,7 +5128,23 @@ portable?: boolean,
 /**
  * `true` if the computer is portable and reported that it has left its home networks.
  */
-away?: boolean, };
+away?: boolean, 
+/**
+ * CPU temperature in degrees Celsius; `None` if not measured.
+ */
+temperature_c?: number, 
+/**
+ * Size of the volume of the data folder in MiB; `None` if not measured.
+ */
+disk_mib?: number, 
+/**
+ * Space in use on that volume in MiB; `None` if not measured.
+ */
+disk_used_mib?: number, 
+/**
+ * Received plus sent bytes per second; `None` if not measured.
+ */
+network_bytes_per_s?: number, gpus?: Array<GpuView>, };
 
 /**
  * Journal entry.
@@ -4820,6 +5276,30 @@ phase: OwnRequestPhase,
  * `true` if the host offered the membership: a user of this node must confirm the code.
  */
 unconfirmed: boolean, };
+
+/**
+ * Combines `tree`, `files` and `paths`; a later file replaces an earlier file of the same path.
+ */
+export type PackAgentFiles = { 
+/**
+ * Stored files that the program has already.
+ */
+tree?: string, files: Array<SpecFile>, paths: Array<PackedPath>, };
+
+/**
+ * Values for `runtime.files` and `runtime.tree`: small files travel with the specification, and
+ * large files through the content store.
+ */
+export type PackedFiles = { files: Array<SpecFile>, tree: string | null, };
+
+/**
+ * File or folder of this computer, with its place among the files of a program.
+ */
+export type PackedPath = { path: string, 
+/**
+ * Name in the working folder; an empty name puts the contents of a folder there.
+ */
+name: string, };
 
 /**
  * State of pairing, shown on the page Computers above the members.
@@ -5012,6 +5492,31 @@ candidates: Array<CandidateView>,
 waiting: Array<string>, };
 
 /**
+ * Plans the import of a file, and starts nothing.
+ */
+export type PlanImport = { 
+/**
+ * Path on this computer; with `text`, the name of the file.
+ */
+path: string, 
+/**
+ * Contents of a file whose folder is unknown.
+ */
+text?: string, 
+/**
+ * Values for the references in the file. Of the node's environment, only `HOME` is used.
+ */
+variables?: { [key in string]: string }, 
+/**
+ * Beginning of the name of each agent.
+ */
+prefix?: string, 
+/**
+ * Profiles of services to include.
+ */
+profiles?: Array<string>, };
+
+/**
  * Phase of a rebalance plan.
  */
 export type PlanPhase = "running" | "paused" | "aborted";
@@ -5151,9 +5656,23 @@ strategy: StrategyKind,
 burst?: number, };
 
 /**
+ * Expands the command of a map without running it; the fields are those of [`StartBatch`].
+ */
+export type PreviewBatch = { command: string, inputs: Array<string>, pattern?: string, };
+
+/**
  * Plans the migrations that would balance the cluster.
  */
 export type PreviewRebalance = Record<symbol, never>;
+
+/**
+ * Computes the next planned times of a cron line.
+ */
+export type PreviewSchedule = { cron: string, 
+/**
+ * Name of the time zone; default: that of this computer.
+ */
+zone?: string, };
 
 /**
  * Distribution of a burst of tasks from the current loads, if none of the tasks ended.
@@ -5756,7 +6275,7 @@ snapshot_taken: number | null, };
 /**
  * Place of the panel, or command of the control interface with its arguments.
  */
-export type RemedyAction = { "command": "open", "arguments": { place: string, } } | { "command": "agent.restart", "arguments": { name: string, } } | { "command": "schedule.run", "arguments": { name: string, } } | { "command": "data.accept_loss", "arguments": { name: string, } } | { "command": "task.cancel", "arguments": { tasks: Array<number>, } };
+export type RemedyAction = { "command": "open", "arguments": { place: string, } } | { "command": "agent.restart", "arguments": { name: string, } } | { "command": "schedule.run", "arguments": { name: string, } } | { "command": "data.accept_loss", "arguments": { name: string, } } | { "command": "task.cancel", "arguments": { tasks: Array<number>, } } | { "command": "coordination.quarantine", "arguments": Record<symbol, never> };
 
 /**
  * Stops an agent and deletes its specification.
@@ -6028,6 +6547,59 @@ export type ResumeAgent = {
 name: string, };
 
 /**
+ * Runs the failed and cancelled jobs of a batch of this node again.
+ */
+export type ResumeBatch = { 
+/**
+ * Id of the batch.
+ */
+batch: number, };
+
+/**
+ * Moves the agents and snapshots of a member to other members, and then removes the member.
+ */
+export type RetireNode = { node: string, };
+
+/**
+ * Condition that prevents a retirement.
+ */
+export type RetirementObstacle = { kind: RetirementObstacleKind, 
+/**
+ * Name of the agent or the schedule.
+ */
+name: string | null, 
+/**
+ * Sentence without a full stop.
+ */
+text: string, };
+
+/**
+ * Subject of a [`RetirementObstacle`].
+ */
+export type RetirementObstacleKind = "computer" | "agent" | "data" | "schedule" | "admin";
+
+/**
+ * Agents, snapshots and duties that still depend on a member.
+ */
+export type RetirementView = { 
+/**
+ * Agents that run on the member.
+ */
+agents: Array<string>, 
+/**
+ * Agents, also stopped and removed, with snapshots that no other member stores.
+ */
+data: Array<string>, 
+/**
+ * Number of these snapshots.
+ */
+snapshots: number, 
+/**
+ * Conditions that a person must resolve first.
+ */
+obstacles: Array<RetirementObstacle>, };
+
+/**
  * Reveals a sealed bid during the reveal phase.
  */
 export type RevealBid = { auction: number, amount: Credits, 
@@ -6127,7 +6699,11 @@ attempts?: number,
 /**
  * Job whose program submits these jobs: they do not wait for its CPU.
  */
-parent?: number, };
+parent?: number, 
+/**
+ * Position of the first job in its batch; the other jobs follow in order.
+ */
+batch?: BatchPosition, };
 
 /**
  * Starts the work of a schedule at once, besides the planned times.
@@ -6137,7 +6713,7 @@ export type RunSchedule = { name: string, };
 /**
  * State of a run.
  */
-export type RunState = "waiting" | "running" | "done" | "failed" | "missed" | "skipped";
+export type RunState = "waiting" | "running" | "done" | "failed" | "missed" | "skipped" | "queued";
 
 /**
  * Progress of a run for display: labelled amounts, and a threshold.
@@ -6202,6 +6778,15 @@ capacity: number, } } | { "full": {
 capacity: number, } };
 
 /**
+ * Next planned times of a cron line.
+ */
+export type SchedulePreview = { times: Array<number>, zone: string, 
+/**
+ * Reason why the line has no planned times.
+ */
+problem: string | null, };
+
+/**
  * Started run.
  */
 export type ScheduleStarted = { task: number, };
@@ -6218,6 +6803,10 @@ timeout_ms: number | null,
  * Command line of the job, or method and capabilities of the task.
  */
 work: string, 
+/**
+ * Job of each run; `None` for a task.
+ */
+job: JobSpec | null, 
 /**
  * Node whose user added the schedule.
  */
@@ -6256,7 +6845,7 @@ reason: Excerpt | null, };
 /**
  * Work of a schedule.
  */
-export type ScheduledWork = { "job": JobSpec } | { "task": NewTaskRequest };
+export type ScheduledWork = { "job": Partial<JobSpec> } | { "task": NewTaskRequest };
 
 /**
  * Scheduling state of a node that accepts no agents.
@@ -6294,7 +6883,11 @@ readers: Array<string>,
 /**
  * Names of former members that could read the value, which should be changed therefore.
  */
-exposed_to: Array<string>, };
+exposed_to: Array<string>, 
+/**
+ * Agents whose specifications use the secret.
+ */
+agents: Array<string>, };
 
 /**
  * Sentence for people, without a full stop.
@@ -6643,7 +7236,11 @@ min: string,
 /**
  * Maximum.
  */
-max: string, } | { "kind": "choice", choices: Array<string>, } | { "kind": "rates" } | { "kind": "names" } | { "kind": "server" } | { "kind": "alert_rules" } | { "kind": "alert_targets" } | { "kind": "mail_server" };
+max: string, } | { "kind": "choice", choices: Array<string>, } | { "kind": "rates" } | { "kind": "names" } | { "kind": "server" } | { "kind": "alert_rules" } | { "kind": "alert_targets" } | { "kind": "mail_server" } | { "kind": "text", 
+/**
+ * Maximum number of characters.
+ */
+max: number, };
 
 /**
  * Source of the value of a setting; later layers override earlier layers.
@@ -6708,9 +7305,18 @@ export type SettingScope = "cluster" | "node";
 export type SettingTarget = "cluster" | { "node": string };
 
 /**
+ * Part of the page Settings that shows a setting.
+ */
+export type SettingTopic = "general" | "notifications" | "alerts" | "data" | "network" | "developer";
+
+/**
  * Setting with its effective value on a node.
  */
-export type SettingView = { key: string, 
+export type SettingView = { key: string, topic: SettingTopic, 
+/**
+ * Name for people, of a few words.
+ */
+title: string, 
 /**
  * Description in one sentence.
  */
@@ -6921,6 +7527,57 @@ replace?: boolean,
 wait_for_quorum_ms?: number, };
 
 /**
+ * Runs a command once, or once for each input. This node drives the jobs, also after a restart.
+ */
+export type StartBatch = { 
+/**
+ * Name in lists; default: the name of the program.
+ */
+name?: string, 
+/**
+ * Command line, as for a shell. With inputs, `{}` and its forms stand for the file.
+ */
+command: string, 
+/**
+ * Files with one job each, at most 10,000; a folder stands for the visible files directly in
+ * it. Empty for a single job.
+ */
+inputs: Array<string>, 
+/**
+ * Pattern that the names of the inputs must match, such as `*.wav`.
+ */
+pattern?: string, 
+/**
+ * Files and folders that every job gets.
+ */
+files: Array<string>, 
+/**
+ * Folder for the files that successful jobs create or change. No existing file is replaced.
+ */
+results?: string, 
+/**
+ * Computer of the jobs; default: the least busy one.
+ */
+node?: string, env: Record<string, string>, 
+/**
+ * Secrets that the jobs get as environment variables.
+ */
+secrets: Array<string>, };
+
+/**
+ * Starts the agents of a plan in order, also if the client disconnects. Stops at the first failure.
+ */
+export type StartImport = { agents: Array<ImportedAgent>, 
+/**
+ * Folders of this computer to create first.
+ */
+folders?: Array<string>, 
+/**
+ * Replaces agents of the same names; default `false`.
+ */
+replace?: boolean, };
+
+/**
  * Starts planned migrations; replaces an earlier plan.
  */
 export type StartRebalance = { 
@@ -7037,6 +7694,11 @@ key?: string,
 parent?: number, };
 
 /**
+ * Starts the workflow of a YAML or JSON file on this computer.
+ */
+export type StartWorkflowFile = { path: string, };
+
+/**
  * Account with its newest postings.
  */
 export type Statement = { account: Account, 
@@ -7117,6 +7779,14 @@ writable: boolean,
  */
 witness: Witness, 
 /**
+ * State of the cluster in one line, which every client shows unchanged.
+ */
+headline: string, 
+/**
+ * State of the computers and of the data, in whole sentences.
+ */
+summary: string, 
+/**
  * Open problems and notices, most severe first.
  */
 problems: Array<ProblemView>, 
@@ -7154,7 +7824,7 @@ step: RebalanceStep, };
 /**
  * State of a step.
  */
-export type StepState = "waiting" | "running" | "done" | "failed" | "skipped" | "undoing" | "undone" | "undo_failed";
+export type StepState = "waiting" | "running" | "done" | "failed" | "skipped" | "undoing" | "undone" | "undo_failed" | "queued";
 
 /**
  * Step of a workflow.
@@ -7183,7 +7853,11 @@ ended: number,
 /**
  * Number of runs; 0 before the step begins.
  */
-total: number, };
+total: number, 
+/**
+ * Job whose output explains the step: the first that failed, or else the first that began.
+ */
+job: number | null, };
 
 /**
  * Command or task.
@@ -7302,6 +7976,15 @@ name: string, strategy: GroupStrategy,
  * Start order; lower values start first.
  */
 order: number, };
+
+/**
+ * Node on which an agent would continue.
+ */
+export type TakeoverView = { node: string, 
+/**
+ * Time of the newest snapshot of the agent's data on that node; `None` without one.
+ */
+snapshot_at?: number, };
 
 /**
  * Labelled amount.
@@ -7586,7 +8269,11 @@ spans: number,
 /**
  * Number of failed spans.
  */
-errors: number, };
+errors: number, 
+/**
+ * Agent of the first span; `None` from a node of an earlier version.
+ */
+agent: string | null, };
 
 /**
  * Spans of a trace, as far as members that are up still store them.
@@ -7965,7 +8652,16 @@ ended: number,
 /**
  * Number of steps.
  */
-total: number, };
+total: number, 
+/**
+ * `true` if the workflow is open, and all steps that could run are queued.
+ */
+is_queued: boolean, };
+
+/**
+ * Started workflow.
+ */
+export type WorkflowStarted = { name: string, };
 
 /**
  * Step of a workflow: a command, or a task for an agent. Texts may contain the values of earlier
@@ -8012,6 +8708,29 @@ export type WorkflowView = { workflow: WorkflowRow,
 steps: Array<StepView>, };
 
 /**
+ * Usage of an agent, or of all jobs of one name, in a time range.
+ */
+export type Workload = { kind: WorkloadKind, 
+/**
+ * Name of the agent or the jobs. Jobs without a name have that of their program.
+ */
+name: string, 
+/**
+ * CPU usage in percent of one CPU, averaged over the time in which the node ran; `None` if not
+ * measured.
+ */
+cpu_percent: number | null, 
+/**
+ * Highest resident memory in bytes; `None` if not measured.
+ */
+memory_bytes: number | null, };
+
+/**
+ * Kind of a workload.
+ */
+export type WorkloadKind = "agent" | "job";
+
+/**
  * Files of a snapshot that were written to a folder.
  */
 export type WrittenSnapshot = { snapshot: SnapshotView, 
@@ -8047,6 +8766,10 @@ export type Nothing = Record<string, never>;
 export type Commands = {
   "agent.start": { args: StartAgent; reply: null };
   "agent.preview": { args: PreviewAgent; reply: PlacementView };
+  "agent.pack": { args: PackAgentFiles; reply: PackedFiles };
+  "import.identify": { args: IdentifyFile; reply: FileIdentity };
+  "import.plan": { args: PlanImport; reply: ImportPreview };
+  "import.start": { args: StartImport; reply: Array<ImportOutcome> };
   "agent.stop": { args: StopAgent; reply: null };
   "agent.resume": { args: ResumeAgent; reply: null };
   "agent.restart": { args: RestartAgent; reply: null };
@@ -8069,6 +8792,7 @@ export type Commands = {
   "data.history": { args: GetDataHistory; reply: DataHistory };
   "data.files": { args: ListDataFiles; reply: FileListing };
   "data.diff": { args: DiffData; reply: FileChanges };
+  "folder.list": { args: ListFolder; reply: FolderListing };
   "data.get": { args: DownloadData; reply: WrittenSnapshot };
   "data.put": { args: PutData; reply: SnapshotView };
   "data.restore": { args: RestoreData; reply: SnapshotView };
@@ -8086,6 +8810,12 @@ export type Commands = {
   "job.get": { args: GetJob; reply: JobView };
   "job.list": { args: ListJobs; reply: Array<JobView> };
   "job.output": { args: GetJobOutput; reply: JobOutputView };
+  "batch.start": { args: StartBatch; reply: BatchStarted };
+  "batch.preview": { args: PreviewBatch; reply: BatchPreview };
+  "batch.list": { args: ListBatches; reply: Array<BatchView> };
+  "batch.items": { args: ListBatchItems; reply: Array<BatchItemView> };
+  "batch.cancel": { args: CancelBatch; reply: null };
+  "batch.resume": { args: ResumeBatch; reply: null };
   "balancer.get": { args: GetBalancer; reply: BalancerView };
   "balancer.preview": { args: PreviewBalancer; reply: Array<PreviewView> };
   "balancer.set": { args: SetBalancer; reply: null };
@@ -8108,6 +8838,8 @@ export type Commands = {
   "archive.get": { args: GetArchive; reply: Archive };
   "archive.replay": { args: ReplayArchive; reply: Replayed };
   "member.revoke": { args: RevokeMember; reply: null };
+  "node.retirement": { args: GetRetirement; reply: RetirementView };
+  "node.retire": { args: RetireNode; reply: null };
   "member.role": { args: SetRole; reply: null };
   "node.get": { args: GetNode; reply: MemberDetails };
   "node.links": { args: ListLinks; reply: Array<NodeLinks> };
@@ -8221,6 +8953,7 @@ export type Commands = {
   "metrics.report": { args: ReportMetric; reply: null };
   "metrics.get": { args: GetMetrics; reply: MetricsRead };
   "metrics.heat": { args: GetHeat; reply: HeatView };
+  "metrics.load": { args: GetLoad; reply: LoadView };
   "metrics.now": { args: GetMetricsNow; reply: Array<MetricsNow> };
   "metrics.export": { args: ExportMetrics; reply: MetricsExport };
   "alert.list": { args: ListAlerts; reply: Array<AlertRow> };
@@ -8236,6 +8969,7 @@ export type Commands = {
   "trace.list": { args: ListTraces; reply: TraceList };
   "trace.get": { args: GetTrace; reply: TraceView };
   "schedule.add": { args: AddSchedule; reply: ScheduleAdded };
+  "schedule.preview": { args: PreviewSchedule; reply: SchedulePreview };
   "schedule.list": { args: ListSchedules; reply: Array<ScheduleView> };
   "schedule.run": { args: RunSchedule; reply: ScheduleStarted };
   "schedule.remove": { args: RemoveSchedule; reply: null };
@@ -8245,6 +8979,7 @@ export type Commands = {
   "model.list": { args: ListModels; reply: ModelCatalog };
   "model.chat": { args: ChatWithModel; reply: string };
   "workflow.start": { args: StartWorkflow; reply: null };
+  "workflow.start_file": { args: StartWorkflowFile; reply: WorkflowStarted };
   "workflow.get": { args: GetWorkflow; reply: WorkflowView };
   "workflow.list": { args: ListWorkflows; reply: Array<WorkflowRow> };
   "workflow.cancel": { args: CancelWorkflow; reply: null };
@@ -8267,7 +9002,11 @@ export type Topics = {
 /** Every command, in the order in which people should meet them. */
 export const COMMANDS = [
   {"description":"Run a program, or one of the agents that come with Covey.","keywords":["run","create","new","deploy"],"name":"agent.start","role":"operator","tier":"t0","title":"Start an agent"},
-  {"description":"Compare all nodes as hosts of an agent that is not started yet.","keywords":["plan","dry run","candidates","placement"],"name":"agent.preview","role":"observer","tier":"t0","title":"Preview the start of an agent"},
+  {"description":"Compare all nodes as hosts of an agent that is not started yet.","keywords":["plan","dry run","candidates","placement"],"name":"agent.preview","role":"observer","tier":"read","title":"Preview the start of an agent"},
+  {"description":"Combine files and folders of this computer for the specification of a program.","keywords":["upload","folder","files"],"name":"agent.pack","role":"operator","tier":"t0","title":"Pack the files of an agent"},
+  {"description":"Recognize a compose file, a Procfile, an MCP configuration, a workflow or a folder.","keywords":["drop","format"],"name":"import.identify","role":"operator","tier":"read","title":"Show the kind of a file"},
+  {"description":"List the agents of a compose file, a Procfile or an MCP configuration, and all that differs.","keywords":["docker","compose","procfile","mcp"],"name":"import.plan","role":"operator","tier":"read","title":"Preview an import"},
+  {"description":"Start the agents of a compose file, a Procfile or an MCP configuration in order.","keywords":["docker","compose","procfile","mcp","yaml"],"name":"import.start","role":"operator","tier":"t1","title":"Import a file"},
   {"description":"Stop an agent and keep its specification.","keywords":["halt","end","pause","suspend"],"name":"agent.stop","role":"operator","tier":"t1","title":"Stop an agent"},
   {"description":"Start a stopped agent again, with the state that it exported.","keywords":["continue","start","wake"],"name":"agent.resume","role":"operator","tier":"t0","title":"Resume an agent"},
   {"description":"Restart an agent, or start one that stopped or failed.","keywords":["again","reset","resume"],"name":"agent.restart","role":"operator","tier":"t1","title":"Restart an agent"},
@@ -8277,19 +9016,20 @@ export const COMMANDS = [
   {"description":"Send an agent a message without an answer.","keywords":["message","send","cast","fire and forget"],"name":"agent.notify","role":"worker","tier":"t0","title":"Notify an agent"},
   {"description":"Send one message to many agents, selected by name or capability, and list each outcome.","keywords":["broadcast","multicast","fan out"],"name":"agent.broadcast","role":"worker","tier":"t0","title":"Call many agents"},
   {"description":"Send an agent a message and fetch its answer later.","keywords":["async","background","future"],"name":"agent.submit","role":"worker","tier":"t0","title":"Call an agent asynchronously"},
-  {"description":"Fetch the answer to an asynchronous call.","keywords":["async","await","future","handle"],"name":"agent.result","role":"worker","tier":"t0","title":"Get the answer of a call"},
-  {"description":"Read or search the log of an agent, wherever it ran.","keywords":["output","stderr","search"],"name":"agent.logs","role":"observer","tier":"t0","title":"Read an agent's log"},
-  {"description":"Compare all nodes as hosts of an agent, with scores and exclusions.","keywords":["why","candidates","score","waiting","unplaced"],"name":"agent.explain","role":"observer","tier":"t0","title":"Explain a placement"},
-  {"description":"Return the specification of an agent, with its files.","keywords":["definition","configuration","export"],"name":"agent.spec","role":"observer","tier":"t0","title":"Show an agent's specification"},
-  {"description":"Show the fencing token and the lease of an exclusive agent.","keywords":["exclusive","token","lease","fencing"],"name":"agent.lease","role":"observer","tier":"t0","title":"Show an agent's lease"},
-  {"description":"Show the calls, errors and response times of each method of an agent.","keywords":["profile","latency","messages","slow"],"name":"agent.methods","role":"observer","tier":"t0","title":"Show an agent's methods"},
-  {"description":"List or search the tools of MCP servers, with their arguments.","keywords":["mcp","assistant","schema","methods"],"name":"agent.tools","role":"observer","tier":"t0","title":"List the tools of MCP servers"},
-  {"description":"Show the state that an agent exports, without secrets.","keywords":["inspect","memory","snapshot"],"name":"agent.state","role":"operator","tier":"t0","title":"Show an agent's state"},
-  {"description":"List all agents of the cluster.","keywords":["ls","show"],"name":"agent.list","role":"observer","tier":"t0","title":"List agents"},
-  {"description":"List the newest snapshot and the conflicts of each agent, also of removed ones.","keywords":["backup","folder","removed"],"name":"data.list","role":"observer","tier":"t0","title":"List the data of agents"},
-  {"description":"List the snapshots of an agent's data on all computers.","keywords":["backup","history","conflict"],"name":"data.history","role":"observer","tier":"t0","title":"List snapshots"},
-  {"description":"List one folder of a snapshot.","keywords":["backup","browse","ls"],"name":"data.files","role":"operator","tier":"t0","title":"List the files of a snapshot"},
-  {"description":"List the files that differ between two snapshots.","keywords":["backup","changes","conflict"],"name":"data.diff","role":"operator","tier":"t0","title":"Compare snapshots"},
+  {"description":"Fetch the answer to an asynchronous call.","keywords":["async","await","future","handle"],"name":"agent.result","role":"worker","tier":"read","title":"Get the answer of a call"},
+  {"description":"Read or search the log of an agent, wherever it ran.","keywords":["output","stderr","search"],"name":"agent.logs","role":"observer","tier":"read","title":"Read an agent's log"},
+  {"description":"Compare all nodes as hosts of an agent, with scores and exclusions.","keywords":["why","candidates","score","waiting","unplaced"],"name":"agent.explain","role":"observer","tier":"read","title":"Explain a placement"},
+  {"description":"Return the specification of an agent, with its files.","keywords":["definition","configuration","export"],"name":"agent.spec","role":"observer","tier":"read","title":"Show an agent's specification"},
+  {"description":"Show the fencing token and the lease of an exclusive agent.","keywords":["exclusive","token","lease","fencing"],"name":"agent.lease","role":"observer","tier":"read","title":"Show an agent's lease"},
+  {"description":"Show the calls, errors and response times of each method of an agent.","keywords":["profile","latency","messages","slow"],"name":"agent.methods","role":"observer","tier":"read","title":"Show an agent's methods"},
+  {"description":"List or search the tools of MCP servers, with their arguments.","keywords":["mcp","assistant","schema","methods"],"name":"agent.tools","role":"observer","tier":"read","title":"List the tools of MCP servers"},
+  {"description":"Show the state that an agent exports, without secrets.","keywords":["inspect","memory","snapshot"],"name":"agent.state","role":"operator","tier":"read","title":"Show an agent's state"},
+  {"description":"List all agents of the cluster.","keywords":["ls","show"],"name":"agent.list","role":"observer","tier":"read","title":"List agents"},
+  {"description":"List the newest snapshot and the conflicts of each agent, also of removed ones.","keywords":["backup","folder","removed"],"name":"data.list","role":"observer","tier":"read","title":"List the data of agents"},
+  {"description":"List the snapshots of an agent's data on all computers.","keywords":["backup","history","conflict"],"name":"data.history","role":"observer","tier":"read","title":"List snapshots"},
+  {"description":"List one folder of a snapshot.","keywords":["backup","browse","ls"],"name":"data.files","role":"operator","tier":"read","title":"List the files of a snapshot"},
+  {"description":"List the files that differ between two snapshots.","keywords":["backup","changes","conflict"],"name":"data.diff","role":"operator","tier":"read","title":"Compare snapshots"},
+  {"description":"List the files and folders in a folder of this computer.","keywords":["browse","choose","ls"],"name":"folder.list","role":"operator","tier":"read","title":"List a folder"},
   {"description":"Write the intact files of a snapshot to a folder of this computer.","keywords":["backup","data","save","copy"],"name":"data.get","role":"operator","tier":"t0","title":"Download a snapshot"},
   {"description":"Replace the files of an agent by a copy of a folder; the present files stay in the history.","keywords":["upload","data","replace"],"name":"data.put","role":"operator","tier":"t1","title":"Put a folder into an agent"},
   {"description":"Put back one path of a snapshot, or all its files; the present files stay in the history.","keywords":["backup","data","undelete","undo","file"],"name":"data.restore","role":"operator","tier":"t1","title":"Restore a snapshot"},
@@ -8299,174 +9039,185 @@ export const COMMANDS = [
   {"description":"Write the newest snapshot and the specification to a folder outside Covey.","keywords":["backup","disk","nightly"],"name":"data.export","role":"operator","tier":"t0","title":"Export an agent with its data"},
   {"description":"Start the agents of an export with their data.","keywords":["backup","restore","disaster"],"name":"data.import","role":"operator","tier":"t0","title":"Import an export"},
   {"description":"Submit tasks to any agents with the required capabilities.","keywords":["work","job","queue","run"],"name":"task.submit","role":"worker","tier":"t0","title":"Submit tasks"},
-  {"description":"Show the state and the result of a task.","keywords":["work","job","result"],"name":"task.get","role":"observer","tier":"t0","title":"Show a task"},
-  {"description":"List open and recent tasks, newest first.","keywords":["work","jobs","queue"],"name":"task.list","role":"observer","tier":"t0","title":"List tasks"},
-  {"description":"Wait until tasks end, and return their results.","keywords":["work","job","result"],"name":"task.wait","role":"observer","tier":"t0","title":"Wait for tasks"},
+  {"description":"Show the state and the result of a task.","keywords":["work","job","result"],"name":"task.get","role":"observer","tier":"read","title":"Show a task"},
+  {"description":"List open and recent tasks, newest first.","keywords":["work","jobs","queue"],"name":"task.list","role":"observer","tier":"read","title":"List tasks"},
+  {"description":"Wait until tasks end, and return their results.","keywords":["work","job","result"],"name":"task.wait","role":"observer","tier":"read","title":"Wait for tasks"},
   {"description":"Cancel open tasks.","keywords":["abort","stop","job"],"name":"task.cancel","role":"worker","tier":"t0","title":"Cancel tasks"},
-  {"description":"Run commands, each once on the least busy computer.","keywords":["job","execute","batch","remote","ssh"],"name":"job.run","role":"operator","tier":"t0","title":"Run a command"},
-  {"description":"Show a command that a computer runs, and its result.","keywords":["run","exit code","result"],"name":"job.get","role":"observer","tier":"t0","title":"Show a job"},
-  {"description":"List the commands that computers run or have run, newest first.","keywords":["run","batch"],"name":"job.list","role":"observer","tier":"t0","title":"List jobs"},
-  {"description":"Show the end of the output of a job, also while the job runs.","keywords":["run","log","stdout"],"name":"job.output","role":"observer","tier":"t0","title":"Show the output of a job"},
-  {"description":"Show the task queues, their strategies, and the load of each agent.","keywords":["load","distribution","agents","in flight"],"name":"balancer.get","role":"observer","tier":"t0","title":"Show the task balancer"},
-  {"description":"Simulate a burst of tasks under the current loads, with the current and another strategy.","keywords":["what if","simulate","compare"],"name":"balancer.preview","role":"observer","tier":"t0","title":"Preview a strategy"},
+  {"description":"Run commands, each once on the least busy computer.","keywords":["job","execute","batch","remote","ssh"],"name":"job.run","role":"operator","tier":"t0","title":"Run a job"},
+  {"description":"Show a command that a computer runs, and its result.","keywords":["run","exit code","result"],"name":"job.get","role":"observer","tier":"read","title":"Show a job"},
+  {"description":"List the commands that computers run or have run, newest first.","keywords":["run","batch"],"name":"job.list","role":"observer","tier":"read","title":"List jobs"},
+  {"description":"Show the end of the output of a job, also while the job runs.","keywords":["run","log","stdout"],"name":"job.output","role":"observer","tier":"read","title":"Show the output of a job"},
+  {"description":"Run a command once, or once for each file, and write the results to a folder of this computer.","keywords":["map","convert","many files","parallel"],"name":"batch.start","role":"operator","tier":"t0","title":"Run a job with files"},
+  {"description":"Count the files, and list the first commands.","keywords":["map","dry run"],"name":"batch.preview","role":"operator","tier":"read","title":"Preview a job for many files"},
+  {"description":"List maps and single jobs with their progress.","keywords":["batch","progress"],"name":"batch.list","role":"observer","tier":"read","title":"List maps and jobs"},
+  {"description":"List the jobs of a map, failed ones first.","keywords":["batch","failed"],"name":"batch.items","role":"observer","tier":"read","title":"List the jobs of a map"},
+  {"description":"End a job, or all open jobs of a map; results so far are kept.","keywords":["batch","map","abort","stop"],"name":"batch.cancel","role":"operator","tier":"t0","title":"Cancel a job"},
+  {"description":"Run the failed and cancelled jobs of a map again.","keywords":["batch","map","continue","retry"],"name":"batch.resume","role":"operator","tier":"t0","title":"Resume a job"},
+  {"description":"Show the task queues, their strategies, and the load of each agent.","keywords":["load","distribution","agents","in flight"],"name":"balancer.get","role":"observer","tier":"read","title":"Show the task balancer"},
+  {"description":"Simulate a burst of tasks under the current loads, with the current and another strategy.","keywords":["what if","simulate","compare"],"name":"balancer.preview","role":"observer","tier":"read","title":"Preview a strategy"},
   {"description":"Choose how agents are selected for the tasks of one queue, or of all.","keywords":["round robin","least loaded","power of two"],"name":"balancer.set","role":"operator","tier":"t1","title":"Choose a strategy"},
-  {"description":"List all members of the cluster.","keywords":["ls","show","members"],"name":"node.list","role":"observer","tier":"t0","title":"List nodes"},
-  {"description":"Summarize this node and its cluster.","keywords":["overview","health","problems"],"name":"status.get","role":"observer","tier":"t0","title":"Show the status"},
-  {"description":"Explain why nodes are not found or not reachable, and how to fix it.","keywords":["diagnose","problems","firewall","multicast","discovery","network"],"name":"doctor.run","role":"observer","tier":"t0","title":"Run the doctor"},
-  {"description":"List nearby nodes, join requests and invites.","keywords":["nearby","requests","invites"],"name":"pairing.get","role":"observer","tier":"t0","title":"Show pairing"},
+  {"description":"List all members of the cluster.","keywords":["ls","show","members"],"name":"node.list","role":"observer","tier":"read","title":"List nodes"},
+  {"description":"Summarize this node and its cluster.","keywords":["overview","health","problems"],"name":"status.get","role":"observer","tier":"read","title":"Show the status"},
+  {"description":"Explain why nodes are not found or not reachable, and how to fix it.","keywords":["diagnose","problems","firewall","multicast","discovery","network"],"name":"doctor.run","role":"observer","tier":"read","title":"Run the doctor"},
+  {"description":"List nearby nodes, join requests and invites.","keywords":["nearby","requests","invites"],"name":"pairing.get","role":"observer","tier":"read","title":"Show pairing"},
   {"description":"Request to join the cluster of a nearby node, or offer a lone node the membership.","keywords":["join","pair","connect"],"name":"pairing.request","role":"observer","tier":"t0","title":"Request to join"},
   {"description":"Cancel the join request of this node.","keywords":["cancel"],"name":"pairing.withdraw","role":"observer","tier":"t0","title":"Cancel the join request"},
   {"description":"Confirm that the computer that invites this one shows the same code.","keywords":["compare","pair","digits","match"],"name":"pairing.confirm","role":"observer","tier":"t0","title":"Confirm the code"},
-  {"description":"Accept a join request; by default the second node becomes an admin, and others operators.","keywords":["admit","pair","allow"],"name":"pairing.accept","role":"admin","tier":"t0","title":"Accept a node"},
-  {"description":"Decline a join request.","keywords":["deny","ignore","reject"],"name":"pairing.refuse","role":"admin","tier":"t0","title":"Decline a node"},
-  {"description":"Contact the node at an address.","keywords":["connect","ip","address"],"name":"lobby.dial","role":"observer","tier":"t0","title":"Find a node by its address"},
+  {"description":"Accept a join request; by default the second node becomes an admin, and others operators.","keywords":["admit","pair","allow"],"name":"pairing.accept","role":"admin","tier":"t0","title":"Accept a computer"},
+  {"description":"Decline a join request.","keywords":["deny","ignore","reject"],"name":"pairing.refuse","role":"admin","tier":"t0","title":"Decline a computer"},
+  {"description":"Contact the node at an address.","keywords":["connect","ip","address"],"name":"lobby.dial","role":"observer","tier":"t0","title":"Find a computer by its address"},
   {"description":"Create a link that admits one node, once, for a short time.","keywords":["link","share"],"name":"invite.create","role":"admin","tier":"t0","title":"Create an invite"},
   {"description":"Revoke an invite link.","keywords":["cancel","link"],"name":"invite.revoke","role":"admin","tier":"t0","title":"Revoke an invite"},
   {"description":"Join the cluster of an invite link.","keywords":["link","paste","pair"],"name":"cluster.join","role":"observer","tier":"t1","title":"Join with an invite"},
   {"description":"Leave the cluster and start a new one with the agents of this node's user.","keywords":["quit","exit","alone","split"],"name":"cluster.leave","role":"observer","tier":"t2","title":"Leave the cluster"},
-  {"description":"List what moves with this node to another cluster, and what is archived.","keywords":["join","merge","leave","conflict"],"name":"cluster.plan","role":"observer","tier":"t0","title":"Preview a join"},
-  {"description":"List the archives of clusters that this node left.","keywords":["old cluster","left","history"],"name":"archive.list","role":"observer","tier":"t0","title":"List archives"},
-  {"description":"Show the settings, locks, counters, variables and more of a former cluster.","keywords":["old cluster","export"],"name":"archive.get","role":"observer","tier":"t0","title":"Show an archive"},
+  {"description":"List what moves with this node to another cluster, and what is archived.","keywords":["join","merge","leave","conflict"],"name":"cluster.plan","role":"observer","tier":"read","title":"Preview a join"},
+  {"description":"List the archives of clusters that this node left.","keywords":["old cluster","left","history"],"name":"archive.list","role":"observer","tier":"read","title":"List archives"},
+  {"description":"Show the settings, locks, counters, variables and more of a former cluster.","keywords":["old cluster","export"],"name":"archive.get","role":"observer","tier":"read","title":"Show an archive"},
   {"description":"Restore the contents of an archive that this cluster lacks, and list conflicts.","keywords":["restore","import","merge","conflict"],"name":"archive.replay","role":"operator","tier":"t1","title":"Restore an archive"},
-  {"description":"Remove a node from the cluster for good.","keywords":["evict","ban","kick","remove"],"name":"member.revoke","role":"admin","tier":"t2","title":"Remove a node"},
+  {"description":"Remove a node from the cluster for good.","keywords":["evict","ban","kick","remove"],"name":"member.revoke","role":"admin","tier":"t2","title":"Remove a member"},
+  {"description":"List the agents, snapshots and duties that still depend on a computer.","keywords":["remove","plan","decommission"],"name":"node.retirement","role":"operator","tier":"read","title":"Preview a retirement"},
+  {"description":"Move all agents and snapshots off a computer, and then remove it from the cluster.","keywords":["remove","sell","replace","decommission"],"name":"node.retire","role":"operator","tier":"t2","title":"Retire a computer"},
   {"description":"Change the permissions of a member.","keywords":["admin","operator","worker","observer","promote","demote","permission"],"name":"member.role","role":"admin","tier":"t1","title":"Change the role of a member"},
-  {"description":"Show one member with its agents.","keywords":["member","details","inspect","describe"],"name":"node.get","role":"observer","tier":"t0","title":"Show a node"},
-  {"description":"List the links between all members, as each of them measures its own.","keywords":["latency","round trip","network","wifi"],"name":"node.links","role":"observer","tier":"t0","title":"List links"},
-  {"description":"List the new node of each agent if this node were lost, or the reason for none.","keywords":["what if","failover","plan","refuge"],"name":"node.what_if","role":"observer","tier":"t0","title":"Preview the loss of a node"},
-  {"description":"Read or search the newest log lines of a node.","keywords":["output","stderr","search","debug"],"name":"node.log","role":"operator","tier":"t0","title":"Read a node's log"},
-  {"description":"Change the name of this node.","keywords":["name"],"name":"node.rename","role":"observer","tier":"t0","title":"Rename this node"},
-  {"description":"Replace the labels of this node, which agents can require.","keywords":["tag","constraint"],"name":"node.label","role":"observer","tier":"t0","title":"Label this node"},
+  {"description":"Show one member with its agents.","keywords":["member","details","inspect","describe"],"name":"node.get","role":"observer","tier":"read","title":"Show a node"},
+  {"description":"List the links between all members, as each of them measures its own.","keywords":["latency","round trip","network","wifi"],"name":"node.links","role":"observer","tier":"read","title":"List links"},
+  {"description":"List the new node of each agent if this node were lost, or the reason for none.","keywords":["what if","failover","plan","refuge"],"name":"node.what_if","role":"observer","tier":"read","title":"Preview the loss of a node"},
+  {"description":"Read or search the newest log lines of a node.","keywords":["output","stderr","search","debug"],"name":"node.log","role":"operator","tier":"read","title":"Read a node's log"},
+  {"description":"Change the name of this node.","keywords":["name"],"name":"node.rename","role":"observer","tier":"t0","title":"Rename this computer"},
+  {"description":"Replace the labels of this node, which agents can require.","keywords":["tag","constraint"],"name":"node.label","role":"observer","tier":"t0","title":"Label this computer"},
   {"description":"Choose between agents of this node's user and agents of all operators.","keywords":["allow","trust","permission"],"name":"node.programs","role":"observer","tier":"t1","title":"Allow agents from other computers"},
   {"description":"Declare this computer portable or fixed.","keywords":["laptop","battery","travel","fixed"],"name":"node.portable","role":"observer","tier":"t0","title":"Mark this computer as portable"},
   {"description":"Name the current network as a home of this computer, or forget it.","keywords":["away","trust","router","wifi"],"name":"node.home","role":"observer","tier":"t1","title":"Mark this network as home"},
-  {"description":"Stop this node gracefully; its agents move.","keywords":["quit","shutdown","exit"],"name":"node.stop","role":"observer","tier":"t1","title":"Stop this node"},
-  {"description":"Exclude a node from new placements, or include it again.","keywords":["schedule","maintenance","uncordon"],"name":"node.cordon","role":"operator","tier":"t1","title":"Cordon a node"},
-  {"description":"Move all agents off a node before a deadline.","keywords":["evacuate","maintenance","empty"],"name":"node.drain","role":"operator","tier":"t1","title":"Drain a node"},
+  {"description":"Stop this node gracefully; its agents move.","keywords":["quit","shutdown","exit"],"name":"node.stop","role":"observer","tier":"t1","title":"Stop Covey here"},
+  {"description":"Exclude a node from new placements, or include it again.","keywords":["schedule","maintenance","cordon","uncordon"],"name":"node.cordon","role":"operator","tier":"t1","title":"Close a computer to new agents"},
+  {"description":"Move all agents off a node before a deadline.","keywords":["drain","evacuate","maintenance","empty"],"name":"node.drain","role":"operator","tier":"t1","title":"Move all agents off a computer"},
   {"description":"Send a wake-up signal to a computer that sleeps or is off.","keywords":["lan","magic packet","sleep","start","boot","power"],"name":"node.wake","role":"operator","tier":"t0","title":"Wake a computer"},
   {"description":"Keep running agents on their nodes, or resume placement.","keywords":["emergency","stop","halt","hold","moves","unfreeze","resume"],"name":"placement.freeze","role":"operator","tier":"t0","title":"Freeze placement"},
-  {"description":"List the moves that would balance the cluster.","keywords":["plan","even","spread"],"name":"rebalance.preview","role":"observer","tier":"t0","title":"Preview a rebalance"},
+  {"description":"List the moves that would balance the cluster.","keywords":["plan","even","spread"],"name":"rebalance.preview","role":"observer","tier":"read","title":"Preview a rebalance"},
   {"description":"Move agents as previewed, one per interval.","keywords":["even","balance"],"name":"rebalance.start","role":"operator","tier":"t1","title":"Start rebalancing"},
   {"description":"Pause, resume or stop the current rebalance.","keywords":["pause","resume","abort"],"name":"rebalance.steer","role":"operator","tier":"t0","title":"Control rebalancing"},
-  {"description":"Show the moves of the current rebalance and their progress.","keywords":["progress","plan"],"name":"rebalance.get","role":"observer","tier":"t0","title":"Show rebalancing"},
+  {"description":"Show the moves of the current rebalance and their progress.","keywords":["progress","plan"],"name":"rebalance.get","role":"observer","tier":"read","title":"Show rebalancing"},
   {"description":"Send a message to every subscriber of a topic.","keywords":["message","event","broadcast","pubsub"],"name":"topic.publish","role":"worker","tier":"t0","title":"Publish on a topic"},
   {"description":"Subscribe an agent of this node to a topic.","keywords":["listen","pubsub"],"name":"topic.subscribe","role":"worker","tier":"t0","title":"Subscribe to a topic"},
   {"description":"Unsubscribe an agent of this node from a topic.","keywords":["leave","pubsub"],"name":"topic.unsubscribe","role":"worker","tier":"t0","title":"Unsubscribe from a topic"},
   {"description":"Register names for this node.","keywords":["claim"],"name":"name.register","role":"worker","tier":"t0","title":"Register names"},
   {"description":"Release names that this node holds.","keywords":["release","unregister"],"name":"name.deregister","role":"worker","tier":"t0","title":"Release names"},
-  {"description":"Show the node that holds a name.","keywords":["find","resolve","whereis"],"name":"name.lookup","role":"observer","tier":"t0","title":"Look up a name"},
-  {"description":"Search names by metadata, capability, type, state, node or namespace.","keywords":["find","query","filter","select"],"name":"name.search","role":"observer","tier":"t0","title":"Search names"},
-  {"description":"Count the names that match a search.","keywords":["how many","total"],"name":"name.count","role":"observer","tier":"t0","title":"Count names"},
-  {"description":"Wait until any node registers a name.","keywords":["await","until","ready"],"name":"name.wait","role":"observer","tier":"t0","title":"Wait for a name"},
+  {"description":"Show the node that holds a name.","keywords":["find","resolve","whereis"],"name":"name.lookup","role":"observer","tier":"read","title":"Look up a name"},
+  {"description":"Search names by metadata, capability, type, state, node or namespace.","keywords":["find","query","filter","select"],"name":"name.search","role":"observer","tier":"read","title":"Search names"},
+  {"description":"Count the names that match a search.","keywords":["how many","total"],"name":"name.count","role":"observer","tier":"read","title":"Count names"},
+  {"description":"Wait until any node registers a name.","keywords":["await","until","ready"],"name":"name.wait","role":"observer","tier":"read","title":"Wait for a name"},
   {"description":"Replace the metadata of a name of this node, if it is at the expected revision.","keywords":["update","metadata","compare"],"name":"name.set","role":"worker","tier":"t0","title":"Set the metadata of a name"},
   {"description":"Release all names of this node that match a search.","keywords":["release","unregister","bulk"],"name":"name.deregister_matching","role":"worker","tier":"t1","title":"Release matching names"},
   {"description":"Join a group: a name with several owners.","keywords":["enter"],"name":"group.join","role":"worker","tier":"t0","title":"Join a group"},
   {"description":"Leave a group.","keywords":["exit"],"name":"group.leave","role":"worker","tier":"t0","title":"Leave a group"},
-  {"description":"List the nodes and agents of a group.","keywords":["owners","who"],"name":"group.members","role":"observer","tier":"t0","title":"List the members of a group"},
-  {"description":"List all groups with members.","keywords":["ls","show"],"name":"group.list","role":"observer","tier":"t0","title":"List groups"},
-  {"description":"List namespaces with their names and agents on each node.","keywords":["ls","show","statistics"],"name":"namespace.list","role":"observer","tier":"t0","title":"List namespaces"},
+  {"description":"List the nodes and agents of a group.","keywords":["owners","who"],"name":"group.members","role":"observer","tier":"read","title":"List the members of a group"},
+  {"description":"List all groups with members.","keywords":["ls","show"],"name":"group.list","role":"observer","tier":"read","title":"List groups"},
+  {"description":"List namespaces with their names and agents on each node.","keywords":["ls","show","statistics"],"name":"namespace.list","role":"observer","tier":"read","title":"List namespaces"},
   {"description":"Keep the names of a namespace local to each node, replicated, or unique by consensus.","keywords":["backend","local","replicated","consensus","exclusive"],"name":"namespace.set","role":"operator","tier":"t1","title":"Choose the backend of a namespace"},
   {"description":"Remove every name and agent of a namespace, on every node.","keywords":["delete","remove","purge","clear"],"name":"namespace.clean","role":"operator","tier":"t2","title":"Clean up a namespace"},
-  {"description":"Show the Raft group with its locks, elections, barriers, counters and variables.","keywords":["consensus","raft","leader","quorum","voters"],"name":"coordination.get","role":"observer","tier":"t0","title":"Show coordination"},
-  {"description":"Show what a forced recovery on this node would keep, and what it may lose.","keywords":["quorum","majority","disaster"],"name":"coordination.recovery","role":"observer","tier":"t0","title":"Preview a forced recovery"},
+  {"description":"Show the Raft group with its locks, elections, barriers, counters and variables.","keywords":["consensus","raft","leader","quorum","voters"],"name":"coordination.get","role":"observer","tier":"read","title":"Show coordination"},
+  {"description":"Show what a forced recovery on this node would keep, and what it may lose.","keywords":["quorum","majority","disaster"],"name":"coordination.recovery","role":"observer","tier":"read","title":"Preview a forced recovery"},
   {"description":"Recover the Raft group from this node's data, without voters that are lost for good.","keywords":["quorum","majority","disaster","unsafe"],"name":"coordination.recover","role":"admin","tier":"t2","title":"Force a recovery"},
   {"description":"Continue without this node's damaged Raft store, if no other node can refill it.","keywords":["damaged","disk","disaster","unsafe"],"name":"coordination.quarantine","role":"admin","tier":"t2","title":"Quarantine the damaged Raft store"},
   {"description":"Acquire a lock or a permit, or stand for election; optionally wait in the queue.","keywords":["mutex","lease","election","campaign","semaphore"],"name":"lease.acquire","role":"worker","tier":"t0","title":"Acquire a lock"},
   {"description":"Renew the lease of a lock, an election or a permit.","keywords":["keep","extend","lease"],"name":"lease.renew","role":"worker","tier":"t0","title":"Renew a lock"},
   {"description":"Release a lock, an election or a permit to the next in the queue.","keywords":["unlock","free","resign"],"name":"lease.release","role":"worker","tier":"t1","title":"Release a lock"},
   {"description":"Revoke the lease of a holder: its token is fenced, and the next in the queue follows.","keywords":["force","unlock","depose","break","evict"],"name":"lease.revoke","role":"operator","tier":"t1","title":"Revoke a lock"},
-  {"description":"Wait until a lock or an election has another holder.","keywords":["observe","leader"],"name":"lease.watch","role":"observer","tier":"t0","title":"Watch a lock"},
+  {"description":"Wait until a lock or an election has another holder.","keywords":["observe","leader"],"name":"lease.watch","role":"observer","tier":"read","title":"Watch a lock"},
   {"description":"Wait until all parties have arrived.","keywords":["rendezvous","sync"],"name":"barrier.wait","role":"worker","tier":"t0","title":"Wait at a barrier"},
   {"description":"Break a barrier, and notify all waiting parties.","keywords":["cancel","abort","release"],"name":"barrier.break","role":"operator","tier":"t1","title":"Break a barrier"},
   {"description":"Add to a counter that loses no update.","keywords":["increment","count"],"name":"counter.add","role":"worker","tier":"t0","title":"Change a counter"},
-  {"description":"Read the current value of a counter.","keywords":["value"],"name":"counter.get","role":"observer","tier":"t0","title":"Read a counter"},
+  {"description":"Read the current value of a counter.","keywords":["value"],"name":"counter.get","role":"observer","tier":"read","title":"Read a counter"},
   {"description":"Remove a counter of scope cluster.","keywords":["delete","reset"],"name":"counter.remove","role":"worker","tier":"t1","title":"Remove a counter"},
   {"description":"Create a variable with a rule for its values and a list of writers.","keywords":["constraint","permission","schema"],"name":"variable.register","role":"worker","tier":"t0","title":"Create a variable"},
   {"description":"Write a variable, if it is at the expected version.","keywords":["compare","swap","put"],"name":"variable.set","role":"worker","tier":"t0","title":"Write a variable"},
-  {"description":"Read the current value of a variable.","keywords":["value"],"name":"variable.get","role":"observer","tier":"t0","title":"Read a variable"},
-  {"description":"Wait for writes of a variable; missed writes are reported.","keywords":["subscribe","changes"],"name":"variable.watch","role":"observer","tier":"t0","title":"Watch a variable"},
+  {"description":"Read the current value of a variable.","keywords":["value"],"name":"variable.get","role":"observer","tier":"read","title":"Read a variable"},
+  {"description":"Wait for writes of a variable; missed writes are reported.","keywords":["subscribe","changes"],"name":"variable.watch","role":"observer","tier":"read","title":"Watch a variable"},
   {"description":"Remove a variable and its history.","keywords":["delete","unset"],"name":"variable.remove","role":"worker","tier":"t1","title":"Remove a variable"},
   {"description":"Propose an answer; the first committed one is final.","keywords":["consensus","decide","once"],"name":"decision.propose","role":"worker","tier":"t0","title":"Propose a decision"},
-  {"description":"Read the answer to a question.","keywords":["consensus","decided"],"name":"decision.get","role":"observer","tier":"t0","title":"Read a decision"},
+  {"description":"Read the answer to a question.","keywords":["consensus","decided"],"name":"decision.get","role":"observer","tier":"read","title":"Read a decision"},
   {"description":"Delete the answer, so that the question can be decided again.","keywords":["delete","forget"],"name":"decision.reopen","role":"operator","tier":"t1","title":"Reopen a question"},
   {"description":"Let agents vote, negotiate or share resources by a protocol.","keywords":["vote","consensus","negotiate","allocate","coordinate","ballot"],"name":"session.start","role":"worker","tier":"t0","title":"Start a session"},
-  {"description":"Show the participants, messages and result of a session.","keywords":["vote","tally","journal","evidence"],"name":"session.get","role":"observer","tier":"t0","title":"Show a session"},
-  {"description":"List running and recent sessions.","keywords":["ls","votes"],"name":"session.list","role":"observer","tier":"t0","title":"List sessions"},
-  {"description":"Wait until a session ends.","keywords":["result","await"],"name":"session.wait","role":"observer","tier":"t0","title":"Wait for a session"},
+  {"description":"Show the participants, messages and result of a session.","keywords":["vote","tally","journal","evidence"],"name":"session.get","role":"observer","tier":"read","title":"Show a session"},
+  {"description":"List running and recent sessions.","keywords":["ls","votes"],"name":"session.list","role":"observer","tier":"read","title":"List sessions"},
+  {"description":"Wait until a session ends.","keywords":["result","await"],"name":"session.wait","role":"observer","tier":"read","title":"Wait for a session"},
   {"description":"Send a message to a session as an agent of this node.","keywords":["vote","ballot","bid","answer"],"name":"session.answer","role":"worker","tier":"t0","title":"Answer in a session"},
   {"description":"Cancel a session without a result, and notify waiting callers.","keywords":["abort","stop","end"],"name":"session.cancel","role":"operator","tier":"t1","title":"Cancel a session"},
-  {"description":"Rate an agent after a session; the rating determines its later weights.","keywords":["feedback","rate","weight","expertise"],"name":"session.assess","role":"operator","tier":"t0","title":"Assess a participant"},
-  {"description":"List how often each agent answered in time, agreed with the results, and how it was rated.","keywords":["reputation","rank","track record","expertise"],"name":"session.records","role":"observer","tier":"t0","title":"List participants"},
-  {"description":"List the session protocols and their options.","keywords":["vote","kinds","options"],"name":"protocol.list","role":"observer","tier":"t0","title":"List protocols"},
-  {"description":"List all settings with their values on this node and their authors.","keywords":["configuration","options","preferences"],"name":"setting.list","role":"observer","tier":"t0","title":"Show the settings"},
+  {"description":"Rate an agent after a session; the rating determines its later weights.","keywords":["feedback","rate","weight","expertise"],"name":"session.assess","role":"operator","tier":"t0","title":"Rate a participant"},
+  {"description":"List how often each agent answered in time, agreed with the results, and how it was rated.","keywords":["reputation","rank","track record","expertise"],"name":"session.records","role":"observer","tier":"read","title":"List participants"},
+  {"description":"List the session protocols and their options.","keywords":["vote","kinds","options"],"name":"protocol.list","role":"observer","tier":"read","title":"List protocols"},
+  {"description":"List all settings with their values on this node and their authors.","keywords":["configuration","options","preferences"],"name":"setting.list","role":"observer","tier":"read","title":"Show the settings"},
   {"description":"Set or unset settings for all nodes or for one, without a restart.","keywords":["configure","set","unset","tune"],"name":"setting.change","role":"operator","tier":"t1","title":"Change settings"},
-  {"description":"Change settings of this node until it stops.","keywords":["runtime","try","temporary"],"name":"setting.override","role":"observer","tier":"t0","title":"Change settings of this node"},
-  {"description":"List changes with author and time.","keywords":["history","audit","versions"],"name":"setting.history","role":"observer","tier":"t0","title":"Show the history of the settings"},
-  {"description":"List the differences between two versions.","keywords":["difference","compare"],"name":"setting.diff","role":"observer","tier":"t0","title":"Compare versions of the settings"},
+  {"description":"Change settings of this node until it stops.","keywords":["runtime","try","temporary"],"name":"setting.override","role":"observer","tier":"t0","title":"Change settings of this computer"},
+  {"description":"List changes with author and time.","keywords":["history","audit","versions"],"name":"setting.history","role":"observer","tier":"read","title":"Show the history of the settings"},
+  {"description":"List the differences between two versions.","keywords":["difference","compare"],"name":"setting.diff","role":"observer","tier":"read","title":"Compare versions of the settings"},
   {"description":"Restore all settings of an earlier version, in one step.","keywords":["undo","restore","revert"],"name":"setting.roll_back","role":"operator","tier":"t1","title":"Roll back the settings"},
   {"description":"Unset all settings of the cluster, in one step.","keywords":["defaults","clear"],"name":"setting.reset","role":"operator","tier":"t1","title":"Reset all settings"},
   {"description":"Withdraw a change that is queued for a quorum.","keywords":["cancel","pending"],"name":"setting.withdraw","role":"operator","tier":"t0","title":"Withdraw a change of settings"},
-  {"description":"Show circuit breakers, bulkheads and rate limits for calls from this node.","keywords":["circuit","breaker","bulkhead","rate","limit","throttle","quota"],"name":"guard.get","role":"observer","tier":"t0","title":"Show the guards"},
+  {"description":"Show circuit breakers, bulkheads and rate limits for calls from this node.","keywords":["circuit","breaker","bulkhead","rate","limit","throttle","quota"],"name":"guard.get","role":"observer","tier":"read","title":"Show the guards"},
   {"description":"Close the circuit breaker of one agent, or of all, on every node.","keywords":["circuit","breaker","close"],"name":"guard.reset","role":"operator","tier":"t1","title":"Reset a circuit breaker"},
   {"description":"Reset a rate limit on every node, for one caller or for all.","keywords":["limit","throttle","quota","refill"],"name":"rate.reset","role":"operator","tier":"t1","title":"Reset a rate limit"},
   {"description":"Store application events, all or none, on this disk or also on another.","keywords":["publish","write","record","log"],"name":"event.append","role":"worker","tier":"t0","title":"Append events"},
   {"description":"Send an agent of this node each later event of some kinds.","keywords":["listen","follow","notify"],"name":"event.subscribe","role":"worker","tier":"t0","title":"Subscribe to events"},
   {"description":"Send an agent of this node no more events.","keywords":["stop","follow"],"name":"event.unsubscribe","role":"worker","tier":"t0","title":"Unsubscribe from events"},
-  {"description":"Search the events of the cluster, newest or oldest first.","keywords":["history","audit","log"],"name":"event.query","role":"observer","tier":"t0","title":"Search events"},
-  {"description":"Show one event by its id.","keywords":["show","read"],"name":"event.get","role":"observer","tier":"t0","title":"Show an event"},
-  {"description":"List the events of one correlation id, each after its parent.","keywords":["chain","cause","correlation"],"name":"event.trace","role":"observer","tier":"t0","title":"Trace a correlation"},
-  {"description":"Read each event after a position once, and wait for new ones.","keywords":["tail","replay","resume","stream"],"name":"event.follow","role":"observer","tier":"t0","title":"Follow events"},
-  {"description":"Show the number and size of stored events, and the lag of each member.","keywords":["size","retention","lag","disk"],"name":"event.statistics","role":"observer","tier":"t0","title":"Show event statistics"},
-  {"description":"Verify every stored event, and list faults.","keywords":["integrity","verify","corruption"],"name":"event.check","role":"observer","tier":"t0","title":"Check events"},
-  {"description":"Sell a lot by auction.","keywords":["sell","new","english","dutch","vickrey","sealed","market"],"name":"auction.create","role":"worker","tier":"t0","title":"Open an auction"},
+  {"description":"Search the events of the cluster, newest or oldest first.","keywords":["history","audit","log"],"name":"event.query","role":"observer","tier":"read","title":"Search events"},
+  {"description":"Show one event by its id.","keywords":["show","read"],"name":"event.get","role":"observer","tier":"read","title":"Show an event"},
+  {"description":"List the events of one correlation id, each after its parent.","keywords":["chain","cause","correlation"],"name":"event.trace","role":"observer","tier":"read","title":"Trace a correlation"},
+  {"description":"Read each event after a position once, and wait for new ones.","keywords":["tail","replay","resume","stream"],"name":"event.follow","role":"observer","tier":"read","title":"Follow events"},
+  {"description":"Show the number and size of stored events, and the lag of each member.","keywords":["size","retention","lag","disk"],"name":"event.statistics","role":"observer","tier":"read","title":"Show event statistics"},
+  {"description":"Verify every stored event, and list faults.","keywords":["integrity","verify","corruption"],"name":"event.check","role":"observer","tier":"read","title":"Check events"},
+  {"description":"Sell a lot by auction.","keywords":["sell","new","english","dutch","vickrey","sealed","market"],"name":"auction.create","role":"worker","tier":"t0","title":"Start an auction"},
   {"description":"Place an open bid; the credits of the leading bid are held.","keywords":["offer","english","market"],"name":"auction.bid","role":"worker","tier":"t0","title":"Bid"},
   {"description":"Buy the lot of an auction with a falling price.","keywords":["buy","dutch","market"],"name":"auction.accept","role":"worker","tier":"t0","title":"Accept the price"},
   {"description":"Place a bid that stays secret until the reveal phase.","keywords":["seal","vickrey","first price","market"],"name":"auction.commit","role":"worker","tier":"t0","title":"Place a sealed bid"},
   {"description":"Reveal a sealed bid in the reveal phase.","keywords":["unseal","vickrey","first price","market"],"name":"auction.reveal","role":"worker","tier":"t0","title":"Reveal a sealed bid"},
   {"description":"Close an auction of this node's user before its end.","keywords":["end","settle","market"],"name":"auction.close","role":"worker","tier":"t1","title":"Close an auction"},
   {"description":"Cancel an auction, and release all held credits.","keywords":["withdraw","refund","market"],"name":"auction.cancel","role":"worker","tier":"t1","title":"Cancel an auction"},
-  {"description":"List open and recent auctions.","keywords":["market","ls","show"],"name":"auction.list","role":"observer","tier":"t0","title":"List auctions"},
-  {"description":"Show an auction with its bids and outcome.","keywords":["market","show","bids","outcome"],"name":"auction.get","role":"observer","tier":"t0","title":"Show an auction"},
-  {"description":"List the kinds of auctions with their rules and options.","keywords":["market","rules","options"],"name":"auction.kinds","role":"observer","tier":"t0","title":"List kinds of auctions"},
-  {"description":"List all accounts and balances.","keywords":["balance","money","credits"],"name":"ledger.accounts","role":"observer","tier":"t0","title":"List accounts"},
-  {"description":"Show the opening balance and the postings of an account.","keywords":["account","credits","history"],"name":"ledger.statement","role":"observer","tier":"t0","title":"Show a statement"},
+  {"description":"List open and recent auctions.","keywords":["market","ls","show"],"name":"auction.list","role":"observer","tier":"read","title":"List auctions"},
+  {"description":"Show an auction with its bids and outcome.","keywords":["market","show","bids","outcome"],"name":"auction.get","role":"observer","tier":"read","title":"Show an auction"},
+  {"description":"List the kinds of auctions with their rules and options.","keywords":["market","rules","options"],"name":"auction.kinds","role":"observer","tier":"read","title":"List kinds of auctions"},
+  {"description":"List all accounts and balances.","keywords":["balance","money","credits"],"name":"ledger.accounts","role":"observer","tier":"read","title":"List accounts"},
+  {"description":"Show the opening balance and the postings of an account.","keywords":["account","credits","history"],"name":"ledger.statement","role":"observer","tier":"read","title":"Show a statement"},
   {"description":"Issue new credits to an account.","keywords":["mint","fund","grant"],"name":"ledger.issue","role":"admin","tier":"t1","title":"Issue credits"},
   {"description":"Transfer credits of this node's user to another account.","keywords":["pay","send","fund"],"name":"ledger.transfer","role":"worker","tier":"t1","title":"Transfer credits"},
   {"description":"Hold credits of this node's user for another account.","keywords":["escrow","reserve","authorise"],"name":"ledger.hold","role":"worker","tier":"t0","title":"Hold credits"},
   {"description":"Collect held credits; the remainder is returned.","keywords":["escrow","take","charge"],"name":"ledger.capture","role":"worker","tier":"t0","title":"Capture a hold"},
   {"description":"Return held credits to the payer.","keywords":["escrow","refund","void"],"name":"ledger.release","role":"worker","tier":"t0","title":"Release a hold"},
-  {"description":"List held credits and their expiry.","keywords":["escrow"],"name":"ledger.holds","role":"observer","tier":"t0","title":"List holds"},
-  {"description":"Recompute every balance, and list faults.","keywords":["check","verify","conservation"],"name":"ledger.audit","role":"observer","tier":"t0","title":"Audit the ledger"},
-  {"description":"Export all postings with their causes.","keywords":["csv","json","entries"],"name":"ledger.export","role":"observer","tier":"t0","title":"Export the ledger"},
-  {"description":"Sum the payments of each account by purpose.","keywords":["budget","spending","price","money"],"name":"ledger.costs","role":"observer","tier":"t0","title":"Show costs"},
-  {"description":"List the metrics of nodes and agents with their units.","keywords":["measure","monitor","names"],"name":"metrics.list","role":"observer","tier":"t0","title":"List metrics"},
+  {"description":"List held credits and their expiry.","keywords":["escrow"],"name":"ledger.holds","role":"observer","tier":"read","title":"List holds"},
+  {"description":"Recompute every balance, and list faults.","keywords":["check","verify","conservation"],"name":"ledger.audit","role":"observer","tier":"read","title":"Audit the ledger"},
+  {"description":"Export all postings with their causes.","keywords":["csv","json","entries"],"name":"ledger.export","role":"observer","tier":"read","title":"Export the ledger"},
+  {"description":"Sum the payments of each account by purpose.","keywords":["budget","spending","price","money"],"name":"ledger.costs","role":"observer","tier":"read","title":"Show costs"},
+  {"description":"List the metrics of nodes and agents with their units.","keywords":["measure","monitor","names"],"name":"metrics.list","role":"observer","tier":"read","title":"List metrics"},
   {"description":"Report a number that an agent of this node counts or measures.","keywords":["measure","gauge","queue","custom"],"name":"metrics.report","role":"worker","tier":"t0","title":"Report a metric"},
-  {"description":"Read time series of a node or an agent: 15 minutes by the second, a day by the minute.","keywords":["chart","history","latency","cpu","memory"],"name":"metrics.get","role":"observer","tier":"t0","title":"Read metrics"},
-  {"description":"Show one metric of every node over time.","keywords":["heat","map","busy"],"name":"metrics.heat","role":"observer","tier":"t0","title":"Show the load"},
-  {"description":"Show the latest value of every metric.","keywords":["top","busy","ps"],"name":"metrics.now","role":"observer","tier":"t0","title":"Show current metrics"},
-  {"description":"Export the metrics of every node as CSV or JSON.","keywords":["csv","json","download"],"name":"metrics.export","role":"observer","tier":"t0","title":"Export metrics"},
-  {"description":"List active and recent alerts.","keywords":["alarm","problem","warning"],"name":"alert.list","role":"observer","tier":"t0","title":"Show alerts"},
-  {"description":"List the alert rules with their thresholds.","keywords":["threshold","limit","watch"],"name":"alert.rules","role":"observer","tier":"t0","title":"Show alert rules"},
-  {"description":"List past alerts, latest first.","keywords":["log","past"],"name":"alert.history","role":"observer","tier":"t0","title":"Show past alerts"},
+  {"description":"Read time series of a node or an agent: 15 minutes by the second, and a month in longer steps.","keywords":["chart","history","latency","cpu","memory"],"name":"metrics.get","role":"observer","tier":"read","title":"Read metrics"},
+  {"description":"Show one metric of every node over time.","keywords":["heat","map","busy"],"name":"metrics.heat","role":"observer","tier":"read","title":"Show the load"},
+  {"description":"Show the load of every computer in a time range, with its busiest agents and jobs.","keywords":["busy","night","history","gpu","temperature"],"name":"metrics.load","role":"observer","tier":"read","title":"Compare the load"},
+  {"description":"Show the latest value of every metric.","keywords":["top","busy","ps"],"name":"metrics.now","role":"observer","tier":"read","title":"Show current metrics"},
+  {"description":"Export the metrics of every node as CSV or JSON.","keywords":["csv","json","download"],"name":"metrics.export","role":"observer","tier":"read","title":"Export metrics"},
+  {"description":"List active and recent alerts.","keywords":["alarm","problem","warning"],"name":"alert.list","role":"observer","tier":"read","title":"Show alerts"},
+  {"description":"List the alert rules with their thresholds.","keywords":["threshold","limit","watch"],"name":"alert.rules","role":"observer","tier":"read","title":"Show alert rules"},
+  {"description":"List past alerts, latest first.","keywords":["log","past"],"name":"alert.history","role":"observer","tier":"read","title":"Show past alerts"},
   {"description":"Send a test to every address of the setting alerts.notify, and list each outcome.","keywords":["webhook","ntfy","mail","notify","alarm"],"name":"alert.test","role":"operator","tier":"t0","title":"Test the notifications"},
   {"description":"Mute the notifications of a rule for one subject.","keywords":["silence","quiet","snooze"],"name":"alert.mute","role":"operator","tier":"t0","title":"Mute an alert"},
   {"description":"Resume the notifications of a rule for one subject.","keywords":["loud"],"name":"alert.unmute","role":"operator","tier":"t0","title":"Unmute an alert"},
   {"description":"Acknowledge an alert; every member sees the acknowledgement.","keywords":["ack","own"],"name":"alert.acknowledge","role":"operator","tier":"t0","title":"Acknowledge an alert"},
   {"description":"Set or change a value that agents get as an environment variable.","keywords":["token","password","key","credentials"],"name":"secret.set","role":"operator","tier":"t0","title":"Set a secret"},
-  {"description":"List all secrets without their values.","keywords":["token","password","key","credentials"],"name":"secret.list","role":"observer","tier":"t0","title":"List secrets"},
+  {"description":"List all secrets without their values.","keywords":["token","password","key","credentials"],"name":"secret.list","role":"observer","tier":"read","title":"List secrets"},
   {"description":"Remove a secret; running agents keep their variable.","keywords":["delete","token","password","key"],"name":"secret.remove","role":"operator","tier":"t1","title":"Remove a secret"},
-  {"description":"List the newest traced requests, with their duration and errors.","keywords":["request","latency","span","slow"],"name":"trace.list","role":"observer","tier":"t0","title":"List traces"},
-  {"description":"Show each step of a request, on all nodes, with its time.","keywords":["request","latency","span","slow"],"name":"trace.get","role":"observer","tier":"t0","title":"Show a trace"},
+  {"description":"List the newest traced requests, with their duration and errors.","keywords":["request","latency","span","slow"],"name":"trace.list","role":"observer","tier":"read","title":"List traces"},
+  {"description":"Show each step of a request, on all nodes, with its time.","keywords":["request","latency","span","slow"],"name":"trace.get","role":"observer","tier":"read","title":"Show a trace"},
   {"description":"Run a command or a task at planned times, on one node each time.","keywords":["cron","timer","nightly","periodic","job"],"name":"schedule.add","role":"operator","tier":"t0","title":"Add a schedule"},
-  {"description":"List schedules with their next and latest runs.","keywords":["cron","timer","nightly","periodic","job"],"name":"schedule.list","role":"observer","tier":"t0","title":"List schedules"},
+  {"description":"List the next planned times of a cron line.","keywords":["cron","timer","next"],"name":"schedule.preview","role":"observer","tier":"read","title":"Preview a schedule"},
+  {"description":"List schedules with their next and latest runs.","keywords":["cron","timer","nightly","periodic","job"],"name":"schedule.list","role":"observer","tier":"read","title":"List schedules"},
   {"description":"Start the work of a schedule besides its planned times.","keywords":["cron","timer","start","trigger"],"name":"schedule.run","role":"operator","tier":"t0","title":"Run a schedule now"},
   {"description":"Remove a schedule; its current run continues.","keywords":["cron","timer","delete"],"name":"schedule.remove","role":"operator","tier":"t1","title":"Remove a schedule"},
   {"description":"Ask people to approve, to choose or to fill in a form, and wait for the answer.","keywords":["approval","confirm","human","form"],"name":"person.ask","role":"worker","tier":"t0","title":"Ask people"},
   {"description":"Answer a question of an agent or a program; the first answer counts.","keywords":["approve","reject","choose","form"],"name":"person.answer","role":"worker","tier":"t0","title":"Answer a question"},
-  {"description":"List open and recent questions with their answers.","keywords":["approval","waiting","human"],"name":"person.questions","role":"observer","tier":"t0","title":"List questions to people"},
-  {"description":"List the models of the cluster, and the model servers that this computer could share.","keywords":["ai","llm","chat","ollama","openai"],"name":"model.list","role":"observer","tier":"t0","title":"List models"},
+  {"description":"List open and recent questions with their answers.","keywords":["approval","waiting","human"],"name":"person.questions","role":"observer","tier":"read","title":"List questions to people"},
+  {"description":"List the models of the cluster, and the model servers that this computer could share.","keywords":["ai","llm","chat","ollama","openai"],"name":"model.list","role":"observer","tier":"read","title":"List models"},
   {"description":"Send a chat to a model, and wait for the answer.","keywords":["ai","llm","ask","ollama","openai"],"name":"model.chat","role":"worker","tier":"t0","title":"Chat with a model"},
   {"description":"Run commands and tasks that depend on each other, and undo them after a failure.","keywords":["job","steps","pipeline","saga","graph"],"name":"workflow.start","role":"worker","tier":"t0","title":"Start a workflow"},
-  {"description":"Show the steps of a workflow and their progress.","keywords":["job","steps","pipeline","saga","graph"],"name":"workflow.get","role":"observer","tier":"t0","title":"Show a workflow"},
-  {"description":"List running workflows and the latest ended ones.","keywords":["job","steps","pipeline","saga"],"name":"workflow.list","role":"observer","tier":"t0","title":"List workflows"},
+  {"description":"Start the workflow of a YAML or JSON file on this computer.","keywords":["job","steps","pipeline","yaml"],"name":"workflow.start_file","role":"operator","tier":"t0","title":"Start a workflow from a file"},
+  {"description":"Show the steps of a workflow and their progress.","keywords":["job","steps","pipeline","saga","graph"],"name":"workflow.get","role":"observer","tier":"read","title":"Show a workflow"},
+  {"description":"List running workflows and the latest ended ones.","keywords":["job","steps","pipeline","saga"],"name":"workflow.list","role":"observer","tier":"read","title":"List workflows"},
   {"description":"Stop the running steps of a workflow, and undo its effects.","keywords":["abort","stop","undo","pipeline"],"name":"workflow.cancel","role":"worker","tier":"t1","title":"Cancel a workflow"},
 ] as const satisfies readonly CommandEntry[];

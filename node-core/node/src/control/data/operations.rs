@@ -33,7 +33,7 @@ impl Drop for ClaimedNames {
 
 impl DataOperations {
     /// Runs `work` on the data of the agents `names` to its end, also if this future is dropped.
-    pub(super) async fn run<T: Send + 'static>(
+    pub(in crate::control) async fn run<T: Send + 'static>(
         &self,
         names: impl IntoIterator<Item = Name>,
         work: impl Future<Output = ApiResult<T>> + Send + 'static,
