@@ -241,7 +241,7 @@ impl<'a> ActualNetwork<'a> {
             badge == count,
             panel["headline"] == headline,
             self.peers.iter().all(is_peer_shown_correctly),
-            has_problem("No majority") != self.has_majority(),
+            has_problem("Too few computers") != self.has_majority(),
         ];
         if statements == [true; 6] { Ok(()) } else { Err(format!("{statements:?}: {panel}")) }
     }

@@ -61,7 +61,7 @@ fn majority_takes_over_and_minority_reports_why_it_stopped() {
 
         assert!(moved && !side.contains(&machine_of(&world, &agent)), "seed {seed}");
         let reason = world.agent(holder, &agent).unwrap().waiting;
-        assert_eq!(reason[0], "runs only with a majority: 2 of 5 computers are reachable");
+        assert_eq!(reason[0], "needs more than half of the computers: 2 of 5 are reachable");
         Ok(())
     });
 }
@@ -135,7 +135,7 @@ fn start_on_a_minority_waits() {
     world.run_for(Duration::from_secs(5));
     assert_eq!(world.instances(&agent), []);
     let reason = world.agent(0, &agent).unwrap().waiting;
-    assert_eq!(reason[0], "runs only with a majority: 1 of 3 computers are reachable");
+    assert_eq!(reason[0], "needs more than half of the computers: 1 of 3 are reachable");
 
     world.restore_link(cut);
 

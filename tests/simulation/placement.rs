@@ -222,7 +222,7 @@ fn unplaceable_agent_reports_why_and_starts_when_it_fits() {
         explanation
             .candidates
             .iter()
-            .all(|candidate| candidate.excluded == ["lacks the capability lens"]),
+            .all(|candidate| candidate.excluded == ["does not offer lens"]),
         "{explanation:?}"
     );
     assert_eq!(waiting_reasons(&world, &agent), Some(vec!["no eligible computer".to_owned()]));

@@ -267,7 +267,7 @@ fn preview_table(previews: &[PreviewView]) -> String {
 
 fn stuck_reason_text(reason: Stuck) -> &'static str {
     match reason {
-        Stuck::NoSuitableAgent => "no agent has the required capabilities",
+        Stuck::NoSuitableAgent => "no agent offers this kind of work",
         Stuck::AllOverloaded => "all agents are at their limits",
         Stuck::NoBids => "no bids: agents are being probed, or their nodes accept no work",
         Stuck::TooExpensive => "every ask exceeds the maximum price",

@@ -167,7 +167,7 @@ impl Host {
             }
         };
         if self.0.closed.load(Ordering::Acquire) {
-            let error = "the node is stopping".to_owned();
+            let error = "Covey is stopping".to_owned();
             return self.report_failed_start(&spec, epoch, ExitReason::NotStarted { error });
         }
         let (instance, orders) = Instance::new(&spec, epoch, token, runtime);
@@ -187,7 +187,7 @@ impl Host {
             }
             Err(latest_epoch) => {
                 let error =
-                    format!("a later instance, with epoch {}, exists on this node", latest_epoch.0);
+                    format!("a later instance, with epoch {}, exists on this computer", latest_epoch.0);
                 self.report_failed_start(&spec, epoch, ExitReason::NotStarted { error });
             }
         }

@@ -66,11 +66,11 @@ impl LocalCall {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LocalCallError {
     /// The agent is not on this node: look up its route, and call there.
-    #[error("no such agent on this node")]
+    #[error("no such agent on this computer")]
     Unknown,
     /// The node runs another instance of the agent: look up the current one. The call was not
     /// executed.
-    #[error("another instance of the agent runs on this node")]
+    #[error("another instance of the agent runs on this computer")]
     StaleEpoch,
     /// The mailbox is full, or the agent did not begin the message in time: retry later. The call
     /// was not executed.

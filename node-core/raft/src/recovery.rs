@@ -46,7 +46,7 @@ pub struct RecoveryPreview {
 #[derive(Debug, thiserror::Error)]
 pub enum RecoveryError {
     /// A majority is reachable, so there is nothing to recover.
-    #[error("a majority of the computers is reachable, so there is nothing to recover")]
+    #[error("enough computers are reachable, so there is nothing to recover")]
     HasQuorum,
     /// Only the node of an admin may force a recovery.
     #[error("the role of this computer does not allow it")]

@@ -168,7 +168,7 @@ impl std::str::FromStr for AlertRule {
 
 /// Error: no rule can have this name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("there is no rule {name}: `covey alert rules` prints all")]
+#[error("there is no rule {name}")]
 pub struct UnknownRule {
     pub name: String,
 }

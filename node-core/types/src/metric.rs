@@ -118,19 +118,19 @@ metrics! {
     ProcessMemory "process_memory" Node Bytes MetricKind::Value,
         "Resident memory of Covey itself; only on Linux.";
     Agents "agents" Node Count MetricKind::Value,
-        "Agents on the node.";
+        "Agents on the computer.";
     Messages "messages" Node PerSecond MetricKind::Value,
-        "Messages handled by agents of the node, including failures.";
+        "Messages handled by agents of the computer, including failures.";
     Errors "errors" Node PerSecond MetricKind::Value,
-        "Failed messages to agents of the node: errors, timeouts and lost answers.";
+        "Failed messages to agents of the computer: errors, timeouts and lost answers.";
     ClockOffset "clock_offset" Node Milliseconds MetricKind::Value,
-        "Median offset of other nodes' clocks from the clock of the node.";
+        "Median offset of other computers' clocks from the clock of the computer.";
     LatencyP50 "latency_p50" Node Milliseconds MetricKind::Quantile(5_000),
-        "Median response time of agents of the node.";
+        "Median response time of agents of the computer.";
     LatencyP95 "latency_p95" Node Milliseconds MetricKind::Quantile(9_500),
-        "95th percentile of the response time of agents of the node.";
+        "95th percentile of the response time of agents of the computer.";
     LatencyP99 "latency_p99" Node Milliseconds MetricKind::Quantile(9_900),
-        "99th percentile of the response time of agents of the node.";
+        "99th percentile of the response time of agents of the computer.";
     AgentCpu "agent_cpu" Agent Percent MetricKind::Value,
         "CPU usage of the agent, in percent of one processor; only for programs on Linux.";
     AgentMemory "agent_memory" Agent Bytes MetricKind::Value,
@@ -142,7 +142,7 @@ metrics! {
     AgentErrors "agent_errors" Agent PerSecond MetricKind::Value,
         "Failed messages to the agent, and its responses with a status of 500 or above.";
     AgentRestarts "agent_restarts" Agent Count MetricKind::Value,
-        "Crashes of the agent on this node since the node started.";
+        "Crashes of the agent on this computer since Covey started.";
     AgentLatencyP50 "agent_latency_p50" Agent Milliseconds MetricKind::Quantile(5_000),
         "Median response time of the agent.";
     AgentLatencyP95 "agent_latency_p95" Agent Milliseconds MetricKind::Quantile(9_500),

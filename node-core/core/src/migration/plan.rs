@@ -110,7 +110,7 @@ pub(super) fn obstacle(desired: &DesiredState<'_>) -> Option<&'static str> {
     let placement = &desired.spec.placement;
     let restarts = !desired.spec.hands_over_state();
     if desired.intent.pin.is_some() {
-        Some("pinned to this node")
+        Some("pinned to this computer")
     } else if !placement.near.is_empty() || !placement.apart.is_empty() {
         Some("placed near or apart from other agents")
     } else if restarts && desired.spec.class == PartitionClass::Exclusive {

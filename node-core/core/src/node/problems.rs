@@ -58,7 +58,7 @@ impl Node {
         }
         let Voters { have, need } =
             Some(self.supervision.voters()).filter(|voters| voters.is_lost())?;
-        let text = format!("No majority: {have} of {need} needed computers reachable");
+        let text = format!("Too few computers are reachable: {have} of {need} needed");
         let problem =
             ProblemView::new(ProblemKind::NoQuorum, Subject::Cluster(self.cluster()), text).detail(
                 "Jobs, schedules, sessions and settings wait until the lost computers are back.",

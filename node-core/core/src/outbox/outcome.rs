@@ -55,7 +55,7 @@ pub enum CommandError {
     CannotPlace { name: Name, node: NodeId, reasons: Vec<String> },
     /// Too few reachable voters to rule out that a different node runs an exclusive agent or holds
     /// a name.
-    #[error("no quorum: {have} of {need} required voters are reachable")]
+    #[error("too few computers are reachable: {have} of {need} needed")]
     NoQuorum { have: u32, need: u32 },
     /// Name owned by a different node.
     #[error("{name} is registered by {owner:?}")]
@@ -64,7 +64,7 @@ pub enum CommandError {
     #[error("{name} is not registered here")]
     NotRegistered { name: Name },
     /// Name limit of this node reached.
-    #[error("this node already holds {capacity} names, the maximum")]
+    #[error("this computer already holds {capacity} names, the maximum")]
     Full {
         /// Maximum number of names.
         capacity: usize,
@@ -115,7 +115,7 @@ pub enum CommandError {
         count: u32,
     },
     /// Unknown member or nearby node.
-    #[error("node {node:?} is not known")]
+    #[error("computer {node:?} is not known")]
     NoNode { node: NodeId },
     /// Invalid specification.
     #[error("invalid specification")]
@@ -128,11 +128,11 @@ pub enum CommandError {
     Pairing(#[from] Refusal),
     /// Attempt of a node to remove itself or to change its own role: the rule ensures that an admin
     /// always remains.
-    #[error("a node cannot remove itself or change its own role")]
+    #[error("a computer cannot remove itself or change its own role")]
     Itself,
     /// Events of this node lost from its disk and being restored from remote members: try again in
     /// a moment.
-    #[error("this node is fetching its own events from the other nodes")]
+    #[error("this computer is fetching its own events from the other computers")]
     EventsMissing,
     /// Store without write access: free space or repair the disk, and the node resumes. Changes in
     /// progress at the time of the fault may still be written.

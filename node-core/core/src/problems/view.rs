@@ -109,7 +109,7 @@ impl ProblemView {
 pub fn rule_title(rule: AlertRule) -> String {
     let title = match &rule {
         AlertRule::NodeLost => "Offline",
-        AlertRule::NoQuorum => "No majority of computers",
+        AlertRule::NoQuorum => "Too few computers",
         AlertRule::Cpu => "High CPU",
         AlertRule::Memory => "High memory",
         AlertRule::Disk => "Disk almost full",

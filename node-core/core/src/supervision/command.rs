@@ -264,7 +264,7 @@ impl Supervision {
     ) -> Result<(), CommandError> {
         let Some(node) = intent.pin else {
             if spec.placement.strategy == PlacementStrategy::Pinned {
-                let needs = "a node that is chosen for it";
+                let needs = "a computer that is chosen for it";
                 return Err(SpecError::Needs { field: "the strategy pinned", needs }.into());
             }
             return Ok(());

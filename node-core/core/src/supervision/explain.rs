@@ -147,7 +147,7 @@ impl DecisionInputs<'_> {
                 format!("{name} of its group keeps crashing")
             }
             HoldReason::Minority(side) => format!(
-                "runs only with a majority: {} of {} computers are reachable",
+                "needs more than half of the computers: {} of {} are reachable",
                 side.reachable, side.members
             ),
             HoldReason::Margin(remaining) => format!(
@@ -164,7 +164,7 @@ impl DecisionInputs<'_> {
                 title(node)
             ),
             HoldReason::NoQuorum(voters) => format!(
-                "no majority: {} of {} needed computers are reachable",
+                "too few computers are reachable: {} of {} needed",
                 voters.have,
                 voters.need.max(1)
             ),

@@ -54,7 +54,7 @@ pub(crate) async fn assign(ports: &[Port]) -> Result<Vec<AssignedPort>, ProgramS
             }
             Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
                 return Err(ProgramStartError::CannotRun(format!(
-                    "port {requested_number} needs more rights than the node has; use one above 1023"
+                    "port {requested_number} needs more rights than Covey has; use one above 1023"
                 )));
             }
             listener => listener?,

@@ -267,5 +267,5 @@ async fn query_host<Q: PeerQuery>(
 }
 
 fn no_response_error() -> ApiError {
-    ErrorCode::Unavailable { reason: "the agent's node did not answer".to_owned() }.into()
+    ErrorCode::Unavailable { reason: "the agent's computer did not answer".to_owned() }.into()
 }

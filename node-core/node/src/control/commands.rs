@@ -51,8 +51,8 @@ commands! {
         Operator T0 "Start an agent" "Run a program, or one of the agents that come with Covey."
         ["run", "create", "new", "deploy"];
     "agent.preview" agent::preview: PreviewAgent => PlacementView,
-        Observer Read "Preview the start of an agent" "Compare all nodes as hosts of an agent that is \
-        not started yet." ["plan", "dry run", "candidates", "placement"];
+        Observer Read "Preview the start of an agent" "Compare all computers as hosts of an agent \
+        that is not started yet." ["plan", "dry run", "candidates", "placement"];
     "agent.pack" agent_files::pack: PackAgentFiles => PackedFiles,
         Operator T0 "Pack the files of an agent" "Combine files and folders of this computer for \
         the specification of a program." ["upload", "folder", "files"];
@@ -75,7 +75,7 @@ commands! {
         Operator T1 "Restart an agent" "Restart an agent, or start one that stopped or failed."
         ["again", "reset", "resume"];
     "agent.move" agent::relocate: MoveAgent => (),
-        Operator T1 "Move an agent" "Pin an agent to a node, or place it automatically."
+        Operator T1 "Move an agent" "Pin an agent to a computer, or place it automatically."
         ["migrate", "place", "pin", "relocate"];
     "agent.remove" agent::remove: RemoveAgent => (),
         Operator T1 "Remove an agent" "Stop an agent and delete its specification."
@@ -87,8 +87,8 @@ commands! {
         Worker T0 "Notify an agent" "Send an agent a message without an answer."
         ["message", "send", "cast", "fire and forget"] Caller;
     "agent.broadcast" message::broadcast: Broadcast => Vec<TargetOutcome>,
-        Worker T0 "Call many agents" "Send one message to many agents, selected by name or \
-        capability, and list each outcome." ["broadcast", "multicast", "fan out"] Caller;
+        Worker T0 "Call many agents" "Send one message to many agents, selected by name or by what \
+        they offer, and list each outcome." ["broadcast", "multicast", "fan out"] Caller;
     "agent.submit" message::submit: SubmitCall => CallHandle,
         Worker T0 "Call an agent asynchronously" "Send an agent a message and fetch its answer \
         later." ["async", "background", "future"] Caller;
@@ -99,8 +99,8 @@ commands! {
         Observer Read "Read an agent's log" "Read or search the log of an agent, wherever it ran."
         ["output", "stderr", "search"];
     "agent.explain" agent::explain: ExplainAgent => PlacementView,
-        Observer Read "Explain a placement" "Compare all nodes as hosts of an agent, with scores and \
-        exclusions." ["why", "candidates", "score", "waiting", "unplaced"];
+        Observer Read "Explain a placement" "Compare all computers as hosts of an agent, with \
+        scores and exclusions." ["why", "candidates", "score", "waiting", "unplaced"];
     "agent.spec" agent::spec: GetAgentSpec => AgentSpec,
         Observer Read "Show an agent's specification" "Return the specification of an agent, \
         with its files." ["definition", "configuration", "export"];
@@ -160,7 +160,7 @@ commands! {
         ["backup", "restore", "disaster"];
 
     "task.submit" task::submit: SubmitTasks => TasksSubmitted,
-        Worker T0 "Submit tasks" "Submit tasks to any agents with the required capabilities."
+        Worker T0 "Submit tasks" "Submit tasks to any agents that offer this kind of work."
         ["work", "job", "queue", "run"] Caller;
     "task.get" task::get: GetTask => TaskView,
         Observer Read "Show a task" "Show the state and the result of a task."
@@ -214,36 +214,38 @@ commands! {
         queue, or of all." ["round robin", "least loaded", "power of two"];
 
     "node.list" views::nodes: ListNodes => Vec<NodeView>,
-        Observer Read "List nodes" "List all members of the cluster." ["ls", "show", "members"];
+        Observer Read "List computers" "List all members of the cluster." ["ls", "show", "members"];
     "status.get" views::status: GetStatus => StatusView,
-        Observer Read "Show the status" "Summarize this node and its cluster."
+        Observer Read "Show the status" "Summarize this computer and its cluster."
         ["overview", "health", "problems"];
     "doctor.run" views::doctor: RunDoctor => DoctorReport,
-        Observer Read "Run the doctor" "Explain why nodes are not found or not reachable, and how to \
-        fix it." ["diagnose", "problems", "firewall", "multicast", "discovery", "network"];
+        Observer Read "Run the doctor" "Explain why computers are not found or not reachable, and \
+        how to fix it." ["diagnose", "problems", "firewall", "multicast", "discovery", "network"];
 
     "pairing.get" views::pairing: GetPairing => PairingView,
-        Observer Read "Show pairing" "List nearby nodes, join requests and invites."
+        Observer Read "Show pairing" "List nearby computers, join requests and invites."
         ["nearby", "requests", "invites"];
     "pairing.request" pairing::request: RequestJoin => (),
-        Observer T0 "Request to join" "Request to join the cluster of a nearby node, or offer a \
-        lone node the membership."
+        Observer T0 "Request to join" "Request to join the cluster of a nearby computer, or offer \
+        a lone computer the membership."
         ["join", "pair", "connect"];
     "pairing.withdraw" pairing::withdraw: Withdraw => (),
-        Observer T0 "Cancel the join request" "Cancel the join request of this node." ["cancel"];
+        Observer T0 "Cancel the join request" "Cancel the join request of this computer."
+        ["cancel"];
     "pairing.confirm" pairing::confirm: ConfirmCode => (),
         Observer T0 "Confirm the code" "Confirm that the computer that invites this one shows the \
         same code." ["compare", "pair", "digits", "match"];
     "pairing.accept" pairing::accept: Accept => (),
-        Admin T0 "Accept a computer" "Accept a join request; by default the second node becomes an \
-        admin, and others operators." ["admit", "pair", "allow"];
+        Admin T0 "Accept a computer" "Accept a join request; by default the second computer \
+        becomes an admin, and others operators." ["admit", "pair", "allow"];
     "pairing.refuse" pairing::refuse: Refuse => (),
         Admin T0 "Decline a computer" "Decline a join request." ["deny", "ignore", "reject"];
     "lobby.dial" pairing::dial: Dial => Dialled,
-        Observer T0 "Find a computer by its address" "Contact the node at an address."
+        Observer T0 "Find a computer by its address" "Contact the computer at an address."
         ["connect", "ip", "address"];
     "invite.create" pairing::invite: Invite => InviteCreated,
-        Admin T0 "Create an invite" "Create a link that admits one node, once, for a short time."
+        Admin T0 "Create an invite" "Create a link that admits one computer, once, for a short \
+        time."
         ["link", "share"];
     "invite.revoke" pairing::revoke_invite: RevokeInvite => (),
         Admin T0 "Revoke an invite" "Revoke an invite link." ["cancel", "link"];
@@ -252,12 +254,12 @@ commands! {
         ["link", "paste", "pair"];
     "cluster.leave" pairing::leave: LeaveCluster => (),
         Observer T2 "Leave the cluster" "Leave the cluster and start a new one with the agents of \
-        this node's user." ["quit", "exit", "alone", "split"];
+        this computer's user." ["quit", "exit", "alone", "split"];
     "cluster.plan" archive::plan: GetJoinPlan => JoinPlan,
-        Observer Read "Preview a join" "List what moves with this node to another cluster, and what \
-        is archived." ["join", "merge", "leave", "conflict"];
+        Observer Read "Preview a join" "List what moves with this computer to another cluster, and \
+        what is archived." ["join", "merge", "leave", "conflict"];
     "archive.list" archive::list: ListArchives => Vec<ArchiveRow>,
-        Observer Read "List archives" "List the archives of clusters that this node left."
+        Observer Read "List archives" "List the archives of clusters that this computer left."
         ["old cluster", "left", "history"];
     "archive.get" archive::get: GetArchive => Archive,
         Observer Read "Show an archive" "Show the settings, locks, counters, variables and more of a \
@@ -267,7 +269,7 @@ commands! {
         lacks, and list conflicts." ["restore", "import", "merge", "conflict"];
 
     "member.revoke" node::revoke: RevokeMember => (),
-        Admin T2 "Remove a member" "Remove a node from the cluster for good."
+        Admin T2 "Remove a member" "Remove a computer from the cluster for good."
         ["evict", "ban", "kick", "remove"];
     "node.retirement" retirement::get: GetRetirement => RetirementView,
         Operator Read "Preview a retirement" "List the agents, snapshots and duties that still depend \
@@ -279,26 +281,26 @@ commands! {
         Admin T1 "Change the role of a member" "Change the permissions of a member."
         ["admin", "operator", "worker", "observer", "promote", "demote", "permission"];
     "node.get" node::get: GetNode => MemberDetails,
-        Observer Read "Show a node" "Show one member with its agents."
+        Observer Read "Show a computer" "Show one member with its agents."
         ["member", "details", "inspect", "describe"];
     "node.links" metrics::links: ListLinks => Vec<NodeLinks>,
         Observer Read "List links" "List the links between all members, as each of them measures its \
         own." ["latency", "round trip", "network", "wifi"];
     "node.what_if" node::what_if: WhatIfLost => Vec<FailoverTargetView>,
-        Observer Read "Preview the loss of a node" "List the new node of each agent if this node \
-        were lost, or the reason for none." ["what if", "failover", "plan", "refuge"];
+        Observer Read "Preview the loss of a computer" "List the new computer of each agent if this \
+        computer were lost, or the reason for none." ["what if", "failover", "plan", "refuge"];
     "node.log" node::log: ReadNodeLog => Vec<String>,
-        Operator Read "Read a node's log" "Read or search the newest log lines of a node."
+        Operator Read "Read a computer's log" "Read or search the newest log lines of a computer."
         ["output", "stderr", "search", "debug"];
     "node.rename" node::rename: RenameNode => (),
-        Observer T0 "Rename this computer" "Change the name of this node." ["name"];
+        Observer T0 "Rename this computer" "Change the name of this computer." ["name"];
     "node.label" node::label: LabelNode => (),
-        Observer T0 "Label this computer" "Replace the labels of this node, which agents can \
+        Observer T0 "Label this computer" "Replace the labels of this computer, which agents can \
         require."
         ["tag", "constraint"];
     "node.programs" node::programs: SetPrograms => (),
-        Observer T1 "Allow agents from other computers" "Choose between agents of this node's user \
-        and agents of all operators." ["allow", "trust", "permission"];
+        Observer T1 "Allow agents from other computers" "Choose between agents of this computer's \
+        user and agents of all operators." ["allow", "trust", "permission"];
     "node.portable" node::portable: SetPortable => (),
         Observer T0 "Mark this computer as portable" "Declare this computer portable or fixed."
         ["laptop", "battery", "travel", "fixed"];
@@ -306,21 +308,23 @@ commands! {
         Observer T1 "Mark this network as home" "Name the current network as a home of this \
         computer, or forget it." ["away", "trust", "router", "wifi"];
     "node.stop" node::stop: StopNode => (),
-        Observer T1 "Stop Covey here" "Stop this node gracefully; its agents move."
+        Observer T1 "Stop Covey here" "Stop Covey on this computer gracefully; its agents move."
         ["quit", "shutdown", "exit"];
 
     "node.cordon" scheduling::cordon: CordonNode => (),
-        Operator T1 "Close a computer to new agents" "Exclude a node from new placements, or \
+        Operator T1 "Close a computer to new agents" "Exclude a computer from new placements, or \
         include it again."
         ["schedule", "maintenance", "cordon", "uncordon"];
     "node.drain" scheduling::drain: DrainNode => (),
-        Operator T1 "Move all agents off a computer" "Move all agents off a node before a deadline."
+        Operator T1 "Move all agents off a computer" "Move all agents off a computer before a \
+        deadline."
         ["drain", "evacuate", "maintenance", "empty"];
     "node.wake" node::wake: WakeNode => (),
         Operator T0 "Wake a computer" "Send a wake-up signal to a computer that sleeps or is off."
         ["lan", "magic packet", "sleep", "start", "boot", "power"];
     "placement.freeze" scheduling::freeze: FreezePlacement => (),
-        Operator T0 "Freeze placement" "Keep running agents on their nodes, or resume placement."
+        Operator T0 "Freeze placement" "Keep running agents on their computers, or resume \
+        placement."
         ["emergency", "stop", "halt", "hold", "moves", "unfreeze", "resume"];
     "rebalance.preview" scheduling::preview: PreviewRebalance => RebalancePreview,
         Observer Read "Preview a rebalance" "List the moves that would balance the cluster."
@@ -339,34 +343,35 @@ commands! {
         Worker T0 "Publish on a topic" "Send a message to every subscriber of a topic."
         ["message", "event", "broadcast", "pubsub"] Caller;
     "topic.subscribe" message::subscribe: Subscribe => (),
-        Worker T0 "Subscribe to a topic" "Subscribe an agent of this node to a topic."
+        Worker T0 "Subscribe to a topic" "Subscribe an agent of this computer to a topic."
         ["listen", "pubsub"] Caller;
     "topic.unsubscribe" message::unsubscribe: Unsubscribe => (),
-        Worker T0 "Unsubscribe from a topic" "Unsubscribe an agent of this node from a topic."
+        Worker T0 "Unsubscribe from a topic" "Unsubscribe an agent of this computer from a topic."
         ["leave", "pubsub"] Caller;
 
     "name.register" name::register: Register => NameOutcomes,
-        Worker T0 "Register names" "Register names for this node." ["claim"];
+        Worker T0 "Register names" "Register names for this computer." ["claim"];
     "name.deregister" name::deregister: Deregister => (),
-        Worker T0 "Release names" "Release names that this node holds." ["release", "unregister"];
+        Worker T0 "Release names" "Release names that this computer holds."
+        ["release", "unregister"];
     "name.lookup" name::lookup: Lookup => Option<NameHolder>,
-        Observer Read "Look up a name" "Show the node that holds a name."
+        Observer Read "Look up a name" "Show the computer that holds a name."
         ["find", "resolve", "whereis"];
 
     "name.search" name::search: NameQuery => NamePage,
-        Observer Read "Search names" "Search names by metadata, capability, type, state, node or \
+        Observer Read "Search names" "Search names by metadata, offer, type, state, computer or \
         namespace." ["find", "query", "filter", "select"] Caller;
     "name.count" name::count: CountNames => NameCount,
         Observer Read "Count names" "Count the names that match a search." ["how many", "total"]
         Caller;
     "name.wait" name::wait: WaitForName => NameHolder,
-        Observer Read "Wait for a name" "Wait until any node registers a name."
+        Observer Read "Wait for a name" "Wait until any computer registers a name."
         ["await", "until", "ready"];
     "name.set" name::set: SetName => Revision,
-        Worker T0 "Set the metadata of a name" "Replace the metadata of a name of this node, if it \
-        is at the expected revision." ["update", "metadata", "compare"];
+        Worker T0 "Set the metadata of a name" "Replace the metadata of a name of this computer, \
+        if it is at the expected revision." ["update", "metadata", "compare"];
     "name.deregister_matching" name::deregister_matching: DeregisterMatching => NamesReleased,
-        Worker T1 "Release matching names" "Release all names of this node that match a search."
+        Worker T1 "Release matching names" "Release all names of this computer that match a search."
         ["release", "unregister", "bulk"];
 
     "group.join" group::join: JoinGroup => (),
@@ -374,33 +379,34 @@ commands! {
     "group.leave" group::leave: LeaveGroup => (),
         Worker T0 "Leave a group" "Leave a group." ["exit"];
     "group.members" group::members: ListMembers => Vec<MemberView>,
-        Observer Read "List the members of a group" "List the nodes and agents of a group."
+        Observer Read "List the members of a group" "List the computers and agents of a group."
         ["owners", "who"] Caller;
     "group.list" group::groups: ListGroups => Vec<GroupSize>,
         Observer Read "List groups" "List all groups with members." ["ls", "show"] Caller;
     "namespace.list" group::namespaces: ListNamespaces => Vec<NamespaceView>,
-        Observer Read "List namespaces" "List namespaces with their names and agents on each node."
+        Observer Read "List namespaces" "List namespaces with their names and agents on each \
+        computer."
         ["ls", "show", "statistics"];
     "namespace.set" group::set: SetNamespace => (),
         Operator T1 "Choose the backend of a namespace" "Keep the names of a namespace local to \
-        each node, replicated, or unique by consensus."
+        each computer, replicated, or unique by consensus."
         ["backend", "local", "replicated", "consensus", "exclusive"];
     "namespace.clean" group::clean: CleanNamespace => (),
         Operator T2 "Clean up a namespace" "Remove every name and agent of a namespace, on every \
-        node." ["delete", "remove", "purge", "clear"];
+        computer." ["delete", "remove", "purge", "clear"];
 
     "coordination.get" coordination::coordination: GetCoordination => CoordinationView,
         Observer Read "Show coordination" "Show the Raft group with its locks, elections, barriers, \
         counters and variables." ["consensus", "raft", "leader", "quorum", "voters"];
     "coordination.recovery" coordination::recovery: GetRecovery => RecoveryPreview,
-        Observer Read "Preview a forced recovery" "Show what a forced recovery on this node would \
-        keep, and what it may lose." ["quorum", "majority", "disaster"];
+        Observer Read "Preview a forced recovery" "Show what a forced recovery on this computer \
+        would keep, and what it may lose." ["quorum", "majority", "disaster"];
     "coordination.recover" coordination::recover: RecoverGroup => Recovered,
-        Admin T2 "Force a recovery" "Recover the Raft group from this node's data, without voters \
-        that are lost for good." ["quorum", "majority", "disaster", "unsafe"];
+        Admin T2 "Force a recovery" "Recover the Raft group from this computer's data, without \
+        computers that are lost for good." ["quorum", "majority", "disaster", "unsafe"];
     "coordination.quarantine" coordination::quarantine: QuarantineGroup => GroupQuarantined,
-        Admin T2 "Quarantine the damaged Raft store" "Continue without this node's damaged Raft \
-        store, if no other node can refill it." ["damaged", "disk", "disaster", "unsafe"];
+        Admin T2 "Quarantine the damaged Raft store" "Continue without this computer's damaged \
+        Raft store, if no other computer can refill it." ["damaged", "disk", "disaster", "unsafe"];
     "lease.acquire" coordination::acquire: AcquireLease => LeaseHeld,
         Worker T0 "Acquire a lock" "Acquire a lock or a permit, or stand for election; optionally \
         wait in the queue." ["mutex", "lease", "election", "campaign", "semaphore"] Caller;
@@ -464,7 +470,7 @@ commands! {
     "session.wait" session::wait_for: WaitForSession => SessionView,
         Observer Read "Wait for a session" "Wait until a session ends." ["result", "await"] Caller;
     "session.answer" session::answer: AnswerInSession => (),
-        Worker T0 "Answer in a session" "Send a message to a session as an agent of this node."
+        Worker T0 "Answer in a session" "Send a message to a session as an agent of this computer."
         ["vote", "ballot", "bid", "answer"] Caller;
     "session.cancel" session::cancel: CancelSession => (),
         Operator T1 "Cancel a session" "Cancel a session without a result, and notify waiting \
@@ -480,14 +486,14 @@ commands! {
         ["vote", "kinds", "options"];
 
     "setting.list" setting::list: ListSettings => SettingsView,
-        Observer Read "Show the settings" "List all settings with their values on this node and \
-        their authors." ["configuration", "options", "preferences"];
+        Observer Read "Show the settings" "List all settings with their values on this computer \
+        and their authors." ["configuration", "options", "preferences"];
     "setting.change" setting::change: ChangeSettings => SettingsChanged,
-        Operator T1 "Change settings" "Set or unset settings for all nodes or for one, without a \
-        restart." ["configure", "set", "unset", "tune"];
+        Operator T1 "Change settings" "Set or unset settings for all computers or for one, without \
+        a restart." ["configure", "set", "unset", "tune"];
     "setting.override" setting::override_settings: OverrideSettings => (),
-        Observer T0 "Change settings of this computer" "Change settings of this node until it \
-        stops."
+        Observer T0 "Change settings of this computer" "Change settings of this computer until \
+        Covey stops."
         ["runtime", "try", "temporary"];
     "setting.history" setting::versions: ListSettingVersions => Vec<SettingsVersionView>,
         Observer Read "Show the history of the settings" "List changes with author and time."
@@ -502,27 +508,30 @@ commands! {
         Operator T1 "Reset all settings" "Unset all settings of the cluster, in one step."
         ["defaults", "clear"];
     "setting.withdraw" setting::withdraw: WithdrawSetting => (),
-        Operator T0 "Withdraw a change of settings" "Withdraw a change that is queued for a quorum."
+        Operator T0 "Withdraw a change of settings" "Withdraw a change that is queued until enough \
+        computers are reachable."
         ["cancel", "pending"];
 
     "guard.get" guard::get: GetGuard => GuardView,
-        Observer Read "Show the guards" "Show circuit breakers, bulkheads and rate limits for calls \
-        from this node." ["circuit", "breaker", "bulkhead", "rate", "limit", "throttle", "quota"];
+        Observer Read "Show the guards" "Show circuit breakers, bulkheads and rate limits for \
+        calls from this computer."
+        ["circuit", "breaker", "bulkhead", "rate", "limit", "throttle", "quota"];
     "guard.reset" guard::reset: ResetGuard => GuardReset,
         Operator T1 "Reset a circuit breaker" "Close the circuit breaker of one agent, or of all, \
-        on every node." ["circuit", "breaker", "close"];
+        on every computer." ["circuit", "breaker", "close"];
     "rate.reset" guard::reset_rate: ResetRate => (),
-        Operator T1 "Reset a rate limit" "Reset a rate limit on every node, for one caller or for \
-        all." ["limit", "throttle", "quota", "refill"];
+        Operator T1 "Reset a rate limit" "Reset a rate limit on every computer, for one caller or \
+        for all." ["limit", "throttle", "quota", "refill"];
 
     "event.append" event::append: AppendEvents => EventsAppended,
         Worker T0 "Append events" "Store application events, all or none, on this disk or also on \
         another." ["publish", "write", "record", "log"] Caller;
     "event.subscribe" event::subscribe: SubscribeEvents => (),
-        Worker T0 "Subscribe to events" "Send an agent of this node each later event of some kinds."
+        Worker T0 "Subscribe to events" "Send an agent of this computer each later event of some \
+        kinds."
         ["listen", "follow", "notify"] Caller;
     "event.unsubscribe" event::unsubscribe: UnsubscribeEvents => (),
-        Worker T0 "Unsubscribe from events" "Send an agent of this node no more events."
+        Worker T0 "Unsubscribe from events" "Send an agent of this computer no more events."
         ["stop", "follow"] Caller;
     "event.query" event::query: EventQuery => EventPage,
         Observer Read "Search events" "Search the events of the cluster, newest or oldest first."
@@ -558,7 +567,7 @@ commands! {
         Worker T0 "Reveal a sealed bid" "Reveal a sealed bid in the reveal phase."
         ["unseal", "vickrey", "first price", "market"] Caller;
     "auction.close" market::close: CloseAuction => AuctionPhaseNow,
-        Worker T1 "Close an auction" "Close an auction of this node's user before its end."
+        Worker T1 "Close an auction" "Close an auction of this computer's user before its end."
         ["end", "settle", "market"] Caller;
     "auction.cancel" market::cancel: CancelAuction => AuctionPhaseNow,
         Worker T1 "Cancel an auction" "Cancel an auction, and release all held credits."
@@ -581,10 +590,10 @@ commands! {
     "ledger.issue" market::issue: IssueCredits => PostingMade,
         Admin T1 "Issue credits" "Issue new credits to an account." ["mint", "fund", "grant"];
     "ledger.transfer" market::transfer: TransferCredits => PostingMade,
-        Worker T1 "Transfer credits" "Transfer credits of this node's user to another account."
+        Worker T1 "Transfer credits" "Transfer credits of this computer's user to another account."
         ["pay", "send", "fund"] Caller;
     "ledger.hold" market::hold: HoldCredits => CreditsHeld,
-        Worker T0 "Hold credits" "Hold credits of this node's user for another account."
+        Worker T0 "Hold credits" "Hold credits of this computer's user for another account."
         ["escrow", "reserve", "authorise"] Caller;
     "ledger.capture" market::capture: CaptureHold => PostingMade,
         Worker T0 "Capture a hold" "Collect held credits; the remainder is returned."
@@ -604,16 +613,17 @@ commands! {
         Observer Read "Show costs" "Sum the payments of each account by purpose."
         ["budget", "spending", "price", "money"];
     "metrics.list" metrics::list: ListMetrics => Vec<MetricRow>,
-        Observer Read "List metrics" "List the metrics of nodes and agents with their units."
+        Observer Read "List metrics" "List the metrics of computers and agents with their units."
         ["measure", "monitor", "names"];
     "metrics.report" metrics::report: ReportMetric => (),
-        Worker T0 "Report a metric" "Report a number that an agent of this node counts or measures."
+        Worker T0 "Report a metric" "Report a number that an agent of this computer counts or \
+        measures."
         ["measure", "gauge", "queue", "custom"] Caller;
     "metrics.get" metrics::get: GetMetrics => MetricsRead,
-        Observer Read "Read metrics" "Read time series of a node or an agent: 15 minutes by the \
-        second, and a month in longer steps." ["chart", "history", "latency", "cpu", "memory"];
+        Observer Read "Read metrics" "Read time series of a computer or an agent: 15 minutes by \
+        the second, and a month in longer steps." ["chart", "history", "latency", "cpu", "memory"];
     "metrics.heat" metrics::heat: GetHeat => HeatView,
-        Observer Read "Show the load" "Show one metric of every node over time."
+        Observer Read "Show the load" "Show one metric of every computer over time."
         ["heat", "map", "busy"];
     "metrics.load" metrics::compare: GetLoad => LoadView,
         Observer Read "Compare the load" "Show the load of every computer in a time range, with its \
@@ -622,7 +632,7 @@ commands! {
         Observer Read "Show current metrics" "Show the latest value of every metric."
         ["top", "busy", "ps"];
     "metrics.export" metrics::export: ExportMetrics => MetricsExport,
-        Observer Read "Export metrics" "Export the metrics of every node as CSV or JSON."
+        Observer Read "Export metrics" "Export the metrics of every computer as CSV or JSON."
         ["csv", "json", "download"];
     "alert.list" alert::list: ListAlerts => Vec<AlertRow>,
         Observer Read "Show alerts" "List active and recent alerts." ["alarm", "problem", "warning"];
@@ -656,11 +666,11 @@ commands! {
         Observer Read "List traces" "List the newest traced requests, with their duration and errors."
         ["request", "latency", "span", "slow"];
     "trace.get" trace::get: GetTrace => TraceView,
-        Observer Read "Show a trace" "Show each step of a request, on all nodes, with its time."
+        Observer Read "Show a trace" "Show each step of a request, on all computers, with its time."
         ["request", "latency", "span", "slow"];
     "schedule.add" schedule::add: AddSchedule => ScheduleAdded,
-        Operator T0 "Add a schedule" "Run a command or a task at planned times, on one node each \
-        time." ["cron", "timer", "nightly", "periodic", "job"];
+        Operator T0 "Add a schedule" "Run a command or a task at planned times, on one computer \
+        each time." ["cron", "timer", "nightly", "periodic", "job"];
     "schedule.preview" schedule::preview: PreviewSchedule => SchedulePreview,
         Observer Read "Preview a schedule" "List the next planned times of a cron line."
         ["cron", "timer", "next"];

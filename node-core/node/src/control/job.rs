@@ -159,9 +159,8 @@ pub(super) async fn get(control: &Control, request: GetJob) -> ApiResult<JobView
         let reason = if is_busy {
             "all computers that may run it are busy"
         } else {
-            "no computer may run it: check the labels, which computers run programs of others \
-             (`covey node allow`), that one has Linux or macOS, and that the submitter is an \
-             operator"
+            "no computer may run it: check the labels, which computers run programs of others, \
+             that one has Linux or macOS, and that the submitter is an operator"
         };
         view.reason = Some(reason.to_owned());
     }

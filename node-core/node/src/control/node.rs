@@ -194,7 +194,7 @@ pub(super) async fn log(control: &Control, request: ReadNodeLog) -> ApiResult<Ve
     if let Some(lines) = control.node.parts.rpc.query(node, &NodeLogQuery { lines, search }).await {
         return Ok(lines);
     }
-    let reason = format!("node {} did not answer", node.short());
+    let reason = format!("computer {} did not answer", node.short());
     Err(ErrorCode::Unavailable { reason }.into())
 }
 

@@ -204,7 +204,7 @@ impl SettingsFollower {
                 let reason = if change.is_forwarded {
                     "no answer came in time: the change may have been applied"
                 } else {
-                    "no majority was reachable in time"
+                    "too few computers were reachable in time"
                 };
                 warn_if_unsaved(self.settings.drop_pending(&change.id, reason).await);
                 continue;

@@ -280,7 +280,7 @@ impl NodeSettings {
             if stored.cluster.is_some() {
                 unrecorded.extend(pending.drain(..).map(|entry| EventKind::SettingsDropped {
                     change: pending::describe(&entry.command),
-                    reason: "this node is in another cluster".to_owned(),
+                    reason: "this computer is in another cluster".to_owned(),
                 }));
             }
             *stored =

@@ -16,14 +16,14 @@ pub struct PoolSlot(pub(super) usize);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NoCandidate {
     /// No running agent has the capabilities: start one, or wait.
-    #[error("no running agent has the required capabilities")]
+    #[error("no running agent offers this kind of work")]
     NoSuitableAgent,
     /// All capable agents are at their limits: wait, start another agent, or raise the limits.
-    #[error("all {agents} agents with the required capabilities are at their limits")]
+    #[error("all {agents} suitable agents are at their limits")]
     AllOverloaded { agents: u32 },
     /// No capable agent bids: wait until a new agent has ended its first task, or let nodes accept
     /// work by auction.
-    #[error("none of the {agents} agents with the required capabilities bids")]
+    #[error("none of the {agents} suitable agents bids")]
     NoBids { agents: u32 },
     /// All asks exceed the maximum price: pay more, or wait until an agent is less busy.
     #[error("the lowest ask is {lowest_ask} credits, and the maximum price is {max_price}")]

@@ -51,7 +51,7 @@ pub enum MetricRuleError {
     #[error("the name {name} belongs to a rule of Covey")]
     Reserved { name: ShortName },
     /// No such metric exists for the subjects.
-    #[error("there is no metric {metric} for the rule {name}; `covey metric ls` prints all")]
+    #[error("there is no metric {metric} for the rule {name}")]
     UnknownMetric { name: ShortName, metric: String },
 }
 

@@ -171,11 +171,11 @@ schema! {
     calls_concurrency: u32 = 4_096, "calls.concurrency" Node
         Count { min: 1, max: 1_000_000, unit: "calls" }
         Developer "Concurrent calls"
-        "Maximum concurrent calls of one agent from the node; further calls are queued.";
+        "Maximum concurrent calls of one agent from the computer; further calls are queued.";
     calls_queue: u32 = 4_096, "calls.queue" Node
         Count { min: 0, max: 1_000_000, unit: "calls" }
         Developer "Queued calls"
-        "Maximum queued calls of one agent on the node; further calls are rejected.";
+        "Maximum queued calls of one agent on the computer; further calls are rejected.";
     calls_queue_wait: Duration = Duration::from_secs(5), "calls.queue_wait" Node
         Duration { min: Duration::from_millis(1), max: Duration::from_mins(10) }
         Developer "Wait of a queued call"
@@ -215,7 +215,7 @@ schema! {
     loads_per_s: u32 = 50, "loads.per_second" Cluster
         Count { min: 1, max: 1_000, unit: "per second" }
         Developer "Rate of load reports"
-        "Maximum rate of load reports of all nodes together; each reaches every node.";
+        "Maximum rate of load reports of all computers together; each reaches every computer.";
     lock_lease: Duration = Duration::from_secs(30), "locks.lease" Node
         Duration { min: Duration::from_secs(1), max: Duration::from_hours(12) }
         Developer "Lease of a lock"
@@ -223,7 +223,7 @@ schema! {
     log_level: Level = Level::Info, "log.level" Node
         Level {}
         Developer "Log level"
-        "Log level of the node.";
+        "Log level of the computer.";
     log_lines: u32 = 1_000, "logs.lines" Node
         Count { min: 10, max: 1_000, unit: "lines" }
         Data "Recent log lines"
@@ -231,7 +231,7 @@ schema! {
     market_ask: u32 = 1_000, "market.ask" Node
         Count { min: 0, max: 1_000_000_000, unit: "thousandths" }
         Developer "Price of work"
-        "Price of the idle node for a second of work, in thousandths of a credit; 0: none.";
+        "Price of the idle computer for a second of work, in thousandths of a credit; 0: none.";
     monitor_exclude: Names = Names::NONE, "monitor.exclude" Node
         Names {}
         Alerts "Agents without alerts"
@@ -270,12 +270,12 @@ schema! {
         "Address that gets the traces, such as `http://HOST:4318`; empty for none.";
     voter_absence: Duration = Duration::from_secs(60), "voters.absence" Cluster
         Duration { min: Duration::from_secs(10), max: Duration::from_hours(24) }
-        Developer "Absence of a voter"
-        "Time that a voter must be offline before another member replaces it.";
+        Developer "Absence of a coordinating computer"
+        "Time that a coordinating computer must be offline before another member replaces it.";
     voter_probation: Duration = Duration::from_secs(30), "voters.probation" Cluster
         Duration { min: Duration::from_secs(1), max: Duration::from_hours(1) }
-        Developer "Probation of a voter"
-        "Time that a node must be online and synced before it becomes a voter.";
+        Developer "Probation of a coordinating computer"
+        "Time that a computer must be online and synced before it helps to coordinate.";
 }
 
 const DEFAULT_WEIGHT: u32 = {

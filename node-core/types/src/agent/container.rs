@@ -61,11 +61,11 @@ impl Container {
         if !self.image.starts_with(|c: char| c.is_ascii_alphanumeric())
             || !self.image.chars().all(is_image_char)
         {
-            let needs = "the name of an image, such as `postgres:16`";
+            let needs = "the name of an image, such as postgres:16";
             return Err(SpecError::Needs { field: "runtime.image", needs });
         }
         if self.stdio != Stdio::Log {
-            let needs = "the value `log`: containers accept no messages";
+            let needs = "the value log: containers accept no messages";
             return Err(SpecError::Needs { field: "runtime.stdio", needs });
         }
         let is_host_char = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);

@@ -24,19 +24,19 @@ impl AgentSpec {
             (
                 url.is_none_or(|url| port == 0 && is_keyless_http_url(url)),
                 "runtime.url",
-                "an address like https://api.example.com/v1, without a key, and no `runtime.port`",
+                "an address like https://api.example.com/v1, without a key, and no runtime.port",
             ),
             (
                 is_api
                     || only_port
                         .is_some_and(|port| port.protocol.is_http() && port.number.is_none()),
                 "ports",
-                "one port that speaks HTTP; `runtime.port` is its number",
+                "one port that speaks HTTP; runtime.port is its number",
             ),
             (
                 !is_api || self.ports.is_empty(),
                 "ports",
-                "a server on the node: an API at a URL is reached by its models alone",
+                "a server on the computer: an API at a URL is reached by its models alone",
             ),
             (
                 !is_api || self.secrets.len() <= 1,

@@ -269,7 +269,7 @@ impl AgentSpec {
             return Err(SpecError::Needs { field: "limits.concurrency", needs });
         }
         if self.limits.tokens_per_day.is_some() && !self.serves_models() {
-            let needs = "a hosted API, or a port with `\"protocol\": \"openai\"`";
+            let needs = "a hosted API, or a port with \"protocol\": \"openai\"";
             return Err(SpecError::Needs { field: "limits.tokens_per_day", needs });
         }
         let is_spread = self.placement.strategy == PlacementStrategy::Spread && self.replicas > 1;
@@ -323,11 +323,11 @@ impl AgentSpec {
             return Err(SpecError::Needs { field: "runtime.folder", needs: "an absolute path" });
         }
         if tree.is_some() && !files.is_empty() {
-            let needs = "an agent without stored files (`runtime.tree`)";
+            let needs = "an agent without stored files (runtime.tree)";
             return Err(SpecError::Needs { field: "runtime.files", needs });
         }
         if folder.is_some() && (tree.is_some() || !files.is_empty()) {
-            let needs = "a folder of its own, which an agent with `runtime.folder` has not";
+            let needs = "a folder of its own, which an agent with runtime.folder has not";
             return Err(SpecError::Needs { field: "runtime.files", needs });
         }
         if let Some(command) = command.first()
@@ -343,7 +343,7 @@ impl AgentSpec {
 
     fn check_ports(&self) -> Result<(), SpecError> {
         if self.handoff.state && self.accepts_no_messages() {
-            let needs = "a program that accepts messages (`runtime.stdio` is `json_rpc`)";
+            let needs = "a program that accepts messages (runtime.stdio is json_rpc)";
             return Err(SpecError::Needs { field: "handoff.state", needs });
         }
         if self.ports.is_empty() {
@@ -398,7 +398,7 @@ impl AgentSpec {
                 return Err(SpecError::Needs { field: "ports.health.path", needs });
             }
             if health.timeout_ms.is_some() && health.path.is_none() {
-                let needs = "`ports.health.path`: a busy server passes the check without a path";
+                let needs = "ports.health.path: a busy server passes the check without a path";
                 return Err(SpecError::Needs { field: "ports.health.timeout_ms", needs });
             }
             if health.path.is_some() && !speaks_http(port) {
@@ -415,12 +415,12 @@ impl AgentSpec {
             Runtime::Builtin { .. } | Runtime::Endpoint { url: None, .. }
                 if !self.secrets.is_empty() =>
             {
-                needs_error("a program, or an API at `runtime.url`")
+                needs_error("a program, or an API at runtime.url")
             }
             Runtime::Program(Program { env, .. }) | Runtime::Container(Container { env, .. })
                 if self.secrets.iter().any(|name| env.contains_key(name.as_str())) =>
             {
-                needs_error("variables that `runtime.env` does not set")
+                needs_error("variables that runtime.env does not set")
             }
             Runtime::Builtin { .. }
             | Runtime::Program(_)
@@ -435,7 +435,7 @@ impl AgentSpec {
             return Err(SpecError::Needs { field: "data", needs: "a program" });
         }
         if self.handoff.state {
-            let needs = "an agent without `data`, which is its state";
+            let needs = "an agent without data, which is its state";
             return Err(SpecError::Needs { field: "handoff.state", needs });
         }
         let patterns = data.exclude.len() as u64;

@@ -37,7 +37,7 @@ pub enum Exclusion {
     #[error("lacks the label {0}={1}")]
     Label(String, String),
     /// The node lacks a capability.
-    #[error("lacks the capability {0}")]
+    #[error("does not offer {0}")]
     Capability(String),
     /// Too little memory is free.
     #[error("not enough memory: {free} MiB free, {needed} MiB needed")]

@@ -97,8 +97,8 @@ impl Engine {
             }
         }
         Err(ProgramStartError::CannotRun(format!(
-            "there is no container engine on this node; install Podman or Docker, or start it, as \
-             with `systemctl --user start podman.socket` ({})",
+            "there is no container engine on this computer; install Podman or Docker, or start it, \
+             as with `systemctl --user start podman.socket` ({})",
             failures.join("; ")
         )))
     }
@@ -264,8 +264,8 @@ fn sockets(host: &str, runtime_folder: Option<&OsStr>) -> Result<Vec<PathBuf>, S
     }
     if !host.is_empty() {
         return Err(format!(
-            "DOCKER_HOST is {host}, and the engine has to run on this node: set it to `unix://` and \
-             the path of a socket, or to nothing"
+            "DOCKER_HOST is {host}, and the engine has to run on this computer: set it to \
+             `unix://` and the path of a socket, or to nothing"
         ));
     }
     let user_sockets = runtime_folder

@@ -101,7 +101,7 @@ pub(crate) fn prepare_existing(
     search_path: Option<&OsStr>,
 ) -> Result<PreparedProgram, ProgramStartError> {
     if !folder.is_dir() {
-        let error = format!("there is no folder {} on this node", folder.display());
+        let error = format!("there is no folder {} on this computer", folder.display());
         return Err(ProgramStartError::CannotRun(error));
     }
     let program = find(folder, command, None, search_path)?;

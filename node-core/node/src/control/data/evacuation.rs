@@ -41,7 +41,7 @@ pub(in crate::control) async fn sole_snapshots(
     for agent in control.node.read(Node::data_names).await? {
         let history = History::collect(&control.node, &agent).await?;
         if history.view.silent.contains(&member) {
-            let reason = format!("node {} did not list its snapshots", member.short());
+            let reason = format!("computer {} did not list its snapshots", member.short());
             return Err(ErrorCode::Unavailable { reason }.into());
         }
         let snapshots = retained_only_on(&history, member);

@@ -192,7 +192,7 @@ pub(super) fn guard(reason: &GuardError) -> &'static str {
             "Try again in a moment, or raise the limit in the setting rates.rules."
         }
         GuardError::Rate { shortage: Shortage::Majority, .. } => {
-            "Start a missing computer, or use a rule that needs no majority."
+            "Start a missing computer, or use a rule that works with fewer computers."
         }
         GuardError::Breaker { .. } => {
             "Check the logs of the agent, then wait or reset its circuit breaker."

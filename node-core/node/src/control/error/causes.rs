@@ -263,7 +263,7 @@ impl From<AgentCallError> for ApiError {
                 ErrorCode::NotRunning { name }
             }
             AgentCallError::Unreachable { node: Some(node), .. } => {
-                ErrorCode::Unreachable { target: format!("node {}", node.short()) }
+                ErrorCode::Unreachable { target: format!("computer {}", node.short()) }
             }
             AgentCallError::Lost { node } => ErrorCode::Interrupted { name: None, node },
             AgentCallError::Crashed { name, node } => {

@@ -185,7 +185,7 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
         ),
         ErrorCode::NoQuorum { have, need } => (
             "Nothing was changed.",
-            format!("No majority: {have} of {need} needed computers are reachable."),
+            format!("Too few computers are reachable: {have} of {need} needed."),
             "Start a missing computer, or wait until one returns.",
         ),
         ErrorCode::NoLeader => (

@@ -13,7 +13,7 @@ pub(super) fn other_clusters(facts: &DoctorFacts<'_>) -> CheckView {
     let kind = CheckKind::OtherCluster;
     let nearby = &facts.views.pairing.nearby;
     if nearby.is_empty() {
-        return CheckView::new(kind, Verdict::Ok, "No node of another cluster is nearby");
+        return CheckView::new(kind, Verdict::Ok, "No computer of another cluster is nearby");
     }
     let sentences = nearby.iter().map(|near| {
         let name = facts.name(near.node);
@@ -21,8 +21,8 @@ pub(super) fn other_clusters(facts: &DoctorFacts<'_>) -> CheckView {
         let member_count =
             if near.members == 1 { "1 member" } else { &format!("{} members", near.members) };
         let key = match near.join_key {
-            KeyMatch::Other => " Its join key differs from that of this node.",
-            KeyMatch::Same => " It has the join key of this node.",
+            KeyMatch::Other => " Its join key differs from that of this computer.",
+            KeyMatch::Same => " It has the join key of this computer.",
             KeyMatch::None => "",
         };
         format!("{name} belongs to the cluster “{cluster}” with {member_count}.{key}")
@@ -30,17 +30,17 @@ pub(super) fn other_clusters(facts: &DoctorFacts<'_>) -> CheckView {
     let evidence: Vec<_> = sentences.collect();
     let is_alone = facts.views.nodes.len() < 2;
     if let Some(near) = nearby.iter().find(|near| near.join_key == KeyMatch::Other) {
-        return CheckView::new(kind, Verdict::Warn, "A node nearby has another join key")
+        return CheckView::new(kind, Verdict::Warn, "A computer nearby has another join key")
             .with_evidence(evidence)
             .with_fix(join_key_fix(is_alone, near.members));
     }
     if !is_alone {
-        let title = "Nodes of other clusters are nearby, and are not connected";
+        let title = "Computers of other clusters are nearby, and are not connected";
         return CheckView::new(kind, Verdict::Ok, title).with_evidence(evidence);
     }
-    CheckView::new(kind, Verdict::Warn, "Nodes nearby belong to other clusters")
+    CheckView::new(kind, Verdict::Warn, "Computers nearby belong to other clusters")
         .with_evidence(evidence)
-        .with_fix("Request to join one of them: `covey node ask NAME`, or the page Computers.")
+        .with_fix("Ask to join one of them, on the page Computers.")
 }
 
 /// Returns the fix for a nearby node with another join key.
@@ -50,16 +50,16 @@ pub(super) fn other_clusters(facts: &DoctorFacts<'_>) -> CheckView {
 fn join_key_fix(is_alone: bool, peer_member_count: u16) -> &'static str {
     match (is_alone, peer_member_count < 2) {
         (true, _) => {
-            "Give both the same join key and start them again, or let this node in by hand: \
-             `covey node ask NAME` here, and accept there."
+            "Give both the same join key and start them again, or let this computer in by hand: \
+             ask to join here, on the page Computers, and accept there."
         }
         (false, true) => {
             "Give both the same join key and start them again, or let the other one in by hand: \
-             `covey node ask NAME` there, and accept here."
+             ask to join there, on the page Computers, and accept here."
         }
         (false, false) => {
-            "Both have other members, and clusters do not merge. To move a single node, on that node \
-             `covey node leave` and `covey node ask NAME`, and accept in the other cluster."
+            "Both have other members, and clusters do not merge. To move a single computer, let it \
+             leave its cluster and ask to join the other, both on its page Computers."
         }
     }
 }
@@ -88,25 +88,25 @@ pub(super) fn versions(facts: &DoctorFacts<'_>) -> CheckView {
     let differing_lines: Vec<_> = other_versions
         .map(|(node, version)| format!("{} has version {version}.", facts.name(*node)))
         .collect();
-    let own_line = format!("This node has version {own_version}.");
+    let own_line = format!("This computer has version {own_version}.");
     if !incompatible.is_empty() {
         let incompatible_lines = incompatible
             .iter()
             .map(|node| format!("{} has an incompatible version.", facts.name(*node)));
-        return CheckView::new(kind, Verdict::Fail, "A node has an incompatible version")
+        return CheckView::new(kind, Verdict::Fail, "A computer has an incompatible version")
             .with_evidence(incompatible_lines.chain(differing_lines).chain([own_line]))
             .with_fix("Update Covey on the older of the two machines.");
     }
     if !differing_lines.is_empty() {
         return CheckView::new(kind, Verdict::Warn, "Versions differ")
             .with_evidence(differing_lines.into_iter().chain([own_line]))
-            .with_fix("The versions are compatible; update the older nodes when convenient.");
+            .with_fix("The versions are compatible; update the older computers when convenient.");
     }
     if versions.is_empty() {
         return CheckView::new(kind, Verdict::Unknown, "No other version to compare")
             .with_evidence([own_line]);
     }
-    CheckView::new(kind, Verdict::Ok, "All nodes have the same version").with_evidence([own_line])
+    CheckView::new(kind, Verdict::Ok, "All computers have the same version").with_evidence([own_line])
 }
 
 /// Minimum clock difference for a warning: people compare times of several machines.
@@ -151,7 +151,7 @@ pub(super) fn clocks(facts: &DoctorFacts<'_>) -> CheckView {
     if evidence.is_empty() {
         return match response_count {
             0 => CheckView::new(kind, Verdict::Unknown, "There is no clock to compare with")
-                .with_evidence(["No other node answers.".to_owned()]),
+                .with_evidence(["No other computer answers.".to_owned()]),
             count => {
                 CheckView::new(kind, Verdict::Ok, "The clocks agree").with_evidence([format!(
                     "{count} {} within {} of this one.",
@@ -176,22 +176,23 @@ pub(super) fn identity(facts: &DoctorFacts<'_>) -> CheckView {
     let Some(duplicate) = &facts.evidence.duplicate else {
         let multicast_works = facts.evidence.multicast.iter().flatten().any(|check| check.received);
         if !multicast_works {
-            let title = "A copy of this node's identity would not be noticed";
+            let title = "A copy of this computer's identity would not be noticed";
             return CheckView::new(kind, Verdict::Unknown, title).with_evidence([
                 "Copies are noticed by multicast, which does not pass.".to_owned(),
             ]);
         }
-        return CheckView::new(kind, Verdict::Ok, "No other machine has this node's identity");
+        return CheckView::new(kind, Verdict::Ok, "No other computer has this computer's identity");
     };
     let uptime = format_duration(Duration::from_millis(duplicate.up_ms));
-    CheckView::new(kind, Verdict::Fail, "Another machine has this node's identity")
+    CheckView::new(kind, Verdict::Fail, "Another computer has this computer's identity")
         .with_evidence([format!(
-            "The machine at {} proved that it holds this node's key; it had been running for {uptime}.",
+            "The machine at {} proved that it holds this computer's key; it had been running for \
+             {uptime}.",
             duplicate.address
         )])
         .with_fix(
             "The data folder was copied. Stop Covey there, delete the file `identity` in its data \
-             folder, and start it again: it becomes a node of its own.",
+             folder, and start it again: it becomes a computer of its own.",
         )
 }
 

@@ -26,7 +26,7 @@ pub(super) fn interfaces(facts: &DoctorFacts<'_>) -> CheckView {
         return CheckView::new(kind, Verdict::Fail, "No network connection")
             .with_evidence(evidence)
             .with_fix(
-                "Connect the cable or join the wireless network. The node continues without a \
+                "Connect the cable or join the wireless network. Covey continues without a \
                  restart.",
             );
     }
@@ -42,8 +42,8 @@ pub(super) fn interfaces(facts: &DoctorFacts<'_>) -> CheckView {
 pub(super) fn multicast(facts: &DoctorFacts<'_>) -> CheckView {
     let kind = CheckKind::Multicast;
     let Some(checks) = &facts.evidence.multicast else { return check_disabled_multicast(facts) };
-    let workaround = "Connecting by address always works: `covey join ADDRESS`, or `peers` in \
-                     covey.toml.";
+    let workaround = "Connecting by address always works: add the computer by its address on the \
+                     page Computers.";
     // One working address family is enough for an interface.
     let passes = |check: &MulticastCheck| {
         checks.iter().any(|candidate| candidate.interface == check.interface && candidate.received)
@@ -78,11 +78,11 @@ pub(super) fn multicast(facts: &DoctorFacts<'_>) -> CheckView {
         return CheckView::new(kind, Verdict::Warn, "No multicast from other computers")
             .with_evidence([format!(
                 "{count} {} found in other ways, and none is announced by multicast.",
-                if count == 1 { "node was" } else { "nodes were" }
+                if count == 1 { "computer was" } else { "computers were" }
             )])
             .with_fix(format!(
-                "Disable client isolation at the access point or switch, unless those nodes have \
-                 `mdns = false`, leave an address family out of `listen`, or are on another \
+                "Disable client isolation at the access point or switch, unless those computers \
+                 have `mdns = false`, leave an address family out of `listen`, or are on another \
                  network. {workaround}"
             ));
     }
@@ -117,15 +117,15 @@ fn check_disabled_multicast(facts: &DoctorFacts<'_>) -> CheckView {
             && source.state != SourceState::Failing
     });
     let verdict = if has_configured_peers { Verdict::Unknown } else { Verdict::Warn };
-    let evidence = "The settings say `mdns = false`, or the node runs with `--no-mdns`.";
+    let evidence = "The settings say `mdns = false`, or Covey runs with `--no-mdns`.";
     let check = CheckView::new(CheckKind::Multicast, verdict, "Multicast is off")
         .with_evidence([evidence.to_owned()]);
     if has_configured_peers {
         return check;
     }
     check.with_fix(
-        "Start the node without `mdns = false` in covey.toml and without `--no-mdns`, or name a \
-         node under `peers` or `dns`.",
+        "Start Covey without `mdns = false` in covey.toml and without `--no-mdns`, or name a \
+         computer under `peers` or `dns`.",
     )
 }
 
@@ -161,8 +161,8 @@ pub(super) fn firewall(facts: &DoctorFacts<'_>) -> CheckView {
         let name = facts.name(peer.node);
         if let Some((network, ip)) = peer.address.and_then(|ip| facts.excluded_address(ip)) {
             unchecked_lines.push(format!(
-                "{name} is connected by {network}, where this node does not listen: add `{ip}` to \
-                 `listen` in covey.toml, or to the command line as `--listen {ip}`."
+                "{name} is connected by {network}, where this computer does not listen: add `{ip}` \
+                 to `listen` in covey.toml, or to the command line as `--listen {ip}`."
             ));
             continue;
         }
@@ -251,7 +251,7 @@ pub(super) fn one_way(facts: &DoctorFacts<'_>) -> CheckView {
             .with_evidence(unreachable_lines)
             .with_fix(
                 "Let TCP ports 4700 and 4701 pass the firewall of that machine, or the ports that \
-                 `covey doctor` names there.",
+                 this check names there.",
             );
     }
     if !unchecked_lines.is_empty() {
@@ -260,11 +260,11 @@ pub(super) fn one_way(facts: &DoctorFacts<'_>) -> CheckView {
     }
     match reachable_count {
         0 => CheckView::new(kind, Verdict::Unknown, "No other computers found")
-            .with_evidence(["No node is announced, and none responds.".to_owned()]),
+            .with_evidence(["No computer is announced, and none responds.".to_owned()]),
         1 => CheckView::new(kind, Verdict::Ok, "All found computers are reachable")
-            .with_evidence(["1 node responds.".to_owned()]),
+            .with_evidence(["1 computer responds.".to_owned()]),
         count => CheckView::new(kind, Verdict::Ok, "All found computers are reachable")
-            .with_evidence([format!("{count} nodes respond.")]),
+            .with_evidence([format!("{count} computers respond.")]),
     }
 }
 
@@ -309,7 +309,7 @@ pub(super) fn members(facts: &DoctorFacts<'_>) -> CheckView {
             NodeState::Suspect => offline_lines.push(format!("{name} does not respond.")),
             NodeState::Down => offline_lines.push(format!("{name} is offline.")),
             NodeState::Unseen => {
-                offline_lines.push(format!("{name} has not connected since this node started."));
+                offline_lines.push(format!("{name} has not connected since Covey started here."));
             }
         }
     }
@@ -317,16 +317,16 @@ pub(super) fn members(facts: &DoctorFacts<'_>) -> CheckView {
         return CheckView::new(kind, Verdict::Fail, "A member is online but unreachable")
             .with_evidence(blocked_lines.into_iter().chain(offline_lines))
             .with_fix(
-                "Let its fabric port pass the firewalls of both machines: TCP port 4701, or the one \
-                 that `covey doctor` names there.",
+                "Let the port of Covey pass the firewalls of both machines: TCP port 4701, or the \
+                 one that this check names there.",
             );
     }
     if !offline_lines.is_empty() {
         return CheckView::new(kind, Verdict::Warn, "Some members are offline")
             .with_evidence(offline_lines)
             .with_fix(
-                "Start Covey there, or check the network. Remove a computer that is gone for good: \
-                 `covey node revoke NAME`.",
+                "Start Covey there, or check the network. If a computer is gone for good, remove \
+                 it on the page Computers.",
             );
     }
     CheckView::new(kind, Verdict::Ok, "All members are connected")

@@ -11,14 +11,14 @@ pub(super) fn ports(facts: &DoctorFacts<'_>) -> CheckView {
     let (listened, excluded): (Vec<_>, Vec<_>) =
         up.partition(|address| facts.listens_on(address.ip));
     if listened.is_empty() && !excluded.is_empty() {
-        let title = "This node listens on no network of this machine";
+        let title = "This computer listens on no network of this machine";
         let describe = |address: &InterfaceAddress| {
             format!("{} has {}, which `listen` leaves out.", address.interface, address.ip)
         };
         return CheckView::new(kind, Verdict::Fail, title)
             .with_evidence(excluded.into_iter().map(describe))
             .with_fix(
-                "Start the node without `listen` in covey.toml and without `--listen`, or with an \
+                "Start Covey without `listen` in covey.toml and without `--listen`, or with an \
                  address of this machine.",
             );
     }
@@ -31,7 +31,7 @@ pub(super) fn ports(facts: &DoctorFacts<'_>) -> CheckView {
             verdict = Verdict::Fail;
             evidence.push(format!("The {network} has no port."));
             fix = Some(
-                "Start the node with an address of this machine as `listen` in covey.toml or \
+                "Start Covey with an address of this machine as `listen` in covey.toml or \
                  `--listen`, or without either."
                     .to_owned(),
             );
@@ -88,7 +88,7 @@ pub(super) fn settings(facts: &DoctorFacts<'_>) -> CheckView {
         .map(|setting| format!("`{}` was left out: {}.", setting.key, setting.reason));
     CheckView::new(kind, Verdict::Warn, "Some settings are invalid")
         .with_evidence(evidence)
-        .with_fix("Correct them in covey.toml in the data folder, and restart the node.")
+        .with_fix("Correct them in covey.toml in the data folder, and restart Covey.")
 }
 
 /// Checks for working discovery sources.
@@ -112,17 +112,17 @@ pub(super) fn sources(facts: &DoctorFacts<'_>) -> CheckView {
         return CheckView::new(kind, verdict, "Some configured addresses do not respond")
             .with_evidence(address_failures.into_iter().chain(folder_failures))
             .with_fix(
-                "Start the node at that address; Covey retries automatically. Or correct the \
-                 address under `peers` or `dns` in covey.toml, or as `--peer` or `--dns`, and \
-                 restart this node.",
+                "Start Covey at that address; Covey retries automatically. Or correct the address \
+                 under `peers` or `dns` in covey.toml, or as `--peer` or `--dns`, and restart \
+                 Covey here.",
             );
     }
     if !folder_failures.is_empty() {
         let title = "Other instances on this computer cannot be found";
         return CheckView::new(kind, Verdict::Warn, title).with_evidence(folder_failures).with_fix(
-            "Remove what is there if it is not needed, or name another folder with \
-             `same_machine = \"PATH\"` in covey.toml and start the node again. The folder is tried \
-             again all the time.",
+            "Remove what is there if it is not needed, or name another folder with `same_machine = \
+             \"PATH\"` in covey.toml and start Covey again. The folder is tried again all the \
+             time.",
         );
     }
     let is_searching =
@@ -131,13 +131,13 @@ pub(super) fn sources(facts: &DoctorFacts<'_>) -> CheckView {
         return CheckView::new(kind, Verdict::Fail, "Discovery is off")
             .with_evidence(["Every discovery source is off.".to_owned()])
             .with_fix(
-                "Start the node with `mdns = true` in covey.toml and without `--no-mdns`, or name a \
-                 node under `peers` or `dns`.",
+                "Start Covey with `mdns = true` in covey.toml and without `--no-mdns`, or name a \
+                 computer under `peers` or `dns`.",
             );
     }
     let finding_count = sources.iter().filter(|source| source.found > 0).count();
     CheckView::new(kind, Verdict::Ok, "Discovery is on").with_evidence([format!(
-        "{finding_count} of {} discovery sources find a node.",
+        "{finding_count} of {} discovery sources find a computer.",
         sources.len()
     )])
 }

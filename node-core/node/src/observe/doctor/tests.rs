@@ -379,9 +379,9 @@ fn fix_for_another_join_key_names_the_node_that_can_join() {
         fix
     };
 
-    assert!(advice(true, 3).contains("`covey node ask NAME` here"));
-    assert!(advice(false, 1).contains("`covey node ask NAME` there"));
-    assert!(advice(false, 3).contains("`covey node leave`"));
+    assert!(advice(true, 3).contains("ask to join here"));
+    assert!(advice(false, 1).contains("ask to join there"));
+    assert!(advice(false, 3).contains("leave its cluster"));
 }
 
 #[test]
@@ -394,7 +394,7 @@ fn lone_node_beside_a_cluster_is_advised_to_join() {
 
     let check = report.checks.iter().find(|check| check.kind == CheckKind::OtherCluster).unwrap();
     assert_eq!(check.verdict, Verdict::Warn);
-    assert!(check.fix.as_ref().unwrap().contains("covey node ask"));
+    assert!(check.fix.as_ref().unwrap().contains("Ask to join"));
 }
 
 #[test]

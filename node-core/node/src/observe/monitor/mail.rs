@@ -18,7 +18,7 @@ type SmtpTransport = AsyncSmtpTransport<Tokio1Executor>;
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum MailError {
     /// The settings name no server.
-    #[error("no mail server is set: `covey setting set alerts.smtp=smtps://USER:PASSWORD@HOST`")]
+    #[error("no mail server is set: enter one in the setting alerts.smtp")]
     NoServer,
     /// The address of the sender or the recipient is invalid.
     #[error("an email address is invalid: {0}")]

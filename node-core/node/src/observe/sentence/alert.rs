@@ -48,7 +48,7 @@ pub(crate) fn threshold_condition(
     let unit = if rule == AlertRule::ClockSkew { "ms" } else { "%" };
     match (rule, thresholds) {
         (AlertRule::NodeLost, _) => format!("Offline for {}.", span(raise_after)),
-        (AlertRule::NoQuorum, _) => "Immediately, until a majority is reachable.".to_owned(),
+        (AlertRule::NoQuorum, _) => "Immediately, until enough computers are reachable.".to_owned(),
         (_, None) => "Off.".to_owned(),
         (AlertRule::Restarts, Some(thresholds)) => {
             format!("{} crashes within {}.", thresholds.raise, span(AlertRule::RESTART_WINDOW))

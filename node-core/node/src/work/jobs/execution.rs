@@ -181,7 +181,7 @@ impl JobExecution {
         let processors = self.processors.get(task.spec.queue.job_class()).cloned();
         let processor = async { processors?.acquire_owned().await.ok() };
         let Ok(Some(_processor)) = timeout(BEGIN_TIMEOUT, processor).await else {
-            return Err(ExecutionError::NotBegun("all processors of the node are busy"));
+            return Err(ExecutionError::NotBegun("all processors of the computer are busy"));
         };
         let queue = task.spec.queue.clone();
         let unable = task.unable.clone();
@@ -197,7 +197,7 @@ impl JobExecution {
         });
         let (is_permitted, has_alternative) = candidates.await.unwrap_or_default();
         if !is_permitted {
-            return Err(ExecutionError::NotBegun("the node does not run this program"));
+            return Err(ExecutionError::NotBegun("the computer does not run this program"));
         }
         let spec = task.spec.payload.job().ok_or(ExecutionError::NoJob)?.clone();
         let work = folder.join("work");

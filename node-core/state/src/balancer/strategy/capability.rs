@@ -3,7 +3,7 @@
 use super::{super::ranked::RankedSlots, CandidateState, PoolSlot, RandomSource, TaskStrategy};
 
 pub(super) const ABOUT: &str =
-    "Picks the agent with the fewest other capabilities, then with the fewest running tasks.";
+    "Picks the agent with the fewest other kinds of work, then with the fewest running tasks.";
 
 #[derive(Debug, Default)]
 pub(super) struct Chooser {

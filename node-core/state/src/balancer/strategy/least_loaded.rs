@@ -3,7 +3,7 @@
 use super::{super::ranked::RankedSlots, CandidateState, PoolSlot, RandomSource, TaskStrategy};
 
 pub(super) const ABOUT: &str =
-    "Picks the agent with the fewest running tasks; load of its node counts as well.";
+    "Picks the agent with the fewest running tasks; load of its computer counts as well.";
 
 /// Weight of one task in flight.
 const TASK_WEIGHT: u64 = 100;

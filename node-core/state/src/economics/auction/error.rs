@@ -74,7 +74,7 @@ pub enum AuctionError {
     #[error("the account {account} is not invited to auction {auction}")]
     NotQualified { auction: u64, account: Account },
     /// The agent lacks the required capability.
-    #[error("the account {account} lacks the capability {capability}")]
+    #[error("the account {account} does not offer {capability}")]
     NotCapable { account: Account, capability: Name },
     /// The bid is too low.
     #[error("the minimum bid is {min} credits")]
