@@ -83,6 +83,25 @@ fn waiting_agent_is_a_problem_and_protects_its_holder_for_every_seed() {
 }
 
 #[test]
+fn member_that_stays_off_after_a_restart_of_all_keeps_its_name() {
+    let (mut world, agent) = cluster_with_written_agent(0, PartitionClass::default());
+    world.run_for(Duration::from_secs(5));
+    let holder = machine_of(&world, &agent);
+    let observer = (holder + 1) % 3;
+    let holder_name = world.node_view(observer, holder).unwrap().name;
+    assert_ne!(holder_name, world.id(holder).short());
+
+    (0..3).for_each(|index| world.power_off(index));
+    (0..3).filter(|index| *index != holder).for_each(|index| world.boot(index));
+    world.run_for(Duration::from_secs(60));
+
+    let placement = world.node(observer).unwrap().explain(&agent).unwrap();
+    let reason = format!("waits for {holder_name}, which may have its newest data");
+    assert!(placement.waiting.contains(&reason), "{placement:?}");
+    assert!(placement.candidates.iter().any(|candidate| candidate.name == holder_name));
+}
+
+#[test]
 fn reported_risk_outlasts_the_stop_of_its_agent() {
     let (mut world, agent) = cluster_with_written_agent(0, PartitionClass::default());
     let holder = machine_of(&world, &agent);

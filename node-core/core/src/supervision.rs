@@ -79,7 +79,7 @@ pub use holders::{ReportingNodes, status_of};
 pub use hosted_agent::{HostedAgent, MigrationStage};
 pub(crate) use lineage::discarded;
 pub use lineage::{DataGate, Lineage, data_record};
-pub use machine::{LocalView, Supervision, summary_of};
+pub use machine::{LocalView, Supervision, name_of, summary_of};
 pub use majority::{PartitionSide, PartitionTracker};
 pub use relations::Relations;
 pub use start_failure::exclusions_of;

@@ -12,7 +12,7 @@ use crate::{
     data::{DataError, DataService, takeover::restate},
     outbox::Outbox,
     records::{Discarded, SharedKey, SharedValue},
-    supervision::{DataGate, Lineage, LocalView, desired_state, discarded, status_of, summary_of},
+    supervision::{DataGate, Lineage, LocalView, desired_state, discarded, name_of, status_of},
 };
 
 impl DataService {
@@ -99,8 +99,7 @@ impl DataService {
                 })
             }
             DataGate::Awaits(node) => {
-                let summary = summary_of(view.gossip, node);
-                let node = summary.map_or_else(|| node.short(), |summary| summary.name.clone());
+                let node = name_of(view.gossip, node).map_or_else(|| node.short(), str::to_owned);
                 Err(DataError::HolderAbsent { name: owned_name(), node })
             }
         }

@@ -175,6 +175,7 @@ impl Supervision {
                     self.holders.count(node)
                 },
                 summary: summary_of(view.gossip, node),
+                name: name_of(view.gossip, node),
             }
         };
         view.roster.iter().map(candidate).collect()
@@ -397,6 +398,19 @@ impl Supervision {
 pub fn summary_of(gossip: &GossipState, node: NodeId) -> Option<&NodeSummary> {
     let value = gossip.record_of(node, &NodeRecordKey::Summary)?;
     if let NodeRecord::Summary(summary) = value { Some(summary) } else { None }
+}
+
+/// Returns the last known name of a node.
+///
+/// A summary is not stored on disk, so after a restart only the shared value names a member that is
+/// offline.
+#[must_use]
+pub fn name_of(gossip: &GossipState, node: NodeId) -> Option<&str> {
+    if let Some(summary) = summary_of(gossip, node) {
+        return Some(&summary.name);
+    }
+    let value = gossip.shared().get(&SharedKey::NodeName(node))?;
+    if let SharedValue::NodeName(name) = value { Some(name) } else { None }
 }
 
 /// Returns the reachability of a member.

@@ -29,6 +29,8 @@ pub struct PlacementCandidate<'a> {
     pub agents: u32,
     /// Published summary, once received.
     pub summary: Option<&'a NodeSummary>,
+    /// Last known name, also of a node that is offline.
+    pub name: Option<&'a str>,
 }
 
 /// Reachability of a member.
@@ -77,7 +79,7 @@ impl PlacementCandidate<'_> {
     /// Returns the name of the node for display.
     #[must_use]
     pub fn title(&self) -> String {
-        self.summary.map_or_else(|| self.node.short(), |summary| summary.name.clone())
+        self.name.map_or_else(|| self.node.short(), str::to_owned)
     }
 }
 

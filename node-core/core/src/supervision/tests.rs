@@ -263,6 +263,7 @@ fn candidates(summaries: &[(NodeId, NodeSummary)]) -> Vec<PlacementCandidate<'_>
             cordoned: false,
             agents: 0,
             summary: Some(summary),
+            name: Some(&summary.name),
         })
         .collect()
 }
