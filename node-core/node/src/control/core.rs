@@ -44,7 +44,9 @@ impl Control {
     ///
     /// See [`ErrorCode`].
     pub async fn call(&self, command: &str, arguments: Value) -> ApiResult<Value> {
-        commands::dispatch(self, command, arguments).await
+        commands::dispatch(self, command, arguments)
+            .await
+            .map_err(|error| error.for_command(command))
     }
 
     /// Subscribes to a topic; `id` identifies the subscription in its frames.

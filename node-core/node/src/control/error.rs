@@ -14,7 +14,7 @@ use covey_types::{Name, NodeId, certificate::Role, event::EventId, secret::Secre
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::BackupError;
+use super::{BackupError, COMMANDS, ConfirmationLevel};
 use crate::serve::wake::WakeError;
 
 /// Outcome of a command.
@@ -260,9 +260,36 @@ impl ErrorCode {
     }
 }
 
+impl ApiError {
+    /// Adapts the sentences to the failed command: a read has no outcome that could be unknown.
+    pub(super) fn for_command(mut self, command: &str) -> Self {
+        let is_read = COMMANDS
+            .iter()
+            .any(|entry| entry.name == command && entry.tier == ConfirmationLevel::Read);
+        if is_read && matches!(self.cause, ErrorCode::NoAnswer | ErrorCode::Stopping) {
+            self.what = "Nothing was read.".into();
+            self.next = "Try again.".into();
+        }
+        self
+    }
+}
+
 impl From<ErrorCode> for ApiError {
     fn from(cause: ErrorCode) -> Self {
         let (what, reason, next) = sentences::sentences(&cause);
         Self { what: what.into(), why: reason.into(), next: next.into(), cause }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_change_has_an_unknown_outcome_after_a_timeout() {
+        let what = |command| ApiError::from(ErrorCode::NoAnswer).for_command(command).what;
+
+        assert_eq!(&*what("agent.list"), "Nothing was read.");
+        assert_eq!(&*what("agent.stop"), "The outcome is unknown.");
     }
 }
