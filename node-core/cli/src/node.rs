@@ -1,6 +1,7 @@
 //! Implements `covey node` and `covey status`.
 
 mod headless;
+mod retirement;
 mod scheduling;
 mod sensors;
 pub(super) mod store;
@@ -53,6 +54,9 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: NodeArgs) -> C
         NodeVerb::Leave { force } => pairing::leave(&selector.client()?, out, force).await,
         NodeVerb::Role { node, role: new_role } => {
             set_role(&selector.client()?, out, &node, new_role).await
+        }
+        NodeVerb::Retire { node, plan } => {
+            retirement::run(&selector.client()?, out, &node, plan).await
         }
         NodeVerb::Revoke { node, force } => revoke(&selector.client()?, out, &node, force).await,
         NodeVerb::Allow { programs } => {

@@ -162,7 +162,7 @@ const TIPS: &[(&str, &[&str], &str)] = &[
     (
         "node",
         &["rm", "remove", "delete"],
-        "`covey node revoke NODE` removes a computer for good; `covey node drain NODE` only moves its agents away",
+        "`covey node retire NODE` removes a computer without a loss, `covey node revoke NODE` also one that is gone; `covey node drain NODE` only moves its agents away",
     ),
     (
         "node",

@@ -160,6 +160,16 @@ pub(crate) enum NodeVerb {
         #[arg(value_parser = choice::<Role>(ROLES))]
         role: Role,
     },
+    /// Move the agents and all snapshots of a node to the others, then remove it for good
+    ///
+    /// The removal is the last step: a retirement that stops has lost nothing, and can be repeated.
+    Retire {
+        /// Name, id or id prefix of the node
+        node: String,
+        /// Show what would move and what prevents the retirement; change nothing
+        #[arg(long)]
+        plan: bool,
+    },
     /// Remove a node from the cluster for good
     Revoke {
         /// Name, id or id prefix of the node

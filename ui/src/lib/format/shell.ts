@@ -25,6 +25,7 @@ const LINES = {
   "node.cordon": `covey node cordon NODE`,
   "node.uncordon": `covey node uncordon NODE`,
   "node.drain": `covey node drain NODE`,
+  "node.retire": `covey node retire NODE`,
   "node.wake": `covey node wake NODE`,
   "placement.freeze": `covey node freeze`,
   "placement.resume": `covey node unfreeze`,
