@@ -198,7 +198,7 @@ test("forced recovery lists its losses, and requires the name of the cluster", a
       return { revision: 1 };
     });
     const problem = page.getByText(
-      "No majority: 1 of 2 needed computers reachable",
+      "Too few computers are reachable: 1 of 2 needed",
     );
     await problem.waitFor();
     assert.equal(await problem.count(), 1, "Home lists it once");

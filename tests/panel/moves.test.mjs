@@ -220,7 +220,7 @@ test("agent that cannot be placed shows the reason in the list and on its page",
     const reasonCard = page.getByRole("region", { name: "Not running" });
     await reasonCard.getByText("no eligible computer").waitFor();
     await reasonCard
-      .getByText("accepts no new agents; lacks the capability gpu")
+      .getByText("accepts no new agents; does not offer gpu")
       .waitFor();
   });
 });

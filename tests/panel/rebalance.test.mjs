@@ -114,13 +114,13 @@ test("preview without moves shows the reason: balanced, pinned, or alone", async
     const pinnedAgents = {
       node: nodeId(0),
       agents: 9,
-      reason: "pinned to this node",
+      reason: "pinned to this computer",
     };
     Object.assign(previewOf(node), { moves: [], immovable: [pinnedAgents] });
     await go(PANE);
     const pane = paneOf(page);
     await pane.getByText("No agent can move").waitFor();
-    await pane.getByText("9 on amber-otter: pinned to this node").waitFor();
+    await pane.getByText("9 on amber-otter: pinned to this computer").waitFor();
   });
   await replay("alone", {}, async ({ page, go }) => {
     await go(PANE);

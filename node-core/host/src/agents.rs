@@ -186,8 +186,10 @@ impl Host {
                 );
             }
             Err(latest_epoch) => {
-                let error =
-                    format!("a later instance, with epoch {}, exists on this computer", latest_epoch.0);
+                let error = format!(
+                    "a later instance, with epoch {}, exists on this computer",
+                    latest_epoch.0
+                );
                 self.report_failed_start(&spec, epoch, ExitReason::NotStarted { error });
             }
         }

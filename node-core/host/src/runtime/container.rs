@@ -142,7 +142,8 @@ impl InstanceContainer {
         for path in container.node_paths() {
             // Fails early, because the engine would create an empty folder for a missing path.
             if !fs::try_exists(path).await? {
-                let error = format!("there is no {path} on this computer, a volume of the container");
+                let error =
+                    format!("there is no {path} on this computer, a volume of the container");
                 return Err(ProgramStartError::CannotRun(error));
             }
         }

@@ -310,7 +310,8 @@ impl Instance {
 async fn receive_data(host: &HostInner, instance: &Instance) -> Result<DataStart, FetchError> {
     let name = &instance.name;
     let epoch = instance.epoch;
-    let no_state = || FetchError::Unavailable("the computer provided no data for the start".to_owned());
+    let no_state =
+        || FetchError::Unavailable("the computer provided no data for the start".to_owned());
     let handoff = instance.handoff.as_ref().ok_or_else(no_state)?;
     // Prefetches the newest snapshot first. A moving agent keeps running on its old node until
     // `Warm` is emitted, so this shortens its downtime.

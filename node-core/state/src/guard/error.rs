@@ -73,7 +73,9 @@ fn rate_limit_message(actor: &str, operation: &str, retry_ms: u64, shortage: Sho
             format!("the rate limit of {operation} is reached for {actor}; retry in {retry_ms} ms")
         }
         Shortage::Majority => {
-            format!("the rate limit of {operation} for {actor} needs more than half of the computers")
+            format!(
+                "the rate limit of {operation} for {actor} needs more than half of the computers"
+            )
         }
         Shortage::Room => format!("the rate limit of {operation} has too many callers"),
     }

@@ -244,7 +244,8 @@ async fn bidder(caller: &Caller, agent: Option<Name>) -> ApiResult<TradingParty>
     let name = agent.name.clone();
     let owner = caller.read(move |node| node.agent_owner(&name)).await?;
     if owner != Some(caller.market.node()) {
-        let reason = format!("the credits of {} belong to the user of another computer", agent.name);
+        let reason =
+            format!("the credits of {} belong to the user of another computer", agent.name);
         return Err(ErrorCode::BadArguments { reason }.into());
     }
     Ok(TradingParty::Agent(agent))

@@ -106,7 +106,8 @@ pub(super) fn versions(facts: &DoctorFacts<'_>) -> CheckView {
         return CheckView::new(kind, Verdict::Unknown, "No other version to compare")
             .with_evidence([own_line]);
     }
-    CheckView::new(kind, Verdict::Ok, "All computers have the same version").with_evidence([own_line])
+    CheckView::new(kind, Verdict::Ok, "All computers have the same version")
+        .with_evidence([own_line])
 }
 
 /// Minimum clock difference for a warning: people compare times of several machines.

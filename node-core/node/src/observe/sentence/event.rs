@@ -230,7 +230,11 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![origin, change, scope, old.unwrap_or_default()]
         }
         EventKind::SettingsQueued { change } => {
-            sentence![origin, " queued a change until enough computers are reachable", detail(change)]
+            sentence![
+                origin,
+                " queued a change until enough computers are reachable",
+                detail(change)
+            ]
         }
         EventKind::SettingsDropped { change, reason } => {
             sentence![origin, format!(" dropped a queued change: {change}; {reason}")]
