@@ -5,10 +5,10 @@ use std::time::Duration;
 use covey_core::{
     Command, CommandError, CommandOutcome, message::Refusal, pairing::PairingSettings,
 };
-use covey_sim::World;
+use covey_sim::{World, workload};
 use covey_types::certificate::Role;
 
-use crate::harness::setup;
+use crate::harness::{name, setup, start_agent};
 
 #[test]
 fn nodes_alone_find_each_other_within_three_seconds() {
@@ -106,6 +106,24 @@ fn repeated_leave_is_answered_only_after_the_departure() {
     assert_ne!(world.node(1).unwrap().cluster(), world.node(0).unwrap().cluster());
     assert_eq!(second_reply, Some(Ok(CommandOutcome::Done)));
     assert_eq!(world.reply(first), Some(Ok(CommandOutcome::Done)));
+}
+
+#[test]
+fn later_member_learns_the_agents_of_a_member_that_left() {
+    let mut world = World::cluster(setup(1, 3));
+    let agent = name("counter");
+    assert_eq!(world.ask(1, Command::LeaveCluster), Some(Ok(CommandOutcome::Done)));
+    world.run_for(Duration::from_secs(10));
+    start_agent(&mut world, 2, workload::spec(agent.clone()));
+    world.run_for(Duration::from_secs(5));
+    assert_eq!(world.ask(2, Command::LeaveCluster), Some(Ok(CommandOutcome::Done)));
+    world.run_for(Duration::from_secs(10));
+
+    let request = ask(&mut world);
+    world.command(0, Command::Accept { node: request.node, role: Role::Operator });
+
+    let is_known = |world: &World| world.node(1).is_some_and(|node| node.spec(&agent).is_some());
+    assert!(world.run_until(Duration::from_secs(20), is_known));
 }
 
 #[test]

@@ -36,6 +36,7 @@ impl Node {
         self.membership.on_roster(now, &self.roster, &mut self.out);
         let members = self.roster.members();
         for node in old_roster.members().difference(&members) {
+            self.adopt_values_of_leaver(now, *node);
             self.gossip.forget(*node, &mut self.out);
             self.reported_addresses.remove(node);
         }

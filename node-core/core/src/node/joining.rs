@@ -7,7 +7,7 @@ use covey_types::{
     certificate::{Certificate, Role},
     event::EventKind,
     hlc::Stamp,
-    ids::{Name, Ticket},
+    ids::{Name, NodeId, Ticket},
     time::{Now, Wall},
 };
 use ed25519_dalek::SigningKey;
@@ -70,7 +70,8 @@ impl Node {
             tickets.push(ticket);
             return None;
         }
-        if self.roster.iter().count() < 2 {
+        // A node that has learned of its revocation is not in its own roster.
+        if self.roster.iter().all(|(node, _)| node == self.me) {
             return Some(CommandOutcome::Done);
         }
         self.pairing.disable_automatic_join();
@@ -89,6 +90,36 @@ impl Node {
         let certificate = Certificate::for_founder(&key, self.me, now.wall);
         self.join_cluster(now, certificate, name, now.wall, own_agents);
         self.replies.extend(tickets.into_iter().map(|ticket| (ticket, Ok(CommandOutcome::Done))));
+    }
+
+    /// Rewrites the shared values of a member that has left by itself, since members that lack them
+    /// accept nothing from that writer. The witnesses take part, because all admins may be asleep.
+    ///
+    /// Each new stamp directly follows the old one, so that a node with stale values overwrites no
+    /// later change.
+    pub(super) fn adopt_values_of_leaver(&mut self, now: Now, node: NodeId) {
+        let shared = self.gossip.shared();
+        let has_left = shared
+            .entry(&SharedKey::Member(node))
+            .is_some_and(|(stamp, value)| stamp.node == node && *value == SharedValue::Deleted);
+        let is_responsible = self.roster.role(self.me) == Some(Role::Admin)
+            || self.is_witness_of(&EventKind::MemberLeft { node });
+        if !has_left || !is_responsible {
+            return;
+        }
+        let entries: Vec<(SharedKey, Stamp, SharedValue)> = shared
+            .entries()
+            .filter(|(key, stamp, value)| {
+                stamp.node == node
+                    && !self.roster.may_write(node, key, value)
+                    && self.roster.may_write(self.me, key, value)
+            })
+            .map(|(key, stamp, value)| (key.clone(), stamp, value.clone()))
+            .collect();
+        for (key, old, value) in entries {
+            let stamp = Stamp { counter: old.counter.saturating_add(1), node: self.me, ..old };
+            self.gossip.adopt(now, key, stamp, value, &mut self.out);
+        }
     }
 
     /// Joins a different cluster: archives the state of the previous cluster, and transfers the

@@ -66,8 +66,8 @@ pub(crate) async fn copy_to(net: &Net, host: &Host, keeper: NodeId, copy: Snapsh
     tunnel::read(&mut tunnel).await.unwrap_or(false)
 }
 
-/// Makes `admin` revoke this node. Unlike a departure, a revocation rewrites the shared values of
-/// this node, which would otherwise be void for later members. Returns `false` after a refusal.
+/// Makes `admin` revoke this node. Unlike a departure, a revocation also invalidates the
+/// certificate on this node's disk. Returns `false` after a refusal.
 pub(crate) async fn request_revocation(net: &Net, admin: NodeId) -> bool {
     let Ok(mut tunnel) = tunnel::open(net, admin, &RevocationRequest {}).await else {
         return false;
