@@ -7,8 +7,8 @@ use std::{collections::BTreeMap, io, sync::Arc, time::Duration};
 
 use covey_raft::{PROPOSE_TIMEOUT, ProposeError, RaftGroup};
 use covey_state::{
-    balancer::{BatchPosition, JobClass, NewTask, Task, TaskCommand, TaskPhase, Tasks},
-    cluster_state::ApplyResponse,
+    balancer::{BatchPosition, JobClass, NewTask, Task, TaskCommand, TaskError, TaskPhase, Tasks},
+    cluster_state::{ApplyError, ApplyResponse},
 };
 use covey_types::job::{JobResult, JobSpec};
 use tokio::{
@@ -47,6 +47,8 @@ pub(super) struct BatchRunner {
     idle_retries: u32,
     /// Time before which no job is submitted.
     retry_at: Instant,
+    /// `true` while the local state may lack submitted jobs: after a start or a failed proposal.
+    may_lack_jobs: bool,
 }
 
 /// Reason why an input has not become a job.
@@ -60,14 +62,23 @@ enum InputError {
 impl BatchRunner {
     pub(super) fn new(batches: Batches, id: u64) -> Self {
         let downloads = Downloads::without_replacing();
-        Self { batches, id, downloads, idle_retries: 0, retry_at: Instant::now() }
+        Self {
+            batches,
+            id,
+            downloads,
+            idle_retries: 0,
+            retry_at: Instant::now(),
+            may_lack_jobs: true,
+        }
     }
 
     /// Runs until every input has an outcome.
     pub(super) async fn run(mut self) {
         while let Some(record) = self.record().filter(BatchRecord::is_open) {
             let is_current = |group: &Arc<RaftGroup>| group.has_overlay() || !group.is_replaying();
-            if let Some(group) = self.batches.consensus.group().filter(is_current) {
+            if let Some(group) = self.batches.consensus.group().filter(is_current)
+                && (record.is_cancelled || self.catch_up(&group).await)
+            {
                 let outcomes = self.round(&group, &record).await;
                 if self.enter(outcomes).await == Some(false) {
                     return;
@@ -75,6 +86,15 @@ impl BatchRunner {
             }
             sleep(ROUND_INTERVAL).await;
         }
+    }
+
+    /// Returns `true` once the local state has all submitted jobs, so that none is submitted again.
+    async fn catch_up(&mut self, group: &RaftGroup) -> bool {
+        if self.may_lack_jobs && self.retry_at <= Instant::now() {
+            self.may_lack_jobs = !group.has_overlay()
+                && group.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await.is_err();
+        }
+        !self.may_lack_jobs
     }
 
     fn record(&self) -> Option<BatchRecord> {
@@ -197,8 +217,11 @@ impl BatchRunner {
         }
         let submitted: Vec<usize> =
             tasks.iter().filter_map(|task| Some(task.batch?.index)).collect();
-        match propose_jobs(group, tasks).await {
+        match self.propose_jobs(group, tasks).await {
             Ok(()) => {}
+            Err(ProposeError::Refused(ApplyError::Tasks(
+                TaskError::Full { .. } | TaskError::OutOfSpace { .. },
+            ))) => self.retry_at = Instant::now() + RETRY_INTERVAL,
             Err(
                 error @ (ProposeError::Refused(_)
                 | ProposeError::Forbidden
@@ -208,10 +231,33 @@ impl BatchRunner {
             }
             Err(error) => {
                 tracing::debug!(%error, batch = self.id, "cannot submit the jobs of a batch");
+                self.may_lack_jobs = true;
                 self.retry_at = Instant::now() + RETRY_INTERVAL;
             }
         }
         failures
+    }
+
+    /// Submits jobs, and waits until the local state has them, so that the next round finds them.
+    async fn propose_jobs(
+        &self,
+        group: &RaftGroup,
+        tasks: Vec<NewTask>,
+    ) -> Result<(), ProposeError> {
+        let response = group.propose(TaskCommand::Submit(tasks), None, PROPOSE_TIMEOUT).await?;
+        let ApplyResponse::Tasks(response) = response else { return Err(ProposeError::Unknown) };
+        let jobs = response.ids();
+        // The numbers of jobs fall back after the end of an overlay, and in another cluster.
+        let lowest_job = jobs.iter().copied().min().unwrap_or(u64::MAX);
+        let is_lowered = self.batches.update(self.id, |record| {
+            let is_lower = lowest_job < record.first_job;
+            record.first_job = record.first_job.min(lowest_job);
+            is_lower
+        });
+        if is_lowered == Some(true) {
+            self.batches.save_or_warn(self.id).await;
+        }
+        group.follow_tasks(&jobs).await
     }
 
     /// Stores the files of an input, and returns its job.
@@ -302,11 +348,4 @@ impl BatchRunner {
         });
         move_task.await.map_err(io::Error::other)?
     }
-}
-
-/// Submits jobs, and waits until the local state has them, so that the next round finds them.
-async fn propose_jobs(group: &RaftGroup, tasks: Vec<NewTask>) -> Result<(), ProposeError> {
-    let response = group.propose(TaskCommand::Submit(tasks), None, PROPOSE_TIMEOUT).await?;
-    let ApplyResponse::Tasks(response) = response else { return Err(ProposeError::Unknown) };
-    group.follow_tasks(&response.ids()).await
 }
