@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     JobSetupError, MapCommand, MapJob, check_paths,
     replacement::{JobValues, Template},
+    script::check_nested_code,
 };
 
 /// Characters with a meaning for a shell, besides quotes and spaces.
@@ -78,6 +79,9 @@ impl BatchPlan {
         if Template::parse(&self.line, 1)?.is_literal() {
             return Err(JobSetupError("write {} where the name of the file belongs".to_owned()));
         }
+        if needs_shell(&self.line) {
+            check_nested_code(&self.line)?;
+        }
         let mut command = MapCommand::parse(&words, &["{}".to_owned()], &[])?;
         if !command.lists.is_empty() {
             return Err(JobSetupError("the files replace ':::' and its arguments".to_owned()));
@@ -96,9 +100,7 @@ impl BatchPlan {
 ///
 /// Other lines run without a shell, so that a computer without the program passes the job on.
 fn words(line: &str) -> Result<Vec<OsString>, JobSetupError> {
-    let needs_shell = line.contains(|c| SHELL_CHARACTERS.contains(c))
-        || line.split_whitespace().next().is_some_and(|first| first.contains('='));
-    let words = if needs_shell {
+    let words = if needs_shell(line) {
         Some(["sh", "-c", line].map(str::to_owned).to_vec())
     } else {
         shlex::split(line)
@@ -108,6 +110,11 @@ fn words(line: &str) -> Result<Vec<OsString>, JobSetupError> {
         Some(words) if words.is_empty() => Err(JobSetupError("the command is missing".to_owned())),
         Some(words) => Ok(words.into_iter().map(OsString::from).collect()),
     }
+}
+
+fn needs_shell(line: &str) -> bool {
+    line.contains(|c| SHELL_CHARACTERS.contains(c))
+        || line.split_whitespace().next().is_some_and(|first| first.contains('='))
 }
 
 /// Returns the files among `paths`, and the visible files directly in the folders among them, as
@@ -172,6 +179,14 @@ mod tests {
         for line in ["", "lame", "lame '{}", "lame {} ::: a"] {
             assert!(plan(line).job(0).is_err(), "{line}");
         }
+    }
+
+    #[test]
+    fn name_of_a_file_never_becomes_code_of_an_inner_program() {
+        for line in [r#"python3 -c "print('{}')""#, r#"sh -c "wc < {}""#, "true|bash -c {}"] {
+            assert!(plan(line).job(0).is_err(), "{line}");
+        }
+        plan(r#"python3 -c "import sys; print(sys.argv[1])" {} > {.}.txt"#).job(0).unwrap();
     }
 
     #[test]

@@ -59,15 +59,10 @@ pub(super) fn parse_command(
     let results = words.iter().map(|word| Template::parse(word, list_count));
     let mut templates = results.collect::<Result<Vec<_>, JobSetupError>>()?;
     for (index, word) in words.iter().enumerate() {
-        let name = word.rsplit('/').next().unwrap_or(word);
-        let name = name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '.');
-        let interpreter =
-            INTERPRETERS.iter().find(|(interpreter_name, _)| *interpreter_name == name);
-        let letters = interpreter.map(|(_, letters)| *letters);
-        let Some(letters) = letters.or(SHELLS.contains(&name).then_some("c")) else { continue };
+        let Some(letters) = code_options(word) else { continue };
         let code = find_code(words, index + 1, letters);
         let Some(code) = code.and_then(|code| templates.get_mut(code)) else { continue };
-        if interpreter.is_none() {
+        if SHELLS.contains(&program_name(word)) {
             *code = move_arguments_to_variables(code)?;
         } else if code.0.iter().any(|part| matches!(part, TemplatePart::Value(_))) {
             return Err(JobSetupError(format!(
@@ -78,6 +73,38 @@ pub(super) fn parse_command(
         }
     }
     Ok(templates)
+}
+
+/// Refuses a line for a shell that passes a replacement string in code to another shell or an
+/// interpreter, as `python3 -c "print('{}')"` does. The outer shell would paste the argument there.
+pub(super) fn check_nested_code(line: &str) -> Result<(), JobSetupError> {
+    let line = line.replace(['|', '&', ';', '(', ')', '`'], " ");
+    let words = shlex::split(&line).unwrap_or_default();
+    for (index, word) in words.iter().enumerate() {
+        let code = code_options(word).and_then(|letters| find_code(&words, index + 1, letters));
+        let Some(code) = code.and_then(|code| words.get(code)) else { continue };
+        if Template::parse(code, 1)?.0.iter().any(|part| matches!(part, TemplatePart::Value(_))) {
+            return Err(JobSetupError(format!(
+                "{{}} in the code of {word} would run the name of each file as code: put it after \
+                 the code, and read it there as an argument"
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Returns the name of a program without its folder and its version.
+fn program_name(word: &str) -> &str {
+    let name = word.rsplit('/').next().unwrap_or(word);
+    name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '.')
+}
+
+/// Returns the letters of the options that take code; `None` unless `word` is a shell or an
+/// interpreter.
+fn code_options(word: &str) -> Option<&'static str> {
+    let name = program_name(word);
+    let interpreter = INTERPRETERS.iter().find(|(interpreter_name, _)| *interpreter_name == name);
+    interpreter.map(|(_, letters)| *letters).or(SHELLS.contains(&name).then_some("c"))
 }
 
 /// Returns the index of the word with an interpreter's code, which is the first word after the
