@@ -1,12 +1,12 @@
 //! Starts the agents of an import.
 
-use covey_core::node::AgentView;
+use covey_core::node::{AgentHealth, AgentView};
 use covey_import::{ImportPlan, ImportedAgent};
 use covey_node::control::{GetStatus, ListAgents, ListSecrets, StartAgent};
 use covey_types::{Name, agent::AgentPhase, secret::SecretName};
 use serde_json::{Value, json};
 
-use crate::{CliError, CliResult, agent, client::Client, node, out::Out};
+use crate::{CliError, CliResult, agent, client::Client, node, out::Out, text};
 
 /// Checks that the names of the agents are free, unless `replace` is `true`, and that their secrets
 /// are set.
@@ -88,12 +88,21 @@ async fn start_one(
     let replace = Some(replace);
     let wait_for_quorum_ms = None;
     client.request(&StartAgent { spec: spec.clone(), pin, replace, wait_for_quorum_ms }).await?;
-    let is_done = |view: &AgentView| agent.has_started(view.phase, view.last_exit.as_ref());
+    let has_started = |view: &AgentView| agent.has_started(view.phase, view.last_exit.as_ref());
+    let is_done = |view: &AgentView| has_started(view) || view.health == AgentHealth::Unhealthy;
     let limit = ImportedAgent::START_TIMEOUT;
     let mut instances = Vec::new();
     for name in spec.instances() {
         let previous_view = agents.iter().find(|agent| agent.id == name);
         let view = agent::wait_for(client, out, &name, previous_view, limit, is_done).await?;
+        if !has_started(&view) {
+            let state = text::agent_state(&view);
+            return Err(CliError::Failed(text::describe_exit(
+                &name,
+                state,
+                view.last_exit.as_ref(),
+            )));
+        }
         let node = view.node.unwrap_or(view.owner);
         if !out.json {
             let node_names = node::names(client).await?;

@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use covey_core::node::AgentView;
+use covey_core::node::{AgentHealth, AgentView};
 use covey_import::{FileFormat, ImportError, ImportOptions, ImportPlan, ImportedAgent};
 use covey_types::{Name, agent::AgentPhase};
 use serde::{Deserialize, Serialize};
@@ -255,6 +255,12 @@ fn is_ready(
     if is_new && matches!(view.phase, Some(AgentPhase::Failed | AgentPhase::Finished)) {
         let reason = view.last_exit.as_ref().map(|exit| format!(": {}", exit.reason));
         return Err(format!("It ended{}.", reason.unwrap_or_default()));
+    }
+    if is_new && view.health == AgentHealth::Unhealthy {
+        let reason =
+            view.last_exit.as_ref().map(|exit| format!(" Its last exit: {}.", exit.reason));
+        let note = view.health_note.as_deref().unwrap_or("is unhealthy");
+        return Err(format!("It {note}.{}", reason.unwrap_or_default()));
     }
     if view.should_run { Ok(false) } else { Err("It was stopped.".to_owned()) }
 }
