@@ -6,11 +6,12 @@ import type { AddSchedule, JobSpec, ScheduleView } from "$lib/ipc/bindings";
 
 /**
  * Script of a backup. The destination must exist: otherwise a backup to a disk that is not plugged
- * in would fill the system's disk.
+ * in would fill the system's disk. Only its owner may read the archive, which holds private files too.
  */
 const BACKUP_SCRIPT = `for folder in "$SOURCE" "$DESTINATION"; do
   test -d "$folder" || { echo "The folder $folder does not exist." >&2; exit 1; }
 done
+umask 077
 file="$DESTINATION/$(basename "$SOURCE")-$(date +%Y-%m-%d-%H%M%S).tar.gz"
 tar -czf "$file.part" -C "$SOURCE" . || { rm -f "$file.part"; exit 1; }
 mv "$file.part" "$file" && echo "Saved $file"`;
