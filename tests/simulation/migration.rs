@@ -504,8 +504,11 @@ fn restart_by_plan(seed: u64) {
     for agent in &agents {
         start_on(&mut world, workload::spec(agent.clone()), 1);
     }
-    let pinned =
-        ImmovableAgents { node: world.id(1), agents: 6, reason: "pinned to this computer".to_owned() };
+    let pinned = ImmovableAgents {
+        node: world.id(1),
+        agents: 6,
+        reason: "pinned to this computer".to_owned(),
+    };
     let preview = world.node(0).unwrap().preview_rebalance();
     assert_eq!((preview.moves, preview.immovable), (Vec::new(), vec![pinned]));
 

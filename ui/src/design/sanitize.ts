@@ -53,9 +53,10 @@ const parser = new Marked({
 
 /** Renders Markdown. HTML in the text is shown as text, and images become links. */
 export function renderMarkdown(text: string): DocumentFragment {
-  return DOMPurify.sanitize(parser.parse(text, { async: false }), {
+  const fragment = DOMPurify.sanitize(parser.parse(text, { async: false }), {
     ALLOWED_TAGS,
     ALLOWED_ATTR,
     RETURN_DOM_FRAGMENT: true,
   });
+  return fragment ?? new DocumentFragment();
 }

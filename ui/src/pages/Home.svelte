@@ -21,11 +21,10 @@
   import Problems from "$features/problems/Problems.svelte";
   import RunMarks from "$features/schedules/RunMarks.svelte";
   import { foldNotable } from "$lib/format/fold";
-  import { isNotice } from "$lib/format/problem";
   import { operatorReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
-  import { readRecovery, recoverGroup, applyRemedy } from "$lib/state/commands";
+  import { applyRemedy } from "$lib/state/commands";
   import { doctor, runDoctor } from "$lib/state/doctor.svelte";
   import { overview } from "$lib/state/overview.svelte";
   import { go, pageHref } from "$lib/state/route.svelte";
@@ -89,32 +88,13 @@
   <Joining />
   {#if problems.length > 0}
     <section class="card" aria-label="Health">
-      <Problems
-        problems={problems}
-        now={now()}
-        reason={operatorReason()}
-        onremedy={applyRemedy}
-      />
+      <Problems {problems} now={now()} reason={operatorReason()} onremedy={applyRemedy} />
     </section>
   {/if}
   <Questions />
   <Story events={moveEvents}>
     {#snippet sentence(event)}<Sentence parts={event.sentence} {nodeName} />{/snippet}
   </Story>
-  {#if cluster.status && quorumProblem}
-    <section class="card" aria-labelledby="lost">
-      <h2 id="lost" class="what">{quorumProblem.text}</h2>
-      <p>{quorumProblem.detail}</p>
-      <Recover
-        cluster={cluster.status.cluster_name}
-        {nodeName}
-        permitted={adminReason() === null}
-        basis={quorumProblem.text}
-        onread={readRecovery}
-        onrecover={recoverGroup}
-      />
-    </section>
-  {/if}
 
   <Picture
     {moveEvents}

@@ -65,7 +65,7 @@ const DAY_MS = 86_400_000;
 
 /** Returns the one figure that the owner of an agent cares for, or else its uptime or status. */
 export function keyFigure(
-  agent: Pick<AgentView, "kind" | "traffic" | "phase" | "should_run" | "since">,
+  agent: Pick<AgentView, "kind" | "traffic" | "health" | "phase" | "should_run" | "since">,
   now: number,
 ): string {
   const status = statusOf(agent);

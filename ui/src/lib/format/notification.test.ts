@@ -11,7 +11,7 @@ test("typed address becomes a word of the setting, or is refused", () => {
 
 test("mail server keeps a password with any characters", () => {
   const server = {
-    ...{ scheme: "smtp", host: "mail.example.org:587", from: "covey@example.org" },
+    ...{ scheme: "smtp" as const, host: "mail.example.org:587", from: "covey@example.org" },
     ...{ user: "ann@example.org", password: "p@ss: wörd%?from=" },
   } as const;
 

@@ -95,7 +95,6 @@ const LINES = {
   "archive.replay": `covey coordination replay ID`,
   "secret.set": `covey secret set NAME`,
   "secret.remove": `covey secret rm NAME`,
-  "job.run": `covey run -- COMMAND`,
   "schedule.add": `covey schedule add NAME CRON -- COMMAND`,
   "workflow.start": `covey workflow start FILE`,
   "model.chat": `covey model chat MODEL PROMPT`,

@@ -131,7 +131,8 @@ function zoomAction(id: string, title: string, keys: string, step: 1 | -1): Acti
 /** Returns the query that switches between chart and table; null if the page has no chart. */
 function toggleViewQuery(): Record<string, string | null> | null {
   const { page, query } = route();
-  if (page !== "activity" && !(page === "load" && (query["tab"] ?? "charts") === "charts")) return null;
+  if (page !== "activity" && !(page === "load" && (query["tab"] ?? "charts") === "charts"))
+    return null;
   return { view: query["view"] === "table" ? null : "table" };
 }
 
@@ -143,7 +144,12 @@ export const ACTIONS: readonly Action[] = [
   goTo("sessions", "Sessions", "g s", "votes negotiation allocation protocols"),
   goTo("models", "Models", "g m", "ai llm chat ollama openai tokens mcp tools"),
   goTo("auctions", "Auctions", "g u", "market credits ledger bids money budgets"),
-  goTo("load", "Load", "g l", "history night busy gpu temperature metrics cpu memory alerts charts"),
+  goTo(
+    "load",
+    "Load",
+    "g l",
+    "history night busy gpu temperature metrics cpu memory alerts charts",
+  ),
   goTo(
     "activity",
     "Activity",

@@ -84,4 +84,4 @@ class Tasks {
   }
 }
 
-export const tasks = expiring(new Tasks(), ["page", "balance", "jobs", "output", "fault"]);
+export const tasks = expiring(new Tasks(), ["page", "balance", "fault"]);
