@@ -33,7 +33,8 @@ export function describeMove({ downtimeMs }: Move): string {
   if (downtimeMs === null) return "moved";
   if (downtimeMs < 100) return "moved at once";
   if (downtimeMs >= 60_000) return `moved in ${span(downtimeMs)}`;
-  return `moved in ${secondsFormat.format(downtimeMs / 1_000)} s`;
+  // Rounds down, as the node's sentence about the same move does.
+  return `moved in ${secondsFormat.format(Math.floor(downtimeMs / 100) / 10)} s`;
 }
 
 /** Detects a move as soon as an agent has a new host. The event follows once the agent runs. */

@@ -43,6 +43,10 @@
         asked: nearby.some(({ node, cluster }) => node === asked && cluster === host.cluster),
       })),
   );
+  /** First computer without a cluster or an offer. Only its row advises on which side to ask. */
+  const firstSingle = $derived(
+    clusters.find(({ host }) => host.members === 1 && !host.offers)?.host,
+  );
   const nameOf = (host: NearbyView) => (host.members > 1 ? host.cluster_name : host.name);
 
   async function add({ node, name }: NearbyView) {
@@ -71,7 +75,7 @@
           </span>
           {#if alone && host.offers}
             <strong>{host.name} invites this computer</strong>
-          {:else if alone && host.members === 1}
+          {:else if alone && host === firstSingle}
             <span class="note">
               Ask on the computer that is off more often. The one that accepts should stay on, and
               gives the cluster its name until you change it in Settings.
