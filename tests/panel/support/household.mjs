@@ -33,7 +33,8 @@ const AGENTS = {
     recipes: site,
     diary: { runtime: diary, data: {} },
   },
-  laptop: { wiki: { ...site, data: {} } },
+  // An agent with data would wait for half a minute before it moves.
+  laptop: { wiki: site },
 };
 
 /** Starts the agents on `nodes`, which are given by name, and waits until all are healthy. */

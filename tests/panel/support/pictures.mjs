@@ -1,5 +1,5 @@
-// `npm run pictures` makes the pictures of the README from real nodes: the first start, Home of a
-// household, and a film of a pulled plug. The film needs `ffmpeg`.
+// `npm run pictures` makes the pictures of the documents from real nodes: the first start, Home of a
+// household, an agent's page, and a film of a pulled plug. It needs `ffmpeg`, and an idle machine.
 
 import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
@@ -8,6 +8,7 @@ import { setTimeout as pause } from "node:timers/promises";
 
 import { launch, open } from "./browser.mjs";
 import { Cluster } from "./cluster.mjs";
+import { go, waitUntilSettled } from "./harness.mjs";
 import { findCard, findChip } from "./home.mjs";
 import { sendTraffic, startHousehold, startJobs } from "./household.mjs";
 import { join, TIMEOUT_MS, waitForLeader } from "./seed.mjs";
@@ -15,7 +16,7 @@ import { join, TIMEOUT_MS, waitForLeader } from "./seed.mjs";
 const DOCS = new URL("../../../docs/", import.meta.url).pathname;
 const VIEWPORT = { width: 1280, height: 800 };
 /** Time in which the sparklines and the requests of a minute fill. */
-const WARM_UP_MS = 90_000;
+const WARM_UP_MS = 85_000;
 /** Duration of the film before the loss, and after the story. */
 const LEAD_MS = 2_000;
 const TAIL_MS = 5_000;
@@ -39,12 +40,18 @@ try {
   await page.screenshot({ path: `${DOCS}first-run.png` });
 
   await waitForLeader(studio);
-  for (const node of [attic, laptop]) await join(studio, node);
+  for (const node of [attic, laptop]) await join(studio, node, "admin");
   await startHousehold({ studio, attic, laptop });
   stopTraffic = sendTraffic(studio);
   await startJobs(studio);
   await pause(WARM_UP_MS);
   await page.screenshot({ path: `${DOCS}panel.png` });
+
+  await go(page, "#/agents/photos");
+  await page.locator("main canvas").first().waitFor();
+  await waitUntilSettled(page);
+  await page.screenshot({ path: `${DOCS}agent.png` });
+  await go(page, "#/");
 
   await film(page, `${DOCS}failover.gif`, async () => {
     await findChip(findCard(page, "laptop"), "wiki").waitFor();
