@@ -92,7 +92,7 @@
     <PathField
       label="Save backups in"
       kind="folder"
-      hint="Best on another disk. Each run adds an archive with the date in its name; older ones stay."
+      hint="Best on another disk. Each run adds a full archive, and the newest seven stay."
       bind:value={draft.destination}
     />
     <ComputerField

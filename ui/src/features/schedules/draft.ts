@@ -4,17 +4,7 @@ import { envOf, type JobOptions, optionsOf, toName, variablesFault } from "$feat
 import { type Timing, timingOf } from "$lib/format/schedule";
 import type { AddSchedule, JobSpec, ScheduleView } from "$lib/ipc/bindings";
 
-/**
- * Script of a backup. The destination must exist: otherwise a backup to a disk that is not plugged
- * in would fill the system's disk. Only its owner may read the archive, which holds private files too.
- */
-const BACKUP_SCRIPT = `for folder in "$SOURCE" "$DESTINATION"; do
-  test -d "$folder" || { echo "The folder $folder does not exist." >&2; exit 1; }
-done
-umask 077
-file="$DESTINATION/$(basename "$SOURCE")-$(date +%Y-%m-%d-%H%M%S).tar.gz"
-tar -czf "$file.part" -C "$SOURCE" . || { rm -f "$file.part"; exit 1; }
-mv "$file.part" "$file" && echo "Saved $file"`;
+import BACKUP_SCRIPT from "./backup.sh?raw";
 
 export type ScheduleDraft = {
   template: "backup" | "command";
@@ -105,12 +95,17 @@ export function draftFault(draft: ScheduleDraft): string | null {
 /** Returns the request for a draft. A changed schedule keeps the settings that the form lacks. */
 export function requestOf(draft: ScheduleDraft, schedule: ScheduleView | undefined): AddSchedule {
   const { options } = draft;
+  const name = schedule?.name ?? (toName(draft.name) || defaultName(draft));
   const keepsCommand = schedule !== undefined && draft.command === lineOf(schedule);
   const job =
     draft.template === "backup"
       ? {
           command: ["sh", "-c", BACKUP_SCRIPT],
-          env: { SOURCE: draft.source.trim(), DESTINATION: draft.destination.trim() },
+          env: {
+            SOURCE: draft.source.trim(),
+            DESTINATION: draft.destination.trim(),
+            SCHEDULE: name,
+          },
           node: draft.backupNode,
         }
       : {
@@ -120,7 +115,7 @@ export function requestOf(draft: ScheduleDraft, schedule: ScheduleView | undefin
           node: options.node === "" ? null : options.node,
         };
   const request = { cron: cronOf(draft), work: { job: { ...schedule?.job, ...job } } };
-  if (schedule === undefined) return { ...request, name: toName(draft.name) || defaultName(draft) };
-  const { name, zone, missed, overlap, alone } = schedule;
+  if (schedule === undefined) return { ...request, name };
+  const { zone, missed, overlap, alone } = schedule;
   return { ...request, name, zone, missed, overlap, alone, replace: true };
 }
