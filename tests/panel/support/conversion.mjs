@@ -1,4 +1,4 @@
-// Provides forty files and a command that converts ten of them, and the rest after a release.
+// Provides forty files and a command that converts any ten of them, and the rest after a release.
 
 import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -6,26 +6,34 @@ import { join } from "node:path";
 
 const NUMBERS = Array.from({ length: 40 }, (_, index) => index + 10);
 
+/** Lets the first ten jobs pass, whichever they are. Only one job can create a ticket's folder. */
+const GATE = `cd "$(dirname "$0")"
+for ticket in 0 1 2 3 4 5 6 7 8 9; do
+  mkdir tickets/$ticket 2>/dev/null && echo "$1" >> early && exit
+done
+until [ -e released ]; do sleep 0.2; done
+`;
+
 export class Conversion {
   #home;
 
   constructor(home) {
     this.#home = home;
-    for (const folder of ["in", "out"])
+    for (const folder of ["in", "out", "tickets"])
       mkdirSync(join(home, folder), { recursive: true });
     for (const number of NUMBERS)
       writeFileSync(join(home, "in", `${number}.txt`), `text ${number}`);
     writeFileSync(join(home, "out", "10.loud"), "mine");
+    writeFileSync(join(home, "gate.sh"), GATE);
   }
 
   /** Returns the labels of the form's fields, with their values. */
   get fields() {
-    const gate = `until [ {#} -le 10 ] || [ -e ${this.#home}/released ]; do sleep 0.2; done`;
     return [
       ["Folder with the files", join(this.#home, "in")],
       [
         "Command",
-        `${gate}; echo {} >> ${this.#home}/log; tr a-z A-Z < {} > {.}.loud`,
+        `sh ${this.#home}/gate.sh {} && echo {} >> ${this.#home}/log; tr a-z A-Z < {} > {.}.loud`,
       ],
       ["Folder for the results", join(this.#home, "out")],
       ["Name", "shout"],
@@ -47,6 +55,12 @@ export class Conversion {
       "mine",
     ]);
     assert.equal(read("out", "10.loud"), "mine");
-    assert.equal(read("log").match(/^1\d\.txt$/gm).length, 10);
+    const early = read("early").trim().split("\n");
+    const runs = read("log").split("\n");
+    assert.equal(early.length, 10);
+    assert.deepEqual(
+      runs.filter((file) => early.includes(file)).toSorted(),
+      early.toSorted(),
+    );
   }
 }
