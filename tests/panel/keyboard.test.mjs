@@ -130,7 +130,7 @@ test("theme is switched by key and kept", async () => {
 
 test("shortcut is rebound, unless the key is taken", async () => {
   await replay("three", {}, async ({ page, go }) => {
-    await go("#/settings?tab=appearance");
+    await go("#/settings?tab=keyboard");
     await page.getByText("Change a shortcut").click();
     await page.getByLabel("Action", { exact: true }).selectOption("go.agents");
     const field = page.getByLabel("Shortcut", { exact: true });

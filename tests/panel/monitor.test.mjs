@@ -156,10 +156,9 @@ test("top of a page counts the problems without notices, and leads to their list
 
     addAlert("warning");
     await findProblemsLink(count + 1).click();
-    const list = page
-      .getByRole("region", { name: "Health" })
-      .getByRole("listitem");
-    const more = page.getByRole("button", { name: /^Show \d+ more$/ });
+    const health = page.getByRole("region", { name: "Health" });
+    const list = health.getByRole("listitem");
+    const more = health.getByRole("button", { name: /^Show \d+ more$/ });
     await list.first().waitFor();
     if (await more.isVisible()) await more.click();
     const item = list.filter({ hasText: "High CPU on brisk-heron: 93 %" });

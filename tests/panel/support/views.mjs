@@ -78,7 +78,7 @@ export const VIEWS = {
     "#/settings",
     "#/settings?tab=notifications",
     "#/settings?tab=alerts",
-    "#/settings?tab=appearance",
+    "#/settings?tab=keyboard",
     "#/settings?tab=changes",
     "#/settings?tab=about",
     "#/settings?tab=developer",

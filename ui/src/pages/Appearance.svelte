@@ -1,11 +1,8 @@
-<!-- @component Appearance and shortcuts of the panel on this device. A part of the page Settings. -->
+<!-- @component Appearance of the panel on this device. A part of the page Settings. -->
 <script lang="ts">
   import Section from "$design/Section.svelte";
   import Segments from "$design/Segments.svelte";
   import Toggle from "$design/Toggle.svelte";
-  import KeyList from "$features/palette/KeyList.svelte";
-  import Rebind from "$features/palette/Rebind.svelte";
-  import { keyedActions } from "$lib/state/actions";
   import { appearance, setAppearance } from "$lib/state/appearance.svelte";
 
   const themes = [
@@ -78,18 +75,6 @@
   </div>
   <p class="quiet">Saved on this device only.</p>
 </Section>
-<Section title="Keyboard shortcuts" card>
-  <div class="switch">
-    <Toggle
-      label="Shortcuts without Ctrl or ⌘"
-      on={appearance().singleKeys}
-      hint="For example g a and /. Off while you type."
-      onchange={(singleKeys) => setAppearance({ singleKeys })}
-    />
-  </div>
-  <KeyList actions={keyedActions()} />
-  <Rebind />
-</Section>
 
 <style>
   .rows {
@@ -104,9 +89,5 @@
     align-items: center;
     justify-content: space-between;
     gap: var(--space-2) var(--space-4);
-  }
-
-  .switch {
-    margin-bottom: var(--space-4);
   }
 </style>

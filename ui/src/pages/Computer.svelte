@@ -129,7 +129,7 @@
             <WhatIf node={id} {basis} {nodeName} />
           </Section>
         {/if}
-        <ComputerCharts node={id} />
+        <Section title="History" card><ComputerCharts node={id} /></Section>
         <Section title="Recent activity" card>
           <RecentEvents
             folds={recentEvents.map(foldOf)}

@@ -20,6 +20,7 @@
   import DeveloperTools from "./DeveloperTools.svelte";
   import NotificationSettings from "./NotificationSettings.svelte";
   import SettingsHistory from "./SettingsHistory.svelte";
+  import Shortcuts from "./Shortcuts.svelte";
   import SupportReport from "./SupportReport.svelte";
 
   const TABS = [
@@ -29,7 +30,7 @@
     { value: "secrets", label: "Secrets" },
     { value: "data", label: "Data and history" },
     { value: "network", label: "Network" },
-    { value: "appearance", label: "Appearance" },
+    { value: "keyboard", label: "Keyboard" },
     { value: "changes", label: "Changes" },
     { value: "about", label: "About" },
     { value: "developer", label: "Developer tools" },
@@ -117,8 +118,8 @@
       />
     {:else if tab.value === "secrets"}
       <Secrets />
-    {:else if tab.value === "appearance"}
-      <Appearance />
+    {:else if tab.value === "keyboard"}
+      <Shortcuts />
     {:else if tab.value === "changes"}
       <SettingsHistory />
     {:else if tab.value === "about"}
@@ -150,6 +151,7 @@
         </Section>
       {/if}
       <SettingList title={tab.label} filter={({ topic }) => topic === tab.value} />
+      {#if tab.value === "general"}<Appearance />{/if}
     {/if}
   </div>
 </div>

@@ -34,7 +34,9 @@
             {#if kind === "agent" && exists(name)}<a href={agentHref(name)}>{name}</a
               >{:else}{name}{/if}
             {#if kind === "job"}<span class="quiet">job</span>{/if}
-            <i class={{ rest: kind === "rest" }} style:width="{Math.min(100, cpu ?? 0)}%"></i>
+            {#if cpu !== null && cpu >= 1}
+              <i class={{ rest: kind === "rest" }} style:width="{Math.min(100, cpu)}%"></i>
+            {/if}
           </th>
           <td class="number">{cpu === null ? "–" : formatShare(cpu)}</td>
           <td class="number quiet">{memory === null ? "–" : formatMetric("bytes", memory)}</td>

@@ -28,6 +28,12 @@ export function formatTick(time: number, increment: number): string {
   return increment >= DAY_MS || isMidnight ? dayOfYear(time) : minuteOfDay(time);
 }
 
+/** Returns the ticks of a scale. Half a byte, or half of a counted thing, gets no tick. */
+export function ticksOf(unit: MetricUnit, top: number): number[] {
+  const isWhole = unit === "count" || unit.startsWith("bytes");
+  return isWhole && top % 2 === 1 ? [0, top] : [0, top / 2, top];
+}
+
 /** Returns a function that resolves a colour role in the current theme, since a canvas cannot. */
 function paletteOf(probe: HTMLElement): (role: string, opacity?: number) => string {
   return (role, opacity = 1) => {
@@ -105,7 +111,7 @@ export function optionsOf({ probe, width, unit, bounds, onselect }: ChartLook): 
         size: SCALE_WIDTH,
         gap: 4,
         grid: { stroke: colour("grid"), width: 1 },
-        splits: () => [0, bounds().top / 2, bounds().top],
+        splits: () => ticksOf(unit, bounds().top),
         values: (_plot, ticks) =>
           ticks.map((value) => formatMetric(unit, value).replace(/[.,]0 /, " ")),
       },

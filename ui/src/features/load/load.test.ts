@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { ComputerLoad, Metric } from "$lib/ipc/bindings";
 import { scaleMax, formatMetric } from "$lib/format/metric";
 
-import { isolatedSteps } from "./chart";
+import { isolatedSteps, ticksOf } from "./chart";
 import { gaps, stopOf } from "./heat";
 import { byLoad, chartsOf, summarise, workloadRows } from "./summary";
 
@@ -82,4 +82,10 @@ test("scale ends at a round value above all", () => {
   expect(scaleMax("per_second", [23, 41])).toBe(50);
   expect(scaleMax("bytes", [3_000])).toBe(4_096);
   expect(scaleMax("count", [])).toBe(1);
+});
+
+test("scale has no tick at half a byte", () => {
+  expect(ticksOf("bytes_per_second", 1)).toEqual([0, 1]);
+  expect(ticksOf("count", 4)).toEqual([0, 2, 4]);
+  expect(ticksOf("per_second", 1)).toEqual([0, 0.5, 1]);
 });
