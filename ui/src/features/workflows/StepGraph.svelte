@@ -10,6 +10,9 @@
 
   import { BOX, graphOf } from "./graph";
 
+  /** A wide graph shrinks to this scale before it scrolls. */
+  const MIN_SCALE = 0.85;
+
   type Props = { steps: readonly StepView[] };
   const { steps }: Props = $props();
 
@@ -24,7 +27,8 @@
 <div class="scroll" tabindex="0" role="group" aria-label="Graph">
   <svg
     width={graph.width}
-    height={graph.height}
+    viewBox="0 0 {graph.width} {graph.height}"
+    style:min-width="{graph.width * MIN_SCALE}px"
     role="img"
     aria-label="Graph of {pluralize(steps.length, 'step')}"
   >
@@ -45,6 +49,10 @@
     max-height: var(--size-tall);
     padding: var(--space-1);
     overflow: auto;
+  }
+
+  svg {
+    max-width: 100%;
   }
 
   path {

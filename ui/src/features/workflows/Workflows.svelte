@@ -4,6 +4,7 @@
   import Confirm from "$design/Confirm.svelte";
   import Section from "$design/Section.svelte";
   import WorkRow from "$features/jobs/WorkRow.svelte";
+  import { asSentence } from "$lib/format/batch";
   import { count, pluralize } from "$lib/format/number";
   import { commandLineOf } from "$lib/format/shell";
   import { ago, formatDateTime, span } from "$lib/format/time";
@@ -54,7 +55,7 @@
             {count(row.ended)} of {pluralize(row.total, "step")} ended in {span(row.elapsed_ms)} · started
             {ago(row.at, now())}
           </p>
-          {#if row.reason !== null}<p>{row.reason}</p>{/if}
+          {#if row.reason !== null}<p>{asSentence(row.reason)}</p>{/if}
           {#if isChosen && workflows.view !== undefined}<Steps view={workflows.view} />{/if}
         </WorkRow>
       {/each}
