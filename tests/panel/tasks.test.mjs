@@ -160,6 +160,9 @@ test("workflow shows its steps, and is cancelled", async () => {
     await rowOf(page, "album").getByRole("button", { name: "Cancel…" }).click();
     await page.getByRole("button", { name: "Cancel album" }).click();
 
-    await page.locator("p", { hasText: /^cancelled$/ }).waitFor();
+    await rowOf(page, "album")
+      .locator("p", { hasText: /^Cancelled\.$/ })
+      .first()
+      .waitFor();
   });
 });
