@@ -38,7 +38,7 @@ export const SCENARIOS = [
 ];
 
 const TOPICS = [
-  ...["status", "nodes", "agents", "pairing", "traffic", "alerts", "events"],
+  ...["status", "nodes", "agents", "pairing", "alerts", "events"],
 ];
 /** Pages send these commands, without arguments, when they open. */
 const READS = [

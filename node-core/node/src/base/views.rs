@@ -29,7 +29,7 @@ pub struct Views {
 }
 
 /// Agent messages between this node and another node in the last second.
-#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize, ts_rs::TS)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TrafficView {
     /// Id of the other node.
     pub id: NodeId,

@@ -18,7 +18,7 @@ use covey_types::{
 use ts_rs::{Config, TS, TypeVisitor};
 
 use super::{ApiError, COMMANDS, CommandEntry, Frame, commands};
-use crate::base::{json::to_json, views::TrafficView};
+use crate::base::json::to_json;
 
 /// Path of the generated file in the repository.
 pub const FILE: &str = "ui/src/lib/ipc/bindings.ts";
@@ -27,12 +27,11 @@ pub const FILE: &str = "ui/src/lib/ipc/bindings.ts";
 pub const GENERATE: &str = "cargo run --bin covey -- bindings > ui/src/lib/ipc/bindings.ts";
 
 /// Topics in TypeScript: name, parameters, row.
-const TOPICS: [(&str, &str, &str); 10] = [
+const TOPICS: [(&str, &str, &str); 9] = [
     ("status", "Nothing", "StatusView"),
     ("nodes", "Nothing", "NodeView"),
     ("agents", "Nothing", "AgentView"),
     ("pairing", "Nothing", "PairingView"),
-    ("traffic", "Nothing", "TrafficView"),
     ("alerts", "Nothing", "AlertRow"),
     ("events", "Nothing", "EventView"),
     ("logs", "{ name: string }", "LogLine"),
@@ -58,7 +57,6 @@ pub fn generate() -> String {
     types.visit::<NodeView>();
     types.visit::<AgentView>();
     types.visit::<PairingView>();
-    types.visit::<TrafficView>();
     types.visit::<EventRecord>();
     types.visit::<EventKind>();
     types.visit::<Repeats>();

@@ -23,10 +23,7 @@ use covey_types::{
 use serde_json::Value;
 
 use super::{AlertRow, EventView, Topic};
-use crate::{
-    Views,
-    base::{json::to_json, views::TrafficView},
-};
+use crate::{Views, base::json::to_json};
 
 /// Difference between two views.
 #[derive(Debug, Default, PartialEq)]
@@ -65,7 +62,6 @@ pub(super) fn changes(topic: &Topic, before: Option<&Views>, now: &Views) -> Row
         }
         Topic::Nodes => diff_table(before.map(|views| &*views.nodes), &now.nodes),
         Topic::Agents => diff_table(before.map(|views| &*views.agents), &now.agents),
-        Topic::Traffic => diff_table(before.map(|views| &*views.traffic), &now.traffic),
         Topic::Alerts => diff_table(before.map(|views| &*views.alerts), &now.alerts),
         Topic::Events => diff_stream(before.map(|views| &*views.events), &now.events),
         Topic::Logs { .. } | Topic::Names { .. } | Topic::Settings { .. } => RowChanges::default(),
@@ -190,7 +186,6 @@ keys! {
     PairingView, &'static str: |_view| "pairing";
     NodeView, NodeId: |view| view.id;
     AgentView, Name: |view| view.id.clone();
-    TrafficView, NodeId: |view| view.id;
     AlertView as AlertRow, AlertKey: |view| AlertKey(view.rule, view.subject.clone());
     Arc<EventRecord> as EventView, EventId: |event| event.id();
     ChangeView, u64: |change| change.seq;

@@ -17,8 +17,6 @@ pub enum Topic {
     Agents,
     /// Pairing state, as one row.
     Pairing,
-    /// Agent messages between this node and other nodes.
-    Traffic,
     /// Latest alert of each rule and subject.
     Alerts,
     /// Events: the newest, then each event on arrival. Rows are never removed.
@@ -48,7 +46,6 @@ impl Topic {
             Self::Nodes => "nodes",
             Self::Agents => "agents",
             Self::Pairing => "pairing",
-            Self::Traffic => "traffic",
             Self::Alerts => "alerts",
             Self::Events => "events",
             Self::Logs { .. } => "logs",
@@ -68,7 +65,6 @@ impl Topic {
             | Self::Nodes
             | Self::Agents
             | Self::Pairing
-            | Self::Traffic
             | Self::Alerts
             | Self::Events => serde_json::json!({}),
         }
@@ -94,18 +90,10 @@ impl Topic {
         }
         let has_no_params =
             params.is_null() || params.as_object().is_some_and(serde_json::Map::is_empty);
-        [
-            Self::Status,
-            Self::Nodes,
-            Self::Agents,
-            Self::Pairing,
-            Self::Traffic,
-            Self::Alerts,
-            Self::Events,
-        ]
-        .into_iter()
-        .find(|candidate| candidate.name() == topic && has_no_params)
-        .ok_or_else(|| refusal().into())
+        [Self::Status, Self::Nodes, Self::Agents, Self::Pairing, Self::Alerts, Self::Events]
+            .into_iter()
+            .find(|candidate| candidate.name() == topic && has_no_params)
+            .ok_or_else(|| refusal().into())
     }
 }
 

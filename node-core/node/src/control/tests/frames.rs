@@ -50,7 +50,7 @@ impl Reader {
 #[tokio::test(start_paused = true)]
 async fn snapshot_and_patches_converge_under_random_changes() {
     for seed in 1..=20_u64 {
-        for topic in ["status", "nodes", "agents", "pairing", "traffic", "alerts"] {
+        for topic in ["status", "nodes", "agents", "pairing", "alerts"] {
             let views = FakeViews::new();
             let (mut subscription, viewport) = subscribe(&views, topic);
             let mut reader = Reader::default();
