@@ -8,7 +8,11 @@ import { Cluster } from "./support/cluster.mjs";
 import { Desktop } from "./support/desktop.mjs";
 import { Display } from "./support/display.mjs";
 import { go } from "./support/harness.mjs";
-import { measureFrameRate, measureUnderLoad } from "./support/load.mjs";
+import {
+  measureFrameRate,
+  measureUnderLoad,
+  setHidden,
+} from "./support/load.mjs";
 import { PROGRAM } from "./support/program.mjs";
 import { watchScreen } from "./support/screen.mjs";
 import { until } from "./support/webdriver.mjs";
@@ -18,8 +22,10 @@ import { serve } from "./replay/server.mjs";
 
 /** This many runs are measured, after one warm-up run. */
 const RUNS = 5;
-/** Each of the two pages is under load for this many seconds. */
+/** Home and the page Agents are under load for this many seconds each. */
 const LOAD_SECONDS = 60;
+/** The hidden window and the page Activity are under load for this many seconds each. */
+const SHORT_LOAD_SECONDS = 20;
 /** Number of agents that are started and crashed. */
 const AGENTS = 30;
 /** Number of node losses. */
@@ -52,10 +58,19 @@ async function measureLoad() {
     frames.push(await measureFrameRate(page));
     clearInterval(timer);
   }
+  await setHidden(page, true);
+  const hidden = await measureUnderLoad(page, node, SHORT_LOAD_SECONDS);
+  await setHidden(page, false);
   await go(page, "#/agents");
   const agents = await measureUnderLoad(page, node, LOAD_SECONDS);
+  await go(page, "#/activity");
+  const activity = await measureUnderLoad(page, node, SHORT_LOAD_SECONDS);
   report("tick_p95", [...home.script, ...agents.script]);
-  report("long_tasks", [home.tasks.length, agents.tasks.length]);
+  report("hidden_tick_p95", hidden.script);
+  report(
+    "long_tasks",
+    [home, agents, activity].map(({ tasks }) => tasks.length),
+  );
   report("map_fps", frames);
   await browser.close();
   await server.close();

@@ -5,29 +5,53 @@ import { applyAndPaint } from "./harness.mjs";
 
 /** Main-thread time from which a user notices a task as a hitch, in milliseconds. */
 const LONGEST_TASK_MS = 50;
-/** Number of parts of a long task that are reported. */
-const LARGEST_PARTS = 5;
+/** Number of ticks before a measurement, which fill the caches of the page. */
+const WARM_UP_TICKS = 3;
 
-/**
- * Ticks the cluster for `seconds` seconds. Returns the script time of each second and the long
- * tasks, in milliseconds, and the growth of the heap in MiB. Times are thread times, so other load
- * on the machine does not count.
- */
-export async function measureUnderLoad(page, node, seconds) {
+/** Returns a session of the browser's protocol, and a function that reads a metric of the page. */
+async function openMetrics(page) {
   const client = await page.context().newCDPSession(page);
   await client.send("Performance.enable", { timeDomain: "threadTicks" });
   const readMetric = async (name) =>
     (await client.send("Performance.getMetrics")).metrics.find(
       (metric) => metric.name === name,
     ).value;
+  return { client, readMetric };
+}
+
+async function paintTicks(page, node, count) {
+  for (let i = 0; i < count; i += 1)
+    await applyAndPaint(page, () => tick(node));
+}
+
+/** Returns the growth of the heap over `ticks` ticks of the cluster, in MiB. */
+export async function measureHeapGrowth(page, node, ticks) {
+  const { client, readMetric } = await openMetrics(page);
   const measureHeap = async () => {
     await client.send("HeapProfiler.collectGarbage");
     return (await readMetric("JSHeapUsedSize")) / 2 ** 20;
   };
-  for (let i = 0; i < 3; i += 1) {
-    await applyAndPaint(page, () => tick(node));
-  }
+  await paintTicks(page, node, WARM_UP_TICKS);
   const initialHeap = await measureHeap();
+  await paintTicks(page, node, ticks);
+  return (await measureHeap()) - initialHeap;
+}
+
+/** Tells the page that its window is hidden, or visible. A headless browser hides no window. */
+export function setHidden(page, isHidden) {
+  return page.evaluate((value) => {
+    Object.defineProperty(document, "hidden", { value, configurable: true });
+    document.dispatchEvent(new Event("visibilitychange"));
+  }, isHidden);
+}
+
+/**
+ * Ticks the cluster for `seconds` seconds. Returns the script time of each second and the long
+ * tasks, in milliseconds. Times are thread times, so other load on the machine does not count.
+ */
+export async function measureUnderLoad(page, node, seconds) {
+  const { readMetric } = await openMetrics(page);
+  await paintTicks(page, node, WARM_UP_TICKS);
   const browser = page.context().browser();
   await browser.startTracing(page, {
     categories: [
@@ -47,12 +71,10 @@ export async function measureUnderLoad(page, node, seconds) {
   const tasks = findLongTasks(
     JSON.parse(String(await browser.stopTracing())).traceEvents,
   );
-  return { script, tasks, growth: (await measureHeap()) - initialHeap };
+  return { script, tasks };
 }
 
-/**
- * Returns the long tasks of the main thread, with thread time, wall time and their largest parts.
- */
+/** Returns the thread times of the long tasks of the main thread. */
 function findLongTasks(events) {
   const mainThreads = new Set(
     events
@@ -62,36 +84,14 @@ function findLongTasks(events) {
       )
       .map(({ pid, tid }) => `${pid} ${tid}`),
   );
-  const spans = events.filter(
-    ({ ph, pid, tid }) => ph === "X" && mainThreads.has(`${pid} ${tid}`),
+  const tasks = events.filter(
+    ({ name, ph, pid, tid }) =>
+      name === "RunTask" && ph === "X" && mainThreads.has(`${pid} ${tid}`),
   );
-  const tasks = spans.filter(({ name }) => name === "RunTask");
   if (tasks.length === 0) throw new Error("the trace has no task of the page");
   return tasks
-    .map((task) => ({ task, ms: threadTimeMs(task) }))
-    .filter(({ ms }) => ms > LONGEST_TASK_MS)
-    .map(({ task, ms }) => ({
-      ms,
-      wall: Math.round(task.dur / 1_000),
-      of: spans
-        .filter((part) => part !== task && isWithin(part, task))
-        .toSorted((a, b) => threadTimeMs(b) - threadTimeMs(a))
-        .slice(0, LARGEST_PARTS)
-        .map((part) => `${part.name} ${threadTimeMs(part)} ms`),
-    }));
-}
-
-function threadTimeMs({ tdur = 0 }) {
-  return Math.round(tdur / 1_000);
-}
-
-function isWithin(part, { pid, tid, ts, dur }) {
-  return (
-    part.pid === pid &&
-    part.tid === tid &&
-    part.ts >= ts &&
-    part.ts + part.dur <= ts + dur
-  );
+    .map(({ tdur = 0 }) => Math.round(tdur / 1_000))
+    .filter((ms) => ms > LONGEST_TASK_MS);
 }
 
 /** Starts counting the DOM writes to the table and the title. */
@@ -140,9 +140,4 @@ export async function measureFrameRate(page) {
         requestAnimationFrame(onFrame);
       }),
   );
-}
-
-/** Returns the 95th percentile. */
-export function p95(values) {
-  return values.toSorted((a, b) => a - b)[Math.floor(values.length * 0.95)];
 }

@@ -4,7 +4,9 @@
 //! agents that all change each second, for a minute on Home and a minute on the table of agents.
 //!
 //! - `tick_p95`: script time of the main thread per second on both pages, in thread time.
-//! - `long_tasks`: tasks of the main thread over 50 ms of thread time, on either page.
+//! - `hidden_tick_p95`: the same on Home, while the page is told that its window is hidden.
+//! - `long_tasks`: tasks of the main thread over 50 ms of thread time, on either page or on
+//!   Activity.
 //! - `map_fps`: frames per second of wall time on Home, the map of the cluster.
 //!
 //! `event_to_screen_p95` is measured on one of three real nodes. The time starts at the stamp of an
@@ -18,8 +20,9 @@ use crate::{
     script::{FigureSpec, measure as run},
 };
 
-const LOAD: [FigureSpec; 3] = [
+const LOAD: [FigureSpec; 4] = [
     FigureSpec("tick_p95", "ms", 95),
+    FigureSpec("hidden_tick_p95", "ms", 95),
     FigureSpec("long_tasks", "count", 100),
     FigureSpec("map_fps", "1/s", 50),
 ];
