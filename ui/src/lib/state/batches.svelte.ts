@@ -18,18 +18,22 @@ class Batches {
   /** Id of the batch whose jobs are shown. */
   selected = $state<number | null>(null);
 
-  /** Starts polling. Returns a function that stops it. */
+  #readers = 0;
+  #stopPolling: (() => void) | undefined;
+
+  /** Polls until each caller has called the returned function. All callers share one poll. */
   start(): () => void {
-    const stop = repeat(
+    this.#readers += 1;
+    this.#stopPolling ??= repeat(
       POLL_MS,
-      // A hidden window costs the node no work.
-      async () => (document.hidden && this.loaded ? null : await tryCommand("batch.list", {})),
-      (result) => {
-        if (result !== null) this.#show(result);
-      },
+      () => tryCommand("batch.list", {}),
+      (result) => this.#show(result),
     );
     return () => {
-      stop();
+      this.#readers -= 1;
+      if (this.#readers > 0) return;
+      this.#stopPolling?.();
+      this.#stopPolling = undefined;
       this.rows = [];
       this.loaded = false;
     };

@@ -3,6 +3,7 @@
 import type { AgentView, MetricValue } from "$lib/ipc/bindings";
 
 import { tryCommand } from "./commands";
+import { Expiry } from "./expiry";
 import { repeat } from "./repeat";
 
 /** Polling interval, equal to that of the charts on the page Load. */
@@ -10,6 +11,7 @@ const POLL_MS = 5_000;
 const MIB = 1_048_576;
 
 let usage = $state.raw<{ node: string; mib: number }>();
+const usageExpiry = new Expiry(() => (usage = undefined));
 
 /** Memory of all programs of agents on `node` in MiB; undefined: none was measured. */
 export function agentMemoryOf(node: string): number | undefined {
@@ -18,21 +20,22 @@ export function agentMemoryOf(node: string): number | undefined {
 
 /** Starts polling. Returns a function that stops it. */
 export function followUsage(node: string): () => void {
-  return repeat(
+  const stop = repeat(
     POLL_MS,
     () => tryCommand("metrics.now", { node }),
     (result) => {
-      if (!result.ok) return;
-      const agentBytes = result.value.flatMap(({ values }) =>
+      const agentBytes = (result.ok ? result.value : []).flatMap(({ values }) =>
         values.filter(({ metric }) => metric === "agent_memory").map(({ value }) => value),
       );
       const sum = agentBytes.reduce((sum, value) => sum + value, 0);
       usage = agentBytes.length === 0 ? undefined : { node, mib: sum / MIB };
     },
   );
+  return usageExpiry.hold(stop);
 }
 
 let agentValues = $state.raw<ReadonlyMap<string, readonly MetricValue[]>>(new Map());
+const agentExpiry = new Expiry(() => (agentValues = new Map()));
 
 /** Returns the CPU in percent and the memory in bytes of `agents`; undefined: not measured. */
 export function usageOf(agents: readonly Pick<AgentView, "id" | "node">[]) {
@@ -48,10 +51,9 @@ export function usageOf(agents: readonly Pick<AgentView, "id" | "node">[]) {
 export function followAgentUsage(node?: string): () => void {
   const stop = repeat(
     POLL_MS,
-    async () =>
-      document.hidden ? undefined : tryCommand("metrics.now", node === undefined ? {} : { node }),
+    () => tryCommand("metrics.now", node === undefined ? {} : { node }),
     (result) => {
-      const rows = result?.ok ? result.value : [];
+      const rows = result.ok ? result.value : [];
       agentValues = new Map(
         rows.flatMap(({ node, subject, values }) =>
           "agent" in subject ? [[`${node} ${subject.agent}`, values] as const] : [],
@@ -59,8 +61,5 @@ export function followAgentUsage(node?: string): () => void {
       );
     },
   );
-  return () => {
-    stop();
-    agentValues = new Map();
-  };
+  return agentExpiry.hold(stop);
 }
