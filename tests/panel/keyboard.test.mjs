@@ -12,6 +12,7 @@ test("g and a letter lead to each page", async () => {
   await replay("three", {}, async ({ page }) => {
     for (const [letter, title] of [
       ["a", "Agents"],
+      ["j", "Jobs"],
       ["c", "Computers"],
       ["s", "Sessions"],
       ["m", "Models"],
@@ -19,7 +20,6 @@ test("g and a letter lead to each page", async () => {
       ["l", "Load"],
       ["t", "Activity"],
       ["x", "Settings"],
-      ["h", "Home"],
     ]) {
       await page.keyboard.press("g");
       await page.keyboard.press(letter);
@@ -27,6 +27,9 @@ test("g and a letter lead to each page", async () => {
         .getByRole("heading", { name: title, level: 1 })
         .waitFor({ state: "attached" });
     }
+    await page.keyboard.press("g");
+    await page.keyboard.press("h");
+    await page.getByRole("main", { name: "home" }).waitFor();
   });
 });
 

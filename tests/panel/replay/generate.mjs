@@ -40,12 +40,7 @@ export function growNodes(node, count) {
     started: Date.now() - HOUR_MS,
   }));
   const aliveCount = nodes.filter(({ state }) => state === "alive").length;
-  const [traffic] = node.rows("traffic");
   node.setRows("nodes", nodes);
-  node.setRows(
-    "traffic",
-    nodes.slice(1).map(({ id }) => ({ ...traffic, id })),
-  );
   node.patch("status", "status", {
     nodes_known: count,
     nodes_alive: aliveCount,
@@ -171,10 +166,6 @@ export function tick(node) {
       rtt_us: vary(row.link.rtt_us, 60, 5_000),
       silence_ms: vary(40, 60, 200),
     },
-  }));
-  update("traffic", (row) => ({
-    sent_per_s: vary(row.sent_per_s || 8, 8, 60),
-    received_per_s: vary(row.received_per_s || 6, 8, 60),
   }));
   update("agents", (row) => ({ restarts: row.restarts + 1 }));
   const rates = node.rows("nodes").map((row) => row.messages_per_s);

@@ -12,7 +12,11 @@ for await (const _ of createInterface({ input: process.stdin }))
 await browser.close();
 
 /** Runs in the page, and returns its statements about the cluster. */
-function readPage() {
+async function readPage() {
+  const health = 'main [aria-label="Health"]';
+  // A long list of problems is folded.
+  document.querySelector(`${health} .more [aria-expanded="false"]`)?.click();
+  await new Promise((resolve) => setTimeout(resolve));
   const readText = (element) => element.innerText.replace(/\s+/g, " ").trim();
   const readTexts = (selector) =>
     [...document.querySelectorAll(selector)].map(readText);
@@ -22,7 +26,7 @@ function readPage() {
     link: isLive ? "Live" : "Offline",
     badge: readTexts('nav a[title="Home"] .unseen').join(),
     headline: readTexts("main h1").join(),
-    problems: readTexts("main .what"),
+    problems: readTexts(`${health} .what`),
     nodes: Object.fromEntries(
       [...cards].map((card) => [
         readText(card.querySelector("h2")),

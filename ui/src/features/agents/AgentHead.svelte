@@ -6,7 +6,7 @@
   import Copy from "$design/Copy.svelte";
   import QrCode from "$design/QrCode.svelte";
   import StatusMark from "$design/StatusMark.svelte";
-  import { addressOf, KINDS, lanAddressOf, servesMcp, STATUSES } from "$lib/format/agent";
+  import { addressOf, KINDS, lanAddressOf, STATUSES, webPageOf } from "$lib/format/agent";
   import { formatDateTime, span } from "$lib/format/time";
   import { agentHref, nodeHref } from "$lib/state/route.svelte";
 
@@ -27,16 +27,15 @@
   const agent = $derived(group.agents[0]);
   const address = $derived(addressOf(agent));
   const lanAddress = $derived(lanAddressOf(agent));
-  /** True for a service with pages; an MCP server has none. */
-  const isWeb = $derived((address?.url.startsWith("http:") ?? false) && !servesMcp(agent));
+  const webPage = $derived(webPageOf(agent));
 </script>
 
 <header class="agent">
   <div class="line">
     <h1>{group.id}</h1>
     <div class="actions">
-      {#if isWeb}
-        <Button small look="primary" onclick={() => open(address?.url, "_blank", "noopener")}>
+      {#if webPage !== undefined}
+        <Button small look="primary" onclick={() => open(webPage, "_blank", "noopener")}>
           Open
         </Button>
       {:else if ontry}

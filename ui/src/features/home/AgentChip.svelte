@@ -2,7 +2,7 @@
 <script lang="ts">
   import GripVertical from "@lucide/svelte/icons/grip-vertical";
 
-  import { keyFigure } from "$lib/format/agent";
+  import { keyFigure, webPageOf } from "$lib/format/agent";
   import type { AgentView } from "$lib/ipc/bindings";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
@@ -32,6 +32,7 @@
 <Chip
   name={agent.id}
   href={agentHref(agent.id)}
+  webPage={agent.node === null || agent.health === "stopped" ? undefined : webPageOf(agent)}
   {figure}
   look={agent.health === "unhealthy" ? "bad" : isLit ? "lit" : "plain"}
   {mark}

@@ -1,5 +1,6 @@
 <!-- @component Row of a card: an icon, a linked name, a figure and a status mark. -->
 <script lang="ts">
+  import ExternalLink from "@lucide/svelte/icons/external-link";
   import type { Snippet } from "svelte";
   import type { HTMLLiAttributes } from "svelte/elements";
 
@@ -10,13 +11,15 @@
     name: string;
     /** Target of the name; undefined for plain text. */
     href?: string | undefined;
+    /** URL that a link beside the name opens in a new tab. */
+    webPage?: string | undefined;
     figure: string;
     look: "plain" | "bad" | "lit" | "dashed" | "dashed-lit";
     mark?: { tone: Tone; label: string };
     /** The icon. */
     children: Snippet;
   };
-  const { name, href, figure, look, mark, children, ...rest }: Props = $props();
+  const { name, href, webPage, figure, look, mark, children, ...rest }: Props = $props();
 </script>
 
 <li class={look} {...rest}>
@@ -26,6 +29,17 @@
       <span class="name">{name}</span>
     {:else}
       <a class="name" {href} draggable="false">{name}</a>
+    {/if}
+    {#if webPage !== undefined}
+      <a
+        class="open"
+        href={webPage}
+        target="_blank"
+        rel="noopener"
+        draggable="false"
+        aria-label="Open {name}"
+        title="Open {webPage}"><ExternalLink aria-hidden="true" /></a
+      >
     {/if}
     <span class="figure">{figure}</span>
   </span>
@@ -65,7 +79,7 @@
     color: var(--color-text-quiet);
   }
 
-  .icon :global(svg) {
+  :is(.icon, .open) :global(svg) {
     width: var(--size-icon);
     height: var(--size-icon);
     stroke-width: 1.75;
@@ -77,7 +91,6 @@
     flex: 1;
     flex-wrap: wrap;
     align-items: baseline;
-    justify-content: space-between;
     column-gap: var(--space-2);
     min-width: 0;
     overflow-wrap: anywhere;
@@ -88,7 +101,16 @@
     font-weight: var(--weight-strong);
   }
 
+  /* The padding enlarges the target without moving the texts. */
+  .open {
+    display: inline-flex;
+    align-self: center;
+    margin: calc(-1 * var(--space-1));
+    padding: var(--space-1);
+  }
+
   .figure {
+    margin-left: auto;
     color: var(--color-text-quiet);
     font-size: var(--text-small);
   }

@@ -20,6 +20,9 @@ export type Move = {
   downtimeMs: number | null;
 };
 
+/** One value for all frames without a move, so that they do not update the chips. */
+const NO_MOVES: ReadonlyMap<string, Move> = new Map();
+
 /** Returns the events of recent moves. `events` and the result are ordered newest first. */
 export function recentMoveEvents(events: readonly EventView[], now: number): EventView[] {
   const end = events.findIndex(({ stamp }) => now - stamp.wall > MOVE_DISPLAY_MS);
@@ -66,7 +69,7 @@ export class MoveTracker {
     for (const [name, { to, at }] of this.#moves) {
       if (now - at > MOVE_DISPLAY_MS || this.#hosts.get(name) !== to) this.#moves.delete(name);
     }
-    return new Map(this.#moves);
+    return this.#moves.size === 0 ? NO_MOVES : new Map(this.#moves);
   }
 
   #forgetAllBut(agents: readonly Pick<AgentView, "id">[]): void {

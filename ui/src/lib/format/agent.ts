@@ -139,6 +139,14 @@ export function addressOf(
   return { host, url: `http://${host}` };
 }
 
+/** Returns the URL of an agent's web page. TCP and MCP servers have none. */
+export function webPageOf(
+  agent: Pick<AgentView, "id" | "replica_of" | "runtime" | "ports">,
+): string | undefined {
+  const url = addressOf(agent)?.url;
+  return url?.startsWith("http:") && !servesMcp(agent) ? url : undefined;
+}
+
 /** Port at which computers serve agents to their network. */
 const LAN_PORT = 4_703;
 
