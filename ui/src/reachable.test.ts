@@ -30,6 +30,8 @@ const EXCEPTIONS: Record<string, readonly string[]> = {
   "Programs hold credits for work, and the node reveals a person's sealed bid.": [
     ...["ledger.hold", "ledger.capture", "ledger.release", "auction.reveal"],
   ],
+  "Programs send the contents of jobs and workflows; a person chooses files, through batch.start and workflow.start_file.":
+    ["job.run", "workflow.start"],
   "The repair of a damaged Raft store discards state, and follows the guide about disks.": [
     "coordination.quarantine",
   ],
