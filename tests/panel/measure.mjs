@@ -13,6 +13,7 @@ import {
   measureUnderLoad,
   setHidden,
 } from "./support/load.mjs";
+import { matchRow } from "./support/paint.mjs";
 import { PROGRAM } from "./support/program.mjs";
 import { watchScreen } from "./support/screen.mjs";
 import { until } from "./support/webdriver.mjs";
@@ -171,12 +172,12 @@ class Panel {
     const args = { spec, pin: this.#node.id };
     await this.#timeEvent(
       { kind: "agent_started", subject: name },
-      { pattern: new RegExp(`${name}\\b.*Running`) },
+      { pattern: matchRow(name, "Running") },
       () => founder.call("agent.start", args),
     );
     await this.#timeEvent(
       { kind: "agent_exited", subject: name },
-      { pattern: new RegExp(`${name}\\b.*Running`), gone: true },
+      { pattern: matchRow(name, "Running"), gone: true },
       () =>
         founder
           .call("agent.call", { name, method: "fall", params: null })

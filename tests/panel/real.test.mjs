@@ -10,7 +10,7 @@ import { launch, open } from "./support/browser.mjs";
 import { Cluster } from "./support/cluster.mjs";
 import { go, findSeriousFaults } from "./support/harness.mjs";
 import { findCard } from "./support/home.mjs";
-import { waitForListPaint } from "./support/paint.mjs";
+import { matchRow, waitForListPaint } from "./support/paint.mjs";
 import { PROGRAM } from "./support/program.mjs";
 
 /** The test times this many starts, crashes and calls, and this many losses of a node. */
@@ -39,7 +39,7 @@ const describeStart = (name) => ({
     payload.kind === "agent_started" && payload.name === name,
   row: {
     selector: "[role=row]",
-    pattern: new RegExp(`${name}\\b.*Running`),
+    pattern: matchRow(name, "Running"),
   },
   shape: describeChip(name, /Healthy/),
 });
@@ -99,10 +99,12 @@ describe("three real nodes", { concurrency: false }, () => {
         t.skip("an earlier step failed");
         return;
       }
+      // A step that times out never gets to clear the flag.
+      hasFailed = true;
       try {
         await act(t);
+        hasFailed = false;
       } catch (error) {
-        hasFailed = true;
         t.diagnostic(cluster.logs());
         mkdirSync(OUT, { recursive: true });
         await page?.screenshot({ path: `${OUT}real-failure.png` });
@@ -363,8 +365,8 @@ describe("three real nodes", { concurrency: false }, () => {
       const spec = makeSpec(
         name,
         { kind: "program", stdio: "json_rpc", command, files },
-        // The agent stays down long enough to be painted.
-        { backoff_ms: 2_000 },
+        // The agent stays down until it is removed.
+        { backoff_ms: TIMEOUT_MS },
       );
       await timePaint("start", {
         act: () => studio.call("agent.start", { spec, pin: studio.id }),
@@ -377,7 +379,7 @@ describe("three real nodes", { concurrency: false }, () => {
           payload.kind === "agent_exited" && payload.name === name,
         row: {
           selector: "[role=row]",
-          pattern: new RegExp(`${name}\\b.*Restarting`),
+          pattern: matchRow(name, "Restarting"),
         },
         shape: describeChip(name, /Unhealthy|Starting|Waiting/),
       });

@@ -35,7 +35,7 @@ test("events that arrive during a pause are counted, and are filtered by severit
 
     await page.getByLabel("Severity").selectOption("error");
     const events = page.getByRole("grid", { name: "Events" });
-    await events.getByText("calm-lynx went offline").first().waitFor();
+    await events.getByText("calm-lynx was lost").first().waitFor();
     assert.equal(await events.getByText("late-2").count(), 0);
     await page
       .getByText("Events are kept for 30 d, at most 1.0 GiB.")

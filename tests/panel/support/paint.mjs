@@ -12,6 +12,9 @@ const WAIT_FOR_PAINT = `async (fits) => {
   return performance.timeOrigin + performance.now();
 }`;
 
+/** Matches the text of a numbered agent's row, in which no space separates the cells. */
+export const matchRow = (name, state) => new RegExp(`${name}(?!\\d).*${state}`);
+
 /** Returns the time at which an element whose label and text match `pattern` is painted. */
 export function waitForListPaint(page, selector, pattern) {
   return page.evaluate(`(${WAIT_FOR_PAINT})(() => {

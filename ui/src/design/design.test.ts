@@ -1,10 +1,20 @@
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 
 import { expect, test } from "vitest";
 
 import { inFrozenOrder, sorted, windowOf } from "./grid";
 
 const css = readFileSync(new URL("./tokens.css", import.meta.url), "utf8");
+
+test("each token that a component uses is defined", () => {
+  const root = new URL("../", import.meta.url);
+  const usedTokens = readdirSync(root, { recursive: true, encoding: "utf8" })
+    .filter((path) => path.endsWith(".svelte"))
+    .map((path) => readFileSync(new URL(path, root), "utf8"))
+    .flatMap((source) => source.match(/(?<=var\()--(?!local-)[\w-]+(?=\))/g) ?? []);
+
+  expect(usedTokens.filter((token) => !css.includes(`${token}:`))).toEqual([]);
+});
 
 /** Returns the colour of a role in both themes, as `rules` define it. */
 function role(name: string, rules = css): { light: string; dark: string } {

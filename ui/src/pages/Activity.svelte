@@ -12,7 +12,7 @@
   import { toCsv, toNdjson } from "$lib/format/export";
   import { eventKey } from "$lib/format/event";
   import { severityOf } from "$lib/format/facets";
-  import { foldEvents, foldOf, lineOf } from "$lib/format/fold";
+  import { foldEvents, foldOf, tonesOf } from "$lib/format/fold";
   import { count } from "$lib/format/number";
   import { resultOf } from "$lib/format/result";
   import { now } from "$lib/state/clock.svelte";
@@ -53,7 +53,7 @@
   const folds = $derived(
     severity === ""
       ? allFolds
-      : allFolds.filter((fold) => severityOf(lineOf(fold).tone) === severity),
+      : allFolds.filter((fold) => tonesOf(fold).some((tone) => severityOf(tone) === severity)),
   );
   const visibleEvents = $derived(
     severity === "" ? matchingEvents : folds.flatMap(({ events }) => events),

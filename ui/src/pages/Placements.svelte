@@ -78,7 +78,7 @@
   }
 
   .table {
-    height: var(--size-map);
+    height: var(--size-chart);
   }
 
   h2 {

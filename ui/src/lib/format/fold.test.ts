@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 
 import type { EventKind, EventView, Sentence } from "$lib/ipc/bindings";
 
-import { type Fold, foldEvents, foldNotable, lineOf } from "./fold";
+import { type Fold, foldEvents, foldNotable, lineOf, tonesOf } from "./fold";
 import { sentenceText } from "./sentence";
 
 let seq = 0;
@@ -199,6 +199,13 @@ test("failover is one story, with its cause first", () => {
   expect(lines([...loss(), ...takeover("a", 5, "hello"), ...takeover("a", 30, "wiki")])).toEqual([
     "c was lost; hello and wiki moved to a within 30 s",
   ]);
+});
+
+test("story of a loss is found among the errors", () => {
+  const events = [...loss(), ...takeover("a", 5, "hello")];
+  const folds = foldEvents(events.toSorted((a, b) => b.stamp.wall - a.stamp.wall));
+
+  expect(folds.flatMap(tonesOf)).toContain("bad");
 });
 
 test("story counts the agents of merged events", () => {

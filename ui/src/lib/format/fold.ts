@@ -263,6 +263,12 @@ export function lineOf({ events }: Fold): Line {
   return agents.length === 1 ? line : summarizeAgents(topicOf(newest) === "failed", agents);
 }
 
+/** Returns the tones by which a filter finds a fold. A story is also found by its cause. */
+export function tonesOf(fold: Fold): Tone[] {
+  const isStory = fold.events[0].payload.kind === "agent_moved";
+  return [lineOf(fold).tone, ...(isStory ? fold.events.map(eventTone) : [])];
+}
+
 function singleLine(event: EventView): Line {
   return { tone: eventTone(event), label: eventLabel(event), parts: eventSentence(event) };
 }
