@@ -229,20 +229,22 @@ test("failover preview lists the targets, and agents that have none", async () =
   await replay("moves", {}, async ({ page, node, go }) => {
     stubFailover(node, "planner-3");
     const { link } = node.row("nodes", nodeId(3));
-    node.patch("nodes", nodeId(3), { link: { ...link, rtt_p95_us: 1_400 } });
+    const links = [
+      { node: nodeId(0), state: "alive", link: { ...link, rtt_us: 1_400 } },
+    ];
+    node.stub("node.links", [{ node: nodeId(3), links }]);
     await go(HEALTHY_NODE);
     const forecast = page.getByRole("region", {
-      name: "Failover preview",
+      name: "If dusty-wren were lost",
     });
     await forecast.getByText("1 of 5 agents could not move.").waitFor();
     await forecast.getByText("no eligible computer").waitFor();
     await forecast.getByRole("link", { name: "amber-otter" }).waitFor();
-    const connection = page.getByRole("region", {
-      name: "Connection",
-      exact: true,
-    });
-    await connection.getByText("95 % within 1.4 ms").waitFor();
-    await connection.getByText("ChaCha20-Poly1305").waitFor();
+    await page
+      .getByRole("region", { name: "Links to the others" })
+      .getByRole("row", { name: /^amber-otter 1\.4\sms/ })
+      .waitFor();
+    await page.getByText("Direct and encrypted").waitFor();
   });
 });
 

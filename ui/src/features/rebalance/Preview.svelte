@@ -62,7 +62,7 @@
       text={nodes.length === 1
         ? "This is the only computer. Add a second one to spread agents."
         : immovable.length > 0
-          ? "The computers are uneven, but the agents that could move have to stay."
+          ? "The computers are unevenly loaded, but the agents that could move have to stay."
           : "Agents are spread by the weight of the computers."}
     />
   </div>
