@@ -82,7 +82,10 @@ impl Node {
         } else {
             problems.extend(down_nodes.map(|node| {
                 let fate = self.fate_of_agents(node.id, nodes);
-                let detail = format!("{fate} Check its power and network, or start Covey there.");
+                let detail = format!(
+                    "{fate} Check the power and network of {}, or start Covey there.",
+                    node.name
+                );
                 member_problem(
                     ProblemKind::NodeDown,
                     node,
