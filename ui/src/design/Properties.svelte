@@ -12,6 +12,7 @@
   dl {
     display: grid;
     grid-template-columns: minmax(min-content, var(--size-label)) minmax(0, 1fr);
+    align-items: baseline;
     gap: var(--space-1) var(--space-3);
   }
 
