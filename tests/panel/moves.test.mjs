@@ -312,6 +312,11 @@ test("failed hand-off of a drain shows its reason", async () => {
 
 test("members that disagree, lag, or have another version are named", async () => {
   await replay("moves", {}, async ({ page, node, go }) => {
+    // The recording may have caught any member in the middle of a sync.
+    for (const id of [1, 4].map(nodeId)) {
+      const { link } = node.row("nodes", id);
+      node.patch("nodes", id, { link: { ...link, converged: true } });
+    }
     await go(DOWN_NODE);
     await page.getByText("early-finch reports").waitFor();
     await go("#/computers?view=membership");

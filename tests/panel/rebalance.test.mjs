@@ -167,7 +167,7 @@ test("ended plan shows what has moved, failed and not started", async () => {
     await go(PANE);
     const pane = paneOf(page);
     await pane.getByText("3 of 6 moved").waitFor();
-    await pane.getByText("1 failed").waitFor();
+    await pane.getByText("1 failed", { exact: true }).waitFor();
     await pane.getByText("it gave no state within 10 s").waitFor();
     await pane.getByRole("button", { name: "End…" }).click();
     const confirmation = page.getByRole("dialog", { name: "End rebalance" });
