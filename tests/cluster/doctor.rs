@@ -176,7 +176,7 @@ fn member_whose_fabric_port_is_blocked_is_named() {
     });
 
     let check = await_verdict(a, "members", "fail");
-    assert!(check["evidence"][0].as_str().unwrap().contains("responds in the lobby"), "{check}");
+    assert!(check["evidence"][0].as_str().unwrap().contains("port for members"), "{check}");
 }
 
 /// Waits until the evidence of the check `kind` contains `words`.

@@ -44,9 +44,20 @@ impl Control {
     ///
     /// See [`ErrorCode`].
     pub async fn call(&self, command: &str, arguments: Value) -> ApiResult<Value> {
-        commands::dispatch(self, command, arguments)
-            .await
-            .map_err(|error| error.for_command(command))
+        match commands::dispatch(self, command, arguments).await {
+            Ok(reply) => Ok(reply),
+            Err(error) => Err(self.name_computers(error.for_command(command)).await),
+        }
+    }
+
+    /// Replaces the ids of members in the sentences of `error` with their names.
+    async fn name_computers(&self, error: ApiError) -> ApiError {
+        // Most errors mention no computer, and need not wait for the views.
+        if !error.why.to_lowercase().contains("computer ") {
+            return error;
+        }
+        let Ok(views) = self.view_now().await else { return error };
+        error.with_names(views.nodes.iter().map(|node| (node.id, node.name.as_str())))
     }
 
     /// Subscribes to a topic; `id` identifies the subscription in its frames.

@@ -272,6 +272,17 @@ impl ApiError {
         }
         self
     }
+
+    /// Replaces the short ids of known computers with their names. The code that creates an error
+    /// knows only ids, and writes "computer ID".
+    pub(super) fn with_names<'a>(mut self, names: impl Iterator<Item = (NodeId, &'a str)>) -> Self {
+        for (node, name) in names {
+            let id = node.short();
+            let why = self.why.replace(&format!("computer {id}"), name);
+            self.why = why.replace(&format!("Computer {id}"), name).into();
+        }
+        self
+    }
 }
 
 impl From<ErrorCode> for ApiError {
@@ -291,5 +302,17 @@ mod tests {
 
         assert_eq!(&*what("agent.list"), "Nothing was read.");
         assert_eq!(&*what("agent.stop"), "The outcome is unknown.");
+    }
+
+    #[test]
+    fn known_computer_is_named_and_an_unknown_one_keeps_its_id() {
+        let [studio, stranger] = [1, 2].map(|byte| NodeId([byte; 32]));
+        let why = |node| {
+            let error = ApiError::from(ErrorCode::Interrupted { name: None, node });
+            error.with_names([(studio, "studio")].into_iter()).why
+        };
+
+        assert_eq!(&*why(studio), "The connection to studio was lost.");
+        assert_eq!(&*why(stranger), "The connection to computer 02020202 was lost.");
     }
 }

@@ -3,7 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use covey_core::pairing::KeyMatch;
-use covey_net::{Evidence, SourceKind, SourceReport, SourceState};
+use covey_net::{Evidence, Network, SourceKind, SourceReport, SourceState};
 use covey_types::NodeId;
 
 use super::machine::{Firewall, MachineEvidence};
@@ -120,5 +120,13 @@ impl DoctorFacts<'_> {
             }
             None => String::new(),
         }
+    }
+}
+
+/// Describes the purpose of the port of `network`.
+pub(super) fn port_usage(network: Network) -> &'static str {
+    match network {
+        Network::Lobby => "for joining",
+        Network::Fabric => "for members",
     }
 }

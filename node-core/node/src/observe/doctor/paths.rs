@@ -8,7 +8,7 @@ use covey_net::{
 };
 use covey_types::NodeId;
 
-use super::{CheckKind, CheckView, DoctorFacts, Verdict};
+use super::{CheckKind, CheckView, DoctorFacts, Verdict, facts::port_usage};
 
 /// Checks for an active network interface.
 pub(super) fn interfaces(facts: &DoctorFacts<'_>) -> CheckView {
@@ -173,18 +173,15 @@ pub(super) fn firewall(facts: &DoctorFacts<'_>) -> CheckView {
         let mut peer_lines = Vec::new();
         for (port, probe) in facts.evidence.ports.iter().zip([lobby, fabric]) {
             let number = port.bound_port.unwrap_or(port.configured_port);
+            let usage = port_usage(port.network);
             match probe {
                 ProbeResult::Open => {}
                 ProbeResult::Refused => {
-                    peer_lines.push(format!(
-                        "{name} was refused at TCP port {number} ({}).",
-                        port.network
-                    ));
+                    peer_lines.push(format!("{name} was refused at TCP port {number} ({usage})."));
                 }
                 ProbeResult::Silent => {
-                    let network = port.network;
                     peer_lines
-                        .push(format!("{name} got no answer from TCP port {number} ({network})."));
+                        .push(format!("{name} got no answer from TCP port {number} ({usage})."));
                 }
             }
         }
@@ -291,9 +288,8 @@ pub(super) fn members(facts: &DoctorFacts<'_>) -> CheckView {
             NodeState::Left | NodeState::Sleeping => {}
             NodeState::Resuming => offline_lines.push(format!("{name} is syncing after sleep.")),
             NodeState::Suspect | NodeState::Down | NodeState::Unseen if responds(row.id) => {
-                blocked_lines.push(format!(
-                    "{name} responds in the lobby, but members cannot connect to it."
-                ));
+                blocked_lines
+                    .push(format!("{name} responds, but its port for members is unreachable."));
             }
             NodeState::Suspect | NodeState::Down | NodeState::Unseen
                 if any_check(row.id, PeerCheck::was_asked_as_announced) =>

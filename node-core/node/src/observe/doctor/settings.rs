@@ -2,7 +2,7 @@
 
 use covey_net::{InterfaceAddress, Network, SourceKind, SourceReport, SourceState};
 
-use super::{CheckKind, CheckView, DoctorFacts, Verdict};
+use super::{CheckKind, CheckView, DoctorFacts, Verdict, facts::port_usage};
 
 /// Checks the bound ports against the configured ones.
 pub(super) fn ports(facts: &DoctorFacts<'_>) -> CheckView {
@@ -26,10 +26,10 @@ pub(super) fn ports(facts: &DoctorFacts<'_>) -> CheckView {
     let mut evidence = Vec::new();
     let mut fix = None;
     for port in &facts.evidence.ports {
-        let network = port.network;
+        let usage = port_usage(port.network);
         let Some(bound_port) = port.bound_port else {
             verdict = Verdict::Fail;
-            evidence.push(format!("The {network} has no port."));
+            evidence.push(format!("Covey has no port {usage}."));
             fix = Some(
                 "Start Covey with an address of this machine as `listen` in covey.toml or \
                  `--listen`, or without either."
@@ -38,7 +38,7 @@ pub(super) fn ports(facts: &DoctorFacts<'_>) -> CheckView {
             continue;
         };
         if port.configured_port == 0 || port.configured_port == bound_port {
-            evidence.push(format!("The {network} listens on port {bound_port}."));
+            evidence.push(format!("Covey uses port {bound_port} {usage}."));
             continue;
         }
         verdict = verdict.max(Verdict::Warn);
@@ -50,9 +50,9 @@ pub(super) fn ports(facts: &DoctorFacts<'_>) -> CheckView {
         let by = holder.map_or_else(String::new, |(_, holder)| format!(" by {holder}"));
         let configured_port = port.configured_port;
         evidence.push(format!(
-            "Port {configured_port} is taken{by}, so the {network} listens on port {bound_port}."
+            "Port {configured_port} is taken{by}, so Covey uses port {bound_port} {usage}."
         ));
-        let key = match network {
+        let key = match port.network {
             Network::Lobby => "lobby_port",
             Network::Fabric => "fabric_port",
         };
@@ -67,7 +67,7 @@ pub(super) fn ports(facts: &DoctorFacts<'_>) -> CheckView {
     let title = match verdict {
         Verdict::Unknown | Verdict::Ok => "Covey uses its configured ports",
         Verdict::Warn => "Another program uses a port of Covey",
-        Verdict::Fail => "A network has no port",
+        Verdict::Fail => "Covey lacks a port",
     };
     let check = CheckView::new(kind, verdict, title).with_evidence(evidence);
     match fix {

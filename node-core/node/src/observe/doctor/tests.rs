@@ -195,7 +195,7 @@ fn taken_port_is_named_with_its_holder() {
 
     assert_eq!(
         check.evidence[0],
-        "Port 4700 is taken by nginx (process 12), so the lobby listens on port 40000."
+        "Port 4700 is taken by nginx (process 12), so Covey uses port 40000 for joining."
     );
 }
 
@@ -207,7 +207,7 @@ fn local_firewall_is_reported_with_the_command_that_opens_it() {
 
     let check = case.assert_only(CheckKind::Firewall, Verdict::Fail);
 
-    assert_eq!(check.evidence, ["“heron” got no answer from TCP port 4701 (fabric)."]);
+    assert_eq!(check.evidence, ["“heron” got no answer from TCP port 4701 (for members)."]);
     assert!(check.fix.unwrap().contains("`sudo ufw allow 4701/tcp`"));
     case.machine.firewall = Some(Firewall::Firewalld);
     let check = case.assert_only(CheckKind::Firewall, Verdict::Fail);
@@ -347,7 +347,7 @@ fn member_behind_a_closed_fabric_port_is_named() {
 
     let check = case.assert_only(CheckKind::Members, Verdict::Fail);
 
-    assert!(check.evidence[0].contains("“heron” responds in the lobby"));
+    assert!(check.evidence[0].contains("“heron” responds, but its port for members"));
 }
 
 /// A node with another cluster or another key is not connected, and the reason is reported.
