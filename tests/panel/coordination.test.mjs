@@ -146,7 +146,7 @@ test("coordination shows the voters, and reports a lost quorum at once", async (
     const findRow = (name) => page.getByRole("row").filter({ hasText: name });
     await findRow("visits").getByText("Merged").waitFor();
     await findRow("note").getByText("Merged: keep all, 2 values").waitFor();
-    await findRow("scratch").getByText("This node").waitFor();
+    await findRow("scratch").getByText("This computer").waitFor();
 
     loseQuorum(node);
 
@@ -206,7 +206,7 @@ test("forced recovery lists its losses, and requires the name of the cluster", a
     const recoveryCard = page.getByRole("region", { name: "Forced recovery" });
     await recoveryCard
       .getByText(
-        /Lost: changes that (brisk-heron, calm-lynx|calm-lynx, brisk-heron) acknowledged while this node was offline\./,
+        /Lost: changes that (brisk-heron, calm-lynx|calm-lynx, brisk-heron) acknowledged while this computer was offline\./,
       )
       .waitFor();
     await recoveryCard.getByText("1 of them unconfirmed").waitFor();
@@ -223,7 +223,7 @@ test("forced recovery lists its losses, and requires the name of the cluster", a
     );
     await page.getByLabel(`Type ${name} to confirm`).fill(name);
     await recoverButton.click();
-    await page.getByText("Cluster recovered from this node").waitFor();
+    await page.getByText("Cluster recovered from this computer").waitFor();
     await page
       .getByRole("status")
       .first()

@@ -421,11 +421,11 @@ test("placement fields are validated, summarized, and sent", async () => {
     await dialog.getByLabel("Required labels").fill("gpu room=lab");
     await dialog
       .getByLabel("During a network split")
-      .selectOption({ label: "Majority only" });
+      .selectOption({ label: "Larger side only" });
     await dialog.getByText("Waits where less than half").waitFor();
     await dialog
       .getByText(
-        "one copy, same computer as echo-0 and tomorrow, different computer from counter-1, on matching computers, majority only",
+        "one copy, same computer as echo-0 and tomorrow, different computer from counter-1, on matching computers, larger side only",
       )
       .waitFor();
     await dialog.getByRole("button", { name: "JSON", exact: true }).click();

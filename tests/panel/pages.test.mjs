@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { SCENES } from "./replay/scenes.mjs";
+import { SIZES } from "./support/browser.mjs";
 import {
   setUpPanel,
   findSeriousFaults,
@@ -19,12 +20,14 @@ const IS_SHORT = process.env.COVEY_ROUNDS === "1";
 const STYLES = [
   { size: "desk", theme: "light" },
   { size: "phone", theme: "dark" },
+  { size: "tablet", theme: "light" },
   { size: "desk", theme: "dark" },
   { size: "phone", theme: "light" },
+  { size: "tablet", theme: "dark" },
 ];
 /** Terms of the engine, backticks, multiaddresses and long ids, which belong to Developer tools. */
 const JARGON =
-  /\b(nodes?|voters?|quorum|majority|mailbox(es)?|peers?|rtt|(un)?cordon\w*|drain(s|ed|ing)?|capabilit(y|ies)|all 2|[0-9a-f]{16,})\b|`|\/(ip[46]|dns[46]?|p2p)\//i;
+  /\b(nodes?|voters?|quorum|majority|mailbox(es)?|peers?|rtt|(un)?cordon\w*|drain(s|ed|ing)?|capabilit(y|ies)|lobby|fabric|all 2|[0-9a-f]{16,})\b|`|\/(ip[46]|dns[46]?|p2p)\//i;
 
 /** Returns the boxes of the page that scroll sideways. */
 function findSidewaysScrolling(page) {
@@ -120,8 +123,7 @@ for (const theme of IS_SHORT ? ["dark"] : ["light", "dark"]) {
 }
 
 test("texts of a table stay in their column at 1024 px", async () => {
-  const viewport = { width: 1024, height: 768 };
-  await replay("trouble", { viewport }, async ({ page, go }) => {
+  await replay("trouble", { size: "tablet" }, async ({ page, go }) => {
     for (const hash of [
       "#/computers?show=rebalance",
       AUCTIONS[0],

@@ -130,7 +130,7 @@ test("without a quorum, settings are queued, and the panel forces a recovery", a
   const recoveryCard = page.getByRole("region", { name: "Forced recovery" });
   await recoveryCard
     .getByText(
-      "Lost: changes that studio acknowledged while this node was offline.",
+      "Lost: changes that studio acknowledged while this computer was offline.",
     )
     .waitFor({ timeout: TIMEOUT_MS });
   await queueAndWithdraw(page);
@@ -143,7 +143,7 @@ test("without a quorum, settings are queued, and the panel forces a recovery", a
   await page
     .getByRole("button", { name: "Force recovery", exact: true })
     .click();
-  await page.getByText("Cluster recovered from this node").waitFor();
+  await page.getByText("Cluster recovered from this computer").waitFor();
   await page
     .getByRole("status")
     .first()

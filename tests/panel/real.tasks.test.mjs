@@ -63,7 +63,7 @@ step("a hundred tasks spread over all nodes, and end", async (windows) => {
   const [{ page }] = windows;
   for (const window of windows) await go(window.page, "#/jobs?tab=tasks");
   await takeScreenshot(page, "none");
-  await page.getByLabel("Capabilities").fill("work");
+  await page.getByLabel("Skills").fill("work");
   await page.getByLabel("Parameters").fill('{"page": {n}}');
   await page.getByLabel("Number of tasks").fill(String(TASKS));
   await page.getByRole("button", { name: "Submit" }).click();

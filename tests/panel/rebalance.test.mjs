@@ -124,7 +124,7 @@ test("preview without moves shows the reason: balanced, pinned, or alone", async
   });
   await replay("alone", {}, async ({ page, go }) => {
     await go(PANE);
-    await paneOf(page).getByText("This is the only node.").waitFor();
+    await paneOf(page).getByText("This is the only computer.").waitFor();
   });
 });
 

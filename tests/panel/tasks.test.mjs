@@ -36,7 +36,7 @@ test("tasks offer a payment only where they are auctioned", async () => {
     await page.getByLabel("Budget").fill("0");
     await page.getByText("Whole credits.").waitFor();
     await page.getByLabel("Budget").fill("10");
-    await page.getByLabel("Capabilities").fill("plan");
+    await page.getByLabel("Skills").fill("plan");
     await page.getByRole("button", { name: "Submit" }).click();
     await page.getByText("1 task accepted").waitFor();
 

@@ -2,11 +2,14 @@
 
 import { chromium } from "playwright-core";
 
+/** Every page must read well at these sizes. */
 export const SIZES = {
-  desk: { width: 1280, height: 800 },
-  tablet: { width: 800, height: 600 },
-  phone: { width: 360, height: 740 },
+  desk: { width: 1440, height: 900 },
+  tablet: { width: 1024, height: 768 },
+  phone: { width: 390, height: 844 },
 };
+/** A test that names no size runs in a window between a desk and a tablet. */
+const DEFAULT_VIEWPORT = { width: 1280, height: 800 };
 
 export function launch() {
   return chromium.launch({
@@ -54,10 +57,10 @@ function listen(page) {
 export async function open(
   browser,
   url,
-  { size = "desk", theme = "light", ...contextOptions } = {},
+  { size, theme = "light", ...contextOptions } = {},
 ) {
   const context = await browser.newContext({
-    viewport: SIZES[size],
+    viewport: size ? SIZES[size] : DEFAULT_VIEWPORT,
     colorScheme: theme,
     bypassCSP: false,
     ...contextOptions,

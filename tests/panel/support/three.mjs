@@ -146,7 +146,7 @@ export async function startAgents(
   await dialog.getByLabel("Copies", { exact: true }).fill(String(copies));
   await dialog.getByLabel("Placement strategy").selectOption("spread");
   await dialog.getByText("More options").click();
-  await dialog.getByLabel("Capabilities", { exact: true }).fill(capabilities);
+  await dialog.getByLabel("Skills", { exact: true }).fill(capabilities);
   await dialog.getByRole("button", { name: `Start ${name}` }).click();
   await dialog.waitFor({ state: "detached" });
   await go(page, copies === 1 ? "#/agents" : `#/agents/${name}`);
@@ -168,6 +168,7 @@ export async function readCells(table) {
 async function takeScreenshot(page, name, part) {
   mkdirSync(OUT, { recursive: true });
   await dismissNotices(page);
+  const viewport = page.viewportSize();
   for (const [size, theme] of SCREENSHOT_STYLES) {
     await page.setViewportSize(SIZES[size]);
     await page.emulateMedia({ colorScheme: theme });
@@ -175,7 +176,7 @@ async function takeScreenshot(page, name, part) {
     await part?.evaluate((element) => element.scrollIntoView());
     await page.screenshot({ path: `${OUT}${name}-${size}-${theme}.png` });
   }
-  await page.setViewportSize(SIZES.desk);
+  await page.setViewportSize(viewport);
 }
 
 /** Closes the notices, which cover a part of the page. */

@@ -113,7 +113,7 @@
         ? `${count(matchingGroups.length)} of ${count(groups.length)}`
         : count(groups.length)}
       text={route().query["q"] ?? ""}
-      placeholder="Name, program or capability"
+      placeholder="Name, program or skill"
       ontext={(q) => setQuery({ q })}
       onclear={isFiltered ? clearFilters : undefined}
     >

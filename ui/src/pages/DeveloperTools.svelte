@@ -54,7 +54,7 @@
   {:else if view.group === null}
     <StatusMark tone="bad" label="Unavailable" />
     <span class="quiet"
-      >The consensus data of this node cannot be used. The log states the cause. Agents keep
+      >The consensus data of this computer cannot be used. The log states the cause. Agents keep
       running.</span
     >
   {:else}
@@ -92,12 +92,12 @@
           <Rows
             columns={[
               { title: "Agent" },
-              { title: "Node", wide: true },
+              { title: "Computer", wide: true },
               { title: "Lease", number: true },
               { title: "Token", number: true },
             ]}
             rows={exclusiveAgentRows}
-            what="No exclusive agents. Each runs on at most one node, even during a network split:"
+            what="No exclusive agents. Each runs on at most one computer, even during a network split:"
             hint="covey start NAME --class exclusive"
           />
         </Section>
@@ -172,7 +172,7 @@
             columns={[
               { title: "Question" },
               { title: "Answer", wide: true },
-              { title: "Node" },
+              { title: "Computer" },
               { title: "Version", number: true },
             ]}
             rows={decisions.map(({ question, value, by, version }) => [

@@ -37,8 +37,8 @@
   <Modal title="Support report" wide onclose={() => (isOpen = false)}>
     <p>
       One file for a bug report, saved on this device and sent nowhere. It has names and addresses
-      of your computers and the log of this node, but no commands, environments, files or messages
-      of agents.
+      of your computers and the log of this one, but no commands, environments, files or messages of
+      agents.
     </p>
     {#each parts as { name, text } (name)}
       <details>

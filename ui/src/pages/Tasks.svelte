@@ -55,8 +55,8 @@
     <p class="quiet" role="status">Loading…</p>
   {:else if recentTasks.length === 0}
     <p class="quiet">
-      No tasks yet. A task runs on an agent with the required capabilities, and on another if that
-      one fails. Start an agent with a capability, then submit a task here.
+      No tasks yet. A task runs on an agent with the required skills, and on another if that one
+      fails. Start an agent with a skill, then submit a task here.
     </p>
   {:else if activeQueues.length === 0}
     <p class="quiet" role="status">All tasks have ended.</p>

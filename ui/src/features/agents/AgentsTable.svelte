@@ -152,7 +152,7 @@
     },
     {
       key: "capabilities",
-      title: "Capabilities",
+      title: "Skills",
       width: "minmax(80px, 1fr)",
       from: 1_320,
       text: ({ agents: [first] }) => first.capabilities.join(", ") || "–",

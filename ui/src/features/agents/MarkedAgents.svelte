@@ -59,7 +59,7 @@
       reason={disabledReason}
       effects={[
         `Stops ${what}.`,
-        "Deletes specifications, files and states on every node. This cannot be undone.",
+        "Deletes specifications, files and states on every computer. This cannot be undone.",
       ]}
       onconfirm={() => bulk.remove(names)}>Remove…</Danger
     >

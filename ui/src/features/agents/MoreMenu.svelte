@@ -56,7 +56,7 @@
     {name}
     effects={[
       `Stops ${name}.`,
-      "Deletes its specification, files and state on every node.",
+      "Deletes its specification, files and state on every computer.",
       "Its events are kept.",
     ]}
     onconfirm={onremove}

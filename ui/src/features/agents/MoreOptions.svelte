@@ -87,7 +87,11 @@
     bind:value={draft.stopMs}
     placeholder={String(defaultStopTimeoutMs(draft))}
   />
-  <TextField label="Capabilities" hint="Separated by commas." bind:value={draft.capabilities} />
+  <TextField
+    label="Skills"
+    hint="Tasks that it takes, separated by commas."
+    bind:value={draft.capabilities}
+  />
   <TextField
     label="Group"
     hint="Members of a group start in order."

@@ -38,7 +38,7 @@
       hint: "Afterwards one instance remains, and the changes of the others are lost.",
     },
     majority_only: {
-      label: "Majority only",
+      label: "Larger side only",
       hint: "Waits where less than half of the members are reachable.",
     },
     exclusive: {

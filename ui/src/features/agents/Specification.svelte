@@ -59,7 +59,7 @@
     <dt>Secrets</dt>
     <dd>{@render lines(spec.secrets)}</dd>
   {/if}
-  <dt>Capabilities</dt>
+  <dt>Skills</dt>
   <dd>{agent.capabilities.join(", ") || "–"}</dd>
   {#if spec}
     <dt>Placement</dt>

@@ -118,7 +118,7 @@
         {:else if remedy?.kind === "allow"}
           {remedy.node.name} does not accept agents from other computers
         {:else if remedy?.kind === "uncordon"}
-          {remedy.node.name} accepts no new agents
+          {remedy.node.name} takes no new agents
         {:else}
           {target.waiting.join("; ")}
         {/if}
@@ -130,7 +130,7 @@
       {:else if remedy?.kind === "uncordon"}
         {@const { node } = remedy}
         <Button small {reason} onclick={() => actions.uncordon(node)}
-          >Accept agents on {node.name}</Button
+          >Take agents again on {node.name}</Button
         >
       {:else if remedy?.node.this}
         <Confirm

@@ -253,6 +253,6 @@ test("placement is summed up in a line", () => {
       handoff: true,
     }),
   ).toBe(
-    "3 copies, same computer as cache, different computer from db and logs, majority only, state saved",
+    "3 copies, same computer as cache, different computer from db and logs, larger side only, state saved",
   );
 });

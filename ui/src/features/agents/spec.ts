@@ -299,7 +299,7 @@ export function describePlacement(draft: Draft): string {
     near.length > 0 ? `same computer as ${near.join(" and ")}` : "",
     apart.length > 0 ? `different computer from ${apart.join(" and ")}` : "",
     draft.os === "" && draft.labels.trim() === "" ? "" : "on matching computers",
-    draft.class === "majority_only" ? "majority only" : "",
+    draft.class === "majority_only" ? "larger side only" : "",
     draft.class === "exclusive" ? "exclusive" : "",
     keepsState(draft) ? "state saved" : "",
     draft.data ? "data kept" : "",

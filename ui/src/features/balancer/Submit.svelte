@@ -33,7 +33,7 @@
   );
   const batch = $derived(parseBatchParams(params, isCountValid ? times : 1));
   const invalidReason = $derived.by(() => {
-    if (capabilities.trim() === "") return "Enter a capability.";
+    if (capabilities.trim() === "") return "Enter a skill.";
     if (method.trim() === "") return "Enter a method.";
     if (!batch.ok) return "The parameters are not valid JSON.";
     if (!isPaymentValid) return "Enter whole credits.";
@@ -56,7 +56,7 @@
 </script>
 
 <form onsubmit={submit}>
-  <Field label="Capabilities" hint="An agent needs all of them.">
+  <Field label="Skills" hint="An agent needs all of them.">
     {#snippet children({ id, describedby })}
       <input {id} aria-describedby={describedby} bind:value={capabilities} placeholder="work" />
     {/snippet}

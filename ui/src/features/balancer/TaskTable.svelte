@@ -24,7 +24,7 @@
   <thead>
     <tr>
       <th scope="col" class="slim">Task</th>
-      <th scope="col" class="roomy">Capabilities</th>
+      <th scope="col" class="roomy">Skills</th>
       <th scope="col" class="roomy">Method</th>
       <th scope="col">State</th>
       <th scope="col">Agent</th>

@@ -40,7 +40,7 @@
       <Confirm
         action="Remove {counter.name}"
         line={commandLineOf("counter.remove", counter.name)}
-        sentence="Deletes its value, {counter.value}, on every node. The next change starts at 0."
+        sentence="Deletes its value, {counter.value}, on every computer. The next change starts at 0."
         onconfirm={() => onremove(counter)}>Remove…</Confirm
       >
     {:else}

@@ -12,7 +12,7 @@
 </script>
 
 <p class="quiet">
-  Term {count(group.term)}. This node applied log entry {count(group.applied)} of {count(
+  Term {count(group.term)}. This computer applied log entry {count(group.applied)} of {count(
     group.last,
   )}.
 </p>

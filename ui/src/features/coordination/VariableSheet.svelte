@@ -140,8 +140,8 @@
       <Confirm
         action="Remove {row.name}"
         sentence="Deletes the value and its history {row.scope === 'local'
-          ? 'on this node'
-          : 'on every node'}. Fails if the version is no longer {count(currentView.version)}."
+          ? 'on this computer'
+          : 'on every computer'}. Fails if the version is no longer {count(currentView.version)}."
         onconfirm={() => submit(actions.remove(row, currentView.version), onclose)}>Remove…</Confirm
       >
     {/if}

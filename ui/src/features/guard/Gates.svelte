@@ -21,8 +21,8 @@
 
 {#if gates.length === 0}
   <p class="quiet">
-    No recent calls from this node. Breakers stop calls to failing agents, and limit how many run at
-    a time: <code>covey setting ls breakers</code>
+    No recent calls from this computer. Breakers stop calls to failing agents, and limit how many
+    run at a time: <code>covey setting ls breakers</code>
   </p>
 {:else}
   <Table dense>
@@ -34,7 +34,8 @@
         <th scope="col" class="number roomy" title="Recent calls that succeeded and failed">
           OK, failed
         </th>
-        <th scope="col" class="number use roomy" title="Calls in progress from this node">Active</th
+        <th scope="col" class="number use roomy" title="Calls in progress from this computer"
+          >Active</th
         >
         <th scope="col" class="number" title="Calls stopped by the breaker or the limit"
           >Rejected</th

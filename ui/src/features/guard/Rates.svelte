@@ -17,7 +17,7 @@
 
 {#if rates.length === 0}
   <p class="quiet">
-    No rate limits. Limit the calls of each caller, per node or in the whole cluster: <code
+    No rate limits. Limit the calls of each caller, per computer or in the whole cluster: <code
       >covey setting set rates.rules='agent.call:* 100/s cluster'</code
     >
   </p>

@@ -54,5 +54,5 @@ export function describeCondition({ state, away, scheduling }: NodeView): string
   if (scheduling === undefined) return undefined;
   const remaining = scheduling.drain?.remaining ?? 0;
   if (remaining > 0) return `Handing over ${pluralize(remaining, "agent")}`;
-  return scheduling.leaving ? "Shutting down" : "Accepts no new agents";
+  return scheduling.leaving ? "Shutting down" : "Takes no new agents";
 }

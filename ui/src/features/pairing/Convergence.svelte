@@ -90,7 +90,7 @@
       <li>
         <a href={nodeHref(node.id)}>{node.name}</a>
         <span class="view">
-          <StatusMark {...NODE_STATES[node.state]} /> <span class="quiet">by this node</span>
+          <StatusMark {...NODE_STATES[node.state]} /> <span class="quiet">by this computer</span>
         </span>
         {#each node.seen_by as view (view.node)}
           <span class="view">

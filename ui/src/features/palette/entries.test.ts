@@ -43,6 +43,15 @@ test("disabled actions come last while the query is empty", () => {
   expect(titles("pause", entries)).toEqual(["Pause", "Pause a moment"]);
 });
 
+test("verb of several words finds its objects", () => {
+  const verbs = [{ ...stop, label: "Move agents off", on: "node" as const }];
+  const entries = [entry("studio", { kind: "node" }), entry("attic", { kind: "node" })];
+
+  const results = search("move agents off stu", entries, verbs);
+
+  expect(results.map(({ title }) => title)).toEqual(["Move agents off studio"]);
+});
+
 test("verb finds the objects that it acts on, with the consequence and the command line", () => {
   const entries = [
     entry("Stop an agent…", { next: "stop " }),

@@ -52,36 +52,38 @@ function objectActions(
   entries: readonly PaletteEntry[],
   verbs: readonly Verb[],
 ): PaletteEntry[] {
-  const [firstWord = "", ...otherWords] = text.toLowerCase().split(/\s+/);
-  if (otherWords.length === 0) return [];
-  return verbs
-    .filter(({ keywords }) => keywords.includes(firstWord))
-    .flatMap((verb) => {
-      const find = (kind: Verb["on"], words: readonly string[]) =>
-        rankItems(
-          words.join(" "),
-          entries.filter((entry) => entry.kind === kind),
-          searchTexts,
-        ).slice(0, MAX_OBJECTS_PER_VERB);
-      const { actTo } = verb;
-      const toIndex = otherWords.indexOf("to", 1);
-      if (actTo === undefined || toIndex < 0) {
-        return find(verb.on, otherWords).map((object) => objectAction(object, verb));
-      }
-      const targets = find("node", otherWords.slice(toIndex + 1));
-      return find(verb.on, otherWords.slice(0, toIndex)).flatMap((object) =>
-        targets.map((target): PaletteEntry => ({
-          id: `${verb.id}-${object.id}-${target.id}`,
-          kind: "action",
-          title: `${verb.label} ${object.title} to ${target.title}`,
-          note: object.note,
-          // Both names have matched already, so the entry must match the text as it was typed.
-          keywords: text,
-          line: commandLineOf(verb.id, object.title, target.title),
-          ...actTo(object.object ?? object.title, target.object ?? target.title),
-        })),
-      );
-    });
+  const phrase = text.toLowerCase().replaceAll(/\s+/g, " ");
+  return verbs.flatMap((verb) => {
+    const start = [verb.label.toLowerCase(), ...verb.keywords].find((words) =>
+      phrase.startsWith(`${words} `),
+    );
+    if (start === undefined) return [];
+    const otherWords = phrase.slice(start.length + 1).split(" ");
+    const find = (kind: Verb["on"], words: readonly string[]) =>
+      rankItems(
+        words.join(" "),
+        entries.filter((entry) => entry.kind === kind),
+        searchTexts,
+      ).slice(0, MAX_OBJECTS_PER_VERB);
+    const { actTo } = verb;
+    const toIndex = otherWords.indexOf("to", 1);
+    if (actTo === undefined || toIndex < 0) {
+      return find(verb.on, otherWords).map((object) => objectAction(object, verb));
+    }
+    const targets = find("node", otherWords.slice(toIndex + 1));
+    return find(verb.on, otherWords.slice(0, toIndex)).flatMap((object) =>
+      targets.map((target): PaletteEntry => ({
+        id: `${verb.id}-${object.id}-${target.id}`,
+        kind: "action",
+        title: `${verb.label} ${object.title} to ${target.title}`,
+        note: object.note,
+        // Both names have matched already, so the entry must match the text as it was typed.
+        keywords: text,
+        line: commandLineOf(verb.id, object.title, target.title),
+        ...actTo(object.object ?? object.title, target.object ?? target.title),
+      })),
+    );
+  });
 }
 
 function objectAction(entry: PaletteEntry, { id, label, keywords, act }: Verb): PaletteEntry {

@@ -60,10 +60,10 @@
     <Empty
       title={immovable.length > 0 ? "No agent can move" : "Already balanced"}
       text={nodes.length === 1
-        ? "This is the only node. Add a second one to spread agents."
+        ? "This is the only computer. Add a second one to spread agents."
         : immovable.length > 0
-          ? "The nodes are uneven, but the agents that could move have to stay."
-          : "Agents are spread by the weight of the nodes."}
+          ? "The computers are unevenly loaded, but the agents that could move have to stay."
+          : "Agents are spread by the weight of the computers."}
     />
   </div>
 {:else}

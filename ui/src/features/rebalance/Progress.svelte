@@ -57,7 +57,7 @@
       Next in <span class="number">{countdown(due.next, now)}</span>, last in
       <span class="number">{countdown(due.last, now)}</span>.
     {:else}
-      {pluralize(remainingMoves, "agent")} left; a node moves up to 4 at a time.
+      {pluralize(remainingMoves, "agent")} left; a computer moves up to 4 at a time.
     {/if}
   {:else if status === "paused"}
     No new moves until resumed. Current moves finish.
@@ -89,7 +89,7 @@
 {/if}
 {#if counts.superseded > 0}
   <p class="quiet reason">
-    Skipped: the agent was moved or stopped meanwhile, or its node is offline.
+    Skipped: the agent was moved or stopped meanwhile, or its computer is offline.
   </p>
 {/if}
 <details open={open || counts.failed > 0}>

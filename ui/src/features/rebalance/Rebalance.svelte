@@ -43,7 +43,7 @@
 
 <Inspector title="Rebalance" kind="Cluster" {onclose}>
   {#snippet head()}
-    <p class="quiet">Spreads agents evenly over the nodes.</p>
+    <p class="quiet">Spreads agents evenly over the computers.</p>
   {/snippet}
 
   {#if fault}

@@ -25,7 +25,7 @@ export const RAFT_ROLES = {
 
 /** Returns the status of the Raft group as this node sees it. */
 export function groupStatus(group: GroupView): { label: string; tone: Tone } {
-  if (group.stopped !== null) return { label: "Stopped on this node", tone: "bad" };
+  if (group.stopped !== null) return { label: "Stopped on this computer", tone: "bad" };
   if (group.voters_needed === 0) return { label: "Joining", tone: "moving" };
   if (group.voters_reachable < group.voters_needed) return { label: "No quorum", tone: "bad" };
   if (group.leader === null) return { label: "Electing a leader", tone: "moving" };
@@ -35,10 +35,10 @@ export function groupStatus(group: GroupView): { label: string; tone: Tone } {
 /** Explains the state of the group and its consequences. */
 export function groupSentence(group: GroupView): string {
   if (group.stopped !== null) {
-    return `Cannot write the log on this node: ${group.stopped}. Check the disk, then restart the node.`;
+    return `Cannot write the log on this computer: ${group.stopped}. Check the disk, then restart Covey.`;
   }
   if (group.voters_needed === 0) {
-    return "The leader adds this node within seconds.";
+    return "The leader adds this computer within seconds.";
   }
   if (group.voters_reachable < group.voters_needed) {
     return `${count(group.voters_reachable)} of the ${count(group.voters_needed)} voters needed for a majority are reachable. Locks, counters and variables are read-only until another returns. Agents keep running.`;
@@ -170,10 +170,10 @@ export function recoveryEffects(
   nodeName: (id: string) => string,
 ): string[] {
   const voters = lost.map(nodeName).join(", ");
-  const keptText = `Kept: ${pluralize(revision, "change")} on this node`;
+  const keptText = `Kept: ${pluralize(revision, "change")} on this computer`;
   return [
     unconfirmed === 0 ? `${keptText}.` : `${keptText}, ${count(unconfirmed)} of them unconfirmed.`,
-    `Lost: changes that ${voters} acknowledged while this node was offline.`,
+    `Lost: changes that ${voters} acknowledged while this computer was offline.`,
     "Computers that return adopt this state. Changes that only they hold are archived on their disks.",
   ];
 }

@@ -40,7 +40,7 @@ export function formatUsage({ running, queued }: GateView, concurrency: number):
 export function formatRemaining(rate: RateView): string {
   const localText = `${count(rate.remaining)} of ${count(rate.burst)}`;
   if (rate.scope === "node") return localText;
-  if (rate.no_majority) return "No majority";
+  if (rate.no_majority) return "Too few computers";
   const clusterText = rate.cluster_remaining === null ? "?" : count(rate.cluster_remaining);
   return `${clusterText} of ${count(rate.burst)}, ${count(rate.remaining)} reserved here`;
 }
@@ -52,6 +52,6 @@ export function describeRefill({ full_ms }: RateView): string {
 
 /** Formats the scope of a rate limit. */
 export function formatScope({ scope }: RateView): string {
-  if (scope === "node") return "This node";
+  if (scope === "node") return "This computer";
   return scope.cluster === "open" ? "Cluster or local share" : "Cluster";
 }

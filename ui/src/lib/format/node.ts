@@ -117,7 +117,7 @@ export function freshness(state: NodeState): "fresh" | "aging" | "none" {
 
 /** Describes the effect of a cordon or an uncordon, for its confirmation. */
 export const cordonEffect = (name: string, on: boolean): string =>
-  on ? `${name} accepts no new agents. Running agents stay.` : `${name} accepts agents again.`;
+  on ? `${name} takes no new agents. Running agents stay.` : `${name} takes agents again.`;
 
 /** Returns the time of the last contact; null if there was none since this node started. */
 export function lastSeenAt(

@@ -13,7 +13,7 @@ import type {
 import { count, pluralize } from "./number";
 
 export const SCOPES = {
-  local: "This node",
+  local: "This computer",
   global: "Merged",
   cluster: "Consensus",
 } as const satisfies Record<ReplicationScope, string>;
@@ -44,12 +44,12 @@ function describeScope({ scope, strategy, writes }: VariableRow): string {
 
 /** Scopes, as choices for a new variable. */
 export const SCOPE_CHOICES = {
-  cluster: { label: "All nodes, consensus", hint: "Each write needs a majority." },
+  cluster: { label: "All computers, consensus", hint: "Each write needs a majority." },
   global: {
-    label: "All nodes, merged",
+    label: "All computers, merged",
     hint: "Writable without a majority; conflicts are merged.",
   },
-  local: { label: "This node only", hint: "Other nodes have their own value." },
+  local: { label: "This computer only", hint: "Other computers have their own value." },
 } as const satisfies Record<ReplicationScope, { label: string; hint: string }>;
 
 /** Merge strategies that a variable of scope `global` can have. */

@@ -278,4 +278,4 @@ export const reopenDecision = (question: string) =>
   runCommand(`${question} reopened`, "decision.reopen", { question });
 export const readRecovery = () => tryCommand("coordination.recovery", {});
 export const recoverGroup = () =>
-  runCommand("Cluster recovered from this node", "coordination.recover", {});
+  runCommand("Cluster recovered from this computer", "coordination.recover", {});

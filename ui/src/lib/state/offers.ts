@@ -88,9 +88,6 @@ export const OFFERS: readonly Offer[] = [
     query: { tab: "secrets" },
     commands: ["secret.set", "secret.remove"],
   },
-  { group: "Jobs", page: "jobs", query: { do: "run" }, commands: ["job.run"] },
-  { group: "Jobs", page: "jobs", query: { do: "schedule" }, commands: ["schedule.add"] },
-  { group: "Jobs", page: "jobs", query: { do: "workflow" }, commands: ["workflow.start"] },
   {
     group: "Sessions",
     page: "sessions",

@@ -48,7 +48,7 @@ const verbEntries = VERBS.map(({ id, label, keywords, on }): PaletteEntry => ({
   note: on === "agent" ? "Agents" : "Cluster",
   keywords: keywords.join(" "),
   ...withCommandLine(id),
-  next: `${keywords[0] ?? ""} `,
+  next: `${label.toLowerCase()} `,
   run: () => undefined,
 }));
 

@@ -28,7 +28,7 @@ export type VerbAction = {
 
 export type Verb = {
   id: CommandLineId;
-  /** First word of the title; the name of the object follows. */
+  /** Start of the title; the name of the object follows. */
   label: string;
   /** Search terms. */
   keywords: readonly string[];
@@ -55,7 +55,7 @@ function cordonAction(id: string, on: boolean): VerbAction {
   const name = cluster.nodeName(id);
   const cordoned = cluster.nodeById.get(id)?.scheduling?.cordoned ?? false;
   const noChangeReason =
-    cordoned === on ? `${name} already accepts ${on ? "no " : ""}new agents.` : null;
+    cordoned === on ? `${name} already takes ${on ? "no " : ""}new agents.` : null;
   return {
     effect: cordonEffect(name, on),
     reason: operatorReason() ?? noChangeReason,
@@ -132,28 +132,28 @@ export const VERBS: readonly Verb[] = [
   },
   {
     id: "node.cordon",
-    label: "Close",
+    label: "Take no new agents on",
     keywords: ["close", "cordon", "freeze", "pause"],
     on: "node",
     act: (id) => cordonAction(id, true),
   },
   {
     id: "node.uncordon",
-    label: "Reopen",
+    label: "Take agents again on",
     keywords: ["reopen", "uncordon", "unfreeze", "resume"],
     on: "node",
     act: (id) => cordonAction(id, false),
   },
   {
     id: "node.drain",
-    label: "Empty",
+    label: "Move agents off",
     keywords: ["empty", "drain", "evacuate", "retire"],
     on: "node",
     act: (id) => {
       const name = cluster.nodeName(id);
       const agents = pluralize(cluster.nodeById.get(id)?.agents ?? 0, "agent");
       return {
-        effect: `Moves ${agents} off ${name} within ${DRAIN_MINUTES} minutes. It accepts no new ones until it is reopened.`,
+        effect: `Moves ${agents} off ${name} within ${DRAIN_MINUTES} minutes. It takes no new ones until you allow them again.`,
         reason: operatorReason(),
         run: () => void drainNode(id, DRAIN_MINUTES * 60_000, name),
       };
