@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
+import { basename } from "node:path";
 import { after, before, test } from "node:test";
 
 import { launch, open, SIZES } from "./browser.mjs";
@@ -135,7 +136,9 @@ export async function startAgents(
   if (example !== undefined) {
     await dialog.getByRole("region", { name: "Files" }).waitFor();
     await page.evaluate(dropScript(`${EXAMPLES}${example}`));
-    await dialog.getByRole("button", { name: `Remove ${example}` }).waitFor();
+    await dialog
+      .getByRole("button", { name: `Remove ${basename(example)}` })
+      .waitFor();
     await dialog
       .getByLabel("Input and output")
       .selectOption({ label: "Accepts messages (JSON-RPC)" });
