@@ -14,7 +14,8 @@ const PYTHON = namesOf("envoy", 3);
 const AGENTS = [...BUILTIN, ...PYTHON];
 const { three, step, takeScreenshot } = setUpStory("sessions");
 
-const sheetOf = ({ page }) => page.getByRole("main");
+/** Returns the page without the headline, which names the computer of the window. */
+const sheetOf = ({ page }) => page.locator("main > .content");
 
 /** Starts a session in one window and opens it in all. Returns the responses and the result. */
 async function runSession(
