@@ -1,6 +1,7 @@
 <!-- @component Event filters: type, node, severity and trigger. -->
 <script lang="ts">
   import type { EventView, NodeView } from "$lib/ipc/bindings";
+  import { typeLabel } from "$lib/format/event";
   import { EVENT_SEVERITIES, kindFacets, nodeCounts } from "$lib/format/facets";
   import { count } from "$lib/format/number";
   import type { Filter } from "$lib/state/history.svelte";
@@ -21,7 +22,7 @@
   const kinds = $derived.by((): Option[] => {
     const facets = kindFacets(events);
     const { kind } = filter;
-    const label = kind.includes(".") ? kind : kind.replaceAll("_", " ");
+    const label = typeLabel(kind);
     const isKindAbsent = kind !== "" && !facets.some(({ key }) => key === kind);
     return [
       ...(isKindAbsent ? [{ value: kind, label: `${label} · 0` }] : []),

@@ -138,9 +138,21 @@ export const eventKey = ({ origin, seq }: EventRecord): string => `${origin}-${s
 export const eventType = ({ payload }: EventRecord): string =>
   payload.kind === "reported" ? payload.type : payload.kind;
 
-/** Returns the type of an event for people: `shop.order`, `agent move requested`. */
+/** Labels of the kinds whose names are terms of the engine. */
+const TYPE_LABELS = new Map<string, string>([
+  ["node_started", "computer started"],
+  ["node_renamed", "computer renamed"],
+  ["node_cordoned", "taking of agents changed"],
+  ["drain_requested", "moving agents off"],
+  ["drained", "agents moved off"],
+]);
+
+/** Returns a type of events for people: `shop.order`, `agent move requested`. */
+export const typeLabel = (type: string): string =>
+  TYPE_LABELS.get(type) ?? (type.includes(".") ? type : withSpaces(type));
+
 export const eventLabel = ({ payload }: EventRecord): string =>
-  payload.kind === "reported" ? payload.type : withSpaces(payload.kind);
+  payload.kind === "reported" ? payload.type : typeLabel(payload.kind);
 
 /** Returns the correlation id of an application event, or the name of the changed object. */
 export function correlationOf({ payload }: EventRecord): string | undefined {

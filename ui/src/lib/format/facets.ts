@@ -3,7 +3,7 @@
 import type { EventRecord, EventView } from "$lib/ipc/bindings";
 
 import type { Tone } from "./agent";
-import { eventType, mentions } from "./event";
+import { eventType, mentions, typeLabel } from "./event";
 
 export const EVENT_SEVERITIES = { error: "Error", warning: "Warning", info: "Info" } as const;
 
@@ -31,9 +31,8 @@ export function nodeCounts(events: readonly EventView[]): ReadonlyMap<string, nu
 function countFacets(keys: readonly string[]): Facet[] {
   const counts = new Map<string, number>();
   for (const key of keys) counts.set(key, (counts.get(key) ?? 0) + 1);
-  const label = (key: string) => (key.includes(".") ? key : key.replaceAll("_", " "));
   return [...counts]
-    .map(([key, count]) => ({ key, label: label(key), count }))
+    .map(([key, count]) => ({ key, label: typeLabel(key), count }))
     .toSorted((a, b) => b.count - a.count || (a.key < b.key ? -1 : 1));
 }
 

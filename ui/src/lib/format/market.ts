@@ -185,7 +185,8 @@ const ENTRIES: Record<string, string> = { captured: "Paid", released: "Returned"
 export function describeEntry(line: StatementLine, lotOf: (auction: number) => string): string {
   const reason =
     typeof line.reason === "string" ? line.reason : (Object.keys(line.reason)[0] ?? "");
-  const label = ENTRIES[reason] ?? toTitle(reason);
+  const isIncome = reason === "captured" && line.change > 0;
+  const label = isIncome ? "Received" : (ENTRIES[reason] ?? toTitle(reason));
   if (line.task !== null) return `${label} for task ${line.task}`;
   return line.auction === null ? label : `${label} for ${lotOf(line.auction)}`;
 }
