@@ -93,7 +93,7 @@ export const SCENES = {
       id: "muted",
       rule: "mailbox",
       subject: { agent: "echo-4" },
-      sentence: ["Full mailbox of ", { agent: "echo-4" }],
+      sentence: ["Messages pile up for ", { agent: "echo-4" }],
       muted: { by: nodeId(1), until: Date.now() + 25 * MINUTE_MS },
     };
     const restartAlert = {
@@ -105,6 +105,10 @@ export const SCENES = {
     };
     // A real node raises further alerts after a while, so only the first is certain.
     node.setRows("alerts", [alert, restartAlert, mutedAlert, clearedAlert]);
+    // The recording keeps only some settings, and the history shows the key of any other.
+    for (const { edits } of node.replyTo("setting.history"))
+      for (const edit of edits)
+        if (edit.key === "voters.probation") edit.key = "locks.lease";
     node.replyTo("setting.list").pending.push({
       id: "pending",
       change: "invites.max_age=2h",
