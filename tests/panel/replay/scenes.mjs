@@ -261,19 +261,31 @@ function addLoss(node) {
 function addDrain(node) {
   const [firstId, secondId, fifthId] = [0, 1, 4].map(nodeId);
   const cordon = { cordoned: true, leaving: false, drain: null };
-  emitPast(node, 4, firstId, {
-    kind: "node_cordoned",
-    node: secondId,
-    cordoned: true,
-  });
+  emitPast(
+    node,
+    4,
+    firstId,
+    {
+      kind: "node_cordoned",
+      node: secondId,
+      cordoned: true,
+    },
+    [{ node: firstId }, " closed ", { node: secondId }, " to new agents"],
+  );
   node.patch("nodes", secondId, { scheduling: cordon });
 
   const deadline = Date.now() + 7 * MINUTE_MS;
-  emitPast(node, 3, firstId, {
-    kind: "drain_requested",
-    node: fifthId,
-    until: deadline,
-  });
+  emitPast(
+    node,
+    3,
+    firstId,
+    {
+      kind: "drain_requested",
+      node: fifthId,
+      until: deadline,
+    },
+    [{ node: firstId }, " started to empty ", { node: fifthId }],
+  );
   const [firstAgent, secondAgent, stuckAgent] = agentsOn(node, 4).map(
     ({ id }) => id,
   );
