@@ -93,7 +93,7 @@ export const SCENES = {
       id: "muted",
       rule: "mailbox",
       subject: { agent: "echo-4" },
-      sentence: ["Full mailbox of ", { agent: "echo-4" }],
+      sentence: ["Messages pile up for ", { agent: "echo-4" }],
       muted: { by: nodeId(1), until: Date.now() + 25 * MINUTE_MS },
     };
     const restartAlert = {
@@ -105,6 +105,10 @@ export const SCENES = {
     };
     // A real node raises further alerts after a while, so only the first is certain.
     node.setRows("alerts", [alert, restartAlert, mutedAlert, clearedAlert]);
+    // The recording keeps only some settings, and the history shows the key of any other.
+    for (const { edits } of node.replyTo("setting.history"))
+      for (const edit of edits)
+        if (edit.key === "voters.probation") edit.key = "locks.lease";
     node.replyTo("setting.list").pending.push({
       id: "pending",
       change: "invites.max_age=2h",
@@ -257,19 +261,31 @@ function addLoss(node) {
 function addDrain(node) {
   const [firstId, secondId, fifthId] = [0, 1, 4].map(nodeId);
   const cordon = { cordoned: true, leaving: false, drain: null };
-  emitPast(node, 4, firstId, {
-    kind: "node_cordoned",
-    node: secondId,
-    cordoned: true,
-  });
+  emitPast(
+    node,
+    4,
+    firstId,
+    {
+      kind: "node_cordoned",
+      node: secondId,
+      cordoned: true,
+    },
+    [{ node: firstId }, " closed ", { node: secondId }, " to new agents"],
+  );
   node.patch("nodes", secondId, { scheduling: cordon });
 
   const deadline = Date.now() + 7 * MINUTE_MS;
-  emitPast(node, 3, firstId, {
-    kind: "drain_requested",
-    node: fifthId,
-    until: deadline,
-  });
+  emitPast(
+    node,
+    3,
+    firstId,
+    {
+      kind: "drain_requested",
+      node: fifthId,
+      until: deadline,
+    },
+    [{ node: firstId }, " started to empty ", { node: fifthId }],
+  );
   const [firstAgent, secondAgent, stuckAgent] = agentsOn(node, 4).map(
     ({ id }) => id,
   );
