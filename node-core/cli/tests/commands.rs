@@ -30,10 +30,21 @@ impl Node {
 
     fn start_executable(executable: &Path, zone: &str) -> Self {
         let folder = tempfile::tempdir().unwrap();
+        Self { process: Self::spawn(executable, folder.path(), zone), folder }
+    }
+
+    /// Kills the node, and starts it again in the time zone UTC.
+    fn restart(&mut self) {
+        self.process.kill().unwrap();
+        self.process.wait().unwrap();
+        self.process = Self::spawn(Path::new(COVEY), self.folder.path(), "UTC");
+    }
+
+    fn spawn(executable: &Path, folder: &Path, zone: &str) -> Child {
         let ports = ["--lobby-port=0", "--fabric-port=0", "--control-port=0"];
         let mut process = Command::new(executable)
             .arg("--data")
-            .arg(folder.path())
+            .arg(folder)
             .env("TZ", zone)
             .args(["node", "--no-mdns", "--no-same-machine", "--listen=127.0.0.1"])
             .args(ports)
@@ -44,7 +55,7 @@ impl Node {
         let mut panel = String::new();
         BufReader::new(process.stdout.take().unwrap()).read_line(&mut panel).unwrap();
         assert!(panel.starts_with("panel: "), "{panel}");
-        Self { process, folder }
+        process
     }
 
     fn run(&self, arguments: &[&str]) -> Output {
@@ -119,6 +130,41 @@ fn data_variable_of_a_job_is_its_own_folder() {
     let stdout = node.run_ok(&["run", "--", "sh", "-c", script]);
 
     assert!(stdout.starts_with("own\nNo agents"), "{stdout}");
+}
+
+#[test]
+fn map_of_the_panel_continues_after_a_restart_and_repeats_no_finished_input() {
+    // Logs each input, and holds every input but `a` until the file `$GATE` exists.
+    const COMMAND: &str = r#"echo {} >> "$LOG"
+until test {} = a || test -e "$GATE" || ! test -e "$LOG"; do sleep 0.05; done
+cp {} {}.out"#;
+    let mut node = Node::start("UTC");
+    let folder = tempfile::tempdir().unwrap();
+    let path = |name: &str| folder.path().join(name);
+    let read = |name: &str| fs::read_to_string(path(name)).unwrap_or_default();
+    for input in ["a", "b"] {
+        fs::write(path(input), input).unwrap();
+    }
+    let map = serde_json::json!({
+        "command": COMMAND,
+        "inputs": [path("a"), path("b")],
+        "results": path("results"),
+        "env": { "LOG": path("log"), "GATE": path("gate") },
+    });
+    let has_successes = |node: &Node, count: u64| {
+        let batches = serde_json::from_slice(&node.run(&["api", "batch.list"]).stdout);
+        batches.is_ok_and(|batches: serde_json::Value| batches[0]["succeeded"] == count)
+    };
+    node.run_ok(&["api", "batch.start", &map.to_string()]);
+    eventually("the first input is done", || has_successes(&node, 1));
+
+    node.restart();
+    fs::write(path("gate"), "").unwrap();
+
+    eventually("both inputs are done", || has_successes(&node, 2));
+    assert_eq!([read("results/a.out"), read("results/b.out")], ["a", "b"]);
+    assert_eq!(fs::read_dir(path("results")).unwrap().count(), 2);
+    assert_eq!(read("log").lines().filter(|input| *input == "a").count(), 1);
 }
 
 #[test]

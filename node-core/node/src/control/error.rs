@@ -275,8 +275,12 @@ impl ApiError {
 
     /// Replaces the short ids of known computers with their names. The code that creates an error
     /// knows only ids, and writes "computer ID".
-    pub(super) fn with_names<'a>(mut self, names: impl Iterator<Item = (NodeId, &'a str)>) -> Self {
+    pub(super) fn with_names(
+        mut self,
+        names: impl Iterator<Item = (NodeId, impl AsRef<str>)>,
+    ) -> Self {
         for (node, name) in names {
+            let name = name.as_ref();
             let id = node.short();
             let why = self.why.replace(&format!("computer {id}"), name);
             self.why = why.replace(&format!("Computer {id}"), name).into();

@@ -205,7 +205,7 @@ impl BatchRunner {
                     break;
                 }
                 Err(InputError::Full(reason) | InputError::Unusable(reason)) => {
-                    failures.push((index, reason))
+                    failures.push((index, reason));
                 }
             }
             if size >= SUBMISSION_SIZE || deadline <= Instant::now() {
