@@ -62,6 +62,7 @@ fn status_begins_with_the_headline_and_the_problems() {
     let status = StatusView {
         network: None,
         away: false,
+        former_members: Vec::new(),
         node: NodeId([1; 32]),
         name: "kitchen".to_owned(),
         cluster: ClusterId([2; 32]),

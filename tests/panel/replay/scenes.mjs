@@ -284,7 +284,7 @@ function addDrain(node) {
       node: fifthId,
       until: deadline,
     },
-    [{ node: firstId }, " started to empty ", { node: fifthId }],
+    [{ node: firstId }, " began to move the agents off ", { node: fifthId }],
   );
   const [firstAgent, secondAgent, stuckAgent] = agentsOn(node, 4).map(
     ({ id }) => id,

@@ -140,8 +140,10 @@ impl Node {
         let secrets = if may_start_agents { self.own_secrets() } else { Vec::new() };
         let agents = u32::try_from(self.imported.len()).unwrap_or(u32::MAX);
         let from = state.cluster_name.clone();
-        // A newly started node has no previous cluster to report.
-        if !state.is_empty() {
+        if own_agents == OwnAgents::LeftBehind {
+            self.out.event(EventKind::MemberRevoked { node: self.me });
+        } else if !state.is_empty() {
+            // A newly started node has no previous cluster to report.
             self.out.event(EventKind::ClusterEntered { from, agents });
         }
         self.out.effect(Effect::Archive(Box::new(state)));

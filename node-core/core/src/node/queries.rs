@@ -188,7 +188,20 @@ impl Node {
             questions: Vec::new(),
             network: self.network_view(),
             away: self.is_away(),
+            former_members: self.former_members(),
         }
+    }
+
+    fn former_members(&self) -> Vec<(NodeId, String)> {
+        let names = self.gossip.shared().iter().filter_map(|entry| match entry {
+            (SharedKey::NodeName(node), SharedValue::NodeName(name))
+                if self.roster.role(*node).is_none() =>
+            {
+                Some((*node, name.clone()))
+            }
+            _ => None,
+        });
+        names.collect()
     }
 
     /// Returns every member, ordered by id.

@@ -69,6 +69,10 @@ pub struct StatusView {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[ts(optional, as = "Option<bool>")]
     pub away: bool,
+    /// Ids and last names of the nodes that left or were removed, which events still mention.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[ts(optional, as = "Option<Vec<(NodeId, String)>>")]
+    pub former_members: Vec<(NodeId, String)>,
 }
 
 /// Local network of a computer.

@@ -7,7 +7,10 @@ use covey_types::{Name, NodeId, agent::AgentPhase};
 use tokio::time::{Instant, sleep};
 
 use super::{ApiResult, Control, ErrorCode};
-use crate::base::requests::{AskError, DriverRequest};
+use crate::{
+    base::requests::{AskError, DriverRequest},
+    work::retirement,
+};
 
 /// Timeout of a hand-over, in which agents stop and send the last changes of their data.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_mins(2);
@@ -42,6 +45,12 @@ pub(super) async fn transfer_vote(control: &Control) {
     if let Some(group) = control.node.parts.consensus.group() {
         group.leave(VOTE_TIMEOUT).await;
     }
+}
+
+/// Asks another member to retire. Returns `true` if it is no longer a member.
+pub(super) async fn dismiss(control: &Control, member: NodeId) -> ApiResult<bool> {
+    retirement::dismiss(&control.node.parts.net, member).await;
+    Ok(control.node.read(move |node| node.role_of(member).is_none()).await?)
 }
 
 /// Drains another member, and waits until its agents run elsewhere. The member must stay in the

@@ -144,6 +144,9 @@ pub(super) async fn revoke(control: &Control, request: RevokeMember) -> ApiResul
     let has_reachable_history = control.view_now().await?.nodes.iter().any(is_alive);
     if has_reachable_history && request.node != control.node.id() && !request.force {
         data::evacuate(control, request.node).await?;
+        if departure::dismiss(control, request.node).await? {
+            return Ok(());
+        }
     }
     control.execute(Command::Revoke { node: request.node }).await
 }

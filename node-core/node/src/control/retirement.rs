@@ -139,11 +139,19 @@ pub(super) async fn retire(control: &Control, request: RetireNode) -> ApiResult<
         let risk = |name| format!("Some snapshots of {name} are on no other computer yet");
         return Err(ErrorCode::DataAtRisk { risks: rest.data.iter().map(risk).collect() }.into());
     }
-    if is_self {
-        remove_self(control).await
-    } else {
-        control.execute(Command::Revoke { node }).await
+    if is_self { remove_self(control).await } else { remove_other(control, node).await }
+}
+
+async fn remove_other(control: &Control, member: NodeId) -> ApiResult<()> {
+    if departure::dismiss(control, member).await? {
+        return Ok(());
     }
+    // An admin that stays may be retiring this node at the same time.
+    if control.node.read(move |node| node.role_of(member) == Some(Role::Admin)).await? {
+        let risk = "The computer did not confirm, and may be retiring this one".to_owned();
+        return Err(ErrorCode::DataAtRisk { risks: vec![risk] }.into());
+    }
+    control.execute(Command::Revoke { node: member }).await
 }
 
 async fn remove_self(control: &Control) -> ApiResult<()> {

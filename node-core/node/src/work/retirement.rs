@@ -1,6 +1,6 @@
 //! Requests of a retirement to other members: store a snapshot, and end a membership.
 
-use std::{io, time::Duration};
+use std::{io, sync::Arc, time::Duration};
 
 use covey_core::Command;
 use covey_host::Host;
@@ -12,7 +12,7 @@ use covey_types::{
 };
 use futures::FutureExt as _;
 use serde::{Deserialize, Serialize};
-use tokio::time::timeout;
+use tokio::{sync::RwLock, time::timeout};
 
 use crate::base::{
     Base,
@@ -22,6 +22,10 @@ use crate::base::{
 
 /// Timeout for each response to a [`RevocationRequest`], which takes one write to a disk.
 const REVOCATION_TIMEOUT: Duration = Duration::from_secs(5);
+/// Timeout for the transfer of the vote of a dismissed member.
+const VOTE_TIMEOUT: Duration = Duration::from_secs(3);
+/// Timeout for a [`Dismissal`]: the transfer of a vote, and both responses to a revocation.
+const DISMISSAL_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Request to fetch a snapshot from `source`. The response is `true` once the snapshot is stored.
 #[derive(Debug, Serialize, Deserialize)]
@@ -44,6 +48,15 @@ impl TunnelRequest for RevocationRequest {
     const NAME: &'static str = "revocation";
 }
 
+/// Request of an admin to a member, to have itself revoked by that admin and then leave. The
+/// member responds only with `false`, if it stays.
+#[derive(Debug, Serialize, Deserialize)]
+struct Dismissal {}
+
+impl TunnelRequest for Dismissal {
+    const NAME: &'static str = "dismissal";
+}
+
 /// Serves the requests of other members.
 pub(crate) fn start(base: &Base) {
     // Errors are dropped, because the other side may close the tunnel at any time.
@@ -51,10 +64,45 @@ pub(crate) fn start(base: &Base) {
     base.tunnels.register(move |from, copy: SnapshotCopy, tunnel| {
         serve_copy(me, host.clone(), requests.clone(), from, copy, tunnel).map(drop)
     });
-    let requests = base.requests.clone();
+    // A node either leaves or revokes, so two admins that dismiss each other do not both go.
+    let removal = Arc::new(RwLock::new(()));
+    let (requests, lock) = (base.requests.clone(), Arc::clone(&removal));
     base.tunnels.register(move |from, _: RevocationRequest, tunnel| {
-        serve_revocation(me, requests.clone(), from, tunnel).map(drop)
+        serve_revocation(me, requests.clone(), Arc::clone(&lock), from, tunnel).map(drop)
     });
+    let (net, consensus) = (base.net.clone(), base.consensus.clone());
+    let requests = base.requests.clone();
+    base.tunnels.register(move |from, _: Dismissal, mut tunnel| {
+        let (net, consensus, requests) = (net.clone(), consensus.clone(), requests.clone());
+        let removal = Arc::clone(&removal);
+        async move {
+            let is_admin = requests.read(move |node| node.role_of(from) == Some(Role::Admin));
+            let is_admin = is_admin.await.unwrap_or(false);
+            if is_admin && let Ok(_leaving) = removal.try_write() {
+                if let Some(group) = consensus.group() {
+                    group.leave(VOTE_TIMEOUT).await;
+                }
+                if request_revocation(&net, from).await {
+                    drop(requests.command(me, Command::Retire).await);
+                    return;
+                }
+            }
+            drop(tunnel::write(&mut tunnel, &false).await);
+        }
+    });
+}
+
+/// Asks `member` to retire, and waits until it is revoked or has refused.
+///
+/// A revocation closes the connections to the member at once. A member that is not told before
+/// would take the others for lost, and continue their work alone.
+pub(crate) async fn dismiss(net: &Net, member: NodeId) {
+    let exchange = async {
+        let mut tunnel = tunnel::open(net, member, &Dismissal {}).await?;
+        tunnel::read::<bool>(&mut tunnel).await
+    };
+    // The revocation closes the tunnel, so only the roster shows the outcome.
+    drop(timeout(DISMISSAL_TIMEOUT, exchange).await);
 }
 
 /// Makes `keeper` store a snapshot. Returns `true` if the snapshot is stored.
@@ -108,12 +156,15 @@ async fn serve_copy(
 async fn serve_revocation(
     me: NodeId,
     requests: RequestQueue,
+    removal: Arc<RwLock<()>>,
     from: NodeId,
     mut tunnel: Tunnel,
 ) -> io::Result<()> {
+    let staying = removal.try_read();
     let is_admin = requests.read(move |node| node.role_of(me) == Some(Role::Admin));
-    let is_admin = is_admin.await.unwrap_or(false);
-    tunnel::write(&mut tunnel, &is_admin).await?;
-    let is_revoked = is_admin && requests.command(me, Command::Revoke { node: from }).await.is_ok();
+    let agrees = is_admin.await.unwrap_or(false) && staying.is_ok();
+    tunnel::write(&mut tunnel, &agrees).await?;
+    let is_revoked = agrees && requests.command(me, Command::Revoke { node: from }).await.is_ok();
+    drop(staying);
     tunnel::write(&mut tunnel, &is_revoked).await
 }

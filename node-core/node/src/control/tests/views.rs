@@ -153,6 +153,7 @@ fn views() -> Views {
             questions: Vec::new(),
             network: None,
             away: false,
+            former_members: Vec::new(),
         },
         nodes: vec![node(THIS, "otter")],
         agents: vec![agent("adder")],

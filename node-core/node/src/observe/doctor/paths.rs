@@ -203,7 +203,7 @@ pub(super) fn firewall(facts: &DoctorFacts<'_>) -> CheckView {
     }
     if open_lines.is_empty() {
         if unchecked_lines.is_empty() {
-            unchecked_lines.push("No other computer responds.".to_owned());
+            unchecked_lines.push("No other computer could test them over the network.".to_owned());
         }
         return CheckView::new(
             kind,

@@ -11,7 +11,7 @@ pub(super) fn ports(facts: &DoctorFacts<'_>) -> CheckView {
     let (listened, excluded): (Vec<_>, Vec<_>) =
         up.partition(|address| facts.listens_on(address.ip));
     if listened.is_empty() && !excluded.is_empty() {
-        let title = "This computer listens on no network of this machine";
+        let title = "Covey accepts no connections from the network";
         let describe = |address: &InterfaceAddress| {
             format!("{} has {}, which `listen` leaves out.", address.interface, address.ip)
         };

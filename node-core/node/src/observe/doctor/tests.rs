@@ -635,5 +635,6 @@ fn status() -> StatusView {
         questions: Vec::new(),
         network: None,
         away: false,
+        former_members: Vec::new(),
     }
 }

@@ -64,6 +64,9 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
         EventKind::RoleChanged { node, role } => {
             sentence![origin, " changed the role of ", node, " to ", role_name(*role)]
         }
+        EventKind::MemberRevoked { node } if node == origin => {
+            sentence![node, " was retired from its cluster"]
+        }
         EventKind::MemberRevoked { node } => {
             sentence![origin, " removed ", node, " from the cluster"]
         }
@@ -184,8 +187,8 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
         EventKind::NodeCordoned { node, cordoned: false } => {
             sentence![origin, " opened ", node, " to new agents"]
         }
-        EventKind::DrainRequested { node, until } => {
-            sentence![origin, " started to empty ", node, ", deadline ", until]
+        EventKind::DrainRequested { node, .. } => {
+            sentence![origin, " began to move the agents off ", node]
         }
         EventKind::Drained { moved } => {
             sentence![origin, " is empty: ", count_noun(*moved, "agent"), " moved"]
@@ -426,7 +429,7 @@ fn agent_moved(name: &Name, from: &NodeId, to: &NodeId, cause: MoveCause) -> Sen
         MoveCause::Shutdown => after(" shut down"),
         MoveCause::LeftHome => after(" left home"),
         MoveCause::LeftCluster => after(" left the cluster"),
-        MoveCause::Drain => after(" was emptied"),
+        MoveCause::Drain => after(" handed over its agents"),
         MoveCause::Requested => sentence!["On request, ", between()],
         MoveCause::Rebalance => sentence!["To spread the load, ", between()],
         MoveCause::Return => sentence![to, " is back; ", agent(name), " returned from ", from],
