@@ -124,7 +124,7 @@ test("another computer and then this one are retired without a loss", async () =
   async function openRetirement({ name }) {
     await go(page, "#/computers");
     await page.getByRole("row", { name: new RegExp(name) }).click();
-    await page.getByRole("button", { name: "Retire this computer…" }).click();
+    await page.getByRole("button", { name: `Retire ${name}…` }).click();
     await dialog.getByLabel(`Type ${name} to confirm`).fill(name);
   }
   async function retire({ name }) {
@@ -135,6 +135,18 @@ test("another computer and then this one are retired without a loss", async () =
 
   await openRetirement(cellar);
   await retire(cellar);
+  const retired = await open(browser, cellar.panel);
+  await retired.page
+    .getByRole("heading", { name: "This computer is retired" })
+    .waitFor({ timeout: TIMEOUT_MS });
+  await retired.close();
+  assert.equal((await cellar.call("node.list")).length, 1);
+  assert.deepEqual(await cellar.call("agent.list"), []);
+  await go(page, "#/activity");
+  await page
+    .getByText("garage removed cellar from the cluster")
+    .first()
+    .waitFor();
   await openRetirement(garage);
   await dialog.getByRole("button", { name: "Make attic an admin" }).click();
   await retire(garage);

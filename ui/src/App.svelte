@@ -9,6 +9,7 @@
   import Notices from "$features/frame/Notices.svelte";
   import Rail from "$features/frame/Rail.svelte";
   import TopBar from "$features/frame/TopBar.svelte";
+  import Retired from "$features/nodes/Retired.svelte";
   import PageMenu from "$features/palette/PageMenu.svelte";
   import PlanStrip from "$features/rebalance/PlanStrip.svelte";
   import { pluralize } from "$lib/format/number";
@@ -153,6 +154,7 @@
         now={now()}
         onretry={retryLink}
       />
+      <Retired />
       {#if rebalance.plan && rebalance.open && !isOnMovesPage}
         <PlanStrip plan={rebalance.plan} />
       {/if}

@@ -40,6 +40,9 @@
 
   const node = $derived(cluster.nodeById.get(id));
   const nodeName = (id: string) => cluster.nodeName(id);
+  const isFormer = $derived(
+    cluster.status?.former_members?.some(([former]) => former === id) ?? false,
+  );
   const hostedAgents = $derived(agentsOf(cluster.agents, id));
   /**
    * Fingerprint that reloads the previews. It changes with the agents of the node and their
@@ -103,7 +106,7 @@
           {/if}
           {#if !cluster.alone}
             <Button small aria-haspopup="dialog" onclick={() => (retiring = node)}>
-              Retire this computer…
+              Retire {node.name}…
             </Button>
           {/if}
         </div>
@@ -154,7 +157,12 @@
     <RenameNode name={node.name} onclose={() => (dialog = undefined)} />
   {/if}
 {:else}
-  <Empty title="Computer not found" text="It may have been removed from the cluster.">
+  <Empty
+    title={isFormer ? `${nodeName(id)} is no longer in the cluster` : "Computer not found"}
+    text={isFormer
+      ? "Its past is on the page Activity."
+      : "It may have been removed from the cluster."}
+  >
     <Button onclick={() => inspect(null)}>Back to computers</Button>
   </Empty>
 {/if}

@@ -54,7 +54,7 @@
         tone={report.verdict === "fail" ? "bad" : report.verdict === "warn" ? "warn" : "ok"}
         label={problemCount === 0
           ? "No network problems"
-          : `${pluralize(problemCount, "problem")} found`}
+          : `${pluralize(problemCount, "finding")} about the network`}
       />
       <span class="quiet">{check.at === null ? "" : `checked ${ago(check.at, now())}`}</span>
     {/if}

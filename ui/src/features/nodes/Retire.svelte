@@ -61,7 +61,7 @@
     const result = await retireNode(id);
     phase = result.ok ? "done" : "planning";
     // The dialog may be hidden by now.
-    if (result.ok) notify("ok", `${name} left the cluster`);
+    if (result.ok) notify("ok", `${name} is retired`);
     else if (!isOpen) notify("bad", `${name} was not retired. ${result.text}`);
     if (result.ok) return;
     // The node's remedy for data at risk is to force the command, which a retirement never does.
@@ -87,10 +87,13 @@
   <div class="body">
     {#if isDone}
       <p role="status">
-        Its agents and all its snapshots are on the other computers, and {node.name} is no longer in the
-        cluster. You can switch it off.
+        {node.name} is no longer in the cluster, which keeps its agents and all its snapshots. You can
+        switch it off.
       </p>
-      <p class="quiet">Its disk still has copies of your data. Erase it before you give it away.</p>
+      <p>
+        <strong>Its disk still has copies of your data and secrets.</strong> Before you give it away,
+        erase the disk with the reset function of its operating system.
+      </p>
     {:else if absence}
       <p role="status">{absence.text}.</p>
       {#if nodeState !== undefined && canWake(nodeState)}
@@ -107,7 +110,10 @@
         </p>
       {/if}
     {:else if view}
-      <p>Covey first moves everything off {node.name}, and then removes it from the cluster.</p>
+      <p>
+        Covey first moves everything off {node.name}, and then removes it from the cluster. Files in
+        its own folders, such as the results of jobs, stay on its disk.
+      </p>
       <ol aria-label="Steps" aria-live="polite">
         {#each retirementSteps(view, phase === "running") as step (step.title)}
           <li>
@@ -130,6 +136,9 @@
     {/if}
     {#if fault}
       <p class="fault" role="alert">Stopped: {node.name} is still in the cluster. {fault}</p>
+      {#if cluster.nodeById.get(node.id)?.scheduling}
+        <p>{node.name} takes no new agents now. Try again, or allow them again on its page.</p>
+      {/if}
     {:else if phase === "planning" && report?.ok === false}
       <p class="fault" role="alert">{report.text}</p>
     {/if}

@@ -1,7 +1,7 @@
 // Steps of a retirement, from the node's report of the things that still depend on a computer.
 
 import type { Tone } from "$design/tone";
-import type { RetirementObstacle, RetirementView } from "$lib/ipc/bindings";
+import type { EventRecord, RetirementObstacle, RetirementView } from "$lib/ipc/bindings";
 import { pluralize } from "$lib/format/number";
 
 export type RetirementStep = {
@@ -13,10 +13,20 @@ export type RetirementStep = {
 
 export const STEP_STATES = {
   done: { tone: "ok", label: "Done" },
-  open: { tone: "idle", label: "To do" },
+  open: { tone: "idle", label: "Covey will do it" },
   running: { tone: "moving", label: "Under way" },
   blocked: { tone: "bad", label: "Needs you" },
 } as const satisfies Record<string, { tone: Tone; label: string }>;
+
+const MEMBERSHIP_KINDS = new Set(["member_revoked", "member_admitted", "cluster_entered"]);
+
+/** Returns true if the last change of membership that `node` reported is its own retirement. */
+export function isRetired(newestFirst: readonly EventRecord[], node: string): boolean {
+  const change = newestFirst.find(
+    ({ origin, payload }) => origin === node && MEMBERSHIP_KINDS.has(payload.kind),
+  )?.payload;
+  return change?.kind === "member_revoked" && change.node === node;
+}
 
 const MAX_NAMES = 6;
 

@@ -42,7 +42,7 @@ const APPEARANCES = {
   events_omitted: { category: "nodes", tone: "warn" },
   member_admitted: { category: "pairing", tone: "ok" },
   role_changed: { category: "pairing", tone: "active" },
-  member_revoked: { category: "pairing", tone: "bad" },
+  member_revoked: { category: "pairing", tone: "idle" },
   join_requested: { category: "pairing", tone: "active" },
   join_refused: { category: "pairing", tone: "idle" },
   invite_created: { category: "pairing", tone: "active" },

@@ -75,7 +75,11 @@ class Cluster {
   }
 
   nodeName(id: string): string {
-    return this.nodeById.get(id)?.name ?? id.slice(0, 8);
+    return (
+      this.nodeById.get(id)?.name ??
+      this.status?.former_members?.find(([former]) => former === id)?.[1] ??
+      id.slice(0, 8)
+    );
   }
 
   /** Sets the names of the visible agents; null means all. Metrics of the rest may be stale. */

@@ -1,0 +1,43 @@
+<!-- @component Notice on a retired computer, until it is put to a new use. -->
+<script lang="ts">
+  import { cluster } from "$lib/state/cluster.svelte";
+
+  import { isRetired } from "./retirement";
+
+  const isShown = $derived(
+    cluster.alone &&
+      cluster.agents.length === 0 &&
+      cluster.self !== undefined &&
+      isRetired(cluster.recent, cluster.self.id),
+  );
+</script>
+
+{#if isShown}
+  <section aria-labelledby="retired">
+    <h2 id="retired">This computer is retired</h2>
+    <p>
+      It is no longer in its cluster and runs nothing for it. The agents and their data stay with
+      the rest of the cluster. You can switch this computer off.
+    </p>
+    <p>
+      Its disk still has copies of your data and secrets. Before you give it away, save the files
+      that you want to keep, and erase the disk with the reset function of its operating system.
+    </p>
+  </section>
+{/if}
+
+<style>
+  section {
+    display: grid;
+    gap: var(--space-2);
+    margin: var(--space-3) var(--space-4);
+    padding: var(--space-4);
+    border: var(--border-thin) solid var(--color-accent);
+    border-radius: var(--radius-panel);
+    background: var(--color-surface);
+  }
+
+  h2 {
+    font-size: var(--text-lead);
+  }
+</style>
