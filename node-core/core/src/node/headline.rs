@@ -64,6 +64,7 @@ fn health_line(healths: &[AgentHealth], problem_count: usize) -> String {
         (1, _, _) => format!("1 agent runs, but {open_problems}"),
         (_, 1, _) => format!("1 of {total} agents is healthy"),
         _ if healthy < total => format!("{healthy} of {total} agents are healthy"),
+        (2, _, 0) => "Both agents are healthy".to_owned(),
         (_, _, 0) => format!("All {total} agents are healthy"),
         _ => format!("{total} agents run, but {open_problems}"),
     }
@@ -125,7 +126,7 @@ mod tests {
 
     #[test]
     fn headline_counts_only_agents_that_should_run() {
-        assert_eq!(health_line(&[Healthy, Healthy, Stopped], 0), "All 2 agents are healthy");
+        assert_eq!(health_line(&[Healthy, Healthy, Stopped], 0), "Both agents are healthy");
         assert_eq!(health_line(&[Healthy, Healthy, Unhealthy], 1), "2 of 3 agents are healthy");
         assert_eq!(health_line(&[Healthy, Waiting], 0), "1 of 2 agents is healthy");
         assert_eq!(health_line(&[Starting], 0), "1 agent is starting");

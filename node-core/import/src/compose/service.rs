@@ -133,7 +133,7 @@ impl ServiceReader<'_> {
         }
         let swarm_restart = value.get("deploy").and_then(|deploy| deploy.get("restart_policy"));
         if value.get("restart").or(swarm_restart).is_none() {
-            let note = "restart: agents restart after a failure, unless the file states `no`";
+            let note = "restart: not set in the file, so Covey restarts after a failure";
             self.notes.add(ImportNoteKind::Changed, Some(name), note.to_owned());
         }
         Ok(Some(service))

@@ -90,7 +90,8 @@ impl ServiceReader<'_> {
         // A second import of a file under a prefix must not write to the volumes of the first.
         let prefix = self.prefix.map(|prefix| format!("{prefix}-")).unwrap_or_default();
         let volume = format!("{prefix}{project}-{source}");
-        let note = format!("{volume} is a new volume; {compose_name} of Compose keeps its data");
+        let note =
+            format!("{volume} is a new volume; no data is copied from {compose_name} of Compose");
         self.notes.add(ImportNoteKind::Changed, Some(service), note);
         (volume, false)
     }

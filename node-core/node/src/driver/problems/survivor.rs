@@ -31,7 +31,7 @@ impl SurvivorWatch {
         let text = "Jobs and schedules continue on this computer";
         let problem = ProblemView::new(ProblemKind::NoQuorum, Subject::Cluster(alone_in?), text);
         let waiting =
-            "Locks, exclusive agents, payments, sessions and settings wait for the other computer.";
+            "Settings, sessions, auctions, locks and exclusive agents wait for the other computer.";
         if now - self.since? < Self::RECOVERY_OFFER_DELAY {
             return Some(problem.detail(waiting).quiet());
         }

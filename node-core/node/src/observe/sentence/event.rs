@@ -67,22 +67,22 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
         EventKind::MemberRevoked { node } => {
             sentence![origin, " removed ", node, " from the cluster"]
         }
-        EventKind::MemberUp { node } => sentence![node, " is online, reports ", origin],
+        EventKind::MemberUp { node } => sentence![node, " is online, as seen from ", origin],
         EventKind::MemberSuspected { node } => {
-            sentence![node, " is slow to respond, reports ", origin]
+            sentence![node, " is slow to respond, as seen from ", origin]
         }
         EventKind::MemberDown { node, cause } => {
             let cause = match cause {
-                DownCause::Refused => "process exited",
+                DownCause::Refused => "Covey stopped running",
                 DownCause::Silent => "no response",
                 DownCause::Left => "shut down",
             };
-            sentence![node, format!(" went offline: {cause}, reports "), origin]
+            sentence![node, format!(" went offline: {cause}, as seen from "), origin]
         }
         EventKind::MemberLeft { node } => sentence![node, " shut down"],
         EventKind::MemberSleeping { node } => sentence![node, " went to sleep"],
         EventKind::ClockAhead { node } => {
-            sentence!["The clock of ", node, " is ahead, reports ", origin]
+            sentence!["The clock of ", node, " is ahead, as seen from ", origin]
         }
         EventKind::JoinRequested { name, code, .. } => {
             sentence![format!("Join request from {name} on "), origin, format!(", code {code}")]
