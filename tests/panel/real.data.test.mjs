@@ -80,7 +80,7 @@ test("deleted file comes back the next day, and a new cluster continues from an 
     .getByRole("row", { name: /todo\.txt/ })
     .getByRole("button", { name: "Restore…" })
     .click();
-  await page.getByRole("button", { name: "Restore this path" }).click();
+  await page.getByRole("button", { name: "Restore todo.txt" }).click();
   await waitForFile("todo.txt", "milk");
   await waitForFile("diary.txt", "Monday, Tuesday");
 
@@ -94,7 +94,7 @@ test("deleted file comes back the next day, and a new cluster continues from an 
   );
   await page.getByRole("button", { name: "Export…" }).click();
   await submit(page, "Export", "backup");
-  await page.getByRole("button", { name: "Put a folder…" }).click();
+  await page.getByRole("button", { name: "Replace from a folder…" }).click();
   await submit(page, "Replace the files", "old-notes");
   await waitForFile("diary.txt", "Monday");
   assert.deepEqual(faults, []);

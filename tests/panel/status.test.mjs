@@ -108,7 +108,7 @@ test("another tab needs no token, and another browser is refused with advice", a
     const newTab = page.context().waitForEvent("page");
     await page.getByRole("button", { name: "Open in a new window" }).click();
     const otherTab = await newTab;
-    await otherTab.getByText("Connected to amber-otter").waitFor();
+    await otherTab.getByText("You are at amber-otter").waitFor();
 
     const context = await page.context().browser().newContext();
     const barePage = await context.newPage();

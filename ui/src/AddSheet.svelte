@@ -26,7 +26,8 @@
     const model = step.kind === "form" ? step.model : undefined;
     const undo = model?.edits ? () => startAgent(model.spec, model.pin, true) : undefined;
     closeSheet();
-    notify("ok", `Starting ${copies === 1 ? name : `${count(copies)} copies of ${name}`}…`, undo);
+    const subject = copies === 1 ? name : `${count(copies)} copies of ${name}`;
+    notify("ok", undo ? `Edited ${name}` : `Starting ${subject}…`, undo);
     go({ page: "agents", id: name });
   }
 </script>

@@ -2,6 +2,8 @@
 <script lang="ts">
   import type { Snippet } from "svelte";
 
+  import BackLink from "./BackLink.svelte";
+
   type Props = {
     title: string;
     /** Sentence below the title. */
@@ -18,8 +20,7 @@
 <div class="dossier">
   <header>
     <div class="titles">
-      {#if parent}<a href={parent.href}>{parent.label}<span aria-hidden="true">&nbsp;/</span></a
-        >{/if}
+      {#if parent}<BackLink {...parent} />{/if}
       <h1>{title}</h1>
       <p class="quiet">{lead}</p>
     </div>
@@ -52,11 +53,6 @@
     justify-items: start;
     gap: var(--space-1);
     overflow-wrap: anywhere;
-  }
-
-  a {
-    color: var(--color-text-quiet);
-    font-size: var(--text-small);
   }
 
   h1 {

@@ -59,7 +59,13 @@
 
   .field :global(:is(input, textarea)::placeholder) {
     color: var(--color-text-quiet);
+    font-style: italic;
     opacity: 1;
+  }
+
+  .field :global(input[readonly]) {
+    border-style: dashed;
+    background: none;
   }
 
   .field :global(textarea) {

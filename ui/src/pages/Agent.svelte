@@ -1,7 +1,6 @@
 <!-- @component One agent, or the replicas of a service. A part of the page Agents. -->
 <script lang="ts">
-  import ArrowLeft from "@lucide/svelte/icons/arrow-left";
-
+  import BackLink from "$design/BackLink.svelte";
   import Button from "$design/Button.svelte";
   import Empty from "$design/Empty.svelte";
   import Section from "$design/Section.svelte";
@@ -26,7 +25,7 @@
   import { cluster, replicasOf } from "$lib/state/cluster.svelte";
   import * as commands from "$lib/state/commands";
   import { link } from "$lib/state/link.svelte";
-  import { go, inspect, route, setQuery } from "$lib/state/route.svelte";
+  import { go, inspect, listHref, route, setQuery } from "$lib/state/route.svelte";
   import { openModel } from "$lib/state/ui.svelte";
 
   import AgentActivity from "./AgentActivity.svelte";
@@ -153,9 +152,7 @@
 
 <div class="page">
   <div>
-    <Button small look="ghost" onclick={() => inspect(null)}>
-      <ArrowLeft aria-hidden="true" />All agents
-    </Button>
+    <BackLink label="Agents" href={listHref()} />
   </div>
   {#if group && agent}
     <AgentHead
@@ -244,7 +241,7 @@
     {:else if tab === "activity"}
       <AgentActivity {group} {nodeName} />
     {:else if tab === "settings"}
-      <Section title="Specification" card>
+      <Section title="How it runs" card>
         {#snippet tools()}
           <Button small reason={editReason} onclick={edit}>
             {isCopy ? `Edit ${specName}` : "Edit"}

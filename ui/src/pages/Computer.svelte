@@ -1,5 +1,6 @@
 <!-- @component Page of one computer: state, measures, agents, charts, details and actions. -->
 <script lang="ts">
+  import BackLink from "$design/BackLink.svelte";
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";
   import Empty from "$design/Empty.svelte";
@@ -69,7 +70,7 @@
   <div class="page">
     <header>
       <div>
-        <a href={pageHref("computers")}>All computers</a>
+        <BackLink label="Computers" href={pageHref("computers")} />
         <h1>{node.name}</h1>
         <p class="state">
           <StatusMark {...NODE_STATES[node.state]} />

@@ -291,7 +291,7 @@
       {#if busy}
         Starting…
       {:else if edits}
-        Apply {pluralize(changes.length, "change")}
+        Apply {changes.length === 0 ? "changes" : pluralize(changes.length, "change")}
       {:else}
         {exists ? `Replace ${name}` : name === "" ? "Start" : `Start ${name}`}
       {/if}

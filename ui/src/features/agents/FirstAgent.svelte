@@ -17,7 +17,7 @@
 
 <Empty
   title="What should run here?"
-  text="Covey restarts an agent after a crash, and on another computer if its own is lost."
+  text="An agent is a program that Covey keeps alive: after a crash, and on another computer if its own is lost."
 >
   {#each choices as { template, label } (template)}
     <Button {reason} onclick={() => onchoose(template)}>{label}</Button>

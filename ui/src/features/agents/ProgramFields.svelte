@@ -35,7 +35,7 @@
     container: { example: "", hint: "Empty: the command of the image." },
   };
   const STREAMS = {
-    log: { label: "Output is a log", hint: "Standard output and standard error go to the log." },
+    log: { label: "Output is a log", hint: "Everything that the program prints goes to the log." },
     json_rpc: {
       label: "Accepts messages (JSON-RPC)",
       hint: "One message per line on standard input and output. Standard error is the log.",
@@ -46,7 +46,7 @@
     },
   } as const satisfies Record<Stdio, { label: string; hint: string }>;
   const PROTOCOLS = {
-    "": { label: "None" },
+    "": { label: "None", hint: "Nothing connects to it over the network." },
     http: { label: "HTTP", hint: "Opens at one address on every computer." },
     tcp: { label: "TCP", hint: "Opens at localhost under one number on every computer." },
     mcp: { label: "MCP", hint: "Tools for coding assistants and other clients, over HTTP." },
@@ -91,7 +91,7 @@
       hint={texts.hint}
       fault={tried ? faults.command : undefined}
       bind:value={draft.command}
-      placeholder={texts.example}
+      placeholder={texts.example === "" ? "" : `e.g. ${texts.example}`}
       code
     />
   {/snippet}
@@ -103,7 +103,7 @@
         hint="A computer without the image downloads it."
         fault={tried ? faults.image : undefined}
         bind:value={draft.image}
-        placeholder="nginx:1"
+        placeholder="e.g. nginx:1"
         code
       />
       {@render command()}
@@ -137,7 +137,7 @@
         hint="Restarts the agent if this page fails. Empty: the port must be open."
         fault={faults.healthPath}
         bind:value={draft.healthPath}
-        placeholder="/health"
+        placeholder="e.g. /health"
       />
     {/if}
     {#if !isContainer}

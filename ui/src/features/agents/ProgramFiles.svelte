@@ -46,7 +46,7 @@
         <input
           {id}
           bind:value={typedPath}
-          placeholder="~/hello.py"
+          placeholder="Type a path"
           aria-describedby={describedby}
           autocomplete="off"
           spellcheck="false"

@@ -5,7 +5,7 @@
   import { count } from "$lib/format/number";
   import { span } from "$lib/format/time";
   import type { AgentSpec, AgentView } from "$lib/ipc/bindings";
-  import { nodeHref } from "$lib/state/route.svelte";
+  import { nodeHref, pageHref } from "$lib/state/route.svelte";
 
   import { draftOf } from "./edit";
   import { describePlacement } from "./spec";
@@ -18,6 +18,7 @@
   const { agent, spec, nodeName }: Props = $props();
 
   const runtime = $derived(agent.runtime);
+  const variables = $derived(spec ? draftOf(spec).variables : []);
 </script>
 
 <Properties>
@@ -55,12 +56,25 @@
     <dt>Files</dt>
     <dd>{@render lines(runtime.files.map(({ path }) => path))}</dd>
   {/if}
+  {#if variables.length > 0}
+    <dt>Variables</dt>
+    <dd>{@render lines(variables.map(({ key, value }) => `${key}=${value}`))}</dd>
+  {/if}
   {#if spec && spec.secrets.length > 0}
     <dt>Secrets</dt>
-    <dd>{@render lines(spec.secrets)}</dd>
+    <dd>
+      {#each spec.secrets as secret (secret)}
+        <span class="line">
+          <code>{secret}</code>
+          <a href={pageHref("settings", { tab: "secrets", secret })}>Change</a>
+        </span>
+      {/each}
+    </dd>
   {/if}
-  <dt>Skills</dt>
-  <dd>{agent.capabilities.join(", ") || "–"}</dd>
+  {#if agent.capabilities.length > 0}
+    <dt>Skills</dt>
+    <dd>{agent.capabilities.join(", ")}</dd>
+  {/if}
   {#if spec}
     <dt>Placement</dt>
     <dd>{describePlacement(draftOf(spec))}</dd>
@@ -89,5 +103,9 @@
 <style>
   .line {
     display: block;
+  }
+
+  .line a {
+    text-decoration: underline;
   }
 </style>

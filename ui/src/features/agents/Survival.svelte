@@ -106,7 +106,7 @@
           action="Test on {targetName}"
           sentence="Moves {name} to {targetName} for 10 seconds, and back. Its address stays. Keep this panel open."
           reason={test ? "Another test is in progress." : reason}
-          onconfirm={() => testFailover(name, to)}>Test failover</Confirm
+          onconfirm={() => testFailover(name, to)}>Test the takeover</Confirm
         >
       {/if}
     {:else}

@@ -4,7 +4,7 @@
 
   import Breakable from "$design/Breakable.svelte";
   import Table from "$design/Table.svelte";
-  import { CHANGES } from "$lib/format/data";
+  import { CHANGES, LATER_CHANGES } from "$lib/format/data";
   import { count } from "$lib/format/number";
   import type { PathChange, FileChanges } from "$lib/ipc/bindings";
   import type { Result } from "$lib/state/commands";
@@ -15,11 +15,13 @@
     /** Ids of the snapshot and of the newest. */
     from: string;
     to: string;
+    /** True if the newest snapshot descends from this one. */
+    isEarlier?: boolean;
     /** Maximum number of rows. */
     most?: number;
     actions?: Snippet<[PathChange]>;
   };
-  const { name, from, to, most = Infinity, actions }: Props = $props();
+  const { name, from, to, isEarlier = false, most = Infinity, actions }: Props = $props();
 
   let response = $state.raw<Result<FileChanges>>();
   /**
@@ -52,7 +54,7 @@
       {#each shownChanges as change (change.path)}
         <tr>
           <th scope="row"><span><Breakable text={change.path} /></span></th>
-          <td><span>{CHANGES[change.kind]}</span></td>
+          <td><span>{(isEarlier ? LATER_CHANGES : CHANGES)[change.kind]}</span></td>
           {#if actions}<td class="number">{@render actions(change)}</td>{/if}
         </tr>
       {/each}

@@ -6,8 +6,9 @@
   import Confirm from "$design/Confirm.svelte";
   import Modal from "$design/Modal.svelte";
   import Segments from "$design/Segments.svelte";
-  import { describeSize, shortSnapshot, snapshotTime } from "$lib/format/data";
+  import { describeSize, shortSnapshot } from "$lib/format/data";
   import { commandLineOf, shellQuote } from "$lib/format/shell";
+  import { formatTime } from "$lib/format/time";
   import type { SnapshotView } from "$lib/ipc/bindings";
   import { discard, restore } from "$lib/state/data";
 
@@ -38,7 +39,7 @@
   const id = $derived(snapshot.id);
   /** Snapshot to compare with; undefined if this one is the newest. */
   const compareTo = $derived(newest === id ? undefined : newest);
-  const when = $derived(snapshotTime(snapshot.taken, now));
+  const when = $derived(formatTime(snapshot.taken, now));
   const line = $derived(commandLineOf("data.restore", name, shortSnapshot(id)));
   let part = $state<"changes" | "files">(untrack(() => (compareTo ? "changes" : "files")));
 
@@ -50,7 +51,7 @@
 
 {#snippet restorePath(path: string)}
   <Confirm
-    action="Restore this path"
+    action="Restore {path.slice(path.lastIndexOf('/') + 1)}"
     sentence="Stops {name}, puts back {path} as of {when}, and starts it again if it ran. All other files stay as they are."
     {reason}
     line="{line} --path {shellQuote(path)}"
@@ -62,8 +63,6 @@
   <div class="parts">
     <p class="quiet">
       Taken on {nodeName(snapshot.node)}: {describeSize(snapshot)}.
-      {#if part === "changes" && snapshot.standing === "earlier"}A file that is only in this
-        snapshot has been deleted since.{/if}
     </p>
     {#if compareTo !== undefined}
       <div>
@@ -71,7 +70,7 @@
       </div>
     {/if}
     {#if part === "changes" && compareTo !== undefined}
-      <ChangeTable {name} from={id} to={compareTo}>
+      <ChangeTable {name} from={id} to={compareTo} isEarlier={snapshot.standing === "earlier"}>
         {#snippet actions({ path, kind })}
           {#if kind !== "added"}{@render restorePath(path)}{/if}
         {/snippet}
@@ -101,7 +100,6 @@
     {/if}
     <Button small onclick={() => ondownload("")}>Download all…</Button>
     <Confirm
-      look="primary"
       action="Restore all files"
       sentence="Stops {name}, replaces all its files by those of {when}, and starts it again if it ran. {HISTORY_NOTE}"
       {reason}

@@ -70,7 +70,9 @@
   <Section title="Snapshots" card>
     {#snippet tools()}
       {#if history?.has_agent}
-        <Button small {reason} onclick={() => (dialog = { kind: "put" })}>Put a folder…</Button>
+        <Button small {reason} onclick={() => (dialog = { kind: "put" })}
+          >Replace from a folder…</Button
+        >
         <Button small {reason} onclick={() => (dialog = { kind: "export" })}>Export…</Button>
       {/if}
       <Help about="snapshots">

@@ -29,7 +29,7 @@
         label={isCutOff ? "Cut off from the other computers" : count}
       />
     </a>
-    <p class="quiet clip">Connected to {status.name}</p>
+    <p class="quiet clip">You are at {status.name}</p>
   {:else}
     <StatusMark tone="bad" label="No connection to {status.name}" />
   {/if}

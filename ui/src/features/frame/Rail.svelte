@@ -43,8 +43,8 @@
   ] as const;
   /** Pages that a phone offers without the button More. */
   const PHONE_PAGES: readonly Page[] = ["home", "agents", "jobs", "computers"];
-  /** Nouns of the counts that need attention. */
-  const WARNINGS: Partial<Record<Page, string>> = { home: "problem", load: "alert" };
+  /** Nouns of the counts that do not count the rows of their page. Only problems are red. */
+  const NOUNS: Partial<Record<Page, string>> = { home: "problem", load: "alert" };
 
   /** True while a phone shows all pages. Each navigation resets it. */
   let isExpanded = $derived.by(() => {
@@ -59,7 +59,8 @@
     {#each entries as entry (entry.page)}
       {@const { page: to, label, icon: Icon } = entry}
       {@const total = counts[to] ?? 0}
-      {@const warning = WARNINGS[to]}
+      {@const noun = NOUNS[to]}
+      {@const warning = to === "home"}
       {#if to === "settings"}
         {#each pins() as { title, hash } (hash)}
           <li class="pin">
@@ -80,8 +81,10 @@
           <Icon aria-hidden="true" />
           <span class="label">{label}</span>
           {#if total > 0}
-            <span class={["count number", { warning }]} aria-hidden="true">{count(total)}</span>
-            {#if warning}<span class="unseen">{pluralize(total, warning)}</span>{/if}
+            <span class={["count number", { warning }]} aria-hidden="true"
+              >{noun && !warning ? pluralize(total, noun) : count(total)}</span
+            >
+            {#if noun}<span class="unseen">{pluralize(total, noun)}</span>{/if}
           {/if}
         </a>
       </li>

@@ -35,7 +35,10 @@
   {#if isReachable(node.state) && node.temperature_c !== undefined}
     <span class="quiet number" title="Temperature">{count(node.temperature_c)} °C</span>
   {/if}
-  <span class={["condition", { unseen: status.tone === "ok" }]} title={status.label}>
+  <span
+    class={["condition", { unseen: status.tone === "ok" || node.state === "down" }]}
+    title={status.label}
+  >
     <StatusMark {...status} bare />
   </span>
 </header>

@@ -43,6 +43,8 @@
   const CARD_WIDTH = 284;
   /** Maximum age of a move that is animated. Older moves precede the opening of the page. */
   const TRAVEL_MAX_AGE_MS = 3_000;
+  /** Time in which the computers may still disagree about a lost computer. */
+  const SETTLE_MS = 15_000;
 
   let grid = $state<HTMLElement>();
   let width = $state(0);
@@ -57,7 +59,14 @@
 
   const placements = $derived(placeAgents(cluster.agents, cluster.nodes));
   const moves = $derived(tracker.update(cluster.agents, moveEvents, now()));
-  const broken = $derived(brokenLinks(cluster.nodes, cluster.cutOff));
+  const isSettling = $derived(
+    !cluster.cutOff &&
+      cluster.nodes.some(
+        ({ state, since }) =>
+          (state === "down" || state === "suspect") && now() - since < SETTLE_MS,
+      ),
+  );
+  const broken = $derived(isSettling ? [] : brokenLinks(cluster.nodes, cluster.cutOff));
   const hasTiles = $derived(cluster.nodes.length > MAX_CARDS);
   /** The text changes seldom, so most frames of the agents reach no tile. */
   const talliesText = $derived(JSON.stringify(tally(placements, broken)));

@@ -8,6 +8,7 @@
   import { ago } from "$lib/format/time";
   import type { EventView } from "$lib/ipc/bindings";
   import { now } from "$lib/state/clock.svelte";
+  import { cluster } from "$lib/state/cluster.svelte";
   import { pageHref } from "$lib/state/route.svelte";
 
   import { rowLimit } from "./picture";
@@ -20,14 +21,23 @@
   const { events, sentence }: Props = $props();
 
   const limit = $derived(rowLimit(events.length, 1));
+
+  /** Returns the name of the lost computer of a move, if that computer is on again. */
+  function returnedName({ payload }: EventView): string | undefined {
+    if (payload.kind !== "agent_moved" || payload.cause !== "lost") return undefined;
+    const node = cluster.nodeById.get(payload.from);
+    return node?.state === "alive" ? node.name : undefined;
+  }
 </script>
 
 <!-- The region exists before its text, so that screen readers announce the text. -->
 <div role="status" aria-label="Recent moves" class={events.length > 0 ? "story" : "unseen"}>
   {#each events.slice(0, limit) as event (eventKey(event))}
+    {@const returned = returnedName(event)}
     <p>
       <MoveRight aria-hidden="true" />
       <span class="text">{@render sentence(event)}</span>
+      {#if returned !== undefined}<strong>{returned} is back</strong>{/if}
       {#if events.length > limit}
         <a href={pageHref("activity")}>and {pluralize(events.length - limit, "more move")}</a>
       {/if}

@@ -15,6 +15,8 @@
   const NETWORK_FULL = 100_000;
 
   const { cpu, gpu, network } = $derived(readVitals(node));
+  /** True if the CPU is the only line, which then fills its row. */
+  const isSingle = $derived(cpu !== null && gpu === null && network === null);
   const vram = $derived.by(() => {
     const gpus = (node.gpus ?? []).filter(({ used_mib }) => used_mib !== undefined);
     return {
@@ -42,7 +44,7 @@
 {/snippet}
 
 <div class="frame">
-  <div class={["vitals", { late: node.state === "suspect" }]}>
+  <div class={["vitals", { late: node.state === "suspect", single: isSingle }]}>
     {#if cpu !== null}
       <Sparkline label="CPU" value={percent(cpu)} samples={samplesOf(node.id, "cpu")} full={100} />
     {/if}
@@ -75,6 +77,10 @@
     gap: var(--space-2) var(--space-3);
     font-size: var(--text-small);
     line-height: var(--line-tight);
+  }
+
+  .single > :global(:first-child) {
+    grid-column: 1 / -1;
   }
 
   .low {

@@ -26,7 +26,7 @@
   const NOTES = [
     { kind: "to_do", title: "Before you start", open: true },
     { kind: "left_out", title: "Left out", open: true },
-    { kind: "changed", title: "Different from the file", open: true },
+    { kind: "changed", title: "What Covey does differently", open: true },
     { kind: "not_taken_over", title: "Ignored", open: false },
   ] as const;
 
@@ -81,7 +81,7 @@
         {@const sentences = draft.plan ? sentencesOf(draft.plan, kind) : []}
         {#if sentences.length > 0}
           <details {open} class={{ warn: kind === "to_do" }}>
-            <summary>{title} <span class="quiet">{sentences.length}</span></summary>
+            <summary>{title} <span class="quiet">({sentences.length})</span></summary>
             <ul>
               {#each sentences as sentence, index (index)}<li>{sentence}</li>{/each}
             </ul>

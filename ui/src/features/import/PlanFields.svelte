@@ -29,7 +29,8 @@
     <Columns>
       <TextField
         label="Prefix for the new names"
-        hint="With shop, the service web becomes shop-web."
+        hint="Any short word. With new, {conflicts[0] ?? 'web'} becomes new-{conflicts[0] ??
+          'web'}."
         fault={draft.prefixFault}
         bind:value={draft.prefix}
       />

@@ -76,9 +76,8 @@
           {#if alone && host.offers}
             <strong>{host.name} invites this computer</strong>
           {:else if alone && host === firstSingle}
-            <span class="note">
-              Ask on the computer that is off more often. The one that accepts should stay on, and
-              gives the cluster its name until you change it in Settings.
+            <span class="advice">
+              Ask from a laptop, and accept on the computer that usually stays on.
             </span>
           {:else if !alone && host.members > 1}
             <span class="note">To join it, leave this cluster first.</span>
@@ -127,6 +126,11 @@
 
   .note {
     color: var(--color-text-quiet);
+    font-size: var(--text-small);
+  }
+
+  .advice {
+    margin-top: var(--space-1);
     font-size: var(--text-small);
   }
 

@@ -24,6 +24,13 @@ export const CHANGES = {
   changed: "Differs",
 } as const satisfies Record<PathChange["kind"], string>;
 
+/** Labels for the changes that followed a snapshot of the same history. */
+export const LATER_CHANGES = {
+  removed: "Deleted since",
+  added: "Added since",
+  changed: "Changed since",
+} as const satisfies Record<PathChange["kind"], string>;
+
 /** Formats the time of a snapshot as `21:58`, with the day if that is not today. */
 export function snapshotTime(at: number, now: number): string {
   const isToday = new Date(at).toDateString() === new Date(now).toDateString();

@@ -48,11 +48,18 @@ export function takeIntent(intent: string): boolean {
 
 /** Opens an object, or closes it with null. Keeps the filters of the page, and resets the tab. */
 export function inspect(id: string | null): void {
+  go(routeTo(id));
+}
+
+function routeTo(id: string | null): Route {
   const query = Object.fromEntries(
     Object.entries(currentRoute.query).filter(([key]) => key !== "tab"),
   );
-  go({ ...currentRoute, id, query });
+  return { ...currentRoute, id, query };
 }
+
+/** Returns the address of the list behind the open object, with its filters. */
+export const listHref = (): string => formatRoute(routeTo(null));
 
 export const agentHref = (name: string, query: Record<string, string> = {}): string =>
   formatRoute({ page: "agents", id: name, query });
