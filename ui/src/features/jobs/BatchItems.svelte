@@ -15,15 +15,19 @@
   type Props = { batch: BatchView };
   const { batch }: Props = $props();
 
+  /** Mark of a job that has ended, and whose results are on their way to the folder. */
+  const SAVING = { tone: "moving", label: "Saving results" } as const;
+
   let items = $state.raw<Result<BatchItemView[]>>();
   const id = $derived(batch.id);
   const outcomes = $derived(
     (items?.ok ? items.value : []).map(({ label, state, job, node, note }, index) => ({
       key: job === null ? `${index} ${label}` : String(job),
       label,
-      mark: TASK_STATUSES[state],
+      mark: state === "running" && note !== null ? SAVING : TASK_STATUSES[state],
       detail: node === null ? undefined : `on ${cluster.nodeName(node)}`,
-      note: note === null || state === "done" ? note : asSentence(note),
+      note:
+        note === null || state === "running" ? null : state === "done" ? note : asSentence(note),
       job: node === null ? null : job,
     })),
   );

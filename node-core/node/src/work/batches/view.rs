@@ -200,7 +200,8 @@ impl Batch<'_> {
             match self.jobs.get(&index).filter(|(job, _)| *job >= record.first_job).map(of_job) {
                 // The results are still on their way to the folder.
                 Some(item) if item.state == TaskPhase::Done => {
-                    BatchItemView { state: TaskPhase::Running, ..item }
+                    let note = Some("saving the results".to_owned());
+                    BatchItemView { state: TaskPhase::Running, note, ..item }
                 }
                 Some(item) => item,
                 None => BatchItemView::without_job(String::new(), TaskPhase::Queued),
@@ -238,8 +239,13 @@ impl Batch<'_> {
         let mut running = BTreeMap::<NodeId, usize>::new();
         for (_, item) in items.iter().filter(|(_, item)| item.state == TaskPhase::Running) {
             if let Some(node) = item.node {
-                *running.entry(node).or_default() += 1;
+                // A job whose results are being saved has already passed its CPU to the next job.
+                *running.entry(node).or_default() += usize::from(item.note.is_none());
             }
+        }
+        // A computer stays listed until the results of its last job are saved.
+        for jobs in running.values_mut() {
+            *jobs = (*jobs).max(1);
         }
         let unsubmitted_count = self.unsubmitted_count();
         let queued = count(TaskPhase::Queued).saturating_add(unsubmitted_count);
