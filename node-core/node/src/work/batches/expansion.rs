@@ -216,6 +216,14 @@ mod tests {
     }
 
     #[test]
+    fn name_of_a_file_never_becomes_an_option() {
+        assert_eq!(commands("cp {/} {/.}.b x{/} ::: d/-r.a", "", ""), ["cp ./-r.a ./-r.b x-r.a"]);
+        let words = ["sh", "-c", "rm {/}", ":::", "d/-r"].map(OsString::from);
+        let job = MapCommand::parse(&words, &[], &[]).unwrap().job(0).unwrap();
+        assert_eq!(job.command[2], "covey_1='./-r'; rm \"${covey_1}\"");
+    }
+
+    #[test]
     fn result_returns_to_the_folder_that_its_pattern_names() {
         let job = map("gzip {} ::: /srv/a[1].md", "{}", "{.}.* {/}.log").unwrap().job(0).unwrap();
 

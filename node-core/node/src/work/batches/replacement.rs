@@ -34,6 +34,8 @@ pub(super) struct Placeholder {
     /// Zero-based index of the argument list.
     pub(super) list: usize,
     pub(super) form: PathForm,
+    /// `true` for a file name at the start of a word of a command, where `-` would begin an option.
+    pub(super) begins_word: bool,
 }
 
 /// Part of a path.
@@ -87,7 +89,7 @@ impl Template {
     /// Returns the index of the list whose argument supplies the folder of this path, as in
     /// `{.}.mp3`; `None` if the path does not begin with an argument's folder.
     pub(super) fn folder_list(&self) -> Option<usize> {
-        let Some(TemplatePart::Value(Placeholder { list, form })) = self.0.first() else {
+        let Some(TemplatePart::Value(Placeholder { list, form, .. })) = self.0.first() else {
             return None;
         };
         (!matches!(form, PathForm::Name | PathForm::Stem)).then_some(*list)
@@ -102,11 +104,13 @@ impl Template {
                 TemplatePart::Number => bytes.extend(job.number.to_string().bytes()),
                 TemplatePart::Value(placeholder) => bytes.extend(placeholder.value(job)),
                 TemplatePart::Quoted(placeholder) => {
-                    let pieces: Vec<_> = placeholder.value(job).split(|b| *b == b'\'').collect();
+                    let value = placeholder.value(job);
+                    let pieces: Vec<_> = value.split(|b| *b == b'\'').collect();
                     bytes.extend([b"'", &*pieces.join(&br"'\''"[..]), b"'"].concat());
                 }
                 TemplatePart::Integer(placeholder) => {
-                    let value = String::from_utf8_lossy(placeholder.value(job));
+                    let raw_value = placeholder.value(job);
+                    let value = String::from_utf8_lossy(&raw_value);
                     if value.parse::<i64>().is_err() {
                         let text =
                             format!("{value:?} is no integer, and the shell computes with it");
@@ -144,20 +148,30 @@ impl TemplatePart {
             digits => digits.parse().unwrap_or(0),
         };
         let list = usize::checked_sub(number, 1).filter(|list| *list < list_count);
-        Ok(list.map(|list| Self::Value(Placeholder { list, form })))
+        Ok(list.map(|list| Self::Value(Placeholder { list, form, begins_word: false })))
     }
 }
 
 impl Placeholder {
-    fn value(self, job: &JobValues) -> &[u8] {
+    /// Makes a file name such as `-r` appear as `./-r`. Whole arguments may be meant as options.
+    pub(super) fn guard_against_options(&mut self) {
+        self.begins_word = matches!(self.form, PathForm::Name | PathForm::Stem);
+    }
+
+    fn value(self, job: &JobValues) -> Vec<u8> {
         let path = job.arguments.get(self.list).map_or(&[][..], Vec::as_slice);
         let name = split_at_last(path, b'/').map_or(path, |(_, name)| name);
-        match self.form {
+        let value = match self.form {
             PathForm::Whole => path,
             PathForm::WithoutExtension => without_extension(path),
             PathForm::Name => name,
             PathForm::Folder => folder(path),
             PathForm::Stem => without_extension(name),
+        };
+        if self.begins_word && value.starts_with(b"-") {
+            [b"./".as_slice(), value].concat()
+        } else {
+            value.to_vec()
         }
     }
 }

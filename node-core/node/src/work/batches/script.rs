@@ -58,6 +58,11 @@ pub(super) fn parse_command(
 ) -> Result<Vec<Template>, JobSetupError> {
     let results = words.iter().map(|word| Template::parse(word, list_count));
     let mut templates = results.collect::<Result<Vec<_>, JobSetupError>>()?;
+    for template in &mut templates {
+        if let Some(TemplatePart::Value(placeholder)) = template.0.first_mut() {
+            placeholder.guard_against_options();
+        }
+    }
     for (index, word) in words.iter().enumerate() {
         let Some(letters) = code_options(word) else { continue };
         let code = find_code(words, index + 1, letters);
@@ -132,7 +137,7 @@ fn move_arguments_to_variables(script: &Template) -> Result<Template, JobSetupEr
     let mut body = Template::default();
     let mut variables = Vec::new();
     for part in &script.0 {
-        let TemplatePart::Value(placeholder) = *part else {
+        let TemplatePart::Value(mut placeholder) = *part else {
             if let TemplatePart::Text(text) = part {
                 scanner.scan(text);
             }
@@ -160,6 +165,13 @@ fn move_arguments_to_variables(script: &Template) -> Result<Template, JobSetupEr
             )
             | None => "\"",
         };
+        if let Some(TemplatePart::Text(before)) = body.0.last() {
+            let before =
+                if quote.is_empty() { before.strip_suffix('"') } else { Some(before.as_str()) };
+            if before.is_some_and(|text| text.ends_with(char::is_whitespace)) {
+                placeholder.guard_against_options();
+            }
+        }
         if !variables.contains(&placeholder) {
             variables.push(placeholder);
         }
