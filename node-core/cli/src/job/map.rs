@@ -70,7 +70,7 @@ struct JobSeries<'a> {
     name: Option<Name>,
     /// Id of the batch that the jobs form.
     id: u64,
-    /// `true` once a job was cancelled; no further job is submitted then.
+    /// `true` once the whole map was cancelled; no further job is submitted then.
     is_cancelled: bool,
     /// Number of all jobs.
     total: usize,
@@ -273,14 +273,18 @@ impl JobSeries<'_> {
                 }
             }
             JobMessage::Ended(views) => {
+                let cancelled_count =
+                    views.iter().filter(|view| view.state == TaskPhase::Cancelled).count();
                 for view in views {
                     let indexes = self.open.remove(&view.job).unwrap_or_default();
-                    self.is_cancelled |= view.state == TaskPhase::Cancelled;
                     if !is_success(&view) {
                         self.failed_count += indexes.len();
                     }
                     self.ended.extend(indexes.into_iter().map(|index| (index, Ok(view.clone()))));
                 }
+                // The cancellation of a map arrives only as that of all its open jobs at once.
+                self.is_cancelled |=
+                    cancelled_count > 1 || (cancelled_count == 1 && self.open.is_empty());
             }
             // Only `JobSocket::print` requests output.
             JobMessage::Output(..) | JobMessage::OutputEnd => {}
