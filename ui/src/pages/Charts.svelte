@@ -7,9 +7,10 @@
   import HeatMap from "$features/load/HeatMap.svelte";
   import LoadTable from "$features/load/LoadTable.svelte";
   import PeriodPicker from "$features/load/PeriodPicker.svelte";
-  import { byLoad, heatOf } from "$features/load/summary";
+  import { byLoad, heatOf, peakCpu } from "$features/load/summary";
+  import type { ComputerLoad } from "$lib/ipc/bindings";
   import { appearance } from "$lib/state/appearance.svelte";
-  import { LoadHistory } from "$lib/state/load.svelte";
+  import { LoadHistory, StepLoad } from "$lib/state/load.svelte";
   import { type Interval, limited, type Period, periodOf, queryOf } from "$lib/state/period";
   import { route, setQuery } from "$lib/state/route.svelte";
 
@@ -24,6 +25,7 @@
   ] as const;
 
   const history = new LoadHistory();
+  const momentLoad = new StepLoad();
 
   const query = $derived(route().query);
   /** Each parameter is derived alone, so that other changes of the address load nothing. */
@@ -57,7 +59,22 @@
     }),
   );
 
+  const stepS = $derived(view?.step_s);
+  const highestPeak = $derived(Math.max(...ranked.map(peakCpu)));
+
+  function badgeOf(computer: ComputerLoad): string | null {
+    const [busiest, second] = ranked;
+    if (busiest === undefined || second === undefined) return null;
+    if (computer === busiest) return "Busiest";
+    return peakCpu(computer) === highestPeak && highestPeak > peakCpu(busiest)
+      ? "Highest peak"
+      : null;
+  }
+
   $effect(() => history.follow(period, null));
+  $effect(() =>
+    moment === null || stepS === undefined ? undefined : momentLoad.read(moment, stepS, null),
+  );
 
   const choosePeriod = (next: Period) => setQuery({ ...queryOf(next), at: null });
   const onzoom = (interval: Interval) =>
@@ -72,8 +89,10 @@
       <p>Drag across a chart to zoom in. Click a chart to see what happened at that time.</p>
       <p>
         A line is the average, and the pale area above it the highest value. A gap has no data: the
-        computer was off or asleep.
+        computer was off or asleep. After a restart, the time before it appears only in longer
+        ranges.
       </p>
+      <p>The busiest computer has the highest CPU load, summed over the whole range.</p>
       <p>“Everything else” includes programs that Covey did not start.</p>
     </Help>
     <Segments
@@ -105,7 +124,12 @@
     </Section>
   {/if}
   {#if moment !== null}
-    <Moment at={moment} stepMs={view.step_s * 1_000} onclose={() => setQuery({ at: null })} />
+    <Moment
+      at={moment}
+      computers={momentLoad.computers}
+      stepMs={view.step_s * 1_000}
+      onclose={() => setQuery({ at: null })}
+    />
   {/if}
   {#each absences as absence (absence)}<p class="quiet">{absence}</p>{/each}
   {#if ranked.length > columns.length}
@@ -116,8 +140,15 @@
   {/if}
   <div class="columns" aria-busy={history.isLoading}>
     {#each columns as computer (computer.node)}
-      {@const isBusiest = ranked.length > 1 && computer === ranked[0]}
-      <ComputerColumn {computer} {view} {isBusiest} {moment} {onzoom} {onpick} />
+      <ComputerColumn
+        {computer}
+        {view}
+        badge={badgeOf(computer)}
+        {moment}
+        momentLoad={momentLoad.get(computer.node)}
+        {onzoom}
+        {onpick}
+      />
     {/each}
   </div>
 {/if}

@@ -1,32 +1,53 @@
 <!--
   @component
-  Time that was selected in a chart: the placement of agents then, and the events around it. A part
+  Time that was selected in a chart: the load and the agents then, and the events around it. A part
   of the page Load.
 -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Section from "$design/Section.svelte";
   import RecentEvents from "$features/events/RecentEvents.svelte";
+  import { byLoad, describeCause, meanCpu } from "$features/load/summary";
   import PastPlacements from "$features/timeline/PastPlacements.svelte";
   import { type Fold, foldEvents } from "$lib/format/fold";
+  import { formatMetric } from "$lib/format/metric";
   import { formatTime } from "$lib/format/time";
+  import type { ComputerLoad } from "$lib/ipc/bindings";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { queryEvents } from "$lib/state/commands";
 
   type Props = {
     at: number;
+    /** Load of the computers at that time. */
+    computers: readonly ComputerLoad[];
     /** Time that one step of the charts covers, in milliseconds. */
     stepMs: number;
     onclose: () => void;
   };
-  const { at, stepMs, onclose }: Props = $props();
+  const { at, computers, stepMs, onclose }: Props = $props();
 
   /**
    * Margin around the selected step within which events are shown as possible causes of the load.
    */
   const MARGIN_MS = 60_000;
   const MAX_LINES = 12;
+  const MAX_COMPUTERS = 3;
+
+  const loads = $derived(
+    byLoad(computers)
+      .slice(0, MAX_COMPUTERS)
+      .flatMap((computer) => {
+        const { node, name } = computer;
+        const cpu = meanCpu(computer);
+        if (cpu === null) return [];
+        const cause = describeCause(computer);
+        const share = formatMetric("percent", Math.round(cpu));
+        return [
+          { node, name, text: `was ${share} busy${cause === null ? "" : `, and ${cause}`}.` },
+        ];
+      }),
+  );
 
   let folds = $state.raw<readonly Fold[]>();
   let fault = $state<string>();
@@ -46,6 +67,10 @@
 <Section title="Around {formatTime(at, now())}" card>
   {#snippet tools()}<Button small onclick={onclose}>Back to now</Button>{/snippet}
   <div class="then">
+    {#each loads as { node, name, text } (node)}<p><strong>{name}</strong> {text}</p>{/each}
+  </div>
+  <div class="then">
+    <p class="quiet">Agents that ran, whether busy or idle:</p>
     <PastPlacements
       {at}
       agents={cluster.agents}

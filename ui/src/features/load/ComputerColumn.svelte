@@ -3,22 +3,25 @@
   import type { ComputerLoad, LoadView } from "$lib/ipc/bindings";
   import { formatMetric } from "$lib/format/metric";
   import { formatTime } from "$lib/format/time";
+  import { StepLoad } from "$lib/state/load.svelte";
   import type { Interval } from "$lib/state/period";
   import { nodeHref } from "$lib/state/route.svelte";
 
   import Chart from "./Chart.svelte";
-  import { chartsOf, type LoadChart, seriesOf, summarise } from "./summary";
+  import { chartsOf, describeCause, type LoadChart, seriesOf, summarise } from "./summary";
   import Workloads from "./Workloads.svelte";
 
   type Props = {
     computer: ComputerLoad;
     view: LoadView;
-    isBusiest: boolean;
+    badge: string | null;
     moment: number | null;
+    /** Load of the computer at `moment`, once it is read. */
+    momentLoad: ComputerLoad | undefined;
     onzoom: (interval: Interval) => void;
     onpick: (time: number) => void;
   };
-  const { computer, view, isBusiest, moment, onzoom, onpick }: Props = $props();
+  const { computer, view, badge, moment, momentLoad, onzoom, onpick }: Props = $props();
   const id = $props.id();
 
   const MAX_WORKLOADS = 4;
@@ -26,6 +29,18 @@
   const charts = $derived(chartsOf(computer, view.computers));
   const cpu = $derived(summarise(seriesOf(computer, "cpu")));
   const peakTime = $derived(view.from + (cpu?.peakStep ?? 0) * view.step_s * 1_000);
+
+  const peakLoad = new StepLoad();
+  // Each poll replaces the props, so only a change of these values may read the peak again.
+  const node = $derived(computer.node);
+  const stepS = $derived(view.step_s);
+  const peakCause = $derived.by(() => {
+    const load = peakLoad.get(node);
+    const cause = load === undefined ? null : describeCause(load);
+    return cause === null ? "" : `, when ${cause}`;
+  });
+
+  $effect(() => peakLoad.read(peakTime, stepS, node));
 </script>
 
 {#snippet chart({ series, details }: LoadChart)}
@@ -35,19 +50,23 @@
 <section aria-labelledby={id}>
   <header>
     <h2 {id}><a href={nodeHref(computer.node)}>{computer.name}</a></h2>
-    {#if isBusiest}<span class="badge">Busiest</span>{/if}
+    {#if badge !== null}<span class="badge">{badge}</span>{/if}
     {#if cpu}
       <button title="Show what happened then" onclick={() => onpick(peakTime)}>
         Peak of {formatMetric("percent", Math.round(cpu.peak))} at {formatTime(
           peakTime,
           Date.now(),
-        )}
+        )}{peakCause}
       </button>
     {/if}
   </header>
   {#if charts[0]}
     {@render chart(charts[0])}
-    <Workloads {computer} limit={MAX_WORKLOADS} />
+    <Workloads
+      computer={momentLoad ?? computer}
+      at={momentLoad === undefined ? null : moment}
+      limit={MAX_WORKLOADS}
+    />
     <div class="charts">
       {#each charts.slice(1) as entry (entry.details.label)}{@render chart(entry)}{/each}
     </div>
@@ -102,6 +121,7 @@
     background: none;
     color: var(--color-link);
     font-size: var(--text-small);
+    text-align: left;
     cursor: pointer;
   }
 

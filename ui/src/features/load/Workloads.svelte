@@ -2,13 +2,22 @@
 <script lang="ts">
   import type { ComputerLoad } from "$lib/ipc/bindings";
   import { formatMetric } from "$lib/format/metric";
-  import { agentHref } from "$lib/state/route.svelte";
+  import { formatTime } from "$lib/format/time";
+  import { agentHref, pageHref } from "$lib/state/route.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
 
   import { workloadRows } from "./summary";
 
-  type Props = { computer: ComputerLoad; limit: number };
-  const { computer, limit }: Props = $props();
+  type Props = {
+    computer: ComputerLoad;
+    limit: number;
+    /** Time of the figures; null if they are averages of the period. */
+    at?: number | null;
+  };
+  const { computer, limit, at = null }: Props = $props();
+
+  /** Share of the CPUs in percent below which a bar is too short to be recognised. */
+  const MIN_BAR = 10;
 
   const rows = $derived(workloadRows(computer, limit));
   const exists = (name: string) => cluster.agents.some(({ id }) => id === name);
@@ -22,7 +31,9 @@
   <table aria-label="What kept {computer.name} busy">
     <thead>
       <tr>
-        <th scope="col">Busy with</th>
+        <th scope="col"
+          >Busy with, {at === null ? "on average" : `at ${formatTime(at, Date.now())}`}</th
+        >
         <th scope="col" class="number" title="Average share of the whole computer">CPU</th>
         <th scope="col" class="number memory" title="Highest use">Memory</th>
       </tr>
@@ -32,9 +43,9 @@
         <tr>
           <th scope="row" class={{ quiet: kind === "rest" }} title={name}>
             {#if kind === "agent" && exists(name)}<a href={agentHref(name)}>{name}</a
-              >{:else}{name}{/if}
+              >{:else if kind === "job"}<a href={pageHref("jobs")}>{name}</a>{:else}{name}{/if}
             {#if kind === "job"}<span class="quiet">job</span>{/if}
-            {#if cpu !== null && cpu >= 1}
+            {#if cpu !== null && cpu >= MIN_BAR}
               <i class={{ rest: kind === "rest" }} style:width="{Math.min(100, cpu)}%"></i>
             {/if}
           </th>

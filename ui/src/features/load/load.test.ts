@@ -5,7 +5,7 @@ import { scaleMax, formatMetric } from "$lib/format/metric";
 
 import { isolatedSteps, ticksOf } from "./chart";
 import { gaps, stopOf } from "./heat";
-import { byLoad, chartsOf, summarise, workloadRows } from "./summary";
+import { byLoad, chartsOf, describeCause, summarise, workloadRows } from "./summary";
 
 const series = (metric: Metric, mean: (number | null)[]) => ({
   metric,
@@ -61,7 +61,22 @@ test("node that does not answer is one gap", () => {
   expect(gaps({ node: "a", name: "a", answered: false, values: [] }, 3)).toEqual([[0, 3]]);
 });
 
-test("computers are ranked by their average, those without data last", () => {
+test("only a workload with much of the load is named as its cause", () => {
+  const film = { kind: "job", name: "film", cpu_percent: 56, memory_bytes: null } as const;
+  const causeAt = (cpu: number) =>
+    describeCause(computer({ series: [series("cpu", [cpu])], workloads: [film] }));
+
+  expect(causeAt(18)).toBe("the job film used 14 %");
+  expect(causeAt(90)).toBeNull();
+});
+
+test("computer that was off for most of the period is not the busiest", () => {
+  const off = computer({ name: "off", series: [series("cpu", [null, null, 9])] });
+  const on = computer({ name: "on", series: [series("cpu", [2, 2, 18])] });
+  expect(byLoad([off, on])[0]).toBe(on);
+});
+
+test("computers are ranked by their total load, those without data last", () => {
   const withCpu = (name: string, mean: number[]) =>
     computer({ name, series: [series("cpu", mean)] });
   const computers = [computer({}), withCpu("b", [1, 50]), withCpu("c", [90, 1])];

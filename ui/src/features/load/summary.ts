@@ -1,7 +1,7 @@
 // Figures derived from the load of computers: their charts, averages, and what kept them busy.
 
 import type { ComputerLoad, HeatView, LoadView, Metric, SeriesView } from "$lib/ipc/bindings";
-import { metricDisplay, scaleMax } from "$lib/format/metric";
+import { formatMetric, metricDisplay, scaleMax } from "$lib/format/metric";
 
 export type ChartDetails = {
   label: string;
@@ -12,6 +12,9 @@ export type ChartDetails = {
 };
 export type LoadChart = { series: SeriesView; details: ChartDetails };
 export type SeriesSummary = { last: number; mean: number; peak: number; peakStep: number };
+
+/** Part of the load of a computer from which an agent or job is named as its cause. */
+const MIN_CAUSE_SHARE = 0.25;
 
 /** Charts of a computer in order, each with the metrics and labels of its lines. */
 export const CHART_LINES = [
@@ -92,9 +95,26 @@ export function workloadRows(computer: ComputerLoad, limit: number): WorkloadRow
   return [...rows, { kind: "rest", name: "Everything else", cpu: Math.max(0, rest), memory: null }];
 }
 
-/** Returns the computers by their mean CPU load, highest first, and those without data last. */
+/** Names the busiest agent or job with its share of the CPUs, if it explains much of the load. */
+export function describeCause(computer: ComputerLoad): string | null {
+  const [first] = workloadRows(computer, 1);
+  const cpu = first?.cpu ?? 0;
+  if (first === undefined || first.kind === "rest") return null;
+  if (cpu < Math.max(1, MIN_CAUSE_SHARE * (meanCpu(computer) ?? 0))) return null;
+  const name = first.kind === "job" ? `the job ${first.name}` : first.name;
+  return `${name} used ${formatMetric("percent", Math.round(cpu))}`;
+}
+
+export const peakCpu = (computer: ComputerLoad): number =>
+  summarise(seriesOf(computer, "cpu"))?.peak ?? 0;
+
+/** Sums the CPU load over the period, so that a computer gains nothing from having been off. */
+const totalCpu = (computer: ComputerLoad): number =>
+  seriesOf(computer, "cpu")?.mean.reduce<number>((sum, value) => sum + (value ?? 0), 0) ?? -1;
+
+/** Returns the computers by their total CPU load, highest first, and those without data last. */
 export const byLoad = (computers: readonly ComputerLoad[]): ComputerLoad[] =>
-  [...computers].sort((a, b) => (meanCpu(b) ?? -1) - (meanCpu(a) ?? -1));
+  [...computers].sort((a, b) => totalCpu(b) - totalCpu(a));
 
 /** Returns the CPU load of all computers as a heat map. */
 export function heatOf({ from, step_s, steps, computers }: LoadView): HeatView {

@@ -2,7 +2,7 @@
 
 import { untrack } from "svelte";
 
-import type { GetLoad, LoadView } from "$lib/ipc/bindings";
+import type { ComputerLoad, GetLoad, LoadView } from "$lib/ipc/bindings";
 
 import { tryCommand } from "./commands";
 import { link } from "./link.svelte";
@@ -24,6 +24,33 @@ function requestOf(period: Period, node: string | null, now: number): GetLoad {
     ...(to < now && { until: to }),
     ...(node !== null && { node }),
   };
+}
+
+/** Load within one step of the charts. */
+export class StepLoad {
+  /** Empty until loaded, and after an error. */
+  computers = $state.raw<readonly ComputerLoad[]>([]);
+
+  /** Reads the step at `at` of one computer, or of all. Must be returned from an effect. */
+  read(at: number, stepS: number, node: string | null): () => void {
+    let isCurrent = true;
+    const request: GetLoad = {
+      span_s: stepS,
+      until: Math.round(at + stepS * 1_000),
+      ...(node !== null && { node }),
+    };
+    void untrack(() => tryCommand("metrics.load", request)).then((result) => {
+      if (isCurrent && result.ok) this.computers = result.value.computers;
+    });
+    return () => {
+      isCurrent = false;
+      this.computers = [];
+    };
+  }
+
+  get(node: string): ComputerLoad | undefined {
+    return this.computers.find((computer) => computer.node === node);
+  }
 }
 
 export class LoadHistory {
