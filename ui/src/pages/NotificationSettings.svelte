@@ -1,5 +1,6 @@
 <!-- @component Addresses and subjects of notifications. A part of the page Settings. -->
 <script lang="ts">
+  import Button from "$design/Button.svelte";
   import Section from "$design/Section.svelte";
   import AppSwitches from "$features/settings/AppSwitches.svelte";
   import MailServerForm from "$features/settings/MailServerForm.svelte";
@@ -12,6 +13,8 @@
 
   const delay = $derived(settings.get("alerts.after")?.value);
   const mailServer = $derived(settings.get("alerts.smtp")?.value);
+  const usesEmail = $derived(settings.get("alerts.notify")?.value.includes("mailto:") ?? false);
+  let showsMailForm = $state(false);
 </script>
 
 <NotificationTargets reason={operatorReason()} />
@@ -37,7 +40,14 @@
 {/if}
 {#if mailServer !== undefined}
   <Section title="Mail server" card>
-    {#key mailServer}<MailServerForm saved={mailServer} reason={operatorReason()} />{/key}
+    {#if showsMailForm || usesEmail || mailServer !== ""}
+      {#key mailServer}<MailServerForm saved={mailServer} reason={operatorReason()} />{/key}
+    {:else}
+      <p class="quiet">
+        Only needed for email.
+        <Button small onclick={() => (showsMailForm = true)}>Set up…</Button>
+      </p>
+    {/if}
   </Section>
 {/if}
 

@@ -3,6 +3,7 @@
   import Bar from "$design/Bar.svelte";
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";
+  import Copy from "$design/Copy.svelte";
   import Section from "$design/Section.svelte";
   import { batchMark, describeProgress, isOpenBatch } from "$lib/format/batch";
   import { count, pluralize } from "$lib/format/number";
@@ -56,12 +57,14 @@
   {:else if rows.length === 0}
     <p class="quiet">
       No jobs yet. A job runs a command once, on the least busy computer. A job for many files
-      spreads a folder over all computers, and brings the results back.
+      spreads a folder over all computers, and brings the results back. Schedules and workflows list
+      their own runs.
     </p>
   {/if}
   <ul>
     {#each shown as batch (batch.id)}
       {@const isOpen = batch.id === batches.selected}
+      {@const isForeignMap = batch.kind === "map" && batch.results === undefined}
       <WorkRow
         name={batch.name}
         mark={batchMark(batch)}
@@ -73,7 +76,7 @@
             <Confirm
               action="Cancel {batch.name}"
               sentence={batch.kind === "map"
-                ? "Running jobs end, and no others begin. The results so far are kept."
+                ? "Running jobs end, and no others begin. The results so far are kept, and the window that started it can resume it."
                 : "The command is ended."}
               keep="Keep job"
               reason={operatorReason()}
@@ -86,7 +89,7 @@
             </Button>
           {/if}
         {/snippet}
-        <code class={{ clip: !isOpen }}>{batch.command}</code>
+        <code class={{ clip: !isOpen }}>{isForeignMap ? "For example: " : ""}{batch.command}</code>
         {#if batch.kind === "map" && batch.succeeded < batch.total}
           <Bar
             share={(100 * batch.succeeded) / batch.total}
@@ -94,7 +97,14 @@
           />
         {/if}
         <p class="quiet">{summaryOf(batch)}</p>
-        {#if batch.results !== undefined}<p>Results: {batch.results}</p>{/if}
+        {#if batch.results !== undefined}
+          <p>
+            Results, on this computer: {batch.results}
+            <Copy text={batch.results} what="the path of the results" />
+          </p>
+        {:else if isForeignMap && !batch.can_resume && !isOpenBatch(batch) && batch.succeeded < batch.total}
+          <p>To run the rest, go to the computer that started it.</p>
+        {/if}
         {#if batch.renamed > 0}
           <p>
             The results of {pluralize(batch.renamed, "job")} got other names, so that no file was replaced.

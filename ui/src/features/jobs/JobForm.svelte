@@ -89,7 +89,7 @@
       label="Command"
       code
       placeholder={"ffmpeg -i {} {.}.mp3"}
-      hint={"Runs once for each file. {} stands for its name, such as song.wav, and {.} for the name without its ending, such as song."}
+      hint={"Runs once for each file. {} stands for its name, such as song.wav, and {.} for the name without its ending, such as song. Name a result without a folder, such as {.}.mp3."}
       bind:value={command}
     />
     {#if map.inputs.length > 0}<MapPreview request={map} />{/if}

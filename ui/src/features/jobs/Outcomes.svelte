@@ -46,19 +46,19 @@
         <StatusMark {...mark} />
         <span class="quiet detail">{detail}</span>
         {#if job !== null}
+          {@const action = key === shown ? "Hide output" : "Show output"}
           <Button
             small
             look="ghost"
-            aria-label="Output of {label}"
-            aria-expanded={key === shown}
-            onclick={() => (choice = key === shown ? null : key)}>Output</Button
+            aria-label="{action} of {label}"
+            onclick={() => (choice = key === shown ? null : key)}>{action}</Button
           >
         {/if}
       </div>
-      {#if note !== null}<p class="quiet">{note}</p>{/if}
       {#if job !== null && key === shown}
         {#key job}<JobOutput {job} {label} isLive={mark.tone === "active"} />{/key}
       {/if}
+      {#if note !== null}<p class="quiet">{note}</p>{/if}
     </li>
   {/each}
 </ul>
@@ -66,7 +66,7 @@
 <style>
   ul {
     position: relative;
-    max-height: var(--size-chart);
+    max-height: var(--size-tall);
     overflow: hidden auto;
   }
 

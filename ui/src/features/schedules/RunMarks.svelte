@@ -14,6 +14,7 @@
 
 {#if runs.length > 0}
   <span class="marks" role="group" aria-label="Latest runs">
+    <span class="quiet" aria-hidden="true">Latest runs</span>
     {#each runs.slice(-MAX_RUNS) as run, index (index)}
       <span title={describeRun(run, now())}><StatusMark {...runMark(run)} bare /></span>
     {/each}
@@ -25,6 +26,8 @@
     display: inline-flex;
     position: relative;
     flex-wrap: wrap;
+    align-items: center;
     gap: var(--space-1);
+    font-size: var(--text-small);
   }
 </style>

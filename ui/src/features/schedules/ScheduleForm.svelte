@@ -12,7 +12,7 @@
   import Environment from "$features/jobs/Environment.svelte";
   import FormDialog from "$features/jobs/FormDialog.svelte";
   import { asSentence } from "$lib/format/batch";
-  import { describeCron, everyMinutes, WEEKDAYS } from "$lib/format/schedule";
+  import { describeCron, everyMinutes, formatZone, WEEKDAYS } from "$lib/format/schedule";
   import { dayOfYear, minuteOfDay } from "$lib/format/time";
   import type { SchedulePreview, ScheduleView } from "$lib/ipc/bindings";
   import { cluster } from "$lib/state/cluster.svelte";
@@ -141,7 +141,7 @@
     {#if preview?.problem}
       {asSentence(preview.problem)}
     {:else if preview}
-      Runs {describeCron(cron)} ({preview.zone.replaceAll("_", " ")}). Next:
+      Runs {describeCron(cron)} ({formatZone(preview.zone)}). Next:
       {preview.times.map((at) => `${dayOfYear(at)} ${minuteOfDay(at)}`).join(", ")}.
     {/if}
   </p>

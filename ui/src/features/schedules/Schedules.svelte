@@ -6,9 +6,9 @@
   import Outcomes from "$features/jobs/Outcomes.svelte";
   import WorkRow from "$features/jobs/WorkRow.svelte";
   import { asSentence } from "$lib/format/batch";
-  import { describeCron, runMark } from "$lib/format/schedule";
+  import { describeCron, formatZone, runMark } from "$lib/format/schedule";
   import { commandLineOf } from "$lib/format/shell";
-  import { coarseSpan, formatTime, span } from "$lib/format/time";
+  import { formatMinute, formatTime, span } from "$lib/format/time";
   import type { ScheduleView } from "$lib/ipc/bindings";
   import { operatorReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
@@ -30,7 +30,7 @@
 
   function timesOf({ cron, job, next }: ScheduleView): string {
     const computer = job?.node ? ` on ${cluster.nodeName(job.node)}` : "";
-    return `Runs ${describeCron(cron)}${computer}${next === null ? "" : `, next in ${coarseSpan(next - now())}`}`;
+    return `Runs ${describeCron(cron)}${computer}${next === null ? "" : ` · next: ${formatMinute(next, now())}`}`;
   }
 
   const outcomesOf = ({ runs, job }: ScheduleView) =>
@@ -98,7 +98,7 @@
           {#if isOpen}
             {@const outcomes = outcomesOf(schedule)}
             <p class="quiet">
-              Time zone {zone.replaceAll("_", " ")}.
+              Time zone {formatZone(zone)}.
               {timeout_ms === null ? "" : `A run is ended after ${span(timeout_ms)}.`}
             </p>
             {#if outcomes.length > 0}

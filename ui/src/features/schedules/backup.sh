@@ -10,7 +10,7 @@ fail() {
 # A backup to a disk that is not plugged in would fill the system's disk. Backups of such a disk
 # would be empty, and push out the good ones.
 for folder in "$SOURCE" "$DESTINATION"; do
-  test -d "$folder" || fail "The folder $folder does not exist."
+  test -d "$folder" || fail "The folder $folder does not exist. Is its disk plugged in?"
 done
 test -n "$(ls -A "$SOURCE")" || fail "The folder $SOURCE is empty, or cannot be read."
 

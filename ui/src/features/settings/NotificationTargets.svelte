@@ -103,7 +103,7 @@
     {:else}
       <li class="quiet">
         {settings.view
-          ? "No address yet, so you only learn of a problem at a computer."
+          ? "No address yet. Add one to hear of problems while you are away."
           : (settings.fault ?? "Loading…")}
       </li>
     {/each}

@@ -95,6 +95,7 @@
   }
 
   .control .unit {
-    flex: 0 0 50%;
+    flex: none;
+    min-width: 50%;
   }
 </style>

@@ -11,13 +11,13 @@
   import { BOX, graphOf } from "./graph";
 
   /** A wide graph shrinks to this scale before it scrolls. */
-  const MIN_SCALE = 0.85;
+  const MIN_SCALE = 0.75;
 
   type Props = { steps: readonly StepView[] };
   const { steps }: Props = $props();
 
   const graph = $derived(graphOf(steps));
-  const shortName = (name: string) => (name.length > 17 ? `${name.slice(0, 16)}…` : name);
+  const shortName = (name: string) => (name.length > 14 ? `${name.slice(0, 13)}…` : name);
   const progressWidth = ({ ended, total }: StepView) =>
     total === 0 ? 0 : (BOX.width * ended) / total;
 </script>

@@ -30,14 +30,22 @@ steps:
   <PathField
     label="Workflow file"
     kind="file"
-    hint="A YAML file that names the steps and their order, like this one:"
+    hint="A YAML file that names the steps and their order."
     bind:value={path}
   />
-  <pre>{EXAMPLE}</pre>
+  <details>
+    <summary>Show an example</summary>
+    <pre>{EXAMPLE}</pre>
+  </details>
 </FormDialog>
 
 <style>
+  summary {
+    cursor: pointer;
+  }
+
   pre {
+    margin-top: var(--space-2);
     padding: var(--space-2) var(--space-3);
     border-radius: var(--radius-control);
     background: var(--color-sunken);

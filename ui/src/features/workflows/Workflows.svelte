@@ -4,11 +4,9 @@
   import Confirm from "$design/Confirm.svelte";
   import Section from "$design/Section.svelte";
   import WorkRow from "$features/jobs/WorkRow.svelte";
-  import { asSentence } from "$lib/format/batch";
-  import { count, pluralize } from "$lib/format/number";
   import { commandLineOf } from "$lib/format/shell";
-  import { ago, formatDateTime, span } from "$lib/format/time";
-  import { workflowMark } from "$lib/format/workflow";
+  import { ago, formatDateTime } from "$lib/format/time";
+  import { describeFailure, describeWorkflow, workflowMark } from "$lib/format/workflow";
   import { operatorReason, workerReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
@@ -52,10 +50,10 @@
             {/if}
           {/snippet}
           <p class="quiet" title={formatDateTime(row.at)}>
-            {count(row.ended)} of {pluralize(row.total, "step")} ended in {span(row.elapsed_ms)} · started
+            {describeWorkflow(row)} · started
             {ago(row.at, now())}
           </p>
-          {#if row.reason !== null}<p>{asSentence(row.reason)}</p>{/if}
+          {#if row.reason !== null}<p>{describeFailure(row.reason)}</p>{/if}
           {#if isChosen && workflows.view !== undefined}<Steps view={workflows.view} />{/if}
         </WorkRow>
       {/each}

@@ -14,8 +14,8 @@ export type Graph = {
 };
 
 /** Size of a step. */
-export const BOX = { width: 132, height: 26 } as const;
-const GAP = { width: 44, height: 10 } as const;
+export const BOX = { width: 112, height: 26 } as const;
+const GAP = { width: 24, height: 10 } as const;
 
 /** Lays out `steps`, which are ordered by layer. */
 export function graphOf(steps: readonly StepView[]): Graph {

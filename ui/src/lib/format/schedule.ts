@@ -30,6 +30,10 @@ export function describeRun(run: ScheduledRun, now: number): string {
   return `${formatTime(run.planned, now)}, ${runMark(run).label.toLowerCase()}${reason}`;
 }
 
+/** Formats the name of a time zone: `America/New York`, `UTC`. */
+export const formatZone = (zone: string): string =>
+  zone.replace("Etc/UTC", "UTC").replaceAll("_", " ");
+
 /** Days of the week by their number in a cron line. */
 export const WEEKDAYS = [
   "Sunday",

@@ -3,7 +3,9 @@
 import type { StepState, StepView, WorkflowPhase, WorkflowRow } from "$lib/ipc/bindings";
 
 import type { Tone } from "./agent";
-import { count } from "./number";
+import { asSentence } from "./batch";
+import { count, pluralize } from "./number";
+import { span } from "./time";
 
 type Mark = { tone: Tone; label: string };
 
@@ -26,11 +28,29 @@ const WORKFLOWS = {
   failed: { tone: "bad", label: "Failed" },
 } as const satisfies Record<WorkflowPhase, Mark>;
 
+/** The node records a cancellation as a failure with the reason `cancelled`. */
+const CANCELLED: Mark = { tone: "idle", label: "Cancelled" };
+
 /** Returns the tone and label of a step, with its progress if the step has several tasks. */
-export function stepMark({ state, ended, total }: StepView): Mark {
+export function stepMark({ state, ended, total, reason }: StepView): Mark {
+  if (state === "failed" && reason === "cancelled") return CANCELLED;
   const { tone, label } = STEPS[state];
   return { tone, label: total > 1 ? `${label}, ${count(ended)} of ${count(total)}` : label };
 }
 
-export const workflowMark = ({ state, is_queued }: WorkflowRow): Mark =>
-  is_queued ? STEPS.queued : WORKFLOWS[state];
+export function workflowMark({ state, is_queued, reason }: WorkflowRow): Mark {
+  if (state === "failed" && reason === "cancelled") return CANCELLED;
+  return is_queued ? STEPS.queued : WORKFLOWS[state];
+}
+
+/** Describes how far a workflow has come, or how long it took. */
+export function describeWorkflow({ state, ended, total, elapsed_ms }: WorkflowRow): string {
+  const steps = pluralize(total, "step");
+  if (state === "running") return `${count(ended)} of ${steps} finished`;
+  if (state === "undoing") return steps;
+  return state === "done" ? `${steps} in ${span(elapsed_ms)}` : `Stopped after ${span(elapsed_ms)}`;
+}
+
+/** Turns the reason of a failure into a sentence: `The step print failed: exit code 3.` */
+export const describeFailure = (reason: string): string =>
+  asSentence(reason.replace(/^step (\S+):/u, "the step $1 failed:"));

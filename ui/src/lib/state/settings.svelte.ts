@@ -129,7 +129,8 @@ class Settings {
       const setting = this.get(key);
       const title = setting?.title ?? key;
       const change = value === null ? "reset" : describeValue(setting?.kind, value);
-      notify("ok", `${title}: ${queued ? "changes once enough computers are on" : change}`, undo);
+      const done = key === "alerts.notify" ? `${title} saved` : `${title}: ${change}`;
+      notify("ok", queued ? `${title}: changes once enough computers are on` : done, undo);
     }
     void this.#refresh();
     return result;
