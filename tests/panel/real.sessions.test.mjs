@@ -280,7 +280,7 @@ step(
         await item.getByRole("button", { name: "Remove…" }).click();
         await page.getByRole("button", { name: `Remove ${name}` }).click();
       }
-      await page.getByText("No models yet", { exact: true }).waitFor();
+      await page.getByText("No shared models yet").waitFor();
       three.assertNoFaults();
     } finally {
       local.close();

@@ -11,7 +11,7 @@
 </script>
 
 {#if offers.length > 0}
-  <Section title="Models on this computer" card>
+  <Section title="Models on this computer, not shared yet" card>
     <ModelOffers {offers} reason={operatorReason()} onshare={(offer) => models.share(offer)} />
   </Section>
 {/if}

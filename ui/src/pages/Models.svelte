@@ -13,7 +13,7 @@
   import ModelUses from "$features/models/ModelUses.svelte";
   import ShareServer from "$features/models/ShareServer.svelte";
   import { servesMcp } from "$lib/format/agent";
-  import { modelsUrl, servesModels } from "$lib/format/model";
+  import { chatModels, modelsUrl, servesModels } from "$lib/format/model";
   import { operatorReason, workerReason } from "$lib/state/actions";
   import { chat } from "$lib/state/chat.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
@@ -27,10 +27,8 @@
 
   const modelRows = $derived(models.catalog?.models ?? []);
   const uses = $derived(models.catalog?.uses ?? []);
-  const reachableModels = $derived([
-    ...new Set(modelRows.filter(({ node }) => node !== null).map(({ model }) => model)),
-  ]);
   const servers = $derived(cluster.agents.filter(servesModels).map((agent) => ({ ...agent })));
+  const usable = $derived(chatModels(modelRows, servers));
   const hasToolServers = $derived(cluster.agents.some(servesMcp));
   const nodeName = (id: string) => cluster.nodeName(id);
 
@@ -53,12 +51,12 @@
 
   {#if models.fault !== null}<p role="alert">{models.fault}</p>{/if}
   <FoundModels />
-  {#if reachableModels.length > 0 || chat.entries.length > 0}
-    <ModelChat models={reachableModels} reason={workerReason()} />
+  {#if usable.choices.length > 0 || chat.entries.length > 0}
+    <ModelChat models={usable.choices} preset={usable.preset} reason={workerReason()} />
   {:else if models.catalog}
     <Section title="Chat" card>
       <Empty
-        title={servers.length > 0 ? "No model is reachable" : "No models yet"}
+        title={servers.length > 0 ? "No model is reachable" : "No shared models yet"}
         text="Share Ollama, LM Studio, llama.cpp or vLLM from the computer that runs it, or add a hosted API such as OpenAI. Then chat here, from any computer."
       />
     </Section>
@@ -66,7 +64,8 @@
     <p class="quiet" role="status">Loading…</p>
   {/if}
   {#if modelRows.length > 0}
-    <Section title="All models" card><ModelTable models={modelRows} {nodeName} /></Section>
+    <Section title="All models" card><ModelTable models={modelRows} {servers} {nodeName} /></Section
+    >
   {/if}
   {#if uses.length > 0}
     <Section title="Usage" card><ModelUses {uses} {nodeName} /></Section>
@@ -84,7 +83,8 @@
       {/snippet}
       {#if !hasToolServers}
         <p class="quiet">
-          An MCP server gives assistants tools, such as access to your files. Its tools appear here.
+          Tools let an assistant act, for instance read your files. They come from small programs
+          called MCP servers.
         </p>
       {:else if models.tools === undefined}
         <p class="quiet" role="status">Loading…</p>
@@ -102,8 +102,8 @@
         <Copy text={modelsUrl()} what="the address" />
       </p>
       <p class="quiet">
-        Programs for OpenAI, such as Open WebUI, reach all models at this address, on every
-        computer. Any text will do as API key.
+        Programs for OpenAI, such as Open WebUI, reach all models at this address, if they run on
+        this computer. Each computer shows its address here. Any text will do as API key.
       </p>
     </Section>
   {/snippet}

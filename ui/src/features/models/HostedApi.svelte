@@ -45,6 +45,15 @@
     [provider, address, name] = [chosen, PROVIDERS[chosen].url, freeAgentName(chosen)];
   }
 
+  /** Sets the address. An API on a different host no longer has the name of the chosen provider. */
+  function setAddress(text: string) {
+    address = text;
+    if (provider === "hosted" || text.split("/")[2] === PROVIDERS[provider].url.split("/")[2])
+      return;
+    if (name === freeAgentName(provider)) name = freeAgentName("hosted");
+    provider = "hosted";
+  }
+
   async function add(event: SubmitEvent) {
     event.preventDefault();
     if (reason !== null || url === undefined) return;
@@ -75,7 +84,7 @@
       hint={url?.startsWith("http:")
         ? "Without https, the key crosses the network unencrypted."
         : "Any API that is compatible with OpenAI."}
-      bind:value={address}
+      bind:value={() => address, setAddress}
     />
     <TextField label="Name" bind:value={name} />
     <p class="quiet">

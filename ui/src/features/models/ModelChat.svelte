@@ -4,23 +4,41 @@
   import Field from "$design/Field.svelte";
   import Markdown from "$design/Markdown.svelte";
   import Speech from "$design/Speech.svelte";
+  import type { ChatModel } from "$lib/format/model";
   import { period } from "$lib/format/time";
   import { chat } from "$lib/state/chat.svelte";
 
   type Props = {
-    /** Names of the models that can be reached. */
-    models: readonly string[];
+    /** Models that can be reached. */
+    models: readonly ChatModel[];
+    /** Name of the model to use until the user chooses. */
+    preset: string | undefined;
     /** Reason why models cannot be used. */
     reason: string | null;
   };
-  const { models, reason }: Props = $props();
+  const { models, preset, reason }: Props = $props();
 
   let log: HTMLElement;
 
-  const model = $derived(models.includes(chat.model) ? chat.model : models[0]);
+  // A lost model is not replaced, since its successor would get the conversation unasked.
+  const chosen = $derived(
+    models.find(({ name }) => name === (chat.model === "" ? preset : chat.model)),
+  );
+  const model = $derived(chosen?.name);
+  const hint = $derived(
+    [
+      chosen?.hosted === true ? "Messages go to a hosted API, which may charge for them." : "",
+      chat.entries.some((entry) => entry.model !== undefined && entry.model !== model)
+        ? "The chosen model also reads the earlier messages."
+        : "",
+    ]
+      .join(" ")
+      .trim(),
+  );
   const busyReason = $derived(chat.awaited === null ? null : "The model is answering.");
   const sendReason = $derived.by(() => {
-    if (model === undefined) return "No model is reachable.";
+    if (model === undefined)
+      return models.length > 0 ? "Choose a model." : "No model is reachable.";
     return reason ?? busyReason ?? (chat.draft.trim() === "" ? "Enter a message." : null);
   });
 
@@ -37,10 +55,18 @@
 
 <section aria-label="Chat">
   <header>
-    <Field label="Model">
-      {#snippet children({ id })}
-        <select {id} value={model} onchange={(event) => (chat.model = event.currentTarget.value)}>
-          {#each models as name (name)}<option>{name}</option>{/each}
+    <Field label="Model" hint={hint === "" ? undefined : hint}>
+      {#snippet children({ id, describedby })}
+        <select
+          {id}
+          aria-describedby={describedby}
+          value={model ?? ""}
+          onchange={(event) => (chat.model = event.currentTarget.value)}
+        >
+          {#if model === undefined}<option value="" disabled>Choose a model</option>{/if}
+          {#each models as { name, hosted } (name)}
+            <option value={name}>{hosted ? `${name} (hosted, may cost money)` : name}</option>
+          {/each}
         </select>
       {/snippet}
     </Field>

@@ -19,6 +19,7 @@
       <div>
         <strong>{offer.spec.name}</strong>
         <span class="quiet" title={offer.models.join(", ")}>
+          ·
           {pluralize(offer.models.length, "model")} at port {offer.port}
         </span>
       </div>

@@ -15,6 +15,34 @@ export function servesModels({ runtime, ports }: Pick<AgentView, "runtime" | "po
   return isApi || ports.some(({ protocol }) => protocol === "openai");
 }
 
+type Server = Pick<AgentView, "id" | "runtime">;
+
+/** Returns `true` for a model of an API at an address outside the cluster, which may cost money. */
+export const isHosted = ({ agent }: Pick<ModelRow, "agent">, servers: readonly Server[]): boolean =>
+  servers.some(
+    ({ id, runtime }) => id === agent && runtime.kind === "endpoint" && runtime.url !== undefined,
+  );
+
+/** Model that a chat can use. */
+export type ChatModel = { name: string; hosted: boolean };
+
+/**
+ * Returns the reachable models, the local ones first, and the default. A hosted model is the
+ * default only in a cluster without local models, reachable or not.
+ */
+export function chatModels(
+  rows: readonly Pick<ModelRow, "model" | "agent" | "node">[],
+  servers: readonly Server[],
+): { choices: ChatModel[]; preset: string | undefined } {
+  const hostedNames = new Set(rows.filter((row) => isHosted(row, servers)).map((row) => row.model));
+  const names = new Set(rows.filter(({ node }) => node !== null).map(({ model }) => model));
+  const choices = [...names]
+    .map((name) => ({ name, hosted: hostedNames.has(name) }))
+    .toSorted((a, b) => Number(a.hosted) - Number(b.hosted));
+  const hasLocal = rows.some(({ model }) => !hostedNames.has(model));
+  return { choices, preset: choices.find(({ hosted }) => !hosted || !hasLocal)?.name };
+}
+
 /** Address of an API; `localPort` is set for an ordinary server on this computer. */
 export type ApiAddress = { url: string; localPort?: number };
 

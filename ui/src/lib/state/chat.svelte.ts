@@ -9,7 +9,7 @@ class Chat {
   entries = $state.raw<readonly ChatEntry[]>([]);
   /** Message that the user is writing. */
   draft = $state("");
-  /** Model that the user chose. */
+  /** Model that the user chose, or wrote to last. */
   model = $state("");
   /** Model that is answering. */
   awaited = $state<string | null>(null);
@@ -20,6 +20,7 @@ class Chat {
   async send(model: string): Promise<void> {
     const [earlier, text, sentAt] = [this.entries, this.draft, performance.now()];
     this.entries = [...earlier, { text }];
+    this.model = model;
     [this.draft, this.awaited, this.fault] = ["", model, null];
     const messages = this.entries.map((entry) => ({
       role: entry.model === undefined ? "user" : "assistant",
