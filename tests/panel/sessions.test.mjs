@@ -70,7 +70,7 @@ test("response is rated, and participants are ranked by their records", async ()
       timeout_ms: LONG_DURATION_MS,
     });
     await go(`#/sessions/${session}`);
-    await page.getByRole("button", { name: "Rate…" }).click();
+    await page.getByRole("button", { name: "Rate a participant…" }).click();
     const dialog = page.getByRole("dialog", { name: "Rate a participant" });
     await dialog.getByLabel("Accuracy (%)").fill("90");
     await dialog.getByRole("button", { name: "Rate clerk-1" }).click();

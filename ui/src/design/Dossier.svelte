@@ -18,7 +18,7 @@
 <div class="dossier">
   <header>
     <div class="titles">
-      {#if parent}<a href={parent.href}>{parent.label}<span aria-hidden="true">&nbsp;/</span></a
+      {#if parent}<a href={parent.href}><span aria-hidden="true">←&nbsp;</span>{parent.label}</a
         >{/if}
       <h1>{title}</h1>
       <p class="quiet">{lead}</p>

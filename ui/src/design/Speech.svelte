@@ -17,9 +17,9 @@
   };
   const { speaker, seat, origin, verdict, time, children }: Props = $props();
 
-  /** First letter of the name, with the number of a copy. */
+  /** First letter of the name, with that of the last word or the number of a copy. */
   const initials = $derived(
-    speaker.charAt(0).toUpperCase() + (/[.-](\d)$/u.exec(speaker)?.[1] ?? ""),
+    (speaker.charAt(0) + (/\D[.-](\w)[a-z]*$/u.exec(speaker)?.[1] ?? "")).toUpperCase(),
   );
 </script>
 

@@ -34,7 +34,7 @@
 
   const VIEWS = [
     { value: "auctions", label: "Auctions", hint: "Open and past auctions" },
-    { value: "ledger", label: "Ledger", hint: "Balances of all accounts" },
+    { value: "ledger", label: "Accounts", hint: "Credits of all computers and agents" },
     { value: "costs", label: "Costs", hint: "Payments by account and purpose" },
   ] as const;
   const TITLES = { auctions: "Auctions", ledger: "Accounts", costs: "Costs" };
@@ -192,7 +192,7 @@
         {:else}
           <Empty
             title="No credits yet"
-            text="Credits pay for auctions and tasks. To issue some, an admin enters an account and an amount above."
+            text="Credits pay for auctions and tasks. They are points in this cluster, not money. To issue some, an admin enters an account and an amount above."
           />
         {/if}
       {:else if view === "costs"}
@@ -200,7 +200,7 @@
       {:else if auctions.length === 0}
         <Empty
           title={text === "" ? "No auctions yet" : "No matching auctions"}
-          text="Sell anything by open bids, a falling price or sealed bids. Credits are held with each bid and paid when the auction ends."
+          text="Sell anything by open bids, a falling price or sealed bids. Bids are made in credits, which are points in this cluster, not money."
         >
           <Button reason={workerReason()} aria-haspopup="dialog" onclick={() => (creating = true)}
             >Sell something</Button

@@ -14,7 +14,7 @@
   import { count } from "$lib/format/number";
   import {
     canTakePart,
-    formatDoc,
+    describeProtocol,
     presetOf,
     protocolLabel,
     readSession,
@@ -151,7 +151,7 @@
             currentTarget.value = "";
           }}
         />
-        <Button onclick={() => picker?.click()}>Open export</Button>
+        <Button onclick={() => picker?.click()}>Open file…</Button>
         <Button
           look="primary"
           reason={workerReason()}
@@ -169,7 +169,7 @@
     {:else if sessions.rows.length === 0}
       <Empty
         title="No sessions yet"
-        text="In a session, agents vote, review a text or share resources, and you read who said what."
+        text="In a session, agents vote, review a text or share resources, and you read who said what. People and language models cannot take part."
       >
         <div class="ways">
           {#if agents.length === 0}
@@ -177,7 +177,7 @@
               Try a vote with sample agents
             </Button>
             <p class="quiet">
-              Starts three small agents, which vote yes while their computer is less than half busy.
+              Starts three small agents, which vote by how busy their computer is.
             </p>
           {/if}
           <ul>
@@ -188,7 +188,7 @@
                   aria-haspopup="dialog"
                   onclick={() => (formPreset = { protocol: name })}>{protocolLabel(name)}</Button
                 >
-                <p class="quiet">{formatDoc(description)}</p>
+                <p class="quiet">{describeProtocol(name, description)}</p>
               </li>
             {/each}
           </ul>

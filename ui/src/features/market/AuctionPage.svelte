@@ -42,6 +42,10 @@
 
   const bidding = $derived(auction.bidding);
   const isOpen = $derived(auction.phase === "open");
+  const mayEnd = $derived(isOpen && auction.seller === `owner/${me}`);
+  const isChartEmpty = $derived(
+    bidding?.kind === "ascending" && bidding.rows.length === 0 && bidding.buy_now === null,
+  );
   const seller = $derived(formatAccount(auction.seller, nodeName));
   const mark = $derived(PHASES[auction.phase]);
   const rows = $derived.by(() => {
@@ -73,7 +77,7 @@
   parent={{ label: "Auctions", href: pageHref("auctions") }}
 >
   {#snippet actions()}
-    {#if isOpen && auction.seller === `owner/${me}`}
+    {#if mayEnd}
       <Confirm
         action="Close auction"
         sentence={closeEffect(auction, nodeName)}
@@ -95,19 +99,21 @@
     label={auction.remaining_ms === null
       ? mark.label
       : `${mark.label}, ${span(auction.remaining_ms)} left`}
-    sentence={explainAuction(auction, nodeName)}
+    sentence={explainAuction(auction, nodeName, `owner/${me}`)}
   />
-  <Section title={bidding?.kind === "sealed" ? "Envelopes" : "Price over time"} card>
-    <div class="chart">
-      {#if bidding?.kind === "ascending"}
-        <Ladder {bidding} lasts={auction.elapsed_ms} {nodeName} />
-      {:else if bidding?.kind === "descending"}
-        <PriceClock {bidding} elapsed={auction.elapsed_ms} {isOpen} {nodeName} />
-      {:else if bidding?.kind === "sealed"}
-        <Envelopes {bidding} price={auction.outcome?.sale?.price ?? null} {nodeName} />
-      {/if}
-    </div>
-  </Section>
+  {#if !isChartEmpty}
+    <Section title={bidding?.kind === "sealed" ? "Envelopes" : "Price over time"} card>
+      <div class="chart">
+        {#if bidding?.kind === "ascending"}
+          <Ladder {bidding} lasts={auction.elapsed_ms} {nodeName} />
+        {:else if bidding?.kind === "descending"}
+          <PriceClock {bidding} elapsed={auction.elapsed_ms} {isOpen} {nodeName} />
+        {:else if bidding?.kind === "sealed"}
+          <Envelopes {bidding} price={auction.outcome?.sale?.price ?? null} {nodeName} />
+        {/if}
+      </div>
+    </Section>
+  {/if}
   <Section title="Bids" card><Bids {rows} {nodeName} /></Section>
 
   {#snippet side()}
@@ -142,6 +148,8 @@
             ? `no answer from ${silent.join(", ")}`
             : "all answered"}.
         {/if}
+        {#if mayEnd}If you close early, the bids so far count. If you cancel, nothing is sold.{/if}
+        Credits are points in this cluster, not money.
       </p>
     </Section>
   {/snippet}

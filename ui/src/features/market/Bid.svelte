@@ -54,6 +54,10 @@
       ? `${bidder.agent} has ${formatCredits(credits)}.`
       : `You have ${formatCredits(credits)}.`,
   );
+  const held = $derived(
+    market.accounts.find(({ account }) => account === bidder?.account)?.held ?? 0,
+  );
+  const heldText = $derived(held > 0 ? ` On hold: ${formatCredits(held)} of these.` : "");
   const names = $derived(
     Object.fromEntries(bidders.map(({ agent }) => [agent ?? "", { label: agent ?? "Yourself" }])),
   );
@@ -83,7 +87,7 @@
       bind:value={() => bidder?.agent ?? "", (agent) => (chosenAgent = agent)}
     />
   {/if}
-  <Field label={texts.label} hint="{texts.hint} {balanceText}" {fault}>
+  <Field label={texts.label} hint="{texts.hint} {balanceText}{heldText}" {fault}>
     {#snippet children({ id, describedby, invalid })}
       <span class="line">
         <input
@@ -115,7 +119,7 @@
       reason={adminReason() === null ? null : "Only an admin can issue credits."}
       onclick={() => market.pay("ledger.issue", bidder.account, grant, bidder.agent ?? "you")}
     >
-      Get {formatCredits(grant)}
+      Get {formatCredits(grant)} for free
     </Button>
   {/if}
 </form>

@@ -45,6 +45,9 @@
       return { option, text, value, isInvalid };
     }),
   );
+  /** Returns `true` for the options outside the fold: the required ones, and the lowest price. */
+  const isMain = ({ option }: (typeof options)[number]) =>
+    option.default === null || option.name === "reserve";
   const duration = $derived(Math.round(Number(minutes) * 60_000));
   const reason = $derived(
     lot.trim() === ""
@@ -123,10 +126,10 @@
     />
     <Columns>
       <TextField label="Duration (minutes)" inputmode="decimal" bind:value={minutes} />
-      {@render fields(options.filter(({ option }) => option.default === null))}
+      {@render fields(options.filter(isMain))}
     </Columns>
     <Folded>
-      <Columns>{@render fields(options.filter(({ option }) => option.default !== null))}</Columns>
+      <Columns>{@render fields(options.filter((entry) => !isMain(entry)))}</Columns>
       <Columns>
         <TextField
           label="Only agents that offer"

@@ -20,8 +20,8 @@
 </script>
 
 <p class="quiet">
-  You are the seller. Others bid from their computers, and you can bid for an agent of this
-  computer.
+  You are the seller, so others bid from their computers. To try it alone, add a sample bidder and
+  bid in its name.
 </p>
 <Button look="primary" reason={isStarting ? "Starting…" : operatorReason()} onclick={start}>
   Add a sample bidder

@@ -75,6 +75,13 @@
     </p>
   {/each}
 </fieldset>
+<p class="quiet">
+  Only programs written for sessions can take part. People and language models cannot.
+  {#if invited.some((agent) => agent.startsWith("sample-"))}
+    Sample agents ignore the question: they pick the first answer while their computer is less than
+    half busy, and else the last. They stay until you remove them on the page Agents.
+  {/if}
+</p>
 
 <style>
   .find {

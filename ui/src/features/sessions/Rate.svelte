@@ -24,7 +24,9 @@
 
 <Popover label="Rate a participant">
   {#snippet trigger({ open, opened })}
-    <Button small aria-haspopup="dialog" aria-expanded={opened} onclick={open}>Rate…</Button>
+    <Button small aria-haspopup="dialog" aria-expanded={opened} onclick={open}
+      >Rate a participant…</Button
+    >
   {/snippet}
   {#snippet body({ close })}
     <form

@@ -87,6 +87,6 @@
     <Section title="Timeline" card>
       <Lanes {turns} totalUs={row.elapsed_ms * 1_000} bind:shownTurns />
     </Section>
-    <Section title="Budget" card><Budget {session} {turns} {nodeName} /></Section>
+    <Section title="Usage" card><Budget {session} {turns} {nodeName} /></Section>
   {/snippet}
 </Dossier>

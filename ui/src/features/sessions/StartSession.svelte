@@ -10,7 +10,12 @@
   import SelectField from "$design/SelectField.svelte";
   import TextField from "$design/TextField.svelte";
   import { count } from "$lib/format/number";
-  import { formatDoc, protocolLabel, type SessionPreset } from "$lib/format/session";
+  import {
+    describeProtocol,
+    formatDoc,
+    protocolLabel,
+    type SessionPreset,
+  } from "$lib/format/session";
   import { sessionLine } from "$lib/format/shell";
   import { withSpaces, toTitle } from "$lib/format/text";
   import type { AgentView, ProtocolView } from "$lib/ipc/bindings";
@@ -61,11 +66,19 @@
   const protocol = $derived(
     protocols.find(({ name }) => name === selectedProtocol) ?? protocols[0],
   );
+  const isVote = $derived(protocol?.name === "vote");
+  /** Options that have an effect. The percentage of a vote belongs to one rule. */
+  const options = $derived(
+    (protocol?.options ?? []).filter(
+      ({ name }) => !isVote || name !== "percent" || optionInputs["rule"] === "percent",
+    ),
+  );
+  const foldedOptions = $derived(options.filter(({ name }) => !isVote || name !== "options"));
   const protocolChoices = $derived(
     Object.fromEntries(
       protocols.map(({ name, description }) => [
         name,
-        { label: protocolLabel(name), hint: formatDoc(description) },
+        { label: protocolLabel(name), hint: describeProtocol(name, description) },
       ]),
     ),
   );
@@ -83,7 +96,7 @@
   );
   const plan = $derived.by((): Args<"session.start"> | null => {
     if (reason !== null || protocol === undefined) return null;
-    const filledOptions = protocol.options.flatMap(({ name }): [string, string][] => {
+    const filledOptions = options.flatMap(({ name }): [string, string][] => {
       const text = (optionInputs[name] ?? "").trim();
       return text === "" ? [] : [[name, text]];
     });
@@ -123,11 +136,19 @@
     }}
   >
     <TextField
-      label={protocol?.name === "vote" ? "Question" : "Subject"}
-      placeholder={protocol?.name === "vote" ? "Shall we run the backup now?" : ""}
+      label={isVote ? "Question" : "Subject"}
+      placeholder={isVote ? "Shall we run the backup now?" : ""}
       maxlength={200}
       bind:value={subject}
     />
+    {#if isVote}
+      <TextField
+        label="Possible answers"
+        hint="Separated by commas, such as: pizza, pasta"
+        placeholder="approve, reject"
+        bind:value={() => optionInputs["options"] ?? "", (text) => (optionInputs["options"] = text)}
+      />
+    {/if}
     <Participants {agents} {invited} onchange={(agents) => (chosen = agents)} />
     {#if agents.length === 0 && chosen.length === 0}
       <div>
@@ -146,7 +167,7 @@
         <TextField label="Time to answer (s)" inputmode="decimal" bind:value={timeoutSeconds} />
       </Columns>
       <Columns>
-        {#each protocol?.options ?? [] as option (option.name)}
+        {#each foldedOptions as option (option.name)}
           {@const label = `${LABELS[option.name] ?? toTitle(option.name)}${option.unit === "" ? "" : ` (${option.unit})`}`}
           {#if option.kind === "choice"}
             <SelectField

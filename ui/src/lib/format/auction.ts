@@ -40,7 +40,11 @@ function runnerUp({ bidding, outcome }: AuctionView) {
 }
 
 /** States in one sentence why the winner won, or the state of an auction without a winner. */
-export function explainAuction(auction: AuctionView, nodeName: NodeName): string {
+export function explainAuction(
+  auction: AuctionView,
+  nodeName: NodeName,
+  ownAccount?: string,
+): string {
   const { phase, kind, bidding, bids, leader, outcome, reason } = auction;
   const sale = outcome?.sale;
   if (sale) {
@@ -66,6 +70,7 @@ export function explainAuction(auction: AuctionView, nodeName: NodeName): string
     return `The first to accept gets it for ${formatCredits(bidding.price)}.`;
   if (bidding?.kind === "sealed") return "Bids stay secret until the bidding ends.";
   const best = bidding?.rows[0]?.amount ?? null;
+  if (leader === ownAccount && best !== null) return `You lead with ${formatCredits(best)}.`;
   return leader === null || best === null
     ? `Bidding starts at ${formatCredits(auction.min_bid ?? 1)}.`
     : `${formatAccount(leader, nodeName)} leads with ${formatCredits(best)}.`;

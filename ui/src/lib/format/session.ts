@@ -44,6 +44,19 @@ const PROTOCOLS: Record<string, string> = {
 
 export const protocolLabel = (protocol: string): string => PROTOCOLS[protocol] ?? toTitle(protocol);
 
+/** Purposes of the protocols in plain words. */
+const PURPOSES: Record<string, string> = {
+  vote: "Each agent picks one of the possible answers, and the votes are counted.",
+  weighted: "Each agent says how much it agrees. Agents with a good record count more.",
+  contract_net: "Agents name their price for a task, and the best offer gets it.",
+  allocation: "Agents say how much they need of something scarce, and each gets a fair share.",
+  review: "One agent writes a text, and improves it until the others accept it.",
+  panel: "Agents answer a question on their own, and then score the answers of the others.",
+};
+
+export const describeProtocol = (protocol: string, doc: string): string =>
+  PURPOSES[protocol] ?? formatDoc(doc);
+
 /** Formats the documentation of a protocol, with code spans in quotes. */
 export function formatDoc(doc: string): string {
   return doc.replaceAll(/`([^`]+)`/gu, "“$1”").replaceAll("_", " ");
