@@ -28,7 +28,7 @@
           {/if}
         </button>
       {:else}
-        <span class="clip">{column.title}</span>
+        <span class={column.hidesTitle ? "unseen" : "clip"}>{column.title}</span>
       {/if}
     </div>
   {/each}

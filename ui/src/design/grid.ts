@@ -3,6 +3,8 @@
 export type Column<Row> = {
   key: string;
   title: string;
+  /** Leaves the title to screen readers, for a column that explains itself. */
+  hidesTitle?: boolean;
   /** CSS grid track of the column. */
   width: string;
   align?: "end";

@@ -10,6 +10,7 @@
   import { findingsOf } from "$features/agents/findings";
   import Findings from "$features/agents/Findings.svelte";
   import LastExit from "$features/agents/LastExit.svelte";
+  import LatestLines from "$features/agents/LatestLines.svelte";
   import Methods from "$features/agents/Methods.svelte";
   import { type AgentGroup, isReplicaSet } from "$features/agents/rows";
   import ToolList from "$features/agents/ToolList.svelte";
@@ -95,6 +96,9 @@
     <ToolList name={agent.replica_of ?? agent.id} count={agent.traffic?.tools} />
   </Section>
 {/if}
+{#if singleName !== undefined && agent.kind === "program" && statusOf(agent) === "running"}
+  {#key singleName}<LatestLines name={singleName} />{/key}
+{/if}
 <AgentCharts {group} {nodeName} />
 <Methods {methods} />
 
@@ -113,7 +117,7 @@
     agents={group.agents}
     nodes={cluster.nodes}
     now={now()}
-    range={timeRangeOf("1h")}
+    range={timeRangeOf("15m")}
     asTable={false}
     only={group.agents.map(({ id }) => id)}
     {nodeName}

@@ -66,6 +66,7 @@
   $effect(() => followUsage(id));
   $effect(() => {
     if (takeIntent("rename")) dialog = "rename";
+    if (node && takeIntent("retirement")) retiring = node;
   });
 </script>
 

@@ -17,6 +17,7 @@
   now={now()}
   alone={cluster.alone}
   asked={cluster.pairing.own_request?.node}
+  asking={cluster.pairing.requests.map(({ node }) => node)}
   reason={adminReason()}
   onadd={addNearby}
   onask={(node, name) => void joining.begin(() => askToJoin(node, name))}

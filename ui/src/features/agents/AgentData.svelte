@@ -11,8 +11,8 @@
   type Props = { copy: DataView; now: number; nodeName: (id: string) => string };
   const { copy, now, nodeName }: Props = $props();
 
-  /** Shortest pause that is mentioned. The users of a program do not notice a shorter one. */
-  const NOTICEABLE_PAUSE_US = 100_000;
+  /** Shortest pause that is mentioned. A shorter one does not disturb the users of a program. */
+  const NOTICEABLE_PAUSE_US = 1_000_000;
 </script>
 
 <Section title="Data" card>

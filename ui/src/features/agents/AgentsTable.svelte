@@ -66,11 +66,11 @@
     }) satisfies Partial<Column<AgentGroup>>;
 
   const allColumns: Column<AgentGroup>[] = [
-    { key: "mark", title: "Mark", width: "36px", from: 560 },
+    { key: "mark", title: "Mark", hidesTitle: true, width: "36px", from: 560 },
     {
       key: "name",
       title: "Name",
-      width: "minmax(110px, 1.5fr)",
+      width: "minmax(110px, 1.3fr)",
       order: (a, b) => byName(a.id, b.id),
       text: (group) =>
         isReplicaSet(group)
@@ -96,7 +96,7 @@
     {
       key: "node",
       title: "Computer",
-      width: "minmax(80px, 1fr)",
+      width: "minmax(80px, 1.4fr)",
       order: (a, b) => byName(locationOf(a), locationOf(b)) || byName(a.id, b.id),
       text: locationOf,
     },

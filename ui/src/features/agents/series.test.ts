@@ -59,7 +59,7 @@ test("key figure fits the kind, and falls back to the time since the start", () 
 
   expect(figure({ kind: "web", traffic: totalTraffic(copies) })).toBe("142 requests/min");
   expect(figure({ kind: "model", traffic: { tokens_per_s: 31 } })).toBe("31 tokens/s");
-  expect(figure({ kind: "model", traffic: { requests_per_min: 0 } })).toBe("idle");
+  expect(figure({ kind: "model", traffic: { requests_per_min: 0 } })).toBe("up, no requests");
   expect(figure({ kind: "mcp", traffic: { tools: 1 } })).toBe("1 tool");
   expect(figure({ kind: "tcp", traffic: { connections: 0 } })).toBe("up 19 days");
   expect(figure({ kind: "web", should_run: false, traffic: { requests_per_min: 3 } })).toBe(

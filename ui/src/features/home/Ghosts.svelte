@@ -16,26 +16,35 @@
   const limit = $derived(rowLimit(moves.length, MAX_GHOSTS));
 </script>
 
-<ul aria-label="Moved away">
-  {#each moves.slice(0, limit) as move (move.name)}
-    <Chip
-      name={move.name}
-      figure={describeMove(move)}
-      look="dashed"
-      data-row="ghost {move.name}"
-      title="Runs on {cluster.nodeName(move.to)} now"
-      >{@render scene.icon(cluster.agent(move.name)?.kind ?? "program")}</Chip
-    >
-  {/each}
-  {#if moves.length > limit}
-    <li class="quiet">and {pluralize(moves.length - limit, "more agent")}</li>
-  {/if}
-</ul>
+<div>
+  <p class="quiet" aria-hidden="true">Moved away</p>
+  <ul aria-label="Moved away">
+    {#each moves.slice(0, limit) as move (move.name)}
+      <Chip
+        name={move.name}
+        figure={describeMove(move)}
+        look="dashed"
+        data-row="ghost {move.name}"
+        title="Runs on {cluster.nodeName(move.to)} now"
+        >{@render scene.icon(cluster.agent(move.name)?.kind ?? "program")}</Chip
+      >
+    {/each}
+    {#if moves.length > limit}
+      <li class="quiet">and {pluralize(moves.length - limit, "more agent")}</li>
+    {/if}
+  </ul>
+</div>
 
 <style>
+  div,
   ul {
     display: grid;
     gap: var(--size-meter);
+  }
+
+  p {
+    font-size: var(--text-tiny);
+    line-height: var(--line-tight);
   }
 
   li {

@@ -1,5 +1,6 @@
 <!-- @component Entries that an import needs: variables, secrets, profiles, and free names. -->
 <script lang="ts">
+  import Button from "$design/Button.svelte";
   import CheckField from "$design/CheckField.svelte";
   import Columns from "$design/Columns.svelte";
   import SecretField from "$design/SecretField.svelte";
@@ -42,6 +43,13 @@
         />
       {/if}
     </Columns>
+    {#if draft.suggestedPrefix !== undefined && draft.prefix === ""}
+      <div>
+        <Button small onclick={() => (draft.prefix = draft.suggestedPrefix ?? "")}
+          >Use the prefix {draft.suggestedPrefix}</Button
+        >
+      </div>
+    {/if}
   </section>
 {/if}
 {#if variables.length + draft.missingSecrets.length > 0}

@@ -71,8 +71,12 @@
   </header>
   {#if spec.replicas > 1}<p>Runs as {spec.replicas} copies.</p>{/if}
   {#if agent.ends_first}<p>Runs once, before the next one starts.</p>{/if}
-  {#each progress === undefined || progress.tone === "ok" ? addressesOf(spec) : [] as address (address)}
-    <p>Opens at <code>{address}</code> on every computer.</p>
+  {#each progress === undefined || progress.tone === "ok" ? addressesOf(spec) : [] as { host, url } (host)}
+    {#if progress && url.startsWith("http:")}
+      <p>Opens at <a href={url} target="_blank" rel="noopener">{host}</a> on every computer.</p>
+    {:else}
+      <p>Opens at <code>{host}</code> on every computer.</p>
+    {/if}
   {/each}
   {#if progress === undefined}
     {#each dataOf(spec, draft.folders) as sentence, index (index)}<p>{sentence}</p>{/each}
@@ -108,6 +112,10 @@
   p {
     color: var(--color-text-soft);
     font-size: var(--text-small);
+  }
+
+  p a {
+    text-decoration: underline;
   }
 
   .bad {

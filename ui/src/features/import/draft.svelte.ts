@@ -40,6 +40,12 @@ export class ImportDraft {
     this.#file = file;
   }
 
+  /** Name of the file's folder, if it is known and valid as a prefix. */
+  get suggestedPrefix(): string | undefined {
+    const folder = this.#file.path.split(/[/\\]/).at(-2)?.toLowerCase();
+    return folder && nameFault(folder) === undefined ? folder : undefined;
+  }
+
   get #request() {
     const prefix = this.prefix.trim();
     const variables = Object.entries(this.variables).filter(([, value]) => value !== "");

@@ -1,6 +1,6 @@
 // Plan of an import in plain words.
 
-import { addressOf } from "$lib/format/agent";
+import { addressOf, type AgentAddress } from "$lib/format/agent";
 import { joinList } from "$lib/format/text";
 import type { AgentSpec, ImportNeed, ImportNote, ImportPlan } from "$lib/ipc/bindings";
 
@@ -54,9 +54,11 @@ export function workloadOf({ runtime }: AgentSpec): string {
 }
 
 /** Returns the addresses at which every computer reaches an agent. */
-export function addressesOf({ name, ports }: AgentSpec): string[] {
-  const hosts = ports.map((port) => addressOf({ id: name, replica_of: null, ports: [port] })?.host);
-  return [...new Set(hosts)].filter((host) => host !== undefined);
+export function addressesOf({ name, ports }: AgentSpec): AgentAddress[] {
+  const addresses = ports.flatMap(
+    (port) => addressOf({ id: name, replica_of: null, ports: [port] }) ?? [],
+  );
+  return [...new Map(addresses.map((address) => [address.host, address])).values()];
 }
 
 /** Describes where a container keeps its data. `newFolders` are created at the start. */

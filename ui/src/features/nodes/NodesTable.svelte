@@ -18,6 +18,7 @@
   import { byName } from "$lib/format/id";
   import { count, pluralize, memory, percent } from "$lib/format/number";
   import { coarseSpan } from "$lib/format/time";
+  import { nodeHref } from "$lib/state/route.svelte";
   import type { Trend } from "$lib/state/trend.svelte";
 
   type Props = {
@@ -57,6 +58,14 @@
     order: (a, b) => byName(a.version, b.version),
     plain: (node) => node.version,
   };
+  const retireColumn: Column<NodeView> = {
+    key: "retire",
+    title: "Actions",
+    hidesTitle: true,
+    width: "60px",
+    align: "end",
+    from: 1_200,
+  };
   const columns: Column<NodeView>[] = [
     {
       key: "name",
@@ -74,8 +83,8 @@
     },
     {
       key: "agents",
-      title: "Agents",
-      width: "60px",
+      title: "Running",
+      width: "64px",
       order: (a, b) => a.agents - b.agents,
       plain: (node) => count(node.agents),
     },
@@ -120,17 +129,18 @@
     {
       key: "system",
       title: "System",
-      width: "minmax(96px, 0.8fr)",
+      width: "minmax(88px, 0.8fr)",
       from: 1_140,
       plain: (node) => `${osLabel(node.os)} ${node.arch}`,
     },
   ];
   const versionsDiffer = $derived(versionsOf(nodes).length > 1);
-  /** The version column appears only while versions differ. */
+  /** The version column appears only while versions differ, and takes the room of the actions. */
   const visibleColumns = $derived([
     ...columns,
     ...(versionsDiffer ? [versionColumn] : []),
     uptimeColumn,
+    ...(nodes.length > 1 && !versionsDiffer ? [retireColumn] : []),
   ]);
 </script>
 
@@ -157,6 +167,13 @@
       {/if}
     {:else if key === "agents"}
       {count(node.agents)}
+    {:else if key === "retire"}
+      <!-- Not a tab stop: Enter opens the computer's page, which has the same action. -->
+      <a
+        href={nodeHref(node.id, { do: "retirement" })}
+        tabindex="-1"
+        onclick={(event) => event.stopPropagation()}>Retire…</a
+      >
     {:else if key === "version"}
       {node.version || "–"}
     {:else if key === "role"}
@@ -166,7 +183,7 @@
     {:else if key === "system"}
       <span class="clip quiet">{osLabel(node.os)} {node.arch}</span>
     {:else if !isReachable(node.state)}
-      <span class="quiet" title="No data while the computer is offline">–</span>
+      <span class="quiet" title="No data while the computer is unreachable">–</span>
     {:else if key === "cpu"}
       <Meter
         share={cpuShare(node)}

@@ -13,7 +13,10 @@
 <div class="code">
   <span class="unseen">Code {digits.split("").join(" ")}, words {words.join(", ")}</span>
   <span class="digits number" aria-hidden="true">{codeDigits(digits)}</span>
-  <span class="words" aria-hidden="true">{words.join(" · ")}</span>
+  <div>
+    <p class="words" aria-hidden="true">{words.join(" · ")}</p>
+    <p class="hint">The words must match, too.</p>
+  </div>
 </div>
 
 <style>
@@ -36,5 +39,10 @@
     color: var(--color-text-soft);
     font-size: var(--text-lead);
     line-height: var(--line-lead);
+  }
+
+  .hint {
+    color: var(--color-text-soft);
+    font-size: var(--text-small);
   }
 </style>

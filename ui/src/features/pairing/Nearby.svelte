@@ -16,13 +16,15 @@
     alone: boolean;
     /** Node to which this computer has already sent a join request. */
     asked: string | undefined;
+    /** Computers whose requests to join this one are open. */
+    asking: readonly string[];
     /** Reason why this computer cannot add others. */
     reason: string | null;
     onask: (node: string, name: string) => unknown;
     /** Offers membership to a lone computer. Returns `true` if the offer was sent. */
     onadd: (node: string, name: string) => Promise<boolean>;
   };
-  const { nearby, now, alone, asked, reason, onask, onadd }: Props = $props();
+  const { nearby, now, alone, asked, asking, reason, onask, onadd }: Props = $props();
 
   /** Computers that were sent an offer. */
   let invitedNodes = $state.raw<readonly string[]>([]);
@@ -73,7 +75,9 @@
               ? " · different join key"
               : ""}
           </span>
-          {#if alone && host.offers}
+          {#if asking.includes(host.node)}
+            <span class="advice">It waits for your answer.</span>
+          {:else if alone && host.offers}
             <strong>{host.name} invites this computer</strong>
           {:else if alone && host === firstSingle}
             <span class="advice">
@@ -85,7 +89,7 @@
             <span class="note">Press Ask to join on {host.name}, and compare the codes.</span>
           {/if}
         </div>
-        {#if alone}
+        {#if alone && !asking.includes(host.node)}
           <Button
             small
             look={host.offers ? "primary" : "plain"}
@@ -94,7 +98,7 @@
             onclick={() => onask(host.node, nameOf(host))}
             >{asked ? "Requested" : "Ask to join"}</Button
           >
-        {:else if host.members === 1}
+        {:else if host.members === 1 && !asking.includes(host.node)}
           <Button small aria-label="Add {host.name}" {reason} onclick={() => add(host)}>Add</Button>
         {/if}
       </li>

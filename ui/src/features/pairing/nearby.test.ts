@@ -22,9 +22,9 @@ const member = (name: string, admits: boolean): NearbyView => ({
 
 test("cluster has one row, whose button asks a member that admits others", () => {
   const nearby = [member("operator", false), member("admin", true)];
-  const renderRows = (asked?: string) => {
+  const renderRows = (asked?: string, asking: string[] = []) => {
     const actions = { onask: () => undefined, onadd: () => Promise.resolve(true) };
-    const props = { nearby, now: 0, alone: true, asked, reason: null, ...actions };
+    const props = { nearby, now: 0, alone: true, asked, asking, reason: null, ...actions };
     return render(Nearby, { props }).body.match(/<li.*?<\/li>/gs) ?? [];
   };
 
@@ -33,4 +33,5 @@ test("cluster has one row, whose button asks a member that admits others", () =>
   expect(row).toMatch(/studio.*Cluster of 2 computers.*on this network.*Ask to join/s);
   expect(row).toContain("admin invites this computer");
   expect(renderRows("operator").join()).toContain("Requested studio");
+  expect(renderRows(undefined, ["admin"]).join()).not.toContain("Ask to join");
 });

@@ -89,7 +89,7 @@
 {/if}
 {#if counts.superseded > 0}
   <p class="quiet reason">
-    Skipped: the agent was moved or stopped meanwhile, or its computer is offline.
+    Skipped: the agent was moved or stopped meanwhile, or its computer is unreachable.
   </p>
 {/if}
 <details open={open || counts.failed > 0}>

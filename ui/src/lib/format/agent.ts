@@ -84,7 +84,7 @@ function trafficFigure(kind: AgentKind, traffic: AgentTraffic): string | undefin
   if (requests) return `${pluralize(requests, "request")}/min`;
   if (connections > 0) return kind === "model" ? "answering" : pluralize(connections, "connection");
   // A TCP service without counted connections may have clients on its own computer.
-  return requests === 0 ? "idle" : undefined;
+  return requests === 0 ? "up, no requests" : undefined;
 }
 
 /**

@@ -63,7 +63,8 @@ export const listHref = (): string => formatRoute(routeTo(null));
 
 export const agentHref = (name: string, query: Record<string, string> = {}): string =>
   formatRoute({ page: "agents", id: name, query });
-export const nodeHref = (id: string): string => formatRoute({ page: "computers", id });
+export const nodeHref = (id: string, query: Record<string, string> = {}): string =>
+  formatRoute({ page: "computers", id, query });
 export const correlationHref = (correlation: string): string =>
   formatRoute({ page: "activity", query: { correlation } });
 /** Returns the address of the event `origin/number`. */
