@@ -496,7 +496,9 @@ test("address is added and tested, and is notified when a service fails", async 
     await delay.fill("1");
     await delay.press("Enter");
     await page.getByText("Delay before an alert: 1 s").waitFor();
-    await page.getByRole("link", { name: "Notifications" }).click();
+    await page
+      .getByRole("link", { name: "Notifications", exact: true })
+      .click();
     await page.getByText("Webhook", { exact: true }).click();
     const addresses = page.getByRole("list", { name: "Addresses" });
     const rowOf = (url) =>

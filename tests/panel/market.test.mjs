@@ -117,6 +117,7 @@ test("seller cancels an auction after a confirmation", async () => {
     await go(`#/auctions/${auction}`);
     await page.getByRole("button", { name: "Cancel…" }).click();
     await page.getByText("The deposits of brisk-heron go back.").waitFor();
+    await page.getByRole("dialog").getByText("On the command line").click();
     await page
       .getByText(`covey auction cancel ${auction}`, { exact: true })
       .waitFor();

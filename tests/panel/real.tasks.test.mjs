@@ -185,7 +185,7 @@ step("a nightly backup fails, shows why, and is mended", async ([{ page }]) => {
   await press(page, "Add a schedule");
   await fill(page, "Folder to back up", photos);
   await fill(page, "Save backups in", `${disk}-unplugged`);
-  await page.getByText(/Runs every day at 2:00.*Next:/s).waitFor();
+  await page.getByText(/Runs every day at 02:00.*Next:/s).waitFor();
   assert.deepEqual(await findSeriousFaults(page), []);
   await press(page, "Save");
 

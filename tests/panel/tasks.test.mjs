@@ -132,6 +132,7 @@ test("schedule shows its runs, is run at once, and is removed", async () => {
     await row.getByRole("button", { name: "Run now" }).click();
     await row.getByTitle("running").waitFor();
     await row.getByRole("button", { name: "Remove…" }).click();
+    await page.getByRole("dialog").getByText("On the command line").click();
     await page.getByText("covey schedule rm backup").waitFor();
     await page.getByRole("button", { name: "Remove backup" }).click();
 

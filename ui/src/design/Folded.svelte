@@ -1,13 +1,13 @@
-<!-- @component Fields of a form that few people need, behind the words "More options". -->
+<!-- @component Fields of a form that few people need, behind a label. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
 
-  type Props = { open?: boolean; children: Snippet };
-  let { open = $bindable(false), children }: Props = $props();
+  type Props = { label?: string; open?: boolean; children: Snippet };
+  let { label = "More options", open = $bindable(false), children }: Props = $props();
 </script>
 
 <details bind:open>
-  <summary>More options</summary>
+  <summary>{label}</summary>
   <div>{@render children()}</div>
 </details>
 

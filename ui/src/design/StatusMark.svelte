@@ -14,12 +14,13 @@
     {#if tone === "ok"}
       <circle cx="5" cy="5" r="4" />
     {:else if tone === "active"}
-      <path d="M2 1 L9 5 L2 9 Z" />
+      <circle class="ring thin" cx="5" cy="5" r="4.3" />
+      <circle cx="5" cy="5" r="2.2" />
     {:else if tone === "warn"}
       <path d="M5 0.8 L9.6 9 L0.4 9 Z" />
     {:else if tone === "bad"}
-      <rect x="0.8" y="0.8" width="8.4" height="8.4" rx="1" />
-      <path class="cut" d="M3.2 3.2 L6.8 6.8 M6.8 3.2 L3.2 6.8" />
+      <path d="M3 0 H7 L10 3 V7 L7 10 H3 L0 7 V3 Z" />
+      <path class="cut" d="M5 2.3 V5.1 M5 7.6 V7.7" />
     {:else if tone === "moving"}
       <path d="M5 0.4 L9.6 5 L5 9.6 L0.4 5 Z" />
     {:else}
@@ -51,6 +52,10 @@
     fill: none;
     stroke: currentcolor;
     stroke-width: 1.8;
+  }
+
+  .thin {
+    stroke-width: 1.2;
   }
 
   .cut {

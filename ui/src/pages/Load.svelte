@@ -3,6 +3,7 @@
   import Section from "$design/Section.svelte";
   import Segments from "$design/Segments.svelte";
   import Alerts from "$features/alerts/Alerts.svelte";
+  import AlertsIntro from "$features/alerts/AlertsIntro.svelte";
   import OwnRules from "$features/alerts/OwnRules.svelte";
   import Sentence from "$features/events/Sentence.svelte";
   import Trace from "$features/traces/Trace.svelte";
@@ -51,8 +52,12 @@
     {/if}
     <Charts />
   {:else if tab === "traces"}
+    <p class="quiet">
+      A trace follows one request through the agents that handle it, and shows where the time went.
+    </p>
     <Trace />
   {:else}
+    <AlertsIntro />
     <Section title="Alerts" card>
       {#if alerts.loaded}
         <Alerts

@@ -17,6 +17,10 @@
   let showsMailForm = $state(false);
 </script>
 
+<p class="quiet">
+  Here you choose where Covey tells you that something is wrong. What counts as wrong is set by
+  <a href={pageHref("settings", { tab: "alerts" })}>the limits of alerts</a>.
+</p>
 <NotificationTargets reason={operatorReason()} />
 <Section title="What you are told about" card>
   <ul>
@@ -29,8 +33,10 @@
     </li>
   </ul>
   <p class="quiet">
-    You get one message when a problem has lasted{delay ? ` for ${describeDuration(delay)}` : ""},
-    and one when it is over, also while this window is closed.
+    You get one message when a problem begins and one when it is over, also while this window is
+    closed.
+    {#if delay}Most problems must last for {describeDuration(delay)} first; repeated crashes and a lost
+      computer have their own limits, and may be reported sooner.{/if}
   </p>
 </Section>
 {#if appSwitches().length > 1}

@@ -1,8 +1,10 @@
 <!-- @component Settings by topic, with a search across all topics. -->
 <script lang="ts">
   import Field from "$design/Field.svelte";
+  import Folded from "$design/Folded.svelte";
   import Properties from "$design/Properties.svelte";
   import Section from "$design/Section.svelte";
+  import AlertsIntro from "$features/alerts/AlertsIntro.svelte";
   import OwnRules from "$features/alerts/OwnRules.svelte";
   import Secrets from "$features/secrets/Secrets.svelte";
   import AppSwitches from "$features/settings/AppSwitches.svelte";
@@ -104,6 +106,7 @@
     {:else if tab.value === "notifications"}
       <NotificationSettings />
     {:else if tab.value === "alerts"}
+      <AlertsIntro inSettings />
       <Section title="Your own alert rules" card>
         <OwnRules
           rules={alerts.rules}
@@ -141,8 +144,8 @@
     {:else if tab.value === "developer"}
       <DeveloperTools />
       <SettingList title="Advanced settings" filter={({ topic }) => topic === "developer"} />
-    {:else}
-      {#if tab.value === "general" && appSwitches().length > 0}
+    {:else if tab.value === "general"}
+      {#if appSwitches().length > 0}
         <Section title="This app" card>
           <AppSwitches
             switches={appSwitches().slice(0, 1)}
@@ -150,8 +153,16 @@
           />
         </Section>
       {/if}
+      <SettingList title="General" filter={({ key }) => key === "cluster.name"} />
+      <Appearance />
+      <Folded label="Advanced">
+        <SettingList
+          title="Distribution of work"
+          filter={({ topic, key }) => topic === "general" && key !== "cluster.name"}
+        />
+      </Folded>
+    {:else}
       <SettingList title={tab.label} filter={({ topic }) => topic === tab.value} />
-      {#if tab.value === "general"}<Appearance />{/if}
     {/if}
   </div>
 </div>

@@ -10,8 +10,10 @@
   import ComputerField from "./ComputerField.svelte";
   import Environment from "./Environment.svelte";
   import FormDialog from "./FormDialog.svelte";
+  import MapCommand from "./MapCommand.svelte";
   import MapPreview from "./MapPreview.svelte";
   import { envOf, optionsOf, toName, variablesFault } from "./options";
+  import { toTemplate } from "./placeholders";
 
   const SOURCES = [
     { value: "folder", label: "All in a folder" },
@@ -33,7 +35,7 @@
 
   const filled = (text: string) => (text.trim() === "" ? [] : [text.trim()]);
   const map = $derived({
-    command,
+    command: toTemplate(command),
     inputs: source === "folder" ? filled(folder) : [...paths],
     ...(source === "folder" && pattern.trim() !== "" ? { pattern: pattern.trim() } : {}),
   });
@@ -85,13 +87,7 @@
     {:else}
       <PathList label="Files" bind:paths />
     {/if}
-    <TextField
-      label="Command"
-      code
-      placeholder={"ffmpeg -i {} {.}.mp3"}
-      hint={"Runs once for each file. {} stands for its name, such as song.wav, and {.} for the name without its ending, such as song. Name a result without a folder, such as {.}.mp3."}
-      bind:value={command}
-    />
+    <MapCommand bind:value={command} />
     {#if map.inputs.length > 0}<MapPreview request={map} />{/if}
   {:else}
     <TextField

@@ -140,7 +140,7 @@
           <input type="checkbox" bind:checked={solicit} /> Invite these agents to bid
         </label>
       </Columns>
-      {#if terms}<CommandLine line={auctionLine(terms)} />{/if}
+      {#if terms}<CommandLine line={auctionLine(terms)} open />{/if}
     </Folded>
     {#if fault}<p role="alert">{fault}</p>{/if}
   </form>

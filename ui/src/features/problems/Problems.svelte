@@ -37,7 +37,7 @@
   {@const { action, line, warning } = remedy}
   {@const label = remedyLabel(remedy, now)}
   {#if action === null}
-    <CommandLine {line} />
+    <CommandLine {line} open />
   {:else if warning !== null}
     <Confirm
       action={remedy.label}

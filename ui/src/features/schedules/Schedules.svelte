@@ -60,7 +60,7 @@
   {:else if schedules.list.length === 0}
     <p class="quiet">
       No schedules yet. A schedule backs up a folder or runs a command at planned times, such as
-      every night at 2:00.
+      every night at 02:00.
     </p>
   {:else}
     <ul>

@@ -194,7 +194,7 @@
           {/if}
         {/each}
       </Columns>
-      {#if plan}<CommandLine line={sessionLine(plan)} />{/if}
+      {#if plan}<CommandLine line={sessionLine(plan)} open />{/if}
     </Folded>
     {#if fault}<p role="alert">{fault}</p>{/if}
   </form>

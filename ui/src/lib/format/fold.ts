@@ -71,7 +71,13 @@ const ROUTINE_KINDS: ReadonlySet<EventKind["kind"]> = new Set([
   "state_restored",
 ] as const);
 
-/** Folds like {@link foldEvents}, but only the events that a person wants to hear of. */
+/** Time for which later events do not displace the end of an auction or a session. */
+const OUTCOME_DISPLAY_MS = 3_600_000;
+
+/**
+ * Folds like {@link foldEvents}, but only the events that a person wants to hear of. Recent ends of
+ * auctions and sessions take precedence on up to half of the lines.
+ */
 export function foldNotable(events: readonly EventView[], maxLines: number): Fold[] {
   const isRoutine = (event: EventView) =>
     ROUTINE_KINDS.has(event.payload.kind) ||
@@ -80,9 +86,16 @@ export function foldNotable(events: readonly EventView[], maxLines: number): Fol
     events.some(({ payload }) => payload.kind === kind);
   const isHiccup = (fold: Fold) =>
     hasKind(fold, "member_suspected") && !hasKind(fold, "member_down");
-  return foldEvents(events.filter((event) => !isRoutine(event)))
-    .filter((fold) => !isHiccup(fold))
-    .slice(0, maxLines);
+  const folds = foldEvents(events.filter((event) => !isRoutine(event))).filter(
+    (fold) => !isHiccup(fold),
+  );
+  const since = (events[0]?.stamp.wall ?? 0) - OUTCOME_DISPLAY_MS;
+  const outcomes = folds
+    .filter((fold) => hasKind(fold, "auction_closed") || hasKind(fold, "session_ended"))
+    .filter((fold) => fold.events[0].stamp.wall >= since)
+    .slice(0, Math.floor(maxLines / 2));
+  const shown = new Set([...new Set([...outcomes, ...folds])].slice(0, maxLines));
+  return folds.filter((fold) => shown.has(fold));
 }
 
 function storyFold({ moves, steps }: Story): Fold {

@@ -14,7 +14,7 @@ test("run shows its time, its skipped count and its failure", () => {
 });
 
 test.each([
-  ["0 2 * * *", "every day at 2:00"],
+  ["0 2 * * *", "every day at 02:00"],
   ["5 18 * * 0", "every Sunday at 18:05"],
   ["*/15 * * * *", "every 15 minutes"],
   ["0 * * * *", "every hour"],

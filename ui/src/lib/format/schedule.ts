@@ -75,13 +75,14 @@ export function everyMinutes(minutes: number): string {
   return minutes === 1 ? "every minute" : `every ${minutes} minutes`;
 }
 
-/** Describes a cron line in words, for use within a sentence: `every day at 2:00`. */
+/** Describes a cron line in words, for use within a sentence: `every day at 02:00`. */
 export function describeCron(cron: string): string {
   const timing = timingOf(cron);
   if (timing.kind === "minutes") return everyMinutes(timing.minutes);
   if (timing.kind !== "custom") {
     const day = timing.kind === "week" ? WEEKDAYS[timing.weekday] : undefined;
-    return `every ${day ?? "day"} at ${timing.hour}:${String(timing.minute).padStart(2, "0")}`;
+    const time = [timing.hour, timing.minute].map((part) => String(part).padStart(2, "0"));
+    return `every ${day ?? "day"} at ${time.join(":")}`;
   }
   try {
     const text = cronstrue.toString(cron, { use24HourTimeFormat: true });

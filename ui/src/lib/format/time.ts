@@ -6,11 +6,12 @@ const secondsFormat = new Intl.DateTimeFormat(LANGUAGE, {
   hour: "2-digit",
   minute: "2-digit",
   second: "2-digit",
-  hour12: false,
+  hourCycle: "h23",
 });
 const dateTimeFormat = new Intl.DateTimeFormat(LANGUAGE, {
   dateStyle: "medium",
   timeStyle: "long",
+  hourCycle: "h23",
 });
 
 const UNITS = [
@@ -73,7 +74,7 @@ export function timeOfDay(at: number): string {
 const minutesFormat = new Intl.DateTimeFormat(LANGUAGE, {
   hour: "2-digit",
   minute: "2-digit",
-  hour12: false,
+  hourCycle: "h23",
 });
 
 /** The time of day to the minute, for an axis. */
