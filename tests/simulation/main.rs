@@ -74,6 +74,7 @@ mod services;
 mod sessions;
 #[cfg(test)]
 mod stories;
+#[cfg(test)]
 mod supervision;
 #[cfg(test)]
 mod takeover;

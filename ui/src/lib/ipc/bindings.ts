@@ -7805,7 +7805,11 @@ network?: NetworkView,
 /**
  * `true` if this computer is portable and has left its home networks.
  */
-away?: boolean, };
+away?: boolean, 
+/**
+ * Ids and last names of the nodes that left or were removed, which events still mention.
+ */
+former_members?: Array<[string, string]>, };
 
 /**
  * Contents of a program's standard streams.
@@ -8288,23 +8292,6 @@ spans: Array<TraceSpan>,
  * Nodes that did not reply.
  */
 silent: Array<string>, };
-
-/**
- * Agent messages between this node and another node in the last second.
- */
-export type TrafficView = { 
-/**
- * Id of the other node.
- */
-id: string, 
-/**
- * Messages sent per second.
- */
-sent_per_s: number, 
-/**
- * Messages received per second.
- */
-received_per_s: number, };
 
 /**
  * Transfers credits of the requesting party.
@@ -8991,7 +8978,6 @@ export type Topics = {
   nodes: { params: Nothing; row: NodeView & { id: string } };
   agents: { params: Nothing; row: AgentView & { id: string } };
   pairing: { params: Nothing; row: PairingView & { id: string } };
-  traffic: { params: Nothing; row: TrafficView & { id: string } };
   alerts: { params: Nothing; row: AlertRow & { id: string } };
   events: { params: Nothing; row: EventView & { id: string } };
   logs: { params: { name: string }; row: LogLine & { id: string } };
