@@ -8,9 +8,8 @@
   import LoadTable from "$features/load/LoadTable.svelte";
   import PeriodPicker from "$features/load/PeriodPicker.svelte";
   import { byLoad, heatOf, peakCpu } from "$features/load/summary";
-  import type { ComputerLoad } from "$lib/ipc/bindings";
   import { appearance } from "$lib/state/appearance.svelte";
-  import { LoadHistory, StepLoad } from "$lib/state/load.svelte";
+  import { type ComputerLoad, LoadHistory, StepLoad } from "$lib/state/load.svelte";
   import { type Interval, limited, type Period, periodOf, queryOf } from "$lib/state/period";
   import { route, setQuery } from "$lib/state/route.svelte";
 

@@ -12,10 +12,10 @@
   import { type Fold, foldEvents } from "$lib/format/fold";
   import { formatMetric } from "$lib/format/metric";
   import { formatTime } from "$lib/format/time";
-  import type { ComputerLoad } from "$lib/ipc/bindings";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { queryEvents } from "$lib/state/commands";
+  import type { ComputerLoad } from "$lib/state/load.svelte";
 
   type Props = {
     at: number;

@@ -9,6 +9,8 @@ import { link } from "./link.svelte";
 import { intervalOf, type Period } from "./period";
 import { repeat } from "./repeat";
 
+export type { ComputerLoad };
+
 /** Shortest polling interval, equal to one step of the 15-minute chart. */
 const MIN_POLL_MS = 5_000;
 /** Longest polling interval. Computers store their metrics by the minute. */
