@@ -253,7 +253,7 @@
       {#if !hasReplicas && (hasData || route().query["tab"] === "data")}
         {@render snapshots(hasData ? "decisions" : "kept")}
       {/if}
-      <AgentOverview {group} {nodeName} />
+      <AgentOverview {group} strategy={spec?.placement.strategy} {nodeName} />
     {/if}
   {:else if cluster.agentsLoaded && route().query["tab"] === "data"}
     <h1>{id}</h1>

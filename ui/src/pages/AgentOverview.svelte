@@ -16,6 +16,7 @@
   import ToolList from "$features/agents/ToolList.svelte";
   import Placement from "$features/timeline/Placement.svelte";
   import { acceptsMessages, statusOf } from "$lib/format/agent";
+  import type { PlacementStrategy } from "$lib/ipc/bindings";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { readAgentMethods, readAgentMetrics } from "$lib/state/commands";
@@ -25,8 +26,12 @@
 
   import AgentCharts from "./AgentCharts.svelte";
 
-  type Props = { group: AgentGroup; nodeName: (id: string) => string };
-  const { group, nodeName }: Props = $props();
+  type Props = {
+    group: AgentGroup;
+    strategy: PlacementStrategy | undefined;
+    nodeName: (id: string) => string;
+  };
+  const { group, strategy, nodeName }: Props = $props();
 
   type Metrics = Awaited<ReturnType<typeof readAgentMetrics>>;
   type Profile = Awaited<ReturnType<typeof readAgentMethods>>;
@@ -79,7 +84,7 @@
   </Section>
 {:else}
   {#if agent.waiting.length > 0}
-    <Section title="Not running" card><Explain {agent} /></Section>
+    <Section title="Not running" card><Explain {agent} {strategy} /></Section>
   {/if}
   {#if agent.last_exit !== null && statusOf(agent) !== "stopped"}
     <Section title="Last exit" card><LastExit exit={agent.last_exit} /></Section>
@@ -107,7 +112,7 @@
     {#if agent.data}<AgentData copy={agent.data} now={now()} {nodeName} />{/if}
     <AgentLease name={singleName} now={now()} {nodeName} />
     {#if agent.waiting.length === 0}
-      <Section title="Placement" card><Explain {agent} /></Section>
+      <Section title="Placement" card><Explain {agent} {strategy} /></Section>
     {/if}
   </div>
 {/if}

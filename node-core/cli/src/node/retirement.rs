@@ -10,9 +10,13 @@ use crate::{
     out::Out,
 };
 
+const VOLUME_WARNING: &str = "volumes and mounted folders of containers are not copied: save them, \
+    and your own files, before you erase the disk";
+
 /// Retires the member that `text` names; with `plan`, only prints what depends on the member.
 pub(super) async fn run(client: &Client, out: &Out, text: &str, plan: bool) -> CliResult<()> {
     let node = find::member(client, text).await?;
+    out.note(VOLUME_WARNING);
     if plan {
         let view = client.request_within(&GetRetirement { node }, client::MAX_TIMEOUT).await?;
         out.result(&view, || plan_text(&view));

@@ -5,6 +5,7 @@
   import Danger from "$design/Danger.svelte";
   import { isIdle, restartEffect, statusOf, stopEffect } from "$lib/format/agent";
   import { commandLineOf } from "$lib/format/shell";
+  import { moveWarning } from "$lib/format/volumes";
   import type { AgentView, NodeView, PlacementStrategy } from "$lib/ipc/bindings";
 
   import MoveButton from "./MoveButton.svelte";
@@ -72,6 +73,7 @@
   {isName}
   agent={agents.length === 1 ? agents[0]?.id : undefined}
   pin={commonPin(agents)}
+  warning={moveWarning(agents)}
   {strategy}
   {nodes}
   {reason}

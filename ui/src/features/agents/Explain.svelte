@@ -4,15 +4,20 @@
 -->
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
-  import type { AgentView, CandidateView, PlacementView } from "$lib/ipc/bindings";
+  import type {
+    AgentView,
+    CandidateView,
+    PlacementStrategy,
+    PlacementView,
+  } from "$lib/ipc/bindings";
   import { pinSentence } from "$lib/format/agent";
   import { formatAsk } from "$lib/format/market";
   import { pluralize } from "$lib/format/number";
   import { explainAgent } from "$lib/state/commands";
   import { nodeHref } from "$lib/state/route.svelte";
 
-  type Props = { agent: AgentView };
-  const { agent }: Props = $props();
+  type Props = { agent: AgentView; strategy: PlacementStrategy | undefined };
+  const { agent, strategy }: Props = $props();
 
   let placement = $state.raw<PlacementView>();
   let fault = $state<string>();
@@ -47,6 +52,8 @@
   function describe(candidate: CandidateView): string {
     const { hosts, score, excluded, ask, terms, colocated_replicas: copies } = candidate;
     if (score === null) return [...(hosts ? ["runs here"] : []), ...excluded].join("; ");
+    if (strategy === "pinned" && !hosts && candidate.node !== agent.pin)
+      return "only if you move it there";
     return [
       hosts ? "runs here" : "can run it",
       ...(ask === null ? terms.filter((term) => !term.startsWith("weight ")) : [formatAsk(ask)]),
@@ -68,7 +75,7 @@
   <p class="rule quiet">
     Computers in the order of choice.
     {#if preferred}
-      {pinSentence(preferred.name)}
+      {pinSentence(preferred.name, strategy)}
     {:else if agent.node !== null}
       The agent stays while its computer is on.
     {/if}

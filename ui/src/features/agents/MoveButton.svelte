@@ -19,11 +19,13 @@
     pin: string | null;
     /** Placement strategy; unknown for several agents. */
     strategy: PlacementStrategy | undefined;
+    /** Text about the data that a move leaves behind; empty if there is none. */
+    warning: string;
     nodes: readonly NodeView[];
     reason: string | null;
     onmove: (to: string | null) => unknown;
   };
-  const { what, isName, agent, pin, strategy, nodes, reason, onmove }: Props = $props();
+  const { what, isName, agent, pin, strategy, warning, nodes, reason, onmove }: Props = $props();
 
   let chosenNode = $state<string>();
   /** Reasons against each excluded node. */
@@ -67,7 +69,7 @@
         <option value="" disabled={strategy === "pinned"}>Any suitable computer</option>
         {#each nodes.filter(({ id, state }) => state === "alive" || id === pin) as node (node.id)}
           <option value={node.id}
-            >{node.name}{node.id === pin ? " (preferred)" : ""}{excluded.has(node.id)
+            >{node.name}{node.id === pin ? " (chosen)" : ""}{excluded.has(node.id)
               ? " (excluded)"
               : ""}</option
           >
@@ -75,6 +77,7 @@
       </select>
     </label>
     <p>{pinSentence(name, strategy)}</p>
+    {#if warning}<p class="warning">{warning}</p>{/if}
     {#if excluded.has(target)}<p>{name} is excluded now: {excluded.get(target)}.</p>{/if}
     <div class="row">
       <Button onclick={close}>Cancel</Button>
@@ -112,6 +115,10 @@
   p {
     margin: var(--space-2) 0 var(--space-3);
     color: var(--color-text-soft);
+  }
+
+  .warning {
+    color: var(--color-text-bad);
   }
 
   .line {

@@ -119,6 +119,8 @@
           {remedy.node.name} does not accept agents from other computers
         {:else if remedy?.kind === "uncordon"}
           {remedy.node.name} takes no new agents
+        {:else if strategy === "pinned" && agent.pin === host}
+          it is set to run only there
         {:else}
           {target.waiting.join("; ")}
         {/if}

@@ -136,7 +136,7 @@ export function describeNodes({ agents }: AgentGroup, nodeName: (id: string) => 
   const [{ node, waiting, pin }] = agents;
   if (agents.length > 1) return describeLocation(nodesOf(agents), nodeName);
   if (node === null) return waiting.join("; ") || "–";
-  return pin === node ? `${nodeName(node)} · preferred` : nodeName(node);
+  return pin === node ? `${nodeName(node)} · chosen` : nodeName(node);
 }
 
 function detailsOf(agent: AgentView): string {

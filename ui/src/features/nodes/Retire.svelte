@@ -6,6 +6,7 @@
   import TextField from "$design/TextField.svelte";
   import type { RetirementObstacle, RetirementView } from "$lib/ipc/bindings";
   import { canWake } from "$lib/format/node";
+  import { leftVolumes, type LeftVolumes } from "$lib/format/volumes";
   import { adminReason, operatorReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { readRetirement, type Result, retireNode, setRole, wakeNode } from "$lib/state/commands";
@@ -27,7 +28,12 @@
   let fault = $state<string>();
   let typedName = $state("");
   let isOpen = true;
+  /** Volumes at the start of the retirement. A retired computer no longer knows the agents. */
+  let volumesAtStart = $state.raw<LeftVolumes[]>([]);
 
+  const left = $derived(
+    phase === "planning" ? leftVolumes(cluster.agents, cluster.arrived, node.id) : volumesAtStart,
+  );
   const absence = $derived(view?.obstacles.find(({ kind }) => kind === "computer"));
   const nodeState = $derived(cluster.nodeById.get(node.id)?.state);
   const others = $derived(
@@ -57,6 +63,7 @@
 
   async function retire() {
     const { id, name } = node;
+    volumesAtStart = left;
     [phase, fault] = ["running", undefined];
     const result = await retireNode(id);
     phase = result.ok ? "done" : "planning";
@@ -79,7 +86,28 @@
   {:else if name !== null && kind === "schedule"}
     <a href={pageHref("jobs", { schedule: name })}>Change or remove {name}</a>
   {:else if name !== null}
+    {#if kind === "agent" && cluster.agent(name)?.pin === node.id}
+      Its chosen computer is {node.name}: open it, and choose another with Move.
+    {:else if kind === "agent"}
+      Its page gives the reason for each computer.
+    {/if}
     <a href={agentHref(name)}>Open {name}</a>
+  {/if}
+{/snippet}
+
+{#snippet volumeWarning()}
+  {#if left.length > 0}
+    <div>
+      <p class="fault">
+        <strong>Covey does not copy the volumes of containers.</strong> Their data stays on
+        {node.name}, and the agents run without it elsewhere. Save it yourself:
+      </p>
+      {#each left as { agent, volumes, isCertain } (agent)}
+        <p>
+          <strong>{agent}</strong>{isCertain ? "" : `, if it ever ran on ${node.name}`}: {volumes}
+        </p>
+      {/each}
+    </div>
   {/if}
 {/snippet}
 
@@ -90,9 +118,11 @@
         {node.name} is no longer in the cluster, which keeps its agents and all its snapshots. You can
         switch it off.
       </p>
+      {@render volumeWarning()}
       <p>
-        <strong>Its disk still has copies of your data and secrets.</strong> Before you give it away,
-        erase the disk with the reset function of its operating system.
+        <strong>Save your own files first:</strong> the results of jobs and the volumes of containers,
+        also of removed ones, are only on its disk. The disk also has copies of your data and secrets,
+        so before you give it away, erase it with the reset function of its operating system.
       </p>
     {:else if absence}
       <p role="status">{absence.text}.</p>
@@ -111,9 +141,10 @@
       {/if}
     {:else if view}
       <p>
-        Covey first moves everything off {node.name}, and then removes it from the cluster. Files in
-        its own folders, such as the results of jobs, stay on its disk.
+        Covey first moves the agents and their snapshots off {node.name}, and then removes it from
+        the cluster. Files in its own folders, such as the results of jobs, stay on its disk.
       </p>
+      {@render volumeWarning()}
       <ol aria-label="Steps" aria-live="polite">
         {#each retirementSteps(view, phase === "running") as step (step.title)}
           <li>

@@ -16,12 +16,13 @@
   <section aria-labelledby="retired">
     <h2 id="retired">This computer is retired</h2>
     <p>
-      It is no longer in its cluster and runs nothing for it. The agents and their data stay with
-      the rest of the cluster. You can switch this computer off.
+      It is no longer in its cluster and runs nothing for it. The agents and their snapshots stay
+      with the rest of the cluster. You can switch this computer off.
     </p>
     <p>
-      Its disk still has copies of your data and secrets. Before you give it away, save the files
-      that you want to keep, and erase the disk with the reset function of its operating system.
+      <strong>Save your own files first:</strong> the results of jobs, and the volumes and mounted folders
+      of containers that ran here, were not copied. The disk also has copies of your data and secrets,
+      so before you give it away, erase it with the reset function of its operating system.
     </p>
   </section>
 {/if}

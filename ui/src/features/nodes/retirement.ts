@@ -50,12 +50,10 @@ export function retirementSteps(view: RetirementView, isRunning: boolean): Retir
       "Agents",
       "agent",
       agents.length > 0,
-      agents.length > 0
-        ? `To move, with their data: ${listNames(agents)}.`
-        : "No agent runs there.",
+      agents.length > 0 ? `To move: ${listNames(agents)}.` : "No agent runs there.",
     ),
     step(
-      "Data and its history",
+      "Data folders and their history",
       "data",
       data.length > 0 || agents.length > 0,
       data.length > 0

@@ -70,7 +70,7 @@
           <span class="note">
             {host.members > 1
               ? `Cluster of ${pluralize(host.members, "computer")}`
-              : `${osLabel(host.os)} · not in a cluster`} · {FOUND_BY[host.discovered_by]} ·
+              : `${osLabel(host.os)} · on its own`} · {FOUND_BY[host.discovered_by]} ·
             <span class="whole">{ago(host.seen, now)}</span>{host.join_key === "other"
               ? " · different join key"
               : ""}

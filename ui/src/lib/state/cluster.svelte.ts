@@ -78,7 +78,7 @@ class Cluster {
     return (
       this.nodeById.get(id)?.name ??
       this.status?.former_members?.find(([former]) => former === id)?.[1] ??
-      id.slice(0, 8)
+      (nodesTopic.loaded ? "a former computer" : "a computer")
     );
   }
 

@@ -14,6 +14,7 @@ import {
 import { backend } from "$lib/ipc/client";
 import type { Args, CommandName, Commands, SpecDraft } from "$lib/ipc/protocol";
 import { faultSentence } from "$lib/format/fault";
+import { moveWarning } from "$lib/format/volumes";
 import { ROLES } from "$lib/format/node";
 import { changeFor } from "$lib/format/setting";
 
@@ -36,7 +37,7 @@ const isChange = (name: CommandName): boolean =>
 
 /** Returns the name of the node with this id prefix. An error may carry only the first digits. */
 const nodeNameByPrefix = (id: string): string =>
-  cluster.nodes.find((node) => node.id.startsWith(id))?.name ?? id.slice(0, 8);
+  cluster.nodes.find((node) => node.id.startsWith(id))?.name ?? cluster.nodeName(id);
 
 /** Executes a command, and returns its error as a value. */
 export async function tryCommand<Name extends CommandName>(
@@ -118,11 +119,16 @@ export function pinOf(name: string): string | null | undefined {
   return pins.size === 1 ? [...pins][0] : undefined;
 }
 
+/** Returns the warning for a move of an agent or its replicas; empty if no data stays behind. */
+export const moveWarningOf = (name: string): string =>
+  moveWarning(cluster.agents.filter(({ id, replica_of }) => id === name || replica_of === name));
+
 export function moveAgent(name: string, to: string | null): Promise<boolean> {
   const targetName = to === null ? "any suitable computer" : cluster.nodeName(to);
   const pin = pinOf(name);
   const undo = pin === undefined ? undefined : () => moveAgent(name, pin);
-  return runCommand(`${name} can run on ${targetName}`, "agent.move", { name, to }, undo);
+  const text = [`${name} can run on ${targetName}`, moveWarningOf(name)].filter(Boolean).join(". ");
+  return runCommand(text, "agent.move", { name, to }, undo);
 }
 
 /** Metrics that show the health of an agent. */

@@ -11,6 +11,7 @@ import {
   cordonNode,
   drainNode,
   moveAgent,
+  moveWarningOf,
   restartAgent,
   resumeAgent,
   stopAgent,
@@ -104,7 +105,7 @@ export const VERBS: readonly Verb[] = [
     on: "agent",
     act: openAgentTab("overview"),
     actTo: (name, node) => ({
-      effect: `${name}: ${pinSentence(cluster.nodeName(node))}`,
+      effect: `${name}: ${pinSentence(cluster.nodeName(node))} ${moveWarningOf(name)}`.trim(),
       reason: operatorReason(),
       run: () => void moveAgent(name, node),
     }),

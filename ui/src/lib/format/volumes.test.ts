@@ -1,0 +1,37 @@
+import { expect, test } from "vitest";
+
+import type { EventKind, Runtime } from "$lib/ipc/bindings";
+
+import { leftVolumes, moveWarning } from "./volumes";
+
+function container(id: string, node: string | null, volumes: string[]) {
+  return { id, node, pin: null, runtime: { kind: "container", volumes } as Runtime };
+}
+
+test("move warns of volumes and mounted folders only", () => {
+  expect(moveWarning([container("web", "a", [])])).toBe("");
+  expect(moveWarning([container("db", "a", ["rows:/data", "/srv/site:/www:ro"])])).toBe(
+    "db moves without the data in the volume rows, the folder /srv/site. That data stays behind.",
+  );
+});
+
+test("running, moved and stopped containers may all leave volumes", () => {
+  const volumes = ["rows:/data"];
+  const agents = [
+    container("running", "a", volumes),
+    container("moved", "b", volumes),
+    { ...container("pinned", null, volumes), pin: "a" },
+    container("stopped", null, volumes),
+    container("web", "a", []),
+  ];
+  const payload = { kind: "agent_moved", name: "moved", from: "a", to: "b" } as EventKind;
+
+  const left = leftVolumes(agents, [{ payload }], "a");
+
+  expect(left.map(({ agent, isCertain }) => [agent, isCertain])).toEqual([
+    ["running", true],
+    ["moved", true],
+    ["pinned", true],
+    ["stopped", false],
+  ]);
+});

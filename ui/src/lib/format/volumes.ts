@@ -1,0 +1,46 @@
+// Volumes and mounted folders of containers. They stay on their computer when an agent moves.
+
+import type { AgentView, EventRecord } from "$lib/ipc/bindings";
+
+type Agent = Pick<AgentView, "id" | "runtime" | "node" | "pin">;
+
+/** Container with volumes. `isCertain` is false if it is not known to have used the computer. */
+export type LeftVolumes = { agent: string; volumes: string; isCertain: boolean };
+
+/** Names the volumes and mounted folders of an agent; an empty text if it has none. */
+function describeVolumes({ runtime }: Agent): string {
+  if (runtime.kind !== "container") return "";
+  return runtime.volumes
+    .map((volume) => volume.replace(/:\/[^:]*(?::[^:]*)?$/u, ""))
+    .map((source) => `the ${/[/\\]/u.test(source) ? "folder" : "volume"} ${source}`)
+    .join(", ");
+}
+
+/** Returns the warning for a move of `agents`; an empty text if none of them has volumes. */
+export function moveWarning(agents: readonly Agent[]): string {
+  return agents
+    .filter((agent) => describeVolumes(agent) !== "")
+    .map((agent) => `${agent.id} moves without the data in ${describeVolumes(agent)}.`)
+    .map((text) => `${text} That data stays behind.`)
+    .join(" ");
+}
+
+/** Returns every container with volumes, because the events may not show all that ran on `node`. */
+export function leftVolumes(
+  agents: readonly Agent[],
+  events: readonly Pick<EventRecord, "payload">[],
+  node: string,
+): LeftVolumes[] {
+  const movedAway = new Set(
+    events.flatMap(({ payload }) =>
+      payload.kind === "agent_moved" && payload.from === node ? [payload.name] : [],
+    ),
+  );
+  return agents
+    .map((agent) => ({
+      agent: agent.id,
+      volumes: describeVolumes(agent),
+      isCertain: (agent.node ?? agent.pin) === node || movedAway.has(agent.id),
+    }))
+    .filter(({ volumes }) => volumes !== "");
+}
