@@ -18,6 +18,9 @@
   /** Mark of a job that has ended, and whose results are on their way to the folder. */
   const SAVING = { tone: "moving", label: "Saving results" } as const;
 
+  /** Rows that fit into the list before it scrolls. */
+  const VISIBLE_ROWS = 17;
+
   let items = $state.raw<Result<BatchItemView[]>>();
   const id = $derived(batch.id);
   const outcomes = $derived(
@@ -54,6 +57,8 @@
   />
   {#if outcomes.length < batch.total}
     <p class="quiet">And {count(batch.total - outcomes.length)} more.</p>
+  {:else if outcomes.length > VISIBLE_ROWS}
+    <p class="quiet">The list has {count(outcomes.length)} files. Scroll in it to see all.</p>
   {/if}
 {:else}
   {#each outcomes as { key, mark, detail, note, job } (key)}

@@ -16,6 +16,7 @@
   import { cluster } from "$lib/state/cluster.svelte";
 
   import BatchItems from "./BatchItems.svelte";
+  import { fromTemplate } from "./placeholders";
   import WorkRow from "./WorkRow.svelte";
 
   /** Number of rows that about fill a screen. */
@@ -89,7 +90,9 @@
             </Button>
           {/if}
         {/snippet}
-        <code class={{ clip: !isOpen }}>{isForeignMap ? "For example: " : ""}{batch.command}</code>
+        <code class={{ clip: !isOpen }}
+          >{isForeignMap ? "For example: " : ""}{fromTemplate(batch.command)}</code
+        >
         {#if batch.kind === "map" && batch.succeeded < batch.total}
           <Bar
             share={(100 * batch.succeeded) / batch.total}

@@ -6,6 +6,7 @@
   import PathField from "$features/files/PathField.svelte";
   import PathList from "$features/files/PathList.svelte";
   import { batches } from "$lib/state/batches.svelte";
+  import { tryCommand } from "$lib/state/commands";
 
   import ComputerField from "./ComputerField.svelte";
   import Environment from "./Environment.svelte";
@@ -13,7 +14,7 @@
   import MapCommand from "./MapCommand.svelte";
   import MapPreview from "./MapPreview.svelte";
   import { envOf, optionsOf, toName, variablesFault } from "./options";
-  import { toTemplate } from "./placeholders";
+  import { OVERWRITE_FAULT, overwritesInput, toTemplate } from "./placeholders";
 
   const SOURCES = [
     { value: "folder", label: "All in a folder" },
@@ -47,7 +48,17 @@
     return variablesFault(options);
   }
 
+  /** Returns `true` if an input has the extension. Under a pattern, the first inputs decide. */
+  async function hasInput(extension: string): Promise<boolean> {
+    if (source === "files") return paths.some((path) => path.endsWith(extension));
+    const request = { pattern: `*${extension}`, ...map, command: "echo {/}" };
+    const result = await tryCommand("batch.preview", request);
+    const lines = result.ok ? result.value.commands : [];
+    return lines.some((line) => line.replace(/['"]+$/u, "").endsWith(extension));
+  }
+
   async function submit() {
+    if (isMap && (await overwritesInput(map.command, hasInput))) return OVERWRITE_FAULT;
     return (
       findFault() ??
       (await batches.run({

@@ -10,17 +10,17 @@
 
   let box = $state<HTMLDivElement>();
 
-  /** Inserts a word at the cursor, and selects its `ending` so that typing replaces it. */
-  async function insert(placeholder: string, ending = "") {
+  /** Inserts a word at the cursor. */
+  async function insert(placeholder: string) {
     const input = box?.querySelector("input");
     if (!input) return;
     const before = value.slice(0, input.selectionStart ?? value.length);
     const after = value.slice(input.selectionEnd ?? value.length);
     const head = before + (/[^\s=]$/u.test(before) ? " " : "") + placeholder;
-    value = head + ending + (/^\S/u.test(after) ? " " : "") + after;
+    value = head + (/^\S/u.test(after) ? " " : "") + after;
     await tick();
     input.focus();
-    input.setSelectionRange(head.length, head.length + ending.length);
+    input.setSelectionRange(head.length, head.length);
   }
 </script>
 
@@ -29,12 +29,12 @@
     label="Command"
     code
     placeholder={"ffmpeg -i {input} {output}.mp3"}
-    hint={"Runs once for each file. For song.wav, {input} is song.wav, and {output}.mp3 is song.mp3, which is saved in the folder for the results."}
+    hint={"Runs once for each file. For song.wav, {input} is song.wav, {output} is out-song.wav, and {output}.mp3 is out-song.mp3. The new file is saved with the results."}
     bind:value
   />
   <div class="buttons">
     <Button small onclick={() => insert("{input}")}>Insert input file</Button>
-    <Button small onclick={() => insert("{output}.", "out")}>Insert output file</Button>
+    <Button small onclick={() => insert("{output}")}>Insert output file</Button>
   </div>
 </div>
 
