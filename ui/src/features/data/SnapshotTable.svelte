@@ -25,7 +25,7 @@
       <th scope="col" class="wide roomy">Note</th>
       <th scope="col" class="number narrow roomy">Files</th>
       <th scope="col" class="number size">Size</th>
-      <th scope="col" class="wide spare">Computers</th>
+      <th scope="col" class="wide spare computers">Computers</th>
       <th scope="col" class="actions"><span class="unseen">Actions</span></th>
     </tr>
   </thead>
@@ -42,7 +42,7 @@
         </td>
         <td class="number roomy">{count(files)}</td>
         <td class="number">{bytes(size)}</td>
-        <td class="spare" title={nodes}>{nodes}</td>
+        <td class="spare computers" title={nodes}>{nodes}</td>
         <td class="number">
           <Button
             small
@@ -59,6 +59,10 @@
 <style>
   .wide {
     width: 26%;
+  }
+
+  .computers {
+    text-indent: var(--space-5);
   }
 
   .narrow {

@@ -61,11 +61,14 @@
     flex-wrap: wrap;
     align-items: center;
     gap: 0 var(--space-3);
+    padding-left: calc(var(--space-5) + var(--space-3));
   }
 
+  /* The arrow hangs in the padding, so that wrapped lines start below the text. */
   p > :global(svg) {
     width: var(--space-5);
     height: var(--space-5);
+    margin-left: calc(-1 * (var(--space-5) + var(--space-3)));
     color: var(--color-accent);
   }
 

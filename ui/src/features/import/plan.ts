@@ -31,7 +31,10 @@ export function sentencesOf(plan: ImportPlan, kind: ImportNote["kind"]): string[
 function noteText({ need, text }: ImportNote): string | undefined {
   switch (need?.kind) {
     case undefined:
-      return text.replaceAll("`", "");
+      // The note assumes the default port; the agent's card has the real address.
+      return text
+        .replaceAll("`", "")
+        .replace(/ is now http:\/\/\S+\.localhost:\d+$/u, " is replaced by the address above");
     case "profile":
       return `belongs to the profile ${need.name}`;
     case "image":

@@ -98,7 +98,7 @@
   <form onsubmit={send}>
     <textarea
       aria-label="Message"
-      placeholder="Enter sends, Shift and Enter begin a new line"
+      placeholder="Write a message. Enter sends it; Shift+Enter begins a new line."
       rows="3"
       bind:value={chat.draft}
       onkeydown={(event) => {

@@ -64,7 +64,7 @@
     hidesTitle: true,
     width: "60px",
     align: "end",
-    from: 1_200,
+    from: 1_170,
   };
   const columns: Column<NodeView>[] = [
     {
@@ -130,7 +130,7 @@
       key: "system",
       title: "System",
       width: "minmax(88px, 0.8fr)",
-      from: 1_140,
+      from: 1_280,
       plain: (node) => `${osLabel(node.os)} ${node.arch}`,
     },
   ];

@@ -171,4 +171,10 @@
   .more {
     padding-left: var(--size-icon);
   }
+
+  @media (width < 640px) {
+    strong {
+      display: block;
+    }
+  }
 </style>

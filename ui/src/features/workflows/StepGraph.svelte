@@ -53,6 +53,7 @@
 
   svg {
     max-width: 100%;
+    overflow: visible;
   }
 
   path {
