@@ -131,9 +131,22 @@ export async function findSeriousFaults(page) {
   // The content security policy forbids a script element, but not an evaluated script.
   if (await page.evaluate(() => globalThis.axe === undefined))
     await page.evaluate(await readAxeSource());
-  const { violations } = await page.evaluate(() =>
-    globalThis.axe.run(document, { resultTypes: ["violations"] }),
-  );
+  const { violations } = await page.evaluate(async () => {
+    // A colour in the middle of a transition has any contrast, so motion is off meanwhile.
+    const sheet = new CSSStyleSheet();
+    sheet.replaceSync("* { transition: none !important; }");
+    document.adoptedStyleSheets = [sheet];
+    for (const animation of document.getAnimations())
+      if (animation.effect.getComputedTiming().endTime !== Infinity)
+        animation.finish();
+    try {
+      return await globalThis.axe.run(document, {
+        resultTypes: ["violations"],
+      });
+    } finally {
+      document.adoptedStyleSheets = [];
+    }
+  });
   return violations
     .filter(({ impact }) => impact === "serious" || impact === "critical")
     .map(
