@@ -1,12 +1,23 @@
 import { fileURLToPath } from "node:url";
 
 import { svelte } from "@sveltejs/vite-plugin-svelte";
-import { defineConfig } from "vitest/config";
+import { defineConfig, type Plugin } from "vitest/config";
 
 const source = (path: string): string => fileURLToPath(new URL(`./src/${path}`, import.meta.url));
 
+/**
+ * Removes the named export `toString` of cronstrue, which the panel does not use. The desktop window
+ * freezes `Object.prototype`, so the assignment would throw while the panel loads.
+ */
+const withoutToStringExport: Plugin = {
+  name: "cronstrue-without-to-string-export",
+  apply: "build",
+  transform: (code, id) =>
+    id.endsWith("/cronstrue.js") ? code.replaceAll(/^exports\.toString = .*$/gmu, "") : null,
+};
+
 export default defineConfig({
-  plugins: [svelte()],
+  plugins: [svelte(), withoutToStringExport],
   resolve: {
     alias: {
       $lib: source("lib"),

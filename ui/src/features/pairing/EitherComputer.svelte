@@ -11,7 +11,7 @@
   label="Agents may run on either computer"
   on={programs === "cluster"}
   hint={programs === "cluster"
-    ? "If one computer fails, its agents continue on the other. They can use the files of whoever runs Covey there."
+    ? "If one computer fails, its agents continue on the other. They can use the files of the user who runs Covey there."
     : "Agents of other computers do not run here, even if theirs fails."}
   onchange={(on) => onchange(on ? "cluster" : "own")}
 />
