@@ -113,7 +113,8 @@
   }
 
   .body {
-    flex: 1;
+    /* With a basis of zero, WebKit gives the body no height. */
+    flex: 1 1 auto;
     min-height: 0;
     padding: var(--space-4) var(--space-5) var(--space-5);
     overflow: auto;

@@ -1,5 +1,7 @@
 <!-- @component Overview of an agent or of its replicas. A part of the page of an agent. -->
 <script lang="ts">
+  import type { ComponentProps } from "svelte";
+
   import Button from "$design/Button.svelte";
   import Section from "$design/Section.svelte";
   import AgentData from "$features/agents/AgentData.svelte";
@@ -16,7 +18,6 @@
   import ToolList from "$features/agents/ToolList.svelte";
   import Placement from "$features/timeline/Placement.svelte";
   import { acceptsMessages, statusOf } from "$lib/format/agent";
-  import type { PlacementStrategy } from "$lib/ipc/bindings";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { readAgentMethods, readAgentMetrics } from "$lib/state/commands";
@@ -28,7 +29,7 @@
 
   type Props = {
     group: AgentGroup;
-    strategy: PlacementStrategy | undefined;
+    strategy: ComponentProps<typeof Explain>["strategy"];
     nodeName: (id: string) => string;
   };
   const { group, strategy, nodeName }: Props = $props();
