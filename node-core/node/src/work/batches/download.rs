@@ -41,7 +41,7 @@ struct JobDownload {
     downloads: Downloads,
     job: u64,
     has_succeeded: bool,
-    /// One message for each file that was written under another name.
+    /// Messages about the files that were written under another name.
     conflicts: Vec<String>,
 }
 

@@ -55,7 +55,7 @@ pub struct BatchView {
 pub enum BatchKind {
     /// Single job.
     Job,
-    /// One job for each input.
+    /// Runs a job for each input.
     Map,
     /// Open run of a schedule.
     Schedule,
