@@ -79,7 +79,7 @@ impl Downloads {
     }
 
     /// Moves the fetched files of `job` from `staging_folder` into `folder`, except those whose
-    /// pattern names another folder. Blocks the thread.
+    /// pattern names another folder. On return, the files survive a power cut. Blocks the thread.
     ///
     /// Returns a message for each file that was written under another name.
     ///
@@ -118,6 +118,7 @@ impl JobDownload {
                 self.move_entry(&entry.path(), &folder.join(name))?;
             }
         }
+        ignore_unsupported(covey_os::folder::sync(folder))?;
         Ok(self.conflicts)
     }
 
@@ -142,6 +143,11 @@ impl JobDownload {
             ));
             return self.move_entry(from, &alternative_path);
         }
+        if new.is_file() {
+            // Without the sync, a power cut could leave an empty file under the final name.
+            let file = File::options().read(true).write(cfg!(windows)).open(from);
+            ignore_unsupported(file.and_then(|file| file.sync_all()))?;
+        }
         if !new.is_dir() {
             self.downloads.written_paths.lock().insert(to.to_owned());
             return fs::rename(from, to);
@@ -153,6 +159,7 @@ impl JobDownload {
         for entry in fs::read_dir(from)?.collect::<io::Result<Vec<_>>>()? {
             self.move_entry(&entry.path(), &to.join(entry.file_name()))?;
         }
+        ignore_unsupported(covey_os::folder::sync(to))?;
         if old.is_none() { fs::set_permissions(to, new.permissions()) } else { Ok(()) }
     }
 
@@ -187,6 +194,13 @@ pub(super) fn remove_unchanged(fetched: &Path, sent: &Path) {
         // Fails for a folder with results in it.
         drop(fs::remove_dir(fetched));
     }
+}
+
+/// Accepts the result of a sync that is impossible: the permissions of the entry forbid opening it,
+/// or its file system has no such operation, as some network shares.
+fn ignore_unsupported(sync: io::Result<()>) -> io::Result<()> {
+    let kinds = [ErrorKind::PermissionDenied, ErrorKind::InvalidInput, ErrorKind::Unsupported];
+    sync.or_else(|error| if kinds.contains(&error.kind()) { Ok(()) } else { Err(error) })
 }
 
 /// Returns an unused path, made by appending `.job-N` to `path` as often as needed.
@@ -242,7 +256,10 @@ fn changed_at(file: &Metadata) -> Option<SystemTime> {
 #[cfg(test)]
 #[cfg(unix)]
 mod tests {
-    use std::{os::unix::fs::symlink, time::Duration};
+    use std::{
+        os::unix::fs::{PermissionsExt as _, symlink},
+        time::Duration,
+    };
 
     use super::*;
 
@@ -283,6 +300,25 @@ mod tests {
         deliver(download(&downloads_starting_later(), 1), "new", folder.path());
 
         assert_eq!([read(&link_target, "a"), read(&folder, "out.job-1/a")], ["private", "new"]);
+    }
+
+    #[test]
+    fn entries_that_cannot_be_synced_are_delivered() {
+        let staged = folder_with(&[("out/locked", "text")]);
+        let no_access = fs::Permissions::from_mode(0o000);
+        fs::set_permissions(staged.path().join("out/locked"), no_access).unwrap();
+        symlink("missing", staged.path().join("out/link")).unwrap();
+        let folder = folder_with(&[]);
+
+        download(&Downloads::begin(), 1).move_all(staged.path(), folder.path(), &[]).unwrap();
+
+        assert_eq!(folder.path().join("out/locked").metadata().unwrap().len(), 4);
+        assert!(folder.path().join("out/link").is_symlink());
+    }
+
+    #[test]
+    fn full_disk_fails_a_sync() {
+        assert!(ignore_unsupported(Err(ErrorKind::StorageFull.into())).is_err());
     }
 
     #[test]
