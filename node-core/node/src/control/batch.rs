@@ -107,6 +107,7 @@ pub(super) async fn start(control: &Control, request: StartBatch) -> ApiResult<B
     });
     let plan = preparation.await.map_err(|_ended| ErrorCode::Stopping)?;
     let plan = plan.map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
+    control.node.primitives().wait_for_group().await?;
     Ok(BatchStarted { batch: control.node.parts.batches.add(plan).await? })
 }
 
@@ -136,10 +137,12 @@ pub(super) async fn items(
     control: &Control,
     request: ListBatchItems,
 ) -> ApiResult<Vec<BatchItemView>> {
+    control.node.primitives().wait_for_group().await?;
     Ok(control.node.parts.batches.items(request.batch)?)
 }
 
 pub(super) async fn cancel(control: &Control, request: CancelBatch) -> ApiResult<()> {
+    control.node.primitives().wait_for_group().await?;
     let open_jobs = control.node.parts.batches.halt(request.batch).await?;
     for jobs in open_jobs.chunks(Tasks::MAX_SUBMISSION) {
         control.caller.task_client.cancel(jobs.to_vec()).await?;
@@ -148,6 +151,7 @@ pub(super) async fn cancel(control: &Control, request: CancelBatch) -> ApiResult
 }
 
 pub(super) async fn resume(control: &Control, request: ResumeBatch) -> ApiResult<()> {
+    control.node.primitives().wait_for_group().await?;
     Ok(control.node.parts.batches.resume(request.batch).await?)
 }
 

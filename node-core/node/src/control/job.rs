@@ -96,6 +96,7 @@ pub(super) const FRAME_QUEUE_CAPACITY: usize = 16;
 
 pub(super) async fn run(control: &Control, request: RunJobs) -> ApiResult<TasksSubmitted> {
     let RunJobs { jobs, name, attempts, parent, batch } = request;
+    control.node.primitives().wait_for_group().await?;
     let task_client = &control.caller.task_client;
     let level = task_client.job_level(parent)?;
     let class =
@@ -140,6 +141,7 @@ pub(super) async fn run(control: &Control, request: RunJobs) -> ApiResult<TasksS
 pub(super) async fn list(control: &Control, request: ListJobs) -> ApiResult<Vec<JobView>> {
     let limit = up_to("limit", request.limit.unwrap_or(DEFAULT_LIST_LIMIT), MAX_LIST_LIMIT)?;
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
+    control.node.primitives().wait_for_group().await?;
     let mut jobs = control.caller.task_client.jobs(request.before, limit)?;
     for result in jobs.iter_mut().filter_map(|job| job.result.as_mut()) {
         (result.stdout, result.stderr) = Default::default();
