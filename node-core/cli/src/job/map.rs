@@ -15,7 +15,7 @@ use covey_node::{
     work::batches::{Downloads, MapCommand, MapJob, split_input},
 };
 use covey_os::clock;
-use covey_state::balancer::{BatchPosition, JobView, TaskPhase};
+use covey_state::balancer::{BatchPosition, JobView};
 use covey_types::{Name, job::JobSpec};
 use futures::{FutureExt as _, StreamExt as _, stream};
 use indicatif::{ProgressBar, ProgressStyle};
@@ -273,8 +273,6 @@ impl JobSeries<'_> {
                 }
             }
             JobMessage::Ended(views) => {
-                let cancelled_count =
-                    views.iter().filter(|view| view.state == TaskPhase::Cancelled).count();
                 for view in views {
                     let indexes = self.open.remove(&view.job).unwrap_or_default();
                     if !is_success(&view) {
@@ -282,10 +280,8 @@ impl JobSeries<'_> {
                     }
                     self.ended.extend(indexes.into_iter().map(|index| (index, Ok(view.clone()))));
                 }
-                // The cancellation of a map arrives only as that of all its open jobs at once.
-                self.is_cancelled |=
-                    cancelled_count > 1 || (cancelled_count == 1 && self.open.is_empty());
             }
+            JobMessage::Cancelled => self.is_cancelled = true,
             // Only `JobSocket::print` requests output.
             JobMessage::Output(..) | JobMessage::OutputEnd => {}
         }
@@ -343,6 +339,8 @@ impl JobSeries<'_> {
             self.out.note(&format!(
                 "covey: cancelled: {unfinished_count} jobs were not run to their end"
             ));
+            // A map may be cancelled between two jobs, and is incomplete even then.
+            self.failed_count = self.failed_count.max(1);
         } else if unfinished_count > 0 && !self.out.closed() {
             let rest = format!(
                 "{unfinished_count} jobs were not run to their end; `--keep-going` runs all"

@@ -20,6 +20,8 @@ pub(super) enum JobMessage {
     Accepted(Vec<u64>),
     /// Jobs that have ended.
     Ended(Vec<JobView>),
+    /// Cancellation of the whole map.
+    Cancelled,
     /// Piece of the requested output.
     Output(JobStream, Vec<u8>),
     /// End of the requested output.
@@ -55,6 +57,7 @@ impl JobSocket {
                     return match reply.map_err(CliError::malformed)? {
                         JobReply::Accepted(jobs) => Ok(JobMessage::Accepted(jobs)),
                         JobReply::Ended(jobs) => Ok(JobMessage::Ended(jobs)),
+                        JobReply::Cancelled => Ok(JobMessage::Cancelled),
                         JobReply::Error(error) => Err(error.into()),
                     };
                 }
@@ -85,7 +88,9 @@ impl JobSocket {
             match self.next().await? {
                 JobMessage::Output(stream, bytes) => out.job_output(stream, &bytes),
                 JobMessage::OutputEnd => break,
-                message @ (JobMessage::Accepted(_) | JobMessage::Ended(_)) => {
+                message @ (JobMessage::Accepted(_)
+                | JobMessage::Ended(_)
+                | JobMessage::Cancelled) => {
                     other_messages.push(message);
                 }
             }

@@ -143,11 +143,14 @@ pub(super) async fn items(
 
 pub(super) async fn cancel(control: &Control, request: CancelBatch) -> ApiResult<()> {
     control.node.primitives().wait_for_group().await?;
-    let open_jobs = control.node.parts.batches.halt(request.batch).await?;
+    let batches = &control.node.parts.batches;
+    // The open jobs are cancelled even if their submitter does not respond.
+    let halted = batches.halt(request.batch).await;
+    let open_jobs = batches.open_jobs(request.batch)?;
     for jobs in open_jobs.chunks(Tasks::MAX_SUBMISSION) {
         control.caller.task_client.cancel(jobs.to_vec()).await?;
     }
-    Ok(())
+    Ok(halted?)
 }
 
 pub(super) async fn resume(control: &Control, request: ResumeBatch) -> ApiResult<()> {
@@ -166,7 +169,9 @@ impl From<BatchError> for ApiError {
             BatchError::Unknown | BatchError::NotResumable => {
                 ErrorCode::BadArguments { reason }.into()
             }
-            BatchError::Disk(_) => ErrorCode::Unavailable { reason }.into(),
+            BatchError::Disk(_) | BatchError::Unconfirmed => {
+                ErrorCode::Unavailable { reason }.into()
+            }
             BatchError::State(error) => error.into(),
         }
     }

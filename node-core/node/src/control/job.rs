@@ -83,6 +83,8 @@ pub enum JobReply {
     Accepted(Vec<u64>),
     /// Jobs that have ended.
     Ended(Vec<JobView>),
+    /// The batch of the jobs was cancelled; the client submits no further ones.
+    Cancelled,
     /// A request failed.
     Error(ApiError),
 }

@@ -7,6 +7,7 @@
 //! The cluster state has no batches. Each job names its position in a batch, and every node derives
 //! the progress from the jobs. Only the starting node records the inputs and their outcomes.
 
+mod cancellation;
 mod download;
 mod expansion;
 mod files;
@@ -23,13 +24,14 @@ pub(crate) use plan::{BatchPlan, find_inputs};
 pub use view::{BatchItemView, BatchKind, BatchView};
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fs,
     io::{self, Write as _},
     path::{Path, PathBuf},
     sync::Arc,
 };
 
+use covey_net::Net;
 use covey_os::{clock, folder};
 use covey_raft::{ConsensusHandle, ProposeError};
 use covey_state::balancer::TaskPhase;
@@ -63,6 +65,12 @@ pub(crate) enum BatchError {
     /// The batch is open or complete, or this node has no record of it.
     #[error("only an unfinished job from the panel of this computer can be resumed, after its end")]
     NotResumable,
+    /// The node that submits the jobs of the batch has not confirmed a cancellation.
+    #[error(
+        "the computer that started these jobs does not respond, and may start the remaining ones: \
+         cancel them there"
+    )]
+    Unconfirmed,
     /// The record cannot be written; the remedy is free space on the disk.
     #[error("the job cannot be saved: {0}")]
     Disk(#[from] io::Error),
@@ -75,12 +83,15 @@ pub(crate) enum BatchError {
 #[derive(Clone, Debug)]
 pub(crate) struct Batches {
     node: NodeId,
+    net: Net,
     consensus: ConsensusHandle,
     supervisor: Supervisor,
     content: Content,
     /// Folder with one file for each record.
     folder: PathBuf,
     records: Arc<Mutex<BTreeMap<u64, BatchRecord>>>,
+    /// Latest cancelled batches without a record, which clients of this node drive.
+    cancelled: Arc<Mutex<BTreeSet<u64>>>,
     /// Held while a record is written, so that an older version never replaces a newer version.
     disk: Arc<Mutex<()>>,
 }
@@ -104,13 +115,16 @@ pub(crate) fn start(base: &Base, content: Content, folder: PathBuf) -> Batches {
         records.iter().filter(|(_, record)| record.is_open()).map(|(id, _)| *id).collect();
     let batches = Batches {
         node: base.id,
+        net: base.net.clone(),
         consensus: base.consensus.clone(),
         supervisor: base.supervisor.clone(),
         content,
         folder,
         records: Arc::new(Mutex::new(records)),
+        cancelled: Arc::default(),
         disk: Arc::default(),
     };
+    cancellation::serve(base, batches.clone());
     for id in open_ids {
         batches.spawn_runner(id);
     }
@@ -181,11 +195,8 @@ impl Batches {
         self.read(|batches| batches.get(&id).map(Batch::item_views))?.ok_or(BatchError::Unknown)
     }
 
-    /// Stops the submission of further jobs, and returns the open jobs, which the caller cancels.
-    pub(crate) async fn halt(&self, id: u64) -> Result<Vec<u64>, BatchError> {
-        if self.update(id, |record| record.is_cancelled = true).is_some() {
-            self.save_or_warn(id).await;
-        }
+    /// Returns the jobs of a batch that have not ended.
+    pub(crate) fn open_jobs(&self, id: u64) -> Result<Vec<u64>, BatchError> {
         self.read(|batches| batches.get(&id).map(Batch::open_jobs))?.ok_or(BatchError::Unknown)
     }
 

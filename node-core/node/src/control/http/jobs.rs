@@ -44,6 +44,8 @@ struct ClientJobs {
     shared: Arc<HttpState>,
     /// Ids of the client's jobs that have not ended.
     open: BTreeSet<u64>,
+    /// Batch of the latest submission, until its cancellation is reported.
+    batch: Option<u64>,
     messages: mpsc::Sender<Message>,
     /// Tasks that stream output or fetch files for the client.
     tasks: JoinSet<()>,
@@ -61,7 +63,7 @@ async fn serve(shared: Arc<HttpState>, socket: WebSocket) {
     let (messages, queue) = mpsc::channel(FRAME_QUEUE_CAPACITY);
     let mut close = shared.close.clone();
     let open = BTreeSet::new();
-    let mut jobs = ClientJobs { shared, open, messages, tasks: JoinSet::new() };
+    let mut jobs = ClientJobs { shared, open, batch: None, messages, tasks: JoinSet::new() };
     tokio::select! {
         () = jobs.run(socket, queue) => {}
         _ = close.wait_for(|close| *close) => {}
@@ -103,7 +105,9 @@ impl ClientJobs {
                     self.take_ended_jobs()
                 }
             };
-            for message in messages {
+            // The cancellation goes first, so that the client does not replace the ended jobs.
+            let cancellation = self.take_cancellation().await;
+            for message in cancellation.into_iter().chain(messages) {
                 if socket.send(message).await.is_err() {
                     return;
                 }
@@ -111,9 +115,24 @@ impl ClientJobs {
         }
     }
 
+    /// Cancels the open jobs if their batch was cancelled, and returns the message that reports it.
+    /// The canceller misses the jobs that were submitted at the same time.
+    async fn take_cancellation(&mut self) -> Option<Message> {
+        let control = &self.shared.control;
+        self.batch.take_if(|id| control.node.parts.batches.is_cancelled(*id))?;
+        let open: Vec<u64> = self.open.iter().copied().collect();
+        for jobs in open.chunks(Tasks::MAX_SUBMISSION) {
+            if let Err(error) = control.caller.task_client.cancel(jobs.to_vec()).await {
+                tracing::debug!(%error, "cannot cancel the jobs of a batch");
+            }
+        }
+        Some(to_text(&JobReply::Cancelled))
+    }
+
     async fn on_request(&mut self, request: JobRequest) -> Option<Message> {
         match request {
             JobRequest::Run(jobs) => {
+                self.batch = jobs.batch.map(|position| position.id);
                 let result = self.shared.control.call("job.run", to_json(&jobs)).await;
                 let result = result.and_then(command::read::<TasksSubmitted>);
                 Some(to_text(&match result {

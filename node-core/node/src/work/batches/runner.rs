@@ -139,11 +139,7 @@ impl BatchRunner {
                 None => {}
             }
         }
-        // Another computer cancels a batch by cancelling its open jobs.
-        let is_halted = record.is_cancelled
-            || record.has_outcome(TaskPhase::Cancelled)
-            || outcomes.iter().any(|(_, outcome)| outcome.state == TaskPhase::Cancelled);
-        if is_halted {
+        if record.is_cancelled {
             let cancel = |index| {
                 (index, BatchItemView::without_job(plan.label(index), TaskPhase::Cancelled))
             };

@@ -162,6 +162,14 @@ impl Batch<'_> {
         self.jobs.values().filter(|(_, task)| !task.is_over()).map(|(job, _)| *job).collect()
     }
 
+    /// Returns the node that may submit further jobs of a batch without a record on this node.
+    pub(super) fn pending_submitter(&self) -> Option<NodeId> {
+        // A resumed batch submits earlier indexes again, so the latest job shows the progress.
+        let (_, task) = self.jobs.values().max_by_key(|(job, _)| *job)?;
+        let position = task.spec.batch.filter(|_| self.record.is_none())?;
+        (position.index.saturating_add(1) < position.size).then_some(task.by)
+    }
+
     /// Returns the jobs that need attention first: failed, renamed, running, and then the rest.
     pub(super) fn item_views(&self) -> Vec<BatchItemView> {
         let mut items = self.items();
