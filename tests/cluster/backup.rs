@@ -78,7 +78,7 @@ fn emptied_folder_is_recoverable_and_a_damaged_snapshot_yields_its_intact_files(
     let out = tempfile::tempdir().unwrap();
     let path = |name: &str| out.path().join(name).display().to_string();
     let program = format!(
-        r#"cd "$COVEY_DATA"; head -c 3000000 /dev/urandom >new; echo ann >customers; mv new orders
+        r#"cd "$COVEY_DATA"; head -c 3000000 /dev/urandom >new; mv new orders; echo ann >customers
         until [ -e {} ]; do sleep 0.1; done; rm ./*; exec sleep 900"#,
         path("bug")
     );
