@@ -10,6 +10,7 @@ import { launch, open } from "./support/browser.mjs";
 import { Cluster } from "./support/cluster.mjs";
 import { dropText } from "./support/drop.mjs";
 import { findCard, findChip } from "./support/home.mjs";
+import { findAgent, waitUntil } from "./support/seed.mjs";
 
 const README = new URL("../../README.md", import.meta.url);
 /** This timeout leaves room for a busy machine. */
@@ -50,6 +51,10 @@ test("five clicks lead to a web service that survives the loss of its computer",
       .locator("main .state", { hasText: new RegExp(`Running.*${nodeName}`) })
       .waitFor();
   await waitUntilRunning("");
+  await waitUntil(
+    "studio knows that hello runs",
+    async () => (await findAgent(studio, "hello"))?.phase === "running",
+  );
   // The service may run there already. Losing the founder is the worst case.
   await studio.call("agent.move", { name: "hello", to: studio.id });
   await waitUntilRunning("studio");

@@ -12,6 +12,7 @@ import { go, findSeriousFaults } from "./support/harness.mjs";
 import { findCard } from "./support/home.mjs";
 import { matchRow, waitForListPaint } from "./support/paint.mjs";
 import { PROGRAM } from "./support/program.mjs";
+import { findAgent, waitUntil } from "./support/seed.mjs";
 
 /** The test times this many starts, crashes and calls, and this many losses of a node. */
 const SAMPLES = 10;
@@ -260,10 +261,17 @@ describe("three real nodes", { concurrency: false }, () => {
   step(
     "command line asks, both sides show one code, and a click admits the node",
     async () => {
+      await waitUntil("kitchen has found studio", async () => {
+        const { nearby } = await kitchen.call("pairing.get");
+        return nearby.some(({ name }) => name === "studio");
+      });
       const commandOutput = kitchen.covey("node", "ask", "studio");
       await page.getByText("kitchen wants to join").waitFor();
       const shownCode = await readCode(page);
-      const { own_request: request } = await kitchen.call("pairing.get");
+      const request = await waitUntil("kitchen has the code", async () => {
+        const { own_request: ownRequest } = await kitchen.call("pairing.get");
+        return ownRequest?.digits && ownRequest;
+      });
       assert.equal(shownCode.digits, request.digits.replaceAll(/\D/g, ""));
       for (const word of request.words)
         assert.ok(shownCode.words.includes(word), word);
@@ -299,7 +307,10 @@ describe("three real nodes", { concurrency: false }, () => {
 
   step("built-in agent starts, is found, and answers", async () => {
     await startAgent("Echo", "echo");
-    const [{ node }] = await attic.call("agent.list");
+    const node = await waitUntil(
+      "attic knows the host of echo",
+      async () => (await findAgent(attic, "echo"))?.node,
+    );
     const hostName = [studio, kitchen, attic].find(
       ({ id }) => id === node,
     ).name;
