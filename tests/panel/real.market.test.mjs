@@ -229,15 +229,21 @@ step("all windows show the same correct ledger", async (windows) => {
   for (const { page, name } of windows) {
     await go(page, "#/auctions?view=ledger");
     const accounts = page.getByRole("grid", { name: "Accounts" });
-    await accounts.waitFor();
-    const rows = await readCells(accounts);
-    assert.deepEqual(
-      Object.fromEntries(
-        rows.map(([account, balance, held]) => [account, `${balance} ${held}`]),
-      ),
-      expectedBalances,
-      name,
-    );
+    // The accounts are polled, and may be older than the outcome of the last auction.
+    const showsBalances = async () => {
+      const rows = await readCells(accounts);
+      assert.deepEqual(
+        Object.fromEntries(
+          rows.map(([account, balance, held]) => [
+            account,
+            `${balance} ${held}`,
+          ]),
+        ),
+        expectedBalances,
+      );
+      return true;
+    };
+    await until(`${name} shows the balances`, showsBalances, TIMEOUT_MS);
   }
   const [{ page }] = windows;
   await takeScreenshot(page, "ledger");

@@ -122,6 +122,11 @@ step(
 );
 
 step("each task was done with its own number", async ([, { page }]) => {
+  // The page reads the tasks before their distribution, so the table may be one poll behind.
+  await page
+    .locator('tr[data-state="done"]')
+    .nth(TASKS - 1)
+    .waitFor();
   const rows = await readCells(
     page.getByRole("table", { name: "Recent tasks" }),
   );
