@@ -162,10 +162,15 @@ step("support is weighted by each agent's record", async ([, kitchen]) => {
   const { summary, tally, participants } = await runSession(
     ...[kitchen, "buy a rack", "weighted", { choices: { "End early": "no" } }],
   );
+  // Weights in thousandths keep the sums exact at the limit between two verdicts.
   const responses = parseNumbers(
     participants,
     /(\d+) % in favour, (\d+) % sure.*Weight ([\d.]+)/s,
-  ).map(({ numbers }) => numbers);
+  ).map(({ numbers: [approval, confidence, weight] }) => [
+    approval,
+    confidence,
+    Math.round(weight * 1_000),
+  ]);
   assert.equal(responses.length, AGENTS.length);
   const totalWeight = sum(responses.map(([, , weight]) => weight));
   const support = sum(
