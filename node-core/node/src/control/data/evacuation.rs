@@ -1,9 +1,11 @@
 //! Snapshots that a single member stores, and their copy to the other members.
 
-use covey_core::{Node, node::NodeState};
-use covey_types::{Name, NodeId, agent::Catalog};
+use std::cmp::Reverse;
 
-use super::history::{History, SelectedSnapshot};
+use covey_core::{Node, node::NodeState};
+use covey_types::{Name, NodeId, agent::DataSnapshot};
+
+use super::history::History;
 use crate::{
     control::{ApiResult, Control, ErrorCode},
     work::retirement::{SnapshotCopy, copy_to},
@@ -14,7 +16,7 @@ use crate::{
 pub(in crate::control) struct SoleSnapshots {
     pub(in crate::control) agent: Name,
     /// Snapshots, latest first.
-    snapshots: Vec<SelectedSnapshot>,
+    snapshots: Vec<DataSnapshot>,
     /// Live members that may store the snapshots, best first.
     keepers: Vec<NodeId>,
 }
@@ -39,11 +41,7 @@ pub(in crate::control) async fn sole_snapshots(
     let views = control.view_now().await?;
     let mut found = Vec::new();
     for agent in control.node.read(Node::data_names).await? {
-        let history = History::collect(&control.node, &agent).await?;
-        if history.view.silent.contains(&member) {
-            let reason = format!("computer {} did not list its snapshots", member.short());
-            return Err(ErrorCode::Unavailable { reason }.into());
-        }
+        let history = history_with(control, &agent, member).await?;
         let snapshots = retained_only_on(&history, member);
         if snapshots.is_empty() {
             continue;
@@ -72,7 +70,7 @@ pub(in crate::control) async fn evacuate(control: &Control, member: NodeId) -> A
     let parts = &control.node.parts;
     let mut risks = Vec::new();
     for SoleSnapshots { agent, snapshots, keepers } in sole_snapshots(control, member).await? {
-        'snapshots: for SelectedSnapshot { snapshot, .. } in snapshots {
+        'snapshots: for snapshot in snapshots {
             for keeper in &keepers {
                 let (agent, snapshot) = (agent.clone(), snapshot.clone());
                 let copy = SnapshotCopy { agent, snapshot, source: member };
@@ -80,25 +78,34 @@ pub(in crate::control) async fn evacuate(control: &Control, member: NodeId) -> A
                     continue 'snapshots;
                 }
             }
-            risks.push(format!("No other computer could store all snapshots of {agent}"));
-            break;
+            // A running agent adds snapshots meanwhile, which can thin this one out.
+            let history = history_with(control, &agent, member).await?;
+            if retained_only_on(&history, member).contains(&snapshot) {
+                risks.push(format!("No other computer could store all snapshots of {agent}"));
+                break;
+            }
         }
     }
     if risks.is_empty() { Ok(()) } else { Err(ErrorCode::DataAtRisk { risks }.into()) }
 }
 
+/// Returns the history of an agent; an error if it lacks the snapshots of `member`.
+async fn history_with(control: &Control, agent: &Name, member: NodeId) -> ApiResult<History> {
+    let history = History::collect(&control.node, agent).await?;
+    if history.view.silent.contains(&member) {
+        let reason = format!("computer {} did not list its snapshots", member.short());
+        return Err(ErrorCode::Unavailable { reason }.into());
+    }
+    Ok(history)
+}
+
 /// Returns the snapshots that only `member` stores, latest first. Omits those that a node with the
 /// whole history would thin out, since their copies would be deleted at once.
-fn retained_only_on(history: &History, member: NodeId) -> Vec<SelectedSnapshot> {
-    let mut snapshots: Vec<SelectedSnapshot> = history.all().collect();
-    snapshots.sort_by_key(|selected| selected.snapshot.taken);
-    let mut whole = Catalog::default();
-    for selected in &snapshots {
-        whole.add(selected.snapshot.clone());
-    }
-    snapshots.retain(|selected| {
-        selected.view.nodes == [member] && whole.snapshot(&selected.snapshot.version).is_some()
-    });
-    snapshots.reverse();
+fn retained_only_on(history: &History, member: NodeId) -> Vec<DataSnapshot> {
+    let whole = history.as_catalog();
+    let sole = history.all().filter(|selected| selected.view.nodes == [member]);
+    let mut snapshots: Vec<DataSnapshot> = sole.map(|selected| selected.snapshot).collect();
+    snapshots.retain(|snapshot| whole.snapshot(&snapshot.version).is_some());
+    snapshots.sort_by_key(|snapshot| Reverse(snapshot.taken));
     snapshots
 }

@@ -13,7 +13,7 @@ use covey_core::{
 use covey_os::clock;
 use covey_types::{
     Name, NodeId,
-    agent::{DataSnapshot, SnapshotCause},
+    agent::{Catalog, DataSnapshot, SnapshotCause},
 };
 use futures::future::join_all;
 
@@ -229,6 +229,18 @@ impl History {
     /// Returns all snapshots in the order of the view.
     pub(super) fn all(&self) -> impl Iterator<Item = SelectedSnapshot> {
         self.view.snapshots.iter().filter_map(|view| self.selection_for(view))
+    }
+
+    /// Returns the catalog of a node that has received every snapshot, also those that are later
+    /// than the newest one in the view.
+    pub(super) fn as_catalog(&self) -> Catalog {
+        let mut stored: Vec<&StoredSnapshot> = self.snapshots.values().collect();
+        stored.sort_by_key(|stored| stored.snapshot.taken);
+        let mut catalog = Catalog::default();
+        for stored in stored {
+            catalog.add(stored.snapshot.clone());
+        }
+        catalog
     }
 
     fn selection_for(&self, view: &SnapshotView) -> Option<SelectedSnapshot> {
