@@ -156,6 +156,7 @@ pub(super) async fn wait_for(caller: &Caller, request: WaitForSession) -> ApiRes
 }
 
 pub(super) async fn list(control: &Control, _: ListSessions) -> ApiResult<Vec<SessionRow>> {
+    control.node.primitives().wait_for_group().await?;
     Ok(control.caller.session_client.sessions()?)
 }
 
@@ -190,6 +191,7 @@ pub(super) async fn records(
     control: &Control,
     _: ListParticipantRecords,
 ) -> ApiResult<Vec<ParticipantRecordView>> {
+    control.node.primitives().wait_for_group().await?;
     Ok(control.caller.session_client.participant_records()?)
 }
 

@@ -162,6 +162,7 @@ pub(super) async fn list(control: &Control, request: ListTasks) -> ApiResult<Tas
     let ListTasks { queue, state, before, limit } = request;
     let limit = up_to("limit", limit.unwrap_or(DEFAULT_LIST_LIMIT), MAX_LIST_LIMIT)?;
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
+    control.node.primitives().wait_for_group().await?;
     Ok(control.caller.task_client.list(&TaskFilter { queue, state, before, limit })?)
 }
 

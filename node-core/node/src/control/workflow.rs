@@ -189,6 +189,7 @@ pub(super) async fn get(caller: &Caller, request: GetWorkflow) -> ApiResult<Work
 }
 
 pub(super) async fn list(control: &Control, _: ListWorkflows) -> ApiResult<Vec<WorkflowRow>> {
+    control.node.primitives().wait_for_group().await?;
     Ok(control.caller.task_client.workflows()?)
 }
 

@@ -34,6 +34,7 @@ pub struct SetBalancer {
 }
 
 pub(crate) async fn balancer(control: &Control, _: GetBalancer) -> ApiResult<BalancerView> {
+    control.node.primitives().wait_for_group().await?;
     Ok(control.caller.task_client.balancer_view().await?)
 }
 
