@@ -75,14 +75,22 @@ impl Recorder {
     /// Length of the period of one latency histogram, in seconds.
     pub const LATENCY_SECONDS: u64 = 10;
 
-    /// Records the measurements of a second, and returns the summary of a completed minute. A
-    /// second that does not follow the last is skipped: the clock was set back.
+    /// Records the measurements of a second, and returns the summary of a completed minute.
+    ///
+    /// A second may not follow the last, if two measurements fall into it or the clock was set back.
+    /// Its values are then skipped. Its response times count for the last second, since no later
+    /// sample repeats them.
     pub fn record(&mut self, second: u64, samples: Vec<Sample>) -> Option<NodeMinute> {
         if let Some(last) = self.last.filter(|last| second <= *last) {
             // The clock was set back too far to wait for it, so the series restart.
             if last - second > Self::MAX_PAUSE_SECONDS {
                 *self = Self::default();
             } else {
+                for Sample { subject, latency, .. } in samples {
+                    if let Some(latency) = latency {
+                        self.series.entry(subject).or_default().record_latency(last, &latency);
+                    }
+                }
                 return None;
             }
         }

@@ -104,6 +104,17 @@ fn clock_that_is_set_back_repeats_no_second() {
 }
 
 #[test]
+fn second_measurement_within_a_second_keeps_its_response_times() {
+    let mut recorder = Recorder::default();
+    recorder.record(START, vec![cpu(1.0)]);
+
+    recorder.record(START, vec![Sample { latency: Some(histogram_of(1_000_000)), ..cpu(9.0) }]);
+
+    let query = SeriesQuery { metrics: vec![Metric::LatencyP95], ..cpu_query(START, 10, 1) };
+    assert!(recorder.read(&NODE, &query).unwrap().series[0].1[0].is_some());
+}
+
+#[test]
 fn clock_that_is_set_back_far_restarts_the_recorder() {
     let mut recorder = Recorder::default();
     recorder.record(START + 300, vec![cpu(1.0)]);
