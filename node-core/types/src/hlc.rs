@@ -28,6 +28,18 @@ pub struct Stamp {
 }
 
 impl Stamp {
+    /// Returns the first stamp of `node`, for a write that is to replace no regular one.
+    #[must_use]
+    pub fn oldest(node: NodeId) -> Self {
+        Self { wall: Wall(0), counter: 0, node }
+    }
+
+    /// Returns the stamp of `node` that directly follows this one.
+    #[must_use]
+    pub fn successor(self, node: NodeId) -> Self {
+        Self { node, ..self }.advance(self.wall)
+    }
+
     /// Returns a stamp of `node` after all stamps of the millisecond `wall`.
     fn last_of(wall: Wall, node: NodeId) -> Self {
         Self { wall, counter: u32::MAX, node }
@@ -74,6 +86,9 @@ impl Clock {
     /// Lead beyond which a stamp is rejected. 300 years exceeds the range of a system clock, and is
     /// close to the most that an epoch can hold.
     const MAX_PLAUSIBLE_LEAD: Duration = Duration::from_hours(300 * 365 * 24);
+    /// Lead beyond which a stamp is accepted, but moves no clock. The distance to the lead that is
+    /// rejected keeps a member from pushing the stamps of all nodes there.
+    pub const MAX_FOLLOWED_LEAD: Duration = Duration::from_hours(200 * 365 * 24);
     /// Factor by which the clock runs slower than real time while it is ahead of the wall clock.
     const SLOWDOWN_FACTOR: u32 = 16;
 
@@ -98,12 +113,13 @@ impl Clock {
         self.last.advance(self.time(now))
     }
 
-    /// Observes `stamp`, so that later stamps of this clock are greater. Returns `false` and ignores
-    /// a stamp that no clock can have issued.
+    /// Observes `stamp`, so that later stamps of this clock are greater, up to
+    /// [`Self::MAX_FOLLOWED_LEAD`]. Returns `false` for a stamp that no clock can have issued.
     #[must_use]
     pub fn observe(&mut self, now: Now, stamp: Stamp) -> bool {
-        if stamp.wall.since(now.wall) > Self::MAX_PLAUSIBLE_LEAD {
-            return false;
+        let lead = stamp.wall.since(now.wall);
+        if lead > Self::MAX_FOLLOWED_LEAD {
+            return lead <= Self::MAX_PLAUSIBLE_LEAD;
         }
         let time = self.time(now);
         if self.last.catch_up(stamp) && stamp.wall > time {
@@ -213,6 +229,17 @@ mod tests {
         assert!(!clock.observe(at(0, 0), Stamp::last_of(Wall(u64::MAX), OTHER)));
 
         assert_eq!(clock.stamp(at(0, 0)).wall, Wall(TODAY));
+    }
+
+    #[test]
+    fn stamp_near_the_limit_is_accepted_and_leaves_the_clock_alone() {
+        let mut clock = Clock::new(NODE, Wall(0));
+        let stamp = Stamp::last_of(Wall(TODAY + 300 * 365 * 24 * HOUR), OTHER);
+
+        assert!(clock.observe(at(0, 0), stamp));
+
+        assert_eq!(clock.stamp(at(0, 0)).wall, Wall(TODAY));
+        assert!(stamp.successor(NODE) > stamp);
     }
 
     #[test]

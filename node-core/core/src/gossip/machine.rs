@@ -140,9 +140,12 @@ impl GossipState {
         }
     }
 
-    /// Writes a shared value.
+    /// Writes a shared value, which replaces the current one even if the clock has not followed
+    /// its stamp.
     pub fn share(&mut self, now: Now, key: SharedKey, value: SharedValue, out: &mut Outbox) {
         let stamp = out.stamp(now);
+        let later_stamp = self.shared.stamp(&key).filter(|current| *current >= stamp);
+        let stamp = later_stamp.map_or(stamp, |current| current.successor(self.me));
         self.adopt(now, key, stamp, value, out);
     }
 

@@ -6,7 +6,7 @@ use covey_state::settings::Values;
 use covey_types::{
     agent::Catalog,
     event::EventRecord,
-    hlc::Stamp,
+    hlc::{Clock, Stamp},
     ids::{Incarnation, Name, NodeId},
     node_summary::NodeSummary,
     time::Wall,
@@ -113,10 +113,12 @@ impl Default for Machine {
 impl StoredState {
     /// Returns the time of the latest stamp on disk. Events of the Raft log are left out, because
     /// they carry the time of their proposer and do not take part in the order of the hybrid clock.
-    pub(super) fn latest_time(&self) -> Wall {
+    /// So are the stamps that the clock does not follow.
+    pub(super) fn latest_time(&self, now: Wall) -> Wall {
         let shared = self.shared.iter().map(|(_, stamp, _)| stamp.wall);
         let events = self.events.iter().filter(|event| !event.payload.is_cluster_change());
-        shared.chain(events.map(|event| event.stamp.wall)).max().unwrap_or_default()
+        let times = shared.chain(events.map(|event| event.stamp.wall));
+        times.filter(|time| time.since(now) <= Clock::MAX_FOLLOWED_LEAD).max().unwrap_or_default()
     }
 }
 

@@ -38,7 +38,7 @@ impl Node {
     pub fn new(now: Now, restore: Restore) -> Self {
         let me = NodeId(restore.key.verifying_key().to_bytes());
         let stored = restore.stored;
-        let mut out = Outbox::new(Clock::new(me, stored.latest_time()), restore.seed);
+        let mut out = Outbox::new(Clock::new(me, stored.latest_time(now.wall)), restore.seed);
         let first_start = stored.profile.is_none();
         let profile = stored.profile.unwrap_or_else(|| {
             let certificate =
