@@ -9,7 +9,8 @@
 //!   only while their node is live.
 //! - **Shared values** ([`shared`]) outlive any node: certificates, revocations, specifications,
 //!   intents. The write with the greatest hybrid-clock stamp wins; merging is commutative,
-//!   associative and idempotent, so writes may arrive in any order.
+//!   associative and idempotent, so writes may arrive in any order. Each write carries the
+//!   [`signature`] of its writer.
 //!
 //! Gossip pushes a change at once. Anti-entropy finds lost messages by comparing digests, about
 //! once a second, with the next peer of a shuffled round (Demers et al., *Epidemic Algorithms for
@@ -26,7 +27,8 @@
 //!
 //! # Not here
 //!
-//! Interpretation of the values: `membership`, `registry`, `supervision`.
+//! Interpretation of the values: `membership`, `registry`, `supervision`. The check of signer and
+//! role before a merge: `node`.
 
 mod anti_entropy;
 mod apply;
@@ -37,6 +39,7 @@ mod push;
 mod push_timer;
 pub mod shard;
 pub mod shared;
+pub mod signature;
 mod sync_session;
 #[cfg(test)]
 mod tests;

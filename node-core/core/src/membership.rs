@@ -51,5 +51,4 @@ pub use loss::Loss;
 pub use machine::Membership;
 pub use peer::Peer;
 pub use roster::Roster;
-pub(crate) use roster::required_role;
 pub use suspicion::{CONFIRMATIONS, timeout};

@@ -25,6 +25,7 @@ mod health;
 mod home;
 mod input;
 mod joining;
+mod limits;
 mod machine;
 mod monitor;
 mod names;
@@ -39,6 +40,7 @@ mod task_candidates;
 mod tests;
 mod uplink;
 mod view;
+mod writes;
 
 pub use command::Command;
 pub use input::Input;

@@ -12,6 +12,7 @@ mod secret;
 mod tally;
 mod variable;
 mod views;
+mod write;
 mod writer;
 
 pub use alert::{Acknowledged, Alert, AlertChange, AlertSilence, Breach, Muted};
@@ -30,4 +31,6 @@ pub use secret::{SealedKey, SealedSecret, WrappedKey};
 pub use tally::{CounterEntry, CounterTotal};
 pub use variable::{CrdtWrite, LocalVariable, MergeTerms, VariableEntry};
 pub use views::{MemberViews, PeerState};
+pub use write::{SharedWrite, WriteSignature};
+pub(crate) use write::{write_hash, write_id};
 pub use writer::WriterId;

@@ -3,12 +3,9 @@
 use std::{collections::BTreeMap, path::Path, sync::Arc};
 
 use covey_core::{
-    event_store::EventStore,
-    message::SeqRange,
-    node::StoredState,
-    records::{SharedKey, SharedValue},
+    event_store::EventStore, message::SeqRange, node::StoredState, records::SharedWrite,
 };
-use covey_types::{Incarnation, Name, NodeId, event::EventRecord, hlc::Stamp, wire};
+use covey_types::{Incarnation, Name, NodeId, event::EventRecord, wire};
 use futures::TryStreamExt as _;
 use serde::de::DeserializeOwned;
 
@@ -92,14 +89,13 @@ async fn load_single<T: DeserializeOwned>(
     Ok(row.map(decode_row).transpose())
 }
 
-async fn load_shared(
-    connection: &mut SqliteConnection,
-) -> LoadedRows<Vec<(SharedKey, Stamp, SharedValue)>> {
+async fn load_shared(connection: &mut SqliteConnection) -> LoadedRows<Vec<SharedWrite>> {
     let rows: Vec<(Vec<u8>, Vec<u8>, Vec<u8>)> =
         sql::query_as("SELECT key, stamp, value FROM shared").fetch_all(connection).await?;
     let decode_row = |(key, stamp, value): (Vec<u8>, Vec<u8>, Vec<u8>)| {
-        let value = decode_sealed(&[&key, &stamp], &value, "shared")?;
-        Ok((decode(&key, "shared")?, decode(&stamp, "shared")?, value))
+        let (value, signature) = decode_sealed(&[&key, &stamp], &value, "shared")?;
+        let key = decode(&key, "shared")?;
+        Ok(SharedWrite { key, stamp: decode(&stamp, "shared")?, value, signature })
     };
     Ok(rows.into_iter().map(decode_row).collect())
 }

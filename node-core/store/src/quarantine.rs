@@ -1,6 +1,7 @@
 //! Quarantine of a damaged database, while no node uses it.
 
 use std::{
+    collections::BTreeMap,
     fs,
     io::{self, ErrorKind},
     path::{Path, PathBuf},
@@ -84,7 +85,11 @@ pub async fn quarantine_database(
         },
     };
     let knows_cluster = recovery.profile.is_some();
-    let has_other_members = recovery.members.iter().any(|(key, (_, value))| {
+    let mut writes: Vec<_> = recovery.members.values().collect();
+    writes.sort_by_key(|write| write.stamp);
+    let latest_values: BTreeMap<&SharedKey, &SharedValue> =
+        writes.into_iter().map(|write| (&write.key, &write.value)).collect();
+    let has_other_members = latest_values.into_iter().any(|(key, value)| {
         matches!(key, SharedKey::Member(node) if *node != own_id) && *value != SharedValue::Deleted
     });
     // The recovery file is marked first, because a missing database is refused without that mark.

@@ -14,10 +14,10 @@ use std::{
 use covey_core::{
     message::SeqRange,
     node::StoredState,
-    records::{Profile, SharedKey, SharedValue},
+    records::{Profile, SharedWrite},
 };
 use covey_os::volume;
-use covey_types::{Incarnation, NodeId, hlc::Stamp, wire};
+use covey_types::{Incarnation, NodeId, wire};
 use serde::{Deserialize, Serialize};
 use tokio::{task::spawn_blocking, time::Instant};
 
@@ -25,7 +25,7 @@ use super::{
     columns::StoredAddresses,
     error::{Damage, StoreError},
     load,
-    rows::{self, RecordBatch},
+    rows::{self, RecordBatch, SharedSlot},
     sql::{self, Connection as _, SqliteConnection},
 };
 
@@ -42,7 +42,7 @@ pub(super) struct RecoveryFile {
     pub(super) durable_seq: u64,
     pub(super) profile: Option<Profile>,
     /// Current and revoked members, and the current generation of the Raft group.
-    pub(super) members: BTreeMap<SharedKey, (Stamp, SharedValue)>,
+    pub(super) members: BTreeMap<SharedSlot, SharedWrite>,
     /// Last known addresses of members.
     pub(super) addresses: Vec<StoredAddresses>,
     /// Set if the database was quarantined, and an empty one may be created.
@@ -78,7 +78,12 @@ impl RecoveryFile {
         if batch.clear_shared {
             content.members.clear();
         }
-        content.members.extend(batch.members.clone());
+        for (slot, write) in batch.members() {
+            match write {
+                Some(write) => content.members.insert(slot.clone(), write.clone()),
+                None => content.members.remove(slot),
+            };
+        }
         if let Some(profile) = &batch.profile {
             content.profile = Some(profile.clone());
         }
@@ -215,7 +220,8 @@ impl RecoveryFileWriter {
         if let Some(profile) = profile {
             rows::write_single(rows::PROFILE, wire::encode(profile), &mut transaction).await?;
         }
-        rows::write_members(members, &mut transaction).await?;
+        let writes: Vec<&SharedWrite> = members.values().collect();
+        rows::write_shared(&writes, &mut transaction).await?;
         rows::write_addresses(addresses, &mut transaction).await?;
         transaction.commit().await
     }
@@ -229,14 +235,14 @@ impl RecoveryFileWriter {
         let previous = &self.content;
         let last_seq = self.last_own_seq(&loaded.event_extents);
         self.last_event = last_seq;
-        let members = loaded.shared.iter().filter(|(key, ..)| rows::is_in_recovery_file(key));
+        let members = loaded.shared.iter().filter(|write| rows::is_in_recovery_file(&write.key));
         self.content = RecoveryFile {
             incarnation: loaded.incarnation,
             reserved_seq: previous.reserved_seq.max(last_seq),
             durable_seq: last_seq,
             profile: loaded.profile.clone(),
             members: members
-                .map(|(key, stamp, value)| (key.clone(), (*stamp, value.clone())))
+                .map(|write| ((write.key.clone(), write.stamp.node), write.clone()))
                 .collect(),
             addresses: loaded.addresses.clone(),
             is_quarantined: false,

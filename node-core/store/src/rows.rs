@@ -7,9 +7,9 @@ use std::{
 
 use covey_core::{
     outbox::StoreRecord,
-    records::{LocalVariable, Profile, SharedKey, SharedValue, Snapshot},
+    records::{LocalVariable, Profile, SharedKey, SharedWrite, Snapshot},
 };
-use covey_types::{Name, NodeId, Wall, event::EventRecord, hlc::Stamp, wire};
+use covey_types::{Name, NodeId, Wall, event::EventRecord, wire};
 use tokio::try_join;
 
 use super::{
@@ -36,15 +36,16 @@ const ROW_SIZE: u64 = 120;
 /// cached.
 const ROWS_PER_INSERT: usize = 128;
 
-/// Encoded stamp and encoded value of a shared value.
-type StampAndValue = (Vec<u8>, Vec<u8>);
+/// Key and writer, which identify the row of a shared value.
+pub(super) type SharedSlot = (SharedKey, NodeId);
 
 /// Records that are written in one transaction. A later record replaces an earlier one with the
 /// same key.
 #[derive(Debug, Default)]
 pub(super) struct RecordBatch {
     pub(super) clear_shared: bool,
-    shared: BTreeMap<Vec<u8>, StampAndValue>,
+    /// Writes of shared values; `None` deletes the row.
+    shared: BTreeMap<SharedSlot, Option<SharedWrite>>,
     snapshots: BTreeMap<Name, Option<Snapshot>>,
     locals: BTreeMap<Name, Option<LocalVariable>>,
     writes_since: Option<(Wall, u32)>,
@@ -52,25 +53,19 @@ pub(super) struct RecordBatch {
     events: Vec<Arc<EventRecord>>,
     /// New first sequence number for each origin; earlier events are deleted.
     first_seqs: BTreeMap<NodeId, u64>,
-    /// Shared values that belong in the recovery file.
-    pub(super) members: BTreeMap<SharedKey, (Stamp, SharedValue)>,
     pub(super) addresses: Option<Vec<StoredAddresses>>,
 }
 
 impl RecordBatch {
     pub(super) fn add(&mut self, record: StoreRecord) {
         match record {
-            StoreRecord::Shared { key, stamp, value } => {
-                if is_in_recovery_file(&key) {
-                    self.members.insert(key.clone(), (stamp, value.clone()));
-                }
-                let (key, row) = shared_row(&key, &stamp, &value);
-                self.shared.insert(key, row);
+            StoreRecord::Shared(write) => {
+                self.shared.insert((write.key.clone(), write.stamp.node), Some(write));
             }
+            StoreRecord::ForgetShared(key, writer) => drop(self.shared.insert((key, writer), None)),
             StoreRecord::ClearShared => {
                 self.clear_shared = true;
                 self.shared.clear();
-                self.members.clear();
                 self.writes_since = None;
             }
             StoreRecord::WritesSince(since) => self.writes_since = Some(since),
@@ -82,6 +77,11 @@ impl RecordBatch {
                 self.first_seqs.insert(origin, first);
             }
         }
+    }
+
+    /// Returns the changes of the shared values that belong in the recovery file.
+    pub(super) fn members(&self) -> impl Iterator<Item = (&SharedSlot, &Option<SharedWrite>)> {
+        self.shared.iter().filter(|((key, _), _)| is_in_recovery_file(key))
     }
 
     pub(super) fn set_addresses(&mut self, addresses: Vec<StoredAddresses>) {
@@ -131,9 +131,16 @@ impl RecordBatch {
         if let Some(since) = &self.writes_since {
             write_single(WRITES_SINCE, wire::encode(since), connection).await?;
         }
-        let shared: Vec<_> = self.shared.iter().collect();
-        for rows in shared.chunks(ROWS_PER_INSERT) {
-            write_shared(rows, connection).await?;
+        let writes: Vec<&SharedWrite> = self.shared.values().flatten().collect();
+        write_shared(&writes, connection).await?;
+        for ((key, writer), write) in &self.shared {
+            if write.is_none() {
+                sql::query("DELETE FROM shared WHERE key = ? AND writer = ?")
+                    .bind(wire::encode(key))
+                    .bind(writer.0.to_vec())
+                    .execute(&mut *connection)
+                    .await?;
+            }
         }
         for (name, snapshot) in &self.snapshots {
             let body = snapshot.as_ref().map(wire::encode);
@@ -222,36 +229,25 @@ async fn write_named(
     Ok(())
 }
 
-async fn write_shared(
-    rows: &[(&Vec<u8>, &StampAndValue)],
-    connection: &mut SqliteConnection,
-) -> Result<(), sql::Error> {
-    let mut insert = QueryBuilder::<Sqlite>::new("INSERT INTO shared (key, stamp, value) ");
-    insert.push_values(rows, |mut row, (key, (stamp, value))| {
-        row.push_bind(key.as_slice()).push_bind(stamp.as_slice()).push_bind(value.as_slice());
-    });
-    insert.push(" ON CONFLICT (key) DO UPDATE SET stamp = excluded.stamp, value = excluded.value");
-    execute(insert, rows.len(), connection).await
-}
-
-fn shared_row(key: &SharedKey, stamp: &Stamp, value: &SharedValue) -> (Vec<u8>, StampAndValue) {
-    let key = wire::encode(key);
-    let stamp = wire::encode(stamp);
-    let value = seal(&[&key, &stamp], wire::encode(value));
-    (key, (stamp, value))
-}
-
 /// Encodes and writes shared values.
-pub(super) async fn write_members(
-    members: &BTreeMap<SharedKey, (Stamp, SharedValue)>,
+pub(super) async fn write_shared(
+    writes: &[&SharedWrite],
     connection: &mut SqliteConnection,
 ) -> Result<(), sql::Error> {
-    let encode_row =
-        |(key, (stamp, value)): (&SharedKey, &(Stamp, SharedValue))| shared_row(key, stamp, value);
-    let members: Vec<(Vec<u8>, StampAndValue)> = members.iter().map(encode_row).collect();
-    let rows: Vec<_> = members.iter().map(|(key, value)| (key, value)).collect();
-    for rows in rows.chunks(ROWS_PER_INSERT) {
-        write_shared(rows, connection).await?;
+    for rows in writes.chunks(ROWS_PER_INSERT) {
+        let mut insert =
+            QueryBuilder::<Sqlite>::new("INSERT INTO shared (key, writer, stamp, value) ");
+        insert.push_values(rows, |mut row, write| {
+            let key = wire::encode(&write.key);
+            let stamp = wire::encode(&write.stamp);
+            let value = seal(&[&key, &stamp], wire::encode(&(&write.value, &write.signature)));
+            let writer = write.stamp.node.0.to_vec();
+            row.push_bind(key).push_bind(writer).push_bind(stamp).push_bind(value);
+        });
+        insert.push(
+            " ON CONFLICT (key, writer) DO UPDATE SET stamp = excluded.stamp, value = excluded.value",
+        );
+        execute(insert, rows.len(), connection).await?;
     }
     Ok(())
 }
@@ -416,5 +412,5 @@ fn is_cacheable(rows: usize) -> bool {
 
 /// Returns `true` if the recovery file contains the shared value.
 pub(super) fn is_in_recovery_file(key: &SharedKey) -> bool {
-    matches!(key, SharedKey::Member(_) | SharedKey::Revoked(_) | SharedKey::Generation)
+    key.is_membership() || *key == SharedKey::Generation
 }

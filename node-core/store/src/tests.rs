@@ -17,12 +17,13 @@ use covey_core::{
     message::SeqRange,
     node::StoredState,
     outbox::StoreRecord,
-    records::{LocalVariable, SharedKey, SharedValue},
+    records::{LocalVariable, SharedKey, SharedValue, SharedWrite, WriteSignature},
 };
 use covey_state::coordination::VariableTerms;
 use covey_types::{
     Name, NodeId, Ticket, Wall,
     agent::{AgentPhase, ExitReason},
+    certificate::NodeSignature,
     event::{EventKind, EventRecord},
     hlc::Stamp,
 };
@@ -51,10 +52,7 @@ async fn appended_records_survive_reopening() {
     store.close().await;
 
     let (_store, loaded) = open(&folder.database()).await;
-    assert_eq!(
-        loaded.shared,
-        [(SharedKey::Revoked(A), stamp(A, 5), SharedValue::Revoked(Arc::default()))]
-    );
+    assert_eq!(loaded.shared, [revocation(A, 5)]);
     assert_eq!(loaded.event_extents, [(A, SeqRange::up_to(2)), (B, SeqRange::up_to(1))].into());
     let order: Vec<_> = loaded.events.iter().map(|event| (event.origin, event.seq)).collect();
     assert_eq!(order, [(A, 1), (B, 1), (A, 2)]);
@@ -107,14 +105,30 @@ async fn later_value_of_a_key_wins() {
     store.close().await;
 
     let (_store, mut loaded) = open(&folder.database()).await;
-    loaded.shared.sort_by_key(|(key, ..)| key.clone());
+    loaded.shared.sort_by_key(|write| write.key.clone());
     assert_eq!(
         loaded.shared,
-        [
-            (SharedKey::Revoked(A), stamp(A, 3), SharedValue::Deleted),
-            (SharedKey::Revoked(B), stamp(B, 5), SharedValue::Revoked(Arc::default())),
-        ]
+        [SharedWrite { value: SharedValue::Deleted, ..revocation(A, 3) }, revocation(B, 5),]
     );
+}
+
+#[tokio::test]
+async fn write_of_each_writer_is_kept_with_its_signature_until_forgotten() {
+    let folder = Folder::new();
+    let (mut store, _) = open(&folder.database()).await;
+    let signature = WriteSignature { of_root: NodeSignature([7; 64]), path: vec![[8; 32]] };
+    let signature = Some(Arc::new(signature));
+    let signed_write = SharedWrite { stamp: stamp(B, 2), signature, ..revocation(A, 1) };
+
+    let records = vec![StoreRecord::Shared(signed_write.clone()), revoked(A, 3)];
+    store.append(1, records).await;
+    store.notifications(1).await;
+    store.append(2, vec![StoreRecord::ForgetShared(SharedKey::Revoked(A), A)]).await;
+    store.notifications(1).await;
+    store.close().await;
+
+    let (_store, loaded) = open(&folder.database()).await;
+    assert_eq!(loaded.shared, [signed_write]);
 }
 
 #[tokio::test]
@@ -128,10 +142,7 @@ async fn clearing_removes_only_earlier_shared_values() {
     store.close().await;
 
     let (_store, loaded) = open(&folder.database()).await;
-    assert_eq!(
-        loaded.shared,
-        [(SharedKey::Revoked(B), stamp(B, 3), SharedValue::Revoked(Arc::default()))]
-    );
+    assert_eq!(loaded.shared, [revocation(B, 3)]);
     assert_eq!(loaded.event_extents.get(&A), Some(&SeqRange::up_to(1)));
 }
 
@@ -396,18 +407,17 @@ fn event(origin: NodeId, seq: u64, wall: u64, kind: EventKind) -> StoreRecord {
     StoreRecord::Event(Arc::new(EventRecord { origin, seq, stamp, actor: None, payload: kind }))
 }
 
+fn revocation(node: NodeId, wall: u64) -> SharedWrite {
+    let value = SharedValue::Revoked(Arc::default());
+    SharedWrite::new(SharedKey::Revoked(node), stamp(node, wall), value)
+}
+
 fn revoked(node: NodeId, wall: u64) -> StoreRecord {
-    let key = SharedKey::Revoked(node);
-    StoreRecord::Shared {
-        key,
-        stamp: stamp(node, wall),
-        value: SharedValue::Revoked(Arc::default()),
-    }
+    StoreRecord::Shared(revocation(node, wall))
 }
 
 fn deleted(node: NodeId, wall: u64) -> StoreRecord {
-    let key = SharedKey::Revoked(node);
-    StoreRecord::Shared { key, stamp: stamp(node, wall), value: SharedValue::Deleted }
+    StoreRecord::Shared(SharedWrite { value: SharedValue::Deleted, ..revocation(node, wall) })
 }
 
 fn appended(ticket: u64) -> StoreEvent {

@@ -66,6 +66,9 @@ pub struct VerifiedLinks(BTreeSet<[u8; 32]>);
 /// Identifies a link: first half of the hash over the signed bytes and the signature.
 pub type LinkId = [u8; 16];
 
+/// Identifies a write of a shared value: first half of the hash over key, stamp and value.
+pub type WriteId = [u8; 16];
+
 /// Removal of a node or limit on its role, set by an admin.
 ///
 /// Certificates cannot be recalled, because a node keeps a copy of each one that it received. A
@@ -80,11 +83,31 @@ pub struct Revocation {
     pub role: Option<Role>,
     /// Links signed by the node that stay valid after the node lost the admin role.
     pub valid_links: BTreeSet<LinkId>,
+    /// Shared values written by the node that stay valid, whatever role they require.
+    pub valid_writes: BTreeSet<WriteId>,
+    /// Number of times that the node was admitted again. A [`Departure`] ends one admission.
+    pub admission: u32,
 }
 
-/// Revocations by node.
+/// Limit that a node sets on itself when it leaves its cluster.
+///
+/// It neither lifts a limit that an admin has set, nor withdraws what that limit keeps.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Departure {
+    /// Last certificate of the node; only the writes that its role permitted stay valid.
+    pub certificate: Certificate,
+    /// Links signed by the node that stay valid.
+    pub valid_links: BTreeSet<LinkId>,
+    /// Shared values written by the node that stay valid.
+    pub valid_writes: BTreeSet<WriteId>,
+}
+
+/// Revocations and departures by node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Revocations(BTreeMap<NodeId, Arc<Revocation>>);
+pub struct Revocations {
+    limits: BTreeMap<NodeId, Arc<Revocation>>,
+    departures: BTreeMap<NodeId, Arc<Departure>>,
+}
 
 /// An Ed25519 signature.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -235,29 +258,74 @@ impl Revocations {
     /// `None` if the certificate is void.
     #[must_use]
     pub fn role(&self, certificate: &Certificate) -> Option<Role> {
+        let has_left = self.has_left(certificate.node()?);
+        self.role_before_departure(certificate).filter(|_| !has_left)
+    }
+
+    /// Returns the role like [`Self::role`], as if the holder had not left.
+    #[must_use]
+    pub fn role_before_departure(&self, certificate: &Certificate) -> Option<Role> {
         let is_link_valid = |(issuer, link): (NodeId, &Link)| {
-            self.0.get(&issuer).is_none_or(|revocation| {
-                revocation.role == Some(Role::Admin)
-                    || revocation.valid_links.contains(&link.id(certificate.cluster))
-            })
+            self.valid_links(issuer).is_none_or(|ids| ids.contains(&link.id(certificate.cluster)))
         };
         let holder_link =
             certificate.links.last().filter(|_| certificate.issued_links().all(is_link_valid))?;
-        match self.0.get(&holder_link.node) {
+        match self.limits.get(&holder_link.node) {
             Some(revocation) => revocation.role.map(|max_role| max_role.min(holder_link.role)),
             None => Some(holder_link.role),
         }
     }
 
+    /// Returns the links of `issuer` that stay valid; `None` if all do.
+    fn valid_links(&self, issuer: NodeId) -> Option<&BTreeSet<LinkId>> {
+        match self.limits.get(&issuer).filter(|limit| limit.role != Some(Role::Admin)) {
+            Some(limit) => Some(&limit.valid_links),
+            None => self.departures.get(&issuer).map(|departure| &departure.valid_links),
+        }
+    }
+
+    /// Returns `true` if no limit keeps the node from being an admin.
+    #[must_use]
+    pub fn is_unlimited(&self, node: NodeId) -> bool {
+        self.valid_links(node).is_none()
+    }
+
+    /// Returns `true` if a limit keeps a write of `writer` that requires `role`.
+    #[must_use]
+    pub fn keeps(&self, writer: NodeId, role: Role, id: &WriteId) -> bool {
+        self.limits.get(&writer).is_some_and(|limit| limit.valid_writes.contains(id))
+            || self.departures.get(&writer).is_some_and(|departure| {
+                departure.valid_writes.contains(id)
+                    && self.role_before_departure(&departure.certificate) >= Some(role)
+            })
+    }
+
     /// Returns `true` if the node was removed from the cluster.
     #[must_use]
     pub fn is_revoked(&self, node: NodeId) -> bool {
-        self.0.get(&node).is_some_and(|revocation| revocation.role.is_none())
+        self.limits.get(&node).is_some_and(|revocation| revocation.role.is_none())
+    }
+
+    /// Returns `true` if the node left the cluster by itself; it may be admitted again.
+    #[must_use]
+    pub fn has_left(&self, node: NodeId) -> bool {
+        self.departures.contains_key(&node)
+    }
+
+    /// Returns the [`Revocation::admission`] of a node.
+    #[must_use]
+    pub fn admission(&self, node: NodeId) -> u32 {
+        self.limits.get(&node).map_or(0, |limit| limit.admission)
     }
 
     /// Sets the revocation of a node.
     pub fn insert(&mut self, node: NodeId, revocation: Arc<Revocation>) {
-        self.0.insert(node, revocation);
+        self.limits.insert(node, revocation);
+    }
+
+    /// Sets the departure of a node.
+    pub fn insert_departure(&mut self, node: NodeId, departure: Arc<Departure>) {
+        self.departures.insert(node, departure);
     }
 }
 
@@ -400,7 +468,7 @@ mod tests {
         let mut revocations = Revocations::default();
 
         let valid_links = second.signed_by(node(2)).collect();
-        revocations.insert(node(2), Arc::new(Revocation { role: None, valid_links }));
+        revocations.insert(node(2), Arc::new(Revocation { valid_links, ..Revocation::default() }));
 
         assert_eq!(revocations.role(&founder), None);
         assert_eq!(revocations.role(&second), Some(Role::Admin));
@@ -423,6 +491,34 @@ mod tests {
         let admin = Revocation { role: Some(Role::Admin), ..Revocation::default() };
         revocations.insert(node(3), Arc::new(admin));
         assert_eq!(revocations.role(&second), Some(Role::Admin));
+    }
+
+    #[test]
+    fn departure_neither_lifts_nor_narrows_the_limit_of_an_admin() {
+        let (_, founder) = found_cluster();
+        let second = founder.issue(&key(2), node(3), Role::Admin, 7, Wall(20), None);
+        let forged = founder.issue(&key(2), node(5), Role::Admin, 9, Wall(20), None);
+        let mut revocations = Revocations::default();
+        let limit = Revocation {
+            role: Some(Role::Worker),
+            valid_links: second.signed_by(node(2)).collect(),
+            valid_writes: [[1; 16]].into(),
+            admission: 0,
+        };
+        revocations.insert(node(2), Arc::new(limit));
+
+        let departure = Departure {
+            certificate: founder.clone(),
+            valid_links: forged.signed_by(node(2)).collect(),
+            valid_writes: [[2; 16]].into(),
+        };
+        revocations.insert_departure(node(2), Arc::new(departure));
+
+        let roles = [&founder, &second, &forged].map(|certificate| revocations.role(certificate));
+        assert_eq!(roles, [None, Some(Role::Admin), None]);
+        assert!(revocations.keeps(node(2), Role::Admin, &[1; 16]));
+        assert!(revocations.keeps(node(2), Role::Worker, &[2; 16]));
+        assert!(!revocations.keeps(node(2), Role::Operator, &[2; 16]));
     }
 
     #[test]

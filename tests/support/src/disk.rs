@@ -9,7 +9,7 @@ use covey_core::{
     event_store::EventStore,
     message::SeqRange,
     outbox::{Expiry, StoreRecord},
-    records::{LocalVariable, Profile, SharedKey, SharedValue, Snapshot},
+    records::{LocalVariable, Profile, SharedKey, SharedValue, SharedWrite, Snapshot},
 };
 use covey_types::{Incarnation, Name, NodeId, Ticket, Wall, event::EventRecord, hlc::Stamp};
 
@@ -20,8 +20,10 @@ pub struct Disk {
     pub incarnation: Incarnation,
     /// Profile of the node.
     pub profile: Option<Profile>,
-    /// Shared values by key.
+    /// Latest write of each key, among `writes`.
     pub shared: BTreeMap<SharedKey, (Stamp, SharedValue)>,
+    /// Writes of shared values, by key and writer.
+    writes: BTreeMap<(SharedKey, NodeId), SharedWrite>,
     /// Events in write order.
     pub events: Vec<Arc<EventRecord>>,
     /// Snapshots of agent states.
@@ -158,13 +160,39 @@ impl Disk {
         (firsts.into_iter().collect(), true)
     }
 
-    fn write(&mut self, record: StoreRecord) {
+    /// Returns the writes of shared values, one for each key and writer.
+    pub fn shared_writes(&self) -> impl Iterator<Item = &SharedWrite> {
+        self.writes.values()
+    }
+
+    /// Sets the write of `writer` under `key`, or deletes it with `None`.
+    fn set_shared(&mut self, key: SharedKey, writer: NodeId, write: Option<SharedWrite>) {
+        let slot = |writer: NodeId| (key.clone(), writer);
+        match write {
+            Some(write) => self.writes.insert(slot(writer), write),
+            None => self.writes.remove(&slot(writer)),
+        };
+        let writes = self.writes.range(slot(NodeId([0; 32]))..=slot(NodeId([u8::MAX; 32])));
+        match writes.map(|(_, write)| write).max_by_key(|write| write.stamp) {
+            Some(latest) => self.shared.insert(key, (latest.stamp, latest.value.clone())),
+            None => self.shared.remove(&key),
+        };
+    }
+
+    /// Applies a record at once, without a node.
+    ///
+    /// # Panics
+    ///
+    /// If the events of an origin are not written in order and without gaps.
+    pub fn write(&mut self, record: StoreRecord) {
         match record {
-            StoreRecord::Shared { key, stamp, value } => {
-                self.shared.insert(key, (stamp, value));
+            StoreRecord::Shared(write) => {
+                self.set_shared(write.key.clone(), write.stamp.node, Some(write));
             }
+            StoreRecord::ForgetShared(key, writer) => self.set_shared(key, writer, None),
             StoreRecord::ClearShared => {
                 self.shared.clear();
+                self.writes.clear();
                 self.writes_since = None;
             }
             StoreRecord::WritesSince(since) => self.writes_since = Some(since),

@@ -18,7 +18,9 @@ use crate::{
     },
     gossip::GossipState,
     outbox::{CrdtOutcome, InternalEvent, Outbox, StoreRecord},
-    records::{CrdtWrite, LocalVariable, SharedKey, SharedValue, VariableEntry, WriterId},
+    records::{
+        CrdtWrite, LocalVariable, SharedKey, SharedValue, SharedWrite, VariableEntry, WriterId,
+    },
 };
 
 /// Shared value with key and stamp.
@@ -249,7 +251,7 @@ impl CrdtState {
 
     fn write(&mut self, now: Now, key: SharedKey, value: SharedValue, out: &mut Outbox) {
         let stamp = out.stamp(now);
-        out.record(StoreRecord::Shared { key: key.clone(), stamp, value: value.clone() });
+        out.record(StoreRecord::Shared(SharedWrite::new(key.clone(), stamp, value.clone())));
         self.index.update(&key, &value);
         self.latest.insert(key.clone(), (stamp, value.clone()));
         self.step_entries.push((key, stamp, value));

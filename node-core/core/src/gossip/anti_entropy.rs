@@ -8,7 +8,7 @@ use crate::{
     gossip::{
         GossipState,
         hash::{mix, words},
-        push::split_into_batches,
+        push::split_writes,
         shard::Shard,
         sync_session::SyncState,
     },
@@ -271,11 +271,8 @@ impl GossipState {
     }
 
     fn send_shared(&self, to: NodeId, keys: &[SharedKey], out: &mut Outbox) {
-        let entries = keys.iter().filter_map(|key| {
-            let (stamp, value) = self.shared.entry(key)?;
-            Some((key.clone(), stamp, value.clone()))
-        });
-        for batch in split_into_batches(entries, REPAIR_SIZE) {
+        let writes = keys.iter().filter_map(|key| self.shared.write_of(key));
+        for batch in split_writes(writes, REPAIR_SIZE) {
             send(to, SyncMessage::Changes(GossipDelta::Shared(batch)), out);
         }
     }

@@ -12,13 +12,14 @@ use crate::{
     gossip::{GossipState, anti_entropy::send, node_copy::NodeCopy, shard::ShardId},
     message::{GossipDelta, ShardDelta, SyncMessage},
     outbox::{InternalEvent, Outbox, StoreRecord},
-    records::{NodeRecord, NodeRecordKey, SharedKey, SharedValue},
+    records::{NodeRecord, NodeRecordKey, SharedKey, SharedWrite},
 };
 
 impl GossipState {
     /// Applies a delta of peer `from`, and requests the changes missing before it.
     ///
-    /// `is_member` selects the nodes whose records are accepted.
+    /// `is_member` selects the nodes whose records are accepted. The caller has verified the shared
+    /// values.
     pub fn on_delta(
         &mut self,
         now: Now,
@@ -42,7 +43,11 @@ impl GossipState {
                     self.on_shard(now, from, delta, out);
                 }
             }
-            GossipDelta::Shared(entries) => self.on_shared(now, entries, out),
+            GossipDelta::Shared(writes) => {
+                for write in writes {
+                    self.merge_verified(now, write, out);
+                }
+            }
             GossipDelta::SharedHints(hints) => {
                 let missing_keys: Vec<SharedKey> = hints
                     .into_iter()
@@ -58,17 +63,11 @@ impl GossipState {
         }
     }
 
-    fn on_shared(
-        &mut self,
-        now: Now,
-        entries: Vec<(SharedKey, Stamp, SharedValue)>,
-        out: &mut Outbox,
-    ) {
-        for (key, stamp, value) in entries {
-            if out.observe(now, stamp) && self.shared.merge(key.clone(), stamp, value.clone()) {
-                out.record(StoreRecord::Shared { key: key.clone(), stamp, value });
-                out.internal_event(InternalEvent::SharedChanged(key));
-            }
+    /// Merges a write whose signer and role the caller has verified.
+    pub(crate) fn merge_verified(&mut self, now: Now, write: SharedWrite, out: &mut Outbox) {
+        if out.observe(now, write.stamp) && self.shared.merge_write(write.clone()) {
+            out.internal_event(InternalEvent::SharedChanged(write.key.clone()));
+            out.record(StoreRecord::Shared(write));
         }
     }
 

@@ -1,4 +1,4 @@
-//! Hashes for comparing replicas; not a protection against attackers, as members are trusted.
+//! Hashes for comparing replicas; not a protection against attackers.
 
 /// Returns eight bytes of BLAKE3.
 #[must_use]

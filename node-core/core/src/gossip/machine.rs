@@ -1,6 +1,9 @@
 //! State of replication on a node: local writes, and timers for gossip and anti-entropy.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use covey_types::{
     agent::AgentStatus,
@@ -17,7 +20,9 @@ use crate::{
     },
     message::{Digest, SeqRange},
     outbox::{InternalEvent, Outbox, StoreRecord},
-    records::{NodeRecord, NodeRecordKey, RecordKind, RecordVersion, SharedKey, SharedValue},
+    records::{
+        NodeRecord, NodeRecordKey, RecordKind, RecordVersion, SharedKey, SharedValue, SharedWrite,
+    },
 };
 
 /// Replicated state on a node.
@@ -38,33 +43,32 @@ pub struct GossipState {
     pub(super) requested: BTreeMap<(NodeId, RecordKind), Instant>,
     push_timer: PushTimer,
     repair_at: Instant,
+    /// Time of the next search for expired hidden writes.
+    expire_at: Instant,
 }
 
 impl GossipState {
+    /// Time for which a write is kept after a different writer replaced it. It is needed only if an
+    /// admin removes that writer without having seen either write, so this covers a long absence.
+    const REPLACED_LIFETIME: Duration = Duration::from_hours(30 * 24);
+    const EXPIRY_INTERVAL: Duration = Duration::from_hours(1);
+
     /// Creates the state with the shared values on disk and empty shards for a new incarnation.
     #[must_use]
-    pub fn new(
-        now: Now,
-        me: NodeId,
-        incarnation: Incarnation,
-        shared: Vec<(SharedKey, Stamp, SharedValue)>,
-    ) -> Self {
-        let mut values = SharedValues::default();
-        for (key, stamp, value) in shared {
-            values.merge(key, stamp, value);
-        }
+    pub fn new(now: Now, me: NodeId, incarnation: Incarnation, shared: Vec<SharedWrite>) -> Self {
         let own_replica = NodeCopy::new(me, incarnation);
         Self {
             me,
             records_hash: own_replica.mark(),
             holdings: BTreeMap::from([(me, own_replica)]),
-            shared: values,
+            shared: SharedValues::restore(shared),
             pushed: BTreeMap::new(),
             unpushed: BTreeSet::new(),
             sessions: SyncSessions::new(me),
             requested: BTreeMap::new(),
             push_timer: PushTimer::default(),
             repair_at: now.at + REPAIR_INTERVAL,
+            expire_at: now.at,
         }
     }
 
@@ -159,7 +163,7 @@ impl GossipState {
         out: &mut Outbox,
     ) {
         if self.publish_stored(now, key.clone(), stamp, value.clone(), out) {
-            out.record(StoreRecord::Shared { key, stamp, value });
+            out.record(StoreRecord::Shared(SharedWrite::new(key, stamp, value)));
         }
     }
 
@@ -180,6 +184,36 @@ impl GossipState {
             out.internal_event(InternalEvent::SharedChanged(key));
         }
         is_newer
+    }
+
+    /// Makes the latest valid write current, for each key that `select` picks, and returns the
+    /// values that have become void.
+    ///
+    /// Void writes stay on disk and count again under a limit that keeps them. Void limits are
+    /// deleted, because two of them could void each other in turns.
+    pub(crate) fn review_shared(
+        &mut self,
+        select: fn(&SharedKey) -> bool,
+        is_valid: impl FnMut(&SharedKey, Stamp, &SharedValue) -> bool,
+        out: &mut Outbox,
+    ) -> Vec<(SharedKey, SharedValue)> {
+        let mut void_values = Vec::new();
+        for (key, void_value) in self.shared.review(select, is_valid) {
+            void_values.extend(void_value.map(|value| (key.clone(), value)));
+            out.internal_event(InternalEvent::SharedChanged(key));
+        }
+        self.forget_hidden(|key, stamp, current| key.is_limit() && Some(stamp) > current, out);
+        void_values
+    }
+
+    fn forget_hidden(
+        &mut self,
+        select: impl Fn(&SharedKey, Stamp, Option<Stamp>) -> bool,
+        out: &mut Outbox,
+    ) {
+        for (key, writer) in self.shared.forget_hidden(select) {
+            out.record(StoreRecord::ForgetShared(key, writer));
+        }
     }
 
     /// Changes the records of `origin`, if there are any, and updates the hash.
@@ -210,6 +244,15 @@ impl GossipState {
             self.repair_at = now.at + REPAIR_INTERVAL;
             self.requested.retain(|_, at| now.at.since(*at) < REPAIR_INTERVAL);
             self.sessions.run_round(peers, out);
+        }
+        if self.expire_at <= now.at {
+            self.expire_at = now.at + Self::EXPIRY_INTERVAL;
+            let is_expired = |_: &SharedKey, stamp: Stamp, current: Option<Stamp>| {
+                current.is_some_and(|current| {
+                    current > stamp && now.wall.since(current.wall) > Self::REPLACED_LIFETIME
+                })
+            };
+            self.forget_hidden(is_expired, out);
         }
         self.start_next_session(now, events, out);
     }

@@ -3,10 +3,10 @@
 use covey_types::{limits::PUSH_SIZE, wire};
 
 use crate::{
-    gossip::GossipState,
+    gossip::{GossipState, signature::MAX_SIGNATURE_SIZE},
     message::{GossipDelta, Publication},
     outbox::{Effect, Outbox},
-    records::RecordKind,
+    records::{RecordKind, SharedWrite},
 };
 
 impl GossipState {
@@ -23,20 +23,20 @@ impl GossipState {
             }
         }
         let mut hints = Vec::new();
-        let mut entries = Vec::new();
+        let mut writes = Vec::new();
         for key in std::mem::take(&mut self.unpushed) {
-            let Some((stamp, value)) = self.shared.entry(&key) else { continue };
+            let Some(write) = self.shared.write_of(&key) else { continue };
             // A large value is only announced by its key and stamp, and the peers fetch it.
-            if wire::encode(value).len() > PUSH_SIZE {
-                hints.push((key, stamp));
+            if wire::encode(&write.value).len() > PUSH_SIZE {
+                hints.push((key, write.stamp));
             } else {
-                entries.push((key, stamp, value.clone()));
+                writes.push(write);
             }
         }
-        for batch in split_into_batches(entries.into_iter(), PUSH_SIZE) {
+        for batch in split_writes(writes.into_iter(), PUSH_SIZE) {
             publish(GossipDelta::Shared(batch), out);
         }
-        for batch in split_into_batches(hints.into_iter(), PUSH_SIZE) {
+        for batch in split_into_batches(hints.into_iter(), PUSH_SIZE, 0) {
             publish(GossipDelta::SharedHints(batch), out);
         }
     }
@@ -46,16 +46,25 @@ fn publish(delta: GossipDelta, out: &mut Outbox) {
     out.effect(Effect::Publish(Publication::Delta(delta)));
 }
 
-/// Splits items into batches of about `size` encoded bytes.
-pub(super) fn split_into_batches<T: serde::Serialize>(
+/// Splits writes into batches of about `size` encoded bytes, with room for their signatures.
+pub(super) fn split_writes(
+    writes: impl Iterator<Item = SharedWrite>,
+    size: usize,
+) -> Vec<Vec<SharedWrite>> {
+    split_into_batches(writes, size, MAX_SIGNATURE_SIZE)
+}
+
+/// Splits items into batches of about `size` encoded bytes, with `reserve` more for each item.
+fn split_into_batches<T: serde::Serialize>(
     items: impl Iterator<Item = T>,
     size: usize,
+    reserve: usize,
 ) -> Vec<Vec<T>> {
     let mut batches = Vec::new();
     let mut batch = Vec::new();
     let mut batch_bytes = 0;
     for item in items {
-        let length = wire::encode(&item).len();
+        let length = wire::encode(&item).len() + reserve;
         if batch_bytes + length > size && !batch.is_empty() {
             batches.push(std::mem::take(&mut batch));
             batch_bytes = 0;

@@ -1,15 +1,24 @@
 //! Shared values: a last-writer-wins map with hybrid-clock stamps.
+//!
+//! A limit on a writer can make its writes void after they were merged. The map therefore also
+//! holds *hidden* writes, one for each key and writer: those that a different writer replaced, and
+//! the void ones. Hidden writes are neither read nor sent.
 
-use std::{collections::BTreeMap, ops::RangeInclusive};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::RangeInclusive,
+    sync::Arc,
+};
 
 use covey_types::{
     hlc::Stamp,
+    ids::NodeId,
     wire::{self, OpenEnum as _},
 };
 
 use crate::{
     gossip::hash::hash,
-    records::{SharedKey, SharedValue},
+    records::{SharedKey, SharedValue, SharedWrite, WriteSignature},
 };
 
 /// All shared values, with a hash for each of 256 buckets of keys, so that a comparison transfers
@@ -17,6 +26,7 @@ use crate::{
 #[derive(Clone, Debug, Default)]
 pub struct SharedValues {
     entries: BTreeMap<SharedKey, SharedEntry>,
+    hidden: BTreeMap<SharedKey, Vec<SharedEntry>>,
     buckets: BTreeMap<u8, u64>,
 }
 
@@ -24,10 +34,30 @@ pub struct SharedValues {
 struct SharedEntry {
     stamp: Stamp,
     value: SharedValue,
+    signature: Option<Arc<WriteSignature>>,
     bucket: u8,
 }
 
+impl SharedEntry {
+    fn from_write(write: SharedWrite) -> (SharedKey, Self) {
+        let SharedWrite { key, stamp, value, signature } = write;
+        let [bucket, ..] = hash(&wire::encode(&key)).to_le_bytes();
+        (key, Self { stamp, value, signature, bucket })
+    }
+}
+
 impl SharedValues {
+    /// Restores the map from the writes on disk. The latest write of each key is current, until a
+    /// review finds it void.
+    pub(super) fn restore(mut writes: Vec<SharedWrite>) -> Self {
+        writes.sort_by_key(|write| write.stamp);
+        let mut values = Self::default();
+        for write in writes {
+            values.merge_write(write);
+        }
+        values
+    }
+
     /// Returns the value of `key`; `None` if deleted.
     #[must_use]
     pub fn get(&self, key: &SharedKey) -> Option<&SharedValue> {
@@ -35,7 +65,7 @@ impl SharedValues {
         value.filter(|value| **value != SharedValue::Deleted)
     }
 
-    /// Returns the stamp of `key`, deleted or not.
+    /// Returns the stamp of `key`, deleted or not. Its node is the verified writer.
     #[must_use]
     pub fn stamp(&self, key: &SharedKey) -> Option<Stamp> {
         self.entries.get(key).map(|entry| entry.stamp)
@@ -45,6 +75,13 @@ impl SharedValues {
     #[must_use]
     pub fn entry(&self, key: &SharedKey) -> Option<(Stamp, &SharedValue)> {
         self.entries.get(key).map(|entry| (entry.stamp, &entry.value))
+    }
+
+    /// Returns the current write of `key`, as it is forwarded.
+    #[must_use]
+    pub fn write_of(&self, key: &SharedKey) -> Option<SharedWrite> {
+        let SharedEntry { stamp, value, signature, .. } = self.entries.get(key)?.clone();
+        Some(SharedWrite { key: key.clone(), stamp, value, signature })
     }
 
     /// Iterates over all values, without deleted ones.
@@ -71,19 +108,107 @@ impl SharedValues {
         self.entries.iter().map(|(key, entry)| (key, entry.stamp, &entry.value))
     }
 
-    /// Applies a write with a greater stamp than the current one; returns `false` for an older
-    /// write.
+    /// Returns `true` if a write with `stamp` would replace the current write of `key`.
+    #[must_use]
+    pub fn is_newer(&self, key: &SharedKey, stamp: Stamp) -> bool {
+        self.stamp(key) < Some(stamp)
+    }
+
+    /// Applies a write of this node; returns `false` for a write that is not newer.
     pub fn merge(&mut self, key: SharedKey, stamp: Stamp, value: SharedValue) -> bool {
-        let old = self.stamp(&key);
-        if old.is_some_and(|old| old >= stamp) {
-            return false;
+        self.merge_write(SharedWrite::new(key, stamp, value))
+    }
+
+    /// Applies a write; returns `false` for a write that is not newer.
+    pub(super) fn merge_write(&mut self, write: SharedWrite) -> bool {
+        let is_newer = self.is_newer(&write.key, write.stamp);
+        if is_newer {
+            let (key, entry) = SharedEntry::from_write(write);
+            self.set_current(&key, Some(entry));
         }
-        let new_mark = mark(&key, stamp);
-        let old_mark = old.map_or(0, |old| mark(&key, old));
-        let [bucket, ..] = hash(&wire::encode(&key)).to_le_bytes();
-        *self.buckets.entry(bucket).or_default() ^= new_mark ^ old_mark;
-        self.entries.insert(key, SharedEntry { stamp, value, bucket });
-        true
+        is_newer
+    }
+
+    /// Makes the latest valid write current, for each key that `select` picks. Returns the changed
+    /// keys, each with its former value if that has become void.
+    pub(super) fn review(
+        &mut self,
+        select: fn(&SharedKey) -> bool,
+        mut is_valid: impl FnMut(&SharedKey, Stamp, &SharedValue) -> bool,
+    ) -> Vec<(SharedKey, Option<SharedValue>)> {
+        let keys = self.entries.keys().chain(self.hidden.keys());
+        let keys: BTreeSet<SharedKey> = keys.filter(|key| select(key)).cloned().collect();
+        let mut changes = Vec::new();
+        for key in keys {
+            let current = self.entries.get(&key);
+            let writes = current.into_iter().chain(self.hidden.get(&key).into_iter().flatten());
+            let valid_writes = writes.filter(|entry| is_valid(&key, entry.stamp, &entry.value));
+            let latest = valid_writes.max_by_key(|entry| entry.stamp);
+            let latest_stamp = latest.map(|entry| entry.stamp);
+            if latest_stamp != current.map(|entry| entry.stamp) {
+                let void_entry = current.filter(|entry| Some(entry.stamp) > latest_stamp);
+                let void_value = void_entry.map(|entry| entry.value.clone());
+                let latest = latest.cloned();
+                self.set_current(&key, latest);
+                changes.push((key, void_value));
+            }
+        }
+        changes
+    }
+
+    /// Returns `true` if a hidden write is void, and would be current otherwise.
+    #[must_use]
+    pub fn has_void_writes(&self) -> bool {
+        let mut hidden = self.hidden.iter();
+        hidden.any(|(key, writes)| writes.iter().any(|entry| self.is_newer(key, entry.stamp)))
+    }
+
+    /// Forgets the hidden writes that `select` picks by key, stamp, and stamp of the current write.
+    /// Returns their keys and writers.
+    pub(super) fn forget_hidden(
+        &mut self,
+        select: impl Fn(&SharedKey, Stamp, Option<Stamp>) -> bool,
+    ) -> Vec<(SharedKey, NodeId)> {
+        let mut forgotten = Vec::new();
+        let Self { entries, hidden, .. } = self;
+        hidden.retain(|key, writes| {
+            let current = entries.get(key).map(|entry| entry.stamp);
+            let selected = writes.extract_if(.., |entry| select(key, entry.stamp, current));
+            forgotten.extend(selected.map(|entry| (key.clone(), entry.stamp.node)));
+            !writes.is_empty()
+        });
+        forgotten
+    }
+
+    /// Replaces the current write of `key`, and hides the former one unless both have one writer.
+    fn set_current(&mut self, key: &SharedKey, entry: Option<SharedEntry>) {
+        let writer = entry.as_ref().map(|entry| entry.stamp.node);
+        let former = match entry {
+            Some(entry) => {
+                self.toggle_mark(key, &entry);
+                self.entries.insert(key.clone(), entry)
+            }
+            None => self.entries.remove(key),
+        };
+        let mut hidden = self.hidden.remove(key).unwrap_or_default();
+        if let Some(former) = former {
+            self.toggle_mark(key, &former);
+            hidden.push(former);
+        }
+        hidden.retain(|entry| Some(entry.stamp.node) != writer);
+        if !hidden.is_empty() {
+            hidden.shrink_to_fit();
+            self.hidden.insert(key.clone(), hidden);
+        }
+    }
+
+    /// Adds a write to the hash of its bucket, or takes it out again.
+    fn toggle_mark(&mut self, key: &SharedKey, entry: &SharedEntry) {
+        let bucket_hash = self.buckets.entry(entry.bucket).or_default();
+        *bucket_hash ^= mark(key, entry.stamp);
+        if *bucket_hash == 0 {
+            self.buckets.remove(&entry.bucket);
+        }
     }
 
     /// Returns the hash of each used bucket.

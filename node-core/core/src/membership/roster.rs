@@ -7,13 +7,15 @@ use std::{
 
 use covey_types::{
     certificate::{Certificate, Revocations, Role, VerifiedLinks},
+    hlc::Stamp,
     ids::{ClusterId, NodeId},
     time::Wall,
+    wire::OpenEnum as _,
 };
 
 use crate::{
     gossip::shared::SharedValues,
-    records::{SharedKey, SharedValue},
+    records::{SharedKey, SharedValue, write_id},
 };
 
 /// Members and their roles, derived from the shared values.
@@ -53,6 +55,14 @@ impl Roster {
         for (key, value) in shared.iter() {
             if let (SharedKey::Revoked(node), SharedValue::Revoked(limit)) = (key, value) {
                 revoked.insert(*node, Arc::clone(limit));
+            }
+            // Departures sort after all revocations. A node that leaves remains a member in its own
+            // view until it has founded its next cluster.
+            if let (SharedKey::Left(node, admission), SharedValue::Left(departure)) = (key, value)
+                && *admission == revoked.admission(*node)
+                && own_certificate.node() != Some(*node)
+            {
+                revoked.insert_departure(*node, Arc::clone(departure));
             }
         }
         let certificates = shared.iter().filter_map(|(key, value)| match (key, value) {
@@ -103,26 +113,70 @@ impl Roster {
         &self.revoked
     }
 
-    /// Returns `true` if the role of `node` permits writing `value` under `key`.
-    #[must_use]
-    pub fn may_write(&self, node: NodeId, key: &SharedKey, value: &SharedValue) -> bool {
-        let role = self.role(node);
-        required_role(node, key, value).is_none_or(|min_role| role >= Some(min_role))
+    /// Returns `true` if a write is valid, provided that the node in its stamp signed it: the role
+    /// of the writer permits it, or a limit on the writer keeps it.
+    ///
+    /// The answer depends on the members and their limits alone, and not on the time of arrival.
+    pub fn permits(&mut self, key: &SharedKey, stamp: Stamp, value: &SharedValue) -> bool {
+        let writer = stamp.node;
+        let is_kept = |revoked: &Revocations, role: Role| {
+            revoked.keeps(writer, role, &write_id(key, stamp, value))
+        };
+        match (key, value.known()) {
+            // Any node may pass a certificate on, with a stamp that replaces no write of an admin.
+            // Otherwise it could replace the certificate of a member with an earlier one.
+            (SharedKey::Member(node), SharedValue::Member(certificate)) => {
+                let mut links = certificate.links.iter();
+                let is_issuer = links.any(|link| link.node == writer && link.role == Role::Admin)
+                    && (self.revoked.is_unlimited(writer) || is_kept(&self.revoked, Role::Admin));
+                (is_issuer || stamp == Stamp::oldest(writer))
+                    && self.revoked.role(certificate).is_some()
+                    && self.is_certificate_of(*node, certificate)
+            }
+            // The tombstone only records what a limit has done.
+            (SharedKey::Member(node), SharedValue::Deleted) => {
+                self.revoked.is_revoked(*node) || self.revoked.has_left(*node)
+            }
+            (SharedKey::Left(node, admission), SharedValue::Left(departure)) => {
+                *node == writer
+                    && *admission == self.revoked.admission(writer)
+                    && self.revoked.role_before_departure(&departure.certificate).is_some()
+                    && self.is_certificate_of(writer, &departure.certificate)
+            }
+            (_, known_value) => {
+                is_under_own_key(key, known_value)
+                    && required_role(writer, key, known_value).is_some_and(|role| {
+                        self.role(writer) >= Some(role) || is_kept(&self.revoked, role)
+                    })
+            }
+        }
+    }
+
+    /// Returns `true` if the chain of `certificate` leads from the cluster key to `node`, expired
+    /// or not.
+    fn is_certificate_of(&mut self, node: NodeId, certificate: &Certificate) -> bool {
+        let holder = certificate.verify_with(&mut self.verified_links, self.cluster, Wall(0));
+        holder.is_ok_and(|(holder, _)| holder == node)
     }
 }
 
-/// Returns the least role with which `node` may write `value` under `key`; `None` if no role is
-/// required.
-pub(crate) fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<Role> {
+/// Returns `false` for a value that its readers would recognize under a key that requires less.
+fn is_under_own_key(key: &SharedKey, value: &SharedValue) -> bool {
+    if let SharedValue::Spec(spec) = value {
+        return matches!(key, SharedKey::Spec(name) if *name == spec.name);
+    }
+    !matches!(value, SharedValue::Member(_) | SharedValue::Left(_))
+}
+
+/// Returns the least role with which `node` may write `value` under `key`; `None` if no role
+/// suffices.
+fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<Role> {
     Some(match key {
-        // Any node may write a certificate, because a certificate can be verified regardless of its
-        // sender. A deletion carries no such proof, so deleting the certificate of another node
-        // requires an admin.
-        SharedKey::Member(subject) if *value == SharedValue::Deleted && *subject != node => {
-            Role::Admin
-        }
-        SharedKey::Member(_) => return None,
+        // Certificates and departures are their own proof: see `Roster::permits`.
+        SharedKey::Member(_) | SharedKey::Left(..) => return None,
+        SharedKey::Revoked(subject) if *subject == node => return None,
         SharedKey::Revoked(_) | SharedKey::Generation => Role::Admin,
+        SharedKey::Intent(_) if *value == SharedValue::Deleted => Role::Operator,
         SharedKey::Spec(_)
         | SharedKey::Scheduling(_)
         | SharedKey::Namespace(_)
@@ -132,9 +186,9 @@ pub(crate) fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) 
         | SharedKey::Freeze
         | SharedKey::Discarded(_)
         | SharedKey::Rebalance => Role::Operator,
-        // Workers write these keys in normal operation. The host of a finished agent updates its
-        // intent, stewards write assignments and alerts, and a reader of a secret wraps its key for
-        // other members.
+        // Workers write these keys in normal operation. The host of an agent updates its intent at
+        // its end and in a drain, stewards write assignments and alerts, and a reader of a secret
+        // wraps its key for other members.
         SharedKey::Intent(_)
         | SharedKey::Assignment(_)
         | SharedKey::Alert(..)
@@ -142,16 +196,11 @@ pub(crate) fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) 
         SharedKey::NodeName(subject) | SharedKey::LanAddresses(subject) if *subject == node => {
             Role::Observer
         }
-        SharedKey::NodeName(_) | SharedKey::LanAddresses(_) => Role::Admin,
+        SharedKey::NodeName(_) | SharedKey::LanAddresses(_) => return None,
         // Unknown key: the nodes that support the key check the role.
         SharedKey::Later(_) => Role::Worker,
-        // An admin who removes a node takes over the values that the node wrote.
         SharedKey::Tally(_, writer) | SharedKey::Variable(_, writer) => {
-            if writer.node == node {
-                Role::Worker
-            } else {
-                Role::Admin
-            }
+            (writer.node == node).then_some(Role::Worker)?
         }
     })
 }

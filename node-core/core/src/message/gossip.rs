@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     message::{EventBatch, SeqRange},
-    records::{NodeRecord, NodeRecordKey, RecordKind, SharedKey, SharedValue},
+    records::{NodeRecord, NodeRecordKey, RecordKind, SharedKey, SharedWrite},
 };
 
 /// Changes, pushed by gossip or sent by anti-entropy.
@@ -17,7 +17,7 @@ pub enum GossipDelta {
     /// Contiguous changes of one shard.
     Shard(ShardDelta),
     /// Shared values, in any order.
-    Shared(Vec<(SharedKey, Stamp, SharedValue)>),
+    Shared(Vec<SharedWrite>),
     /// Keys of shared values too large for gossip; receivers request the missing ones.
     SharedHints(Vec<(SharedKey, Stamp)>),
 }

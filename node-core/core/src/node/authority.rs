@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use covey_types::{
     agent::ProgramPolicy,
-    certificate::{Certificate, Revocation, Role},
+    certificate::{Certificate, Role},
     event::{AppEvent, EventClass, EventKind},
     ids::{Name, NodeId, Ticket},
     time::{Now, Wall},
@@ -15,7 +15,6 @@ use super::joining::OwnAgents;
 use crate::{
     crdt::{CrdtCommand, CrdtScope},
     data::DataService,
-    membership::required_role,
     message::Refusal,
     migration::Migration,
     node::{Command, Node, machine::local_view, names},
@@ -310,35 +309,18 @@ impl Node {
         handler(&self.supervision, actor, argument, view, &mut self.out)
     }
 
-    /// Removes a node from the cluster. Members admitted by the node stay.
+    /// Removes a member for good, or a node that has left. Members admitted by the node stay.
     fn revoke(&mut self, now: Now, actor: NodeId, node: NodeId) -> Result<(), CommandError> {
         if node == self.me {
             return Err(CommandError::Itself);
         }
-        if self.roster.role(node).is_none() {
+        if self.roster.role(node).is_none() && !self.roster.revoked().has_left(node) {
             return Err(CommandError::NoNode { node });
         }
         self.out.event_by(actor, EventKind::MemberRevoked { node });
-        self.rewrite_shared_values(now, node, None);
-        self.gossip.share(now, SharedKey::Member(node), SharedValue::Deleted, &mut self.out);
         self.write_revocation(now, node, None);
+        self.gossip.share(now, SharedKey::Member(node), SharedValue::Deleted, &mut self.out);
         Ok(())
-    }
-
-    /// Rewrites the shared values that a node wrote and may no longer write with its new role,
-    /// since they would become void.
-    fn rewrite_shared_values(&mut self, now: Now, node: NodeId, role: Option<Role>) {
-        let entries: Vec<(SharedKey, SharedValue)> = self
-            .gossip
-            .shared()
-            .entries()
-            .filter(|(_, stamp, _)| stamp.node == node)
-            .filter(|(key, _, value)| role.is_none() || required_role(node, key, value) > role)
-            .map(|(key, _, value)| (key.clone(), value.clone()))
-            .collect();
-        for (key, value) in entries {
-            self.gossip.share(now, key, value, &mut self.out);
-        }
     }
 
     /// Changes the role of a member, with a certificate issued by this node.
@@ -373,7 +355,6 @@ impl Node {
         let serial = seed.iter().take(8).fold(0, |serial, byte| (serial << 8) | u64::from(*byte));
         let certificate =
             self.profile.certificate.issue(&self.key, node, role, serial, issued, None);
-        self.rewrite_shared_values(now, node, Some(role));
         self.write_revocation(now, node, Some(role));
         self.gossip.share(now, key, SharedValue::Member(Arc::new(certificate)), &mut self.out);
         self.out.internal_event(InternalEvent::Event(
@@ -381,21 +362,6 @@ impl Node {
             EventKind::RoleChanged { node, role },
         ));
         Ok(())
-    }
-
-    /// Writes a revocation that limits `node` to `role`, or removes it if `role` is `None`. The
-    /// valid certificates that the node has signed so far are exempt.
-    fn write_revocation(&mut self, now: Now, node: NodeId, role: Option<Role>) {
-        let certificates = self.gossip.shared().iter().filter_map(|(_, value)| {
-            if let SharedValue::Member(certificate) = value { Some(&**certificate) } else { None }
-        });
-        let valid_certificates = certificates.chain([&self.profile.certificate]);
-        let valid_certificates = valid_certificates
-            .filter(|certificate| self.roster.revoked().role(certificate).is_some());
-        let valid_links =
-            valid_certificates.flat_map(|certificate| certificate.signed_by(node)).collect();
-        let revocation = SharedValue::Revoked(Arc::new(Revocation { role, valid_links }));
-        self.gossip.share(now, SharedKey::Revoked(node), revocation, &mut self.out);
     }
 
     /// Switches the cluster to a new generation of the Raft group.

@@ -7,15 +7,17 @@ use covey_types::{
     agent::ProgramPolicy,
     certificate::{Certificate, Role},
     event::EventKind,
+    hlc::Stamp,
     ids::{NodeId, Ticket},
     node_summary::{NodeSummary, RequestView},
     time::Now,
+    wire::OpenEnum as _,
 };
 
 use super::{bidder, joining::OwnAgents};
 use crate::{
     gossip::{mix, words},
-    message::{GossipDelta, Referral},
+    message::{GossipDelta, Referral, ShardDelta},
     node::{Command, Node},
     outbox::{CommandError, Effect, InternalEvent, StoreRecord},
     pairing::{LocalIdentity, PairingOutput},
@@ -33,12 +35,14 @@ impl Node {
         self.renew_certificate(now);
         let old_roster = self.roster.clone();
         self.roster = self.roster.next(&self.profile.certificate, self.gossip.shared(), now.wall);
+        self.on_limits(now, &old_roster);
         self.membership.on_roster(now, &self.roster, &mut self.out);
         let members = self.roster.members();
         for node in old_roster.members().difference(&members) {
-            self.adopt_values_of_leaver(now, *node);
+            self.record_departure(now, *node);
             self.gossip.forget(*node, &mut self.out);
             self.reported_addresses.remove(node);
+            self.direct_requests.remove(node);
         }
         self.events.on_members(|node| members.contains(&node));
         let allowed: BTreeSet<NodeId> =
@@ -74,20 +78,25 @@ impl Node {
         let requests =
             hosts.filter_map(|host| Some((host, &summary_of(&self.gossip, host)?.requests)));
         let requests = requests.flat_map(|(host, requests)| {
-            requests.iter().map(move |request| RequestView { host: Some(host), ..request.clone() })
+            let direct_requests = self.direct_requests.get(&host).map_or(&[][..], Vec::as_slice);
+            let requests = requests.iter().filter(move |request| direct_requests.contains(request));
+            requests.map(move |request| RequestView { host: Some(host), ..request.clone() })
         });
         let is_pending = |request: &RequestView| self.roster.role(request.node).is_none();
         if is_admin(self.me) { requests.filter(is_pending).collect() } else { Vec::new() }
     }
 
-    /// Adopts a newer certificate that an admin issued to this node.
+    /// Adopts a certificate that an admin issued to this node, if it is newer, or if the present
+    /// one has become void.
     fn renew_certificate(&mut self, now: Now) {
         let shared_certificate = self.gossip.shared().get(&SharedKey::Member(self.me));
         let Some(SharedValue::Member(shared_certificate)) = shared_certificate else { return };
         let own_certificate = &self.profile.certificate;
         let is_newer = shared_certificate.issued() > own_certificate.issued();
         let is_for_this_node = |(node, _): (NodeId, Role)| node == self.me;
-        if is_newer
+        let is_valid =
+            |certificate: &Certificate| self.roster.revoked().role(certificate).is_some();
+        if (is_newer || !is_valid(own_certificate) && is_valid(shared_certificate))
             && shared_certificate
                 .verify(own_certificate.cluster, now.wall)
                 .is_ok_and(is_for_this_node)
@@ -213,33 +222,35 @@ impl Node {
         addresses.into_iter().cloned().collect()
     }
 
-    /// Applies changes by writers whose roles permit them.
+    /// Applies changes that `from` pushed or sent.
     pub(super) fn on_delta(&mut self, now: Now, from: NodeId, delta: GossipDelta) {
-        let delta = match delta {
-            GossipDelta::Shared(entries) => {
-                // Certificates first: they may grant the roles of the remaining writers.
-                let (member_entries, other_entries): (Vec<_>, Vec<_>) =
-                    entries.into_iter().partition(|(key, ..)| {
-                        matches!(key, SharedKey::Member(_) | SharedKey::Revoked(_))
-                    });
-                if !member_entries.is_empty() {
-                    self.apply_delta(now, from, GossipDelta::Shared(member_entries));
-                    self.refresh_members(now);
-                }
-                GossipDelta::Shared(other_entries)
-            }
-            other @ (GossipDelta::Shard(_) | GossipDelta::SharedHints(_)) => other,
-        };
-        self.apply_delta(now, from, delta);
-    }
-
-    fn apply_delta(&mut self, now: Now, from: NodeId, mut delta: GossipDelta) {
-        if let GossipDelta::Shared(entries) = &mut delta {
-            entries.retain(|(key, stamp, value)| self.roster.may_write(stamp.node, key, value));
+        if let GossipDelta::Shared(writes) = delta {
+            return self.on_writes(now, writes);
+        }
+        if let GossipDelta::Shard(delta) = &delta
+            && delta.origin == from
+        {
+            self.record_direct_requests(now, delta);
         }
         let roster = &self.roster;
         let is_member = |node: NodeId| roster.role(node).is_some();
         self.gossip.on_delta(now, from, delta, &is_member, &mut self.out);
+    }
+
+    /// Records the join requests in a change that its origin sent itself.
+    fn record_direct_requests(&mut self, now: Now, delta: &ShardDelta) {
+        for record in delta.changes.iter().filter_map(|(_, _, record)| record.as_ref()) {
+            if let NodeRecord::Summary(summary) = record.known()
+                && !summary.requests.is_empty()
+                && self.roster.role(delta.origin) == Some(Role::Admin)
+            {
+                // Earlier requests stay, because changes may arrive out of order.
+                let requests = self.direct_requests.entry(delta.origin).or_default();
+                requests
+                    .retain(|known| known.expires > now.wall && !summary.requests.contains(known));
+                requests.extend_from_slice(&summary.requests);
+            }
+        }
     }
 
     /// Updates the roster at once if the shared values have changed the set of members.
@@ -343,6 +354,7 @@ impl Node {
                         self.add_homes();
                     }
                     let role = certificate.role().unwrap_or(Role::Observer);
+                    self.limit_readmitted(now, node, role);
                     let value = SharedValue::Member(Arc::new(certificate));
                     self.gossip.share(now, SharedKey::Member(node), value, &mut self.out);
                     let kind = EventKind::MemberAdmitted { node, name, role };
@@ -373,19 +385,10 @@ impl Node {
         certificate: Certificate,
         addresses: Vec<String>,
     ) {
-        let stored_issue_time = match self.gossip.shared().entry(&SharedKey::Member(node)) {
-            Some((_, SharedValue::Member(stored_certificate))) => stored_certificate.issued(),
-            // The node left the cluster and must be admitted again.
-            Some((removal_stamp, SharedValue::Deleted))
-                if certificate.issued() <= Some(removal_stamp.wall) =>
-            {
-                return;
-            }
-            Some(_) | None => None,
-        };
-        if stored_issue_time < certificate.issued() {
+        let key = SharedKey::Member(node);
+        if self.gossip.shared().stamp(&key).is_none() {
             let value = SharedValue::Member(Arc::new(certificate));
-            self.gossip.share(now, SharedKey::Member(node), value, &mut self.out);
+            self.gossip.adopt(now, key, Stamp::oldest(self.me), value, &mut self.out);
             self.refresh_members(now);
         }
         self.reported_addresses.insert(node, addresses);

@@ -75,9 +75,18 @@ impl Node {
             return Some(CommandOutcome::Done);
         }
         self.pairing.disable_automatic_join();
-        self.gossip.share(now, SharedKey::Member(self.me), SharedValue::Deleted, &mut self.out);
+        self.write_departure(now);
         self.departure = Some((vec![ticket], now.at + Self::DEPARTURE_DELAY, own_agents));
         None
+    }
+
+    /// Completes a departure that the end of the last process interrupted.
+    pub(super) fn resume_departure(&mut self, now: Now) {
+        if self.gossip.shared().get(&self.departure_key()).is_some() {
+            self.pairing.disable_automatic_join();
+            let at = now.at + Self::DEPARTURE_DELAY;
+            self.departure = Some((Vec::new(), at, OwnAgents::Transferred));
+        }
     }
 
     pub(super) fn leave_cluster_if_due(&mut self, now: Now) {
@@ -90,36 +99,6 @@ impl Node {
         let certificate = Certificate::for_founder(&key, self.me, now.wall);
         self.join_cluster(now, certificate, name, now.wall, own_agents);
         self.replies.extend(tickets.into_iter().map(|ticket| (ticket, Ok(CommandOutcome::Done))));
-    }
-
-    /// Rewrites the shared values of a member that has left by itself, since members that lack them
-    /// accept nothing from that writer. The witnesses take part, because all admins may be asleep.
-    ///
-    /// Each new stamp directly follows the old one, so that a node with stale values overwrites no
-    /// later change.
-    pub(super) fn adopt_values_of_leaver(&mut self, now: Now, node: NodeId) {
-        let shared = self.gossip.shared();
-        let has_left = shared
-            .entry(&SharedKey::Member(node))
-            .is_some_and(|(stamp, value)| stamp.node == node && *value == SharedValue::Deleted);
-        let is_responsible = self.roster.role(self.me) == Some(Role::Admin)
-            || self.is_witness_of(&EventKind::MemberLeft { node });
-        if !has_left || !is_responsible {
-            return;
-        }
-        let entries: Vec<(SharedKey, Stamp, SharedValue)> = shared
-            .entries()
-            .filter(|(key, stamp, value)| {
-                stamp.node == node
-                    && !self.roster.may_write(node, key, value)
-                    && self.roster.may_write(self.me, key, value)
-            })
-            .map(|(key, stamp, value)| (key.clone(), stamp, value.clone()))
-            .collect();
-        for (key, old, value) in entries {
-            let stamp = Stamp { counter: old.counter.saturating_add(1), node: self.me, ..old };
-            self.gossip.adopt(now, key, stamp, value, &mut self.out);
-        }
     }
 
     /// Joins a different cluster: archives the state of the previous cluster, and transfers the
@@ -167,7 +146,7 @@ impl Node {
     /// Writes the transferred agents to the new cluster with the oldest possible stamp, so that
     /// existing agents of the same name win.
     fn import_agents(&mut self, now: Now) {
-        let oldest_stamp = Stamp { wall: Wall(0), counter: 0, node: self.me };
+        let oldest_stamp = Stamp::oldest(self.me);
         for (key, value) in
             self.imported.iter().flat_map(|(name, agent)| shared_entries(name, agent))
         {

@@ -22,9 +22,9 @@ use crate::{
     crdt::CrdtState,
     data::DataService,
     event_store::EventStore,
-    gossip::GossipState,
+    gossip::{GossipState, signature::WriteVerifier},
     membership::{Membership, Roster},
-    message::{Message, Publication, SyncMessage},
+    message::{GossipDelta, Message, Publication, SyncMessage},
     migration::Migration,
     monitor::AlertMonitor,
     node::{
@@ -94,6 +94,7 @@ pub struct Node {
     /// report.
     pub(super) networks: Vec<NetworkId>,
     pub(super) gossip: GossipState,
+    pub(super) verifier: WriteVerifier,
     pub(super) roster: Roster,
     pub(super) membership: Membership,
     pub(super) pairing: Pairing,
@@ -129,6 +130,9 @@ pub struct Node {
     pub(super) hand_over: Option<PendingHandOver>,
     /// Join requests last published to the other admins.
     pub(super) published_requests: Vec<RequestView>,
+    /// Join requests that each admin reported itself. Forwarded node records are not signed,
+    /// so a member could put its own key beside the code of a request.
+    pub(super) direct_requests: BTreeMap<NodeId, Vec<RequestView>>,
     /// Commands that requested to leave the cluster, and the time of the departure.
     pub(super) departure: Option<(Vec<Ticket>, Instant, OwnAgents)>,
     /// Claims deferred until this node has synchronized after a resume, with their actors.
@@ -309,6 +313,7 @@ impl Node {
         if let Effect::Dial { peer, addresses } = &mut effect {
             *addresses = self.addresses_of(*peer);
         }
+        self.sign_writes(&mut effect);
         Some(effect)
     }
 
@@ -374,7 +379,10 @@ impl Node {
         if self.roster.role(from).is_none() {
             return;
         }
+        // Gossip authenticates the author, who publishes only its own records and events.
         match publication {
+            Publication::Delta(GossipDelta::Shard(delta)) if delta.origin != from => {}
+            Publication::Events(events) if events.iter().any(|event| event.origin != from) => {}
             Publication::Delta(delta) => self.on_delta(now, from, delta),
             Publication::Events(events) => self.events.on_events(now, from, events, &mut self.out),
             Publication::EventNews(last) => self.events.on_head(now, from, last, &mut self.out),

@@ -6,7 +6,7 @@ use covey_state::settings::Values;
 use covey_types::{
     agent::Catalog,
     event::EventRecord,
-    hlc::{Clock, Stamp},
+    hlc::Clock,
     ids::{Incarnation, Name, NodeId},
     node_summary::NodeSummary,
     time::Wall,
@@ -17,7 +17,7 @@ use crate::{
     event_store::Retention,
     message::SeqRange,
     pairing::PairingSettings,
-    records::{LocalVariable, Profile, SharedKey, SharedValue, Snapshot},
+    records::{LocalVariable, Profile, SharedWrite, Snapshot},
 };
 
 /// Initial state of a node.
@@ -44,7 +44,8 @@ pub struct StoredState {
     pub incarnation: Incarnation,
     /// Profile of the node; `None` at the first start.
     pub profile: Option<Profile>,
-    pub shared: Vec<(SharedKey, Stamp, SharedValue)>,
+    /// Writes of shared values, one for each key and writer.
+    pub shared: Vec<SharedWrite>,
     /// Snapshots of agent states.
     pub snapshots: Vec<(Name, Snapshot)>,
     /// Data of agents, as the host keeps it.
@@ -115,7 +116,7 @@ impl StoredState {
     /// they carry the time of their proposer and do not take part in the order of the hybrid clock.
     /// So are the stamps that the clock does not follow.
     pub(super) fn latest_time(&self, now: Wall) -> Wall {
-        let shared = self.shared.iter().map(|(_, stamp, _)| stamp.wall);
+        let shared = self.shared.iter().map(|write| write.stamp.wall);
         let events = self.events.iter().filter(|event| !event.payload.is_cluster_change());
         let times = shared.chain(events.map(|event| event.stamp.wall));
         times.filter(|time| time.since(now) <= Clock::MAX_FOLLOWED_LEAD).max().unwrap_or_default()

@@ -286,9 +286,10 @@ impl TestNode {
         let mut event_extents = BTreeMap::new();
         for record in &disk {
             match record.clone() {
-                StoreRecord::Shared { key, stamp, value } => {
-                    shared.insert(key, (stamp, value));
+                StoreRecord::Shared(write) => {
+                    shared.insert((write.key.clone(), write.stamp.node), write);
                 }
+                StoreRecord::ForgetShared(key, writer) => drop(shared.remove(&(key, writer))),
                 StoreRecord::Snapshot(name, Some(snapshot)) => {
                     drop(snapshots.insert(name, snapshot));
                 }
@@ -314,10 +315,7 @@ impl TestNode {
                 catalogs: Vec::new(),
                 incarnation: Incarnation(incarnation),
                 profile,
-                shared: shared
-                    .into_iter()
-                    .map(|(key, (stamp, value))| (key, stamp, value))
-                    .collect(),
+                shared: shared.into_values().collect(),
                 snapshots: snapshots.into_iter().collect(),
                 writes_since,
                 locals: locals

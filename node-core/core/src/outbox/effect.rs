@@ -10,7 +10,6 @@ use covey_state::name_leases;
 use covey_types::{
     agent::{AgentSpec, AgentState, DataOperation},
     event::EventRecord,
-    hlc::Stamp,
     ids::{Epoch, Name, NodeId, Ticket},
     lease::LockKey,
     network::NetworkId,
@@ -21,7 +20,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     message::{Hello, LobbyAnswer, LobbyRequest, Message, Publication},
     outbox::{CommandError, CommandOutcome, ExportedState, Route},
-    records::{LocalVariable, SharedKey, SharedValue, Snapshot},
+    records::{LocalVariable, SharedKey, SharedWrite, Snapshot},
 };
 
 /// Effect requested by a node; the shell executes effects in order.
@@ -154,8 +153,8 @@ pub enum Effect {
 /// Record of the store; small except for specifications, which carry files.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum StoreRecord {
-    /// Value of a shared key; replaces the previous value.
-    Shared { key: SharedKey, stamp: Stamp, value: SharedValue },
+    /// Write of a shared value; replaces the previous write of the same key and writer.
+    Shared(SharedWrite),
     /// Snapshot of an agent's state; replaces the previous snapshot, or deletes it with `None`.
     Snapshot(Name, Option<Snapshot>),
     /// Deletion of all shared values and snapshots: this node joins a different cluster.
@@ -175,6 +174,8 @@ pub enum StoreRecord {
         /// Sequence number of the first retained event.
         first: u64,
     },
+    /// Deletion of the write of one writer under a shared key.
+    ForgetShared(SharedKey, NodeId),
 }
 
 /// Conditions for dropping stored events, oldest first.

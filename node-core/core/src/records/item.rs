@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use covey_types::{
     agent::{AgentSpec, AgentStatus, Intent},
     alert::{AlertRule, Subject},
-    certificate::{Certificate, Revocation},
+    certificate::{Certificate, Departure, Revocation},
     ids::{Incarnation, Name, NodeId},
     name_claim::{NameBackend, NameClaimRecord},
     node_summary::{LanAddress, NodeSummary},
@@ -188,6 +188,8 @@ pub enum SharedKey {
     Freeze,
     /// LAN addresses of a node, by which it is woken.
     LanAddresses(NodeId),
+    /// Departure of a node, with the [`Revocation::admission`] that it ends. Written only once.
+    Left(NodeId, u32),
     /// Key that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -258,6 +260,8 @@ pub enum SharedValue {
     Freeze(Arc<Freeze>),
     /// LAN addresses of a node.
     LanAddresses(Vec<LanAddress>),
+    /// Limit that a node set on itself when it left.
+    Left(Arc<Departure>),
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -270,6 +274,18 @@ impl SharedKey {
     pub fn writer(&self) -> Option<&WriterId> {
         let (Self::Tally(_, writer) | Self::Variable(_, writer)) = self else { return None };
         Some(writer)
+    }
+
+    /// Returns `true` for the key of a revocation or a departure.
+    #[must_use]
+    pub fn is_limit(&self) -> bool {
+        matches!(self, Self::Revoked(_) | Self::Left(..))
+    }
+
+    /// Returns `true` for the keys from which the members and their roles are derived.
+    #[must_use]
+    pub fn is_membership(&self) -> bool {
+        self.is_limit() || matches!(self, Self::Member(_))
     }
 }
 

@@ -1,15 +1,15 @@
 //! Damaged, truncated or missing databases: detection on opening, quarantine, and replacement.
 
-use std::{fs, path::Path, sync::Arc, time::Duration};
+use std::{fs, path::Path, time::Duration};
 
 use covey_core::{event_store::EventStore, records::Profile};
 use covey_types::{Wall, certificate::Certificate};
 use ed25519_dalek::SigningKey;
 
 use super::{
-    A, B, Folder, SeqRange, SharedKey, SharedValue, Store, StoreError, StoreEvent, StoreRecord,
-    StoredState, TestStore, appended, edit, event, mpsc, open, query::report, revoked, stamp,
-    started, wait_until_closed,
+    A, B, Folder, SeqRange, SharedKey, SharedValue, SharedWrite, Store, StoreError, StoreEvent,
+    StoreRecord, StoredState, TestStore, appended, edit, event, mpsc, open, query::report,
+    revocation, stamp, started, wait_until_closed,
 };
 use crate::{Damage, QuarantineDatabaseError, StoreFault, quarantine_database};
 
@@ -30,7 +30,7 @@ async fn empty_database_starts_from_the_recovery_file() {
     assert!(outcome.path.is_some_and(|path| path.exists()));
     let (mut store, loaded) = open(&folder.database()).await;
     assert_eq!(loaded.profile, Some(profile()));
-    let member = (SharedKey::Revoked(B), stamp(A, 7), SharedValue::Revoked(Arc::default()));
+    let member = SharedWrite { stamp: stamp(A, 7), ..revocation(B, 7) };
     assert_eq!(
         loaded.shared,
         [member],
@@ -338,13 +338,12 @@ fn profile() -> Profile {
 }
 
 fn revoked_by_a() -> StoreRecord {
-    let StoreRecord::Shared { value, .. } = revoked(B, 7) else { panic!("no shared value") };
-    StoreRecord::Shared { key: SharedKey::Revoked(B), stamp: stamp(A, 7), value }
+    StoreRecord::Shared(SharedWrite { stamp: stamp(A, 7), ..revocation(B, 7) })
 }
 
 fn non_member_value() -> StoreRecord {
     let key = SharedKey::Cleanup("lab".to_owned());
-    StoreRecord::Shared { key, stamp: stamp(A, 8), value: SharedValue::Deleted }
+    StoreRecord::Shared(SharedWrite::new(key, stamp(A, 8), SharedValue::Deleted))
 }
 
 fn corrupt(folder: &Folder) {

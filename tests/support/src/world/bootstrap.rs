@@ -4,7 +4,9 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use covey_core::{
     Command, Node,
-    records::{Profile, SharedKey, SharedValue},
+    gossip::signature::sign,
+    outbox::StoreRecord,
+    records::{Profile, SharedKey, SharedValue, SharedWrite},
 };
 use covey_types::{
     Wall,
@@ -48,7 +50,7 @@ impl World {
             world.id(0),
             issued_at,
         );
-        let mut shared = BTreeMap::new();
+        let mut writes = Vec::new();
         let mut certificates = Vec::new();
         for (serial, machine) in (1..).zip(&world.machines) {
             let role = if machine.index % 2 == 0 { Role::Admin } else { Role::Operator };
@@ -56,13 +58,16 @@ impl World {
                 0 => founder.clone(),
                 _ => founder.issue(&key, machine.id, role, serial, issued_at, None),
             };
-            let stamp = Stamp { wall: issued_at, counter: 0, node: machine.id };
+            let stamp = Stamp { wall: issued_at, counter: 0, node: world.id(0) };
             let value = SharedValue::Member(Arc::new(certificate.clone()));
-            shared.insert(SharedKey::Member(machine.id), (stamp, value));
+            writes.push(SharedWrite::new(SharedKey::Member(machine.id), stamp, value));
             certificates.push(certificate);
         }
+        sign(&key, founder.cluster, &mut writes);
         for (machine, certificate) in world.machines.iter_mut().zip(certificates) {
-            machine.disk.shared.clone_from(&shared);
+            for write in &writes {
+                machine.disk.write(StoreRecord::Shared(write.clone()));
+            }
             machine.disk.profile = Some(Profile {
                 name: format!("machine {}", machine.index),
                 labels: BTreeMap::new(),

@@ -67,7 +67,6 @@ impl World {
         let machine = self.machine_mut(index);
         machine.disk.incarnation = Incarnation(machine.disk.incarnation.0 + 1);
         let disk = &machine.disk;
-        let shared = disk.shared.iter();
         Restore {
             key: machine.key.clone(),
             seed,
@@ -75,9 +74,7 @@ impl World {
             stored: StoredState {
                 incarnation: disk.incarnation,
                 profile: disk.profile.clone(),
-                shared: shared
-                    .map(|(key, (stamp, value))| (key.clone(), *stamp, value.clone()))
-                    .collect(),
+                shared: disk.shared_writes().cloned().collect(),
                 snapshots: disk.snapshots.clone().into_iter().collect(),
                 catalogs,
                 writes_since: disk.writes_since,

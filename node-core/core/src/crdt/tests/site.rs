@@ -15,7 +15,7 @@ use crate::{
     gossip::GossipState,
     message::GossipDelta,
     outbox::{CrdtOutcome, Outbox, StoreRecord},
-    records::{LocalVariable, MergeTerms, SharedKey, SharedValue},
+    records::{LocalVariable, MergeTerms, SharedKey, SharedValue, SharedWrite},
 };
 
 pub(super) struct TestNode {
@@ -45,8 +45,10 @@ impl TestNode {
         let me = NodeId([number; 32]);
         let latest_wall =
             disk.shared.values().map(|(stamp, _)| stamp.wall).max().unwrap_or_default();
-        let entries =
-            disk.shared.iter().map(|(key, (stamp, value))| (key.clone(), *stamp, value.clone()));
+        let entries = disk
+            .shared
+            .iter()
+            .map(|(key, (stamp, value))| SharedWrite::new(key.clone(), *stamp, value.clone()));
         let now = Now { at: Instant(0), wall: Wall(wall) };
         let gossip = GossipState::new(now, me, Incarnation(1), entries.collect());
         let locals = disk.locals.clone().into_iter().collect();
@@ -143,7 +145,9 @@ impl TestNode {
     pub(super) fn merge_entries(&mut self, entries: Vec<(SharedKey, Stamp, SharedValue)>) {
         let now = self.now();
         let from = NodeId([9; 32]);
-        let delta = GossipDelta::Shared(entries);
+        let writes =
+            entries.into_iter().map(|(key, stamp, value)| SharedWrite::new(key, stamp, value));
+        let delta = GossipDelta::Shared(writes.collect());
         self.gossip.on_delta(now, from, delta, &|_| true, &mut self.out);
         self.finish();
     }
@@ -208,7 +212,7 @@ impl TestNode {
 impl Disk {
     fn write(&mut self, record: &StoreRecord) {
         match record.clone() {
-            StoreRecord::Shared { key, stamp, value } => {
+            StoreRecord::Shared(SharedWrite { key, stamp, value, .. }) => {
                 drop(self.shared.insert(key, (stamp, value)));
             }
             StoreRecord::WritesSince(since) => self.since = Some(since),
@@ -219,6 +223,7 @@ impl Disk {
                 self.since = None;
             }
             StoreRecord::Snapshot(..)
+            | StoreRecord::ForgetShared(..)
             | StoreRecord::Profile(_)
             | StoreRecord::Event(_)
             | StoreRecord::EventsFrom { .. } => panic!("{record:?}"),

@@ -7,14 +7,14 @@ use covey_types::{hlc::Stamp, time::Wall};
 use super::replicas::{A, B, NOW, Replica};
 use crate::{
     message::GossipDelta,
-    records::{SharedKey, SharedValue},
+    records::{SharedKey, SharedValue, SharedWrite},
 };
 
 #[test]
 fn later_stamp_wins_in_any_order_of_arrival() {
     let write = |wall, node| {
         let stamp = Stamp { wall: Wall(wall), counter: 0, node };
-        (
+        SharedWrite::new(
             SharedKey::Revoked(A),
             stamp,
             if wall == 2 { SharedValue::Revoked(Arc::default()) } else { SharedValue::Deleted },
@@ -41,7 +41,7 @@ fn impossible_stamp_is_refused() {
 
     b.receive(
         A,
-        GossipDelta::Shared(vec![(
+        GossipDelta::Shared(vec![SharedWrite::new(
             SharedKey::Revoked(B),
             stamp,
             SharedValue::Revoked(Arc::default()),

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use covey_state::settings::Values;
 use covey_types::{
-    certificate::Certificate,
+    certificate::{Certificate, Revocations},
     event::{EventBudget, EventKind},
-    hlc::Clock,
+    hlc::{Clock, Stamp},
     ids::NodeId,
     node_summary::{DiskState, MachineLoad, SensorReadings},
     time::Now,
@@ -18,7 +18,7 @@ use crate::{
     crdt::CrdtState,
     data::DataService,
     event_store::EventStore,
-    gossip::GossipState,
+    gossip::{GossipState, signature::WriteVerifier},
     membership::{Membership, Roster},
     migration::Migration,
     monitor::AlertMonitor,
@@ -68,6 +68,7 @@ impl Node {
             lan_addresses: Vec::new(),
             networks: Vec::new(),
             gossip,
+            verifier: WriteVerifier::default(),
             roster,
             membership: Membership::new(now, me, stored.incarnation),
             pairing: Pairing::new(now, me, &restore.pairing, seed),
@@ -95,6 +96,7 @@ impl Node {
             graceful_leave: None,
             hand_over: None,
             published_requests: Vec::new(),
+            direct_requests: BTreeMap::new(),
             departure: None,
             deferred_commands: Vec::new(),
         };
@@ -106,6 +108,11 @@ impl Node {
         if first_start {
             self.out.record(StoreRecord::Profile(self.profile.clone()));
         }
+        // The disk holds void writes too.
+        if *self.roster.revoked() != Revocations::default() {
+            self.enforce_limits(now);
+        }
+        self.resume_departure(now);
         if self.gossip.shared().get(&SharedKey::Member(self.me)).is_none() {
             self.share_own_certificate(now);
         }
@@ -125,6 +132,7 @@ impl Node {
     pub(in crate::node) fn share_own_certificate(&mut self, now: Now) {
         let certificate =
             SharedValue::Member(std::sync::Arc::new(self.profile.certificate.clone()));
-        self.gossip.share(now, SharedKey::Member(self.me), certificate, &mut self.out);
+        let stamp = Stamp::oldest(self.me);
+        self.gossip.adopt(now, SharedKey::Member(self.me), stamp, certificate, &mut self.out);
     }
 }

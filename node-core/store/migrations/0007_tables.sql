@@ -1,4 +1,4 @@
--- The tables of format 6, the oldest that is read.
+-- The tables of format 7, the oldest that is read.
 
 -- Single values: the incarnation, the profile and more. These values, those of `shared` and the bodies
 -- of `snapshot` and `local` end with a sum of four bytes over their row.
@@ -7,11 +7,13 @@ CREATE TABLE single (
     value BLOB NOT NULL
 ) STRICT, WITHOUT ROWID;
 
--- Shared values, each as it was last written.
+-- Shared values: the last write of each writer under each key. `value` includes the signature.
 CREATE TABLE shared (
-    key   BLOB PRIMARY KEY,
-    stamp BLOB NOT NULL,
-    value BLOB NOT NULL
+    key    BLOB NOT NULL,
+    writer BLOB NOT NULL,
+    stamp  BLOB NOT NULL,
+    value  BLOB NOT NULL,
+    PRIMARY KEY (key, writer)
 ) STRICT;
 
 -- The copy of an agent's state that this node keeps: its name, and the copy as the wire spells it.

@@ -1,0 +1,161 @@
+//! Limits on members: written at a removal, a change of role or a departure, and enforced on the
+//! shared values whenever they change.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use covey_types::{
+    certificate::{Departure, LinkId, Revocation, Role, WriteId},
+    event::EventKind,
+    hlc::Stamp,
+    ids::{Name, NodeId},
+    time::Now,
+    wire::OpenEnum as _,
+};
+
+use crate::{
+    membership::Roster,
+    node::Node,
+    outbox::InternalEvent,
+    records::{SharedKey, SharedValue, write_id},
+    supervision::spec_of,
+};
+
+impl Node {
+    /// Writes a revocation that limits `node` to `role`, or removes it if `role` is `None`. The
+    /// certificates and values that the node has signed stay valid, as far as this node has them.
+    pub(super) fn write_revocation(&mut self, now: Now, node: NodeId, role: Option<Role>) {
+        self.write_limit(now, node, role, self.roster.revoked().admission(node));
+    }
+
+    /// Limits a former member to the role with which it is admitted again, and ends its departure,
+    /// also one that has not reached this node yet.
+    pub(super) fn limit_readmitted(&mut self, now: Now, node: NodeId, role: Role) {
+        let revoked = self.roster.revoked();
+        let was_member = revoked.has_left(node)
+            || self.gossip.shared().stamp(&SharedKey::Member(node)).is_some();
+        if was_member && !revoked.is_revoked(node) {
+            let admission = revoked.admission(node).wrapping_add(1);
+            self.write_limit(now, node, Some(role), admission);
+        }
+    }
+
+    fn write_limit(&mut self, now: Now, node: NodeId, role: Option<Role>, admission: u32) {
+        let valid_links = self.links_signed_by(node);
+        let limit = Revocation { role, valid_links, valid_writes: self.writes_of(node), admission };
+        let value = SharedValue::Revoked(Arc::new(limit));
+        self.gossip.share(now, SharedKey::Revoked(node), value, &mut self.out);
+    }
+
+    /// Writes the departure of this node: all that its key signs from now on is void.
+    pub(super) fn write_departure(&mut self, now: Now) {
+        let departure = Departure {
+            certificate: self.profile.certificate.clone(),
+            valid_links: self.links_signed_by(self.me),
+            valid_writes: self.writes_of(self.me),
+        };
+        let key = self.departure_key();
+        self.gossip.share(now, key, SharedValue::Left(Arc::new(departure)), &mut self.out);
+    }
+
+    /// Returns the key of the departure that ends the present membership of this node.
+    pub(super) fn departure_key(&self) -> SharedKey {
+        SharedKey::Left(self.me, self.roster.revoked().admission(self.me))
+    }
+
+    /// Writes the tombstone for the certificate of a member that has left. The witnesses do that,
+    /// because all admins may be asleep.
+    pub(super) fn record_departure(&mut self, now: Now, node: NodeId) {
+        let key = SharedKey::Member(node);
+        if self.roster.revoked().has_left(node)
+            && self.gossip.shared().stamp(&key).is_none()
+            && self.is_witness_of(&EventKind::MemberLeft { node })
+        {
+            self.gossip.share(now, key, SharedValue::Deleted, &mut self.out);
+        }
+    }
+
+    /// Returns the links that `issuer` signed in valid certificates, also in those of members that
+    /// have left, whose values depend on them.
+    fn links_signed_by(&self, issuer: NodeId) -> BTreeSet<LinkId> {
+        let certificates = self.gossip.shared().iter().filter_map(|entry| match entry {
+            (SharedKey::Member(_), SharedValue::Member(certificate)) => Some(&**certificate),
+            (SharedKey::Left(..), SharedValue::Left(departure)) => Some(&departure.certificate),
+            _ => None,
+        });
+        let revoked = self.roster.revoked();
+        certificates
+            .chain([&self.profile.certificate])
+            .filter(|certificate| revoked.role_before_departure(certificate).is_some())
+            .flat_map(|certificate| certificate.signed_by(issuer))
+            .collect()
+    }
+
+    fn writes_of(&self, writer: NodeId) -> BTreeSet<WriteId> {
+        let entries = self.gossip.shared().entries().filter(|(_, stamp, _)| stamp.node == writer);
+        entries.map(|(key, stamp, value)| write_id(key, stamp, value)).collect()
+    }
+
+    /// Enforces the limits if the step from `old_roster` may have changed which writes are valid,
+    /// and stops the agents that void writes had started.
+    ///
+    /// A lower role alone changes nothing yet: its limit follows, and names the writes that stay.
+    pub(super) fn on_limits(&mut self, now: Now, old_roster: &Roster) {
+        let has_higher_role =
+            self.roster.iter().any(|(node, role)| old_roster.role(node) < Some(role));
+        if old_roster.revoked() != self.roster.revoked()
+            || has_higher_role && self.gossip.shared().has_void_writes()
+        {
+            for (key, value) in self.enforce_limits(now) {
+                self.release_agent(&key, value.known());
+            }
+        }
+    }
+
+    /// Replaces each void write with the latest valid one, and returns the void values other than
+    /// certificates and limits.
+    pub(super) fn enforce_limits(&mut self, now: Now) -> Vec<(SharedKey, SharedValue)> {
+        // Each further round has deleted a limit, so the loop ends.
+        loop {
+            self.review(now, |key| matches!(key, SharedKey::Member(_)));
+            if self.review(now, SharedKey::is_limit).is_empty() {
+                return self.review(now, |key| !key.is_membership());
+            }
+        }
+    }
+
+    /// Reviews the keys that `select` picks, derives the roster again, and returns the void values.
+    fn review(
+        &mut self,
+        now: Now,
+        select: fn(&SharedKey) -> bool,
+    ) -> Vec<(SharedKey, SharedValue)> {
+        let roster = &mut self.roster;
+        // A removed node keeps its own writes, so that its user can take the agents along.
+        let exempt_writer = roster.role(self.me).is_none().then_some(self.me);
+        let is_valid = |key: &SharedKey, stamp: Stamp, value: &SharedValue| {
+            exempt_writer == Some(stamp.node) && !key.is_membership()
+                || roster.permits(key, stamp, value)
+        };
+        let void_values = self.gossip.review_shared(select, is_valid, &mut self.out);
+        self.roster = self.roster.next(&self.profile.certificate, self.gossip.shared(), now.wall);
+        void_values
+    }
+
+    /// Stops the local instances of an agent whose specification or intent has become void. If the
+    /// writes that count again want the agent to run, it is placed as they describe.
+    fn release_agent(&mut self, key: &SharedKey, void_value: &SharedValue) {
+        let (SharedKey::Spec(name) | SharedKey::Intent(name)) = key else { return };
+        let void_spec = if let SharedValue::Spec(spec) = void_value { Some(spec) } else { None };
+        let valid_spec = spec_of(&self.gossip, name);
+        if void_spec.is_some() && valid_spec.is_none() {
+            self.out.event(EventKind::AgentRemoved { name: name.clone() });
+        }
+        let mut instances = BTreeSet::<Name>::from([name.clone()]);
+        for spec in void_spec.into_iter().chain(valid_spec) {
+            instances.extend(spec.instances());
+        }
+        for instance in instances {
+            self.out.internal_event(InternalEvent::AgentReleased(instance));
+        }
+    }
+}

@@ -1,0 +1,79 @@
+//! Shared values between nodes: signed when they are sent, and verified before they are merged.
+
+use covey_types::time::Now;
+
+use crate::{
+    gossip::signature,
+    message::{GossipDelta, Message, Publication, SyncMessage},
+    node::Node,
+    outbox::Effect,
+    records::{SharedKey, SharedWrite},
+};
+
+impl Node {
+    /// Signs the writes of this node in an outgoing message. Signing here and not at each write
+    /// lets the writes of a message share signatures.
+    pub(super) fn sign_writes(&self, effect: &mut Effect) {
+        let (Effect::Publish(Publication::Delta(GossipDelta::Shared(writes)))
+        | Effect::Send {
+            message: Message::Repair(SyncMessage::Changes(GossipDelta::Shared(writes))),
+            ..
+        }) = effect
+        else {
+            return;
+        };
+        // A write that is no longer current may belong to the cluster that this node just left.
+        let shared = self.gossip.shared();
+        writes.retain(|write| {
+            write.signature.is_some()
+                || write.stamp.node == self.me && shared.stamp(&write.key) == Some(write.stamp)
+        });
+        signature::sign(&self.key, self.cluster(), writes);
+    }
+
+    /// Merges the valid ones among received writes. This is the only way by which the write of a
+    /// different node enters the state, whether its writer sent it or not.
+    pub(super) fn on_writes(&mut self, now: Now, writes: Vec<SharedWrite>) {
+        let (mut pending, values): (Vec<_>, Vec<_>) =
+            writes.into_iter().partition(|write| write.key.is_membership());
+        // Limits and certificates come first, because they decide about all other writes, also
+        // about each other. Anti-entropy sends a write again whose precondition is still missing.
+        pending.sort_by_key(|write| !write.key.is_limit());
+        while !pending.is_empty() {
+            let count = pending.len();
+            for write in std::mem::take(&mut pending) {
+                if !self.accepts(&write) {
+                    pending.push(write);
+                    continue;
+                }
+                let is_limit = write.key.is_limit();
+                self.gossip.merge_verified(now, write, &mut self.out);
+                if is_limit {
+                    self.on_roster(now);
+                }
+            }
+            if pending.len() == count {
+                break;
+            }
+            self.on_roster(now);
+        }
+        for write in values {
+            if self.accepts(&write) {
+                self.gossip.merge_verified(now, write, &mut self.out);
+            }
+        }
+    }
+
+    /// Returns `true` if a write would win the merge, is permitted, and is signed by its writer.
+    /// The signature is checked last, because that costs the most.
+    fn accepts(&mut self, write: &SharedWrite) -> bool {
+        let SharedWrite { key, stamp, value, .. } = write;
+        let shared = self.gossip.shared();
+        // A backup of a node that left must not replace the departure.
+        let is_final = matches!(key, SharedKey::Left(..)) && shared.stamp(key).is_some();
+        !is_final
+            && shared.is_newer(key, *stamp)
+            && self.roster.permits(key, *stamp, value)
+            && self.verifier.is_authentic(self.roster.cluster(), write)
+    }
+}

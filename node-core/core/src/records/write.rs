@@ -1,0 +1,57 @@
+//! Write of a shared value, as it is sent and stored.
+
+use std::sync::Arc;
+
+use covey_types::{
+    certificate::{NodeSignature, WriteId},
+    hlc::Stamp,
+    wire,
+};
+use serde::{Deserialize, Serialize};
+
+use crate::records::{SharedKey, SharedValue};
+
+/// Write of a shared value by the node in its stamp.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SharedWrite {
+    pub key: SharedKey,
+    pub stamp: Stamp,
+    pub value: SharedValue,
+    /// `None` on the writer itself, which signs its writes whenever it sends them. No node accepts
+    /// a write without a signature.
+    pub signature: Option<Arc<WriteSignature>>,
+}
+
+/// Signature over a batch of writes, with the proof that one write belongs to the batch.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WriteSignature {
+    /// Signature over the cluster id and the root of the batch's Merkle tree.
+    pub of_root: NodeSignature,
+    /// Siblings on the way from the hash of the write to the root.
+    pub path: Vec<[u8; 32]>,
+}
+
+impl SharedWrite {
+    /// Creates a write that is not signed yet.
+    #[must_use]
+    pub fn new(key: SharedKey, stamp: Stamp, value: SharedValue) -> Self {
+        Self { key, stamp, value, signature: None }
+    }
+}
+
+/// Returns the hash of a write. The leading 0 tells it from the inner nodes of a Merkle tree.
+pub(crate) fn write_hash(key: &SharedKey, stamp: Stamp, value: &SharedValue) -> [u8; 32] {
+    let mut bytes = wire::encode(&(key, stamp, value));
+    // The 0 replaces the version of the wire format, which a signature has to outlive.
+    if let Some(version) = bytes.first_mut() {
+        *version = 0;
+    }
+    *blake3::hash(&bytes).as_bytes()
+}
+
+/// Returns the id by which a limit keeps a write.
+pub(crate) fn write_id(key: &SharedKey, stamp: Stamp, value: &SharedValue) -> WriteId {
+    let mut id = WriteId::default();
+    id.iter_mut().zip(write_hash(key, stamp, value)).for_each(|(to, from)| *to = from);
+    id
+}
