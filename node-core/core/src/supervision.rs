@@ -70,7 +70,7 @@ mod tests;
 pub use agent_leases::AgentLeases;
 pub use command::AgentOrder;
 pub use decision_inputs::DecisionInputs;
-pub use desired::{DesiredState, desired_state, intent_of, spec_of, stored_agent};
+pub use desired::{DesiredState, desired_state, intent_of, owner_of, spec_of, stored_agent};
 pub use explain::{Explanation, FailoverTarget};
 pub(crate) use freeze::freeze_of;
 pub use gate::HoldReason;

@@ -19,6 +19,7 @@ use crate::{
     node::Node,
     outbox::{CommandOutcome, Effect, ExportedState, InternalEvent, StoreRecord},
     records::{SharedKey, SharedValue},
+    supervision::owner_of,
 };
 
 /// Agents transferred from the previous cluster, with intent and specification; kept until this
@@ -193,7 +194,7 @@ impl Node {
                 continue;
             };
             match spec_of(&self.gossip, name) {
-                Some(spec) if intent.owner == self.me => {
+                Some(spec) if owner_of(&self.gossip, name) == Some(self.me) => {
                     own_agents.insert(name.clone(), (Arc::clone(intent), spec));
                 }
                 Some(_) | None => foreign_agents.push(name.clone()),

@@ -4,6 +4,7 @@ use std::{ops::RangeInclusive, sync::Arc};
 
 use covey_types::{
     agent::{AgentPhase, AgentSpec, Intent, replica::base_of},
+    certificate::Role,
     event::PlacementReason,
     ids::{Name, NodeId},
 };
@@ -17,7 +18,7 @@ use crate::{
         hosted_agent::{HostedAgent, MigrationStage},
         intent_of,
         placement::{self, MemberReachability, PlacementCandidate},
-        spec_of,
+        spec_of, summary_of,
     },
 };
 
@@ -93,6 +94,7 @@ impl DecisionInputs<'_> {
         }
         let generation = to_run.intent.generation;
         match self.choose(to_run, false) {
+            TargetChoice::Node(node) if node == self.me && !self.may_run(to_run) => Decision::Wait,
             TargetChoice::Node(node) if node == self.me && self.lacks_lease(to_run) => {
                 Decision::Claim(to_run.instance_spec())
             }
@@ -118,7 +120,7 @@ impl DecisionInputs<'_> {
                     && candidate.node != self.me
                     && placement::exclusions(desired.spec, &desired.intent, candidate).is_empty()
             });
-            if self.lacks_lease(desired) || self.is_barred_away(desired) {
+            if self.lacks_lease(desired) || self.is_barred_away(desired) || !self.may_run(desired) {
                 return Decision::Stop;
             }
             return Decision::Renew(
@@ -133,6 +135,15 @@ impl DecisionInputs<'_> {
             HostedDecision::Stop => Decision::Stop,
             HostedDecision::Restart => Decision::Restart,
         }
+    }
+
+    /// Returns `true` if the role and the owner of this node allow the program of an agent. No pin,
+    /// assignment, freeze or data folder overrides that.
+    fn may_run(&self, desired: &DesiredState<'_>) -> bool {
+        self.view.roster.role(self.me) != Some(Role::Observer)
+            && summary_of(self.view.gossip, self.me).is_some_and(|summary| {
+                placement::is_permitted(desired.spec, &desired.intent, self.me, summary)
+            })
     }
 
     /// Returns `false` if a remote instance takes precedence: a parked instance yields to a running

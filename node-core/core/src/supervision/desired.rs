@@ -7,7 +7,7 @@ use covey_types::{
         AgentSpec, Intent,
         replica::{base_of, number_of},
     },
-    ids::Name,
+    ids::{Name, NodeId},
 };
 
 use crate::{
@@ -22,6 +22,7 @@ pub struct DesiredState<'a> {
     pub name: Name,
     /// Specification; replicas share the specification of the replicated agent.
     pub spec: &'a Arc<AgentSpec>,
+    /// Effective intent; its owner is the signer of the specification.
     pub intent: Intent,
 }
 
@@ -66,7 +67,7 @@ pub fn stored_agent<'a>(
 #[must_use]
 pub fn desired_state<'a>(gossip: &'a GossipState, name: &Name) -> Option<DesiredState<'a>> {
     if let Some(spec) = spec_of(gossip, name) {
-        let intent = *intent_of(gossip, name)?.as_ref();
+        let intent = Intent { owner: owner_of(gossip, name)?, ..**intent_of(gossip, name)? };
         return (spec.replica_count() == 1).then(|| DesiredState {
             name: name.clone(),
             spec,
@@ -86,7 +87,14 @@ pub fn desired_state<'a>(gossip: &'a GossipState, name: &Name) -> Option<Desired
         },
         None => *common_intent.as_ref(),
     };
+    let intent = Intent { owner: owner_of(gossip, &base)?, ..intent };
     Some(DesiredState { name: name.clone(), spec, intent })
+}
+
+/// Returns the signer of the specification stored under exactly this name.
+#[must_use]
+pub fn owner_of(gossip: &GossipState, name: &Name) -> Option<NodeId> {
+    gossip.shared().stamp(&SharedKey::Spec(name.clone())).map(|stamp| stamp.node)
 }
 
 /// Returns the specification stored under exactly this name.
