@@ -33,6 +33,8 @@ mod harness;
 #[cfg(test)]
 mod joining;
 #[cfg(test)]
+mod lying;
+#[cfg(test)]
 mod majority;
 #[cfg(test)]
 mod market;

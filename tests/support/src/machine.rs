@@ -50,6 +50,12 @@ impl Machine {
         }
     }
 
+    /// Returns the private key of its node, as a thief or a modified node has it.
+    #[must_use]
+    pub fn key(&self) -> &SigningKey {
+        &self.key
+    }
+
     /// Returns the wall clock in milliseconds. `now` is in microseconds since the start of the
     /// world, and `epoch_ms` is the wall time of that start.
     pub(crate) fn wall_ms(&self, epoch_ms: u64, now: u64) -> u64 {
