@@ -12,7 +12,7 @@ use openraft::{
 
 use super::{
     error::ProposeError,
-    group::{RaftGroup, required_role},
+    group::RaftGroup,
     log::storage_error,
     packet::{RaftPacket, RaftRequest, RaftResponse},
     types::{RaftId, Types, Vote},
@@ -118,12 +118,7 @@ impl RaftGroup {
         from: NodeId,
         entry: ProposalEntry,
     ) -> Result<ApplyResponse, ProposeError> {
-        let role = self.membership.borrow().members.get(&from).copied();
-        let is_allowed =
-            role >= Some(required_role(&entry.proposal)) && entry.proposal.is_allowed_for(from);
-        if entry.actor != from || !is_allowed {
-            return Err(ProposeError::Forbidden);
-        }
+        self.authorise(from, &entry)?;
         self.check_reporter(&entry).await?;
         let metrics = self.raft.metrics().borrow().clone();
         self.check_quorum(&metrics)?;

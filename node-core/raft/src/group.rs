@@ -20,19 +20,13 @@ use std::{
 
 use covey_os::{clock, task::TaskSet};
 use covey_state::{
-    balancer,
     cluster_state::{
         ApplyResponse, ChangeLog, ClusterState, Proposal, ProposalEntry, StatePart, Voters,
     },
     coordination::ActiveLease,
-    questions::QuestionCommand,
     request_key::{IdempotencyKey, RequestKey},
-    schedules::ScheduleCommand,
-    workflows::WorkflowCommand,
 };
-use covey_types::{
-    ClusterId, DurationExt as _, Name, NodeId, certificate::Role, event::EventRecord,
-};
+use covey_types::{ClusterId, DurationExt as _, Name, NodeId, event::EventRecord};
 use openraft::{Config, ServerState, SnapshotPolicy};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::{sync::watch, time::Instant};
@@ -323,13 +317,6 @@ impl RaftGroup {
         key: Option<IdempotencyKey>,
         timeout: Duration,
     ) -> Result<ApplyResponse, ProposeError> {
-        let role = self.membership.borrow().members.get(&self.me).copied();
-        let min_role = required_role(&proposal);
-        // The leader checks the proposals of other members; its own are checked only here.
-        let needs_role_check = min_role > Role::Worker || matches!(proposal, Proposal::Tasks(_));
-        if needs_role_check && role < Some(min_role) {
-            return Err(ProposeError::Forbidden);
-        }
         let key = key.map(|key| RequestKey::new(key, self.me, agent, &proposal));
         let agent = agent.cloned();
         let id = Some(number.id);
@@ -339,6 +326,7 @@ impl RaftGroup {
             key,
             ..ProposalEntry::new(self.me, clock::wall(), proposal)
         };
+        self.authorise(self.me, &entry)?;
         if let Some(outcome) = self.apply_to_overlay(&entry, timeout).await {
             return outcome;
         }
@@ -370,6 +358,7 @@ impl RaftGroup {
             }
             match leader_of(&metrics) {
                 Some((id, _)) if id == self.id => {
+                    self.authorise(self.me, &entry)?;
                     match self.append_as_leader(entry.clone(), remaining).await {
                         Err(ProposeError::NoLeader) => {}
                         result => return result,
@@ -682,46 +671,6 @@ impl fmt::Debug for RaftGroup {
             .field("node", &self.me)
             .field("id", &self.id)
             .finish_non_exhaustive()
-    }
-}
-
-/// Lowest role that may submit the proposal.
-pub(super) fn required_role(proposal: &Proposal) -> Role {
-    match proposal {
-        Proposal::Coordination(command) if command.is_forced() => Role::Operator,
-        Proposal::Tasks(
-            balancer::TaskCommand::SetStrategy { .. } | balancer::TaskCommand::Cancel(_),
-        ) => Role::Operator,
-        Proposal::Tasks(balancer::TaskCommand::MergeOverlay(tasks)) if tasks.cancels() => {
-            Role::Operator
-        }
-        // A job runs any program, like an agent.
-        Proposal::Tasks(balancer::TaskCommand::Submit(tasks))
-            if tasks.iter().any(|task| task.queue.is_job()) =>
-        {
-            Role::Operator
-        }
-        Proposal::Coordination(_)
-        | Proposal::Quota(_)
-        | Proposal::Names(_)
-        | Proposal::Tasks(_) => Role::Worker,
-        Proposal::Settings(_) | Proposal::ResetRate(_) => Role::Operator,
-        Proposal::Economics(command) => command.required_role(),
-        Proposal::Sessions(command) if command.is_forced() => Role::Operator,
-        Proposal::Sessions(_) => Role::Worker,
-        Proposal::Schedules(command) if command.is_planned() => Role::Worker,
-        // A worker may enter the runs of its overlay, unless that also adds a schedule.
-        Proposal::Schedules(ScheduleCommand::MergeOverlay { added: None, .. }) => Role::Worker,
-        Proposal::Schedules(_) => Role::Operator,
-        // The answer needs the role that it claims, and at least that of a worker: observers may
-        // not change anything.
-        Proposal::Questions(QuestionCommand::Answer { role, .. }) => (*role).max(Role::Worker),
-        Proposal::Questions(_) => Role::Worker,
-        Proposal::Workflows(WorkflowCommand::Start { plan, .. }) if !plan.has_jobs() => {
-            Role::Worker
-        }
-        Proposal::Workflows(WorkflowCommand::Withdraw { .. }) => Role::Worker,
-        Proposal::Workflows(_) => Role::Operator,
     }
 }
 

@@ -14,9 +14,12 @@
 //!   randomness. The wall-clock time in an entry is for display; no rule reads it.
 //! - **A3 Told once.** A published change has the same number on all nodes, in the order of the
 //!   log; changes beyond the rate limit are counted, and their number is published.
+//! - **A6 Authorised.** An honest leader appends only entries that their actor sent, and that the
+//!   role of the actor permits.
 //!
 //! Checked by `cluster_state/tests.rs`.
 
+mod authority;
 mod change_log;
 mod entry;
 mod keys;

@@ -1,4 +1,4 @@
-//! Checks reports of members that the cluster state cannot verify.
+//! Checks the proposals of members: their roles, and reports that the cluster state cannot verify.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -46,6 +46,16 @@ impl StewardHistory {
 }
 
 impl RaftGroup {
+    /// Fails unless `sender`, which may be this node, may submit the entry here.
+    pub(crate) fn authorise(
+        &self,
+        sender: NodeId,
+        entry: &ProposalEntry,
+    ) -> Result<(), ProposeError> {
+        let is_authorised = entry.is_authorised(sender, self.me, &self.membership.borrow().members);
+        if is_authorised { Ok(()) } else { Err(ProposeError::Forbidden) }
+    }
+
     /// As the leader, compares the assertions of a request with the data of this node: the nodes
     /// and owners of the agents, and the steward of the reported work.
     pub(crate) async fn check_reporter(&self, entry: &ProposalEntry) -> Result<(), ProposeError> {

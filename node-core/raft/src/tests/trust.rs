@@ -222,7 +222,7 @@ async fn worker_cancels_its_own_tasks_and_revokes_no_lease() {
         panic!("not held")
     };
 
-    // One of the nodes is the leader, whose proposals no other member checks.
+    // One of the nodes is the leader, which checks its own proposals.
     for node in 0..3 {
         let propose =
             async |proposal: Proposal| site.group(node).propose(proposal, None, TEST_TIMEOUT).await;

@@ -216,24 +216,6 @@ impl Proposal {
             Self::Workflows(_) => &[StatePart::Tasks],
         }
     }
-
-    /// Returns `true` if `member` may make this proposal; some are reserved for the Raft leader.
-    #[must_use]
-    pub fn is_allowed_for(&self, member: NodeId) -> bool {
-        match self {
-            Self::Coordination(command) => command.is_allowed_for(member),
-            Self::Settings(_)
-            | Self::Quota(_)
-            | Self::Names(_)
-            | Self::ResetRate(_)
-            | Self::Economics(_)
-            | Self::Sessions(_)
-            | Self::Tasks(_)
-            | Self::Schedules(_)
-            | Self::Questions(_)
-            | Self::Workflows(_) => true,
-        }
-    }
 }
 
 from_commands! {

@@ -61,6 +61,7 @@ impl ClusterState {
         };
         self.keys.advance(self.revision, self.clock, is_needed);
         let Some(id) = entry.id else { return self.apply_keyed(entry) };
+        let id = id.bound_to(entry.actor);
         if let Some(outcome) = self.proposals.find(id, self.clock) {
             return outcome;
         }

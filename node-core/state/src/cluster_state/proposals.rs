@@ -7,6 +7,7 @@
 
 use std::collections::BTreeMap;
 
+use covey_types::ids::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::cluster_state::{ApplyError, ApplyResult};
@@ -20,6 +21,16 @@ pub struct ProposalId {
     pub number: u64,
     /// Lowest number that the process still waits for.
     pub oldest: u64,
+}
+
+impl ProposalId {
+    /// Binds the process to its node. Every member reads the id of a process in the log, and could
+    /// otherwise declare the proposals of that process abandoned, or supply their outcomes.
+    pub(super) fn bound_to(self, actor: NodeId) -> Self {
+        let hash = blake3::keyed_hash(&actor.0, &self.process.to_be_bytes());
+        let process = hash.as_bytes().first_chunk().copied().map_or(0, u64::from_be_bytes);
+        Self { process, ..self }
+    }
 }
 
 /// Outcomes by process.

@@ -31,6 +31,13 @@ impl Proposal {
             Self::Sessions(sessions::SessionCommand::Answer { agent, .. }) => {
                 [(agent.clone(), actor)].into()
             }
+            // The node of a participant reports its responses without a signature.
+            Self::Sessions(sessions::SessionCommand::Start(plan)) => plan
+                .participants
+                .iter()
+                .filter(|(_, instance)| instance.as_ref().is_some_and(|at| at.node == actor))
+                .map(|(agent, _)| (agent.clone(), actor))
+                .collect(),
             Self::Economics(command) => {
                 let mut command = command.clone();
                 let agent = |party: &mut Party| match party {

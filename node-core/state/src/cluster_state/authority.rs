@@ -1,0 +1,94 @@
+//! Authorisation of proposals: the role that each needs, and the members that it may name.
+
+use std::collections::BTreeMap;
+
+use covey_types::{certificate::Role, ids::NodeId};
+
+use super::{Proposal, ProposalEntry};
+use crate::{
+    balancer::TaskCommand, questions::QuestionCommand, schedules::ScheduleCommand,
+    workflows::WorkflowCommand,
+};
+
+impl ProposalEntry {
+    /// Returns `true` if the node `leader` may append this entry, which came over the authenticated
+    /// connection of `sender`, or from the leader itself (A6). `roles` lists all members.
+    ///
+    /// Statements about agents and stewards need a further check: see [`Proposal::hosts`] and
+    /// [`Proposal::steward_keys`].
+    #[must_use]
+    pub fn is_authorised(
+        &self,
+        sender: NodeId,
+        leader: NodeId,
+        roles: &BTreeMap<NodeId, Role>,
+    ) -> bool {
+        self.actor == sender
+            && roles.get(&sender) >= Some(&self.proposal.required_role(roles.len()))
+            // The leader ends the leases and the waits of other members.
+            && (sender == leader || self.proposal.is_allowed_for(sender))
+    }
+}
+
+impl Proposal {
+    /// Returns the lowest role that may submit the proposal in a cluster of `member_count` members.
+    fn required_role(&self, member_count: usize) -> Role {
+        match self {
+            Self::Coordination(command) if command.is_forced() => Role::Operator,
+            Self::Tasks(TaskCommand::SetStrategy { .. } | TaskCommand::Cancel(_)) => Role::Operator,
+            Self::Tasks(TaskCommand::MergeOverlay(tasks)) if tasks.cancels() => Role::Operator,
+            // An overlay reports on the tasks of all members, which only the survivor of two may do
+            // without the right to cancel them.
+            Self::Tasks(TaskCommand::MergeOverlay(_))
+            | Self::Schedules(ScheduleCommand::MergeOverlay { .. })
+                if member_count > 2 =>
+            {
+                Role::Operator
+            }
+            // A job runs any program, like an agent.
+            Self::Tasks(TaskCommand::Submit(tasks))
+                if tasks.iter().any(|task| task.queue.is_job()) =>
+            {
+                Role::Operator
+            }
+            Self::Coordination(_) | Self::Quota(_) | Self::Names(_) | Self::Tasks(_) => {
+                Role::Worker
+            }
+            Self::Settings(_) | Self::ResetRate(_) => Role::Operator,
+            Self::Economics(command) => command.required_role(),
+            Self::Sessions(command) if command.is_forced() => Role::Operator,
+            Self::Sessions(_) => Role::Worker,
+            Self::Schedules(command) if command.is_planned() => Role::Worker,
+            // A worker may enter the runs of its overlay, unless that also adds a schedule.
+            Self::Schedules(ScheduleCommand::MergeOverlay { added: None, .. }) => Role::Worker,
+            Self::Schedules(_) => Role::Operator,
+            // The answer needs the role that it claims, and at least that of a worker: observers
+            // may not change anything.
+            Self::Questions(QuestionCommand::Answer { role, .. }) => (*role).max(Role::Worker),
+            Self::Questions(_) => Role::Worker,
+            Self::Workflows(WorkflowCommand::Start { plan, .. }) if !plan.has_jobs() => {
+                Role::Worker
+            }
+            Self::Workflows(WorkflowCommand::Withdraw { .. }) => Role::Worker,
+            Self::Workflows(_) => Role::Operator,
+        }
+    }
+
+    /// Returns `true` if the proposal names no other member than `member` as a holder or a party.
+    /// All services but coordination take these from [`ProposalEntry::actor`].
+    fn is_allowed_for(&self, member: NodeId) -> bool {
+        match self {
+            Self::Coordination(command) => command.is_allowed_for(member),
+            Self::Settings(_)
+            | Self::Quota(_)
+            | Self::Names(_)
+            | Self::ResetRate(_)
+            | Self::Economics(_)
+            | Self::Sessions(_)
+            | Self::Tasks(_)
+            | Self::Schedules(_)
+            | Self::Questions(_)
+            | Self::Workflows(_) => true,
+        }
+    }
+}
