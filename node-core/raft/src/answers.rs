@@ -24,12 +24,25 @@ impl RaftGroup {
     /// Handles a message from another member.
     pub fn on_message(self: &Arc<Self>, from: NodeId, message: &[u8]) {
         match RaftPacket::decode(message) {
-            Some(RaftPacket::Response { id, response }) => self.calls.on_response(id, response),
+            Some(RaftPacket::Response { id, response }) => {
+                if self.accepts_response(from, &response) {
+                    self.calls.on_response(from, id, response);
+                }
+            }
             Some(RaftPacket::Request { id, group: group_id, to, request }) => {
                 let is_for_this_member =
                     group_id == self.group_id() && to.is_none_or(|to| to == self.id);
                 if !is_for_this_member {
                     self.calls.send_response(from, id, RaftResponse::WrongRecipient);
+                    return;
+                }
+                if !self.accepts_request(from, to, &request) {
+                    tracing::debug!(peer = ?from, "Raft request refused");
+                    // The roles here may lag, so the sender tries again. A leader gets no response,
+                    // because it would repeat its entries without a pause.
+                    if !matches!(request, RaftRequest::Append(_) | RaftRequest::Install(_)) {
+                        self.calls.send_response(from, id, RaftResponse::NotLeader);
+                    }
                     return;
                 }
                 let group = Arc::clone(self);
@@ -39,7 +52,10 @@ impl RaftGroup {
                 });
             }
             Some(RaftPacket::CommitNotice { group: group_id, to, append }) => {
-                if group_id == self.group_id() && to == self.id {
+                if group_id == self.group_id()
+                    && to == self.id
+                    && self.may_lead(from, Some(append.vote))
+                {
                     self.on_leader_message(from, append.vote);
                     let raft = self.raft.clone();
                     self.calls.tasks.spawn(async move {

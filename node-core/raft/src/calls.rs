@@ -1,7 +1,7 @@
 //! Requests to other members, each with a deadline.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap, btree_map::Entry},
     fmt,
     sync::{
         Arc,
@@ -54,8 +54,8 @@ pub(super) struct RaftCalls {
     transport: Arc<dyn RaftTransport>,
     group: RaftGroupId,
     next_id: AtomicU64,
-    /// Reply channels of the pending requests, by request id.
-    pending_replies: Mutex<HashMap<u64, oneshot::Sender<RaftResponse>>>,
+    /// Reply channels of the pending requests, by recipient and request id.
+    pending_replies: Mutex<HashMap<(NodeId, u64), oneshot::Sender<RaftResponse>>>,
     /// Members that lost their store: their nodes reported a new Raft id.
     replaced: Mutex<BTreeSet<RaftId>>,
     /// Requests whose response yields a round-trip sample, even if the response arrives after the
@@ -143,9 +143,9 @@ impl RaftCalls {
         let id = self.next_id.fetch_add(1, Ordering::Relaxed);
         let packet = RaftPacket::Request { id, group: self.group, to, request };
         let (sender, receiver) = oneshot::channel();
-        self.pending_replies.lock().insert(id, sender);
+        self.pending_replies.lock().insert((node, id), sender);
         // Removes the entry however the call ends, even if the future is dropped.
-        let _guard = PendingReply(self, id);
+        let _guard = PendingReply(self, (node, id));
         let Some(bytes) = packet.encode() else { return Err(RaftCallError::NotConnected) };
         let blocks = u32::try_from(bytes.len() / BLOCK_LEN).unwrap_or(u32::MAX);
         if is_measured {
@@ -210,21 +210,22 @@ impl RaftCalls {
         }
     }
 
-    /// Delivers a response, or drops it if no caller waits.
-    pub(super) fn on_response(&self, id: u64, response: RaftResponse) {
-        if let Some(MeasuredRequest { node, sent_at, max_sample }) =
-            self.measured_requests.lock().remove(&id)
+    /// Delivers a response of `from`, or drops it if no caller waits for that node.
+    pub(super) fn on_response(&self, from: NodeId, id: u64, response: RaftResponse) {
+        if let Entry::Occupied(request) = self.measured_requests.lock().entry(id)
+            && request.get().node == from
         {
+            let MeasuredRequest { node, sent_at, max_sample } = request.remove();
             self.timing.record_round_trip(node, sent_at.elapsed().min(max_sample));
         }
-        if let Some(sender) = self.pending_replies.lock().remove(&id) {
+        if let Some(sender) = self.pending_replies.lock().remove(&(from, id)) {
             drop(sender.send(response));
         }
     }
 }
 
 /// Entry of a pending request, removed on drop.
-struct PendingReply<'a>(&'a RaftCalls, u64);
+struct PendingReply<'a>(&'a RaftCalls, (NodeId, u64));
 
 impl Drop for PendingReply<'_> {
     fn drop(&mut self) {

@@ -4,6 +4,7 @@ mod batch;
 mod copies;
 mod election;
 pub(crate) mod overlay;
+mod senders;
 mod trust;
 pub(crate) mod voters;
 

@@ -179,17 +179,20 @@ impl RaftGroup {
         self.is_transferring.store(false, Ordering::Relaxed);
     }
 
-    /// Reachable member with the longest log among those that `is_eligible` accepts.
+    /// Reachable member with the longest log among those that may vote, and that `is_eligible`
+    /// accepts.
     fn best_successor(
         &self,
         metrics: &Metrics,
         is_eligible: impl Fn(RaftId) -> bool,
     ) -> Option<RaftId> {
-        let MembershipSnapshot { alive, portable, .. } = self.membership.borrow().clone();
+        let membership = self.membership.borrow().clone();
+        let MembershipSnapshot { alive, portable, .. } = &membership;
         let replication = metrics.replication.as_ref()?;
         let members = metrics.membership_config.membership().nodes();
         members
             .filter(|(id, peer)| is_eligible(**id) && alive.contains(&peer.node()))
+            .filter(|(_, peer)| membership.may_vote(peer.node()))
             .max_by_key(|(id, peer)| {
                 (replication.get(id).copied().flatten(), !portable.contains(&peer.node()))
             })

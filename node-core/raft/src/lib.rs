@@ -20,6 +20,8 @@
 //!   refill an empty one. Without other members, a quarantine needs a user's confirmation.
 //! - **G8 No replay.** A member reports while its state is older than a state that it had before,
 //!   and its node starts no work based on such a state.
+//! - **G9 No observer decides.** An observer gets no vote, and its messages neither change the log
+//!   nor depose a leader. A voter that becomes an observer passes on its vote.
 //! - **G6 As if there were one.** Proposals and reads of all members are linearizable.
 //!
 //! Checked by `raft/tests.rs`, by seeds in `raft/tests/linearizability.rs`, and on real processes

@@ -10,6 +10,7 @@ mod links;
 mod overlay;
 mod recovery;
 mod replay;
+mod roles;
 mod sim;
 mod storage;
 mod store_faults;
@@ -511,8 +512,9 @@ struct Site {
     members: BTreeSet<usize>,
     /// Members that are portable computers.
     portable: BTreeSet<usize>,
-    /// Role of every member.
+    /// Role of every member but the observers.
     role: Role,
+    observers: BTreeSet<usize>,
     thresholds: VoterThresholds,
 }
 
@@ -584,6 +586,7 @@ impl Site {
             members: BTreeSet::new(),
             portable: BTreeSet::new(),
             role: Role::Admin,
+            observers: BTreeSet::new(),
             thresholds,
         }
     }
@@ -675,6 +678,8 @@ impl Site {
     /// Gives each node the view that its failure detector would have.
     fn update_membership(&self) {
         let isolated_nodes = self.switch.cut.lock().unwrap();
+        let role =
+            |node: &usize| if self.observers.contains(node) { Role::Observer } else { self.role };
         for (node, sender) in &self.memberships {
             let is_visible = |peer: usize| {
                 peer != *node
@@ -683,7 +688,7 @@ impl Site {
                     && !isolated_nodes.contains(&id(*node))
             };
             sender.send_replace(MembershipSnapshot {
-                members: self.members.iter().map(|node| (id(*node), self.role)).collect(),
+                members: self.members.iter().map(|node| (id(*node), role(node))).collect(),
                 alive: self
                     .members
                     .iter()

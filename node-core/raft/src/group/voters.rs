@@ -61,6 +61,11 @@ impl MembershipSnapshot {
         self.members.keys().copied().find(|node| *node != me).filter(|_| self.members.len() == 2)
     }
 
+    /// Returns `true` if the role of `node` allows it to vote and to lead.
+    pub(crate) fn may_vote(&self, node: NodeId) -> bool {
+        self.members.get(&node) >= Some(&Role::Worker)
+    }
+
     /// Steward for `key`, as the node `me` sees it.
     pub(crate) fn steward(&self, me: NodeId, key: &str) -> Option<NodeId> {
         steward(key, self.eligible_members(me))
@@ -128,8 +133,8 @@ pub(crate) struct VoterReconciler {
     next_full_query_at: Instant,
 }
 
-/// Number of voters for a cluster of `members` nodes: tolerates the loss of one of three and two of
-/// five. More voters would only add disks to wait for.
+/// Number of voters among `members` nodes that may vote: tolerates the loss of one of three and two
+/// of five. More voters would only add disks to wait for.
 pub(crate) fn voters_for(members: usize) -> usize {
     match members {
         0..=2 => 1,
@@ -376,13 +381,33 @@ impl VoterReconciler {
         if !gone_learners.is_empty() {
             return Some(ChangeMembers::RemoveNodes(gone_learners));
         }
+        if !membership.may_vote(group.me) {
+            group.leave(Self::CHANGE_TIMEOUT).await;
+            return None;
+        }
+        self.next_voters(group, &membership, &nodes, voters).await
+    }
+
+    /// Returns the next change of `voters`, if one is due. `nodes` lists voters and learners.
+    async fn next_voters(
+        &self,
+        group: &RaftGroup,
+        membership: &MembershipSnapshot,
+        nodes: &BTreeMap<RaftId, NodeId>,
+        voters: BTreeSet<RaftId>,
+    ) -> Option<ChangeMembers<RaftId, RaftNode>> {
+        let is_excluded = |id: &RaftId| {
+            let node = nodes.get(id).filter(|node| membership.may_vote(**node));
+            node.is_none_or(|node| self.is_gone(*id, *node, membership))
+        };
         let now = Instant::now();
         let VoterThresholds { probation, absence } = *self.thresholds.borrow();
         let has_lasted =
             |since: Option<&Instant>, threshold| since.is_some_and(|at| now - *at >= threshold);
         let mut spares: Vec<RaftId> = nodes
             .keys()
-            .filter(|id| !voters.contains(id) && has_lasted(self.healthy_since.get(id), probation))
+            .filter(|id| !voters.contains(id) && !is_excluded(id))
+            .filter(|id| has_lasted(self.healthy_since.get(id), probation))
             .copied()
             .collect();
         let is_portable =
@@ -391,17 +416,19 @@ impl VoterReconciler {
         spares.sort_by_key(|id| (is_portable(id), self.healthy_since.get(id).copied()));
         let lost_voter = voters
             .iter()
-            .find(|id| is_gone(id) || has_lasted(self.missing_since.get(id), absence))
+            .find(|id| is_excluded(id) || has_lasted(self.missing_since.get(id), absence))
             .copied();
-        let target_count = voters_for(membership.members.len());
+        let eligible_nodes = membership.members.keys().filter(|node| membership.may_vote(**node));
+        let target_count = voters_for(eligible_nodes.count());
         let mut next_voters = voters.clone();
         match (lost_voter, spares.first()) {
             (Some(lost_voter), Some(spare)) => {
                 next_voters.remove(&lost_voter);
                 next_voters.insert(*spare);
             }
-            // A voter that left the cluster is removed without a replacement.
-            (Some(lost_voter), None) if is_gone(&lost_voter) && voters.len() > 1 => {
+            // A voter that left the cluster, or became an observer, is removed without a
+            // replacement.
+            (Some(lost_voter), None) if is_excluded(&lost_voter) && voters.len() > 1 => {
                 next_voters.remove(&lost_voter);
             }
             // Voters are added only if that reaches the target count, because an even number of

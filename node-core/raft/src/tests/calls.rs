@@ -29,7 +29,7 @@ async fn response_to_an_earlier_process_is_dropped() {
     let deliver_late_response = async {
         tokio::task::yield_now().await;
         let request_id = recorder.request_ids.lock().unwrap()[0];
-        processes[1].on_response(request_id, RaftResponse::ReadIndex(Ok(7)));
+        processes[1].on_response(id(1), request_id, RaftResponse::ReadIndex(Ok(7)));
     };
     let (second_result, ()) = tokio::join!(
         processes[1].request(id(1), None, RaftRequest::ReadIndex, timeout),
@@ -37,6 +37,24 @@ async fn response_to_an_earlier_process_is_dropped() {
     );
 
     assert!(matches!(second_result, Err(RaftCallError::TimedOut)), "{second_result:?}");
+}
+
+/// Regression: any member could acknowledge entries and grant votes in the name of another.
+#[tokio::test(start_paused = true)]
+async fn response_of_another_member_is_dropped() {
+    let recorder = Arc::new(SilentTransport::default());
+    let calls = RaftCalls::new(Arc::clone(&recorder) as Arc<dyn RaftTransport>, CLUSTER).unwrap();
+
+    let respond = async {
+        tokio::task::yield_now().await;
+        let request_id = recorder.request_ids.lock().unwrap()[0];
+        calls.on_response(id(2), request_id, RaftResponse::ReadIndex(Ok(2)));
+        calls.on_response(id(1), request_id, RaftResponse::ReadIndex(Ok(1)));
+    };
+    let request = calls.request(id(1), None, RaftRequest::ReadIndex, Duration::from_secs(1));
+    let (result, ()) = tokio::join!(request, respond);
+
+    assert!(matches!(result, Ok(RaftResponse::ReadIndex(Ok(1)))), "{result:?}");
 }
 
 /// Transport that records the ids of the requests, and never responds.

@@ -100,11 +100,11 @@ struct AckingTransport {
 }
 
 impl RaftTransport for AckingTransport {
-    fn send(&self, _: NodeId, message: Bytes) -> bool {
+    fn send(&self, to: NodeId, message: Bytes) -> bool {
         let kind = match RaftPacket::decode(&message).unwrap() {
             RaftPacket::Request { id, .. } => {
                 let response = RaftResponse::Append(Ok(AppendEntriesResponse::Success));
-                self.calls.get().unwrap().on_response(id, response);
+                self.calls.get().unwrap().on_response(to, id, response);
                 "ask"
             }
             RaftPacket::CommitNotice { .. } => "tell",
