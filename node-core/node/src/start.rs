@@ -79,6 +79,7 @@ pub async fn start(options: StartOptions) -> Result<NodeHandle, StartError> {
         net: net.clone(),
         routes: Arc::clone(&routes),
         requests: requests.clone(),
+        identity: key.clone(),
     };
     let consensus = start_consensus(&options, id, transport)?;
     let settings = load_settings(&options, id)?;

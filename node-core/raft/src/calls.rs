@@ -12,7 +12,7 @@ use std::{
 
 use bytes::Bytes;
 use covey_os::{entropy, task::TaskSet};
-use covey_state::cluster_state::Assertion;
+use covey_state::cluster_state::{Assertion, Proposal, SigningContext};
 use covey_types::{Epoch, Name, NodeId, limits::SILENCE_TIMEOUT};
 use futures::future::{BoxFuture, ready};
 use openraft::raft::AppendEntriesRequest;
@@ -39,6 +39,9 @@ pub trait RaftTransport: fmt::Debug + Send + Sync + 'static {
     fn confirms(&self, _assertion: Assertion) -> BoxFuture<'_, bool> {
         Box::pin(ready(false))
     }
+
+    /// Signs the jobs of a proposal with the key that authenticates this node to other members.
+    fn sign_jobs(&self, _proposal: &mut Proposal, _context: SigningContext) {}
 }
 
 /// Bytes that the slowest supported link (2 Mbit/s) carries within [`BLOCK_TIME`].
@@ -98,6 +101,11 @@ impl RaftCalls {
     /// Returns `true` if an assertion about an agent holds, as far as this node knows.
     pub(super) async fn confirms(&self, assertion: Assertion) -> bool {
         self.transport.confirms(assertion).await
+    }
+
+    /// Signs the jobs of a proposal of this node.
+    pub(super) fn sign_jobs(&self, proposal: &mut Proposal, context: SigningContext) {
+        self.transport.sign_jobs(proposal, context);
     }
 
     /// Numbers requests from a random start: a late response to an earlier process of this node

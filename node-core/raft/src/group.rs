@@ -22,7 +22,8 @@ use std::{
 use covey_os::{clock, task::TaskSet};
 use covey_state::{
     cluster_state::{
-        ApplyResponse, ChangeLog, ClusterState, Proposal, ProposalEntry, StatePart, Voters,
+        ApplyResponse, ChangeLog, ClusterState, Proposal, ProposalEntry, SigningContext, StatePart,
+        Voters,
     },
     coordination::ActiveLease,
     request_key::{IdempotencyKey, RequestKey},
@@ -321,13 +322,16 @@ impl RaftGroup {
         let key = key.map(|key| RequestKey::new(key, self.me, agent, &proposal));
         let agent = agent.cloned();
         let id = Some(number.id);
-        let entry = ProposalEntry {
+        let mut entry = ProposalEntry {
             agent,
             id,
             key,
             ..ProposalEntry::new(self.me, clock::wall(), proposal)
         };
         self.authorise(self.me, &entry)?;
+        // The idempotency key is bound before this, since a repeated request gets new signatures.
+        let context = SigningContext { cluster: self.cluster(), at: entry.at, id: number.id };
+        self.calls.sign_jobs(&mut entry.proposal, context);
         if let Some(outcome) = self.apply_to_overlay(&entry, timeout).await {
             return outcome;
         }

@@ -499,6 +499,7 @@ fn submit_task() -> balancer::TaskCommand {
         check: None,
         trace: None,
         batch: None,
+        signature: None,
     }])
 }
 

@@ -22,6 +22,7 @@
 mod authority;
 mod change_log;
 mod entry;
+mod job_signatures;
 mod keys;
 mod lease_update;
 mod machine;
@@ -36,6 +37,7 @@ mod workflow_tasks;
 
 pub use change_log::ChangeLog;
 pub use entry::{ApplyError, ApplyResponse, ApplyResult, Proposal, ProposalEntry, StatePart};
+pub use job_signatures::SigningContext;
 pub use keys::KeyError;
 pub use lease_update::{LeaseUpdate, NameCommandError, RENEWAL_TIMEOUT, Voters};
 pub use machine::ClusterState;

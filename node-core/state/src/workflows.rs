@@ -36,6 +36,7 @@ mod workflow;
 pub use command::{WorkflowCommand, WorkflowError};
 pub use machine::Workflows;
 pub use plan::{StepCondition, StepConditionError, StepPlan, WorkflowPlan};
+pub(crate) use reference::is_filled_from;
 pub use reference::{ITEM, shell_line};
 pub use view::{StepView, WorkflowRow, WorkflowView};
 use workflow::{PartPhase, ReferencedValues, StepPart, StepRun};

@@ -228,6 +228,7 @@ impl NewTaskRequest {
             check: check.as_ref().map(validate_schema).transpose()?,
             trace: None,
             batch: None,
+            signature: None,
         };
         let node = caller.primitives.consensus.node();
         let agent = agent.map(|agent| &agent.name);

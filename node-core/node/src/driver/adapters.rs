@@ -9,13 +9,14 @@ use covey_net::{FrameSink, Net, SendError, TrafficClass, Tunnel};
 use covey_os::task::TaskSet;
 use covey_raft::{ConsensusHandle, ProposeError, RaftTransport};
 use covey_state::{
-    cluster_state::{ApplyError, ApplyResponse, Assertion, ClusterState},
+    cluster_state::{ApplyError, ApplyResponse, Assertion, ClusterState, Proposal, SigningContext},
     guard::{Quota, QuotaRequest, QuotaState, TokenGrant},
 };
 use covey_types::{
     Epoch, Name, NodeId,
     agent::{LogFilter, LogLine},
 };
+use ed25519_dalek::SigningKey;
 use futures::future::BoxFuture;
 use tokio::time::Instant;
 
@@ -62,6 +63,8 @@ pub(crate) struct FabricTransport {
     pub(crate) net: Net,
     pub(crate) routes: Arc<Routes>,
     pub(crate) requests: RequestQueue,
+    /// Key that signs the jobs of this node.
+    pub(crate) identity: SigningKey,
 }
 
 impl RaftTransport for FabricTransport {
@@ -77,6 +80,10 @@ impl RaftTransport for FabricTransport {
         Box::pin(async move {
             self.requests.read(move |node| node.confirms(&assertion)).await.unwrap_or(false)
         })
+    }
+
+    fn sign_jobs(&self, proposal: &mut Proposal, context: SigningContext) {
+        proposal.sign_jobs(context, &self.identity);
     }
 }
 

@@ -15,6 +15,8 @@
 //!   log is replayed.
 //! - **J4 Leased.** A scheduled run that may start again on another node is ended when its lease
 //!   expires.
+//! - **J5 Signed.** A job begins only with the signature of a submitter whose programs this node
+//!   runs, and no more often than the signature permits, regardless of the cluster state.
 
 mod execution;
 mod inputs;
@@ -22,6 +24,7 @@ mod lease;
 mod output;
 mod results;
 mod runner;
+mod starts;
 
 pub(crate) use output::{JobOutputError, Jobs, OutputPart};
 

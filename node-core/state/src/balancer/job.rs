@@ -111,6 +111,7 @@ impl NewTask {
             check: None,
             trace: None,
             batch: None,
+            signature: None,
         })
     }
 

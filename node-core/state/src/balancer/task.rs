@@ -15,7 +15,7 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{Pay, Price, Queue, TaskFailure, TaskPayload, TaskValue};
+use super::{JobSignature, Pay, Price, Queue, TaskFailure, TaskPayload, TaskValue};
 use crate::request_key::RequestKey;
 
 /// Submitted task.
@@ -44,6 +44,9 @@ pub struct NewTask {
     /// Position of a job in its batch; `None` for single jobs, and for tasks of agents.
     #[serde(default)]
     pub batch: Option<BatchPosition>,
+    /// Signature of a job, added when its node proposes the job; `None` for tasks of agents.
+    #[serde(default)]
+    pub signature: Option<Box<JobSignature>>,
 }
 
 /// Position of a job in a batch: the jobs of one map.
@@ -76,7 +79,9 @@ impl NewTask {
     #[must_use]
     pub fn size(&self) -> usize {
         let check = self.check.as_ref().map_or(0, String::len);
-        self.queue.size() + self.payload.method().len() + self.payload.params_size() + check
+        let template = self.signature.as_ref().and_then(|signature| signature.template.as_ref());
+        let params = self.payload.params_size() + template.map_or(0, TaskPayload::params_size);
+        self.queue.size() + self.payload.method().len() + params + check
     }
 }
 

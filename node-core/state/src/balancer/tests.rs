@@ -91,6 +91,7 @@ fn new_task(capability: &str) -> NewTask {
         check: None,
         trace: None,
         batch: None,
+        signature: None,
     }
 }
 

@@ -5,13 +5,14 @@ use std::{
     str::FromStr,
 };
 
+use covey_types::ids::Name;
 use serde::{Deserialize, Serialize};
 
 use super::{
     StepRun, WorkflowError,
     reference::{ITEM, find, find_in_payload, is_name_char, split},
 };
-use crate::balancer::{NewTask, Tasks};
+use crate::balancer::{JobTerms, NewTask, Tasks};
 
 /// Steps of a workflow, by name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -62,6 +63,33 @@ impl WorkflowPlan {
     #[must_use]
     pub fn has_jobs(&self) -> bool {
         self.steps.values().flat_map(StepPlan::tasks).any(|task| task.queue.is_job())
+    }
+
+    /// Gives the tasks of all steps the name of their workflow, and returns each with the use that
+    /// the workflow may make of it.
+    pub(crate) fn templates(&mut self, workflow: &Name) -> Vec<(&mut NewTask, JobTerms)> {
+        let names: BTreeSet<String> = self.steps.keys().cloned().collect();
+        let mut templates = Vec::new();
+        for step in self.steps.values_mut() {
+            let has_list = step.each.is_some();
+            let has_needs = !step.needs.is_empty() || !step.referenced_steps().is_disjoint(&names);
+            let parts = if has_list { Tasks::MAX_SUBMISSION } else { 1 };
+            let parts = u32::try_from(parts).unwrap_or(u32::MAX);
+            let max_tasks = parts.saturating_mul(step.retries.saturating_add(1));
+            let undo = step.undo.iter_mut().map(|undo| (undo, false));
+            for (task, takes_files) in undo.chain([(&mut step.task, has_needs)]) {
+                task.session = Some(workflow.clone());
+                let references = find_in_payload(&task.payload)
+                    .iter()
+                    .map(|reference| split(reference).0.to_owned())
+                    .filter(|name| names.contains(name) || has_list && name == ITEM)
+                    .collect();
+                let max_starts = Some(max_tasks.saturating_mul(task.attempts));
+                let terms = JobTerms { max_starts, references, takes_files, ..JobTerms::default() };
+                templates.push((task, terms));
+            }
+        }
+        templates
     }
 
     /// Checks the plan, and returns the initial state of each step.

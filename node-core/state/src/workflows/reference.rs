@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, convert::Infallible};
 use covey_types::job::JobSpec;
 
 use super::value::ExactValue;
-use crate::balancer::TaskPayload;
+use crate::balancer::{JobTerms, TaskPayload};
 
 /// Name of the current element in a step that runs for each element of a list.
 pub const ITEM: &str = "item";
@@ -62,11 +62,49 @@ pub(super) fn find(text: &str) -> Vec<String> {
 pub(super) fn find_in_payload(payload: &TaskPayload) -> Vec<String> {
     match payload {
         TaskPayload::Call { params, .. } => find(params),
-        TaskPayload::Job(spec) => {
-            let texts = spec.command.iter().chain(spec.env.values()).chain(&spec.fetch);
-            texts.chain(spec.needs.values()).flat_map(|text| find(text)).collect()
+        TaskPayload::Job(spec) => texts(spec).flat_map(|text| find(text)).collect(),
+    }
+}
+
+/// Iterates over the texts of a job that may contain references.
+fn texts(spec: &JobSpec) -> impl Iterator<Item = &String> {
+    spec.command.iter().chain(spec.env.values()).chain(&spec.fetch).chain(spec.needs.values())
+}
+
+fn texts_mut(spec: &mut JobSpec) -> impl Iterator<Item = &mut String> {
+    let JobSpec { command, env, fetch, needs, .. } = spec;
+    command.iter_mut().chain(env.values_mut()).chain(fetch).chain(needs.values_mut())
+}
+
+/// Returns `true` if `job` differs from `template` only by values and files that `terms` permit.
+pub(crate) fn is_filled_from(job: &JobSpec, template: &JobSpec, terms: &JobTerms) -> bool {
+    let mut expected = template.clone();
+    for (text, filled) in texts_mut(&mut expected).zip(texts(job)) {
+        if is_text_filled_from(filled, text, terms) {
+            text.clone_from(filled);
         }
     }
+    if terms.takes_files {
+        expected.inputs.clone_from(&job.inputs);
+    }
+    expected == *job
+}
+
+/// Returns `true` if `text` is `template` with any values for the references that `terms` name.
+fn is_text_filled_from(text: &str, template: &str, terms: &JobTerms) -> bool {
+    /// Placeholder for a value; no argument or variable of a program can contain it.
+    const GAP: char = '\0';
+    let Ok(pattern) = replace(template, |reference| {
+        let is_filled = terms.references.contains(split(reference).0);
+        Ok::<_, Infallible>(is_filled.then(|| GAP.to_string()))
+    });
+    let mut literals = pattern.split(GAP);
+    let (Some(first), Some(last)) = (literals.next(), literals.next_back()) else { return false };
+    let middle = text.strip_prefix(first).and_then(|rest| rest.strip_suffix(last));
+    let rest = middle.and_then(|middle| {
+        literals.try_fold(middle, |rest, literal| rest.split_once(literal).map(|(_, after)| after))
+    });
+    rest.is_some() && !template.contains(GAP)
 }
 
 /// Replaces the references that [`find_in_payload`] finds.
@@ -81,9 +119,7 @@ pub(super) fn fill_payload(
             *params = fill(&template, lookup)?.to_string();
         }
         TaskPayload::Job(spec) => {
-            let JobSpec { command, env, fetch, needs, .. } = &mut **spec;
-            let texts = command.iter_mut().chain(env.values_mut()).chain(fetch);
-            for text in texts.chain(needs.values_mut()) {
+            for text in texts_mut(spec) {
                 *text = fill_text(text, lookup)?;
             }
         }

@@ -249,6 +249,11 @@ impl Workflow {
                 spec.inputs = files;
             }
         }
+        if let Some(signature) = &mut task.signature
+            && task.payload != template.payload
+        {
+            signature.template = Some(template.payload.clone());
+        }
         Ok(task)
     }
 }

@@ -204,6 +204,7 @@ fn task() -> Result<NewTask, BenchError> {
         check: None,
         trace: None,
         batch: None,
+        signature: None,
     })
 }
 

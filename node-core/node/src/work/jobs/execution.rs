@@ -15,10 +15,11 @@ use std::{
 use covey_content::ContentError;
 use covey_host::{Host, JobError, JobProgram, JobSpool, JobStream};
 use covey_os::folder;
-use covey_state::balancer::{AttemptEnd, Queue, Task, TaskValue};
+use covey_state::balancer::{AttemptEnd, JobTerms, Queue, Task, TaskValue};
 use covey_types::{
     ContentId, DurationExt as _, Name, NodeId,
     agent::{DataFolder, Program, Stdio},
+    certificate::Role,
     job::{JobExit, JobOutput, JobResult, JobSpec},
 };
 use tokio::{
@@ -28,7 +29,7 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-use super::{Jobs, lease::RunLease};
+use super::{Jobs, lease::RunLease, starts::StartLog};
 use crate::{base::requests::RequestQueue, content::ContentFetchError};
 
 /// Maximum time that a job waits for a CPU on this node. Afterwards the job returns to its queue,
@@ -45,6 +46,7 @@ pub(crate) struct JobExecution {
     requests: RequestQueue,
     /// Parent of the jobs' folders; holds nothing else.
     folder: PathBuf,
+    starts: StartLog,
     /// Permits of each class of jobs, one per CPU; see [`Queue::job_class`].
     processors: [Arc<Semaphore>; Queue::JOB_CLASSES],
 }
@@ -53,6 +55,8 @@ pub(crate) struct JobExecution {
 struct PreparedJob {
     /// Submitting node.
     submitter: NodeId,
+    /// Verified terms of the submitter's signature.
+    terms: JobTerms,
     spec: JobSpec,
     program: JobProgram,
     /// `true` if another node can be tried, should the program be missing on this one.
@@ -73,6 +77,15 @@ enum ExecutionError {
     /// The task is in a queue of jobs, but is a call.
     #[error("the task is no job")]
     NoJob,
+    /// The job is forged or altered, or stems from a version that did not sign jobs.
+    #[error(
+        "it lacks the signature of the computer that submitted it: run it again, or save its \
+         schedule again"
+    )]
+    Unsigned,
+    /// The signature of the job permits no further start on this node.
+    #[error("it has started on this computer before, or has waited too long: run it again")]
+    Replayed,
     /// The input files of the job could not be fetched.
     #[error("its files did not arrive: {0}")]
     Files(#[from] ContentFetchError),
@@ -99,7 +112,8 @@ impl JobExecution {
         folder::create_private(&folder)?;
         let interrupted = recover_interrupted(&folder)?;
         let processors = array::from_fn(|_| Arc::new(Semaphore::new(processors.into())));
-        Ok((Self { jobs, host, requests, folder, processors }, interrupted))
+        let starts = StartLog::open(folder.with_extension("starts"))?;
+        Ok((Self { jobs, host, requests, folder, starts, processors }, interrupted))
     }
 
     /// Runs a job until its end, or until `stop_signal` completes.
@@ -134,7 +148,7 @@ impl JobExecution {
                         () = expiry => has_expired = true,
                     }
                 };
-                match Box::pin(self.execute(id, job, &folder, stop)).await {
+                match self.execute_counted(id, job, &folder, stop).await {
                     _ if has_expired => {
                         AttemptEnd::Lost { reason: "its computer lost the others".to_owned() }
                     }
@@ -171,6 +185,31 @@ impl JobExecution {
         drop(spawn_blocking(move || fs::remove_dir(folder)));
     }
 
+    /// Checks that this node runs the programs of the submitter, and that the submitter signed the
+    /// job (J5). Returns the signed terms, and `true` if another node can be tried.
+    async fn authorise(&self, task: &Task) -> Result<(JobTerms, bool), ExecutionError> {
+        let queue = task.spec.queue.clone();
+        let unable = task.unable.clone();
+        let submitter = task.by;
+        let permission = self.requests.read(move |node| {
+            let (own_candidates, other_candidates): (Vec<_>, Vec<_>) = node
+                .task_candidates(&queue)
+                .into_iter()
+                .partition(|candidate| candidate.node == node.id());
+            // The queue names only a prefix of the submitter's id.
+            let is_permitted =
+                !own_candidates.is_empty() && node.role_of(submitter) >= Some(Role::Operator);
+            let has_alternative =
+                other_candidates.iter().any(|candidate| !unable.contains(&candidate.agent));
+            is_permitted.then(|| (node.cluster(), has_alternative))
+        });
+        let Ok(Some((cluster, has_alternative))) = permission.await else {
+            return Err(ExecutionError::NotBegun("the computer does not run this program"));
+        };
+        let terms = task.verified_terms(cluster).ok_or(ExecutionError::Unsigned)?;
+        Ok((terms.clone(), has_alternative))
+    }
+
     /// Waits for a CPU, and writes the files of the job.
     async fn prepare(
         &self,
@@ -183,22 +222,7 @@ impl JobExecution {
         let Ok(Some(_processor)) = timeout(BEGIN_TIMEOUT, processor).await else {
             return Err(ExecutionError::NotBegun("all processors of the computer are busy"));
         };
-        let queue = task.spec.queue.clone();
-        let unable = task.unable.clone();
-        let candidates = self.requests.read(move |node| {
-            let (own_candidates, other_candidates): (Vec<_>, Vec<_>) = node
-                .task_candidates(&queue)
-                .into_iter()
-                .partition(|candidate| candidate.node == node.id());
-            (
-                !own_candidates.is_empty(),
-                other_candidates.iter().any(|candidate| !unable.contains(&candidate.agent)),
-            )
-        });
-        let (is_permitted, has_alternative) = candidates.await.unwrap_or_default();
-        if !is_permitted {
-            return Err(ExecutionError::NotBegun("the computer does not run this program"));
-        }
+        let (terms, has_alternative) = self.authorise(task).await?;
         let spec = task.spec.payload.job().ok_or(ExecutionError::NoJob)?.clone();
         let work = folder.join("work");
         let input = folder.join("input");
@@ -241,7 +265,31 @@ impl JobExecution {
         if task.spec.queue.is_leased() {
             lease = Some(RunLease::acquire(|| self.confirm_lease(id, task)).await);
         }
-        Ok(PreparedJob { submitter: task.by, spec, program, has_alternative, lease, _processor })
+        let submitter = task.by;
+        Ok(PreparedJob { submitter, terms, spec, program, has_alternative, lease, _processor })
+    }
+
+    /// Executes a job, if its signature permits another start on this node (J5).
+    async fn execute_counted(
+        &self,
+        id: u64,
+        job: PreparedJob,
+        folder: &Path,
+        stop: impl Future<Output = ()> + Send,
+    ) -> Result<JobResult, ExecutionError> {
+        let (starts, submitter, terms) = (self.starts.clone(), job.submitter, job.terms.clone());
+        let recording = spawn_blocking(move || starts.record(submitter, &terms)).await;
+        // As in `prepare`, a full disk does not fail a job that has not begun.
+        let count = recording.map_err(io::Error::other)?.map_err(io::Error::other)?;
+        let count = count.ok_or(ExecutionError::Replayed)?;
+        let result = Box::pin(self.execute(id, job, folder, stop)).await;
+        if matches!(result, Err(ExecutionError::CannotRun(_))) {
+            let starts = self.starts.clone();
+            if let Ok(Err(error)) = spawn_blocking(move || starts.take_back(count)).await {
+                tracing::warn!(job = id, %error, "a job that did not begin counts as started");
+            }
+        }
+        result
     }
 
     /// Runs the program, and collects its output and the requested files.
@@ -428,7 +476,10 @@ fn failure_end(error: &ExecutionError) -> AttemptEnd {
     match error {
         ExecutionError::NotBegun(_) => AttemptEnd::NotStarted { reason },
         ExecutionError::CannotRun(_) => AttemptEnd::Unable { reason },
-        ExecutionError::NoJob | ExecutionError::SameName(_) => AttemptEnd::Failed { reason },
+        ExecutionError::NoJob
+        | ExecutionError::Unsigned
+        | ExecutionError::Replayed
+        | ExecutionError::SameName(_) => AttemptEnd::Failed { reason },
         // An argument or a pattern is invalid, or the output too long.
         ExecutionError::Io(error)
             if matches!(

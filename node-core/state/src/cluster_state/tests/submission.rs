@@ -126,5 +126,6 @@ pub(super) fn task() -> NewTask {
         check: None,
         trace: None,
         batch: None,
+        signature: None,
     }
 }

@@ -1,0 +1,126 @@
+//! Starts of signed jobs on this node, kept on disk so that no signature is used up twice (J5).
+//!
+//! The file is a sequence of counts, of which the last one for a job is valid. Appends are not
+//! synced, which would slow down a map with thousands of jobs.
+
+use std::{
+    fs::{self, OpenOptions},
+    io::{self, ErrorKind, Write as _},
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use covey_state::balancer::{JobStarts, JobTerms, StartCount};
+use covey_types::{NodeId, Wall};
+use parking_lot::Mutex;
+use tempfile::NamedTempFile;
+
+/// Length of a count in bytes: submitter, time, nonce and number of starts, big-endian.
+const RECORD_LEN: usize = 32 + 8 + 8 + 4;
+
+/// Durable counts of starts; cheap to clone. Its methods block the thread.
+#[derive(Clone, Debug)]
+pub(super) struct StartLog(Arc<Mutex<StartFile>>);
+
+#[derive(Debug)]
+struct StartFile {
+    path: PathBuf,
+    starts: JobStarts,
+    /// Number of appends before the file is written again; 0 if it may end in a partial count.
+    appends_left: usize,
+}
+
+impl StartLog {
+    /// Reads the counts from `path`, if the file exists.
+    pub(super) fn open(path: PathBuf) -> io::Result<Self> {
+        let bytes = match fs::read(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
+            result => result?,
+        };
+        let mut starts = JobStarts::default();
+        for count in bytes.chunks(RECORD_LEN).filter_map(decode) {
+            starts.insert(count);
+        }
+        Ok(Self(Arc::new(Mutex::new(StartFile { path, starts, appends_left: 0 }))))
+    }
+
+    /// Records a start of a job; `None` if its signature permits no further start.
+    pub(super) fn record(
+        &self,
+        submitter: NodeId,
+        terms: &JobTerms,
+    ) -> io::Result<Option<StartCount>> {
+        let mut file = self.0.lock();
+        let count = file.starts.next_count(submitter, terms);
+        count.map(|count| file.write(count).map(|()| count)).transpose()
+    }
+
+    /// Takes back a start whose program did not begin.
+    pub(super) fn take_back(&self, count: StartCount) -> io::Result<()> {
+        let mut file = self.0.lock();
+        let count = file.starts.previous_count(count);
+        file.write(count)
+    }
+}
+
+impl StartFile {
+    /// Stores a count; after an error, the count is unchanged.
+    fn write(&mut self, count: StartCount) -> io::Result<()> {
+        let appends_left = std::mem::take(&mut self.appends_left);
+        if appends_left == 0 {
+            let bytes: Vec<u8> = self.starts.counts().chain([count]).flat_map(encode).collect();
+            let mut file = NamedTempFile::new_in(self.path.parent().unwrap_or(Path::new(".")))?;
+            file.write_all(&bytes)?;
+            file.as_file().sync_all()?;
+            file.persist(&self.path)?;
+        } else {
+            OpenOptions::new().append(true).open(&self.path)?.write_all(&encode(count))?;
+        }
+        self.appends_left = appends_left.checked_sub(1).unwrap_or(JobStarts::CAPACITY);
+        self.starts.insert(count);
+        Ok(())
+    }
+}
+
+fn encode(count: StartCount) -> Vec<u8> {
+    let StartCount { submitter, job: (at, nonce), starts } = count;
+    let fields: [&[u8]; 4] =
+        [&submitter.0, &at.0.to_be_bytes(), &nonce.to_be_bytes(), &starts.to_be_bytes()];
+    fields.concat()
+}
+
+/// Decodes a count; `None` if it is incomplete.
+fn decode(bytes: &[u8]) -> Option<StartCount> {
+    let (submitter, rest) = bytes.split_first_chunk::<32>()?;
+    let (at, rest) = rest.split_first_chunk::<8>()?;
+    let (nonce, rest) = rest.split_first_chunk::<8>()?;
+    let job = (Wall(u64::from_be_bytes(*at)), u64::from_be_bytes(*nonce));
+    let starts = u32::from_be_bytes(*rest.first_chunk::<4>()?);
+    Some(StartCount { submitter: NodeId(*submitter), job, starts })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn used_signature_stays_used_after_a_restart_with_a_torn_file() {
+        let root = tempfile::tempdir().unwrap();
+        let path = root.path().join("jobs.starts");
+        let open = || StartLog::open(path.clone()).unwrap();
+        let start = |log: &StartLog, nonce| {
+            let terms = JobTerms { nonce, max_starts: Some(1), ..JobTerms::default() };
+            log.record(NodeId([1; 32]), &terms).unwrap()
+        };
+        let log = open();
+        start(&log, 1).unwrap();
+        start(&log, 2).unwrap();
+        log.take_back(start(&log, 3).unwrap()).unwrap();
+        OpenOptions::new().append(true).open(&path).unwrap().write_all(&[7; 5]).unwrap();
+
+        let log = open();
+
+        assert_eq!([1, 2, 3].map(|nonce| start(&log, nonce).is_some()), [false, false, true]);
+        assert_eq!(start(&open(), 3), None);
+    }
+}

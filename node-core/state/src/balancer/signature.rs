@@ -1,0 +1,117 @@
+//! Signatures of jobs, and the count of the starts that each signature has had on a node.
+//!
+//! [`Proposal::sign_jobs`](crate::cluster_state::Proposal::sign_jobs) makes the signatures, and
+//! [`Task::verified_terms`](super::Task::verified_terms) checks them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use covey_types::{certificate::NodeSignature, ids::NodeId, time::Wall};
+use serde::{Deserialize, Serialize};
+
+use super::TaskPayload;
+
+/// Proof that the submitter of a job asked for it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct JobSignature {
+    pub terms: JobTerms,
+    /// Ed25519 signature over the cluster, the job and the terms.
+    pub signature: NodeSignature,
+    /// Signed step of a workflow, before values and files were filled in; `None` if the job itself
+    /// is signed.
+    pub template: Option<TaskPayload>,
+}
+
+/// Use that a submitter permits of a signed job.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct JobTerms {
+    /// Time of the signature, by the clock of the submitter.
+    pub at: Wall,
+    /// Number that tells the signatures of one time apart.
+    pub nonce: u64,
+    /// Maximum number of starts on one node; `None` for the job of a schedule.
+    pub max_starts: Option<u32>,
+    /// Names whose references a workflow replaces by values.
+    pub references: BTreeSet<String>,
+    /// `true` if the job gets the files of earlier steps.
+    pub takes_files: bool,
+}
+
+/// Number of starts of one signed job on a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct StartCount {
+    pub submitter: NodeId,
+    /// Time and nonce of the signature.
+    pub job: (Wall, u64),
+    pub starts: u32,
+}
+
+/// Starts of the latest jobs of each submitter on one node: an anti-replay window (RFC 4303,
+/// section 3.4.3) that compares the times of one submitter, and so needs no correct clock.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct JobStarts(BTreeMap<NodeId, BTreeMap<(Wall, u64), u32>>);
+
+impl JobStarts {
+    /// Number of jobs that are remembered per submitter, in about a megabyte. It exceeds
+    /// [`Tasks::MAX_OPEN`](super::Tasks::MAX_OPEN), so open jobs may start in any order.
+    pub const CAPACITY: usize = 32_768;
+
+    /// Returns the count that one more start of a job leads to; `None` if its starts are used up,
+    /// or if it is older than all jobs of a full window. [`Self::insert`] records the count.
+    #[must_use]
+    pub fn next_count(&self, submitter: NodeId, terms: &JobTerms) -> Option<StartCount> {
+        let job = (terms.at, terms.nonce);
+        let window = self.0.get(&submitter);
+        let full_window = window.filter(|window| window.len() >= Self::CAPACITY);
+        let oldest_job = full_window.and_then(|window| window.keys().next());
+        let starts = window.and_then(|window| window.get(&job)).copied().unwrap_or(0);
+        let is_permitted = terms.max_starts.is_none_or(|max_starts| {
+            starts < max_starts && oldest_job.is_none_or(|oldest_job| *oldest_job <= job)
+        });
+        is_permitted.then_some(StartCount { submitter, job, starts: starts.saturating_add(1) })
+    }
+
+    /// Records the count of a job, and forgets the oldest job of a full window.
+    pub fn insert(&mut self, count: StartCount) {
+        let window = self.0.entry(count.submitter).or_default();
+        window.insert(count.job, count.starts);
+        if window.len() > Self::CAPACITY {
+            window.pop_first();
+        }
+    }
+
+    /// Returns the count that the job of `count` has without its latest start.
+    #[must_use]
+    pub fn previous_count(&self, count: StartCount) -> StartCount {
+        let starts = self.0.get(&count.submitter).and_then(|window| window.get(&count.job));
+        StartCount { starts: starts.map_or(0, |starts| starts.saturating_sub(1)), ..count }
+    }
+
+    /// Iterates over all counts.
+    pub fn counts(&self) -> impl Iterator<Item = StartCount> {
+        self.0.iter().flat_map(|(submitter, window)| {
+            let submitter = *submitter;
+            window.iter().map(move |(&job, &starts)| StartCount { submitter, job, starts })
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn job_that_left_the_window_does_not_start_again() {
+        let submitter = NodeId([1; 32]);
+        let terms = |at| JobTerms { at: Wall(at), max_starts: Some(1), ..JobTerms::default() };
+        let mut starts = JobStarts::default();
+
+        for at in (0..).take(JobStarts::CAPACITY + 1) {
+            starts.insert(starts.next_count(submitter, &terms(at)).unwrap());
+        }
+
+        assert_eq!(starts.counts().count(), JobStarts::CAPACITY);
+        assert_eq!([0, 1].map(|at| starts.next_count(submitter, &terms(at))), [None, None]);
+        assert!(starts.next_count(NodeId([2; 32]), &terms(0)).is_some());
+        assert!(starts.next_count(submitter, &JobTerms::default()).is_some(), "a schedule runs");
+    }
+}

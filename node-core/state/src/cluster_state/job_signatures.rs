@@ -1,0 +1,119 @@
+//! Signing and verification of jobs.
+//!
+//! The Raft leader can write any entry. A node therefore runs a job only with the signature of its
+//! submitter, which travels with the job through schedules, workflows and overlays.
+
+use covey_types::{certificate::NodeSignature, ids::ClusterId, job::JobSpec, time::Wall};
+use ed25519_dalek::{Signature, Signer as _, SigningKey, VerifyingKey};
+
+use super::{Proposal, ProposalId};
+use crate::{
+    balancer::{JobSignature, JobTerms, NewTask, Task, TaskCommand},
+    schedules::ScheduleCommand,
+    workflows::{WorkflowCommand, is_filled_from},
+};
+
+/// Circumstances of a proposal that make the signatures of its jobs unique.
+#[derive(Clone, Copy, Debug)]
+pub struct SigningContext {
+    pub cluster: ClusterId,
+    /// Time of the proposal, by the clock of the proposing node.
+    pub at: Wall,
+    pub id: ProposalId,
+}
+
+/// Bits of a nonce that number the jobs of one proposal; no proposal has room for a million.
+const POSITION_BITS: u32 = 20;
+
+impl Proposal {
+    /// Signs the jobs that the proposal submits, with the identity of the proposing node.
+    pub fn sign_jobs(&mut self, context: SigningContext, identity: &SigningKey) {
+        let SigningContext { cluster, at, id } = context;
+        let mut nonce = id.process.wrapping_add(id.number << POSITION_BITS);
+        for (task, terms) in self.submitted_tasks() {
+            nonce = nonce.wrapping_add(1);
+            let terms = JobTerms { at, nonce, ..terms };
+            let digest = task.payload.job().and_then(|spec| digest(cluster, task, spec, &terms));
+            task.signature = digest.map(|digest| {
+                let signature = NodeSignature(identity.sign(&digest).to_bytes());
+                Box::new(JobSignature { terms, signature, template: None })
+            });
+        }
+    }
+
+    /// Returns the tasks that the proposal submits now or later, each with the use that it needs.
+    fn submitted_tasks(&mut self) -> Vec<(&mut NewTask, JobTerms)> {
+        match self {
+            Self::Tasks(TaskCommand::Submit(tasks)) => tasks
+                .iter_mut()
+                .map(|task| {
+                    let max_starts = Some(task.attempts);
+                    (task, JobTerms { max_starts, ..JobTerms::default() })
+                })
+                .collect(),
+            Self::Schedules(
+                ScheduleCommand::Add { plan, .. } | ScheduleCommand::Change { plan, .. },
+            ) => vec![(&mut plan.task, JobTerms::default())],
+            Self::Workflows(WorkflowCommand::Start { name, plan }) => plan.templates(name),
+            // The jobs of an overlay are signed already, some of them by another node.
+            Self::Tasks(_)
+            | Self::Schedules(_)
+            | Self::Workflows(_)
+            | Self::Coordination(_)
+            | Self::Settings(_)
+            | Self::Quota(_)
+            | Self::Names(_)
+            | Self::ResetRate(_)
+            | Self::Economics(_)
+            | Self::Sessions(_)
+            | Self::Questions(_) => Vec::new(),
+        }
+    }
+}
+
+impl Task {
+    /// Returns the terms under which the submitter signed this job for `cluster`; `None` if the job
+    /// is unsigned, altered, or in the name of another node than its signer.
+    #[must_use]
+    pub fn verified_terms(&self, cluster: ClusterId) -> Option<&JobTerms> {
+        let JobSignature { terms, signature, template } = self.spec.signature.as_deref()?;
+        let spec = self.spec.payload.job()?;
+        let signed_spec = template.as_ref().unwrap_or(&self.spec.payload).job()?;
+        let digest = digest(cluster, &self.spec, signed_spec, terms)?;
+        let key = VerifyingKey::from_bytes(&self.by.0).ok()?;
+        let is_valid = self.spec.queue.job()?.is_from(self.by)
+            && key.verify_strict(&digest, &Signature::from_bytes(&signature.0)).is_ok()
+            && is_filled_from(spec, signed_spec, terms);
+        is_valid.then_some(terms)
+    }
+}
+
+/// Returns the hash that a submitter signs: all that decides what runs, and where.
+///
+/// Schedules outlive versions, so the hash is over JSON, from which a later field can be omitted
+/// while it has its default.
+fn digest(
+    cluster: ClusterId,
+    task: &NewTask,
+    spec: &JobSpec,
+    terms: &JobTerms,
+) -> Option<[u8; 32]> {
+    // The pattern names every field, so that a new one is not left unsigned by accident.
+    let NewTask {
+        queue,
+        timeout_ms,
+        attempts,
+        session,
+        payload: _,
+        priority: _,
+        ttl_ms: _,
+        key: _,
+        pay: _,
+        check: _,
+        trace: _,
+        batch: _,
+        signature: _,
+    } = task;
+    let fields = (cluster.0, queue.to_string(), spec, timeout_ms, attempts, session, terms);
+    Some(blake3::derive_key("covey 1 job of a submitter", &serde_json::to_vec(&fields).ok()?))
+}
