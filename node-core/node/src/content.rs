@@ -11,7 +11,9 @@ use std::{io, path::PathBuf, sync::Arc};
 
 use covey_content::{ContentError, ContentStore, DamagedTree, ObjectId};
 use covey_net::{Net, Tunnel};
-use covey_types::{ContentId, NodeId};
+use covey_raft::{ConsensusHandle, PROPOSE_TIMEOUT};
+use covey_state::cluster_state::ClusterState;
+use covey_types::{ContentId, NodeId, certificate::Role};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::{io::AsyncWriteExt as _, task::spawn_blocking};
@@ -41,15 +43,16 @@ pub(crate) enum ContentRequest {
     /// the object's length in four bytes, big-endian, and its bytes; the length is 0 for a missing
     /// object.
     Objects,
-    /// Asks the receiver to fetch a tree from the sender. The response is an error message, or
-    /// `None` on success.
+    /// Asks the receiver to fetch a tree from the sender, which has to run a job of the receiver.
+    /// The response is an error message, or `None` on success.
     Fetch { id: ContentId },
-    /// Returns the trees among `ids` that the node has completely.
+    /// Returns the trees among `ids` that the node has completely, and that the sender may read.
     Find { ids: Vec<ContentId> },
 }
 
 impl TunnelRequest for ContentRequest {
     const NAME: &'static str = "content";
+    const ROLE: Role = Role::Worker;
 }
 
 /// Reason why a tree is not completely on a node. The parts that arrived are kept for the next
@@ -67,9 +70,9 @@ pub(crate) enum ContentFetchError {
 /// Serves the content to other members, and starts the upkeep of the store.
 pub(crate) fn start(base: &Base, content: &Content) {
     let server = content.clone();
-    let requests = base.requests.clone();
+    let (requests, consensus) = (base.requests.clone(), base.consensus.clone());
     base.tunnels.register(move |from, request, tunnel| {
-        server.clone().serve(requests.clone(), from, request, tunnel)
+        server.clone().serve(requests.clone(), consensus.clone(), from, request, tunnel)
     });
     base.supervise_with("content announcements", content.clone(), |_, content| {
         content.announce_kept_trees()
@@ -176,10 +179,29 @@ impl Content {
         self.run(find).await.unwrap_or_default()
     }
 
+    /// Returns the trees among `ids` that this node has completely, and that `member` may read.
+    async fn find_for(
+        &self,
+        requests: &RequestQueue,
+        member: NodeId,
+        ids: Vec<ContentId>,
+    ) -> Vec<ContentId> {
+        let mut readable_ids = Vec::new();
+        for id in self.find_locally(ids).await {
+            if let Ok(Some(root)) = self.run(move |store| store.object(&id.into())).await
+                && may_read(requests, member, &root).await
+            {
+                readable_ids.push(id);
+            }
+        }
+        readable_ids
+    }
+
     /// Serves a tunnel that the member `from` opened.
     async fn serve(
         self,
         requests: RequestQueue,
+        consensus: ConsensusHandle,
         from: NodeId,
         request: ContentRequest,
         mut tunnel: Tunnel,
@@ -187,11 +209,15 @@ impl Content {
         let result = match request {
             ContentRequest::Objects => self.send_objects(&requests, from, &mut tunnel).await,
             ContentRequest::Fetch { id } => {
-                let fetch_result = self.fetch(id, &[from]).await;
-                tunnel::write(&mut tunnel, &fetch_result.err().map(|error| error.to_string())).await
+                let failure = if runs_job_of(&consensus, from, self.net.node()).await {
+                    self.fetch(id, &[from]).await.err().map(|error| error.to_string())
+                } else {
+                    Some("the computer expects no files".to_owned())
+                };
+                tunnel::write(&mut tunnel, &failure).await
             }
             ContentRequest::Find { ids } => {
-                tunnel::write(&mut tunnel, &self.find_locally(ids).await).await
+                tunnel::write(&mut tunnel, &self.find_for(&requests, from, ids).await).await
             }
         };
         if let Err(error) = result {
@@ -218,11 +244,8 @@ impl Content {
                 let objects: Vec<Option<Vec<u8>>> = objects.await.map_err(io::Error::other)?;
                 let mut response = Vec::new();
                 for mut bytes in objects.into_iter().map(Option::unwrap_or_default) {
-                    if let Some(agent) = ContentStore::agent_of(&bytes) {
-                        let may_read = requests.read(move |node| node.may_read_data(&agent, from));
-                        if !may_read.await.unwrap_or(false) {
-                            bytes.clear();
-                        }
+                    if !may_read(requests, from, &bytes).await {
+                        bytes.clear();
                     }
                     response.extend(
                         u32::try_from(bytes.len()).map_err(io::Error::other)?.to_be_bytes(),
@@ -234,6 +257,21 @@ impl Content {
             tunnel.flush().await?;
         }
     }
+}
+
+/// Returns `false` if `object` is the root of a data folder that `member` may not read.
+async fn may_read(requests: &RequestQueue, member: NodeId, object: &[u8]) -> bool {
+    let Some(agent) = ContentStore::agent_of(object) else { return true };
+    requests.read(move |node| node.may_read_data(&agent, member)).await.unwrap_or(false)
+}
+
+/// Returns `true` if `member` runs a job that `submitter` submitted.
+async fn runs_job_of(consensus: &ConsensusHandle, member: NodeId, submitter: NodeId) -> bool {
+    let Some(group) = consensus.group() else { return false };
+    let runs_job = |state: &ClusterState| state.tasks().runs_job_of(member, submitter);
+    // The local state may lack the assignment of a short job.
+    group.read_tasks(runs_job)
+        || matches!(group.read_linearizable(PROPOSE_TIMEOUT, runs_job).await, Ok((true, _)))
 }
 
 /// Runs `work` on a store, on a thread that may block.

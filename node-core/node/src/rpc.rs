@@ -22,6 +22,8 @@
 //!   first answer, as long as the agent's node remembers the key.
 //! - **C5 Ordered.** Calls of one caller to one agent over a live link, with one priority, are
 //!   delivered in the order in which they were sent.
+//! - **C6 Authorised.** A frame or a query is served only if the role of its authenticated sender
+//!   permits it.
 //!
 //! # Not here
 //!

@@ -1,29 +1,40 @@
 //! Handlers of the requests of other members, by the name of the request.
 //!
 //! Features register their own handlers, so the layer that carries a request need not know them. A
-//! request is its name, followed by its fields, both in the wire format.
+//! request is its name, followed by its fields, both in the wire format. Each handler has a
+//! required role, and is found only for senders that have it.
 
 use std::{collections::BTreeMap, fmt, sync::Arc};
 
-use covey_types::wire::{self, FormatError};
+use covey_types::{
+    certificate::Role,
+    wire::{self, FormatError},
+};
 use parking_lot::RwLock;
 use serde::Serialize;
 
 /// Table of handlers of the type `H`.
-pub(crate) struct Handlers<H: ?Sized>(RwLock<BTreeMap<&'static str, Arc<H>>>);
+pub(crate) struct Handlers<H: ?Sized>(RwLock<BTreeMap<&'static str, (Role, Arc<H>)>>);
 
 impl<H: ?Sized> Handlers<H> {
-    /// Adds the handler for requests named `name`. Panics if the name already has a handler.
-    pub(crate) fn insert(&self, name: &'static str, handler: Arc<H>) {
-        let previous = self.0.write().insert(name, handler);
+    /// Adds the handler for requests named `name`, whose senders need at least `role`. Panics if
+    /// the name already has a handler.
+    pub(crate) fn insert(&self, name: &'static str, role: Role, handler: Arc<H>) {
+        let previous = self.0.write().insert(name, (role, handler));
         assert!(previous.is_none(), "two requests have the name {name}");
     }
 
-    /// Returns the handler of a request and the encoded fields; `None` for an unknown request, such as
-    /// one of a later version.
-    pub(crate) fn find<'a>(&self, request: &'a [u8]) -> Option<(Arc<H>, &'a [u8])> {
+    /// Returns the handler of a request and the encoded fields; `None` if `sender_role` does not
+    /// permit the request, and for an unknown request, such as one of a later version.
+    pub(crate) fn find<'a>(
+        &self,
+        request: &'a [u8],
+        sender_role: Role,
+    ) -> Option<(Arc<H>, &'a [u8])> {
         let (name, fields) = wire::take::<&str>(request).ok()?;
-        Some((Arc::clone(self.0.read().get(name)?), fields))
+        let handlers = self.0.read();
+        let (required_role, handler) = handlers.get(name)?;
+        (sender_role >= *required_role).then(|| (Arc::clone(handler), fields))
     }
 }
 
@@ -51,14 +62,15 @@ mod tests {
     #[test]
     fn request_reaches_the_handler_of_its_name() {
         let handlers = Handlers::default();
-        handlers.insert("clock", Arc::new(1));
-        handlers.insert("clocks", Arc::new(2));
+        handlers.insert("clock", Role::Worker, Arc::new(1));
+        handlers.insert("clocks", Role::Worker, Arc::new(2));
         let request = encode("clocks", &7_u8).unwrap();
 
-        let (handler, fields) = handlers.find(&request).unwrap();
+        let (handler, fields) = handlers.find(&request, Role::Worker).unwrap();
 
         assert_eq!((*handler, wire::from_bytes::<u8>(fields).unwrap()), (2, 7));
-        assert!(handlers.find(&encode("later", &()).unwrap()).is_none());
-        assert!(handlers.find(&[]).is_none());
+        assert!(handlers.find(&encode("later", &()).unwrap(), Role::Admin).is_none());
+        assert!(handlers.find(&[], Role::Admin).is_none());
+        assert!(handlers.find(&request, Role::Observer).is_none());
     }
 }

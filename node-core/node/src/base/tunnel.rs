@@ -6,7 +6,7 @@
 use std::{io, sync::Arc, time::Duration};
 
 use covey_net::{Net, Tunnel};
-use covey_types::{NodeId, wire};
+use covey_types::{NodeId, certificate::Role, wire};
 use futures::{FutureExt as _, future::BoxFuture};
 use serde::{Serialize, de::DeserializeOwned};
 use tokio::{
@@ -20,6 +20,8 @@ use super::handlers::{self, Handlers};
 pub(crate) trait TunnelRequest: Serialize + DeserializeOwned {
     /// Name by which the other member finds the handler.
     const NAME: &'static str;
+    /// Lowest role that may open the tunnel; checked by the receiver.
+    const ROLE: Role;
 }
 
 /// Handlers of the tunnels that other members open; cheap to clone.
@@ -42,15 +44,16 @@ impl Tunnels {
         let decode_and_handle = move |from, fields: &[u8], tunnel| {
             Some(handler(from, wire::from_bytes(fields).ok()?, tunnel).boxed())
         };
-        self.0.insert(R::NAME, Arc::new(decode_and_handle));
+        self.0.insert(R::NAME, R::ROLE, Arc::new(decode_and_handle));
     }
 
-    /// Serves a tunnel that the member `from` opened, until either side closes it.
-    pub(crate) async fn accept(self, from: NodeId, mut tunnel: Tunnel) {
+    /// Serves a tunnel that the member `from` opened, until either side closes it. Closes the
+    /// tunnel at once if `role`, the role of that member, does not permit its request.
+    pub(crate) async fn accept(self, from: NodeId, role: Role, mut tunnel: Tunnel) {
         let Ok(Ok(request)) = timeout(REQUEST_TIMEOUT, read_bytes(&mut tunnel)).await else {
             return;
         };
-        let Some((handler, fields)) = self.0.find(&request) else { return };
+        let Some((handler, fields)) = self.0.find(&request, role) else { return };
         if let Some(future) = handler(from, fields, tunnel) {
             future.await;
         }

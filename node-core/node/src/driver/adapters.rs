@@ -51,8 +51,8 @@ impl FrameSink for FabricSink {
     }
 
     fn accept(&self, from: NodeId, tunnel: Tunnel) {
-        if self.rpc.peer_may_call(from) {
-            self.tasks.spawn(self.tunnels.clone().accept(from, tunnel));
+        if let Some(role) = self.rpc.role_of(from) {
+            self.tasks.spawn(self.tunnels.clone().accept(from, role, tunnel));
         }
     }
 }

@@ -28,7 +28,7 @@ impl Driver {
             Effect::Publish(publication) => self.parts.net.publish(publication),
             Effect::Allow(peers) => {
                 self.allowed.clone_from(&peers);
-                self.set_callers();
+                self.set_roles();
                 self.parts.net.allow(peers).await;
             }
             Effect::Dial { peer, addresses } => self.parts.net.dial(peer, addresses).await,

@@ -15,9 +15,7 @@ use covey_os::clock::Clock;
 use covey_raft::{MembershipSnapshot, PeerLoss, PeerProgress};
 use covey_state::cluster_state::LeaseUpdate;
 use covey_store::StoreEvent;
-use covey_types::{
-    Name, NodeId, Ticket, certificate::Role, lease::LockKey, node_summary::MachineLoad,
-};
+use covey_types::{Name, NodeId, Ticket, lease::LockKey, node_summary::MachineLoad};
 use tokio::{
     sync::{mpsc, oneshot, watch},
     time::Instant,
@@ -128,7 +126,7 @@ impl Driver {
             data_tasks: tokio::task::JoinSet::new(),
             uplink_probes: UplinkProbes::default(),
         };
-        driver.set_callers();
+        driver.set_roles();
         driver
     }
 
@@ -221,6 +219,7 @@ impl Driver {
             self.node.handle_timeout(now);
             self.execute_effects().await;
             self.update_membership();
+            self.set_roles();
         }
     }
 
@@ -401,7 +400,7 @@ impl Driver {
     }
 
     async fn sample(&mut self) {
-        self.set_callers();
+        self.set_roles();
         let messages_per_s =
             self.views.update_counts(self.parts.host.handled(), self.parts.rpc.counts());
         let loads = self.parts.monitor.traffic().loads(std::time::Instant::now());
@@ -446,12 +445,11 @@ impl Driver {
         }
     }
 
-    /// Updates the nodes whose role allows agent calls.
-    pub(super) fn set_callers(&self) {
-        let me = self.node.id();
-        let may_call = |node: &NodeId| self.node.role_of(*node) >= Some(Role::Worker);
-        let callers = self.allowed.iter().copied().chain([me]).filter(may_call).collect();
-        self.parts.rpc.set_callers(&callers);
+    /// Updates the roles by which the requests of members are checked.
+    pub(super) fn set_roles(&self) {
+        let members = self.allowed.iter().copied().chain([self.node.id()]);
+        let roles = members.filter_map(|node| Some((node, self.node.role_of(node)?)));
+        self.parts.rpc.set_roles(roles.collect());
     }
 
     pub(super) fn is_reachable(&self, node: NodeId) -> bool {

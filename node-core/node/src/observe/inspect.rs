@@ -3,7 +3,6 @@
 use std::{future::ready, time::Duration};
 
 use covey_core::{
-    Node,
     monitor::Histogram,
     node::{LinkView, NodeState, NodeView},
 };
@@ -47,12 +46,14 @@ pub(crate) struct StateQuery {
 
 impl PeerQuery for LinksQuery {
     const NAME: &'static str = "links";
+    const ROLE: Role = Role::Observer;
     const TIMEOUT: Duration = Duration::from_secs(1);
     type Response = Vec<MemberLink>;
 }
 
 impl PeerQuery for NodeLogQuery {
     const NAME: &'static str = "node_log";
+    const ROLE: Role = Role::Operator;
     const TIMEOUT: Duration = Duration::from_secs(5);
     type Response = Vec<String>;
 }
@@ -61,12 +62,14 @@ const _: () = assert!(logging::MAX_RECENT_LEN < MAX_BODY_LEN);
 
 impl PeerQuery for MethodsQuery {
     const NAME: &'static str = "methods";
+    const ROLE: Role = Role::Observer;
     const TIMEOUT: Duration = Duration::from_secs(5);
     type Response = Vec<MethodProfile>;
 }
 
 impl PeerQuery for StateQuery {
     const NAME: &'static str = "agent_state";
+    const ROLE: Role = Role::Operator;
     const TIMEOUT: Duration = Duration::from_secs(5);
     type Response = Option<AgentStateText>;
 }
@@ -75,30 +78,16 @@ impl PeerQuery for StateQuery {
 pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
     let requests = base.requests.clone();
     rpc.register(move |_, LinksQuery| links(requests.clone()));
-    let requests = base.requests.clone();
-    rpc.register(move |from, query: NodeLogQuery| {
-        let is_permitted = may_inspect(requests.clone(), from);
-        async move { is_permitted.await.then(|| logging::newest_lines(query.lines, &query.search)) }
+    rpc.register(|_, query: NodeLogQuery| {
+        ready(Some(logging::newest_lines(query.lines, &query.search)))
     });
     let host = base.host.clone();
     rpc.register(move |_, query: MethodsQuery| ready(Some(methods(&host, &query.agent))));
-    let requests = base.requests.clone();
     let host = base.host.clone();
-    rpc.register(move |from, query: StateQuery| {
-        let is_permitted = may_inspect(requests.clone(), from);
+    rpc.register(move |_, query: StateQuery| {
         let host = host.clone();
-        async move { if is_permitted.await { Some(state(&host, &query.agent).await) } else { None } }
+        async move { Some(state(&host, &query.agent).await) }
     });
-}
-
-/// Returns `true` if `member` is an operator, or is this node, where the command has checked the
-/// role already.
-async fn may_inspect(requests: RequestQueue, member: NodeId) -> bool {
-    let is_permitted = move |node: &Node| {
-        member == node.id()
-            || node.members().any(|(id, role, _)| id == member && role >= Role::Operator)
-    };
-    requests.read(is_permitted).await.unwrap_or(false)
 }
 
 async fn links(requests: RequestQueue) -> Option<Vec<MemberLink>> {

@@ -5,7 +5,7 @@ use covey_state::guard::BreakerChange;
 use covey_types::{
     Epoch,
     agent::{LogFilter, TaskPriority},
-    certificate::NodeSignature,
+    certificate::{NodeSignature, Role},
     trace::TraceContext,
     wire::{self, DecodeError},
 };
@@ -75,6 +75,26 @@ pub(super) enum FrameHead<'a> {
     Ask { id: u64 },
     /// Copies of new log lines of an agent that runs on the sender; the body holds the lines.
     LogCopies { name: &'a str },
+}
+
+impl FrameHead<'_> {
+    /// Returns the lowest role that may send the frame.
+    pub(super) fn required_role(&self) -> Role {
+        match self {
+            // Observers run no agents and call none, so they have no logs and see no failures.
+            Self::Call { .. }
+            | Self::Keyed { .. }
+            | Self::LogCopies { .. }
+            | Self::Breaker { .. } => Role::Worker,
+            // Each query has its own role as well, and a response reaches only a caller that asked
+            // its sender.
+            Self::Logs { .. }
+            | Self::Ask { .. }
+            | Self::Value { .. }
+            | Self::Fault { .. }
+            | Self::Lines { .. } => Role::Observer,
+        }
+    }
 }
 
 /// Encodes a frame; `None` if the head cannot be serialized, which never happens.

@@ -4,7 +4,7 @@ use std::{
     collections::HashMap,
     sync::{
         Arc,
-        atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering},
+        atomic::{AtomicU64, AtomicUsize, Ordering},
     },
 };
 
@@ -46,8 +46,6 @@ pub(super) struct PeerLink {
     served_calls: AtomicUsize,
     /// Total size of the parameters of these calls, in bytes.
     served_len: AtomicUsize,
-    /// Set if the role of the peer allows calls.
-    pub(super) may_call: AtomicBool,
     /// Messages sent to the peer since the node started.
     pub(super) sent: AtomicU64,
     /// Messages received from the peer since the node started.

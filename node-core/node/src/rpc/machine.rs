@@ -1,10 +1,10 @@
 //! Calling side of agent messages, and updates of routes and peers by the driver.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     sync::{
         Arc,
-        atomic::{AtomicBool, AtomicU64, Ordering},
+        atomic::{AtomicU64, Ordering},
     },
     time::Duration,
 };
@@ -13,7 +13,11 @@ use bytes::Bytes;
 use covey_core::outbox::Route;
 use covey_os::task::TaskSet;
 use covey_state::guard::BreakerChange;
-use covey_types::{Epoch, Name, NodeId, agent::TaskPriority, certificate::NodeSignature};
+use covey_types::{
+    Epoch, Name, NodeId,
+    agent::TaskPriority,
+    certificate::{NodeSignature, Role},
+};
 use ed25519_dalek::SigningKey;
 use parking_lot::RwLock;
 use tokio::{
@@ -57,8 +61,8 @@ pub(super) struct RpcShared<A, W> {
     links: RwLock<BTreeMap<NodeId, Arc<PeerLink>>>,
     /// Guard that outgoing calls pass.
     pub(super) guard: Guard,
-    /// Set if the role of this node allows calls.
-    may_call: AtomicBool,
+    /// Roles of this node and of the members admitted to the fabric.
+    roles: RwLock<BTreeMap<NodeId, Role>>,
     route_requests: mpsc::Sender<RouteRequest>,
     pub(super) queries: Handlers<QueryHandler>,
     runtime: Handle,
@@ -104,7 +108,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             routes,
             links: RwLock::default(),
             guard,
-            may_call: AtomicBool::new(false),
+            roles: RwLock::default(),
             route_requests,
             queries: Handlers::default(),
             tasks: TaskSet::default(),
@@ -132,7 +136,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         if call.handling_timeout.is_some() && call.key.is_none() {
             return Err(AgentCallError::BadKey);
         }
-        if !self.shared.may_call.load(Ordering::Relaxed) {
+        if !self.may_call() {
             return Err(AgentCallError::Refused);
         }
         let (permit, breaker_change) = self
@@ -360,12 +364,12 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
 
     /// Returns `true` if the role of this node allows calls.
     pub(crate) fn may_call(&self) -> bool {
-        self.shared.may_call.load(Ordering::Relaxed)
+        self.role_of(self.shared.id) >= Some(Role::Worker)
     }
 
-    /// Returns `true` if the role of a peer allows calls.
-    pub(crate) fn peer_may_call(&self, peer: NodeId) -> bool {
-        self.link(peer).may_call.load(Ordering::Relaxed)
+    /// Returns the role of a node; `None` unless it is a member.
+    pub(crate) fn role_of(&self, node: NodeId) -> Option<Role> {
+        self.shared.roles.read().get(&node).copied()
     }
 
     /// Returns the routing table.
@@ -392,17 +396,19 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         links.values().for_each(|link| link.fail_pending());
     }
 
-    /// Sets the nodes that may call agents; all others, this node included, may not.
-    pub(crate) fn set_callers(&self, callers: &BTreeSet<NodeId>) {
-        self.shared.may_call.store(callers.contains(&self.shared.id), Ordering::Relaxed);
-        self.shared.guard.set_parties(callers.len());
+    /// Sets the roles of the members, this node included. All other nodes get no response.
+    pub(crate) fn set_roles(&self, roles: BTreeMap<NodeId, Role>) {
+        if *self.shared.roles.read() == roles {
+            return;
+        }
+        let callers = || roles.iter().filter(|(_, role)| **role >= Role::Worker);
+        self.shared.guard.set_parties(callers().count());
         let mut links = self.shared.links.write();
-        for peer in callers {
+        for (peer, _) in callers() {
             links.entry(*peer).or_default();
         }
-        for (peer, link) in links.iter() {
-            link.may_call.store(callers.contains(peer), Ordering::Relaxed);
-        }
+        drop(links);
+        *self.shared.roles.write() = roles;
     }
 
     /// Returns the message counts per peer since the node started.

@@ -9,7 +9,7 @@ use std::{
 };
 
 use covey_os::clock;
-use covey_types::{NodeId, wire};
+use covey_types::{NodeId, certificate::Role, wire};
 use futures::{
     FutureExt as _,
     future::{BoxFuture, join_all},
@@ -19,10 +19,13 @@ use serde::{Serialize, de::DeserializeOwned};
 use super::{Agents, FrameTransport, Rpc};
 use crate::base::handlers;
 
-/// Read-only request to a member itself, not to one of its agents. Any member may send it.
+/// Request to a member itself, not to one of its agents.
 pub(crate) trait PeerQuery: Serialize + DeserializeOwned + Sync {
     /// Name by which the other member finds the handler.
     const NAME: &'static str;
+    /// Lowest role that may send the query; checked by the receiver. Only a query that changes
+    /// nothing may be open to observers.
+    const ROLE: Role;
     /// Timeout for the response of another member.
     const TIMEOUT: Duration;
 
@@ -57,7 +60,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             let response = handler(from, wire::from_bytes(fields).ok()?);
             Some(async move { wire::to_bytes(&response.await?).ok() }.boxed())
         };
-        self.shared.queries.insert(Q::NAME, Arc::new(encoded_handler));
+        self.shared.queries.insert(Q::NAME, Q::ROLE, Arc::new(encoded_handler));
     }
 
     /// Asks a member, which may be this node; `None` if it is unreachable, refuses, or times out.
@@ -87,7 +90,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
 
     /// Returns the encoded response to a query of the member `from`.
     pub(super) async fn answer_query(&self, from: NodeId, request: &[u8]) -> Option<Vec<u8>> {
-        let (handler, fields) = self.shared.queries.find(request)?;
+        let (handler, fields) = self.shared.queries.find(request, self.role_of(from)?)?;
         handler(from, fields)?.await
     }
 }

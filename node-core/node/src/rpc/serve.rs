@@ -83,7 +83,15 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         link: &Arc<PeerLink>,
         frame: &Bytes,
     ) -> Result<(), Box<dyn std::error::Error>> {
-        match frame::decode(frame)? {
+        let (head, body) = frame::decode(frame)?;
+        // Replicated log lines do not count as messages of agents.
+        if matches!(head, FrameHead::LogCopies { .. }) {
+            link.received.fetch_sub(1, Ordering::Relaxed);
+        }
+        if !self.authorise(from, &head) {
+            return Err("the role of the peer does not permit the frame".into());
+        }
+        match (head, body) {
             (FrameHead::Call { id, name, epoch, method, left_ms }, params) => {
                 let message =
                     new_message(method, None, &params, true, TaskPriority::default(), None);
@@ -128,23 +136,13 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
                 self.serve_logs(from, id, name.parse()?, lines, stored);
             }
             (FrameHead::LogCopies { name }, body) => {
-                // Replicated log lines do not count as messages of agents.
-                link.received.fetch_sub(1, Ordering::Relaxed);
-                // A peer that may not call is an observer, which runs no agents and so has no logs.
-                if link.may_call.load(Ordering::Relaxed) {
-                    let lines = wire::from_bytes(&body)?;
-                    self.shared.agents.store_log_copies(from, &name.parse()?, lines);
-                }
+                let lines = wire::from_bytes(&body)?;
+                self.shared.agents.store_log_copies(from, &name.parse()?, lines);
             }
             (FrameHead::Ask { id }, query) => self.serve_query(from, id, &query),
             (FrameHead::Breaker { name, change }, _) => {
-                // A peer that may not call has seen no failures, so its breaker changes are
-                // ignored.
-                if link.may_call.load(Ordering::Relaxed) {
-                    self.shared
-                        .guard
-                        .apply_remote_change(&name.parse()?, RemoteBreakerChange { from, change });
-                }
+                let change = RemoteBreakerChange { from, change };
+                self.shared.guard.apply_remote_change(&name.parse()?, change);
             }
             (FrameHead::Lines { id }, body) => {
                 link.complete(id, PeerResponse::Lines(wire::from_bytes(&body)?));
@@ -153,21 +151,30 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         Ok(())
     }
 
+    /// Returns `true` if the role of `from` permits a frame; otherwise refuses a request.
+    fn authorise(&self, from: NodeId, head: &FrameHead<'_>) -> bool {
+        let is_permitted = self.role_of(from) >= Some(head.required_role());
+        if !is_permitted
+            && let FrameHead::Call { id, .. }
+            | FrameHead::Keyed { id, .. }
+            | FrameHead::Logs { id, .. }
+            | FrameHead::Ask { id } = head
+        {
+            self.refuse(from, *id, RpcFault::Refused);
+        }
+        is_permitted
+    }
+
     fn serve_call(&self, link: &Arc<PeerLink>, call: IncomingCall) {
         let IncomingCall { from, id, to, message, signed, left_ms, handling_ms } = call;
-        let fault = if !link.may_call.load(Ordering::Relaxed) {
-            RpcFault::Refused
-        } else if let Some(_permit) = link.admit(message.params.len()) {
-            let until = Instant::now() + Duration::from_millis(left_ms.into());
-            let handling = handling_ms.map(|ms| Duration::from_millis(ms.into()));
-            let limits = CallLimits { until, handling };
-            let served_call = ServedCall { from, id, to, message, limits, signed, _permit };
-            self.poll_or_spawn(self.clone().serve(served_call));
-            return;
-        } else {
-            RpcFault::Busy
+        let Some(_permit) = link.admit(message.params.len()) else {
+            return self.refuse(from, id, RpcFault::Busy);
         };
-        self.refuse(from, id, fault);
+        let until = Instant::now() + Duration::from_millis(left_ms.into());
+        let handling = handling_ms.map(|ms| Duration::from_millis(ms.into()));
+        let limits = CallLimits { until, handling };
+        let served_call = ServedCall { from, id, to, message, limits, signed, _permit };
+        self.poll_or_spawn(self.clone().serve(served_call));
     }
 
     /// Polls the work once, and spawns a task for the rest, so that immediate responses need no

@@ -1,7 +1,7 @@
 //! Calls between nodes, with test doubles for the links.
 
 use std::{
-    collections::{BTreeSet, HashMap},
+    collections::HashMap,
     sync::{Arc, Mutex, OnceLock},
     time::Duration,
 };
@@ -16,6 +16,7 @@ use covey_types::{
     Epoch, Name, NodeId, Wall,
     agent::{LogFilter, LogLine, LogStream},
     attestation::Attestation,
+    certificate::Role,
 };
 use ed25519_dalek::SigningKey;
 use futures::future::{BoxFuture, join_all};
@@ -193,11 +194,47 @@ async fn observer_may_not_call() {
     let pair = Pair::new();
     pair.b.agents.run("echo", 1);
     pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
-    pair.b.rpc.set_callers(&BTreeSet::from([B]));
+    pair.b.rpc.set_roles([(A, Role::Observer), (B, Role::Worker)].into());
 
     let error = pair.a.rpc.call(call("echo", "echo")).await.unwrap_err();
 
     assert_eq!(error, AgentCallError::Refused);
+}
+
+/// Regression: queries and requests for logs were answered for any sender.
+#[tokio::test]
+async fn request_is_served_only_for_a_role_that_permits_it() {
+    #[derive(serde::Serialize, serde::Deserialize)]
+    struct OperatorQuery;
+
+    impl PeerQuery for OperatorQuery {
+        const NAME: &'static str = "operator";
+        const ROLE: Role = Role::Operator;
+        const TIMEOUT: Duration = Duration::from_mins(1);
+        type Response = bool;
+    }
+
+    let pair = Pair::new();
+    pair.b.agents.run("echo", 1);
+    pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
+    pair.b.rpc.register(|_, OperatorQuery| std::future::ready(Some(true)));
+
+    for (role, expected) in [
+        (Some(Role::Admin), [true, true, true]),
+        (Some(Role::Operator), [true, true, true]),
+        (Some(Role::Worker), [true, true, false]),
+        (Some(Role::Observer), [true, false, false]),
+        (None, [false, false, false]),
+    ] {
+        let sender = role.map(|role| (A, role));
+        pair.b.rpc.set_roles(sender.into_iter().chain([(B, Role::Admin)]).collect());
+
+        let logs = pair.a.rpc.logs(B, &name("echo"), 2, None, OperatorQuery::TIMEOUT).await;
+        let reply = pair.a.rpc.call(call("echo", "echo")).await;
+        let response = pair.a.rpc.query(B, &OperatorQuery).await;
+
+        assert_eq!([logs.is_ok(), reply.is_ok(), response.is_some()], expected, "{role:?}");
+    }
 }
 
 #[tokio::test]
@@ -255,7 +292,7 @@ async fn log_replicas_are_stored_for_their_sender_unless_it_runs_no_agents() {
 
     assert!(copy(100));
     assert!(copy(1_000));
-    pair.b.rpc.set_callers(&BTreeSet::from([B]));
+    pair.b.rpc.set_roles([(A, Role::Observer), (B, Role::Worker)].into());
     assert!(copy(1_000));
 
     let copies = pair.b.agents.copies.lock().unwrap();
@@ -511,7 +548,7 @@ impl Pair {
             let identity = SigningKey::from_bytes(&id.0);
             let parts = (agents.clone(), cable.clone());
             let rpc = Rpc::new(id, identity, parts.0, parts.1, Arc::default(), sender, guard);
-            rpc.set_callers(&BTreeSet::from([A, B]));
+            rpc.set_roles([(A, Role::Worker), (B, Role::Worker)].into());
             cable.0.set((id, peer, OnceLock::new())).ok().unwrap();
             Side { rpc, agents, route_requests }
         });

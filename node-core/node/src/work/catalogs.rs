@@ -4,7 +4,7 @@ use std::{io, time::Duration};
 
 use covey_host::Host;
 use covey_net::{Net, Tunnel};
-use covey_types::{Name, NodeId, agent::DataSnapshot};
+use covey_types::{Name, NodeId, agent::DataSnapshot, certificate::Role};
 use futures::FutureExt as _;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
@@ -28,6 +28,7 @@ struct CatalogRequest {
 
 impl TunnelRequest for CatalogRequest {
     const NAME: &'static str = "catalog";
+    const ROLE: Role = Role::Worker;
 }
 
 /// Serves the catalogs of this node to other members.

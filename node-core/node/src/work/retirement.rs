@@ -37,6 +37,7 @@ pub(crate) struct SnapshotCopy {
 
 impl TunnelRequest for SnapshotCopy {
     const NAME: &'static str = "snapshot_copy";
+    const ROLE: Role = Role::Operator;
 }
 
 /// Request of a member to an admin, to revoke that member. The first response is `true` if the
@@ -46,6 +47,7 @@ struct RevocationRequest {}
 
 impl TunnelRequest for RevocationRequest {
     const NAME: &'static str = "revocation";
+    const ROLE: Role = Role::Observer;
 }
 
 /// Request of an admin to a member, to have itself revoked by that admin and then leave. The
@@ -55,14 +57,15 @@ struct Dismissal {}
 
 impl TunnelRequest for Dismissal {
     const NAME: &'static str = "dismissal";
+    const ROLE: Role = Role::Admin;
 }
 
 /// Serves the requests of other members.
 pub(crate) fn start(base: &Base) {
     // Errors are dropped, because the other side may close the tunnel at any time.
     let (me, host, requests) = (base.id, base.host.clone(), base.requests.clone());
-    base.tunnels.register(move |from, copy: SnapshotCopy, tunnel| {
-        serve_copy(me, host.clone(), requests.clone(), from, copy, tunnel).map(drop)
+    base.tunnels.register(move |_, copy: SnapshotCopy, tunnel| {
+        serve_copy(me, host.clone(), requests.clone(), copy, tunnel).map(drop)
     });
     // A node either leaves or revokes, so two admins that dismiss each other do not both go.
     let removal = Arc::new(RwLock::new(()));
@@ -76,9 +79,7 @@ pub(crate) fn start(base: &Base) {
         let (net, consensus, requests) = (net.clone(), consensus.clone(), requests.clone());
         let removal = Arc::clone(&removal);
         async move {
-            let is_admin = requests.read(move |node| node.role_of(from) == Some(Role::Admin));
-            let is_admin = is_admin.await.unwrap_or(false);
-            if is_admin && let Ok(_leaving) = removal.try_write() {
+            if let Ok(_leaving) = removal.try_write() {
                 if let Some(group) = consensus.group() {
                     group.leave(VOTE_TIMEOUT).await;
                 }
@@ -141,14 +142,11 @@ async fn serve_copy(
     me: NodeId,
     host: Host,
     requests: RequestQueue,
-    from: NodeId,
     copy: SnapshotCopy,
     mut tunnel: Tunnel,
 ) -> io::Result<()> {
     let agent = copy.agent.clone();
-    let is_allowed = requests.read(move |node| {
-        node.role_of(from) >= Some(Role::Operator) && node.may_keep_data(&agent, me)
-    });
+    let is_allowed = requests.read(move |node| node.may_keep_data(&agent, me));
     let is_stored = is_allowed.await.unwrap_or(false) && store(&host, copy).await;
     tunnel::write(&mut tunnel, &is_stored).await
 }

@@ -200,6 +200,15 @@ impl Tasks {
         files.into_iter().collect()
     }
 
+    /// Returns `true` if a job that `submitter` submitted runs on `node`.
+    #[must_use]
+    pub fn runs_job_of(&self, node: NodeId, submitter: NodeId) -> bool {
+        self.open_queues()
+            .filter(|(queue, _)| queue.job().is_some_and(|job| job.is_from(submitter)))
+            .flat_map(|(_, jobs)| jobs.running())
+            .any(|id| self.get(id).is_some_and(|job| job.runs_on(node)))
+    }
+
     /// Returns for each of `jobs` the id of an equal job that has succeeded under the submission
     /// name `name`, and whose result is still retained.
     #[must_use]

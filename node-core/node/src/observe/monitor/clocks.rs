@@ -7,7 +7,7 @@
 use std::time::{Duration, Instant};
 
 use covey_os::clock;
-use covey_types::{NodeId, Wall};
+use covey_types::{NodeId, Wall, certificate::Role};
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 
@@ -22,6 +22,7 @@ pub(super) struct ClockQuery;
 
 impl PeerQuery for ClockQuery {
     const NAME: &'static str = "clock";
+    const ROLE: Role = Role::Observer;
     /// Slower responses are too imprecise.
     const TIMEOUT: Duration = Duration::from_secs(3);
     type Response = Wall;

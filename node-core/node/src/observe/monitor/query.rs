@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use covey_core::monitor::{Metric, Point, SeriesQuery, SubjectSeries};
-use covey_types::{Name, alert::Subject};
+use covey_types::{Name, alert::Subject, certificate::Role};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -25,6 +25,7 @@ pub enum MetricQuery {
 
 impl PeerQuery for MetricQuery {
     const NAME: &'static str = "metrics";
+    const ROLE: Role = Role::Observer;
     /// Time for another node to read a month of metrics.
     const TIMEOUT: Duration = Duration::from_secs(5);
     type Response = MetricResponse;

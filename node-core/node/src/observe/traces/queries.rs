@@ -3,7 +3,7 @@
 use std::{future::ready, time::Duration};
 
 use covey_os::clock;
-use covey_types::ids::TraceId;
+use covey_types::{certificate::Role, ids::TraceId};
 use serde::{Deserialize, Serialize};
 
 use super::{TraceSpan, TraceSummary, Traces};
@@ -32,6 +32,7 @@ pub(crate) struct TraceResponse<T> {
 
 impl PeerQuery for TracesQuery {
     const NAME: &'static str = "traces";
+    const ROLE: Role = Role::Observer;
     const TIMEOUT: Duration = TIMEOUT;
     type Response = TraceResponse<TraceSummary>;
 
@@ -42,6 +43,7 @@ impl PeerQuery for TracesQuery {
 
 impl PeerQuery for SpansQuery {
     const NAME: &'static str = "spans";
+    const ROLE: Role = Role::Observer;
     const TIMEOUT: Duration = TIMEOUT;
     type Response = TraceResponse<TraceSpan>;
 

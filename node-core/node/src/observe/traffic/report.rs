@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_types::{Name, NodeId};
+use covey_types::{Name, NodeId, certificate::Role};
 use serde::{Deserialize, Serialize};
 
 use crate::rpc::PeerQuery;
@@ -18,6 +18,7 @@ pub(crate) struct TrafficReport {
 
 impl PeerQuery for TrafficReport {
     const NAME: &'static str = "traffic";
+    const ROLE: Role = Role::Worker;
     /// Shorter than the interval of reports, which a silent member must not delay.
     const TIMEOUT: Duration = Duration::from_millis(500);
     type Response = ();

@@ -8,7 +8,7 @@ use std::{net::Ipv4Addr, time::Duration};
 use covey_core::outbox::Route;
 use covey_host::Host;
 use covey_net::Tunnel;
-use covey_types::{Epoch, Name};
+use covey_types::{Epoch, Name, certificate::Role};
 use serde::{Deserialize, Serialize};
 use tokio::{
     io::{AsyncRead, AsyncWrite, copy_bidirectional_with_sizes},
@@ -29,6 +29,7 @@ pub(super) struct PortRequest {
 
 impl TunnelRequest for PortRequest {
     const NAME: &'static str = "port";
+    const ROLE: Role = Role::Worker;
 }
 
 /// Response to a [`PortRequest`].

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, future::ready, time::Duration};
 
 use covey_core::{Node, records::SharedValue};
-use covey_types::{Name, NodeId};
+use covey_types::{Name, NodeId, certificate::Role};
 use serde::{Deserialize, Serialize};
 
 use super::{ModelReport, Models, servers::LocalServers};
@@ -27,6 +27,7 @@ struct ModelsQuery;
 
 impl PeerQuery for ModelsQuery {
     const NAME: &'static str = "models";
+    const ROLE: Role = Role::Observer;
     /// Short, because a silent member delays the reports of the others for this long.
     const TIMEOUT: Duration = Duration::from_millis(500);
     type Response = ModelReport;

@@ -11,7 +11,7 @@ use covey_state::{
     balancer::{Task, TaskPhase},
     cluster_state::StatePart,
 };
-use covey_types::{ContentId, NodeId, job::JobResult};
+use covey_types::{ContentId, NodeId, certificate::Role, job::JobResult};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::{
@@ -51,6 +51,7 @@ pub(crate) struct JobOutputRequest {
 
 impl TunnelRequest for JobOutputRequest {
     const NAME: &'static str = "job_output";
+    const ROLE: Role = Role::Observer;
 }
 
 /// Part of the output of a job.

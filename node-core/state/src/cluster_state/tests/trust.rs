@@ -88,6 +88,8 @@ fn only_the_node_of_a_job_reports_its_end_besides_the_steward() {
 
     assert!(report.steward_keys(ONE, &state).is_empty());
     assert_eq!(report.steward_keys(TWO, &state).len(), 1);
+    assert!(state.tasks().runs_job_of(ONE, TWO));
+    assert!(!state.tasks().runs_job_of(TWO, TWO) && !state.tasks().runs_job_of(ONE, ONE));
 }
 
 #[test]
