@@ -62,6 +62,7 @@ mod plan;
 mod queue;
 mod returns;
 mod scheduling_view;
+mod senders;
 mod state_conflicts;
 #[cfg(test)]
 mod tests;

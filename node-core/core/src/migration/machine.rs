@@ -324,6 +324,9 @@ impl Migration {
         out: &mut Outbox,
     ) {
         let view = context.view;
+        if !super::senders::is_authorised(from, self.me, &message, view) {
+            return;
+        }
         self.dirty = true;
         if self.outgoing.on_move(now, from, &message, out) {
             return;

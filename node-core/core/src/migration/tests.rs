@@ -4,18 +4,21 @@ use std::{iter, sync::Arc, time::Duration};
 
 use covey_types::{
     agent::{AgentPhase, AgentStatus},
-    certificate::Certificate,
+    certificate::{Certificate, Role},
     hlc::{Clock, Stamp},
     ids::{Epoch, Incarnation, Name, NodeId},
     time::{Instant, Now, Wall},
 };
 use ed25519_dalek::SigningKey;
 
-use super::copies::SnapshotCopies;
+use super::{copies::SnapshotCopies, senders::is_authorised};
 use crate::{
     gossip::{GossipState, shared::SharedValues},
     membership::{Membership, Roster},
-    message::{DetectorMessage, GossipDelta, LivenessStamp, Message, MigrationMessage, ShardDelta},
+    message::{
+        DetectorMessage, GossipDelta, LivenessStamp, Message, MigrationMessage, ShardDelta,
+        TransferId,
+    },
     outbox::{Effect, Outbox},
     records::{NodeRecord, NodeRecordKey, SharedKey, SharedValue, SnapshotVersion},
     supervision::LocalView,
@@ -48,6 +51,41 @@ fn each_silent_holder_is_asked_equally_often() {
         matches!(message, MigrationMessage::Fetch { .. }).then_some(to)
     });
     assert_eq!(requests.collect::<Vec<_>>(), HOLDERS.map(|holder| [holder; 9]).concat());
+}
+
+/// Regression: an observer could read the state of any agent, and replace it.
+#[test]
+fn only_hosts_read_and_write_the_state_of_an_agent() {
+    let name = Name::new("counter").unwrap();
+    let mut out = Outbox::new(Clock::new(ME, Wall(0)), [1; 32]);
+    let gossip = gossip_with_snapshots(&name, &mut out);
+    let [worker, observer] = HOLDERS;
+    let cluster_key = SigningKey::from_bytes(&[7; 32]);
+    let admin_key = SigningKey::from_bytes(&[8; 32]);
+    let admin = NodeId(admin_key.verifying_key().to_bytes());
+    let founder = Certificate::for_founder(&cluster_key, admin, Wall(1));
+    let mut shared = SharedValues::default();
+    for (serial, node, role) in [(2, worker, Role::Worker), (3, observer, Role::Observer)] {
+        let certificate = founder.issue(&admin_key, node, role, serial, Wall(2), None);
+        let stamp = Stamp { wall: Wall(2), counter: 0, node: admin };
+        shared.merge(SharedKey::Member(node), stamp, SharedValue::Member(Arc::new(certificate)));
+    }
+    let roster = Roster::new(&founder, &shared, NOW.wall);
+    let membership = Membership::new(NOW, ME, Incarnation(1));
+    let view = LocalView { now: NOW, gossip: &gossip, roster: &roster, membership: &membership };
+    let (id, epoch) = (TransferId(1), Epoch(1));
+    let version = SnapshotVersion { generation: 1, epoch, seq: 2 };
+
+    for message in [
+        MigrationMessage::Fetch { id, name: name.clone() },
+        MigrationMessage::StoreSnapshot { id, name: name.clone(), version },
+        MigrationMessage::Merge { id, name: name.clone(), epoch },
+        MigrationMessage::Offer { id, name, epoch, generation: 1, cause: None },
+    ] {
+        let senders = [worker, observer, NodeId([9; 32])];
+        let verdicts = senders.map(|sender| is_authorised(sender, ME, &message, view));
+        assert_eq!(verdicts, [true, false, false], "{message:?}");
+    }
 }
 
 /// Returns a state in which `name` starts on this node, and the holders publish its snapshot.
