@@ -55,6 +55,8 @@ mod planted;
 #[cfg(test)]
 mod portable;
 #[cfg(test)]
+mod proposals;
+#[cfg(test)]
 mod registry;
 #[cfg(test)]
 mod regressions;

@@ -56,6 +56,19 @@ fn request_for_an_agent_asserts_that_it_runs_on_the_sender() {
     assert!(economics(owner_transfer).hosts(ONE).is_empty());
 }
 
+/// Regression: a node that started a session could answer for the agents of other nodes.
+#[test]
+fn start_of_a_session_asserts_the_participants_on_the_sender() {
+    let mut plan = sessions::SessionPlan::new("vote", vec![name("a"), name("b")]);
+    for ((_, instance), node) in plan.participants.iter_mut().zip([ONE, TWO]) {
+        *instance = Some(sessions::AgentInstance { node, epoch: Epoch(1) });
+    }
+
+    let request = Proposal::from(sessions::SessionCommand::Start(Box::new(plan)));
+
+    assert_eq!(request.hosts(ONE), [(name("a"), ONE)].into());
+}
+
 /// Regression: a steward could choose the node that is paid for a task.
 #[test]
 fn node_that_is_paid_for_a_task_runs_the_agent_that_is_chosen() {
