@@ -161,7 +161,7 @@ impl RaftGroup {
             let leader = self.raft.metrics().borrow().current_leader;
             if leader.is_some_and(|leader| leader != self.id) {
                 tracing::info!(leader = ?node, "leadership was transferred");
-                return;
+                break;
             }
             let call = self.calls.request(
                 node,
@@ -175,6 +175,7 @@ impl RaftGroup {
             // Gives the election time to finish; another request would restart it.
             sleep(Self::POLL_INTERVAL + self.calls.timing().delay()).await;
         }
+        // This node may lead again later, after a sleep or with a higher role.
         self.raft.runtime_config().heartbeat(true);
         self.is_transferring.store(false, Ordering::Relaxed);
     }

@@ -1,5 +1,7 @@
 //! Observers and removed members in the Raft group.
 
+use std::sync::atomic::Ordering;
+
 use covey_state::{cluster_state::ProposalEntry, coordination::CoordinationCommand};
 use covey_types::Wall;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest};
@@ -65,6 +67,10 @@ async fn only_voter_that_becomes_an_observer_passes_on_its_vote() {
     site.wait_until("the write is kept", |site| site.counter_value(1) == 1).await;
     assert!(!site.group(1).may_lead(id(0), None));
     assert_eq!(site.add(0, 1).await, Err(ProposeError::Forbidden));
+    site.wait_until("the former leader could lead again", |site| {
+        !site.group(0).is_transferring.load(Ordering::Relaxed)
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
