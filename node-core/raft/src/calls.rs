@@ -1,7 +1,7 @@
 //! Requests to other members, each with a deadline.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap, btree_map::Entry},
     fmt,
     sync::{
         Arc,
@@ -12,7 +12,7 @@ use std::{
 
 use bytes::Bytes;
 use covey_os::{entropy, task::TaskSet};
-use covey_state::cluster_state::Assertion;
+use covey_state::cluster_state::{Assertion, Proposal, SigningContext};
 use covey_types::{Epoch, Name, NodeId, limits::SILENCE_TIMEOUT};
 use futures::future::{BoxFuture, ready};
 use openraft::raft::AppendEntriesRequest;
@@ -39,6 +39,9 @@ pub trait RaftTransport: fmt::Debug + Send + Sync + 'static {
     fn confirms(&self, _assertion: Assertion) -> BoxFuture<'_, bool> {
         Box::pin(ready(false))
     }
+
+    /// Signs the jobs of a proposal with the key that authenticates this node to other members.
+    fn sign_jobs(&self, _proposal: &mut Proposal, _context: SigningContext) {}
 }
 
 /// Bytes that the slowest supported link (2 Mbit/s) carries within [`BLOCK_TIME`].
@@ -54,8 +57,8 @@ pub(super) struct RaftCalls {
     transport: Arc<dyn RaftTransport>,
     group: RaftGroupId,
     next_id: AtomicU64,
-    /// Reply channels of the pending requests, by request id.
-    pending_replies: Mutex<HashMap<u64, oneshot::Sender<RaftResponse>>>,
+    /// Reply channels of the pending requests, by recipient and request id.
+    pending_replies: Mutex<HashMap<(NodeId, u64), oneshot::Sender<RaftResponse>>>,
     /// Members that lost their store: their nodes reported a new Raft id.
     replaced: Mutex<BTreeSet<RaftId>>,
     /// Requests whose response yields a round-trip sample, even if the response arrives after the
@@ -98,6 +101,11 @@ impl RaftCalls {
     /// Returns `true` if an assertion about an agent holds, as far as this node knows.
     pub(super) async fn confirms(&self, assertion: Assertion) -> bool {
         self.transport.confirms(assertion).await
+    }
+
+    /// Signs the jobs of a proposal of this node.
+    pub(super) fn sign_jobs(&self, proposal: &mut Proposal, context: SigningContext) {
+        self.transport.sign_jobs(proposal, context);
     }
 
     /// Numbers requests from a random start: a late response to an earlier process of this node
@@ -143,9 +151,9 @@ impl RaftCalls {
         let id = self.next_id.fetch_add(1, Ordering::Relaxed);
         let packet = RaftPacket::Request { id, group: self.group, to, request };
         let (sender, receiver) = oneshot::channel();
-        self.pending_replies.lock().insert(id, sender);
+        self.pending_replies.lock().insert((node, id), sender);
         // Removes the entry however the call ends, even if the future is dropped.
-        let _guard = PendingReply(self, id);
+        let _guard = PendingReply(self, (node, id));
         let Some(bytes) = packet.encode() else { return Err(RaftCallError::NotConnected) };
         let blocks = u32::try_from(bytes.len() / BLOCK_LEN).unwrap_or(u32::MAX);
         if is_measured {
@@ -210,21 +218,22 @@ impl RaftCalls {
         }
     }
 
-    /// Delivers a response, or drops it if no caller waits.
-    pub(super) fn on_response(&self, id: u64, response: RaftResponse) {
-        if let Some(MeasuredRequest { node, sent_at, max_sample }) =
-            self.measured_requests.lock().remove(&id)
+    /// Delivers a response of `from`, or drops it if no caller waits for that node.
+    pub(super) fn on_response(&self, from: NodeId, id: u64, response: RaftResponse) {
+        if let Entry::Occupied(request) = self.measured_requests.lock().entry(id)
+            && request.get().node == from
         {
+            let MeasuredRequest { node, sent_at, max_sample } = request.remove();
             self.timing.record_round_trip(node, sent_at.elapsed().min(max_sample));
         }
-        if let Some(sender) = self.pending_replies.lock().remove(&id) {
+        if let Some(sender) = self.pending_replies.lock().remove(&(from, id)) {
             drop(sender.send(response));
         }
     }
 }
 
 /// Entry of a pending request, removed on drop.
-struct PendingReply<'a>(&'a RaftCalls, u64);
+struct PendingReply<'a>(&'a RaftCalls, (NodeId, u64));
 
 impl Drop for PendingReply<'_> {
     fn drop(&mut self) {

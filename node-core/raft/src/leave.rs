@@ -161,7 +161,7 @@ impl RaftGroup {
             let leader = self.raft.metrics().borrow().current_leader;
             if leader.is_some_and(|leader| leader != self.id) {
                 tracing::info!(leader = ?node, "leadership was transferred");
-                return;
+                break;
             }
             let call = self.calls.request(
                 node,
@@ -175,21 +175,25 @@ impl RaftGroup {
             // Gives the election time to finish; another request would restart it.
             sleep(Self::POLL_INTERVAL + self.calls.timing().delay()).await;
         }
+        // This node may lead again later, after a sleep or with a higher role.
         self.raft.runtime_config().heartbeat(true);
         self.is_transferring.store(false, Ordering::Relaxed);
     }
 
-    /// Reachable member with the longest log among those that `is_eligible` accepts.
+    /// Reachable member with the longest log among those that may vote, and that `is_eligible`
+    /// accepts.
     fn best_successor(
         &self,
         metrics: &Metrics,
         is_eligible: impl Fn(RaftId) -> bool,
     ) -> Option<RaftId> {
-        let MembershipSnapshot { alive, portable, .. } = self.membership.borrow().clone();
+        let membership = self.membership.borrow().clone();
+        let MembershipSnapshot { alive, portable, .. } = &membership;
         let replication = metrics.replication.as_ref()?;
         let members = metrics.membership_config.membership().nodes();
         members
             .filter(|(id, peer)| is_eligible(**id) && alive.contains(&peer.node()))
+            .filter(|(_, peer)| membership.may_vote(peer.node()))
             .max_by_key(|(id, peer)| {
                 (replication.get(id).copied().flatten(), !portable.contains(&peer.node()))
             })

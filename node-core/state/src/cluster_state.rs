@@ -14,11 +14,15 @@
 //!   randomness. The wall-clock time in an entry is for display; no rule reads it.
 //! - **A3 Told once.** A published change has the same number on all nodes, in the order of the
 //!   log; changes beyond the rate limit are counted, and their number is published.
+//! - **A6 Authorised.** An honest leader appends only entries that their actor sent, and that the
+//!   role of the actor permits.
 //!
 //! Checked by `cluster_state/tests.rs`.
 
+mod authority;
 mod change_log;
 mod entry;
+mod job_signatures;
 mod keys;
 mod lease_update;
 mod machine;
@@ -33,6 +37,7 @@ mod workflow_tasks;
 
 pub use change_log::ChangeLog;
 pub use entry::{ApplyError, ApplyResponse, ApplyResult, Proposal, ProposalEntry, StatePart};
+pub use job_signatures::SigningContext;
 pub use keys::KeyError;
 pub use lease_update::{LeaseUpdate, NameCommandError, RENEWAL_TIMEOUT, Voters};
 pub use machine::ClusterState;

@@ -111,6 +111,7 @@ impl NewTask {
             check: None,
             trace: None,
             batch: None,
+            signature: None,
         })
     }
 
@@ -197,6 +198,15 @@ impl Tasks {
         let jobs = open_ids.filter_map(|id| self.get(id));
         let files: BTreeSet<ContentId> = jobs.flat_map(|job| job.spec.job_inputs()).collect();
         files.into_iter().collect()
+    }
+
+    /// Returns `true` if a job that `submitter` submitted runs on `node`.
+    #[must_use]
+    pub fn runs_job_of(&self, node: NodeId, submitter: NodeId) -> bool {
+        self.open_queues()
+            .filter(|(queue, _)| queue.job().is_some_and(|job| job.is_from(submitter)))
+            .flat_map(|(_, jobs)| jobs.running())
+            .any(|id| self.get(id).is_some_and(|job| job.runs_on(node)))
     }
 
     /// Returns for each of `jobs` the id of an equal job that has succeeded under the submission
