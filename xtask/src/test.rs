@@ -332,6 +332,7 @@ const NODE: &[&str] = &[
     "node-core/raft",
     "node-core/host",
     "node-core/content",
+    "node-core/import",
     "node-core/node",
     "node-core/cli",
     "src-tauri",
