@@ -11,6 +11,22 @@ use crate::{
 };
 
 #[test]
+fn aliases_cannot_multiply_or_deepen_a_document() {
+    let read = |levels: usize, width: usize| {
+        let line = |level: usize| {
+            let aliases = vec![format!("*a{}", level - 1); width].join(", ");
+            format!("a{level}: &a{level} [{aliases}]\n")
+        };
+        let lines: Vec<String> = (1..=levels).map(line).collect();
+        Yaml::read(&format!("a0: &a0 x\n{}", lines.concat()), |text| Ok(text.to_owned())).map(drop)
+    };
+
+    assert_eq!(read(3, 10), Ok(()));
+    assert_eq!(read(9, 10), Err("line 6: aliases repeat too many values".to_owned()));
+    assert_eq!(read(100, 1), Err("line 65: values are nested more than 64 times".to_owned()));
+}
+
+#[test]
 fn references_follow_the_rules_of_compose() {
     let environment = BTreeMap::from([("SET".to_owned(), "a".to_owned())]);
     let file = "# comment\nexport QUOTED=\"x $SET\\n\\$\" # more\nSET=b\nEMPTY=\nRAW='$SET'\n";

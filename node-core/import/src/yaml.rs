@@ -7,6 +7,11 @@ use serde_json::Value;
 
 /// Maximum nesting: each level takes space on the stack, and compose files have about eight.
 const MAX_DEPTH: usize = 64;
+/// Maximum size of all values that aliases repeat, in bytes: enough for 100 services that share 200
+/// values each. Aliases of aliases multiply, so a few lines could stand for gigabytes.
+const MAX_REPEATED_BYTES: usize = 2 << 20;
+/// Size of a value without its text, in bytes; about that of a JSON value with its key.
+const VALUE_BYTES: usize = 64;
 
 /// Value of a YAML document. Scalars keep their text, since the reader of a field knows its type.
 /// Aliases share the value of their anchor.
@@ -33,7 +38,7 @@ impl Yaml {
         expand: impl FnMut(&str) -> Result<String, String>,
     ) -> Result<Self, String> {
         let parser = Parser::new_from_str(text);
-        let mut reader = YamlReader { parser, anchors: BTreeMap::new(), expand };
+        let mut reader = YamlReader { parser, anchors: BTreeMap::new(), repeated_bytes: 0, expand };
         let mut root = None;
         loop {
             let (event, line) = reader.next_event()?;
@@ -104,10 +109,19 @@ impl Yaml {
     }
 }
 
+fn check_depth(depth: usize, line: usize) -> Result<(), String> {
+    if depth > MAX_DEPTH {
+        return Err(format!("line {line}: values are nested more than {MAX_DEPTH} times"));
+    }
+    Ok(())
+}
+
 struct YamlReader<'t, F> {
     parser: Parser<'t, StrInput<'t>>,
     /// Finished values by the number of their anchor.
     anchors: BTreeMap<usize, Yaml>,
+    /// Size of the values that aliases have repeated so far.
+    repeated_bytes: usize,
     expand: F,
 }
 
@@ -122,13 +136,13 @@ impl<'t, F: FnMut(&str) -> Result<String, String>> YamlReader<'t, F> {
     }
 
     fn value(&mut self, event: Event<'t>, line: usize, depth: usize) -> Result<Yaml, String> {
-        if depth > MAX_DEPTH {
-            return Err(format!("line {line}: values are nested more than {MAX_DEPTH} times"));
-        }
+        check_depth(depth, line)?;
         let (anchor, value) = match event {
             Event::Alias(anchor) => {
                 let value = self.anchors.get(&anchor).cloned();
-                return value.ok_or_else(|| format!("line {line}: a value contains itself"));
+                let value = value.ok_or_else(|| format!("line {line}: a value contains itself"))?;
+                self.count_repeated(&value, line, depth)?;
+                return Ok(value);
             }
             Event::Scalar(text, style, anchor, _) => {
                 let is_null = style == ScalarStyle::Plain && matches!(&*text, "" | "~" | "null");
@@ -156,6 +170,25 @@ impl<'t, F: FnMut(&str) -> Result<String, String>> YamlReader<'t, F> {
             self.anchors.insert(anchor, value.clone());
         }
         Ok(value)
+    }
+
+    /// Checks the value of an alias against the limits of depth and size.
+    fn count_repeated(&mut self, value: &Yaml, line: usize, depth: usize) -> Result<(), String> {
+        check_depth(depth, line)?;
+        self.repeated_bytes += VALUE_BYTES + value.text().map_or(0, str::len);
+        if self.repeated_bytes > MAX_REPEATED_BYTES {
+            return Err(format!("line {line}: aliases repeat too many values"));
+        }
+        match value {
+            Yaml::Null | Yaml::Scalar(_) | Yaml::Quoted(_) => Ok(()),
+            Yaml::List(items) => {
+                items.iter().try_for_each(|item| self.count_repeated(item, line, depth + 1))
+            }
+            Yaml::Map(pairs) => pairs.iter().try_for_each(|(key, item)| {
+                self.repeated_bytes += key.len();
+                self.count_repeated(item, line, depth + 1)
+            }),
+        }
     }
 
     fn list(&mut self, depth: usize) -> Result<Yaml, String> {
