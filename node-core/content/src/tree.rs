@@ -187,10 +187,16 @@ impl ContentStore {
     /// its leaves.
     pub(crate) fn leaves(&self, root: &Root) -> Result<Vec<Child>, ContentError> {
         let mut level = root.children.clone();
+        let mut branches = BTreeSet::new();
         for _ in 0..root.depth {
             let mut next_level = Vec::new();
             for child in level {
                 if let Some(Page::Branch(children)) = self.page(&child.id)? {
+                    // Paths are unique, so no branch occurs twice. Repeated branches would multiply
+                    // on each level, and a few pages could fill the memory.
+                    if !branches.insert(child.id) {
+                        return Err(ContentError::Corrupt(child.id));
+                    }
                     next_level.extend(children);
                 } else {
                     next_level.push(child);

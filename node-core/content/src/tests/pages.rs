@@ -4,7 +4,7 @@ use super::*;
 use crate::{
     builder::TreeBuilder,
     index::Class,
-    page::{Entry, EntryKind, FileContent, Part},
+    page::{Child, Entry, EntryKind, FileContent, Page, Part, Root},
     path::{Bytes, TreePath},
 };
 
@@ -39,6 +39,18 @@ fn changed_line_among_50_000_files_sends_less_than_100_kb() {
     let (count, size) = transfer(second, &holder, &standby);
     println!("{count} objects, {size} bytes");
     assert!(count <= 6 && size <= 100_000, "{count} objects, {size} bytes");
+}
+
+#[test]
+fn tree_that_repeats_a_branch_is_refused() {
+    let (_folder, store) = store(AMPLE_QUOTA);
+    let root = store.root(many_files(&store, 1, |_| Some(Vec::new()))).unwrap();
+    let id = store.put(&Page::Branch(root.children.clone()).encode(), Class::Data).unwrap();
+    let branch = Child { id, first: TreePath::default(), has_references: true };
+
+    let leaves = store.leaves(&Root { depth: 1, children: vec![branch; 2], ..root });
+
+    assert!(matches!(leaves, Err(ContentError::Corrupt(object)) if object == id));
 }
 
 #[test]
