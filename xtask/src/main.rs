@@ -2,11 +2,13 @@
 //!
 //! The tasks use only the standard library, so the first build on a new machine takes seconds. A
 //! task installs system packages if the user has the right to, and otherwise prints the command.
-//! npm packages come from the lock files. Nothing else is downloaded.
+//! npm packages come from the lock files, and cargo-deny from conda-forge if micromamba is
+//! installed. Nothing else is downloaded.
 
 mod bench;
 mod bundle;
 mod deb;
+mod deny;
 mod depends;
 mod files;
 mod icons;

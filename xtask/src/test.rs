@@ -12,7 +12,7 @@ use std::{
 };
 
 use crate::{
-    bench, deb, files, javascript,
+    bench, deb, deny, files, javascript,
     jobs::{self, Job, TestDuration},
     packages, places, run,
     shell::{Cmd, Failure, cargo, print_line},
@@ -139,6 +139,7 @@ const FULL: &[Stage] = &[
     FORMAT,
     TIDY,
     PURITY,
+    stage("dependencies", "licences, bans and sources of the dependencies", dependencies),
     UI,
     stage("packages", "system packages", system_packages),
     stage("lint", "lints of everything", lint),
@@ -270,6 +271,17 @@ fn purity(_: &mut Run) -> Result<(), Failure> {
         .map(|line| format!("covey-core depends on {line}"))
         .collect();
     if lines.is_empty() { Ok(()) } else { Err(Failure::Findings { check: "purity", lines }) }
+}
+
+/// Checks the dependencies. Only the deep run fails on a machine without cargo-deny.
+fn dependencies(run: &mut Run) -> Result<(), Failure> {
+    match deny::check() {
+        Err(Failure::Missing(reason)) if run.depth != Depth::Deep => {
+            print_line(&format!("  skipped: {reason}"));
+            Ok(())
+        }
+        result => result,
+    }
 }
 
 fn logic(run: &mut Run) -> Result<(), Failure> {
