@@ -1,4 +1,4 @@
-//! `cargo xtask run | test | bundle | icons`: each task installs all that a fresh machine needs.
+//! `cargo xtask run | test | fuzz | bundle | icons`: each task installs all that a fresh machine needs.
 //!
 //! The tasks use only the standard library, so the first build on a new machine takes seconds. A
 //! task installs system packages if the user has the right to, and otherwise prints the command.
@@ -11,6 +11,7 @@ mod deb;
 mod deny;
 mod depends;
 mod files;
+mod fuzz;
 mod icons;
 mod javascript;
 mod jobs;
@@ -29,6 +30,9 @@ use shell::{Failure, print_error, print_line};
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = env::args().skip(1).collect();
+    if let Some(code) = fuzz::wrap_rustc(&arguments) {
+        return code;
+    }
     let (task, rest) = arguments
         .split_first()
         .map_or(("help", &[] as &[String]), |(first, rest)| (first.as_str(), rest));
@@ -47,6 +51,7 @@ fn perform(task: &str, rest: &[String]) -> Result<(), Failure> {
         "run" => run::run(rest),
         "test" => test::test(rest),
         "bench" if bench::exists() => bench::bench(rest),
+        "fuzz" => fuzz::fuzz(rest),
         "bundle" => bundle::bundle(rest),
         "icons" => icons::icons(rest),
         "help" | "-h" | "--help" => {
@@ -64,6 +69,7 @@ fn usage() -> String {
         "cargo xtask test deep       the same with every seed and every round; takes hours",
         "cargo xtask test quick      the checks that need no network library, database or window",
         "cargo xtask test STAGE…     the stages named; `cargo xtask test help` lists them",
+        "cargo xtask fuzz [TARGET…] [--seconds N]   fuzz the parsers of untrusted bytes",
         "cargo xtask bundle          make the .deb and the .rpm (release build)",
         "cargo xtask icons           draw every icon from icons/covey.svg",
     ];

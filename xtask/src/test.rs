@@ -12,7 +12,7 @@ use std::{
 };
 
 use crate::{
-    bench, deb, deny, files, javascript,
+    bench, deb, deny, files, fuzz, javascript,
     jobs::{self, Job, TestDuration},
     packages, places, run,
     shell::{Cmd, Failure, cargo, print_line},
@@ -157,6 +157,7 @@ const FULL: &[Stage] = &[
 /// Stages that run only in `deep` or by name: they install servers, or compile for minutes.
 const DEEP: &[Stage] = &[
     stage("servers", "servers of other projects, and long tests of jobs and data", servers),
+    stage("fuzz", "parsers under fuzzing, a minute for each target", |_| fuzz::fuzz(&[])),
     stage("versions", "two versions in one cluster", two_versions),
 ];
 

@@ -44,6 +44,8 @@ mod builder;
 mod disk;
 mod error;
 mod file;
+#[cfg(any(test, feature = "fuzz"))]
+pub mod fuzz;
 mod graft;
 mod index;
 mod listing;

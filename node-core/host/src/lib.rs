@@ -27,6 +27,8 @@ mod certificate;
 mod config;
 mod container_network;
 mod event;
+#[cfg(all(unix, any(test, feature = "fuzz")))]
+pub mod fuzz;
 mod guard;
 pub mod http_client;
 mod job;

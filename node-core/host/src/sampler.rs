@@ -1,6 +1,6 @@
 //! Properties and load of this machine.
 
-mod gpu;
+pub(crate) mod gpu;
 #[cfg(target_os = "linux")]
 pub(crate) mod proc;
 mod sensors;

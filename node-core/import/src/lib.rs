@@ -9,6 +9,8 @@
 mod assistant;
 mod compose;
 mod format;
+#[cfg(any(test, feature = "fuzz"))]
+pub mod fuzz;
 mod plan;
 mod procfile;
 mod source;

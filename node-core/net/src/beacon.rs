@@ -10,6 +10,8 @@
 //! reopened periodically. A failure on one link thus leaves the other links intact, and its
 //! recovery is noticed.
 
+#[cfg(any(test, feature = "fuzz"))]
+pub(crate) mod fuzz;
 mod packet;
 mod socket;
 mod state;

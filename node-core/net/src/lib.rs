@@ -23,6 +23,8 @@ mod duplicate;
 mod error;
 mod event;
 mod fabric;
+#[cfg(any(test, feature = "fuzz"))]
+pub mod fuzz;
 mod handle;
 mod hedged;
 mod instance;

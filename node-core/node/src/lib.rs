@@ -15,6 +15,8 @@ mod content;
 pub mod control;
 pub mod decide;
 pub mod driver;
+#[cfg(any(test, feature = "fuzz"))]
+pub mod fuzz;
 mod guard;
 pub mod handle;
 pub mod observe;

@@ -32,6 +32,8 @@ mod async_calls;
 mod call;
 mod error;
 mod frame;
+#[cfg(any(test, feature = "fuzz"))]
+pub(crate) mod fuzz;
 mod link;
 mod logs;
 mod machine;

@@ -14,7 +14,7 @@
 //!
 //! Checked by `settings/tests.rs` and `tests/cluster/settings.rs`.
 
-mod file;
+pub(crate) mod file;
 mod follow;
 mod machine;
 mod pending;

@@ -3,7 +3,7 @@
 mod checksum;
 mod durable;
 mod header;
-mod journal;
+pub(crate) mod journal;
 mod purge;
 mod quarantine;
 mod store;

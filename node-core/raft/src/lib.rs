@@ -34,6 +34,8 @@ mod disk;
 mod error;
 mod fault;
 mod follow;
+#[cfg(any(test, feature = "fuzz"))]
+pub mod fuzz;
 mod group;
 mod handle;
 mod leave;

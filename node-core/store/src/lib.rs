@@ -28,6 +28,8 @@ mod error;
 mod events;
 mod expire;
 mod follow;
+#[cfg(any(test, feature = "fuzz"))]
+pub mod fuzz;
 mod integrity;
 mod load;
 mod open;

@@ -35,16 +35,15 @@ pub fn check<T: Debug>(
     let normalize = |text: &str| text.replace('_', "").to_lowercase();
     let corpus = fs::read_to_string(CORPUS_PATH).unwrap_or_default();
     assert!(!corpus.is_empty(), "{CORPUS_PATH} cannot be read");
-    for line in corpus.lines().filter(|line| line.split(' ').next() == Some(name)) {
-        let [_, kind, digits] = *line.split(' ').collect::<Vec<_>>() else { continue };
-        let digits = digits.as_bytes().as_chunks::<2>().0.iter();
-        let parse_byte = |pair: &[u8; 2]| u8::from_str_radix(str::from_utf8(pair).ok()?, 16).ok();
-        let decoded_value = read(digits.filter_map(parse_byte).collect::<Vec<_>>().leak());
+    for (kind, bytes) in stored_lines(&corpus, name) {
+        let decoded_value = read(bytes.leak());
         let has_kind = decoded_value.is_some()
             && normalize(&format!("{decoded_value:?}")).contains(&normalize(kind));
         assert!(has_kind, "{name} {kind} is read as {decoded_value:?}");
     }
-    let lines = generate_every_kind(make).into_iter();
+    let (values, failures) = generate_every_kind(make);
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+    let lines = values.into_iter();
     let lines = lines.map(|(kind, value)| format!("{name} {kind} {}", hex(&write(&value))));
     let missing_lines: Vec<_> =
         lines.filter(|line| corpus.lines().all(|stored_line| stored_line != line)).collect();
@@ -55,20 +54,53 @@ pub fn check<T: Debug>(
     );
 }
 
+/// Returns the bytes of all lines of the corpus `name`.
+pub(crate) fn encodings(name: &str) -> Vec<Vec<u8>> {
+    let corpus = fs::read_to_string(CORPUS_PATH).unwrap_or_default();
+    stored_lines(&corpus, name).into_iter().map(|(_, bytes)| bytes).collect()
+}
+
+/// Returns one value for each variant of each enum that is nested in `T`, as far as the generator
+/// finds a valid value.
+#[must_use]
+pub fn samples<T: serde::Deserialize<'static>>() -> Vec<T> {
+    let (values, _failures) = generate_every_kind(|from| T::deserialize(from));
+    values.into_iter().map(|(_, value)| value).collect()
+}
+
+/// Returns the kind and the bytes of each line of the corpus `name`.
+fn stored_lines<'c>(corpus: &'c str, name: &str) -> Vec<(&'c str, Vec<u8>)> {
+    let parse_byte = |pair: &[u8; 2]| u8::from_str_radix(str::from_utf8(pair).ok()?, 16).ok();
+    let mut lines = Vec::new();
+    for line in corpus.lines().filter(|line| line.split(' ').next() == Some(name)) {
+        let [_, kind, digits] = *line.split(' ').collect::<Vec<_>>() else { continue };
+        let digits = digits.as_bytes().as_chunks::<2>().0.iter();
+        lines.push((kind, digits.filter_map(parse_byte).collect()));
+    }
+    lines
+}
+
 /// Name and variants of an enum.
 type Enum = (&'static str, &'static [&'static str]);
 
 /// Generates one value for each variant of each enum that is nested in `T`. Returns the values with
-/// the names of their variants.
+/// the names of their variants, and the reason for each variant without a valid value.
 fn generate_every_kind<T>(
     make: impl Fn(&mut Maker<'_>) -> Result<T, GenerateError>,
-) -> Vec<(&'static str, T)> {
+) -> (Vec<(&'static str, T)>, Vec<String>) {
     let mut values = Vec::new();
+    let mut failures = Vec::new();
     let mut seen_enums = BTreeSet::<Enum>::new();
     // A script lists the variant to choose for each enum, in the order in which they are visited.
     let mut scripts = VecDeque::from([(None, Vec::new())]);
     while let Some((kind, script)) = scripts.pop_front() {
-        let (value, visited_enums) = make_with_script(&script, &make);
+        let (value, visited_enums) = match make_with_script(&script, &make) {
+            Ok(result) => result,
+            Err(failure) => {
+                failures.push(failure);
+                continue;
+            }
+        };
         let first = visited_enums.first().and_then(|(_, variants)| variants.first().copied());
         let kind = kind.or(first).unwrap_or_default();
         for (position, (name, variants)) in visited_enums.into_iter().enumerate().skip(script.len())
@@ -84,7 +116,7 @@ fn generate_every_kind<T>(
         }
         values.extend(value.map(|value| (kind, value)));
     }
-    values
+    (values, failures)
 }
 
 /// Builds a value with the variants of `script`, and tries other texts and lengths until the value
@@ -94,25 +126,24 @@ fn generate_every_kind<T>(
 fn make_with_script<T>(
     script: &[u32],
     make: impl Fn(&mut Maker<'_>) -> Result<T, GenerateError>,
-) -> (Option<T>, Vec<Enum>) {
+) -> Result<(Option<T>, Vec<Enum>), String> {
     let mut choices = Vec::new();
     loop {
         let mut maker = Maker { script, visited_enums: Vec::new(), choices, next: 0, depth: 0 };
         let reason = match make(&mut maker) {
-            Ok(value) => return (Some(value), maker.visited_enums),
-            Err(GenerateError::NoVariant) => return (None, maker.visited_enums),
+            Ok(value) => return Ok((Some(value), maker.visited_enums)),
+            Err(GenerateError::NoVariant) => return Ok((None, maker.visited_enums)),
             Err(GenerateError::Value(reason)) => reason,
         };
         // The type rejected the last text or length, so the next attempt takes the next
         // alternative.
         choices = maker.choices;
         let next = choices.pop().filter(|(choice, count)| choice + 1 < *count);
-        assert!(
-            next.is_some(),
-            "nothing fits where {:?} is {script:?}: {reason}",
-            maker.visited_enums
-        );
-        choices.extend(next.map(|(choice, count)| (choice + 1, count)));
+        let Some((choice, count)) = next else {
+            let enums = maker.visited_enums;
+            return Err(format!("nothing fits where {enums:?} is {script:?}: {reason}"));
+        };
+        choices.push((choice + 1, count));
     }
 }
 

@@ -18,6 +18,7 @@
 
 pub mod corpus;
 pub mod disk;
+pub mod fuzz;
 pub mod host;
 pub mod invariant;
 pub mod linear;

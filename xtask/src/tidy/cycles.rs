@@ -9,9 +9,9 @@ use super::imports::{imports, is_test, paths_in_code, without_tests};
 /// Source folder of `covey-node`.
 const NODE: &str = "node-core/node/src/";
 /// Modules of `covey-node`; each imports only earlier ones.
-const LAYERS: [&str; 14] = [
+const LAYERS: [&str; 15] = [
     "base", "guard", "rpc", "content", "settings", "archive", "observe", "serve", "work", "decide",
-    "driver", "handle", "control", "start",
+    "driver", "handle", "control", "start", "fuzz",
 ];
 /// Layers that consist of several independent modules. Each is checked for cycles among its
 /// modules.

@@ -3,7 +3,7 @@
 //! Clients connect from any node, as [`serve`] describes. A client that closes its connection
 //! cancels its request. [`call_tool`] exposes the tools of the server as methods of the agent.
 
-mod http;
+pub(crate) mod http;
 mod stdio;
 
 use std::{io, pin::pin, sync::Arc};

@@ -147,7 +147,7 @@ fn read_nvidia(program: &Path) -> Option<Vec<GpuReading>> {
 
 /// Parses the output of `nvidia-smi`, which has a text such as `[N/A]` in place of a missing value.
 /// Lines with error messages are skipped.
-fn parse_nvidia(output: &str) -> Vec<GpuReading> {
+pub(crate) fn parse_nvidia(output: &str) -> Vec<GpuReading> {
     let parse_line = |line: &str| {
         let columns: Vec<&str> = line.split(',').map(str::trim).collect();
         let [index, name, temperature, used, total, load, ..] = *columns.as_slice() else {

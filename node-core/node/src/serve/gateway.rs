@@ -27,6 +27,8 @@
 mod audience;
 mod connections;
 mod containers;
+#[cfg(any(test, feature = "fuzz"))]
+pub(crate) mod fuzz;
 mod grpc;
 mod headers;
 mod http;

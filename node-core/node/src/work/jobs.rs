@@ -19,7 +19,7 @@
 mod execution;
 mod inputs;
 mod lease;
-mod output;
+pub(crate) mod output;
 mod results;
 mod runner;
 

@@ -27,7 +27,7 @@ const CHECKSUM_LEN: usize = 8;
 const CHUNK_SIZE: usize = 64 * 1024;
 
 /// Returns `true` if a journal in `folder` contains commits beyond its readable part.
-pub(super) fn is_damaged(folder: &Path) -> io::Result<bool> {
+pub(crate) fn is_damaged(folder: &Path) -> io::Result<bool> {
     let entries = match fs::read_dir(folder) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
         entries => entries?,

@@ -109,8 +109,8 @@ struct ListedTool {
 /// Decoder for the body of a response, which is either a single message or a stream of server-sent
 /// events.
 #[derive(Debug, Default)]
-struct ResponseMessages {
-    is_stream: bool,
+pub(crate) struct ResponseMessages {
+    pub(crate) is_stream: bool,
     /// Current line of a stream, or the whole body of a single message.
     line: Vec<u8>,
     /// Content of the `data:` lines of the current event.
@@ -400,7 +400,7 @@ fn connection_lost(error: impl std::fmt::Display) -> NodeApiError {
 impl ResponseMessages {
     /// Adds the next bytes of the body, and returns the messages that are now complete. Line breaks
     /// within a message become spaces, because each message is forwarded to the client as one line.
-    fn add(&mut self, bytes: &[u8]) -> Result<Vec<Vec<u8>>, NodeApiError> {
+    pub(crate) fn add(&mut self, bytes: &[u8]) -> Result<Vec<Vec<u8>>, NodeApiError> {
         let mut messages = Vec::new();
         for byte in bytes {
             match byte {

@@ -1,0 +1,47 @@
+//! Parsers of imported files under fuzzing.
+
+use std::{collections::BTreeMap, path::Path};
+
+use covey_sim::fuzz::{Parser, consume, fixtures};
+
+use crate::{FileFormat, ImportOptions, Yaml, plan_text, variables::Variables};
+
+/// Parsers of this crate.
+pub const PARSERS: &[Parser] = &[
+    Parser::new("compose", |bytes| plan("compose.yaml", bytes), || files("ml")),
+    Parser::new("procfile", |bytes| plan("Procfile", bytes), || files("Procfile")),
+    Parser::new("assistant", |bytes| plan("mcp.json", bytes), || files(".json")),
+    Parser::new("dot-env", check_variables, || files(".env")),
+    Parser::new("yaml", check_yaml, || files(".yml")),
+];
+
+/// Returns the examples and the files of the tests whose names end with `ending`.
+fn files(ending: &str) -> Vec<Vec<u8>> {
+    ["examples/import", "node-core/cli/src/import/tests"]
+        .map(|folder| fixtures(folder, ending))
+        .concat()
+}
+
+fn plan(name: &str, bytes: &[u8]) {
+    let text = String::from_utf8_lossy(bytes).into_owned();
+    consume(FileFormat::of(Path::new(name), &text));
+    consume(plan_text(Path::new(name), text, &ImportOptions::default()));
+}
+
+fn check_variables(bytes: &[u8]) {
+    consume(Variables::new(BTreeMap::new(), &String::from_utf8_lossy(bytes)));
+}
+
+fn check_yaml(bytes: &[u8]) {
+    if let Ok(value) = Yaml::read(&String::from_utf8_lossy(bytes), |text| Ok(text.to_owned())) {
+        consume(value.to_json());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn corpus_passes() {
+        covey_sim::fuzz::replay(super::PARSERS);
+    }
+}

@@ -1,0 +1,37 @@
+//! Headers of requests, and the first message of a tunnel to a port, under fuzzing.
+
+use axum::http::{HeaderName, HeaderValue, Request, Version};
+use covey_sim::fuzz::{Parser, consume, seeds_of};
+
+use super::{Downstream, headers, tunnel::PortRequest};
+
+pub(crate) const HEAD: Parser = Parser::new("http-head", check_head, || seeds_of(&[SEED]));
+pub(crate) const PORT_REQUEST: Parser = Parser::wire::<PortRequest>("port-request");
+
+const SEED: &str = "http://a.localhost/b?c\nhost:a.localhost:80\norigin:http://[::1]:80\n\
+                    referer:http://b/\nconnection:upgrade, x-forwarded-for\nupgrade:websocket\n\
+                    cookie:a\ncookie:b\nx-forwarded-for:10.0.0.9\nforwarded:for=10.0.0.9";
+
+/// Reads a URI and headers, one per line, in place of hyper. The agent must see the client's true
+/// address, and no other.
+fn check_head(bytes: &[u8]) {
+    let text = String::from_utf8_lossy(bytes);
+    let mut lines = text.lines();
+    let (mut parts, ()) = Request::new(()).into_parts();
+    parts.version = Version::HTTP_2;
+    parts.uri = lines.next().and_then(|uri| uri.parse().ok()).unwrap_or_default();
+    for (name, value) in lines.filter_map(|line| line.split_once(':')) {
+        consume((headers::agent_of(value), headers::is_loopback(value)));
+        if let (Ok(name), Ok(value)) = (name.parse::<HeaderName>(), value.parse::<HeaderValue>()) {
+            parts.headers.append(name, value);
+        }
+    }
+    consume(headers::is_from_another_site(&parts.method, &parts.headers));
+    let client = Downstream::local();
+    let wants_upgrade = headers::is_upgrade(&parts.headers);
+
+    headers::prepare(&mut parts, &client, wants_upgrade);
+
+    assert!(parts.headers.get_all("x-forwarded-for").iter().eq([&client.address]));
+    assert!(!parts.headers.contains_key("forwarded"));
+}
