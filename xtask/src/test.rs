@@ -12,7 +12,7 @@ use std::{
 };
 
 use crate::{
-    bench, deb, files, javascript,
+    bench, deb, deny, files, fuzz, javascript,
     jobs::{self, Job, TestDuration},
     packages, places, run,
     shell::{Cmd, Failure, cargo, print_line},
@@ -139,6 +139,7 @@ const FULL: &[Stage] = &[
     FORMAT,
     TIDY,
     PURITY,
+    stage("dependencies", "licences, bans and sources of the dependencies", dependencies),
     UI,
     stage("packages", "system packages", system_packages),
     stage("lint", "lints of everything", lint),
@@ -156,6 +157,7 @@ const FULL: &[Stage] = &[
 /// Stages that run only in `deep` or by name: they install servers, or compile for minutes.
 const DEEP: &[Stage] = &[
     stage("servers", "servers of other projects, and long tests of jobs and data", servers),
+    stage("fuzz", "parsers under fuzzing, a minute for each target", |_| fuzz::fuzz(&[])),
     stage("versions", "two versions in one cluster", two_versions),
 ];
 
@@ -272,6 +274,17 @@ fn purity(_: &mut Run) -> Result<(), Failure> {
     if lines.is_empty() { Ok(()) } else { Err(Failure::Findings { check: "purity", lines }) }
 }
 
+/// Checks the dependencies. Only the deep run fails on a machine without cargo-deny.
+fn dependencies(run: &mut Run) -> Result<(), Failure> {
+    match deny::check() {
+        Err(Failure::Missing(reason)) if run.depth != Depth::Deep => {
+            print_line(&format!("  skipped: {reason}"));
+            Ok(())
+        }
+        result => result,
+    }
+}
+
 fn logic(run: &mut Run) -> Result<(), Failure> {
     run.run_tests(
         run.pure_tests_command(),
@@ -332,6 +345,7 @@ const NODE: &[&str] = &[
     "node-core/raft",
     "node-core/host",
     "node-core/content",
+    "node-core/import",
     "node-core/node",
     "node-core/cli",
     "src-tauri",
