@@ -36,6 +36,7 @@ pub mod limits;
 pub mod mcp;
 pub mod metadata;
 pub mod metric;
+pub mod model_api;
 pub mod name_claim;
 pub mod network;
 pub mod node_summary;

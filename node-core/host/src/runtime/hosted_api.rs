@@ -7,10 +7,11 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use bytes::Bytes;
 use covey_types::{
     agent::{ExitReason, LogStream},
+    model_api::{INFERENCE_PATHS, OVERRIDE_HEADERS},
     secret::SecretName,
 };
 use hyper::{
-    HeaderMap, Method, Request, Response, StatusCode, Version,
+    HeaderMap, Method, Request, Response, StatusCode, Uri, Version,
     body::Incoming,
     header::{AUTHORIZATION, CONTENT_TYPE, COOKIE, HOST, HeaderName, HeaderValue, RETRY_AFTER},
     server::conn::http1,
@@ -79,7 +80,8 @@ const MAX_LIST_LEN: usize = 4 << 20;
 /// Timeout of a request for the list of models.
 const LIST_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Request headers that are not forwarded to the API, in addition to `X-Forwarded-*`.
+/// Request headers that are not forwarded to the API, in addition to `X-Forwarded-*` and
+/// [`OVERRIDE_HEADERS`].
 const PRIVATE_HEADERS: [HeaderName; 3] = [AUTHORIZATION, COOKIE, HOST];
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
 
@@ -205,14 +207,16 @@ impl HostedApi {
 
     async fn forward(&self, request: Request<Incoming>) -> Result<Response<Body>, HostedApiError> {
         let (head, body) = request.into_parts();
-        let path = head.uri.path_and_query().map_or("", |path| path.as_str());
-        let Some(url) = url_below(&self.url, path.strip_prefix("/v1").unwrap_or(path)) else {
-            let message = "the path is outside of the API";
+        let Some(url) = permitted_url(&self.url, &head.uri) else {
+            let message = "the key of a hosted API is sent only to the paths that run a model";
             return Ok(error_response(StatusCode::NOT_FOUND, "unknown_path", message));
         };
         let mut headers = self.key_header().await?;
         for (name, value) in &head.headers {
-            if !PRIVATE_HEADERS.contains(name) && !name.as_str().starts_with("x-forwarded-") {
+            let is_dropped = PRIVATE_HEADERS.contains(name)
+                || OVERRIDE_HEADERS.contains(&name.as_str())
+                || name.as_str().starts_with("x-forwarded-");
+            if !is_dropped {
                 headers.append(name, value.clone());
             }
         }
@@ -258,12 +262,13 @@ impl HostedApi {
     }
 }
 
-/// Appends a client's `path` to the address of an API. Returns `None` if the result is not below that
-/// address, since the request carries the key.
-fn url_below(address: &str, path: &str) -> Option<Url> {
-    let base = Url::parse(&format!("{address}/")).ok()?;
-    let url = Url::parse(&format!("{address}{path}")).ok()?;
-    url.as_str().starts_with(base.as_str()).then_some(url)
+/// Returns the URL of a client's request at the API `address`. Returns `None` unless the path runs
+/// a model, since the key also opens the account.
+fn permitted_url(address: &str, target: &Uri) -> Option<Url> {
+    let path = INFERENCE_PATHS.into_iter().find(|path| *path == target.path())?;
+    let mut url = Url::parse(&format!("{address}{}", path.strip_prefix("/v1")?)).ok()?;
+    url.set_query(target.query());
+    Some(url)
 }
 
 /// Returns an error in the format of the API.
@@ -280,15 +285,31 @@ mod tests {
     use super::*;
 
     #[test]
-    fn key_goes_to_no_path_outside_of_the_api() {
-        let url = url_below("https://api.example/v1", "/chat?a=b").unwrap();
+    fn key_goes_only_to_paths_that_run_a_model() {
+        let url = |target: &str| {
+            permitted_url("https://api.example/openai", &target.parse().unwrap()).map(String::from)
+        };
 
-        assert_eq!(url.as_str(), "https://api.example/v1/chat?a=b");
-        for path in ["/../keys", "/..\\keys", "/%2e%2e/keys", "0/keys"] {
-            assert_eq!(url_below("https://api.example/v1", path), None, "{path}");
+        for target in ["/v1/embeddings?a=b", "http://other.example/v1/embeddings?a=b"] {
+            assert_eq!(url(target).unwrap(), "https://api.example/openai/embeddings?a=b");
         }
-        for path in [".other.example/", "@other.example/", ":8443/"] {
-            assert_eq!(url_below("https://api.example", path), None, "{path}");
+        for target in [
+            "/v1/fine_tuning/jobs",
+            "/v1/files?/v1/embeddings",
+            "/v1/chat/completions/stored-1",
+            "/v1/embeddings/../files",
+            "/v1/embeddings/%2e%2e/files",
+            "/v1/embeddings%2F..%2Ffiles",
+            "/v1/embeddings;/../files",
+            "/v1/../keys",
+            "/v1/..\\keys",
+            "/v1//embeddings",
+            "/v10/keys",
+            "/v1.other.example/embeddings",
+            "/v1@other.example/embeddings",
+            "/v1:8443/embeddings",
+        ] {
+            assert_eq!(url(target), None, "{target}");
         }
     }
 }

@@ -49,6 +49,27 @@ async fn api_gets_its_key_and_the_client_sees_none() {
 }
 
 #[tokio::test]
+async fn request_that_manages_the_account_does_not_reach_the_api() {
+    let mut world = World::new();
+    let api = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let spec = hosted_spec(&api);
+    tokio::join!(serve_one(&api, "\r\n\r\n", ("200 OK", r#"{"data":[]}"#)), world.run(&spec));
+    // A request that is passed on now fails without a response.
+    drop(api);
+    let mut client = world.host.connect_api(&name("hosted"), Epoch(1)).unwrap();
+
+    let request = "POST /v1/fine_tuning/jobs HTTP/1.1\r\nhost: a\r\ncontent-length: 0\r\n\r\n";
+    client.write_all(request.as_bytes()).await.unwrap();
+
+    let mut response = String::new();
+    client.read_to_string(&mut response).await.unwrap();
+    assert!(
+        response.starts_with("HTTP/1.1 404 ") && response.contains("unknown_path"),
+        "{response}"
+    );
+}
+
+#[tokio::test]
 async fn refused_key_ends_the_agent_with_the_remedy() {
     let mut world = World::new();
     let api = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -71,6 +92,7 @@ fn hosted_spec(api: &TcpListener) -> AgentSpec {
 async fn chat(world: &World, api: &TcpListener, reply: (&str, &str)) -> (String, String) {
     let mut client = world.host.connect_api(&name("hosted"), Epoch(1)).unwrap();
     let request = "POST /v1/chat/completions HTTP/1.1\r\nhost: localhost\r\nuser-agent: test\r\n\
+                   x-http-method-override: other\r\n\
                    authorization: Bearer other\r\ncookie: a=b\r\ncontent-length: 2\r\n\r\n{}";
     client.write_all(request.as_bytes()).await.unwrap();
     let mut response = String::new();

@@ -17,7 +17,7 @@ use axum::{
     response::{IntoResponse as _, Response},
 };
 use covey_os::task::Task;
-use covey_types::Name;
+use covey_types::{Name, model_api::INFERENCE_PATHS};
 use futures::{
     FutureExt as _, StreamExt as _,
     stream::{self, BoxStream},
@@ -139,7 +139,7 @@ impl Gateway {
         if parts.method == Method::GET {
             return self.list_models(path).map(|list| Json(list).into_response());
         }
-        if parts.method != Method::POST || has_dot_segment(path) {
+        if parts.method != Method::POST || !INFERENCE_PATHS.contains(&path) {
             return Err(ModelError::UnknownPath { path: path.to_owned() });
         }
         // The memory permit is held until the response begins.
@@ -362,15 +362,8 @@ fn client_program(headers: &HeaderMap) -> &str {
     product.get(..MAX_PROGRAM_LEN).unwrap_or(product)
 }
 
-/// Returns `true` for a path with `.` or `..`, plain or encoded. Such a path could escape the base
-/// URL of a hosted API, and the request would carry that API's key.
-fn has_dot_segment(path: &str) -> bool {
-    let path = percent_decode_str(path).decode_utf8_lossy();
-    path.split('/').any(|part| matches!(part, "." | ".."))
-}
-
 /// Returns `true` for requests that only compute a response. A lost server may have executed any
-/// other request, such as one that creates a model.
+/// other request, and may charge for it.
 fn is_repeatable(path: &str) -> bool {
     let repeatable_paths =
         ["/v1/chat/completions", "/v1/completions", "/v1/embeddings", "/v1/responses"];
@@ -428,12 +421,6 @@ mod tests {
     #[test]
     fn only_requests_without_an_effect_are_repeated() {
         assert!(is_repeatable("/v1/chat/completions"));
-        assert!(!is_repeatable("/v1/fine_tuning/jobs"));
-    }
-
-    #[test]
-    fn path_that_leads_out_of_an_api_is_recognized() {
-        assert!(has_dot_segment("/v1/../keys") && has_dot_segment("/v1/%2E%2e%2Fkeys"));
-        assert!(!has_dot_segment("/v1/models/qwen2.5..7b"));
+        assert!(!is_repeatable("/v1/images/generations"));
     }
 }

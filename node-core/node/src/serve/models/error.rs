@@ -25,7 +25,7 @@ pub(crate) enum ModelError {
     #[error("the request has to be a JSON object with the field `model`")]
     NoModel,
     /// The path or the method is not part of the API.
-    #[error("there is no {path}: Covey passes on POST requests that name a `model`")]
+    #[error("there is no {path}: Covey passes on only POST requests that run a model")]
     UnknownPath { path: String },
     /// No server has the model.
     #[error("no computer of this cluster has the model `{model}`; `/v1/models` lists all")]
