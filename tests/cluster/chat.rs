@@ -8,10 +8,7 @@ use covey_cluster::{Cluster, Node, eventually};
 use serde_json::json;
 use tempfile::TempDir;
 
-use crate::{
-    models::await_models,
-    services::{Address, read_to_end},
-};
+use crate::{models::await_models, services::Address};
 
 /// Twice the time that a client takes on a busy machine.
 const TIMEOUT: Duration = Duration::from_secs(90);
@@ -78,13 +75,13 @@ const INSTALL_FAULTS: &str =
 /// `broken` fails, `busy` is rate-limited, `gone` closes the connection, and `sound` responds.
 const START_FAULTS: &str = r#"
 start() {
-  covey start "$1" --on a --port 0 --models -- \
-    "$PWD/node_modules/.bin/llmock" --port '${PORT}' --fixtures "$PWD/faults.json" "${@:2}"
+  covey start "$1" --on a --port "$2" --models -- \
+    "$PWD/node_modules/.bin/llmock" --port '${PORT}' --fixtures "$PWD/faults.json" "${@:3}"
 }
-start broken --chaos-drop 1
-start busy --chaos-ratelimit 1
-start gone --chaos-disconnect 1
-start sound
+start broken 9001 --chaos-drop 1
+start busy 9002 --chaos-ratelimit 1
+start gone 9003 --chaos-disconnect 1
+start sound 9004
 "#;
 
 #[test]
@@ -102,9 +99,10 @@ fn faults_of_model_servers_are_hidden_or_reported_to_the_client() {
             let has_begun = folder.path().join("begun").exists() || client.is_finished();
             if has_begun { Ok(()) } else { Err(String::new()) }
         });
-        for server in ["broken", "busy", "gone", "sound"] {
-            let request = "GET /__aimock/journal HTTP/1.1\r\nConnection: close\r\n";
-            let journal = Address::of(second, server).exchange(request, read_to_end).unwrap();
+        for (server, port) in ["broken", "busy", "gone", "sound"].into_iter().zip(9_001_u16..) {
+            // The gateway does not pass on requests for the journal.
+            let curl = format!("curl --silent --noproxy '*' 127.0.0.1:{port}/__aimock/journal");
+            let journal = run(first, &folder, &curl);
             assert!(journal.contains("/v1/chat/completions"), "{server} was not asked: {journal}");
         }
         first.freeze();

@@ -43,7 +43,7 @@ class Server(http.server.BaseHTTPRequestHandler):
 
     def do_GET(self):
         listed = [{"id": model, "object": "model"} for model in models]
-        self.answer(left if self.path == "/left" else {"object": "list", "data": listed})
+        self.answer(left if self.path == "/metrics" else {"object": "list", "data": listed})
 
     def do_POST(self):
         chat = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
@@ -125,12 +125,21 @@ fn chat_streams_from_another_computer_survives_a_lost_server_and_wakes_a_lost_co
     let first_events = ask(second, &chat, three_events);
     assert!(first_events.unwrap().starts_with("HTTP/1.1 200 "));
     let ((), elapsed) = eventually("the server notices that its client has left", TIMEOUT, || {
-        let request = "GET /left HTTP/1.1\r\nConnection: close\r\n";
+        let request = "GET /metrics HTTP/1.1\r\nConnection: close\r\n";
         let disconnect_report =
             Address::of(second, "ollama").exchange(request, read_to_end).unwrap();
         if disconnect_report.ends_with("\r\n\r\n1") { Ok(()) } else { Err(disconnect_report) }
     });
     println!("the server notices after {} ms that its client has left", elapsed.as_millis());
+
+    for node in [&*first, &*second] {
+        let request = "DELETE /api/delete HTTP/1.1\r\nConnection: close\r\n";
+        let refusal = Address::of(node, "ollama").exchange(request, read_to_end).unwrap();
+        assert!(
+            refusal.starts_with("HTTP/1.1 403 ") && refusal.contains("not_shared"),
+            "{refusal}"
+        );
+    }
 
     let content = |text: &str| json!([{ "role": "user", "content": text }]);
     let response =
@@ -192,7 +201,7 @@ fn hosted_api_serves_every_computer_and_its_key_stays_secret() {
     };
     let _server = ForeignServer(first.lan().inside(first.host(), spawn));
     let check_disconnect_count = |clients: &str| {
-        let curl = "curl --silent --noproxy '*' --header @header http://127.0.0.1:9000/left";
+        let curl = "curl --silent --noproxy '*' --header @header http://127.0.0.1:9000/metrics";
         let (_, stdout) = first.shell(folder.path(), curl);
         if stdout == clients { Ok(()) } else { Err(stdout) }
     };

@@ -24,6 +24,65 @@ pub const INFERENCE_PATHS: [&str; 17] = [
     "/v1/score",
 ];
 
+/// Further paths at which a POST request runs or describes a model, in the APIs of single servers.
+const NATIVE_POST_PATHS: [&str; 26] = [
+    // Ollama.
+    "/api/chat",
+    "/api/generate",
+    "/api/embed",
+    "/api/embeddings",
+    "/api/show",
+    // LM Studio.
+    "/api/v0/chat/completions",
+    "/api/v0/completions",
+    "/api/v0/embeddings",
+    // The server of llama.cpp.
+    "/chat/completions",
+    "/completion",
+    "/completions",
+    "/responses",
+    "/embedding",
+    "/embeddings",
+    "/infill",
+    "/rerank",
+    "/reranking",
+    "/tokenize",
+    "/detokenize",
+    "/apply-template",
+    // vLLM.
+    "/classify",
+    "/pooling",
+    "/score",
+    "/v2/rerank",
+    // The server of koboldcpp.
+    "/api/v1/generate",
+    "/api/extra/generate/stream",
+];
+
+/// Paths at which a GET request reads the models, the health or the chat page of a server. `/slots`
+/// of llama.cpp is absent, because it may show the prompts of other clients.
+const GET_PATHS: [&str; 19] = [
+    "/",
+    "/index.html",
+    "/bundle.js",
+    "/bundle.css",
+    "/favicon.ico",
+    "/health",
+    "/v1/health",
+    "/ping",
+    "/version",
+    "/metrics",
+    "/props",
+    "/models",
+    "/v1/models",
+    "/api/tags",
+    "/api/ps",
+    "/api/version",
+    "/api/v0/models",
+    "/api/v1/models",
+    "/api/v1/model",
+];
+
 /// Headers with which some servers and proxies let a client replace the method or the path.
 pub const OVERRIDE_HEADERS: [&str; 5] = [
     "x-http-method-override",
@@ -32,3 +91,80 @@ pub const OVERRIDE_HEADERS: [&str; 5] = [
     "x-original-url",
     "x-rewrite-url",
 ];
+
+/// Returns `true` if a request only uses a model server. `path` is the path as it was sent, without
+/// the query.
+#[must_use]
+pub fn is_use(method: &str, path: &str) -> bool {
+    let is_post_path = || INFERENCE_PATHS.contains(&path) || NATIVE_POST_PATHS.contains(&path);
+    let is_get_path =
+        || GET_PATHS.contains(&path) || path.strip_prefix("/v1/models/").is_some_and(is_model_id);
+    match method {
+        "POST" => is_post_path(),
+        "GET" | "HEAD" => is_get_path(),
+        "OPTIONS" => is_post_path() || is_get_path(),
+        _ => false,
+    }
+}
+
+/// Returns `true` for an id such as `library/qwen2.5:7b`, which cannot lead to a different path.
+fn is_model_id(id: &str) -> bool {
+    id.split('/').all(|segment| {
+        segment.starts_with(|c: char| c.is_ascii_alphanumeric())
+            && segment.chars().all(|c| c.is_ascii_alphanumeric() || "._-:@".contains(c))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn requests_that_run_or_list_models_are_a_use() {
+        for (method, path) in [
+            ("POST", "/v1/chat/completions"),
+            ("POST", "/api/chat"),
+            ("OPTIONS", "/api/chat"),
+            ("HEAD", "/"),
+            ("GET", "/api/tags"),
+            ("GET", "/v1/models/library/qwen2.5:7b"),
+        ] {
+            assert!(is_use(method, path), "{method} {path}");
+        }
+    }
+
+    #[test]
+    fn management_is_refused_with_every_method() {
+        let ollama = ["/api/pull", "/api/push", "/api/create", "/api/copy", "/api/delete"];
+        let llama = ["/slots", "/slots/0", "/lora-adapters", "/models/load", "/models/unload"];
+        let others = ["/v1/load_lora_adapter", "/sleep", "/api/v1/models/download", "/api/blobs/a"];
+
+        for path in ollama.into_iter().chain(llama).chain(others) {
+            for method in ["GET", "HEAD", "POST", "PUT", "DELETE", "OPTIONS", "CONNECT"] {
+                assert!(!is_use(method, path), "{method} {path}");
+            }
+        }
+        assert!(!is_use("POST", "/props") && !is_use("POST", "/models"));
+        assert!(!is_use("DELETE", "/v1/models/qwen"));
+    }
+
+    #[test]
+    fn no_spelling_of_a_path_leads_to_management() {
+        for path in [
+            "/api/chat/../pull",
+            "/api/chat/",
+            "/api/%70ull",
+            "//api/pull",
+            "/API/PULL",
+            "/api/chat;/../pull",
+            "/v1/models/../../slots",
+            "/v1/models/a/../../../slots",
+            "/v1/models/%2e%2e/%2e%2e/slots",
+            "/v1/models/a%2F..%2F..%2F..%2Fslots",
+            "/v1/models/a\\..\\..\\..\\slots",
+            "/v1/models//slots",
+        ] {
+            assert!(!is_use("GET", path) && !is_use("POST", path), "{path}");
+        }
+    }
+}

@@ -10,6 +10,7 @@
 //!   fabric if the agent runs on another node.
 //! - [`lan`] serves agents to devices without Covey.
 //! - [`models`] selects the agent by the model that a request names.
+//! - [`model_filter`] refuses requests that would manage a model server.
 //! - [`mcp`] sends requests to MCP servers.
 //! - [`reports`] sends the counts of requests and connections to the members.
 //!
@@ -23,6 +24,7 @@
 //!   interface, which has another origin.
 //! - **G4 Within the machine.** Containers reach only agents. The local network reaches only the
 //!   agents that a person opened to it.
+//! - **G5 Use alone.** A model server gets only requests that use its models, at every address.
 
 mod audience;
 mod connections;
@@ -33,6 +35,7 @@ mod http;
 mod lan;
 mod listeners;
 mod mcp;
+mod model_filter;
 mod models;
 mod reports;
 mod server;
@@ -137,7 +140,10 @@ pub(crate) fn start(
     wake: WakeOnLan,
 ) -> Gateway {
     let host = base.host.clone();
-    base.tunnels.register(move |_, request, stream| tunnel::accept(host.clone(), request, stream));
+    let tasks = base.tasks.clone();
+    base.tunnels.register(move |_, request, stream| {
+        tunnel::accept(host.clone(), tasks.clone(), request, stream)
+    });
     let Base { net, host, supervisor, tasks, .. } = base.clone();
     let connections = Connections::new(supervisor.clone());
     let meters = TrafficMeters::default();

@@ -8,7 +8,8 @@ use std::{net::Ipv4Addr, time::Duration};
 use covey_core::outbox::Route;
 use covey_host::Host;
 use covey_net::Tunnel;
-use covey_types::{Epoch, Name};
+use covey_os::task::TaskSet;
+use covey_types::{Epoch, Name, agent::PortProtocol};
 use serde::{Deserialize, Serialize};
 use tokio::{
     io::{AsyncRead, AsyncWrite, copy_bidirectional_with_sizes},
@@ -16,7 +17,7 @@ use tokio::{
     time::timeout,
 };
 
-use super::{AgentPort, ConnectFailure, Gateway};
+use super::{AgentPort, ConnectFailure, Gateway, model_filter::filtered};
 use crate::base::tunnel::{TunnelRequest, open, read, write};
 
 /// Request for a connection to a port of an instance.
@@ -64,7 +65,7 @@ impl Gateway {
         route: Route,
     ) -> Result<Tunnel, ConnectFailure> {
         if route.node == self.net.node() {
-            return match connect_local(&self.host, agent, route.epoch, port).await {
+            return match connect_local(&self.host, &self.tasks, agent, route.epoch, port).await {
                 Ok(stream) => Ok(stream),
                 Err(TunnelAnswer::NoPort) => Err(ConnectFailure::NoPort),
                 Err(TunnelAnswer::Connected | TunnelAnswer::NotHere) => {
@@ -88,9 +89,9 @@ impl Gateway {
 }
 
 /// Connects a tunnel that a member opened to a port of an instance, until either side closes it.
-pub(super) async fn accept(host: Host, request: PortRequest, mut tunnel: Tunnel) {
+pub(super) async fn accept(host: Host, tasks: TaskSet, request: PortRequest, mut tunnel: Tunnel) {
     let PortRequest { agent, epoch, port } = request;
-    let result = connect_local(&host, &agent, epoch, port).await;
+    let result = connect_local(&host, &tasks, &agent, epoch, port).await;
     let response = result.as_ref().err().copied().unwrap_or(TunnelAnswer::Connected);
     if write(&mut tunnel, &response).await.is_ok()
         && let Ok(mut stream) = result
@@ -111,6 +112,7 @@ pub(super) async fn relay_bytes(
 /// Connects to an instance on this node.
 async fn connect_local(
     host: &Host,
+    tasks: &TaskSet,
     agent: &Name,
     epoch: Epoch,
     port: AgentPort,
@@ -134,10 +136,13 @@ async fn connect_local(
             return Ok(Box::new(stream));
         }
     };
-    let (number, _) = *matching_port.ok_or(TunnelAnswer::NoPort)?;
+    let (number, protocol) = *matching_port.ok_or(TunnelAnswer::NoPort)?;
     let stream = connect(number).await.ok_or(TunnelAnswer::NotHere)?;
     // Without `TCP_NODELAY`, small messages wait for an acknowledgement.
     stream.set_nodelay(true).map_err(|_| TunnelAnswer::NotHere)?;
+    if protocol == PortProtocol::Openai {
+        return Ok(filtered(stream, tasks));
+    }
     Ok(Box::new(stream))
 }
 

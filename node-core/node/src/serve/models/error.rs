@@ -27,6 +27,12 @@ pub(crate) enum ModelError {
     /// The path or the method is not part of the API.
     #[error("there is no {path}: Covey passes on only POST requests that run a model")]
     UnknownPath { path: String },
+    /// The request to the address of a server would not only use its models.
+    #[error(
+        "{request} is not shared: Covey shares the use of a model server; manage the server at its \
+        own port, on its computer"
+    )]
+    NotShared { request: String },
     /// No server has the model.
     #[error("no computer of this cluster has the model `{model}`; `/v1/models` lists all")]
     UnknownModel { model: String },
@@ -54,7 +60,7 @@ impl ModelError {
     /// Returns the status of the response.
     pub(crate) fn status(&self) -> StatusCode {
         match self {
-            Self::ForeignPage | Self::Observer => StatusCode::FORBIDDEN,
+            Self::ForeignPage | Self::Observer | Self::NotShared { .. } => StatusCode::FORBIDDEN,
             Self::TooLong { .. } => StatusCode::PAYLOAD_TOO_LARGE,
             Self::Unreadable { .. } | Self::NoModel => StatusCode::BAD_REQUEST,
             Self::UnknownPath { .. } | Self::UnknownModel { .. } => StatusCode::NOT_FOUND,
@@ -76,6 +82,7 @@ impl ModelError {
             Self::NoRoom => ("no_room", None),
             Self::NoModel => ("missing_required_parameter", Some("model")),
             Self::UnknownPath { .. } => ("unknown_url", None),
+            Self::NotShared { .. } => ("not_shared", None),
             Self::UnknownModel { .. } => ("model_not_found", Some("model")),
             Self::Away { .. } => ("server_away", None),
             Self::Asleep { .. } => ("server_asleep", None),
