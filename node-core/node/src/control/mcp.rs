@@ -6,6 +6,7 @@
 
 mod own;
 mod revision;
+mod screening;
 mod server;
 
 use covey_types::{

@@ -7,7 +7,7 @@ use covey_types::{
 };
 use serde_json::{Value, json, value::RawValue};
 
-use super::{McpAccess, McpOptions, server::ClusterServer, string_param};
+use super::{McpAccess, McpOptions, screening, server::ClusterServer, string_param};
 use crate::{
     control::{ApiResult, Control, ErrorCode},
     serve::mcp::{McpError, McpTool, find_tools},
@@ -201,8 +201,8 @@ async fn run(control: &Control, tool: &str, arguments: Value) -> ApiResult<Value
     let computer = argument("computer");
     match tool {
         "covey_list_agents" => describe_agents(control).await,
-        "covey_read_logs" => control.call("agent.logs", arguments).await,
-        "covey_read_events" => control.call("event.query", arguments).await,
+        "covey_read_logs" => screening::read_logs(control, arguments).await,
+        "covey_read_events" => screening::read_events(control, arguments).await,
         "covey_read_job" => describe_job(control, argument("job")).await,
         "covey_run_job" => {
             let node = resolve_computer(control, &computer).await?;

@@ -26,7 +26,7 @@ use crate::control::{
     endpoint::PersistedEndpoint, http::HttpEndpoint, to_json,
 };
 
-const TOKEN: [u8; 32] = [0xab; 32];
+pub(super) const TOKEN: [u8; 32] = [0xab; 32];
 
 /// Read-only commands without arguments succeed. All others are refused because of their arguments.
 #[tokio::test]
@@ -509,7 +509,7 @@ pub(super) async fn post(
 }
 
 /// Sends a raw request, and returns the status and the whole response.
-async fn exchange(endpoint: &HttpEndpoint, head: &str, body: &str) -> (u16, String) {
+pub(super) async fn exchange(endpoint: &HttpEndpoint, head: &str, body: &str) -> (u16, String) {
     let mut stream = TcpStream::connect(endpoint.address()).await.unwrap();
     let request =
         format!("{head}Content-Length: {}\r\nConnection: close\r\n\r\n{body}", body.len());

@@ -1,0 +1,52 @@
+//! Logs and events for assistants, without the text that strangers can choose.
+//!
+//! A model may follow any text that it reads. Every device on the LAN can choose the name in a join
+//! request, and the paths in the log of an agent that is open to the LAN.
+
+use covey_core::node::AgentView;
+use covey_types::{Name, agent::Port, event::EventKind};
+use serde_json::Value;
+
+use crate::control::{AgentLogs, ApiResult, Control, ErrorCode, EventPage, command::read, to_json};
+
+/// Executes `agent.logs`, for an existing agent that is closed to the LAN.
+pub(super) async fn read_logs(control: &Control, arguments: Value) -> ApiResult<Value> {
+    let AgentLogs { name, .. } = read(arguments.clone())?;
+    let views = control.view_now().await?;
+    // The log of a removed agent remains, but its ports are unknown.
+    if !views.agents.iter().any(|agent| has_name(agent, &name)) {
+        return Err(ErrorCode::UnknownAgent { name }.into());
+    }
+    if is_open_to_lan(&views.agents, &name) {
+        let reason =
+            format!("{name} is open to the local network, so assistants cannot read its log");
+        return Err(ErrorCode::BadArguments { reason }.into());
+    }
+    control.call("agent.logs", arguments).await
+}
+
+/// Executes `event.query`, and omits the events that may quote a stranger.
+pub(super) async fn read_events(control: &Control, arguments: Value) -> ApiResult<Value> {
+    let mut page: EventPage = read(control.call("event.query", arguments).await?)?;
+    let views = control.view_now().await?;
+    page.events
+        .retain(|event| !may_quote_stranger(event.record.payload.base_kind(), &views.agents));
+    Ok(to_json(&page))
+}
+
+fn may_quote_stranger(kind: &EventKind, agents: &[AgentView]) -> bool {
+    if let EventKind::Reported(report) = kind {
+        return report.source.as_ref().is_some_and(|source| is_open_to_lan(agents, source));
+    }
+    // An extended base kind is a kind of a later version, whose content is unknown.
+    matches!(kind, EventKind::JoinRequested { .. } | EventKind::Extended(_))
+}
+
+fn is_open_to_lan(agents: &[AgentView], name: &Name) -> bool {
+    agents.iter().any(|agent| has_name(agent, name) && Port::is_any_on_lan(&agent.ports))
+}
+
+/// Returns `true` for the agent `name`, and for its replicas.
+fn has_name(agent: &AgentView, name: &Name) -> bool {
+    agent.id == *name || agent.replica_of.as_ref() == Some(name)
+}
