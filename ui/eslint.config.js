@@ -12,6 +12,7 @@ const never = (message, ...patterns) => ({
 
 const features = [
   "agents",
+  "assistants",
   "conflicts",
   "doctor",
   "events",

@@ -100,7 +100,7 @@ fn conformance_suite_fails_at_the_known_exceptions_alone() {
         let script = format!(
             "{SCRIPT_PRELUDE}node {CLIENTS_FOLDER}/with_key.mjs {} conformance server --url URL \
              --suite all --spec-version {revision} --expected-failures exceptions.yml",
-            client_arguments(client_node, &[agent])
+            client_arguments(client_node, &format!("{agent}-{revision}"), agent)
         );
         let (conforms, output) = client_node.shell(folder.path(), &script);
         assert!(conforms, "{agent}, {revision}:\n{output}");
@@ -170,8 +170,9 @@ fn clients_of_other_projects_use_the_servers_of_an_imported_configuration() {
 
     let python = format!("python {CLIENTS_FOLDER}/client.py");
     let inspector = format!("bash {CLIENTS_FOLDER}/client.sh");
+    let over_http = client_arguments(client_node, "clients", "--all");
     for client in [python.as_str(), "node client.mjs", inspector.as_str()] {
-        for server in [client_arguments(client_node, &[]), "covey mcp".to_owned()] {
+        for server in [over_http.as_str(), "covey mcp everything filesystem git memory time"] {
             let script = format!("{SCRIPT_PRELUDE}{client} {server}");
             let (is_done, output) = client_node.shell(folder.path(), &script);
             assert!(is_done, "{client} {server}:\n{output}");
@@ -233,10 +234,9 @@ fn install(script: &str) -> TempDir {
     folder
 }
 
-/// Returns the arguments of a client: the URL of all servers on a node, or of the server `agent`,
-/// and the key.
-fn client_arguments(node: &Node, agent: &[&str]) -> String {
-    let reply = node.cli_ok(&[&["mcp", "--key"], agent].concat());
+/// Creates a key with a scope. Returns the arguments of a client: the URL and the key.
+fn client_arguments(node: &Node, name: &str, scope: &str) -> String {
+    let reply = node.cli_ok(&["assistant", "add", name, scope]);
     // The values are formatted as JSON, whose quotes also quote them for the shell.
     format!("{} {}", reply["url"], reply["authorization"])
 }

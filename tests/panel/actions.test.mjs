@@ -117,11 +117,40 @@ test("program written in the panel starts on the chosen node, and its errors are
 test("tool of an MCP server has a form, and assistants get their configuration", async () => {
   await real({}, async ({ page, go }) => {
     await go("#/agents/dice?tab=try");
-    await page.getByLabel("dice", { exact: true }).fill("2");
+    await page
+      .getByLabel("dice", { exact: true })
+      .and(page.locator(":not([type=checkbox])"))
+      .fill("2");
     await page.getByLabel("sides (optional)").fill("2");
     await page.getByRole("button", { name: "Run", exact: true }).click();
     await page.getByText(/\b[12] [12]\b/).waitFor();
-    await page.getByText("claude mcp add covey").waitFor();
+    await page.getByText("claude mcp add covey -- covey mcp dice").waitFor();
+    await page.getByText("Choose tools of dice").click();
+    await page.getByRole("checkbox", { name: "where" }).uncheck();
+    await page.getByText("covey mcp dice:roll").waitFor();
+  });
+});
+
+test("key of an assistant opens the chosen server until it is revoked", async () => {
+  await real({}, async ({ page, node, go }) => {
+    await go("#/models");
+    await page.getByRole("button", { name: "Connect…" }).click();
+    const dialog = page.getByRole("dialog", { name: "Connect an assistant" });
+    await dialog.getByRole("checkbox", { name: "dice", exact: true }).check();
+    await dialog.getByText("With a key").click();
+    await dialog.getByLabel("Name of the assistant").fill("My editor");
+    await dialog.getByRole("button", { name: "Create key" }).click();
+    await dialog.getByText("Copy the key of my-editor now").waitFor();
+    const [{ scope }] = await node.call("assistant.keys", {});
+    assert.deepEqual(scope.grants, [{ agent: "dice", tool: null }]);
+
+    await dialog.getByRole("button", { name: "Close" }).click();
+    await page.getByRole("button", { name: "Revoke…" }).click();
+    await page
+      .getByRole("button", { name: "Revoke the key of my-editor" })
+      .click();
+    await page.getByText("Key of my-editor revoked").first().waitFor();
+    assert.deepEqual(await node.call("assistant.keys", {}), []);
   });
 });
 

@@ -47,7 +47,7 @@ pub(super) use event::{AppendArgs, EventExportFormat, EventVerb, FilterArgs, Que
 pub(super) use guard::GuardVerb;
 pub(super) use import::ImportArgs;
 pub(super) use job::{BatchVerb, JobArgs, JobVerb, MapArgs, RunArgs};
-pub(super) use mcp::{McpArgs, OfferArgs};
+pub(super) use mcp::{AssistantVerb, McpArgs, ScopeArgs};
 pub(super) use metric::{MetricVerb, WindowArgs, export_format};
 pub(super) use model::ModelVerb;
 pub(super) use name::{GroupVerb, NameVerb, NamespaceVerb, TermArgs};
@@ -178,8 +178,13 @@ pub(super) enum Verb {
         #[command(subcommand)]
         verb: JobVerb,
     },
-    /// Connect an assistant to the MCP servers of all computers
+    /// Connect an assistant to MCP servers of the cluster
     Mcp(McpArgs),
+    /// Assistants: their keys for HTTP
+    Assistant {
+        #[command(subcommand)]
+        verb: AssistantVerb,
+    },
     /// Agents: the everyday commands, and calls, tools and placement
     Agent {
         #[command(subcommand)]

@@ -12,7 +12,7 @@ use std::{
 use axum::body::{Body, Bytes};
 use covey_node::{
     control::{
-        ApiError, CommandRequest, Frame, FrameError, McpAccess, Token, Topic, TopicView,
+        ApiError, CommandRequest, Frame, FrameError, Token, Topic, TopicView,
         endpoint::Endpoint,
         http::{StoredTree, streamed},
     },
@@ -249,11 +249,10 @@ impl Client {
         Ok(format!("http://{agent}.localhost:{port}"))
     }
 
-    /// Returns the address for MCP clients, and their key.
-    pub(super) fn mcp_address(&self, access: McpAccess) -> CliResult<(String, String)> {
+    /// Returns the address for assistants that connect by HTTP.
+    pub(super) fn mcp_url(&self) -> CliResult<String> {
         let port = self.endpoint.url.rsplit(':').next().ok_or(CliError::MalformedResponse(None))?;
-        let token = Token::read(&self.endpoint.token).ok_or(CliError::MalformedResponse(None))?;
-        Ok((format!("http://localhost:{port}/mcp"), token.mcp_key(access).reveal()))
+        Ok(format!("http://localhost:{port}/mcp"))
     }
 
     /// Returns the address of the panel, with the access token, after verifying the node's identity.

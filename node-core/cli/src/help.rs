@@ -14,7 +14,7 @@ const SECTIONS: &[(&str, &[&str])] = &[
     ("Jobs", &["run", "map", "job", "schedule", "workflow"]),
     ("Data and configuration", &["data", "secret", "setting"]),
     ("Monitoring", &["alert", "event", "metric", "trace"]),
-    ("Models and assistants", &["model", "mcp", "question"]),
+    ("Models and assistants", &["model", "mcp", "assistant", "question"]),
     ("Messages and tasks", &["agent", "topic", "name", "guard", "task", "balancer"]),
     ("Sessions and market", &["session", "auction", "ledger"]),
     (

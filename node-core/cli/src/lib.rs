@@ -8,6 +8,7 @@ mod agent;
 mod alert;
 mod archive;
 mod args;
+mod assistant;
 mod auction;
 mod away;
 mod client;
@@ -130,6 +131,7 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
         Verb::Map(args) => job::map(&selector.client()?, out, *args).await,
         Verb::Job { verb } => job::manage(&selector.client()?, out, verb).await,
         Verb::Mcp(args) => mcp::run(&selector, out, args).await,
+        Verb::Assistant { verb } => assistant::run(&selector.client()?, out, verb).await,
         Verb::Agent { verb } => agent::run(&selector.client()?, out, verb).await,
         Verb::Data { verb } => data::run(&selector.client()?, out, verb).await,
         Verb::Task { verb } => task::run(&selector.client()?, out, verb).await,

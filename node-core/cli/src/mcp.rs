@@ -3,7 +3,7 @@
 use std::{io, pin::pin, thread, time::Duration};
 
 use covey_node::{
-    control::{ListTools, McpAccess, McpMessage, ToolView, mcp_answer},
+    control::{ListTools, McpMessage, ToolView, mcp_answer},
     serve::mcp::McpError,
 };
 use covey_types::Name;
@@ -19,7 +19,8 @@ use tokio_tungstenite::{WebSocketStream, tungstenite::Message};
 
 use super::{
     CliResult,
-    args::{McpArgs, NodeSelector, OfferArgs},
+    args::{McpArgs, NodeSelector},
+    assistant::scope_of,
     client::Client,
     out::{Out, table},
 };
@@ -52,23 +53,8 @@ struct AssistantSession {
 /// Reconnects if the node restarts, because assistants do not start the command again.
 pub(super) async fn run(selector: &NodeSelector, out: &Out, args: McpArgs) -> CliResult<()> {
     let client = selector.client()?;
-    let McpArgs { agent, offer: OfferArgs { search, allow_changes }, key } = args;
-    let mode = search.then_some("mode=search");
-    if key {
-        let access = if allow_changes { McpAccess::Change } else { McpAccess::Read };
-        let (address, key) = client.mcp_address(access)?;
-        let agent = agent.map(|agent| format!("/{agent}")).unwrap_or_default();
-        let mode = mode.map(|mode| format!("?{mode}")).unwrap_or_default();
-        let url = format!("{address}{agent}{mode}");
-        let authorization = format!("Bearer {key}");
-        let reply = serde_json::json!({ "url": url, "authorization": authorization });
-        out.result(&reply, || format!("{url}\nAuthorization: {authorization}"));
-        return Ok(());
-    }
-    let agent = agent.map(|agent| format!("agent={agent}"));
-    let parts = [agent.as_deref(), mode, allow_changes.then_some("changes")];
-    let query: Vec<&str> = parts.into_iter().flatten().collect();
-    let path = format!("mcp?{}", query.join("&"));
+    let scope = scope_of(&client, out, args.scope).await?;
+    let path = format!("mcp?scope={}", scope.to_query_value());
     let mut socket = client.socket(&path).await?;
     let session = Mutex::new(AssistantSession::default());
     let mut lines = read_lines();

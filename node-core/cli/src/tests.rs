@@ -123,6 +123,16 @@ fn help_has_examples_and_lists_the_exit_codes() {
 }
 
 #[test]
+fn assistant_gets_no_tools_without_a_choice() {
+    for line in ["mcp dice files:read", "mcp --all", "mcp --covey read", "assistant add a dice"] {
+        assert!(parse(line).is_ok(), "{line}");
+    }
+    for line in ["mcp", "mcp --search", "mcp dice --all", "mcp files:", "assistant add a"] {
+        assert!(parse(line).is_err(), "{line}");
+    }
+}
+
+#[test]
 fn unique_prefix_selects_a_command() {
     assert!(parse("sem acquire door 2").is_ok());
     assert_eq!(parse("st a").unwrap_err().kind(), ErrorKind::InvalidSubcommand);

@@ -107,7 +107,7 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
         agents.push(ImportedAgent { service: name, spec, after, ends_first: false, taken_over });
     }
     notes.add_unset(variables.unset());
-    let note = "assistants reach the servers by `covey mcp`, in place of their entries in the file";
+    let note = "assistants reach the servers by `covey mcp NAME`, in place of their entries";
     notes.add(ImportNoteKind::Changed, None, note.to_owned());
     ImportPlan::new(agents, notes)
 }

@@ -214,6 +214,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         batches,
         gateway,
         mcp,
+        mcp_keys: mcp::McpKeys::open(options.path("assistants.json")),
         messages,
         models,
         listen: options.listen.as_slice().into(),

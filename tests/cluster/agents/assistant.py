@@ -4,7 +4,8 @@ import json
 import pathlib
 import subprocess
 
-client = subprocess.Popen(["covey", "mcp"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+COMMAND = ["covey", "mcp", "dice:where", "--covey", "read"]
+client = subprocess.Popen(COMMAND, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 answers = {}
 asked = 0
 
@@ -33,6 +34,9 @@ start = {"protocolVersion": "2025-06-18", "capabilities": {}, "clientInfo": {"na
 assert answer(ask("initialize", **start))["result"]["protocolVersion"] == "2025-06-18"
 while "dice__where" not in tools():
     pass
+assert "dice__roll" not in tools(), "the list has a tool outside of the scope"
+refusal = answer(ask("tools/call", name="dice__roll", arguments={"dice": 1}))
+assert "does not offer" in refusal["error"]["message"], refusal
 
 places, lost = [], []
 while len(places) < 3:

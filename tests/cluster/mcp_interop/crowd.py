@@ -21,7 +21,7 @@ def answer(client):
     return json.loads(client.stdout.readline())
 
 
-clients = [subprocess.Popen(["covey", "mcp"], **PIPES) for _ in range(100)]
+clients = [subprocess.Popen(["covey", "mcp", "--all"], **PIPES) for _ in range(100)]
 for client in clients:
     for number in SERVERS:
         ask(client, number)

@@ -1,4 +1,4 @@
-// Runs a client that cannot send the key of `covey mcp --key`:
+// Runs a client that cannot send the key of `covey assistant add`:
 //
 //   node with_key.mjs URL AUTHORIZATION PROGRAM ARGS…
 //

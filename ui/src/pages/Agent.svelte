@@ -7,7 +7,6 @@
   import Segments from "$design/Segments.svelte";
   import AgentActions from "$features/agents/AgentActions.svelte";
   import AgentHead from "$features/agents/AgentHead.svelte";
-  import Assistants from "$features/agents/Assistants.svelte";
   import Console from "$features/agents/Console.svelte";
   import { duplicate } from "$features/agents/edit";
   import ExportedState from "$features/agents/ExportedState.svelte";
@@ -18,6 +17,7 @@
   import Specification from "$features/agents/Specification.svelte";
   import Survival from "$features/agents/Survival.svelte";
   import Tools from "$features/agents/Tools.svelte";
+  import ConnectAssistant from "$features/assistants/ConnectAssistant.svelte";
   import Snapshots from "$features/data/Snapshots.svelte";
   import { acceptsMessages, servesMcp, statusOf } from "$lib/format/agent";
   import { operatorReason } from "$lib/state/actions";
@@ -223,7 +223,9 @@
       <Section title="Tools" card>
         <Tools name={specName} running={statusOf(agent) === "running"} {nodeName} />
       </Section>
-      <Section title="Use in your assistant" card><Assistants name={specName} /></Section>
+      <Section title="Use in your assistant" card
+        >{#key specName}<ConnectAssistant server={specName} />{/key}</Section
+      >
     {:else if tab === "try"}
       <Section title="Send a message" card>
         <Console

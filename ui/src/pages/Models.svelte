@@ -4,7 +4,10 @@
   import Copy from "$design/Copy.svelte";
   import Dossier from "$design/Dossier.svelte";
   import Empty from "$design/Empty.svelte";
+  import Modal from "$design/Modal.svelte";
   import Section from "$design/Section.svelte";
+  import AssistantKeys from "$features/assistants/AssistantKeys.svelte";
+  import ConnectAssistant from "$features/assistants/ConnectAssistant.svelte";
   import HostedApi from "$features/models/HostedApi.svelte";
   import ModelChat from "$features/models/ModelChat.svelte";
   import ModelServers from "$features/models/ModelServers.svelte";
@@ -23,7 +26,7 @@
 
   import FoundModels from "./FoundModels.svelte";
 
-  let form = $state<"share" | "hosted" | null>(null);
+  let form = $state<"share" | "hosted" | "assistant" | null>(null);
 
   const modelRows = $derived(models.catalog?.models ?? []);
   const uses = $derived(models.catalog?.uses ?? []);
@@ -96,6 +99,13 @@
         <ModelTools tools={models.tools.value} />
       {/if}
     </Section>
+    <Section title="Assistants" card>
+      {#snippet tools()}
+        <Button small aria-haspopup="dialog" onclick={() => (form = "assistant")}>Connect…</Button>
+      {/snippet}
+      <p class="quiet">An assistant, such as Claude Code, gets only the tools that you choose.</p>
+      <AssistantKeys />
+    </Section>
     <Section title="Use in other programs" card>
       <p class="address">
         <code>{modelsUrl()}</code>
@@ -113,6 +123,8 @@
   <ShareServer onclose={() => (form = null)} />
 {:else if form === "hosted"}
   <HostedApi onclose={() => (form = null)} />
+{:else if form === "assistant"}
+  <Modal title="Connect an assistant" onclose={() => (form = null)}><ConnectAssistant /></Modal>
 {/if}
 
 <style>

@@ -25,6 +25,10 @@ pub(crate) const ROLES: Choices = &[
     ("operator", "Starts, stops and moves agents"),
     ("admin", "Admits and revokes members"),
 ];
+pub(crate) const MCP_ACCESS: Choices = &[
+    ("read", "Lists agents, and reads logs, events and the output of jobs"),
+    ("change", "Also starts, stops, moves and calls agents, and runs commands on all computers"),
+];
 pub(crate) const PROGRAMS: Choices = &[
     ("own", "Programs that this node's own user started"),
     ("cluster", "Programs that any operator or admin of the cluster started"),

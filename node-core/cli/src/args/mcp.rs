@@ -1,29 +1,59 @@
-//! Arguments of `covey mcp`.
+//! Arguments of `covey mcp` and `covey assistant`.
 
-use clap::Args;
+use clap::{Args, Subcommand};
+use covey_node::serve::mcp::{McpAccess, McpGrant};
 use covey_types::Name;
+
+use super::choices::{MCP_ACCESS, choice};
 
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:
-  claude mcp add covey -- covey mcp
-  covey mcp files              the server of one agent, with its own names
-  covey mcp --key              for assistants that connect by HTTP")]
+  claude mcp add covey -- covey mcp dice files
+  covey mcp files:read_text_file     one tool of a server
+  covey mcp --all --covey read       all servers, and the lists, logs and events of Covey")]
 pub(crate) struct McpArgs {
-    /// Agent whose MCP server alone is offered, under its own names; default: all servers
-    pub(crate) agent: Option<Name>,
     #[command(flatten)]
-    pub(crate) offer: OfferArgs,
-    /// Print the address and the key for an assistant that connects by HTTP
-    #[arg(long)]
-    pub(crate) key: bool,
+    pub(crate) scope: ScopeArgs,
 }
 
 #[derive(Debug, Args)]
-pub(crate) struct OfferArgs {
-    /// Offer two tools that find and call all others, for assistants with room for few
+pub(crate) struct ScopeArgs {
+    /// MCP servers that the assistant may use; AGENT:TOOL names a single tool
+    #[arg(value_name = "AGENT", required_unless_present_any = ["all", "covey"])]
+    pub(crate) grants: Vec<McpGrant>,
+    /// Offer all MCP servers, also those that are started later
+    #[arg(long, conflicts_with = "grants")]
+    pub(crate) all: bool,
+    /// Also offer tools of Covey itself
+    #[arg(long, value_name = "ACCESS", value_parser = choice::<McpAccess>(MCP_ACCESS))]
+    pub(crate) covey: Option<McpAccess>,
+    /// Offer two tools that find and call the others, for assistants with room for few
     #[arg(long)]
     pub(crate) search: bool,
-    /// Also offer tools that start, stop, move and call agents, and run commands
-    #[arg(long)]
-    pub(crate) allow_changes: bool,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum AssistantVerb {
+    /// Create a key for an assistant that connects by HTTP, and print it once
+    #[command(after_help = "Example:
+  covey assistant add editor dice files:read_text_file")]
+    Add {
+        /// Name of the assistant
+        name: Name,
+        #[command(flatten)]
+        scope: ScopeArgs,
+    },
+    /// List the assistants that have a key for this computer
+    Ls,
+    /// Replace the key of an assistant by a new one for the same tools
+    Replace {
+        /// Name of the assistant
+        name: Name,
+    },
+    /// Revoke the key of an assistant, and end its open calls
+    #[command(alias = "revoke")]
+    Rm {
+        /// Name of the assistant
+        name: Name,
+    },
 }

@@ -698,6 +698,18 @@ commands! {
     "model.chat" model::chat: ChatWithModel => String,
         Worker T0 "Chat with a model" "Send a chat to a model, and wait for the answer."
         ["ai", "llm", "ask", "ollama", "openai"];
+    "assistant.keys" assistant::keys: ListAssistantKeys => Vec<AssistantKeyView>,
+        Observer Read "List the keys of assistants" "List the assistants that have a key for this \
+        computer, with their tools." ["mcp", "token", "access"];
+    "assistant.add_key" assistant::add_key: AddAssistantKey => NewAssistantKey,
+        Operator T0 "Create a key for an assistant" "Create a key that opens chosen servers and \
+        tools on this computer." ["mcp", "token", "connect", "http"];
+    "assistant.replace_key" assistant::replace_key: ReplaceAssistantKey => NewAssistantKey,
+        Operator T1 "Replace the key of an assistant" "Replace a key by a new one for the same \
+        tools." ["mcp", "token", "rotate", "leaked"];
+    "assistant.revoke_key" assistant::revoke_key: RevokeAssistantKey => (),
+        Observer T1 "Revoke the key of an assistant" "Revoke a key, and end its open calls."
+        ["mcp", "token", "delete", "disconnect"];
     "workflow.start" workflow::start: StartWorkflow => (),
         Worker T0 "Start a workflow" "Run commands and tasks that depend on each other, and undo \
         them after a failure." ["job", "steps", "pipeline", "saga", "graph"] Caller;

@@ -270,9 +270,8 @@ fn router(shared: Arc<HttpState>) -> Router {
     Router::new()
         .nest("/api", api)
         .merge(metrics)
-        // Handlers that check the keys of MCP clients.
+        // This handler checks the keys of assistants.
         .route("/mcp", any(mcp::serve))
-        .route("/mcp/{agent}", any(mcp::serve))
         .route("/login/{code}", get(login::open))
         .route("/v1/{*rest}", any(models))
         .fallback(panel::serve)

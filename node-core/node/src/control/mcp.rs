@@ -1,8 +1,9 @@
 //! The cluster as one MCP server, for assistants on this computer: the tools, resources and prompts of
-//! all MCP servers, and tools of Covey itself.
+//! MCP servers, and tools of Covey itself, as far as the scope of the assistant has them.
 //!
-//! The name of each tool and prompt begins with the name of its agent. List requests are served
-//! from memory, so they never wait for a server. The endpoints are in `http/mcp.rs`.
+//! The name of each tool and prompt begins with the name of its agent, unless the scope has a single
+//! server. List requests are served from memory, so they never wait for a server. The endpoints are
+//! in `http/mcp.rs`.
 
 mod own;
 mod revision;
@@ -47,36 +48,6 @@ pub struct ToolView {
     /// JSON Schema of the arguments. It is kept as text, because forms follow the order of its
     /// members.
     pub schema: String,
-}
-
-/// Options that a client selects by its address and its key.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct McpOptions {
-    pub(crate) access: McpAccess,
-    /// Agent whose server is the only one offered; its tools then have no prefix.
-    pub(crate) agent: Option<Name>,
-    /// `true` to offer only two tools, which search for and call all other tools.
-    pub(crate) is_search_mode: bool,
-}
-
-impl McpOptions {
-    /// Parses the options from the `agent` and the `query` of a client's address; `None` if `agent`
-    /// is not a valid name.
-    pub(super) fn read(agent: Option<&str>, query: &str, access: McpAccess) -> Option<Self> {
-        let is_search_mode = query.split('&').any(|part| part == "mode=search");
-        let agent = agent.map(Name::new).transpose().ok()?;
-        Some(Self { access, agent, is_search_mode })
-    }
-}
-
-/// Rights of a client to use Covey itself. Tools of MCP servers are open to all clients.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum McpAccess {
-    /// Reads lists, logs and events.
-    #[default]
-    Read,
-    /// Also starts, stops, moves and calls agents, and runs jobs.
-    Change,
 }
 
 /// JSON-RPC message of a client. The command line also uses this type for messages of the node.

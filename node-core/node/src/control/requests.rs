@@ -36,6 +36,8 @@ requests_with! {
     GetJoinPlan
     /// Lists the archives of this node, one for each cluster that the node left.
     ListArchives
+    /// Lists the keys of the assistants of this node, without their secrets.
+    ListAssistantKeys
     /// Reads the consensus state, as applied by this node.
     GetCoordination
     /// Reads what a forced recovery on this node would keep and may lose.

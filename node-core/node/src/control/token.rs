@@ -6,8 +6,6 @@ use covey_types::ids::{hex, unhex};
 use hmac::{Hmac, KeyInit as _, Mac as _, digest::Key};
 use sha2::Sha256;
 
-use super::mcp::McpAccess;
-
 /// Access token of the control interface; each data folder has a persistent token.
 #[derive(Clone, Copy)]
 pub struct Token([u8; 32]);
@@ -41,18 +39,6 @@ impl Token {
         let mut mac = Hmac::<Sha256>::new(&key);
         mac.update(format!("{} {port}", hex(nonce)).as_bytes());
         format!("{port} {}", hex(&mac.finalize().into_bytes()))
-    }
-
-    /// Derives the key for MCP clients with the right `access`. The token cannot be recovered from
-    /// the key.
-    #[must_use]
-    pub fn mcp_key(&self, access: McpAccess) -> Self {
-        // The derivation context is fixed. Unlike the nonce of a proof, no request can choose it.
-        let context = match access {
-            McpAccess::Read => "Covey 2026-11 key of MCP clients that read",
-            McpAccess::Change => "Covey 2026-11 key of MCP clients that change",
-        };
-        Self(blake3::derive_key(context, &self.0))
     }
 
     /// Returns `true` if `text` is the token in hexadecimal; compares in constant time.

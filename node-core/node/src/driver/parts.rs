@@ -16,7 +16,12 @@ use crate::{
     decide::market::SealedBidStore,
     observe::monitor::Monitor,
     rpc::NodeRpc,
-    serve::{gateway::Gateway, mcp::McpServers, models::Models, wake::WakeOnLan},
+    serve::{
+        gateway::Gateway,
+        mcp::{McpKeys, McpServers},
+        models::Models,
+        wake::WakeOnLan,
+    },
     work::{batches::Batches, jobs::Jobs, messages::Messages},
 };
 
@@ -41,6 +46,7 @@ pub(crate) struct NodeParts {
     pub(crate) batches: Batches,
     pub(crate) gateway: Gateway,
     pub(crate) mcp: McpServers,
+    pub(crate) mcp_keys: McpKeys,
     pub(crate) messages: Messages,
     pub(crate) models: Models,
     /// Addresses at which the node listens.

@@ -5,6 +5,8 @@
 //! tools.
 
 mod follow;
+mod keys;
+mod scope;
 mod tools;
 
 pub(crate) use follow::start;
@@ -22,6 +24,8 @@ use tokio::sync::{mpsc, watch};
 
 use crate::serve::gateway::{Gateway, McpConnection};
 
+pub(crate) use keys::{McpKey, McpKeyError, McpKeys};
+pub use scope::{McpAccess, McpGrant, McpScope, McpScopeError};
 pub(crate) use tools::{McpTool, find_tools, prefix};
 
 /// MCP servers of the cluster; cheap to clone.

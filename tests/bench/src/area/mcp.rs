@@ -66,15 +66,15 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     Ok(())
 }
 
-/// Returns the request that sends `call` through the gateway, with the key of the node.
+/// Returns the request that sends `call` through the gateway, with a new key.
 async fn request(node: &Node, call: &str) -> Result<EventRequest, BenchError> {
-    let access = node.covey(&["--json", "mcp", "dice", "--key"]).await?;
+    let access = node.covey(&["--json", "assistant", "add", "bench", "dice"]).await?;
     let access: Value = serde_json::from_slice(&access).unwrap_or_default();
     let key = access.get("authorization").and_then(Value::as_str).map(str::to_owned);
     Ok(EventRequest {
         address: node.address()?,
-        path: "/mcp/dice",
-        authorization: key.ok_or_else(|| refused_error("mcp --key", &access))?,
+        path: "/mcp",
+        authorization: key.ok_or_else(|| refused_error("assistant add", &access))?,
         body: call.to_owned(),
         expected: RESULT,
     })

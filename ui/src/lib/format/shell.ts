@@ -98,6 +98,9 @@ const LINES = {
   "archive.replay": `covey coordination replay ID`,
   "secret.set": `covey secret set NAME`,
   "secret.remove": `covey secret rm NAME`,
+  "assistant.add_key": `covey assistant add NAME AGENT`,
+  "assistant.replace_key": `covey assistant replace NAME`,
+  "assistant.revoke_key": `covey assistant rm NAME`,
   "model.chat": `covey model chat MODEL PROMPT`,
 } as const;
 

@@ -81,7 +81,11 @@ export const OFFERS: readonly Offer[] = [
     ],
   },
   { group: "Agents", page: "agents", query: { show: "import" }, commands: ["data.import"] },
-  { group: "Models", page: "models", commands: ["model.chat"] },
+  {
+    group: "Models",
+    page: "models",
+    commands: ["model.chat", "assistant.add_key", "assistant.replace_key", "assistant.revoke_key"],
+  },
   {
     group: "Agents",
     page: "settings",

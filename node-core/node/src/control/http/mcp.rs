@@ -1,7 +1,7 @@
 //! MCP endpoints: Streamable HTTP at `/mcp`, and a WebSocket for `covey mcp`.
 //!
-//! An HTTP client presents a key from `Token::mcp_key`, which the client can keep in its
-//! configuration.
+//! An HTTP client presents a key, which determines its scope. `covey mcp` presents the token of the
+//! node, and states its scope.
 
 use std::{collections::BTreeMap, convert::Infallible, sync::Arc, time::Duration};
 
@@ -12,7 +12,7 @@ use axum::{
         rejection::BytesRejection,
         ws::{Message, WebSocket},
     },
-    http::{HeaderMap, Method, StatusCode, Uri, header::CONTENT_TYPE},
+    http::{HeaderMap, Method, StatusCode, header::CONTENT_TYPE},
     response::{
         IntoResponse as _, Response,
         sse::{Event, KeepAlive, Sse},
@@ -35,14 +35,11 @@ use tokio::{
 use super::{
     super::{
         ApiResult, ErrorCode,
-        mcp::{
-            ClusterServer, McpAccess, McpMessage, McpOptions, answer, lifecycle, stated_revision,
-            status_of,
-        },
+        mcp::{ClusterServer, McpMessage, answer, lifecycle, stated_revision, status_of},
     },
     HttpContext, HttpState, MAX_BODY_LEN, guard, socket,
 };
-use crate::serve::mcp::{McpError, McpResult, parse_response};
+use crate::serve::mcp::{McpError, McpKey, McpResult, McpScope, parse_response};
 
 const REVISION_HEADER: &str = "mcp-protocol-version";
 const SESSION_HEADER: &str = "mcp-session-id";
@@ -58,9 +55,8 @@ const MAX_CALLS: usize = 256;
 /// which keeps it open.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 /// Response to a client without a key.
-const NO_KEY: &str = "The key is missing or wrong. `covey mcp --key` prints the address and the key; \
-                      clients that start `covey mcp` need none.\n";
-const NO_AGENT: &str = "No agent can have this name.\n";
+const NO_KEY: &str = "The key is missing, wrong or revoked. The page Models of Covey creates keys, and \
+                      so does `covey assistant add`; clients that start `covey mcp` need none.\n";
 
 /// Open requests by session and id, which a notification may cancel.
 #[derive(Debug, Default)]
@@ -77,28 +73,22 @@ struct SocketCalls {
 pub(super) async fn serve(
     State(shared): HttpContext,
     method: Method,
-    uri: Uri,
     headers: HeaderMap,
     body: Result<Bytes, BytesRejection>,
 ) -> Response {
-    let key = guard::bearer(&headers).unwrap_or_default();
-    let has_key_for = |access: &McpAccess| shared.token.mcp_key(*access).is(key);
-    let Some(access) = [McpAccess::Read, McpAccess::Change].into_iter().find(has_key_for) else {
+    let keys = &shared.control.node.parts.mcp_keys;
+    let Some(key) = guard::bearer(&headers).and_then(|secret| keys.find(secret)) else {
         return (StatusCode::UNAUTHORIZED, NO_KEY).into_response();
     };
-    let agent = uri.path().strip_prefix("/mcp/");
-    let Some(options) = McpOptions::read(agent, uri.query().unwrap_or_default(), access) else {
-        return (StatusCode::NOT_FOUND, NO_AGENT).into_response();
-    };
-    let server = ClusterServer::new(shared.control.clone(), options);
+    let server = ClusterServer::new(shared.control.clone(), key.scope.clone());
     match (method, body) {
-        (Method::POST, Ok(body)) => post(&shared, server, &headers, &body).await,
+        (Method::POST, Ok(body)) => post(&shared, server, key, &headers, &body).await,
         (Method::POST, Err(error)) => error.into_response(),
         (Method::GET, _) => {
             let (sender, messages) = mpsc::channel(MESSAGE_CAPACITY);
             let mut tasks = JoinSet::new();
             tasks.spawn(async move { server.notify_changes(None, &[], &sender).await });
-            events(&shared, None, messages, tasks)
+            events(&shared, key, None, messages, tasks)
         }
         _ => StatusCode::METHOD_NOT_ALLOWED.into_response(),
     }
@@ -108,6 +98,7 @@ pub(super) async fn serve(
 async fn post(
     shared: &HttpState,
     server: ClusterServer,
+    key: McpKey,
     request_headers: &HeaderMap,
     body: &[u8],
 ) -> Response {
@@ -133,9 +124,9 @@ async fn post(
     if matches!(&**method, "tools/call" | "subscriptions/listen") {
         let (sender, mut messages) = mpsc::channel(MESSAGE_CAPACITY);
         let mut tasks = JoinSet::new();
-        let key = (session, id.get().to_owned());
+        let call_id = (session, id.get().to_owned());
         let call = tasks.spawn(run(server, lifecycle, id.clone(), method.clone(), params, sender));
-        shared.mcp_calls.add(key, call);
+        shared.mcp_calls.add(call_id, call);
         let mut first_message = None;
         if lifecycle == McpLifecycle::Stateless {
             first_message = timeout(STATUS_TIMEOUT, messages.recv()).await.ok().flatten();
@@ -144,7 +135,7 @@ async fn post(
                 return json(id, Err(error), status);
             }
         }
-        return events(shared, first_message, messages, tasks);
+        return events(shared, key, first_message, messages, tasks);
     }
     // A plain JSON response cannot carry notifications, so they go to a closed channel.
     let closed_sender = mpsc::channel(1).0;
@@ -188,17 +179,14 @@ fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     headers.get(name).and_then(|value| value.to_str().ok())
 }
 
-/// Opens a socket for `covey mcp`, which presents the token of the node. Messages have no headers
-/// there, so the query replaces the key and the path of an HTTP request.
+/// Opens a socket for `covey mcp`, which presents the token of the node. The query states the
+/// scope.
 pub(super) async fn open(State(shared): HttpContext, request: Request) -> ApiResult<Response> {
     let query = request.uri().query().unwrap_or_default();
-    let parts = || query.split('&');
-    let agent = parts().find_map(|part| part.strip_prefix("agent="));
-    let may_change = parts().any(|part| part == "changes");
-    let access = if may_change { McpAccess::Change } else { McpAccess::Read };
-    let reason = || ErrorCode::BadArguments { reason: NO_AGENT.trim_end().to_owned() };
-    let options = McpOptions::read(agent, query, access).ok_or_else(reason)?;
-    let server = ClusterServer::new(shared.control.clone(), options);
+    let value_of = |prefix: &str| query.split('&').find_map(|part| part.strip_prefix(prefix));
+    let scope = McpScope::from_query_value(value_of("scope=").unwrap_or_default())
+        .map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
+    let server = ClusterServer::new(shared.control.clone(), scope);
     let serve = |shared: Arc<HttpState>, socket| async move {
         let mut close = shared.close.clone();
         tokio::select! {
@@ -284,10 +272,11 @@ fn json(id: Box<RawValue>, result: McpResult, status: u16) -> Response {
     (status, [(CONTENT_TYPE, "application/json")], answer(id, result)).into_response()
 }
 
-/// Streams messages as server-sent events. Dropping the response aborts `tasks`, and closing the
-/// endpoint ends the response.
+/// Streams messages as server-sent events. Dropping the response aborts `tasks`, and the
+/// response ends when the endpoint closes or `key` is revoked.
 fn events(
     shared: &HttpState,
+    key: McpKey,
     first_message: Option<String>,
     messages: mpsc::Receiver<String>,
     tasks: JoinSet<()>,
@@ -299,9 +288,12 @@ fn events(
         let event = Event::default().data(message?);
         Some((Ok::<_, Infallible>(event), (None, messages, tasks)))
     });
+    let revocation = shared.control.node.parts.mcp_keys.clone().wait_for_revocation(key);
     let closed = async move {
-        // An error means that the endpoint was dropped.
-        let _dropped = close.wait_for(|close| *close).await.is_err();
+        tokio::select! {
+            () = revocation => {}
+            _ = close.wait_for(|close| *close) => {}
+        }
     };
     Sse::new(events.take_until(closed)).keep_alive(KeepAlive::default()).into_response()
 }

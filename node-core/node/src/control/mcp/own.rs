@@ -7,10 +7,10 @@ use covey_types::{
 };
 use serde_json::{Value, json, value::RawValue};
 
-use super::{McpAccess, McpOptions, screening, server::ClusterServer, string_param};
+use super::{screening, server::ClusterServer, string_param};
 use crate::{
     control::{ApiResult, Control, ErrorCode},
-    serve::mcp::{McpError, McpTool, find_tools},
+    serve::mcp::{McpAccess, McpError, McpResult, McpTool, find_tools},
 };
 
 /// Builtin tool of Covey. Its name contains one `_`, while tools of agents contain two.
@@ -34,9 +34,7 @@ const JOB_WAIT_MS: u64 = 50_000;
 const START_TIMEOUT_MS: u64 = 60_000;
 
 /// Returns the tools of Covey that a client may use.
-fn own_tools(options: &McpOptions) -> impl Iterator<Item = OwnTool> {
-    let is_single_agent = options.agent.is_some();
-    let access = options.access;
+fn own_tools(access: McpAccess) -> impl Iterator<Item = OwnTool> {
     let tool =
         |name, description, arguments, access| OwnTool { name, description, arguments, access };
     let text = json!({ "type": "string" });
@@ -96,19 +94,16 @@ fn own_tools(options: &McpOptions) -> impl Iterator<Item = OwnTool> {
             McpAccess::Change,
         ),
     ];
-    let is_allowed = move |tool: &OwnTool| {
-        !is_single_agent && (tool.access == McpAccess::Read || tool.access == access)
-    };
-    tools.into_iter().filter(is_allowed)
+    tools.into_iter().filter(move |tool| tool.access <= access)
 }
 
 /// Returns the definitions of Covey's tools for `tools/list`.
-pub(super) fn tools(options: &McpOptions) -> Vec<Box<RawValue>> {
+pub(super) fn tools(access: McpAccess) -> Vec<Box<RawValue>> {
     let define = |tool: OwnTool| {
         let is_read_only = tool.access == McpAccess::Read;
         definition(tool.name, tool.description, &tool.arguments, is_read_only)
     };
-    own_tools(options).map(define).collect()
+    own_tools(access).map(define).collect()
 }
 
 /// Returns the definitions of the two tools that a client gets in search mode.
@@ -155,26 +150,25 @@ pub(super) fn unwrap_tool_call(mut params: Members) -> Result<Members, McpError>
     Ok(params)
 }
 
-/// Calls a tool of Covey; `None` for tools of MCP servers.
-pub(super) async fn call(
-    server: &ClusterServer,
-    params: &Members,
-) -> Result<Option<Box<RawValue>>, McpError> {
-    let name = string_param(params, "name")?;
+/// Returns `true` if the scope of `server` has a tool of Covey with this name.
+pub(super) fn has_tool(server: &ClusterServer, name: &str) -> bool {
+    server.scope.search && name == SEARCH_TOOL
+        || own_tools(server.scope.covey).any(|tool| tool.name == name)
+}
+
+/// Calls a tool for which [`has_tool`] holds.
+pub(super) async fn call(server: &ClusterServer, name: &str, params: &Members) -> McpResult {
     let arguments = params.get("arguments").map_or("null", |arguments| arguments.get());
     let arguments: Value = serde_json::from_str(arguments)
         .map_err(|error| McpError::invalid(format!("`arguments`: {error}")))?;
-    if server.options.is_search_mode && name == SEARCH_TOOL {
+    if name == SEARCH_TOOL {
         let query = arguments.get("query").and_then(Value::as_str).unwrap_or_default();
-        return Ok(Some(text_result(&search(server, query), false)));
+        return Ok(text_result(&search(server, query), false));
     }
-    if !own_tools(&server.options).any(|tool| tool.name == name) {
-        return Ok(None);
-    }
-    Ok(Some(match run(&server.control, &name, arguments).await {
+    Ok(match run(&server.control, name, arguments).await {
         Ok(reply) => text_result(&reply.to_string(), false),
         Err(error) => text_result(&error.to_string(), true),
-    }))
+    })
 }
 
 /// Returns the tools that match a query, as a JSON list.
@@ -296,28 +290,17 @@ mod tests {
     use super::*;
     use crate::control::ApiError;
 
-    fn names(options: &McpOptions) -> Vec<&'static str> {
-        own_tools(options).map(|tool| tool.name).collect()
+    fn names(access: McpAccess) -> Vec<&'static str> {
+        own_tools(access).map(|tool| tool.name).collect()
     }
 
     #[test]
     fn read_only_client_gets_read_only_tools() {
-        let read_options = McpOptions::default();
-        let change_access = McpAccess::Change;
-        let change_options = McpOptions { access: change_access, ..McpOptions::default() };
-        let single_agent_options = McpOptions {
-            agent: "files".parse().ok(),
-            access: change_access,
-            is_search_mode: false,
-        };
+        let is_read = |name: &&str| name.contains("_list_") || name.contains("_read_");
 
-        assert!(
-            names(&read_options)
-                .iter()
-                .all(|name| name.contains("_list_") || name.contains("_read_"))
-        );
-        assert!(names(&change_options).contains(&"covey_stop_agent"));
-        assert_eq!(names(&single_agent_options), [""; 0]);
+        assert!(names(McpAccess::Read).iter().all(is_read));
+        assert!(names(McpAccess::Change).contains(&"covey_stop_agent"));
+        assert_eq!(names(McpAccess::None), [""; 0]);
     }
 
     #[test]

@@ -12,21 +12,21 @@ use covey_types::{
 use serde_json::{json, value::RawValue};
 use tokio::sync::mpsc;
 
-use super::{McpOptions, own, revision::revisions, string_param};
+use super::{own, revision::revisions, string_param};
 use crate::{
     control::Control,
-    serve::mcp::{McpError, McpList, McpResult, McpServers, McpTool, prefix},
+    serve::mcp::{McpError, McpList, McpResult, McpScope, McpServers, McpTool, prefix},
 };
 
 /// MCP server of the cluster, as one client sees it; cheap to clone.
 #[derive(Clone, Debug)]
 pub(in crate::control) struct ClusterServer {
     pub(super) control: Control,
-    pub(super) options: McpOptions,
+    pub(super) scope: McpScope,
 }
 
 /// Text that models read about the server.
-const INSTRUCTIONS: &str = "The tools of all computers in a Covey cluster. A tool AGENT__NAME belongs \
+const INSTRUCTIONS: &str = "Tools of the computers in a Covey cluster. A tool AGENT__NAME belongs \
                             to the agent AGENT, whichever computer runs it.";
 /// Error code for a resource that does not exist, in revisions with sessions.
 const NO_RESOURCE: i64 = -32_002;
@@ -42,8 +42,8 @@ const CHANGES: [(McpList, &str, &str); 4] = [
 ];
 
 impl ClusterServer {
-    pub(in crate::control) fn new(control: Control, options: McpOptions) -> Self {
-        Self { control, options }
+    pub(in crate::control) fn new(control: Control, scope: McpScope) -> Self {
+        Self { control, scope }
     }
 
     pub(super) fn servers(&self) -> &McpServers {
@@ -100,7 +100,7 @@ impl ClusterServer {
             }
             ("tools/call", _) => self.call_tool(params, sender).await,
             ("prompts/get", _) => {
-                let (agent, params) = self.resolve_agent(params)?;
+                let (agent, params) = self.resolve(McpList::Prompts, params)?;
                 self.servers().request(&agent, method, &params, sender).await
             }
             ("resources/read", _) => self.read_resource(&params, sender).await,
@@ -164,7 +164,7 @@ impl ClusterServer {
     /// Returns the entries of a list, named as the client sees them.
     fn entries(&self, list: McpList) -> Vec<Box<RawValue>> {
         match list {
-            McpList::Tools if self.options.is_search_mode => own::search_tools(),
+            McpList::Tools if self.scope.search => own::search_tools(),
             McpList::Tools => self.tools(),
             McpList::Prompts | McpList::Resources | McpList::ResourceTemplates => {
                 self.server_entries(list)
@@ -172,27 +172,27 @@ impl ClusterServer {
         }
     }
 
-    /// Returns all tools, those of Covey first.
+    /// Returns the tools of the scope, those of Covey first.
     pub(super) fn tools(&self) -> Vec<Box<RawValue>> {
-        let mut tools = own::tools(&self.options);
+        let mut tools = own::tools(self.scope.covey);
         tools.extend(self.server_entries(McpList::Tools));
         tools
     }
 
-    /// Returns the entries of all MCP servers. The names of tools and prompts get the agent as a
-    /// prefix, unless the client has selected a single agent.
+    /// Returns the entries of the MCP servers in the scope. The names of tools and prompts get the
+    /// agent as a prefix, unless the scope has a single server.
     fn server_entries(&self, list: McpList) -> Vec<Box<RawValue>> {
-        let selected_agent = self.options.agent.as_ref();
         let is_prefixed =
-            selected_agent.is_none() && matches!(list, McpList::Tools | McpList::Prompts);
+            self.scope.only_agent().is_none() && matches!(list, McpList::Tools | McpList::Prompts);
         let mut entries = Vec::new();
         for (agent, lists) in &*self.servers().lists().borrow() {
-            if selected_agent.is_some_and(|selected_agent| selected_agent != agent) {
-                continue;
-            }
             for entry in lists.get(&list).into_iter().flatten() {
                 let Ok(mut entry) = serde_json::from_str::<Members>(entry) else { continue };
-                if is_prefixed && let Ok(name) = string_param(&entry, "name") {
+                let name = string_param(&entry, "name").unwrap_or_default();
+                if !self.is_in_scope(list, agent, &name) {
+                    continue;
+                }
+                if is_prefixed {
                     entry.insert("name".to_owned(), encode(&(prefix(agent) + &name)));
                 }
                 entries.push(encode(&entry));
@@ -201,39 +201,50 @@ impl ClusterServer {
         entries
     }
 
-    async fn call_tool(&self, params: Members, sender: &mpsc::Sender<String>) -> McpResult {
-        let params =
-            if self.options.is_search_mode { own::unwrap_tool_call(params)? } else { params };
-        if let Some(result) = own::call(self, &params).await? {
-            return Ok(result);
+    /// Returns `true` if the scope has the entry `name` in a list of `agent`.
+    fn is_in_scope(&self, list: McpList, agent: &Name, name: &str) -> bool {
+        if list == McpList::Tools {
+            self.scope.has_tool(agent, name)
+        } else {
+            self.scope.has_server(agent)
         }
-        let (agent, params) = self.resolve_agent(params)?;
+    }
+
+    async fn call_tool(&self, params: Members, sender: &mpsc::Sender<String>) -> McpResult {
+        let params = if self.scope.search { own::unwrap_tool_call(params)? } else { params };
+        let name = string_param(&params, "name")?;
+        if own::has_tool(self, &name) {
+            return own::call(self, &name, &params).await;
+        }
+        let (agent, params) = self.resolve(McpList::Tools, params)?;
         self.servers().request(&agent, "tools/call", &params, sender).await
     }
 
-    /// Finds the agent by the prefix of a tool or prompt name. Returns the agent, and the
-    /// parameters with the prefix removed from the name.
-    fn resolve_agent(&self, mut params: Members) -> Result<(Name, Members), McpError> {
-        if let Some(agent) = &self.options.agent {
-            return Ok((agent.clone(), params));
-        }
+    /// Finds the agent of the tool or prompt that `params` name. Returns the agent, and the
+    /// parameters with the name that its server uses. Fails for a name outside of the scope.
+    fn resolve(&self, list: McpList, mut params: Members) -> Result<(Name, Members), McpError> {
         let name = string_param(&params, "name")?;
         let lists = self.servers().lists();
         let lists = lists.borrow();
         let strip_agent_prefix =
             |agent: &Name| Some((agent.clone(), name.strip_prefix(&prefix(agent))?.to_owned()));
-        let unknown_error =
-            || McpError::invalid(format!("no MCP server of the cluster has {name}"));
-        let (agent, unprefixed_name) =
-            lists.keys().find_map(strip_agent_prefix).ok_or_else(unknown_error)?;
-        params.insert("name".to_owned(), encode(&unprefixed_name));
+        let target = match self.scope.only_agent() {
+            Some(agent) => Some((agent.clone(), name.clone())),
+            None => lists.keys().find_map(strip_agent_prefix),
+        };
+        let (agent, own_name) = target
+            .filter(|(agent, own_name)| self.is_in_scope(list, agent, own_name))
+            .ok_or_else(|| McpError::invalid(format!("this connection does not offer {name}")))?;
+        // Some JSON parsers ignore case, and could take `Name` for the name that was checked.
+        params.retain(|key, _| !key.eq_ignore_ascii_case("name"));
+        params.insert("name".to_owned(), encode(&own_name));
         Ok((agent, params))
     }
 
     /// Returns the JSON Schema of the arguments of a server's tool, by the name that the client uses.
     pub(in crate::control) fn schema(&self, tool: &str) -> Option<Box<RawValue>> {
         let params = Members::from([("name".to_owned(), encode(tool))]);
-        let (agent, params) = self.resolve_agent(params).ok()?;
+        let (agent, params) = self.resolve(McpList::Tools, params).ok()?;
         let name = string_param(&params, "name").ok()?;
         let lists = self.servers().lists();
         let lists = lists.borrow();
@@ -258,9 +269,9 @@ impl ClusterServer {
         Err(last_error)
     }
 
-    /// Returns the agents that may have a resource, the most probable first.
+    /// Returns the agents in the scope that may have a resource, the most probable first.
     fn owners(&self, uri: &str) -> Vec<Name> {
-        if let Some(agent) = &self.options.agent {
+        if let Some(agent) = self.scope.only_agent().filter(|agent| self.scope.has_server(agent)) {
             return vec![agent.clone()];
         }
         let lists = self.servers().lists();
@@ -279,7 +290,7 @@ impl ClusterServer {
                 templates.iter().filter_map(|template| template.split('{').next());
             let longest_match =
                 template_prefixes.filter(|part| uri.starts_with(*part)).map(str::len).max();
-            if lists.contains_key(&McpList::Resources) {
+            if lists.contains_key(&McpList::Resources) && self.scope.has_server(agent) {
                 owners.push((Reverse((is_listed, longest_match)), agent.clone()));
             }
         }
@@ -293,7 +304,7 @@ impl ClusterServer {
         let reference: Option<Members> = reference.and_then(Result::ok);
         let reference = reference.ok_or_else(|| McpError::invalid("`ref` is missing"))?;
         let agent = if reference.contains_key("name") {
-            let (agent, reference) = self.resolve_agent(reference)?;
+            let (agent, reference) = self.resolve(McpList::Prompts, reference)?;
             params.insert("ref".to_owned(), encode(&reference));
             Some(agent)
         } else {

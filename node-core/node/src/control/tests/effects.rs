@@ -41,6 +41,7 @@ async fn every_command_has_its_documented_effect() {
     agents::jobs(&otter).await;
     agents::schedules(&otter).await;
     agents::models(&otter).await;
+    agents::assistants(&otter).await;
     agents::workflows(&otter).await;
     agents::sessions(&otter).await;
     agents::people(&otter).await;

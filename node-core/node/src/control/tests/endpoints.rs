@@ -26,7 +26,7 @@ use crate::control::{
     endpoint::PersistedEndpoint, http::HttpEndpoint, to_json,
 };
 
-pub(super) const TOKEN: [u8; 32] = [0xab; 32];
+const TOKEN: [u8; 32] = [0xab; 32];
 
 /// Read-only commands without arguments succeed. All others are refused because of their arguments.
 #[tokio::test]

@@ -157,6 +157,20 @@ pub(super) async fn models(person: &Person<'_>) {
     assert!(reason.contains("`llama`"), "{reason}");
 }
 
+/// Tests the commands for the keys of assistants.
+pub(super) async fn assistants(person: &Person<'_>) {
+    let name = || json!({ "name": "editor" });
+    let empty = json!({ "name": "editor", "scope": {} });
+    let refusal = person.expect_error("assistant.add_key", empty).await;
+    assert!(matches!(refusal, ErrorCode::BadArguments { .. }), "{refusal:?}");
+    let request = json!({ "name": "editor", "scope": { "covey": "read" } });
+    let first_key = person.run("assistant.add_key", request).await;
+    assert_ne!(person.run("assistant.replace_key", name()).await, first_key);
+    assert_eq!(person.run("assistant.keys", json!({})).await[0]["scope"]["covey"], "read");
+    person.run("assistant.revoke_key", name()).await;
+    assert_eq!(person.run("assistant.keys", json!({})).await, json!([]));
+}
+
 /// Tests the workflow commands. No node has the label that `stuck` needs, so that workflow keeps
 /// running until it is cancelled.
 pub(super) async fn workflows(person: &Person<'_>) {

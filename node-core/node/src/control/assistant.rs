@@ -1,0 +1,98 @@
+//! Commands about the keys of assistants that connect by HTTP. A key is valid on its node alone.
+
+use covey_types::{Name, Wall};
+use serde::{Deserialize, Serialize};
+use tokio::task::spawn_blocking;
+use ts_rs::TS;
+
+use super::{ApiResult, Control, ErrorCode, ListAssistantKeys};
+use crate::serve::mcp::{McpKey, McpKeyError, McpKeys, McpScope};
+
+/// Creates a key for `/mcp`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct AddAssistantKey {
+    /// Name of the assistant, unique on this node.
+    pub name: Name,
+    /// Servers and tools that the key opens.
+    pub scope: McpScope,
+}
+
+/// Replaces a key by a new key with the same scope; the open calls of the old key end.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct ReplaceAssistantKey {
+    pub name: Name,
+}
+
+/// Revokes a key; its open calls end.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct RevokeAssistantKey {
+    pub name: Name,
+}
+
+/// New key, which no later command returns.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct NewAssistantKey {
+    /// Bearer token of 64 hexadecimal digits.
+    pub key: String,
+}
+
+/// Key of an assistant, without its secret.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct AssistantKeyView {
+    pub name: Name,
+    pub scope: McpScope,
+    /// Time of the creation or the latest replacement, in milliseconds since the Unix epoch.
+    pub created: Wall,
+}
+
+pub(super) async fn keys(
+    control: &Control,
+    _: ListAssistantKeys,
+) -> ApiResult<Vec<AssistantKeyView>> {
+    let view =
+        |McpKey { name, scope, created, .. }: McpKey| AssistantKeyView { name, scope, created };
+    Ok(with_keys(control, McpKeys::list).await?.into_iter().map(view).collect())
+}
+
+pub(super) async fn add_key(
+    control: &Control,
+    request: AddAssistantKey,
+) -> ApiResult<NewAssistantKey> {
+    let AddAssistantKey { name, scope } = request;
+    scope.check().map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
+    Ok(NewAssistantKey { key: with_keys(control, move |keys| keys.add(name, scope)).await? })
+}
+
+pub(super) async fn replace_key(
+    control: &Control,
+    request: ReplaceAssistantKey,
+) -> ApiResult<NewAssistantKey> {
+    Ok(NewAssistantKey { key: with_keys(control, move |keys| keys.replace(&request.name)).await? })
+}
+
+pub(super) async fn revoke_key(control: &Control, request: RevokeAssistantKey) -> ApiResult<()> {
+    with_keys(control, move |keys| keys.revoke(&request.name)).await
+}
+
+/// Runs an operation on the keys, on a thread that may block.
+async fn with_keys<T: Send + 'static>(
+    control: &Control,
+    operation: impl FnOnce(&McpKeys) -> Result<T, McpKeyError> + Send + 'static,
+) -> ApiResult<T> {
+    let keys = control.node.parts.mcp_keys.clone();
+    let result = spawn_blocking(move || operation(&keys)).await.map_err(|_| ErrorCode::Stopping)?;
+    result.map_err(|error| {
+        let reason = error.to_string();
+        match error {
+            McpKeyError::Exists(_) | McpKeyError::Unknown(_) => {
+                ErrorCode::BadArguments { reason }.into()
+            }
+            McpKeyError::Unreadable { .. } | McpKeyError::Write(_) | McpKeyError::Entropy(_) => {
+                ErrorCode::Unavailable { reason }.into()
+            }
+        }
+    })
+}

@@ -1,0 +1,210 @@
+//! Keys of the assistants that connect to this node by HTTP, each bound to a scope.
+//!
+//! The file holds digests, and no key. A damaged file opens nothing, and is never overwritten.
+
+use std::{fs, io, path::PathBuf, sync::Arc};
+
+use covey_os::{
+    clock,
+    entropy::{self, EntropyError},
+    volume,
+};
+use covey_types::{Name, Wall, ids::hex};
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
+
+use super::McpScope;
+
+/// Keys of this node; cheap to clone. The methods that return a result block on the disk.
+#[derive(Clone, Debug)]
+pub(crate) struct McpKeys {
+    /// Path of the file; the lock orders the changes.
+    file: Arc<Mutex<PathBuf>>,
+    valid: Arc<watch::Sender<Vec<McpKey>>>,
+}
+
+/// Stored form of a key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct McpKey {
+    /// Name of the assistant.
+    pub(crate) name: Name,
+    pub(crate) scope: McpScope,
+    pub(crate) created: Wall,
+    /// BLAKE3 hash of the key, in hexadecimal.
+    digest: String,
+}
+
+/// Reason why the keys were not read or changed.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum McpKeyError {
+    /// The name is in use: replace that key, or choose a different name.
+    #[error("the assistant {0} has a key already")]
+    Exists(Name),
+    /// No key has this name: check the list.
+    #[error("no assistant named {0} has a key on this computer")]
+    Unknown(Name),
+    /// The file cannot be read: restore the file, or delete it and create new keys.
+    #[error("the keys of assistants cannot be read ({reason}): restore or delete {}", .path.display())]
+    Unreadable { path: PathBuf, reason: String },
+    /// The file cannot be written: free some space.
+    #[error("the keys of assistants cannot be written: {0}")]
+    Write(#[from] io::Error),
+    /// The operating system provides no random numbers: restart the computer.
+    #[error(transparent)]
+    Entropy(#[from] EntropyError),
+}
+
+impl McpKeys {
+    /// Loads the keys in the file at `path`, which need not exist.
+    pub(crate) fn open(path: PathBuf) -> Self {
+        let valid = Arc::new(watch::Sender::new(Vec::new()));
+        let keys = Self { file: Arc::new(Mutex::new(path)), valid };
+        if let Err(error) = keys.list() {
+            tracing::warn!(%error, "no key of an assistant is valid");
+        }
+        keys
+    }
+
+    /// Returns the entry of a key that a client presents, if the key is valid.
+    pub(crate) fn find(&self, secret: &str) -> Option<McpKey> {
+        // The duration of the comparison can reveal only a digest.
+        let digest = digest_of(secret);
+        self.valid.borrow().iter().find(|key| key.digest == digest).cloned()
+    }
+
+    /// Waits until `key` is replaced or revoked.
+    pub(crate) async fn wait_for_revocation(self, key: McpKey) {
+        let mut valid = self.valid.subscribe();
+        // The error cannot occur, because `self` owns the sender.
+        let _is_closed = valid.wait_for(|keys| !keys.contains(&key)).await.is_err();
+    }
+
+    /// Reads the keys from the file, sorted by name.
+    pub(crate) fn list(&self) -> Result<Vec<McpKey>, McpKeyError> {
+        self.update(|keys| Ok(keys.clone()))
+    }
+
+    /// Creates a key, and returns its secret.
+    pub(crate) fn add(&self, name: Name, scope: McpScope) -> Result<String, McpKeyError> {
+        let secret = new_secret()?;
+        self.update(|keys| {
+            let Err(index) = keys.binary_search_by(|key| key.name.cmp(&name)) else {
+                return Err(McpKeyError::Exists(name));
+            };
+            let digest = digest_of(&secret);
+            keys.insert(index, McpKey { name, scope, created: clock::wall(), digest });
+            Ok(secret)
+        })
+    }
+
+    /// Replaces a key by a new key with the same scope, and returns the new secret.
+    pub(crate) fn replace(&self, name: &Name) -> Result<String, McpKeyError> {
+        let secret = new_secret()?;
+        self.update(|keys| {
+            let key = keys.iter_mut().find(|key| key.name == *name);
+            let key = key.ok_or_else(|| McpKeyError::Unknown(name.clone()))?;
+            key.digest = digest_of(&secret);
+            key.created = clock::wall();
+            Ok(secret)
+        })
+    }
+
+    /// Deletes a key.
+    pub(crate) fn revoke(&self, name: &Name) -> Result<(), McpKeyError> {
+        self.update(|keys| {
+            let index = keys.iter().position(|key| key.name == *name);
+            keys.remove(index.ok_or_else(|| McpKeyError::Unknown(name.clone()))?);
+            Ok(())
+        })
+    }
+
+    /// Applies `change` to the keys in the file. The change takes effect once it is on the disk.
+    fn update<T>(
+        &self,
+        change: impl FnOnce(&mut Vec<McpKey>) -> Result<T, McpKeyError>,
+    ) -> Result<T, McpKeyError> {
+        let path = self.file.lock();
+        let stored = match fs::read(&*path) {
+            Ok(bytes) => serde_json::from_slice::<Vec<McpKey>>(&bytes).map_err(io::Error::from),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
+            Err(error) => Err(error),
+        };
+        let stored = stored.map_err(|error| {
+            // Keys that cannot be revoked must not stay valid.
+            self.valid.send_replace(Vec::new());
+            McpKeyError::Unreadable { path: path.to_path_buf(), reason: error.to_string() }
+        })?;
+        let mut keys = stored.clone();
+        let reply = change(&mut keys)?;
+        if keys != stored {
+            let bytes = serde_json::to_vec_pretty(&keys).map_err(io::Error::from)?;
+            volume::replace_private(&path, &bytes)?;
+        }
+        self.valid.send_replace(keys);
+        Ok(reply)
+    }
+}
+
+fn new_secret() -> Result<String, EntropyError> {
+    Ok(hex(&entropy::bytes::<32>()?))
+}
+
+fn digest_of(secret: &str) -> String {
+    hex(blake3::hash(secret.as_bytes()).as_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt as _;
+
+    use super::*;
+
+    #[test]
+    fn keys_and_revocations_survive_a_restart_and_the_file_has_no_key() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("keys.json");
+        let keys = McpKeys::open(path.clone());
+        let scope = McpScope { all_servers: true, ..McpScope::default() };
+        let replaced = keys.add(name("editor"), scope.clone()).unwrap();
+        let revoked = keys.add(name("chat"), scope.clone()).unwrap();
+        let current = keys.replace(&name("editor")).unwrap();
+        keys.revoke(&name("chat")).unwrap();
+
+        assert!(!fs::read_to_string(&path).unwrap().contains(&current));
+        let keys = McpKeys::open(path);
+
+        assert_eq!(keys.find(&current).unwrap().scope, scope);
+        assert_eq!([keys.find(&replaced), keys.find(&revoked), keys.find("")], [None, None, None]);
+        assert!(matches!(keys.add(name("editor"), scope), Err(McpKeyError::Exists(_))));
+    }
+
+    #[test]
+    fn revocation_is_reported_for_its_key_alone() {
+        let folder = tempfile::tempdir().unwrap();
+        let keys = McpKeys::open(folder.path().join("keys.json"));
+        let [first, second] = ["a", "b"]
+            .map(|text| keys.find(&keys.add(name(text), McpScope::default()).unwrap()).unwrap());
+
+        keys.revoke(&first.name).unwrap();
+
+        assert_eq!(keys.clone().wait_for_revocation(first).now_or_never(), Some(()));
+        assert_eq!(keys.wait_for_revocation(second).now_or_never(), None);
+    }
+
+    #[test]
+    fn damaged_file_is_reported_and_kept() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("keys.json");
+        fs::write(&path, "[{").unwrap();
+
+        let result = McpKeys::open(path.clone()).add(name("editor"), McpScope::default());
+
+        assert!(matches!(result, Err(McpKeyError::Unreadable { .. })), "{result:?}");
+        assert_eq!(fs::read_to_string(&path).unwrap(), "[{");
+    }
+
+    fn name(text: &str) -> Name {
+        Name::new(text).unwrap()
+    }
+}
