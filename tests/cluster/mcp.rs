@@ -45,5 +45,11 @@ fn assistant_calls_a_tool_while_its_server_moves_restarts_and_loses_its_node() {
 
         let (is_done, output) = assistant.join().unwrap();
         assert!(is_done, "{output}");
+        eventually("a call is recorded", TIMEOUT, || {
+            let calls = assistant_node.cli_ok(&["assistant", "calls", "editor"]);
+            let call = &calls[0]["payload"];
+            let is_recorded = call["agent"] == "dice" && call["tool"] == "where";
+            if is_recorded { Ok(()) } else { Err(calls.to_string()) }
+        });
     });
 }

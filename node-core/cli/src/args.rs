@@ -180,7 +180,7 @@ pub(super) enum Verb {
     },
     /// Connect an assistant to MCP servers of the cluster
     Mcp(McpArgs),
-    /// Assistants: their keys for HTTP
+    /// Assistants: their calls, and their keys for HTTP
     Assistant {
         #[command(subcommand)]
         verb: AssistantVerb,

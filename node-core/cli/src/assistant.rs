@@ -2,17 +2,18 @@
 
 use covey_node::{
     control::{
-        AddAssistantKey, AssistantKeyView, ListAgents, ListAssistantKeys, NewAssistantKey,
-        ReplaceAssistantKey, RevokeAssistantKey,
+        AddAssistantKey, AssistantKeyView, EventQuery, EventView, ListAgents, ListAssistantKeys,
+        NewAssistantKey, ReplaceAssistantKey, RevokeAssistantKey,
     },
     serve::mcp::{McpAccess, McpScope},
 };
-use covey_types::Name;
+use covey_types::{Name, event::EventKind};
 
 use super::{
     CliResult,
     args::{AssistantVerb, ScopeArgs},
     client::Client,
+    event, node,
     out::{Out, table},
     text,
 };
@@ -23,6 +24,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: AssistantVerb) -> CliR
             let scope = scope_of(client, out, scope).await?;
             print_key(client, out, &client.request(&AddAssistantKey { name, scope }).await?)
         }
+        AssistantVerb::Calls { name, limit } => calls(client, out, name, limit).await,
         AssistantVerb::Ls => list(client, out).await,
         AssistantVerb::Replace { name } => {
             print_key(client, out, &client.request(&ReplaceAssistantKey { name }).await?)
@@ -55,6 +57,37 @@ fn print_key(client: &Client, out: &Out, reply: &NewAssistantKey) -> CliResult<(
     let authorization = format!("Bearer {}", reply.key);
     let document = serde_json::json!({ "url": url, "authorization": authorization });
     out.result(&document, || format!("{url}\nAuthorization: {authorization}"));
+    Ok(())
+}
+
+async fn calls(client: &Client, out: &Out, name: Option<Name>, limit: u32) -> CliResult<()> {
+    let mut query = EventQuery {
+        kinds: Some(vec!["assistant_called".to_owned()]),
+        text: name.as_ref().map(ToString::to_string),
+        limit: Some(limit),
+        ..EventQuery::default()
+    };
+    // The text also matches the names of tools and agents.
+    let is_wanted = |call: &EventView| {
+        matches!(call.payload.base_kind(), EventKind::AssistantCalled { client: caller, .. }
+            if name.as_ref().is_none_or(|name| name == caller))
+    };
+    let max_len = usize::try_from(limit).unwrap_or(usize::MAX);
+    let mut events = Vec::<EventView>::new();
+    loop {
+        let page = client.request(&query).await?;
+        events.extend(page.events.into_iter().filter(is_wanted));
+        query.before = page.next;
+        if query.before.is_none() || events.len() >= max_len {
+            break;
+        }
+    }
+    events.truncate(max_len);
+    let names = node::names_for(client, out).await?;
+    out.result(&events, || {
+        let lines: Vec<_> = events.iter().map(|call| event::line(call, &names)).collect();
+        if lines.is_empty() { "No calls.".to_owned() } else { lines.join("\n") }
+    });
     Ok(())
 }
 

@@ -54,7 +54,7 @@ struct AssistantSession {
 pub(super) async fn run(selector: &NodeSelector, out: &Out, args: McpArgs) -> CliResult<()> {
     let client = selector.client()?;
     let scope = scope_of(&client, out, args.scope).await?;
-    let path = format!("mcp?scope={}", scope.to_query_value());
+    let path = format!("mcp?client={}&scope={}", args.name, scope.to_query_value());
     let mut socket = client.socket(&path).await?;
     let session = Mutex::new(AssistantSession::default());
     let mut lines = read_lines();

@@ -272,6 +272,9 @@ pub enum EventKind {
     /// An agent that ran on `from` runs on the reporting node, `to`. `downtime_ms` is the time in
     /// which it ran on neither; `None` if the reporting node could not measure that time.
     AgentMoved { name: Name, from: NodeId, to: NodeId, cause: MoveCause, downtime_ms: Option<u64> },
+    /// A call of the assistant `client` on the reporting node ended. `agent` is `None` for a tool
+    /// of Covey, and for a refused call. For a prompt or a resource, `tool` is the method of MCP.
+    AssistantCalled { client: Name, agent: Option<Name>, tool: Excerpt, outcome: AssistantOutcome },
     /// Event with a kind or fields that this version does not know, or with repeats. New variants
     /// go before this one.
     #[serde(skip)]
@@ -340,6 +343,20 @@ pub enum DownCause {
     Silent,
     /// The node left gracefully.
     Left,
+}
+
+/// Outcome of a call of an assistant.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum AssistantOutcome {
+    /// The tool returned a result.
+    Succeeded,
+    /// The tool reported an error, or its server was not reached or was lost.
+    Failed,
+    /// The scope of the assistant has no such tool; no server got the call.
+    Refused,
+    /// The assistant cancelled the call, left or lost its key; the call may have been executed.
+    Cancelled,
 }
 
 /// New state of a circuit breaker.

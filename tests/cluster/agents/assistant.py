@@ -4,7 +4,7 @@ import json
 import pathlib
 import subprocess
 
-COMMAND = ["covey", "mcp", "dice:where", "--covey", "read"]
+COMMAND = ["covey", "mcp", "dice:where", "--covey", "read", "--name", "editor"]
 client = subprocess.Popen(COMMAND, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 answers = {}
 asked = 0

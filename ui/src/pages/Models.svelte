@@ -8,6 +8,7 @@
   import Section from "$design/Section.svelte";
   import AssistantKeys from "$features/assistants/AssistantKeys.svelte";
   import ConnectAssistant from "$features/assistants/ConnectAssistant.svelte";
+  import RecentEvents from "$features/events/RecentEvents.svelte";
   import HostedApi from "$features/models/HostedApi.svelte";
   import ModelChat from "$features/models/ModelChat.svelte";
   import ModelServers from "$features/models/ModelServers.svelte";
@@ -16,9 +17,12 @@
   import ModelUses from "$features/models/ModelUses.svelte";
   import ShareServer from "$features/models/ShareServer.svelte";
   import { servesMcp } from "$lib/format/agent";
+  import { foldOf } from "$lib/format/fold";
   import { chatModels, modelsUrl, servesModels } from "$lib/format/model";
   import { operatorReason, workerReason } from "$lib/state/actions";
+  import { assistants } from "$lib/state/assistants.svelte";
   import { chat } from "$lib/state/chat.svelte";
+  import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { models } from "$lib/state/models.svelte";
   import { takeIntent } from "$lib/state/route.svelte";
@@ -33,6 +37,7 @@
   const servers = $derived(cluster.agents.filter(servesModels).map((agent) => ({ ...agent })));
   const usable = $derived(chatModels(modelRows, servers));
   const hasToolServers = $derived(cluster.agents.some(servesMcp));
+  const calls = $derived(assistants.calls?.ok ? assistants.calls.value.events : []);
   const nodeName = (id: string) => cluster.nodeName(id);
 
   $effect(() => {
@@ -40,6 +45,7 @@
     else if (takeIntent("hosted")) form = "hosted";
   });
   $effect(() => (hasToolServers ? models.followTools() : undefined));
+  $effect(() => assistants.followCalls());
 </script>
 
 <Dossier title="Models" lead="Language models and tools, shared by all your computers.">
@@ -72,6 +78,15 @@
   {/if}
   {#if uses.length > 0}
     <Section title="Usage" card><ModelUses {uses} {nodeName} /></Section>
+  {/if}
+  {#if assistants.calls?.ok === false}
+    <Section title="Calls of assistants" card>
+      <p class="quiet" role="status">{assistants.calls.text}</p>
+    </Section>
+  {:else if calls.length > 0}
+    <Section title="Calls of assistants" card>
+      <RecentEvents folds={calls.map(foldOf)} now={now()} {nodeName} none="No calls yet." />
+    </Section>
   {/if}
 
   {#snippet side()}

@@ -12,6 +12,9 @@ use super::choices::{MCP_ACCESS, choice};
   covey mcp files:read_text_file     one tool of a server
   covey mcp --all --covey read       all servers, and the lists, logs and events of Covey")]
 pub(crate) struct McpArgs {
+    /// Name of the assistant in the record of its calls
+    #[arg(long, default_value = "unnamed")]
+    pub(crate) name: Name,
     #[command(flatten)]
     pub(crate) scope: ScopeArgs,
 }
@@ -42,6 +45,14 @@ pub(crate) enum AssistantVerb {
         name: Name,
         #[command(flatten)]
         scope: ScopeArgs,
+    },
+    /// Show the newest calls of the assistants of all computers
+    Calls {
+        /// Name of one assistant
+        name: Option<Name>,
+        /// Number of calls, at most 1000
+        #[arg(long, short = 'n', default_value_t = 20)]
+        limit: u32,
     },
     /// List the assistants that have a key for this computer
     Ls,

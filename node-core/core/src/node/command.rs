@@ -128,7 +128,7 @@ pub enum Command {
     },
     /// Applies a command to the alerts of a rule and a subject.
     Alert { rule: AlertRule, subject: Subject, command: AlertCommand },
-    /// Records changes of the settings by this node's user as events.
+    /// Records actions of this node's user as events, such as changes of the settings.
     NoteSettings { events: Vec<EventKind> },
     /// Records events of circuit breakers and other call guards on this node, within a limit per
     /// minute.

@@ -20,10 +20,10 @@ test("scope has only the chosen servers and tools", () => {
 
 test("configuration states the scope", () => {
   expect(configurationOf("claude-code", { ...EMPTY, grants, covey: "read" })).toBe(
-    "claude mcp add covey -- covey mcp dice files:read --covey read",
+    "claude mcp add covey -- covey mcp dice files:read --covey read --name claude-code",
   );
   expect(JSON.parse(configurationOf("cursor", { ...EMPTY, all_servers: true }))).toEqual({
-    mcpServers: { covey: { command: "covey", args: ["mcp", "--all"] } },
+    mcpServers: { covey: { command: "covey", args: ["mcp", "--all", "--name", "cursor"] } },
   });
 });
 

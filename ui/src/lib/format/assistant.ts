@@ -5,7 +5,7 @@ import type { McpAccess, McpGrant, McpScope } from "$lib/ipc/bindings";
 import { modelsUrl } from "./model";
 import { shellQuote } from "./shell";
 
-/** Known assistants. */
+/** Known assistants, by their names in the record of calls. */
 export const ASSISTANTS = {
   "claude-code": { label: "Claude Code", place: "Command for a terminal" },
   cursor: { label: "Cursor", place: "File ~/.cursor/mcp.json" },
@@ -67,6 +67,7 @@ export function configurationOf(assistant: Assistant, scope: McpScope): string {
     ...(scope.all_servers ? ["--all"] : []),
     ...(scope.covey === "none" ? [] : ["--covey", scope.covey]),
     ...(scope.search ? ["--search"] : []),
+    ...["--name", assistant],
   ];
   // Servers choose the names of their tools, so a shell must not interpret them.
   if (assistant === "claude-code")

@@ -89,6 +89,7 @@ const APPEARANCES = {
   counter_changed: { category: "applications", tone: "idle" },
   variable_written: { category: "applications", tone: "idle" },
   reported: { category: "applications", tone: "idle" },
+  assistant_called: { category: "applications", tone: "idle" },
   credits_issued: { category: "market", tone: "active" },
   auction_opened: { category: "market", tone: "active" },
   auction_closed: { category: "market", tone: "ok" },
@@ -119,7 +120,8 @@ export const eventCategory = (event: EventRecord): string =>
   CATEGORIES[appearanceOf(event).category];
 
 /**
- * Returns the tone of an event. The kind determines the tone, except for exits and raised alerts.
+ * Returns the tone of an event. The kind determines the tone, except for exits, raised alerts and
+ * calls of assistants.
  */
 export function eventTone(event: EventRecord): Tone {
   const { payload } = event;
@@ -129,6 +131,7 @@ export function eventTone(event: EventRecord): Tone {
     if (payload.reason.kind === "exited" && payload.reason.code === 0) return "idle";
   }
   if (payload.kind === "alert_raised" && payload.severity !== "critical") return "warn";
+  if (payload.kind === "assistant_called" && payload.outcome !== "succeeded") return "warn";
   return appearanceOf(event).tone;
 }
 

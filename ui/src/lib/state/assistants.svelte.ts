@@ -1,16 +1,30 @@
-// Keys of the assistants of this computer, polled while a page shows them.
+// Keys and calls of assistants, polled while a page shows them.
 
-import type { AssistantKeyView, McpScope } from "$lib/ipc/bindings";
+import type { AssistantKeyView, EventView, McpScope } from "$lib/ipc/bindings";
 
-import { type Result, runCommand, tryCommand } from "./commands";
+import { queryEvents, type Result, runCommand, tryCommand } from "./commands";
 import { repeat } from "./repeat";
 
-/** Polling interval; only the command line or a second window changes the keys unseen. */
+/** Polling interval, equal to that of the tools. */
 const POLL_MS = 5_000;
+/** Number of calls that fit into a card. The page Activity has all. */
+const MAX_CALLS = 10;
 
 class Assistants {
-  /** Undefined until loaded. */
+  /** Keys of this computer; undefined until loaded. */
   keys = $state.raw<Result<readonly AssistantKeyView[]>>();
+
+  /** Latest calls on all computers, newest first. */
+  calls = $state.raw<Result<{ events: readonly EventView[] }>>();
+
+  /** Polls the calls. Returns a function that stops polling. */
+  followCalls(): () => void {
+    return repeat(
+      POLL_MS,
+      () => queryEvents({ kinds: ["assistant_called"], limit: MAX_CALLS }),
+      (result) => (this.calls = result),
+    );
+  }
 
   /** Polls the keys. Returns a function that stops polling. */
   followKeys(): () => void {

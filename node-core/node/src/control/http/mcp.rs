@@ -20,6 +20,7 @@ use axum::{
 };
 use covey_os::entropy;
 use covey_types::{
+    Name,
     ids::hex,
     mcp::{McpLifecycle, Members, headers},
 };
@@ -80,7 +81,7 @@ pub(super) async fn serve(
     let Some(key) = guard::bearer(&headers).and_then(|secret| keys.find(secret)) else {
         return (StatusCode::UNAUTHORIZED, NO_KEY).into_response();
     };
-    let server = ClusterServer::new(shared.control.clone(), key.scope.clone());
+    let server = ClusterServer::new(shared.control.clone(), key.name.clone(), key.scope.clone());
     match (method, body) {
         (Method::POST, Ok(body)) => post(&shared, server, key, &headers, &body).await,
         (Method::POST, Err(error)) => error.into_response(),
@@ -180,13 +181,15 @@ fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
 }
 
 /// Opens a socket for `covey mcp`, which presents the token of the node. The query states the
-/// scope.
+/// name of the assistant and its scope.
 pub(super) async fn open(State(shared): HttpContext, request: Request) -> ApiResult<Response> {
     let query = request.uri().query().unwrap_or_default();
     let value_of = |prefix: &str| query.split('&').find_map(|part| part.strip_prefix(prefix));
     let scope = McpScope::from_query_value(value_of("scope=").unwrap_or_default())
         .map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
-    let server = ClusterServer::new(shared.control.clone(), scope);
+    let client = value_of("client=").unwrap_or_default();
+    let client = Name::new(client).map_err(|_| ErrorCode::bad_value("client", client))?;
+    let server = ClusterServer::new(shared.control.clone(), client, scope);
     let serve = |shared: Arc<HttpState>, socket| async move {
         let mut close = shared.close.clone();
         tokio::select! {

@@ -12,7 +12,7 @@ use covey_types::{
 use serde_json::{json, value::RawValue};
 use tokio::sync::mpsc;
 
-use super::{own, revision::revisions, string_param};
+use super::{audit::CallRecord, own, revision::revisions, string_param};
 use crate::{
     control::Control,
     serve::mcp::{McpError, McpList, McpResult, McpScope, McpServers, McpTool, prefix},
@@ -22,6 +22,8 @@ use crate::{
 #[derive(Clone, Debug)]
 pub(in crate::control) struct ClusterServer {
     pub(super) control: Control,
+    /// Name of the assistant in the record of its calls.
+    pub(super) client: Name,
     pub(super) scope: McpScope,
 }
 
@@ -42,8 +44,8 @@ const CHANGES: [(McpList, &str, &str); 4] = [
 ];
 
 impl ClusterServer {
-    pub(in crate::control) fn new(control: Control, scope: McpScope) -> Self {
-        Self { control, scope }
+    pub(in crate::control) fn new(control: Control, client: Name, scope: McpScope) -> Self {
+        Self { control, client, scope }
     }
 
     pub(super) fn servers(&self) -> &McpServers {
@@ -100,8 +102,10 @@ impl ClusterServer {
             }
             ("tools/call", _) => self.call_tool(params, sender).await,
             ("prompts/get", _) => {
-                let (agent, params) = self.resolve(McpList::Prompts, params)?;
-                self.servers().request(&agent, method, &params, sender).await
+                let target = self.resolve(McpList::Prompts, params);
+                let (agent, params) = target.inspect_err(|_| self.record_refusal(method))?;
+                let record = CallRecord::begin(self, Some(&agent), method);
+                record.finish(self.servers().request(&agent, method, &params, sender).await)
             }
             ("resources/read", _) => self.read_resource(&params, sender).await,
             ("completion/complete", _) => self.complete(params, sender).await,
@@ -214,10 +218,18 @@ impl ClusterServer {
         let params = if self.scope.search { own::unwrap_tool_call(params)? } else { params };
         let name = string_param(&params, "name")?;
         if own::has_tool(self, &name) {
-            return own::call(self, &name, &params).await;
+            let record = CallRecord::begin(self, None, &name);
+            return record.finish(own::call(self, &name, &params).await);
         }
-        let (agent, params) = self.resolve(McpList::Tools, params)?;
-        self.servers().request(&agent, "tools/call", &params, sender).await
+        let target = self.resolve(McpList::Tools, params);
+        let (agent, params) = target.inspect_err(|_| self.record_refusal(&name))?;
+        let tool = string_param(&params, "name")?;
+        let record = CallRecord::begin(self, Some(&agent), &tool);
+        record.finish(self.servers().request(&agent, "tools/call", &params, sender).await)
+    }
+
+    fn record_refusal(&self, tool: &str) {
+        CallRecord::begin(self, None, tool).refuse();
     }
 
     /// Finds the agent of the tool or prompt that `params` name. Returns the agent, and the
@@ -258,8 +270,14 @@ impl ClusterServer {
     async fn read_resource(&self, params: &Members, sender: &mpsc::Sender<String>) -> McpResult {
         let uri = string_param(params, "uri")?;
         let mut last_error = McpError::invalid(format!("there is no resource {uri}"));
-        for agent in self.owners(&uri) {
-            match self.servers().request(&agent, "resources/read", params, sender).await {
+        let method = "resources/read";
+        let owners = self.owners(&uri);
+        if owners.is_empty() {
+            self.record_refusal(method);
+        }
+        for agent in &owners {
+            let record = CallRecord::begin(self, Some(agent), method);
+            match record.finish(self.servers().request(agent, method, params, sender).await) {
                 Err(error) if matches!(error.code, McpError::INVALID_PARAMS | NO_RESOURCE) => {
                     last_error = error;
                 }

@@ -105,6 +105,31 @@ async fn replaced_or_revoked_key_opens_nothing_and_its_stream_ends() {
     assert_eq!(request(&endpoint, new_key, "ping", json!({})).await.0, 401);
 }
 
+#[tokio::test]
+async fn each_call_is_recorded_with_client_tool_and_outcome() {
+    let (_site, control) = lone_node().await;
+    let endpoint = open(&control).await;
+    let key = add_key(&control, "editor", json!({ "covey": "read", "search": true })).await;
+    let calls = [
+        ("covey_list_agents", "succeeded"),
+        ("covey_read_logs", "failed"),
+        ("covey_run_job", "refused"),
+    ];
+
+    for (index, (tool, outcome)) in calls.into_iter().enumerate() {
+        let arguments = json!({ "name": tool, "arguments": { "name": "private" } });
+        call(&endpoint, &key, "call_tool", arguments).await;
+
+        let events = await_events(&control, "assistant_called", index + 1).await;
+        let event = &events[index];
+        assert_eq!(
+            [&event["client"], &event["tool"], &event["outcome"]],
+            ["editor", tool, outcome]
+        );
+        assert!(!event.to_string().contains("private"), "{event}");
+    }
+}
+
 async fn add_key(control: &Control, name: &str, scope: Value) -> String {
     let arguments = json!({ "name": name, "scope": scope });
     let reply = control.call("assistant.add_key", arguments).await.unwrap();

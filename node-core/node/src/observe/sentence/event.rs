@@ -6,9 +6,9 @@ use covey_types::{
     agent::{AgentPhase, ExitReason},
     certificate::Role,
     event::{
-        BarrierBreak, BarrierOutcome, BreakerTransition, DownCause, EventKind, EventRecord,
-        Excerpt, MoveCause, PlacementReason, PlanPhase, ReleaseReason, Repeats, SessionOutcome,
-        SettingLayer,
+        AssistantOutcome, BarrierBreak, BarrierOutcome, BreakerTransition, DownCause, EventKind,
+        EventRecord, Excerpt, MoveCause, PlacementReason, PlanPhase, ReleaseReason, Repeats,
+        SessionOutcome, SettingLayer,
     },
     lease::{LeaseHolder, LockKey, LockKind},
     name_claim::{NameBackend, Precedence},
@@ -243,6 +243,17 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![origin, format!(" dropped a queued change: {change}; {reason}")]
         }
         EventKind::SecretSet { name } => sentence![origin, format!(" set the secret {name}")],
+        EventKind::AssistantCalled { client, agent: server, tool, outcome } => {
+            let server = server.as_ref().map(|name| sentence![" of ", agent(name)]);
+            let outcome = match outcome {
+                AssistantOutcome::Succeeded => ": succeeded",
+                AssistantOutcome::Failed => ": failed",
+                AssistantOutcome::Refused => ": refused",
+                AssistantOutcome::Cancelled => ": cancelled",
+            };
+            let caller = sentence![format!("Assistant {client} on "), origin];
+            sentence![caller, " called ", tool.as_str(), server.unwrap_or_default(), outcome]
+        }
         EventKind::SecretRemoved { name } => {
             sentence![origin, format!(" removed the secret {name}")]
         }

@@ -1,0 +1,72 @@
+//! Record of the calls of assistants, as events. Every member stores the events, so these contain no
+//! arguments and no results.
+
+use covey_core::Command;
+use covey_types::{
+    Name,
+    event::{AssistantOutcome, EventKind, Excerpt},
+};
+use serde::Deserialize;
+
+use super::server::ClusterServer;
+use crate::serve::mcp::McpResult;
+
+/// Call that becomes an event when dropped, so that a cancelled call is recorded too.
+pub(super) struct CallRecord<'a> {
+    server: &'a ClusterServer,
+    agent: Option<&'a Name>,
+    tool: &'a str,
+    outcome: AssistantOutcome,
+}
+
+/// Member of a result by which a tool reports its failure.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct ToolFailure {
+    is_error: bool,
+}
+
+impl<'a> CallRecord<'a> {
+    /// Begins the record of a call; `agent` is `None` if no server gets the call.
+    pub(super) fn begin(server: &'a ClusterServer, agent: Option<&'a Name>, tool: &'a str) -> Self {
+        Self { server, agent, tool, outcome: AssistantOutcome::Cancelled }
+    }
+
+    /// Records the outcome of `result`, and returns the result.
+    pub(super) fn finish(mut self, result: McpResult) -> McpResult {
+        let has_succeeded = result.as_ref().is_ok_and(|result| {
+            let failure = serde_json::from_str::<ToolFailure>(result.get());
+            !failure.is_ok_and(|failure| failure.is_error)
+        });
+        self.outcome =
+            if has_succeeded { AssistantOutcome::Succeeded } else { AssistantOutcome::Failed };
+        drop(self);
+        result
+    }
+
+    /// Records that the call is outside of the scope.
+    pub(super) fn refuse(mut self) {
+        self.outcome = AssistantOutcome::Refused;
+        drop(self);
+    }
+}
+
+impl Drop for CallRecord<'_> {
+    fn drop(&mut self) {
+        let event = EventKind::AssistantCalled {
+            client: self.server.client.clone(),
+            agent: self.agent.cloned(),
+            // The assistant chooses this text, and a line break could forge a line of the record.
+            tool: Excerpt::new(&self.tool.replace(char::is_control, " ")),
+            outcome: self.outcome,
+        };
+        let control = self.server.control.clone();
+        self.server.control.node.parts.tasks.spawn(async move {
+            let command = Command::NoteSettings { events: vec![event] };
+            // A node that cannot write to its disk reports that as a problem already.
+            if let Err(error) = control.execute(command).await {
+                tracing::warn!(%error, "call of an assistant was not recorded");
+            }
+        });
+    }
+}
