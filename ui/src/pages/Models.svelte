@@ -4,7 +4,11 @@
   import Copy from "$design/Copy.svelte";
   import Dossier from "$design/Dossier.svelte";
   import Empty from "$design/Empty.svelte";
+  import Modal from "$design/Modal.svelte";
   import Section from "$design/Section.svelte";
+  import AssistantKeys from "$features/assistants/AssistantKeys.svelte";
+  import ConnectAssistant from "$features/assistants/ConnectAssistant.svelte";
+  import RecentEvents from "$features/events/RecentEvents.svelte";
   import HostedApi from "$features/models/HostedApi.svelte";
   import ModelChat from "$features/models/ModelChat.svelte";
   import ModelServers from "$features/models/ModelServers.svelte";
@@ -13,9 +17,12 @@
   import ModelUses from "$features/models/ModelUses.svelte";
   import ShareServer from "$features/models/ShareServer.svelte";
   import { servesMcp } from "$lib/format/agent";
+  import { foldOf } from "$lib/format/fold";
   import { chatModels, modelsUrl, servesModels } from "$lib/format/model";
   import { operatorReason, workerReason } from "$lib/state/actions";
+  import { assistants } from "$lib/state/assistants.svelte";
   import { chat } from "$lib/state/chat.svelte";
+  import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { models } from "$lib/state/models.svelte";
   import { takeIntent } from "$lib/state/route.svelte";
@@ -23,13 +30,14 @@
 
   import FoundModels from "./FoundModels.svelte";
 
-  let form = $state<"share" | "hosted" | null>(null);
+  let form = $state<"share" | "hosted" | "assistant" | null>(null);
 
   const modelRows = $derived(models.catalog?.models ?? []);
   const uses = $derived(models.catalog?.uses ?? []);
   const servers = $derived(cluster.agents.filter(servesModels).map((agent) => ({ ...agent })));
   const usable = $derived(chatModels(modelRows, servers));
   const hasToolServers = $derived(cluster.agents.some(servesMcp));
+  const calls = $derived(assistants.calls?.ok ? assistants.calls.value.events : []);
   const nodeName = (id: string) => cluster.nodeName(id);
 
   $effect(() => {
@@ -37,6 +45,7 @@
     else if (takeIntent("hosted")) form = "hosted";
   });
   $effect(() => (hasToolServers ? models.followTools() : undefined));
+  $effect(() => assistants.followCalls());
 </script>
 
 <Dossier title="Models" lead="Language models and tools, shared by all your computers.">
@@ -70,6 +79,15 @@
   {#if uses.length > 0}
     <Section title="Usage" card><ModelUses {uses} {nodeName} /></Section>
   {/if}
+  {#if assistants.calls?.ok === false}
+    <Section title="Calls of assistants" card>
+      <p class="quiet" role="status">{assistants.calls.text}</p>
+    </Section>
+  {:else if calls.length > 0}
+    <Section title="Calls of assistants" card>
+      <RecentEvents folds={calls.map(foldOf)} now={now()} {nodeName} none="No calls yet." />
+    </Section>
+  {/if}
 
   {#snippet side()}
     {#if servers.length > 0}
@@ -96,6 +114,13 @@
         <ModelTools tools={models.tools.value} />
       {/if}
     </Section>
+    <Section title="Assistants" card>
+      {#snippet tools()}
+        <Button small aria-haspopup="dialog" onclick={() => (form = "assistant")}>Connect…</Button>
+      {/snippet}
+      <p class="quiet">An assistant, such as Claude Code, gets only the tools that you choose.</p>
+      <AssistantKeys />
+    </Section>
     <Section title="Use in other programs" card>
       <p class="address">
         <code>{modelsUrl()}</code>
@@ -113,6 +138,8 @@
   <ShareServer onclose={() => (form = null)} />
 {:else if form === "hosted"}
   <HostedApi onclose={() => (form = null)} />
+{:else if form === "assistant"}
+  <Modal title="Connect an assistant" onclose={() => (form = null)}><ConnectAssistant /></Modal>
 {/if}
 
 <style>
