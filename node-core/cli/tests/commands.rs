@@ -307,6 +307,23 @@ fn program_gets_a_file_above_the_limit_of_specifications() {
 }
 
 #[test]
+fn existing_data_folder_becomes_private_unless_all_users_share_it() {
+    let folder = tempfile::tempdir().unwrap();
+    let set_mode = |mode| fs::set_permissions(folder.path(), fs::Permissions::from_mode(mode));
+    let mode = || fs::metadata(folder.path()).unwrap().permissions().mode() & 0o7777;
+    set_mode(0o1777).unwrap();
+    assert!(covey_os::folder::make_private(folder.path()).is_err());
+    assert_eq!(mode(), 0o1777);
+    set_mode(0o755).unwrap();
+
+    let mut process = Node::spawn(Path::new(COVEY), folder.path(), "UTC");
+    process.kill().unwrap();
+    process.wait().unwrap();
+
+    assert_eq!(mode(), 0o700);
+}
+
+#[test]
 fn open_passes_the_panel_to_the_browser_without_the_token() {
     let folder = tempfile::tempdir().unwrap();
     let opener = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };

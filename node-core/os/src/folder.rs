@@ -15,6 +15,44 @@ pub fn create_private(dir: &Path) -> io::Result<()> {
     builder.create(dir)
 }
 
+/// Creates `dir` if missing, and takes all rights to it from other users. Returns `true` if they had
+/// any.
+///
+/// # Errors
+///
+/// The error of the operating system; `PermissionDenied` for a folder that cannot become private.
+#[cfg(unix)]
+pub fn make_private(dir: &Path) -> io::Result<bool> {
+    use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
+
+    /// Mode bit of the folders that all users share, such as `/tmp`.
+    const STICKY: u32 = 0o1000;
+
+    create_private(dir)?;
+    let dir = dir.canonicalize()?;
+    let metadata = fs::metadata(&dir)?;
+    let is_open = metadata.mode() & 0o077 != 0;
+    if is_open && metadata.mode() & STICKY != 0 {
+        let problem = "all users share it; choose a folder inside it";
+        return Err(io::Error::new(io::ErrorKind::PermissionDenied, problem));
+    }
+    if is_open && metadata.uid() == rustix::process::getuid().as_raw() {
+        fs::set_permissions(&dir, fs::Permissions::from_mode(metadata.mode() & 0o7700))?;
+    }
+    // Some file systems, such as exFAT, accept a mode and ignore it.
+    check_private(&dir).map(|()| is_open)
+}
+
+/// Creates `dir` if missing, and returns `false`: on these systems it inherits its access rights.
+///
+/// # Errors
+///
+/// The error of the operating system.
+#[cfg(not(unix))]
+pub fn make_private(dir: &Path) -> io::Result<bool> {
+    create_private(dir).map(|()| false)
+}
+
 /// Syncs the entries of `dir`, so that files created, renamed or deleted there stay so after a power
 /// cut. Does nothing on systems that cannot open a folder.
 ///

@@ -52,14 +52,16 @@ pub(crate) const DATABASE: &str = "covey.db";
 /// Name of the identity file in the data folder.
 pub(crate) const IDENTITY: &str = "identity";
 
-/// Creates missing folders and locks the data folder.
+/// Creates missing folders, closes the data folder to other users, and locks it.
 pub(crate) fn open_folder(options: &StartOptions) -> Result<Lock, StartError> {
     let folder_error = |path: &Path| {
         let path = path.to_owned();
         move |source| StartError::Folder { path, source }
     };
     let path = &options.data_dir;
-    folder::create_private(path).map_err(folder_error(path))?;
+    if folder::make_private(path).map_err(folder_error(path))? {
+        tracing::info!("access of other users to the data folder is removed");
+    }
     let lock = Lock::take(path).map_err(|failure| match failure {
         LockFailure::Held(holder) => StartError::Locked { path: path.clone(), holder },
         LockFailure::Io(source) => folder_error(path)(source),
