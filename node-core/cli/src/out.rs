@@ -1,8 +1,9 @@
 //! Terminal output: results to standard output, progress and errors to standard error.
 
 use std::{
+    borrow::Cow,
     error::Error as _,
-    io::{self, Write as _},
+    io::{self, IsTerminal, Write},
     process::ExitCode,
     sync::atomic::{AtomicBool, Ordering},
 };
@@ -10,6 +11,8 @@ use std::{
 use covey_host::JobStream;
 use covey_node::{control::ErrorCode, driver::StartError};
 use covey_store::StoreError;
+use covey_types::ansi;
+use parking_lot::Mutex;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 use unicode_width::UnicodeWidthStr as _;
@@ -25,11 +28,26 @@ pub(super) struct Out {
     closed: AtomicBool,
     /// `true` once a whole JSON document is printed; a second one would make the output invalid.
     has_document: AtomicBool,
+    job_stdout: Mutex<TerminalFilter>,
+    job_stderr: Mutex<TerminalFilter>,
+}
+
+/// Filter for one stream of a job's output on its way to a terminal.
+#[derive(Debug, Default)]
+struct TerminalFilter {
+    /// First bytes of a character whose rest has not arrived.
+    pending: Vec<u8>,
 }
 
 impl Out {
     pub(super) fn new(json: bool) -> Self {
-        Self { json, closed: AtomicBool::new(false), has_document: AtomicBool::new(false) }
+        Self {
+            json,
+            closed: AtomicBool::new(false),
+            has_document: AtomicBool::new(false),
+            job_stdout: Mutex::default(),
+            job_stderr: Mutex::default(),
+        }
     }
 
     /// Prints lines of a result. Control characters are replaced, because the text may contain
@@ -38,9 +56,12 @@ impl Out {
         self.text(&clean_lines(text));
     }
 
-    /// Prints a result unchanged.
+    /// Prints a result for programs, such as JSON or CSV: unchanged, or to a terminal with its
+    /// control characters escaped.
     pub(super) fn text(&self, text: &str) {
         let mut stdout = io::stdout().lock();
+        let text =
+            if stdout.is_terminal() { Cow::Owned(escape(text)) } else { Cow::Borrowed(text) };
         if writeln!(stdout, "{text}").and_then(|()| stdout.flush()).is_err() {
             self.closed.store(true, Ordering::Relaxed);
         }
@@ -80,20 +101,18 @@ impl Out {
     /// Asks a question on standard error; returns `true` if the answer is yes.
     pub(super) fn confirm(&self, question: &str) -> bool {
         let mut stderr = io::stderr().lock();
+        let question = clean_lines(question);
         let prompt_result = write!(stderr, "{question} [y/N] ").and_then(|()| stderr.flush());
         let mut answer = String::new();
         let read_result = prompt_result.and_then(|()| io::stdin().read_line(&mut answer));
         read_result.is_ok() && ["y", "yes"].contains(&answer.trim().to_lowercase().as_str())
     }
 
-    /// Writes output of a job unchanged.
+    /// Writes output of a job: unchanged, or to a terminal without its control sequences.
     pub(super) fn job_output(&self, stream: JobStream, bytes: &[u8]) {
         let result = match stream {
-            JobStream::Stdout => {
-                let mut stdout = io::stdout().lock();
-                stdout.write_all(bytes).and_then(|()| stdout.flush())
-            }
-            JobStream::Stderr => io::stderr().lock().write_all(bytes),
+            JobStream::Stdout => self.job_stdout.lock().write(io::stdout().lock(), bytes),
+            JobStream::Stderr => self.job_stderr.lock().write(io::stderr().lock(), bytes),
         };
         if result.is_err() {
             self.closed.store(true, Ordering::Relaxed);
@@ -128,6 +147,29 @@ impl Out {
             self.error(error);
         }
         error.exit_code()
+    }
+}
+
+impl TerminalFilter {
+    fn write(&mut self, mut target: impl Write + IsTerminal, bytes: &[u8]) -> io::Result<()> {
+        if target.is_terminal() {
+            target.write_all(self.apply(bytes).as_bytes())?;
+        } else {
+            target.write_all(bytes)?;
+        }
+        target.flush()
+    }
+
+    /// Returns the text of the next `bytes`. Carriage returns stay, because progress bars need them.
+    fn apply(&mut self, bytes: &[u8]) -> String {
+        self.pending.extend_from_slice(bytes);
+        let tail = self.pending.utf8_chunks().last().map(|chunk| chunk.invalid());
+        let is_incomplete =
+            |tail: &&[u8]| str::from_utf8(tail).is_err_and(|error| error.error_len().is_none());
+        let complete_len = self.pending.len() - tail.filter(is_incomplete).map_or(0, <[u8]>::len);
+        let complete: Vec<u8> = self.pending.drain(..complete_len).collect();
+        let plain = |part: &str| ansi::strip(part).replace(ansi::is_control, "\u{fffd}");
+        String::from_utf8_lossy(&complete).split('\r').map(plain).collect::<Vec<_>>().join("\r")
     }
 }
 
@@ -183,5 +225,55 @@ pub(super) fn clean_lines(text: &str) -> String {
 /// Replaces control characters, which could steer the terminal: names and lines come from other
 /// machines.
 pub(super) fn clean(text: &str) -> String {
-    text.chars().map(|c| if c.is_control() && c != '\t' { '\u{fffd}' } else { c }).collect()
+    text.chars().map(|c| if ansi::is_control(c) || c == '\n' { '\u{fffd}' } else { c }).collect()
+}
+
+/// Writes control characters as the escapes of JSON, so that a JSON document keeps its value. The
+/// carriage returns that end the lines of CSV are left out.
+fn escape(text: &str) -> String {
+    let escape_character = |character: char| {
+        if ansi::is_control(character) {
+            format!("\\u{:04x}", u32::from(character))
+        } else {
+            character.to_string()
+        }
+    };
+    text.trim_end_matches('\r').replace("\r\n", "\n").chars().map(escape_character).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn output_of_a_job_cannot_drive_a_terminal() {
+        let mut filter = TerminalFilter::default();
+        let parts: [&[u8]; 5] = [
+            b"\x1b]52;c;cm0gLXJm\x07\x1b[31m10 %\r20 %\n",
+            b"caf\xc3",
+            b"\xa9\xc2",
+            b"\x9b2J\x1b",
+            b"[2J\x9b",
+        ];
+
+        let text = parts.map(|part| filter.apply(part)).concat();
+
+        assert_eq!(text, "10 %\r20 %\ncafé\u{fffd}2J[2J\u{fffd}");
+    }
+
+    #[test]
+    fn json_for_a_terminal_has_no_controls_and_keeps_its_value() {
+        let value = json!({ "name": "\u{9b}2J\u{7f}\u{202e}\x1b" });
+
+        let text = escape(&format!("{value:#}"));
+
+        assert!(!text.contains(ansi::is_control), "{text:?}");
+        assert_eq!(serde_json::from_str::<Value>(&text).unwrap(), value);
+        assert_eq!(escape("a,\x1b[2J\r\nb\r"), "a,\\u001b[2J\nb");
+    }
+
+    #[test]
+    fn name_cannot_reverse_the_rest_of_its_line() {
+        assert_eq!(clean("a\u{202e}b\nc\td"), "a\u{fffd}b\u{fffd}c\td");
+    }
 }

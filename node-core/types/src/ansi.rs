@@ -19,6 +19,14 @@ impl Perform for PlainText {
     }
 }
 
+/// Returns `true` for a character that steers a terminal, or reverses the text after it (Unicode
+/// Standard Annex 9). Tabs and line feeds do not count.
+#[must_use]
+pub fn is_control(character: char) -> bool {
+    character.is_control() && !matches!(character, '\t' | '\n')
+        || matches!(character, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+}
+
 /// Returns a text without its escape sequences, such as colours.
 #[must_use]
 pub fn strip(text: &str) -> Cow<'_, str> {

@@ -6,6 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use covey_types::ansi;
 use parking_lot::Mutex;
 use tracing::{Level, Metadata};
 use tracing_subscriber::fmt::MakeWriter;
@@ -60,8 +61,25 @@ impl Write for LogEventWriter<'_> {
 
 /// Writes an event to standard error, and keeps the event for readers on other nodes.
 fn write(event: &[u8]) -> io::Result<()> {
-    recent::store(event);
-    io::stderr().write_all(event)
+    let event = without_controls(&String::from_utf8_lossy(event));
+    recent::store(event.as_bytes());
+    io::stderr().write_all(event.as_bytes())
+}
+
+/// Replaces the control characters of an event, whose fields may contain text of other nodes. The
+/// colours of the log itself stay.
+fn without_controls(event: &str) -> String {
+    let is_colour = |rest: &str| {
+        let sequence = rest.strip_prefix("\x1b[").and_then(|rest| rest.split_once('m'));
+        sequence.is_some_and(|(code, _)| {
+            matches!(code, "0" | "1" | "2" | "3" | "31" | "32" | "33" | "34" | "35")
+        })
+    };
+    let replace = |(index, character): (usize, char)| {
+        let is_kept = !ansi::is_control(character) || event.get(index..).is_some_and(is_colour);
+        if is_kept { character } else { char::REPLACEMENT_CHARACTER }
+    };
+    event.char_indices().map(replace).collect()
 }
 
 impl Repeats {
@@ -100,5 +118,13 @@ mod tests {
         assert_eq!(written_counts.collect::<Vec<_>>(), [1, 10, 100]);
         assert_eq!(record_after(2, "12:07 WARN the disk is full"), Some(1));
         assert_eq!(record_after(61, "13:07 WARN agent-7 fell"), Some(1));
+    }
+
+    #[test]
+    fn field_of_an_event_cannot_drive_a_terminal() {
+        let event = "\x1b[33m WARN\x1b[0m name=\x1b[2J\u{9b}\r\n";
+
+        let expected = "\x1b[33m WARN\x1b[0m name=\u{fffd}[2J\u{fffd}\u{fffd}\n";
+        assert_eq!(without_controls(event), expected);
     }
 }
