@@ -113,7 +113,8 @@ impl Core {
         &self.endpoints.local
     }
 
-    /// Address of the panel for a browser on this machine, with the access token.
+    /// Address of the panel for a browser on this machine; with the access token if standard output
+    /// is a terminal.
     pub(crate) fn panel(&self) -> &str {
         &self.endpoints.panel
     }
@@ -162,7 +163,7 @@ async fn open(options: StartOptions) -> Result<(NodeEndpoints, OpenResources), S
             }
         };
     let local = Local::new(control.clone(), Handle::current());
-    let panel = endpoint_file.endpoint().panel();
+    let panel = endpoint_file.endpoint().printable_panel();
     let port = endpoint.address().port();
     Ok((
         NodeEndpoints { node, local, panel, port },

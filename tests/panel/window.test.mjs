@@ -183,7 +183,7 @@ describe("without a display", () => {
   test("--headless runs the node and prints the address of its panel", async () => {
     const panel = await desktop.openHeadless();
 
-    assert.match(panel, /^http:\/\/127\.0\.0\.1:\d+\/#token=[0-9a-f]{64}$/);
+    assert.match(panel, /^http:\/\/127\.0\.0\.1:\d+$/, "only a terminal gets the token");
     await desktop.call("status.get");
   });
 });

@@ -55,6 +55,7 @@ impl Node {
         let mut panel = String::new();
         BufReader::new(process.stdout.take().unwrap()).read_line(&mut panel).unwrap();
         assert!(panel.starts_with("panel: "), "{panel}");
+        assert!(!panel.contains("token"), "a pipe may lead to a journal: {panel}");
         process
     }
 
@@ -341,7 +342,11 @@ fn open_passes_the_panel_to_the_browser_without_the_token() {
     let address = || fs::read_to_string(&address_file).unwrap_or_default();
     eventually("the browser gets the address", || address().ends_with('\n'));
     let stdout = String::from_utf8(with_browser.stdout.clone()).unwrap();
-    let (panel, token) = stdout.trim().split_once("/#token=").unwrap();
+    let panel = stdout.trim();
+    let endpoint =
+        covey_node::control::endpoint::Endpoint::find(node.folder.path()).unwrap().unwrap();
+    let token = endpoint.token.as_str();
+    assert_eq!(panel, endpoint.url, "only a terminal gets the token");
     assert!(address().starts_with(&format!("{panel}/login/")), "{}", address());
     assert!(!address().contains(token), "other users can read command lines");
     fs::remove_file(&opener).unwrap();

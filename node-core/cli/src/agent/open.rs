@@ -1,5 +1,7 @@
 //! Implements `covey open`.
 
+use std::io::{self, IsTerminal as _};
+
 use covey_node::base::desktop;
 use covey_types::Name;
 
@@ -17,7 +19,12 @@ pub(super) async fn run(client: &Client, out: &Out, name: Option<&Name>) -> CliR
         // The browser gets the login address of the panel, which is not printed.
         None => (client.panel_url().await?, client.login_url().await?),
     };
-    out.result(&serde_json::json!({ "url": url }), || url.clone());
+    // A launcher of the desktop sends the output to the journal, which must not get the token.
+    let shown_url = match url.split_once("/#") {
+        Some((address, _token)) if !io::stdout().is_terminal() => address,
+        Some(_) | None => url.as_str(),
+    };
+    out.result(&serde_json::json!({ "url": url }), || shown_url.to_owned());
     if let Err(error) = desktop::open(&browser_url) {
         out.note(&format!("no browser was opened: {error}; open the address on this computer"));
     }

@@ -8,7 +8,7 @@ use covey_node::{
         logging,
         options::{self, SecretText},
     },
-    control::{Control, http::HttpEndpoint},
+    control::{Control, endpoint::Endpoint, http::HttpEndpoint},
     driver::StopCause,
 };
 
@@ -34,9 +34,10 @@ pub(super) async fn run(mut options: StartOptions, args: NodeArgs, out: &Out) ->
         }
     };
     if out.json {
-        out.json_line(control_file.endpoint());
+        let Endpoint { url, pid, .. } = control_file.endpoint();
+        out.json_line(&serde_json::json!({ "url": url, "pid": pid }));
     } else {
-        out.text(&format!("panel: {}", control_file.endpoint().panel()));
+        out.text(&format!("panel: {}", control_file.endpoint().printable_panel()));
     }
     let (reason, failure) = tokio::select! {
         () = control.stop_requested() => ("user", None),

@@ -2,7 +2,8 @@
 //! and the persistent port and token, for a panel that stays open across a restart.
 
 use std::{
-    fs, io,
+    fs,
+    io::{self, IsTerminal as _},
     path::{Path, PathBuf},
 };
 
@@ -68,6 +69,13 @@ impl Endpoint {
     #[must_use]
     pub fn panel(&self) -> String {
         format!("{}/#token={}", self.url, self.token)
+    }
+
+    /// Returns the URL of the panel for standard output. Only a terminal gets the token, because
+    /// other output may end in a journal.
+    #[must_use]
+    pub fn printable_panel(&self) -> String {
+        if io::stdout().is_terminal() { self.panel() } else { self.url.clone() }
     }
 }
 

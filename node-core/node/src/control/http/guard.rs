@@ -49,7 +49,7 @@ fn access_help(address: SocketAddr) -> String {
          \n\
          ssh -L {port}:{address} USER@MACHINE\n\
          \n\
-         Then open the address that the node printed when it started.\n",
+         Then open the address that `covey open` prints in a terminal there.\n",
         port = address.port()
     )
 }
