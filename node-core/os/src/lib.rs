@@ -6,5 +6,6 @@ pub mod clock;
 pub mod descriptors;
 pub mod entropy;
 pub mod folder;
+pub mod sockets;
 pub mod task;
 pub mod volume;

@@ -306,12 +306,15 @@ async fn serve(listener: LoopbackListener, shared: Arc<HttpState>) {
 async fn route_request(
     gateway: &Gateway,
     routes: &TowerToHyperService<Router>,
-    request: Request,
+    mut request: Request,
     client: &Downstream,
 ) -> Response {
     let agent = guard::single_header(request.headers(), &header::HOST).and_then(agent_of);
     match agent.map(|agent| Name::new(&agent.to_ascii_lowercase())) {
-        None => Box::pin(routes.call(request)).await.into_response(),
+        None => {
+            request.extensions_mut().insert(login::ClientSocket(client.peer));
+            Box::pin(routes.call(request)).await.into_response()
+        }
         Some(Ok(agent)) => gateway.serve(&agent, request, client).await,
         Some(Err(_)) => (StatusCode::NOT_FOUND, "No agent can have this name.\n").into_response(),
     }

@@ -1,22 +1,40 @@
 //! Single-use login addresses, for browsers that a program starts. All users of a computer can read
-//! the command line of the browser, so the address must not contain the token.
+//! the command line of the browser, so the address must not contain the token, and on Linux it
+//! works only for the user of the node.
 
-use std::{collections::VecDeque, time::Duration};
+use std::{collections::VecDeque, net::SocketAddr, time::Duration};
 
 use axum::{
-    Json,
+    Extension, Json,
     extract::{Path, State},
     http::StatusCode,
     response::{IntoResponse as _, Redirect, Response},
 };
+use covey_os::sockets;
 use parking_lot::Mutex;
-use tokio::time::Instant;
+use tokio::{task::spawn_blocking, time::Instant};
 
 use super::HttpContext;
 
 /// Codes of addresses that were not opened yet, with the time of their creation.
 #[derive(Debug, Default)]
 pub(super) struct LoginCodes(Mutex<VecDeque<(String, Instant)>>);
+
+/// Address of the socket from which a request came.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct ClientSocket(pub(super) Option<SocketAddr>);
+
+impl ClientSocket {
+    /// Returns `true` if the user of the node owns this client of `port`. Only Linux can tell; on
+    /// other systems every client passes.
+    async fn is_own(self, port: u16) -> bool {
+        if !cfg!(target_os = "linux") {
+            return true;
+        }
+        let Some(address) = self.0 else { return false };
+        matches!(spawn_blocking(move || sockets::is_own_client(address, port)).await, Ok(Ok(true)))
+    }
+}
 
 impl LoginCodes {
     /// Lifetime of a code; long enough for a busy computer to start a browser.
@@ -31,6 +49,10 @@ impl LoginCodes {
             codes.pop_front();
         }
         codes.push_back((code, Instant::now()));
+    }
+
+    fn contains(&self, code: &str) -> bool {
+        self.0.lock().iter().any(|(candidate, _)| candidate == code)
     }
 
     /// Consumes a code; returns `true` if the code was valid.
@@ -49,8 +71,19 @@ pub(super) async fn add(State(shared): HttpContext, Path(code): Path<String>) ->
 }
 
 /// Redirects a browser with a valid code to the panel, and passes the token in the fragment.
-pub(super) async fn open(State(shared): HttpContext, Path(code): Path<String>) -> Response {
-    if shared.logins.redeem(&code) {
+pub(super) async fn open(
+    State(shared): HttpContext,
+    Extension(client): Extension<ClientSocket>,
+    Path(code): Path<String>,
+) -> Response {
+    let is_known = shared.logins.contains(&code);
+    // The user is checked before the code is consumed, so that another user cannot use it up.
+    if is_known && !client.is_own(shared.address.port()).await {
+        let text = "This address works only for the user who runs Covey. Open the address that \
+                    `covey open` prints in a terminal.\n";
+        return (StatusCode::FORBIDDEN, text).into_response();
+    }
+    if is_known && shared.logins.redeem(&code) {
         return Redirect::to(&format!("/#token={}", shared.token.reveal())).into_response();
     }
     let text = "This address has opened the panel before, or is too old. For a new one, run \

@@ -340,6 +340,16 @@ async fn login_link_opens_the_panel_only_once() {
     assert_eq!(exchange(&endpoint, &use_link, "").await.0, 410);
     let create_link = format!("{create_link}Authorization: Bearer {token}\r\n");
     assert_eq!(exchange(&endpoint, &create_link, "").await.0, 200);
+    // Only `root`, as which the whole check runs, can give a socket to another user.
+    #[cfg(target_os = "linux")]
+    if rustix::process::geteuid().is_root() {
+        let mut stream = TcpStream::connect(host).await.unwrap();
+        std::os::unix::fs::fchown(&stream, Some(65_534), None).unwrap();
+        stream.write_all(format!("{use_link}Connection: close\r\n\r\n").as_bytes()).await.unwrap();
+        let mut response = String::new();
+        stream.read_to_string(&mut response).await.unwrap();
+        assert!(response.starts_with("HTTP/1.1 403"), "{response}");
+    }
 
     let (status, response) = exchange(&endpoint, &use_link, "").await;
 

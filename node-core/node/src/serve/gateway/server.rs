@@ -40,6 +40,8 @@ pub(super) const STREAM_WINDOW: u32 = 256 << 10;
 pub(crate) struct Downstream {
     /// Address of the client, as agents get it in `X-Forwarded-For`.
     pub(super) address: HeaderValue,
+    /// Address of the client's socket; `None` for a request that the node makes itself.
+    pub(crate) peer: Option<SocketAddr>,
     pub(super) grpc: GrpcConnections,
 }
 
@@ -57,7 +59,7 @@ impl Downstream {
             // `unknown` is the placeholder of RFC 7239, section 6.2.
             HeaderValue::try_from(ip.to_string()).unwrap_or(HeaderValue::from_static("unknown"))
         };
-        Self { address, grpc: GrpcConnections::default() }
+        Self { address, peer: None, grpc: GrpcConnections::default() }
     }
 }
 
@@ -88,7 +90,7 @@ pub(crate) async fn serve<F>(
             () = &mut shutdown => break,
         };
         let handler = handler.clone();
-        let downstream = Arc::new(Downstream::new(peer.ip()));
+        let downstream = Arc::new(Downstream { peer: Some(peer), ..Downstream::new(peer.ip()) });
         let service = service_fn(move |request: Request<Incoming>| {
             // hyper omits the body of a response to `HEAD` only in HTTP/1.1.
             let omits_body =
