@@ -298,7 +298,7 @@ async fn serve(listener: LoopbackListener, shared: Arc<HttpState>) {
         let targets = Arc::clone(&targets);
         async move { route_request(&targets.0, &targets.1, request, &client).await }
     };
-    gateway::serve(listener, &connections, gateway::MAX_STREAMS, closed, handle).await;
+    gateway::serve(listener, &connections, gateway::ClientLimits::LOOPBACK, closed, handle).await;
 }
 
 /// Passes requests for `NAME.localhost` on to the agent `NAME`, which has a separate origin, and all

@@ -25,6 +25,7 @@
 //!   agents that a person opened to it.
 
 mod audience;
+mod clients;
 mod connections;
 mod containers;
 mod grpc;
@@ -56,11 +57,12 @@ use crate::{
     serve::{models::Models, wake::WakeOnLan},
 };
 
+pub(crate) use clients::ClientLimits;
 pub(crate) use headers::{agent_of, is_loopback};
 pub(crate) use lan::LanServices;
 pub(crate) use listeners::{PortClients, TcpListeners};
 pub(crate) use mcp::McpConnection;
-pub(crate) use server::{Downstream, MAX_STREAMS, serve};
+pub(crate) use server::{Downstream, serve};
 
 /// Connections to the ports of agents; cheap to clone.
 #[derive(Clone, Debug)]

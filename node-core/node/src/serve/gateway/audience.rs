@@ -6,9 +6,7 @@ use std::{
     future::pending,
     io,
     net::{IpAddr, SocketAddr},
-    pin::Pin,
     sync::Arc,
-    task::{Context, Poll},
     time::Duration,
 };
 
@@ -22,13 +20,12 @@ use covey_host::ContainerNetwork;
 use covey_types::{Name, network::NetworkId};
 use socket2::{SockRef, TcpKeepalive};
 use tokio::{
-    io::{AsyncRead, AsyncWrite, ReadBuf},
     net::{TcpListener, TcpStream},
-    sync::{OwnedSemaphorePermit, Semaphore, watch},
+    sync::watch,
 };
 
 use super::{
-    Downstream, Gateway, MAX_STREAMS, agent_of,
+    ClientLimits, Downstream, Gateway, agent_of,
     headers::{strip_domain, without_port},
     serve,
 };
@@ -71,25 +68,6 @@ pub(super) struct AudienceListener {
     pub(super) audience: Audience,
 }
 
-/// Listener of an HTTP endpoint, which accepts at most `MAX_CLIENTS` clients at a time.
-#[derive(Debug)]
-struct HttpListener {
-    listener: AudienceListener,
-    permits: Arc<Semaphore>,
-}
-
-/// Client connection, which counts against `MAX_CLIENTS` until it is dropped.
-#[derive(Debug)]
-struct HttpClient {
-    stream: TcpStream,
-    _permit: Option<OwnedSemaphorePermit>,
-}
-
-/// Maximum number of clients of an endpoint, as for the TCP ports of agents.
-///
-/// Further clients wait in the listen backlog, so that no device can exhaust the node's file
-/// descriptors.
-const MAX_CLIENTS: usize = 1_024;
 /// Idle time after which TCP keepalive probes check that a client is still connected.
 const KEEPALIVE_TIME: Duration = Duration::from_mins(1);
 
@@ -97,18 +75,17 @@ impl Gateway {
     /// Forwards each request to the agent that its `Host` header names, until the future is
     /// dropped.
     pub(super) async fn serve_audience(&self, listener: AudienceListener) {
-        let max_streams = listener.audience.max_streams();
+        let limits = listener.audience.limits();
         let state = Arc::new((self.clone(), listener.audience.clone()));
-        let listener = HttpListener { listener, permits: Arc::new(Semaphore::new(MAX_CLIENTS)) };
         let listener = listener.tap_io(|client| {
             // Fails if the client has disconnected already.
-            drop(set_options(&client.stream));
+            drop(set_options(client));
         });
         let handler = move |request, client: Arc<Downstream>| {
             let state = Arc::clone(&state);
             async move { state.0.serve_host(&state.1, request, &client).await }
         };
-        serve(listener, &self.tasks, max_streams, pending(), handler).await;
+        serve(listener, &self.tasks, limits, pending(), handler).await;
     }
 
     async fn serve_host(
@@ -155,14 +132,10 @@ impl Audience {
         matches!(self, Self::Containers(_))
     }
 
-    /// Returns the maximum number of open requests on an HTTP/2 connection.
-    ///
-    /// Each request may take a file descriptor, so the untrusted devices on the LAN get only one,
-    /// as in HTTP/1.1.
-    fn max_streams(&self) -> u32 {
+    fn limits(&self) -> ClientLimits {
         match self {
-            Self::Containers(_) => MAX_STREAMS,
-            Self::Lan(_) => 1,
+            Self::Containers(_) => ClientLimits::CONTAINERS,
+            Self::Lan(_) => ClientLimits::LAN,
         }
     }
 
@@ -202,62 +175,6 @@ impl Listener for AudienceListener {
 
     fn local_addr(&self) -> io::Result<SocketAddr> {
         self.listener.local_addr()
-    }
-}
-
-impl Listener for HttpListener {
-    type Io = HttpClient;
-    type Addr = SocketAddr;
-
-    async fn accept(&mut self) -> (HttpClient, SocketAddr) {
-        // The semaphore is never closed.
-        let permit = Arc::clone(&self.permits).acquire_owned().await.ok();
-        let (stream, peer) = Listener::accept(&mut self.listener).await;
-        (HttpClient { stream, _permit: permit }, peer)
-    }
-
-    fn local_addr(&self) -> io::Result<SocketAddr> {
-        Listener::local_addr(&self.listener)
-    }
-}
-
-impl AsyncRead for HttpClient {
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        buffer: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_read(context, buffer)
-    }
-}
-
-impl AsyncWrite for HttpClient {
-    fn poll_write(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        bytes: &[u8],
-    ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write(context, bytes)
-    }
-
-    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_flush(context)
-    }
-
-    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_shutdown(context)
-    }
-
-    fn poll_write_vectored(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        parts: &[io::IoSlice<'_>],
-    ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write_vectored(context, parts)
-    }
-
-    fn is_write_vectored(&self) -> bool {
-        self.stream.is_write_vectored()
     }
 }
 

@@ -24,10 +24,11 @@ use tokio::time::Instant;
 
 use super::{
     AgentPort, CONNECT_TIMEOUT, Downstream, Gateway, NewConnection, RETRY_INTERVAL,
+    clients::ClientLimits,
     connections::{InFlight, Instance},
     headers::prepare,
     http::{GatewayError, MAX_ATTEMPTS},
-    server::{MAX_STREAMS, STREAM_WINDOW},
+    server::STREAM_WINDOW,
 };
 use crate::observe::traffic::{PendingCount, TrafficMeter};
 
@@ -136,7 +137,7 @@ impl Gateway {
         let mut builder =
             Builder::new(InstanceExecutor { gateway: self.clone(), instance: instance.clone() });
         builder.initial_stream_window_size(STREAM_WINDOW);
-        builder.initial_connection_window_size(MAX_STREAMS * STREAM_WINDOW);
+        builder.initial_connection_window_size(ClientLimits::LOOPBACK.streams * STREAM_WINDOW);
         let (sender, connection) = builder.handshake(TokioIo::new(tunnel)).await?;
         // The task ends when the last sender is dropped, or when the tasks of the executor end.
         self.tasks.spawn(connection.map(drop));

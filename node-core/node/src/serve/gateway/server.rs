@@ -6,7 +6,11 @@ use std::{
     convert::Infallible,
     net::{IpAddr, Ipv4Addr, SocketAddr},
     pin::pin,
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
 };
 
 use axum::{
@@ -17,20 +21,22 @@ use axum::{
     serve::Listener,
 };
 use covey_os::task::TaskSet;
-use futures::FutureExt as _;
+use futures::{FutureExt as _, future::BoxFuture};
 use hyper::{
     body::{Body as _, Incoming},
     service::service_fn,
 };
 use hyper_util::{
-    rt::{TokioExecutor, TokioIo},
+    rt::{TokioExecutor, TokioIo, TokioTimer},
     server::{conn::auto::Builder, graceful::GracefulShutdown},
 };
+use tokio::{net::TcpStream, time::timeout};
 
-use super::grpc::GrpcConnections;
+use super::{ClientLimits, clients::ClientPlaces, grpc::GrpcConnections};
 
-/// Maximum number of open requests on an HTTP/2 connection: the default of hyper.
-pub(crate) const MAX_STREAMS: u32 = 200;
+/// Time for the head of a request, from the start of the connection or the end of the previous
+/// response: the default of nginx. An HTTP/2 connection has this limit for its first request only.
+const HEAD_TIMEOUT: Duration = Duration::from_mins(1);
 /// Flow-control window of an HTTP/2 stream in bytes, equal to the window of a tunnel. The
 /// connection's window covers all its streams, so an unread stream blocks no other.
 pub(super) const STREAM_WINDOW: u32 = 256 << 10;
@@ -65,33 +71,36 @@ impl Downstream {
 
 /// Answers the requests of a listener's clients until `shutdown` is ready, then waits for the
 /// responses that have begun. If the future is dropped, these responses are finished by `tasks`.
-///
-/// `max_streams` is the maximum number of open requests on an HTTP/2 connection.
 pub(crate) async fn serve<F>(
-    mut listener: impl Listener<Addr = SocketAddr>,
+    mut listener: impl Listener<Io = TcpStream, Addr = SocketAddr>,
     tasks: &TaskSet,
-    max_streams: u32,
+    limits: ClientLimits,
     shutdown: impl Future<Output = ()>,
     handler: impl Fn(Request, Arc<Downstream>) -> F + Clone + Send + Sync + 'static,
 ) where
     F: Future<Output = Response> + Send + 'static,
 {
     let mut builder = Builder::new(TokioExecutor::new());
+    builder.http1().timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT);
     builder
         .http2()
-        .max_concurrent_streams(max_streams)
+        .max_concurrent_streams(limits.streams)
         .initial_stream_window_size(STREAM_WINDOW)
-        .initial_connection_window_size(max_streams * STREAM_WINDOW);
+        .initial_connection_window_size(limits.streams * STREAM_WINDOW);
+    let places = ClientPlaces::new(limits);
     let connections = GracefulShutdown::new();
     let mut shutdown = pin!(shutdown);
     loop {
         let (stream, peer) = tokio::select! {
-            client = listener.accept() => client,
+            client = places.accept(&mut listener) => client,
             () = &mut shutdown => break,
         };
         let handler = handler.clone();
         let downstream = Arc::new(Downstream { peer: Some(peer), ..Downstream::new(peer.ip()) });
+        let has_request = Arc::new(AtomicBool::new(false));
+        let has_begun = Arc::clone(&has_request);
         let service = service_fn(move |request: Request<Incoming>| {
+            has_request.store(true, Ordering::Relaxed);
             // hyper omits the body of a response to `HEAD` only in HTTP/1.1.
             let omits_body =
                 request.method() == Method::HEAD && request.version() == Version::HTTP_2;
@@ -105,10 +114,20 @@ pub(crate) async fn serve<F>(
         });
         let connection = builder.serve_connection_with_upgrades(TokioIo::new(stream), service);
         // Errors are dropped: each concerns only this client, which may disconnect at any time.
-        tasks.spawn(connections.watch(connection.into_owned()).map(drop));
+        let connection = connections.watch(connection.into_owned()).map(drop).boxed();
+        tasks.spawn(close_if_silent(connection, has_begun));
     }
     drop(listener);
     connections.shutdown().await;
+}
+
+/// Runs a connection, but closes it if no request has arrived within [`HEAD_TIMEOUT`]. The timeout
+/// of hyper begins only once the first bytes have shown that the protocol is HTTP/1.1.
+async fn close_if_silent(mut connection: BoxFuture<'static, ()>, has_request: Arc<AtomicBool>) {
+    if timeout(HEAD_TIMEOUT, &mut connection).await.is_err() && has_request.load(Ordering::Relaxed)
+    {
+        connection.await;
+    }
 }
 
 /// Converts a request for the handlers. In HTTP/2, copies the authority into the `Host` header (RFC
@@ -121,4 +140,37 @@ fn normalize_request(mut request: Request<Incoming>) -> Request {
         request.headers_mut().insert(header::HOST, host);
     }
     request.map(|body| if body.is_end_stream() { Body::empty() } else { Body::new(body) })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::{pending, ready};
+
+    use tokio::{
+        io::{AsyncReadExt as _, AsyncWriteExt as _},
+        net::TcpListener,
+    };
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn client_without_a_whole_head_is_disconnected() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let tasks = TaskSet::default();
+        let handler = |_: Request, _: Arc<Downstream>| ready(Response::new(Body::empty()));
+        let clients = async {
+            for start in ["", "PRI * HT", "GET / HTTP/1.1\r\n", "GET / HTTP/1.1\r\n\r\nGET /"] {
+                let mut client = TcpStream::connect(address).await.unwrap();
+                client.write_all(start.as_bytes()).await.unwrap();
+                // Returns at the end of the connection, which may be a reset.
+                drop(client.read_to_end(&mut Vec::new()).await);
+            }
+        };
+
+        tokio::select! {
+            () = serve(listener, &tasks, ClientLimits::LAN, pending(), handler) => panic!(),
+            () = clients => {}
+        }
+    }
 }

@@ -1,0 +1,170 @@
+//! Limits on the clients of an HTTP endpoint, so that none exhausts the node's file descriptors or
+//! takes the places of all others.
+
+use std::{
+    collections::BTreeMap,
+    io,
+    net::{IpAddr, Ipv4Addr, SocketAddr},
+    pin::Pin,
+    sync::Arc,
+    task::{Context, Poll},
+};
+
+use axum::serve::Listener;
+use parking_lot::Mutex;
+use tokio::{
+    io::{AsyncRead, AsyncWrite, ReadBuf},
+    net::TcpStream,
+    sync::{OwnedSemaphorePermit, Semaphore},
+};
+
+/// Limits of one endpoint.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ClientLimits {
+    /// Maximum number of connections. Further clients wait in the listen backlog.
+    connections: usize,
+    /// Maximum number of connections from one address. Further ones are closed at once.
+    per_address: usize,
+    /// Maximum number of open requests on an HTTP/2 connection.
+    pub(super) streams: u32,
+}
+
+impl ClientLimits {
+    /// Limits on loopback: twice the connections that the benchmark holds, and the streams that
+    /// hyper permits by default. All users share the address, so it has no lower limit.
+    pub(crate) const LOOPBACK: Self =
+        Self { connections: 16_384, per_address: 16_384, streams: 200 };
+    /// Limits for containers: as many connections as the TCP ports of agents accept, and half of
+    /// them for one container.
+    pub(super) const CONTAINERS: Self =
+        Self { connections: 1_024, per_address: 512, ..Self::LOOPBACK };
+    /// Limits for the untrusted devices on the LAN. A browser opens six connections to a host. Each
+    /// request may take a file descriptor, so a connection has one, as in HTTP/1.1.
+    pub(super) const LAN: Self = Self { connections: 1_024, per_address: 64, streams: 1 };
+}
+
+/// Places for the connections of one endpoint.
+#[derive(Debug)]
+pub(super) struct ClientPlaces {
+    per_address: usize,
+    permits: Arc<Semaphore>,
+    /// Number of connections from each address that has any.
+    counts: Arc<Mutex<BTreeMap<IpAddr, usize>>>,
+}
+
+/// Client connection, which keeps its place until it is dropped, also after an upgrade.
+#[derive(Debug)]
+pub(super) struct HttpClient {
+    stream: TcpStream,
+    _place: ClientPlace,
+}
+
+#[derive(Debug)]
+struct ClientPlace {
+    address: IpAddr,
+    counts: Arc<Mutex<BTreeMap<IpAddr, usize>>>,
+    _permit: Option<OwnedSemaphorePermit>,
+}
+
+impl ClientPlaces {
+    pub(super) fn new(limits: ClientLimits) -> Self {
+        let permits = Arc::new(Semaphore::new(limits.connections));
+        Self { per_address: limits.per_address, permits, counts: Arc::default() }
+    }
+
+    /// Returns the next client that is within the limits. Cancel safe.
+    pub(super) async fn accept(
+        &self,
+        listener: &mut impl Listener<Io = TcpStream, Addr = SocketAddr>,
+    ) -> (HttpClient, SocketAddr) {
+        loop {
+            // The semaphore is never closed.
+            let permit = Arc::clone(&self.permits).acquire_owned().await.ok();
+            let (stream, peer) = listener.accept().await;
+            if let Some(place) = self.take(peer.ip(), permit) {
+                return (HttpClient { stream, _place: place }, peer);
+            }
+        }
+    }
+
+    fn take(&self, ip: IpAddr, permit: Option<OwnedSemaphorePermit>) -> Option<ClientPlace> {
+        // A program can choose any address of loopback.
+        let address = if ip.is_loopback() { Ipv4Addr::LOCALHOST.into() } else { ip };
+        let mut counts = self.counts.lock();
+        let count = counts.entry(address).or_default();
+        if *count >= self.per_address {
+            return None;
+        }
+        *count += 1;
+        Some(ClientPlace { address, counts: Arc::clone(&self.counts), _permit: permit })
+    }
+}
+
+impl Drop for ClientPlace {
+    fn drop(&mut self) {
+        let mut counts = self.counts.lock();
+        if let Some(count) = counts.remove(&self.address).filter(|count| *count > 1) {
+            counts.insert(self.address, count - 1);
+        }
+    }
+}
+
+impl AsyncRead for HttpClient {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_read(context, buffer)
+    }
+}
+
+impl AsyncWrite for HttpClient {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.stream).poll_write(context, bytes)
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_flush(context)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_shutdown(context)
+    }
+
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        parts: &[io::IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.stream).poll_write_vectored(context, parts)
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        self.stream.is_write_vectored()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_device_leaves_places_for_the_others() {
+        let places = ClientPlaces::new(ClientLimits::LAN);
+        let take = |host: u8| places.take(IpAddr::from([192, 168, 1, host]), None);
+
+        let mut taken: Vec<ClientPlace> = (0..1_024).filter_map(|_| take(7)).collect();
+
+        assert_eq!(taken.len(), 64);
+        assert!(take(8).is_some());
+        taken.truncate(63);
+        assert!(take(7).is_some());
+        drop(taken);
+        assert!(places.counts.lock().is_empty());
+    }
+}
