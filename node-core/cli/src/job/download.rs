@@ -12,8 +12,8 @@ use crate::{CliError, CliResult, client::Client};
 ///
 /// # Errors
 ///
-/// [`CliError::Failed`] if a file was written under another name because of a conflict. All files
-/// are written even then.
+/// [`CliError::Failed`] if a file was left out, or written under another name because of a
+/// conflict. All other files are written even then.
 pub(super) async fn fetch(
     client: &Client,
     downloads: &Downloads,

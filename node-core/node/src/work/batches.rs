@@ -13,6 +13,7 @@ mod files;
 mod plan;
 mod replacement;
 mod runner;
+mod screening;
 mod script;
 mod view;
 

@@ -23,6 +23,7 @@ mod output;
 mod results;
 mod runner;
 
+pub(crate) use execution::matches_fetch;
 pub(crate) use output::{JobOutputError, Jobs, OutputPart};
 
 use std::{io, path::PathBuf};

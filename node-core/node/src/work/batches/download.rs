@@ -17,7 +17,10 @@ use covey_types::job::{JobExit, JobSpec};
 use glob::Pattern;
 use parking_lot::Mutex;
 
-use super::JobSetupError;
+use super::{
+    JobSetupError,
+    screening::{RefusedFiles, screen},
+};
 
 /// Pattern of files to fetch, with the local folder into which they are written.
 #[derive(Clone, Debug)]
@@ -41,7 +44,8 @@ struct JobDownload {
     downloads: Downloads,
     job: u64,
     has_succeeded: bool,
-    /// Messages about the files that were written under another name.
+    refused: RefusedFiles,
+    /// Messages about the files that were left out, or written under another name.
     conflicts: Vec<String>,
 }
 
@@ -81,7 +85,8 @@ impl Downloads {
     /// Moves the fetched files of `job` from `staging_folder` into `folder`, except those whose
     /// pattern names another folder. Blocks the thread.
     ///
-    /// Returns a message for each file that was written under another name.
+    /// Files that match no pattern are left out, and so are links that lead out of the results.
+    /// Returns a message for each file that was left out, or written under another name.
     ///
     /// # Errors
     ///
@@ -96,7 +101,9 @@ impl Downloads {
     ) -> io::Result<Vec<String>> {
         let downloads = self.clone();
         let has_succeeded = exit.is_success();
-        let download = JobDownload { downloads, job, has_succeeded, conflicts: Vec::new() };
+        let refused = screen(staging_folder, patterns)?;
+        let download =
+            JobDownload { downloads, job, has_succeeded, refused, conflicts: Vec::new() };
         download.move_all(staging_folder, folder, patterns)
     }
 }
@@ -124,6 +131,15 @@ impl JobDownload {
     /// Moves a file, a link, or the contents of a folder. Never follows a link, because an earlier
     /// job may have returned one that points outside the folder.
     fn move_entry(&mut self, from: &Path, to: &Path) -> io::Result<()> {
+        if let Some(reason) = self.refused.get(from) {
+            // A job may return a link that it was sent.
+            if !is_same(from, to) {
+                let message =
+                    format!("{} of job {} is left out, as {reason}", to.display(), self.job);
+                self.conflicts.push(message);
+            }
+            return Ok(());
+        }
         let new = from.symlink_metadata()?;
         let old = match to.symlink_metadata() {
             Err(error) if error.kind() == ErrorKind::NotFound => None,
@@ -286,6 +302,42 @@ mod tests {
     }
 
     #[test]
+    fn only_requested_files_and_links_to_them_are_delivered() {
+        let folder = folder_with(&[(".env", "private")]);
+        let files =
+            ["a.png", "out/b", "out/root", ".hidden.png", ".git/hooks/pre-commit", "src/main.c"];
+        let staged = folder_with(&files.map(|name| (name, "new")));
+        let links = [
+            ("out/good", "../a.png"),
+            ("out/absolute", "/etc/passwd"),
+            ("out/above", "../../a.png"),
+            ("out/top", ".."),
+            ("out/private", "../.env"),
+            ("out/unrequested", "../src"),
+            ("dangling.png", "other.png"),
+        ];
+        for (link, target) in links {
+            symlink(target, staged.path().join(link)).unwrap();
+        }
+        let set_user_id = std::os::unix::fs::PermissionsExt::from_mode(0o4755);
+        fs::set_permissions(staged.path().join("out/root"), set_user_id).unwrap();
+        let patterns = ["*.png", "out"].map(|text| FetchPattern::new(text, folder.path()).unwrap());
+
+        let messages = Downloads::begin()
+            .deliver(1, JobExit::Code(0), staged.path(), folder.path(), &patterns)
+            .unwrap();
+
+        let names = |path: &str| {
+            let entries = fs::read_dir(folder.path().join(path)).unwrap();
+            let name = |entry: io::Result<fs::DirEntry>| entry.unwrap().file_name();
+            entries.map(name).collect::<BTreeSet<_>>().into_iter().collect::<Vec<_>>()
+        };
+        assert_eq!(names("."), [".env", "a.png", "out"]);
+        assert_eq!(names("out"), ["b", "good"]);
+        assert_eq!(messages.len(), 10, "{messages:#?}");
+    }
+
+    #[test]
     fn sent_files_are_results_only_if_the_job_changed_them() {
         let sent = folder_with(&[("same/a", "1"), ("b", "1")]);
         let fetched = folder_with(&[("same/a", "1"), ("b", "2"), ("c", "3")]);
@@ -311,6 +363,7 @@ mod tests {
             downloads: downloads.clone(),
             job,
             has_succeeded: true,
+            refused: RefusedFiles::new(),
             conflicts: Vec::new(),
         }
     }

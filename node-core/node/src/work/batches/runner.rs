@@ -17,11 +17,13 @@ use tokio::{
 };
 
 use super::{
-    BatchItemView, BatchPlan, BatchRecord, Batches, Downloads, MapJob, check_paths,
+    BatchItemView, BatchPlan, BatchRecord, Batches, Downloads, FetchPattern, MapJob, check_paths,
     download::remove_unchanged,
     files::{sent_name, store_files},
 };
 
+/// Pattern of the files that a job returns to the results folder.
+const ALL_RESULTS: &str = "*";
 /// Pause between two rounds; a quarter of the interval at which the panel reads the progress.
 const ROUND_INTERVAL: Duration = Duration::from_millis(250);
 /// Time after which a round submits the jobs that are ready, instead of storing further files.
@@ -279,7 +281,7 @@ impl BatchRunner {
             self.batches.content.provide(files);
         }
         let command = command.iter().map(|word| word.to_string_lossy().into_owned()).collect();
-        let fetch = plan.results.iter().map(|_| "*".to_owned()).collect();
+        let fetch = plan.results.iter().map(|_| ALL_RESULTS.to_owned()).collect();
         let spec = JobSpec { command, send, fetch, ..plan.common.clone() };
         // A single job never begins twice, since its command may have had its effect.
         let (class, attempts) = if plan.inputs.is_empty() {
@@ -342,7 +344,9 @@ impl BatchRunner {
                     remove_unchanged(&fetched.join(sent_name(&path)), &original);
                 }
             }
-            let conflicts = downloads.deliver(job, exit, &fetched, &folder, &[]);
+            let patterns =
+                [FetchPattern { pattern: ALL_RESULTS.to_owned(), folder: folder.clone() }];
+            let conflicts = downloads.deliver(job, exit, &fetched, &folder, &patterns);
             drop(staging_folder);
             conflicts
         });

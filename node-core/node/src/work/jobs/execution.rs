@@ -449,6 +449,18 @@ fn failure_end(error: &ExecutionError) -> AttemptEnd {
     }
 }
 
+/// Returns `true` if a pattern of the files to fetch matches a relative path. As in a shell, a
+/// wildcard matches neither a `/` nor the dot at the start of a name.
+pub(crate) fn matches_fetch(patterns: &[glob::Pattern], path: &Path) -> bool {
+    const OPTIONS: glob::MatchOptions = glob::MatchOptions {
+        case_sensitive: true,
+        require_literal_separator: true,
+        require_literal_leading_dot: true,
+    };
+    let name = path.to_string_lossy();
+    patterns.iter().any(|pattern| pattern.matches_with(&name, OPTIONS))
+}
+
 /// Moves the files and folders that match glob patterns to the same paths below `to`; returns
 /// `false` if there are none.
 ///
@@ -463,8 +475,6 @@ fn move_matching(from: &Path, patterns: &[String], to: &Path) -> io::Result<bool
         glob::Pattern::new(&pattern).map_err(|error| invalid(error.msg))
     };
     let patterns = patterns.iter().map(parse).collect::<io::Result<Vec<_>>>()?;
-    let options =
-        glob::MatchOptions { require_literal_separator: true, ..glob::MatchOptions::new() };
     // Walks the tree by hand, because `glob` skips names that are not UTF-8, and follows links out
     // of the folder.
     let mut folders = vec![PathBuf::new()];
@@ -476,8 +486,7 @@ fn move_matching(from: &Path, patterns: &[String], to: &Path) -> io::Result<bool
         };
         for entry in entries {
             let path = folder.join(entry.file_name());
-            let name = path.to_string_lossy();
-            if patterns.iter().any(|pattern| pattern.matches_with(&name, options)) {
+            if matches_fetch(&patterns, &path) {
                 fs::create_dir_all(to.join(&folder))?;
                 fs::rename(entry.path(), to.join(&path))?;
                 has_moved = true;
@@ -527,7 +536,7 @@ mod tests {
         let root = tempfile::tempdir().unwrap();
         let from = root.path().join("a[1]");
         let to = root.path().join("to");
-        for file in ["one.png", "two.txt", "out/three.png", "out/deep/four.txt"] {
+        for file in ["one.png", ".hidden.png", "two.txt", "out/three.png", "out/deep/four.txt"] {
             fs::create_dir_all(from.join(file).parent().unwrap()).unwrap();
             fs::write(from.join(file), file).unwrap();
         }
@@ -539,6 +548,7 @@ mod tests {
             assert_eq!(fs::read_to_string(to.join(file)).unwrap(), file);
         }
         assert!(from.join("two.txt").exists() && !to.join("two.txt").exists());
+        assert!(!to.join(".hidden.png").exists());
         for invalid in ["../to/*", "["] {
             let error = move_matching(&from, &[invalid.to_owned()], &to).unwrap_err();
             let end = failure_end(&error.into());

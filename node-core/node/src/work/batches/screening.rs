@@ -1,0 +1,94 @@
+//! Check of the files that a job returned. The node that ran the job chose them, and may lie.
+
+use std::{
+    collections::BTreeMap,
+    io,
+    path::{Component, Path, PathBuf},
+};
+
+use cap_std::{ambient_authority, fs::Dir};
+use glob::Pattern;
+
+use super::FetchPattern;
+use crate::work::jobs::matches_fetch;
+
+/// Entries that must not be delivered, by their paths in the staging folder, each with the reason.
+pub(super) type RefusedFiles = BTreeMap<PathBuf, &'static str>;
+
+struct Screening {
+    staged: Dir,
+    patterns: Vec<Pattern>,
+    refused: RefusedFiles,
+}
+
+/// Returns the entries of `staging_folder` that match no pattern, and the links that lead to
+/// anything but a requested file of the same job.
+pub(super) fn screen(staging_folder: &Path, patterns: &[FetchPattern]) -> io::Result<RefusedFiles> {
+    let staged = Dir::open_ambient_dir(staging_folder, ambient_authority())?;
+    let patterns = patterns.iter().filter_map(|fetch| Pattern::new(&fetch.pattern).ok()).collect();
+    let mut screening = Screening { staged, patterns, refused: RefusedFiles::new() };
+    screening.check_folder(Path::new(""))?;
+    let in_staging = |(path, reason): (PathBuf, _)| (staging_folder.join(path), reason);
+    Ok(screening.refused.into_iter().map(in_staging).collect())
+}
+
+impl Screening {
+    /// Checks the entries of a folder; returns `true` if any is accepted.
+    fn check_folder(&mut self, folder: &Path) -> io::Result<bool> {
+        let mut has_accepted = false;
+        let entries = self.staged.read_dir(Path::new(".").join(folder))?;
+        for entry in entries.collect::<io::Result<Vec<_>>>()? {
+            let path = folder.join(entry.file_name());
+            let metadata = entry.metadata()?;
+            let leads_to_results = metadata.is_dir() && self.check_folder(&path)?;
+            if !leads_to_results && !self.is_requested(&path) {
+                self.refused.insert(path, "it was not requested");
+            } else if metadata.is_symlink() && !self.is_link_to_result(&path) {
+                self.refused.insert(path, "it is a link that leads out of the results");
+            } else if metadata.is_file() && grants_rights(&metadata) {
+                self.refused.insert(path, "it would run with the rights of its owner");
+            } else {
+                has_accepted = true;
+            }
+        }
+        Ok(has_accepted)
+    }
+
+    /// Returns `true` if a pattern matches `path`, or a folder above it.
+    fn is_requested(&self, path: &Path) -> bool {
+        let mut paths = path.ancestors().filter(|path| !path.as_os_str().is_empty());
+        paths.any(|path| matches_fetch(&self.patterns, path))
+    }
+
+    /// Returns `true` for a link to a requested file of the job. Any other link could name a file
+    /// that the receiver has already, and a later job would be sent that file.
+    fn is_link_to_result(&self, link: &Path) -> bool {
+        let Ok(target) = self.staged.read_link_contents(link) else { return false };
+        let mut resolved = link.parent().map(Path::to_owned).unwrap_or_default();
+        let mut has_descended = false;
+        for part in target.components() {
+            match part {
+                Component::CurDir => {}
+                Component::Normal(name) => {
+                    resolved.push(name);
+                    has_descended = true;
+                }
+                // After a name, which may be a link, `..` can lead anywhere.
+                Component::ParentDir if !has_descended && resolved.pop() => {}
+                Component::ParentDir | Component::RootDir | Component::Prefix(_) => return false,
+            }
+        }
+        self.is_requested(&resolved) && self.staged.exists(link)
+    }
+}
+
+/// Returns `true` for a file with the set-user-ID or set-group-ID bit.
+#[cfg(unix)]
+fn grants_rights(file: &cap_std::fs::Metadata) -> bool {
+    cap_std::fs::MetadataExt::mode(file) & 0o6000 != 0
+}
+
+#[cfg(not(unix))]
+fn grants_rights(_: &cap_std::fs::Metadata) -> bool {
+    false
+}
