@@ -3,9 +3,9 @@
 //! All functions block the thread, and fail with `NotFound` on systems without these tables.
 
 use std::{
-    fs::File,
+    fs::{self, File},
     io::{self, BufRead as _, BufReader},
-    net::{IpAddr, SocketAddr},
+    net::{IpAddr, Ipv4Addr, SocketAddr},
 };
 
 /// Table of the IPv4 sockets.
@@ -62,6 +62,44 @@ pub fn is_own_client(client: SocketAddr, port: u16) -> io::Result<bool> {
         .filter(|socket| socket.local == client && socket.remote.port() == port)
         .collect();
     Ok(!sockets.is_empty() && sockets.iter().all(TcpSocketEntry::is_of_this_user))
+}
+
+/// Returns the sockets that may get the connections to `port` of 127.0.0.1.
+///
+/// # Errors
+///
+/// The tables cannot be read.
+pub fn loopback_listeners(port: u16) -> io::Result<Vec<TcpSocketEntry>> {
+    let is_reached = |socket: &TcpSocketEntry| {
+        let ip = socket.local.ip();
+        socket.local.port() == port && (ip.is_unspecified() || ip == Ipv4Addr::LOCALHOST)
+    };
+    // A table begins with the listeners, which have no remote port.
+    let is_listener = |socket: &TcpSocketEntry| socket.remote.port() == 0;
+    let listeners: Vec<_> = read(IPV4_TABLE)?.take_while(is_listener).filter(is_reached).collect();
+    if !listeners.is_empty() {
+        return Ok(listeners);
+    }
+    Ok(read(IPV6_TABLE).into_iter().flatten().take_while(is_listener).filter(is_reached).collect())
+}
+
+/// Returns the inodes of the sockets that a process has open.
+///
+/// # Errors
+///
+/// `PermissionDenied` for a process of another user, and for one with further privileges.
+pub fn inodes_of(process: i32) -> io::Result<Vec<u64>> {
+    let mut inodes = Vec::new();
+    for descriptor in fs::read_dir(format!("/proc/{process}/fd"))? {
+        let target = match fs::read_link(descriptor?.path()) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
+            target => target?,
+        };
+        let inode =
+            target.to_str().and_then(|text| text.strip_prefix("socket:[")?.strip_suffix(']'));
+        inodes.extend(inode.and_then(|inode| inode.parse::<u64>().ok()));
+    }
+    Ok(inodes)
 }
 
 fn read(table: &'static str) -> io::Result<impl Iterator<Item = TcpSocketEntry>> {

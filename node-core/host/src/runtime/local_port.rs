@@ -106,7 +106,8 @@ impl LocalPort {
         }
     }
 
-    fn interval(&self) -> Duration {
+    /// Returns the interval of the checks.
+    pub(crate) fn interval(&self) -> Duration {
         Duration::from_millis(self.health.every_ms)
     }
 

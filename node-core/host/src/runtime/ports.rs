@@ -7,7 +7,8 @@ use std::{
     time::Duration,
 };
 
-use covey_types::agent::Port;
+use covey_types::agent::{ExitReason, Port};
+use rustix::process::Pid;
 use tokio::{
     sync::mpsc,
     time::{Instant, sleep},
@@ -15,7 +16,7 @@ use tokio::{
 
 use super::{
     local_port::LocalPort,
-    program::{files::ProgramStartError, pipes::Signal},
+    program::{files::ProgramStartError, listener::is_own_listener, pipes::Signal},
 };
 
 /// Port with the number at which the program listens.
@@ -113,6 +114,26 @@ pub(crate) fn expand(text: &str, variables: &BTreeMap<&str, String>) -> String {
     variables
         .iter()
         .fold(text.to_owned(), |text, (name, value)| text.replace(&format!("${{{name}}}"), value))
+}
+
+/// Runs `watch` once the program with the process group `group` listens at all of its ports.
+/// Signals a failure instead if another process listens at one of them.
+pub(crate) async fn watch_if_own<F: Future<Output = ()>>(
+    ports: Vec<AssignedPort>,
+    group: Pid,
+    signals: mpsc::Sender<Signal>,
+    watch: fn(Vec<AssignedPort>, mpsc::Sender<Signal>) -> F,
+) {
+    for port in &ports {
+        let number = port.local.number;
+        if !is_own_listener(number, group, port.local.interval().min(START_CHECK_INTERVAL)).await {
+            let error = format!("another program listens at its port {number}");
+            let _program_gone =
+                signals.send(Signal::Failed(ExitReason::NotStarted { error })).await;
+            return;
+        }
+    }
+    watch(ports, signals).await;
 }
 
 /// Signals the start of a program that accepts no messages, once its ports have passed their checks.

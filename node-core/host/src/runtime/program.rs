@@ -10,6 +10,7 @@ pub(crate) mod files;
 mod format;
 pub(crate) mod job;
 pub(crate) mod job_meter;
+pub(crate) mod listener;
 pub(crate) mod mailbox;
 mod node_requests;
 pub(crate) mod pipes;

@@ -33,7 +33,7 @@ use crate::{
         data::FolderUser,
         instance::{TerminateOrder, ended_by},
         mcp, message, output,
-        ports::{self, AssignedPort},
+        ports::{self, AssignedPort, watch_if_own},
         programs::{ProgramParts, Programs},
         supervisor::{Supervisor, Verdict, classify_early_exit, stop_reason, wait_for_kill_order},
     },
@@ -149,7 +149,8 @@ async fn start(
     let reader = match input.take_if(|_| context.spec.reads_input()) {
         Some(stdin) => {
             let lines = context.mailbox.take_lines().ok_or_else(|| missing("mailbox"))?;
-            tasks.push(Task::spawn(ports::watch(assigned_ports.clone(), signal_sender.clone())));
+            let (ports, signals) = (assigned_ports.clone(), signal_sender.clone());
+            tasks.push(Task::spawn(watch_if_own(ports, group, signals, ports::watch)));
             if program.stdio == ProgramStdio::Mcp {
                 tasks.push(Task::spawn(async move {
                     let _program_gone = mcp::write(stdin, lines).await;
@@ -168,7 +169,8 @@ async fn start(
             }
         }
         None => {
-            tasks.push(Task::spawn(ports::watch_start(assigned_ports.clone(), signal_sender)));
+            let ports = assigned_ports.clone();
+            tasks.push(Task::spawn(watch_if_own(ports, group, signal_sender, ports::watch_start)));
             Task::spawn(output::log(stdout, LogStream::Stdout, context.log.clone()))
         }
     };

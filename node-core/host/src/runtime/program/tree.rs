@@ -177,7 +177,7 @@ pub(crate) fn members(group: i32) -> io::Result<Vec<i32>> {
 
 /// Returns the processes of `group`, their descendants and their daemons, as a map from process id
 /// to process group id.
-fn family(group: i32) -> io::Result<BTreeMap<i32, i32>> {
+pub(crate) fn family(group: i32) -> io::Result<BTreeMap<i32, i32>> {
     static TABLE: ProcessTable = ProcessTable(Mutex::new(None));
 
     let table = TABLE.since(Instant::now())?;
