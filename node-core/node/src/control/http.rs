@@ -7,7 +7,6 @@ mod content;
 mod guard;
 mod jobs;
 mod login;
-mod loopback;
 mod mcp;
 mod panel;
 mod socket;
@@ -38,13 +37,13 @@ use hyper_util::service::TowerToHyperService;
 use serde_json::Value;
 use tokio::sync::watch;
 
-use self::{login::LoginCodes, loopback::LoopbackListener, mcp::OpenMcpCalls};
+use self::{login::LoginCodes, mcp::OpenMcpCalls};
 use super::{
     ApiError, ApiResult, Control, ErrorCode, Token,
     endpoint::{EndpointFile, PersistedEndpoint},
 };
 use crate::serve::{
-    gateway::{self, Downstream, Gateway, agent_of},
+    gateway::{self, Downstream, Gateway, LoopbackListener, agent_of},
     models::prometheus_text,
 };
 
@@ -92,6 +91,7 @@ impl HttpEndpoint {
     ///
     /// [`HttpEndpointError::NotLoopback`] for an address that other machines can reach, otherwise I/O
     /// errors.
+    #[expect(clippy::unused_async, reason = "binding and spawning need a runtime")]
     pub async fn open(
         control: Control,
         address: SocketAddr,
@@ -101,7 +101,7 @@ impl HttpEndpoint {
             return Err(HttpEndpointError::NotLoopback { address });
         }
         let to_listen_error = |source| HttpEndpointError::Listen { address, source };
-        let listener = LoopbackListener::bind(address).await.map_err(to_listen_error)?;
+        let listener = LoopbackListener::bind(address).map_err(to_listen_error)?;
         let address = listener.local_addr().map_err(to_listen_error)?;
         let (close, close_receiver) = watch::channel(false);
         let state = HttpState {

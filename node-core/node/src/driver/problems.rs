@@ -3,6 +3,7 @@
 mod disk;
 mod leader;
 mod panics;
+mod ports;
 mod schedules;
 mod snapshots;
 mod survivor;
@@ -42,6 +43,7 @@ impl ShellProblems {
         let mut problems = disk::problems(me, parts);
         problems.extend(snapshots::problems(&parts.content.damaged()));
         problems.extend(panics::problem(me, &parts.supervisor.recent_panics()));
+        problems.extend(ports::problem(me, &parts.gateway.blocked_ports()));
         self.duplicate.take_if(|(_, at)| at.elapsed() >= Self::DUPLICATE_TTL);
         problems.extend(self.duplicate.iter().map(|(address, _)| {
             let text = format!("Duplicate identity at {address}");

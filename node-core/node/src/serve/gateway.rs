@@ -33,6 +33,7 @@ mod headers;
 mod http;
 mod lan;
 mod listeners;
+mod loopback;
 mod mcp;
 mod models;
 mod reports;
@@ -49,7 +50,10 @@ use covey_types::Name;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
-use self::connections::{Connections, InFlight, Instance};
+use self::{
+    connections::{Connections, InFlight, Instance},
+    listeners::BlockedPorts,
+};
 use crate::{
     base::{Base, supervisor::Supervisor},
     observe::{traces::Traces, traffic::TrafficMeters},
@@ -60,7 +64,8 @@ use crate::{
 pub(crate) use clients::ClientLimits;
 pub(crate) use headers::{agent_of, is_loopback};
 pub(crate) use lan::LanServices;
-pub(crate) use listeners::{PortClients, TcpListeners};
+pub(crate) use listeners::{BlockedPort, PortClients, TcpListeners};
+pub(crate) use loopback::LoopbackListener;
 pub(crate) use mcp::McpConnection;
 pub(crate) use server::{Downstream, serve};
 
@@ -71,6 +76,7 @@ pub(crate) struct Gateway {
     host: Host,
     rpc: NodeRpc,
     connections: Connections,
+    blocked_ports: BlockedPorts,
     meters: TrafficMeters,
     traces: Traces,
     models: Models,
@@ -143,8 +149,19 @@ pub(crate) fn start(
     let Base { net, host, supervisor, tasks, .. } = base.clone();
     let connections = Connections::new(supervisor.clone());
     let meters = TrafficMeters::default();
-    let gateway =
-        Gateway { net, host, rpc, connections, meters, traces, models, wake, supervisor, tasks };
+    let gateway = Gateway {
+        net,
+        host,
+        rpc,
+        connections,
+        blocked_ports: BlockedPorts::default(),
+        meters,
+        traces,
+        models,
+        wake,
+        supervisor,
+        tasks,
+    };
     base.supervise_with("traffic reports", gateway.clone(), reports::send_reports);
     gateway
 }
@@ -153,6 +170,11 @@ impl Gateway {
     /// Returns the meters of the requests that enter the cluster by this node.
     pub(crate) fn meters(&self) -> &TrafficMeters {
         &self.meters
+    }
+
+    /// Returns the TCP ports of agents at which this node cannot listen.
+    pub(crate) fn blocked_ports(&self) -> Vec<BlockedPort> {
+        self.blocked_ports.list()
     }
 
     /// Returns a copy of this gateway with a separate connection pool and separate load counts.

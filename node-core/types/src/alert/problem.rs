@@ -117,6 +117,8 @@ kinds! {
     SnapshotDamaged "snapshot_damaged" Warning;
     /// A background task of this node has panicked, and was restarted.
     InternalError "internal_error" Critical;
+    /// This node cannot listen at the TCP port of an agent.
+    PortBlocked "port_blocked" Warning;
 }
 
 impl ProblemKind {

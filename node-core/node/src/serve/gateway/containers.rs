@@ -11,10 +11,8 @@ use super::{
     Gateway,
     audience::{Audience, AudienceListener},
     listeners::BIND_INTERVAL,
+    loopback::BACKLOG,
 };
-
-/// Length of the listen backlog: the default of Tokio.
-const BACKLOG: u32 = 1_024;
 
 impl Gateway {
     /// Accepts connections of containers to the TCP port `number` of an agent, until the future is

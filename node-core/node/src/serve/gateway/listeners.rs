@@ -4,26 +4,28 @@
 use std::{
     collections::{BTreeMap, btree_map::Entry},
     io::ErrorKind,
-    net::{Ipv4Addr, Ipv6Addr, SocketAddr},
+    net::Ipv4Addr,
+    sync::Arc,
     time::Duration,
 };
 
 use axum::serve::Listener;
 use covey_os::task::Task;
 use covey_types::Name;
+use parking_lot::Mutex;
 use tokio::{
-    net::{TcpListener, TcpStream},
+    net::TcpStream,
     sync::{Semaphore, SemaphorePermit},
     time::{Instant, sleep},
 };
 
-use super::{AgentPort, CONNECT_TIMEOUT, Gateway, tunnel::relay_bytes};
+use super::{AgentPort, CONNECT_TIMEOUT, Gateway, LoopbackListener, tunnel::relay_bytes};
 
 /// Interval between attempts to listen at a port that is in use.
 pub(super) const BIND_INTERVAL: Duration = Duration::from_millis(200);
-/// Number of failed attempts before a warning. The killed processes of an agent that ran on this
-/// node close their sockets shortly after the agent ends.
-const FAILURES_BEFORE_WARNING: u32 = 5;
+/// Number of failed attempts before a problem, which take 5 s. The killed processes of an agent that
+/// ran on this node close their sockets shortly after the agent ends.
+const FAILURES_BEFORE_PROBLEM: u32 = 25;
 
 /// Limit on concurrent clients, equal to the limit on tunnels. Further clients wait in the listen
 /// backlog, so that no user of the computer can exhaust the node's file descriptors.
@@ -36,6 +38,24 @@ pub(crate) enum PortClients {
     Programs,
     /// Containers of this node.
     Containers,
+}
+
+/// TCP port of an agent at which this node cannot listen.
+#[derive(Clone, Debug)]
+pub(crate) struct BlockedPort {
+    pub(crate) number: u16,
+    pub(crate) agent: Name,
+    pub(crate) cause: ErrorKind,
+}
+
+/// Blocked ports of this node, by number; cheap to clone.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct BlockedPorts(Arc<Mutex<BTreeMap<u16, BlockedPort>>>);
+
+/// Guard that removes a port from the blocked ports when the attempts to listen end.
+struct BlockedEntry<'a> {
+    ports: &'a BlockedPorts,
+    number: u16,
 }
 
 /// Open ports, each for an agent.
@@ -80,18 +100,10 @@ impl Gateway {
     async fn listen(self, clients: PortClients, number: u16, agent: Name) {
         match clients {
             PortClients::Programs => {
-                tokio::join!(
-                    self.listen_at((Ipv4Addr::LOCALHOST, number).into(), &agent),
-                    self.listen_at((Ipv6Addr::LOCALHOST, number).into(), &agent),
-                );
+                let listener = self.blocked_ports.bind(number, &agent).await;
+                self.accept_clients(listener, number, &agent).await;
             }
             PortClients::Containers => self.listen_for_containers(number, &agent).await,
-        }
-    }
-
-    async fn listen_at(&self, address: SocketAddr, agent: &Name) {
-        if let Some(listener) = bind(address, agent).await {
-            self.accept_clients(listener, address.port(), agent).await;
         }
     }
 
@@ -132,19 +144,59 @@ impl Gateway {
     }
 }
 
-/// Listens at an address of loopback once the address is free; `None` on a machine without IPv6.
-async fn bind(address: SocketAddr, agent: &Name) -> Option<TcpListener> {
-    let mut failures = 0_u32;
-    loop {
-        match TcpListener::bind(address).await {
-            Ok(listener) => return Some(listener),
-            Err(error) if address.is_ipv6() && error.kind() != ErrorKind::AddrInUse => return None,
-            Err(error) if failures == FAILURES_BEFORE_WARNING => {
-                tracing::warn!(%agent, %address, %error, "port of an agent is not available here");
+impl BlockedPorts {
+    /// Returns the ports at which this node cannot listen.
+    pub(crate) fn list(&self) -> Vec<BlockedPort> {
+        self.0.lock().values().cloned().collect()
+    }
+
+    /// Listens at the port `number` of both loopback addresses, once both are free. With only one
+    /// of them, some clients of the other program would reach the agent instead.
+    async fn bind(&self, number: u16, agent: &Name) -> LoopbackListener {
+        let _entry = BlockedEntry { ports: self, number };
+        let mut failures = 0_u32;
+        loop {
+            match LoopbackListener::bind((Ipv4Addr::LOCALHOST, number).into()) {
+                Ok(listener) => return listener,
+                Err(error) if failures == FAILURES_BEFORE_PROBLEM => {
+                    tracing::warn!(%agent, number, %error, "port of an agent is not available here");
+                    let port = BlockedPort { number, agent: agent.clone(), cause: error.kind() };
+                    self.0.lock().insert(number, port);
+                }
+                Err(_) => {}
             }
-            Err(_) => {}
+            failures = failures.saturating_add(1);
+            sleep(BIND_INTERVAL).await;
         }
-        failures = failures.saturating_add(1);
-        sleep(BIND_INTERVAL).await;
+    }
+}
+
+impl Drop for BlockedEntry<'_> {
+    fn drop(&mut self) {
+        self.ports.0.lock().remove(&self.number);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn port_of_another_program_is_listed_until_it_is_free() {
+        let other_program = LoopbackListener::bind((Ipv4Addr::LOCALHOST, 0).into()).unwrap();
+        let number = other_program.local_addr().unwrap().port();
+        let ports = BlockedPorts::default();
+        let agent = Name::new("db").unwrap();
+        let end_other_program = async {
+            while ports.list().is_empty() {
+                sleep(BIND_INTERVAL).await;
+            }
+            drop(other_program);
+        };
+
+        let (listener, ()) = tokio::join!(ports.bind(number, &agent), end_other_program);
+
+        assert_eq!(listener.local_addr().unwrap().port(), number);
+        assert!(ports.list().is_empty());
     }
 }
