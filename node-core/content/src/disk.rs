@@ -1,17 +1,19 @@
 //! Platform-specific file operations: attributes, holes, clones and syncs.
 
+mod handle;
 #[cfg(not(unix))]
 mod other;
 #[cfg(unix)]
 mod unix;
 
 use std::{
-    fs::{self, File, Metadata},
+    fs::{self, File},
     io::{self, ErrorKind},
     path::{Path, PathBuf},
-    time::{SystemTime, UNIX_EPOCH},
 };
 
+use cap_std::fs::Metadata;
+pub(crate) use handle::{FolderHandle, Place};
 #[cfg(not(unix))]
 pub(crate) use other::*;
 #[cfg(unix)]
@@ -66,7 +68,7 @@ pub(crate) struct FileId {
 
 impl Stat {
     /// Converts the metadata of a file.
-    pub(crate) fn from_metadata(metadata: &Metadata) -> io::Result<Self> {
+    pub(crate) fn from_metadata(metadata: &Metadata) -> Self {
         let kind = match metadata.file_type() {
             kind if kind.is_dir() => StatKind::Folder,
             kind if kind.is_file() => StatKind::File,
@@ -74,13 +76,13 @@ impl Stat {
             _ => StatKind::Special,
         };
         let size = metadata.len();
-        let modified = nanoseconds(metadata.modified()?);
-        Ok(Self { kind, size, mode: mode(metadata), modified, inode: inode(metadata) })
+        let modified = modified(metadata);
+        Self { kind, size, mode: mode(metadata), modified, inode: inode(metadata) }
     }
 
-    /// Reads the metadata of a path, without following a symbolic link.
+    /// Reads the metadata of a trusted path, without following a symbolic link.
     pub(crate) fn at(path: &Path) -> io::Result<Self> {
-        Self::from_metadata(&fs::symlink_metadata(path)?)
+        Ok(Self::from_metadata(&Metadata::from_just_metadata(fs::symlink_metadata(path)?)))
     }
 
     /// Returns the identity of the file, if the system has one.
@@ -107,14 +109,6 @@ pub(crate) fn sync_paths(folder: &Path, paths: &[PathBuf]) -> io::Result<()> {
         }
     }
     Ok(())
-}
-
-/// Returns a time in nanoseconds since 1970.
-fn nanoseconds(time: SystemTime) -> i64 {
-    match time.duration_since(UNIX_EPOCH) {
-        Ok(since) => i64::try_from(since.as_nanos()).unwrap_or(i64::MAX),
-        Err(error) => i64::try_from(error.duration().as_nanos()).map_or(i64::MIN, |before| -before),
-    }
 }
 
 #[cfg(target_os = "linux")]

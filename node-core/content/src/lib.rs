@@ -29,7 +29,8 @@
 //! - **O2 Complete.** An object appears under its name once all bytes are written.
 //! - **O3 Kept.** Eviction deletes no object of a tree with an owner, and none that an operation in
 //!   progress has used.
-//! - **O4 Inside.** Restoring a tree writes no file outside of its folder, and follows no link.
+//! - **O4 Inside.** Restoring a tree writes no file outside of its folder, and follows no link. A
+//!   scan reads no file outside of its folder. Both hold while a program changes the folder.
 //! - **O5 Durable.** A tree gets an owner only after all of its objects are synced.
 //!
 //! Objects without an owner are not synced. A power failure may damage the newest ones, which O1

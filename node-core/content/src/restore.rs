@@ -2,7 +2,6 @@
 
 use std::{
     collections::BTreeMap,
-    fs::{self, File},
     io::{self, ErrorKind},
     path::Path,
 };
@@ -12,7 +11,7 @@ use covey_types::ContentId;
 
 use crate::{
     ContentError, ContentStore, LeftOut,
-    disk::{self, StatKind},
+    disk::{self, FolderHandle, Place, StatKind},
     page::{Attributes, Entry, EntryKind, FileContent},
     path::TreePath,
     tree::OnDamage,
@@ -41,7 +40,8 @@ impl ContentStore {
         let root = self.complete_root(id)?;
         self.write_tree(id, folder, OnDamage::Fail)
             .map_err(|error| self.attribute_to_damage(id, error))?;
-        root.folder.map_or(Ok(()), |attributes| Ok(set_attributes(folder, &attributes)?))
+        let Some(attributes) = root.folder else { return Ok(()) };
+        Ok(set_attributes(&FolderHandle::open(folder)?.root(), &attributes)?)
     }
 
     /// Writes every intact file of a tree into `folder`, as [`restore`](Self::restore) does.
@@ -59,10 +59,10 @@ impl ContentStore {
     pub(crate) fn create_file(
         &self,
         content: &FileContent,
-        path: &Path,
+        place: &Place,
     ) -> Result<(), ContentError> {
-        let file = File::create_new(path)?;
-        self.write_file(content, &file, path).inspect_err(|_| drop(fs::remove_file(path)))
+        let file = place.create_file()?;
+        self.write_file(content, &file, &place.path).inspect_err(|_| drop(place.remove_file()))
     }
 
     fn write_tree(
@@ -72,22 +72,23 @@ impl ContentStore {
         on_damage: OnDamage,
     ) -> Result<Vec<LeftOut>, ContentError> {
         folder::create_private(folder)?;
+        let handle = FolderHandle::open(folder)?;
         let mut written_entries = BTreeMap::new();
         let result = self.visit(id, &TreePath::default(), on_damage, |entry| {
             // `visit` has checked that the path leads through no symbolic link (O4).
             let path = folder.join(entry.path.to_path());
-            self.write_entry(&entry, folder, &mut written_entries).map_err(|error| error.at(&path))
+            self.write_entry(&entry, &handle, &mut written_entries).map_err(|error| error.at(&path))
         });
         // Sets the final modes and times of the folders or, after an error, removes the written
         // entries as far as possible. Inner entries come first, because the final mode of a folder
         // may forbid changes in it.
         for (path, WrittenEntry { kind, mode, modified }) in written_entries.into_iter().rev() {
-            let path = || folder.join(path.to_path());
+            let place = || handle.place(&path);
             match (&result, kind == StatKind::Folder) {
-                (Ok(_), true) => disk::set_mode_and_time(&path(), mode, modified)?,
+                (Ok(_), true) => disk::set_mode_and_time(&place()?, mode, modified)?,
                 (Ok(_), false) => {}
-                (Err(_), true) => drop(fs::remove_dir(path())),
-                (Err(_), false) => drop(fs::remove_file(path())),
+                (Err(_), true) => drop(place().and_then(|place| place.remove_folder())),
+                (Err(_), false) => drop(place().and_then(|place| place.remove_file())),
             }
         }
         result
@@ -96,30 +97,30 @@ impl ContentStore {
     fn write_entry(
         &self,
         entry: &Entry,
-        folder: &Path,
+        folder: &FolderHandle,
         written_entries: &mut BTreeMap<TreePath, WrittenEntry>,
     ) -> Result<(), ContentError> {
-        let path = folder.join(entry.path.to_path());
+        let place = folder.place(&entry.path)?;
         let is_file =
             |first| written_entries.get(first).is_some_and(|first| first.kind == StatKind::File);
         let kind = match &entry.kind {
-            EntryKind::Folder => make_folder(&path).map(|()| StatKind::Folder)?,
-            EntryKind::Link { target } => disk::link(target, &path).map(|()| StatKind::Link)?,
+            EntryKind::Folder => make_folder(&place).map(|()| StatKind::Folder)?,
+            EntryKind::Link { target } => disk::link(target, &place).map(|()| StatKind::Link)?,
             EntryKind::File { same_as: Some(first), .. } if is_file(first) => {
-                fs::hard_link(folder.join(first.to_path()), &path).map(|()| StatKind::File)?
+                place.create_hard_link(&folder.place(first)?).map(|()| StatKind::File)?
             }
             EntryKind::File { content, .. } => {
-                self.create_file(content, &path).map(|()| StatKind::File)?
+                self.create_file(content, &place).map(|()| StatKind::File)?
             }
         };
         let Attributes { mode, modified, .. } = entry.attributes;
         written_entries.insert(entry.path.clone(), WrittenEntry { kind, mode, modified });
-        disk::set_owner_and_extended(&path, &entry.attributes)?;
+        disk::set_owner_and_extended(&place, &entry.attributes)?;
         match kind {
-            StatKind::File => disk::set_mode_and_time(&path, mode, modified)?,
+            StatKind::File => disk::set_mode_and_time(&place, mode, modified)?,
             // The folder stays writable until its files are written.
             StatKind::Folder if mode & 0o700 != 0o700 => {
-                disk::set_mode_and_time(&path, 0o700, None)?;
+                disk::set_mode_and_time(&place, 0o700, None)?;
             }
             StatKind::Folder | StatKind::Link | StatKind::Special => {}
         }
@@ -128,15 +129,15 @@ impl ContentStore {
 }
 
 /// Sets all attributes of a file or folder.
-pub(crate) fn set_attributes(path: &Path, attributes: &Attributes) -> io::Result<()> {
-    disk::set_owner_and_extended(path, attributes)?;
-    disk::set_mode_and_time(path, attributes.mode, attributes.modified)
+pub(crate) fn set_attributes(place: &Place, attributes: &Attributes) -> io::Result<()> {
+    disk::set_owner_and_extended(place, attributes)?;
+    disk::set_mode_and_time(place, attributes.mode, attributes.modified)
 }
 
-fn make_folder(path: &Path) -> io::Result<()> {
-    match fs::create_dir(path) {
+fn make_folder(place: &Place) -> io::Result<()> {
+    match place.create_folder() {
         Err(error) if error.kind() == ErrorKind::AlreadyExists => {
-            if fs::symlink_metadata(path)?.is_dir() { Ok(()) } else { Err(error) }
+            if place.stat()?.kind == StatKind::Folder { Ok(()) } else { Err(error) }
         }
         result => result,
     }

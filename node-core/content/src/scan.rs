@@ -6,7 +6,7 @@ use std::{
     fs::{self, File},
     io::{self, ErrorKind, Read as _},
     mem,
-    path::{Path, PathBuf},
+    path::Path,
     sync::Arc,
 };
 
@@ -16,7 +16,7 @@ use covey_types::{ContentId, Name, Wall};
 use crate::{
     ContentError, ContentStore, EvictionGuard, StoredFolder,
     builder::TreeBuilder,
-    disk::{self, FileId, Stat, StatKind},
+    disk::{self, FileId, FolderHandle, Stat, StatKind},
     index::Class,
     page::{Attributes, Entry, EntryKind, FileContent},
     path::{Bytes, TreePath},
@@ -48,7 +48,7 @@ enum FrozenState {
 #[derive(Debug)]
 pub(crate) struct Scan {
     store: ContentStore,
-    folder: PathBuf,
+    folder: FolderHandle,
     identity: Option<FileId>,
     /// Agent and folder attributes, if this is a data folder.
     data: Option<(Name, Attributes)>,
@@ -193,15 +193,19 @@ impl Scan {
             modified: None,
             ..attributes(&stat, disk::extended_attributes(&folder).map_err(with_path)?, true)
         };
-        let mut disk_entries = if stat.kind == StatKind::Folder {
-            walk::walk(&folder, exclude)?
-        } else {
+        let mut single_file = None;
+        if stat.kind != StatKind::Folder {
             let name = TreePath::default().join(folder.file_name().unwrap_or_default());
+            single_file = Some(DiskEntry::new(name, stat, None));
             folder.pop();
-            vec![DiskEntry::new(name, stat, None)]
+        }
+        let folder = FolderHandle::open(&folder).map_err(with_path)?;
+        let mut disk_entries = match single_file {
+            Some(file) => vec![file],
+            None => walk::walk(&folder, exclude)?,
         };
         disk_entries.retain(|file| file.stat.kind != StatKind::Special);
-        let identity = Stat::at(&folder).map_err(with_path)?.id();
+        let identity = folder.root().stat().map_err(with_path)?.id();
         let previous_record = match (last, store.record(identity)) {
             (Some(_), Some(record)) => record,
             (Some(last), None) => Arc::new(store.record_of_tree(last)?),
@@ -259,8 +263,10 @@ impl Scan {
         }
         // Fails if the folder was renamed or replaced during the scan, because its files would then
         // seem to have vanished.
-        if self.captured_files.is_none() && Stat::at(&self.folder)?.id() != self.identity {
-            return Err(ContentError::from(io::Error::from(ErrorKind::NotFound)).at(&self.folder));
+        if self.captured_files.is_none() && Stat::at(self.folder.path())?.id() != self.identity {
+            return Err(
+                ContentError::from(io::Error::from(ErrorKind::NotFound)).at(self.folder.path())
+            );
         }
         let (agent, attributes) = self.data.unzip();
         let (stored, leaves) = tree.finish(agent, attributes)?;
@@ -280,11 +286,13 @@ impl Scan {
         };
         let files = self.disk_entries.iter().filter(gets_stamp);
         if files.clone().nth(disk::MAX_SINGLE_SYNCS).is_some() {
-            return disk::sync_volume(&self.folder);
+            return disk::sync_volume(self.folder.path());
         }
         for file in files {
             // A file that cannot be opened is skipped here; `open` reports the error later.
-            if let Ok(file) = disk::open_file(&self.folder.join(file.path.to_path())) {
+            if let Ok(file) =
+                self.folder.place(&file.path).and_then(|place| disk::open_file(&place))
+            {
                 file.sync_data()?;
             }
         }
@@ -318,7 +326,7 @@ impl Scan {
         let id = file.stat.id().filter(|_| file.stat.has_hard_links());
         let to_file_kind = |content: Result<FileContent, ContentError>| {
             let content =
-                content.map_err(|error| error.at(&self.folder.join(file.path.to_path())))?;
+                content.map_err(|error| error.at(&self.folder.path().join(file.path.to_path())))?;
             Ok::<_, ContentError>(EntryKind::File { content, same_as: file.same_as.clone() })
         };
         let kind = match (
@@ -351,17 +359,19 @@ impl Scan {
     /// Opens a file; `None` if it has vanished. A vanished folder still gets an entry, because it
     /// may be created again and the listed files below it need a parent.
     fn open(&self, file: &DiskEntry) -> Result<Option<OpenEntry>, ContentError> {
-        let path = self.folder.join(file.path.to_path());
+        let path = self.folder.path().join(file.path.to_path());
         let kind = file.stat.kind;
         let open = || {
+            let place = self.folder.place(&file.path)?;
             if kind == StatKind::Link {
-                let target = Bytes(fs::read_link(&path)?.into_os_string().into_encoded_bytes());
+                let target = Bytes(place.read_link()?.into_os_string().into_encoded_bytes());
                 return Ok(OpenEntry { extended: Vec::new(), source: Source::Link(target) });
             }
             let is_folder = kind == StatKind::Folder;
             let source =
-                if is_folder { Source::Folder } else { Source::File(disk::open_file(&path)?) };
-            Ok::<_, io::Error>(OpenEntry { extended: disk::extended_attributes(&path)?, source })
+                if is_folder { Source::Folder } else { Source::File(disk::open_file(&place)?) };
+            let extended = disk::extended_attributes(&place.pinned_path())?;
+            Ok::<_, io::Error>(OpenEntry { extended, source })
         };
         match open() {
             Err(error) if walk::has_vanished(&error) => {

@@ -2,8 +2,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    fs::{self, File},
-    io, mem,
+    fs, io, mem,
     path::{Path, PathBuf},
     thread,
     time::Duration,
@@ -14,7 +13,7 @@ use covey_types::ContentId;
 
 use crate::{
     ContentError, ContentStore, builder,
-    disk::{self, Stat, StatKind},
+    disk::{self, FolderHandle, Place, Stat, StatKind},
     page::{Attributes, Child, Entry, EntryKind, FileContent, Root},
     path::{PathCheck, TreePath},
     record::{FolderRecord, RecordedLeaf, Totals},
@@ -33,7 +32,7 @@ const TIME_RESOLUTION: Duration = Duration::from_millis(20);
 struct Update<'a> {
     store: &'a ContentStore,
     tree: ContentId,
-    folder: &'a Path,
+    folder: &'a FolderHandle,
     /// Files on the disk that are yet to be compared.
     disk_entries: &'a [DiskEntry],
     /// Reader of the record of the previous update.
@@ -79,8 +78,8 @@ impl ContentStore {
 
     fn update(&self, tree: ContentId, root: &Root, folder: &Path) -> Result<(), ContentError> {
         folder::create_private(folder)?;
-        let folder = &fs::canonicalize(folder)?;
-        let stat = Stat::at(folder)?;
+        let folder = &FolderHandle::open(&fs::canonicalize(folder)?)?;
+        let stat = folder.root().stat()?;
         let record = self.record(stat.id()).filter(|record| record.is_written).unwrap_or_default();
         let disk_entries = walk::walk(folder, &[])?;
         let mode = root.folder.as_ref().map_or(stat.mode, |attributes| attributes.mode);
@@ -111,10 +110,10 @@ impl ContentStore {
         }
         update.remove_before(None)?;
         if let Some(attributes) = &root.folder {
-            set_attributes(folder, attributes)?;
+            set_attributes(&folder.root(), attributes)?;
         }
         let change_time = |stat: Stat| stat.inode.map(|inode| inode.changed);
-        if !record.is_written || change_time(Stat::at(folder)?) != change_time(stat) {
+        if !record.is_written || change_time(folder.root().stat()?) != change_time(stat) {
             update.unsynced.insert(TreePath::default(), None);
         }
         let leaves = update.finish()?;
@@ -122,11 +121,11 @@ impl ContentStore {
         Ok(())
     }
 
-    /// Patches the file at `path` in place by writing only the chunks that differ. `old_content` is
+    /// Patches the file at `place` by writing only the chunks that differ. `old_content` is
     /// its current content, if known. Returns `false` if the file has to be replaced instead.
     fn patch_file(
         &self,
-        path: &Path,
+        place: &Place,
         stat: &Stat,
         old_content: Option<&FileContent>,
         content: &FileContent,
@@ -137,7 +136,8 @@ impl ContentStore {
         let list = match content {
             FileContent::Parts(list) => list,
             FileContent::Inline(bytes) => {
-                let has_bytes = || fs::read(path).is_ok_and(|disk_bytes| disk_bytes == bytes.0);
+                let has_bytes =
+                    || place.parent.read(&place.name).is_ok_and(|disk_bytes| disk_bytes == bytes.0);
                 return Ok(old_content.is_none() && stat.size == content.size() && has_bytes());
             }
         };
@@ -146,7 +146,7 @@ impl ContentStore {
             Some(FileContent::Parts(old_content)) => self.chunks(old_content).ok(),
             Some(FileContent::Inline(_)) | None => None,
         };
-        let compare = || matching_chunks(&disk::open_file(path).ok()?, &chunks).ok();
+        let compare = || matching_chunks(&disk::open_file(place).ok()?, &chunks).ok();
         let Some(present_chunks) = old_chunks.or_else(compare) else { return Ok(false) };
         let present_chunks: BTreeSet<_> = present_chunks.into_iter().collect();
         chunks.retain(|chunk| !present_chunks.contains(chunk));
@@ -155,9 +155,9 @@ impl ContentStore {
         }
         // A file with hard links is replaced, because a patch would also change its links outside
         // of the folder.
-        let file = (!stat.has_hard_links()).then(|| File::options().write(true).open(path));
+        let file = (!stat.has_hard_links()).then(|| place.open_for_writing());
         let Some(Ok(file)) = file else { return Ok(false) };
-        self.write_chunks(&chunks, &file, path)?;
+        self.write_chunks(&chunks, &file, &place.path)?;
         file.set_len(list.size())?;
         Ok(true)
     }
@@ -218,26 +218,26 @@ impl Update<'_> {
         file: Option<&DiskEntry>,
         old_entry: Option<&Entry>,
     ) -> Result<(), ContentError> {
-        let path = self.on_disk(&entry.path);
+        let place = self.folder.place(&entry.path)?;
         let existing_of_kind = |kind| file.filter(|file| file.stat.kind == kind);
         let mut first_path = None;
         match &entry.kind {
             EntryKind::Folder => {
                 if existing_of_kind(StatKind::Folder).is_none() {
                     self.clear_path(&entry.path, file)?;
-                    fs::create_dir(&path)?;
+                    place.create_folder()?;
                 }
-                disk::set_owner_and_extended(&path, &entry.attributes)?;
-                disk::set_mode_and_time(&path, entry.attributes.mode | 0o700, None)?;
+                disk::set_owner_and_extended(&place, &entry.attributes)?;
+                disk::set_mode_and_time(&place, entry.attributes.mode | 0o700, None)?;
             }
             EntryKind::Link { target } => {
                 let current_target =
-                    existing_of_kind(StatKind::Link).and_then(|_| fs::read_link(&path).ok());
+                    existing_of_kind(StatKind::Link).and_then(|_| place.read_link().ok());
                 if current_target.is_none_or(|to| to.as_os_str().as_encoded_bytes() != target.0) {
                     self.clear_path(&entry.path, file)?;
-                    disk::link(target, &path)?;
+                    disk::link(target, &place)?;
                 }
-                disk::set_owner_and_extended(&path, &entry.attributes)?;
+                disk::set_owner_and_extended(&place, &entry.attributes)?;
             }
             EntryKind::File { content, same_as } => {
                 let link_source = same_as
@@ -247,32 +247,32 @@ impl Update<'_> {
                     existing_of_kind(StatKind::File).filter(|file| file.same_as.is_none());
                 let old_content = old_entry.and_then(Entry::content);
                 let patch = |unlinked_file: &DiskEntry| {
-                    self.store.patch_file(&path, &unlinked_file.stat, old_content, content)
+                    self.store.patch_file(&place, &unlinked_file.stat, old_content, content)
                 };
-                if let Some((source_path, stat)) = link_source {
+                if let Some((source, stat)) = link_source {
                     first_path.clone_from(same_as);
                     if file.is_none_or(|file| stat.id().is_none() || file.stat.id() != stat.id()) {
                         self.clear_path(&entry.path, file)?;
-                        fs::hard_link(source_path, &path)?;
+                        place.create_hard_link(&source)?;
                     }
                 } else if !unlinked_file.map_or(Ok(false), patch)? {
                     self.clear_path(&entry.path, file)?;
-                    self.store.create_file(content, &path)?;
+                    self.store.create_file(content, &place)?;
                 }
-                set_attributes(&path, &entry.attributes)?;
+                set_attributes(&place, &entry.attributes)?;
             }
         }
         self.unsynced.insert(entry.path.clone(), first_path);
         Ok(())
     }
 
-    /// Returns the path on the disk and the metadata of the source of a hard link. Returns `None`
+    /// Returns the place and the metadata of the source of a hard link. Returns `None`
     /// unless `path` is a regular file of the tree that sorts before the link at `next`.
-    fn find_link_source(&self, path: &TreePath, next: &TreePath) -> Option<(PathBuf, Stat)> {
+    fn find_link_source(&self, path: &TreePath, next: &TreePath) -> Option<(Place, Stat)> {
         let is_inside = path < next && path.is_valid() && self.folders.contains_key(&path.parent());
-        let path = Some(self.on_disk(path)).filter(|_| is_inside)?;
-        let stat = Stat::at(&path).ok().filter(|stat| stat.kind == StatKind::File)?;
-        Some((path, stat))
+        let place = is_inside.then(|| self.folder.place(path))?.ok()?;
+        let stat = place.stat().ok().filter(|stat| stat.kind == StatKind::File)?;
+        Some((place, stat))
     }
 
     /// Deletes the files on the disk that sort before the path `next` and are not in the tree. With
@@ -295,7 +295,7 @@ impl Update<'_> {
         if let Some(folder) =
             self.folders.get(&parent).filter(|folder| folder.mode & 0o700 != 0o700)
         {
-            disk::set_mode_and_time(&self.on_disk(&parent), folder.mode | 0o700, None)?;
+            disk::set_mode_and_time(&self.folder.place(&parent)?, folder.mode | 0o700, None)?;
         }
         self.unsynced.insert(parent, None);
         match file {
@@ -303,9 +303,10 @@ impl Update<'_> {
                 let inner =
                     self.disk_entries.iter().take_while(|inner| path.contains(&inner.path)).count();
                 self.disk_entries = self.disk_entries.get(inner..).unwrap_or_default();
-                folder::remove(&self.on_disk(path))
+                let place = self.folder.place(path)?;
+                folder::remove(&place.pinned_path())
             }
-            Some(_) => fs::remove_file(self.on_disk(path)),
+            Some(_) => self.folder.place(path)?.remove_file(),
             None => Ok(()),
         }
     }
@@ -318,15 +319,15 @@ impl Update<'_> {
         }
         let mut paths = Vec::new();
         let started = clock::wall();
-        paths.extend(self.folder.parent().map(Path::to_owned));
+        paths.extend(self.folder.path().parent().map(Path::to_owned));
         // Inner entries come first, because the final mode of a folder may forbid changes in it.
         for (path, same_as) in mem::take(&mut self.unsynced).into_iter().rev() {
-            let on_disk = self.on_disk(&path);
+            let place = self.folder.place(&path)?;
             if let Some(PendingAttributes { mode, modified }) = self.folders.get(&path) {
-                disk::set_mode_and_time(&on_disk, *mode, *modified)?;
+                disk::set_mode_and_time(&place, *mode, *modified)?;
             }
             let position = self.positions.get(&path).copied();
-            let file = DiskEntry::new(path, Stat::at(&on_disk)?, same_as);
+            let file = DiskEntry::new(path, place.stat()?, same_as);
             let has_subsecond_time =
                 file.stat.inode.is_some_and(|inode| inode.changed % 1_000_000_000 != 0);
             let leaves = &mut self.leaves;
@@ -335,15 +336,15 @@ impl Update<'_> {
             {
                 *stamp = file.stamp.filter(|_| has_subsecond_time || file.is_older_than(started));
             }
-            paths.extend(Some(on_disk).filter(|_| file.stat.kind != StatKind::Link));
+            paths.extend(Some(place.path).filter(|_| file.stat.kind != StatKind::Link));
         }
-        disk::sync_paths(self.folder, &paths)?;
+        disk::sync_paths(self.folder.path(), &paths)?;
         // Ensures that any write after this call changes the stamp of its file.
         thread::sleep(TIME_RESOLUTION);
         Ok(self.leaves)
     }
 
     fn on_disk(&self, path: &TreePath) -> PathBuf {
-        self.folder.join(path.to_path())
+        self.folder.path().join(path.to_path())
     }
 }

@@ -2,9 +2,7 @@
 
 use std::{
     collections::BTreeMap,
-    fs,
     io::{self, ErrorKind},
-    path::Path,
 };
 
 use covey_types::Wall;
@@ -12,7 +10,7 @@ use glob::{MatchOptions, Pattern};
 
 use crate::{
     ContentError,
-    disk::{FileId, Stat, StatKind},
+    disk::{FileId, FolderHandle, Stat, StatKind},
     path::TreePath,
 };
 
@@ -43,6 +41,7 @@ pub(crate) struct DiskEntry {
 pub(crate) struct Stamp([u8; 16]);
 
 struct Walk<'a> {
+    root: &'a FolderHandle,
     exclude: &'a [Pattern],
     entries: Vec<DiskEntry>,
     /// First paths of the files with hard links.
@@ -79,10 +78,12 @@ impl DiskEntry {
 }
 
 impl Walk<'_> {
-    fn descend(&mut self, on_disk: &Path, folder: &TreePath) -> Result<(), ContentError> {
-        let files = match list_folder(on_disk, folder) {
+    fn descend(&mut self, folder: &TreePath) -> Result<(), ContentError> {
+        let root = self.root;
+        let on_disk = || root.path().join(folder.to_path());
+        let files = match list_folder(root, folder) {
             Err(error) if has_vanished(&error) && !folder.is_root() => return Ok(()),
-            files => files.map_err(|error| ContentError::from(error).at(on_disk))?,
+            files => files.map_err(|error| ContentError::from(error).at(&on_disk()))?,
         };
         for (path, stat) in files {
             if self.is_excluded(&path) {
@@ -94,8 +95,7 @@ impl Walk<'_> {
             let subfolder = (stat.kind == StatKind::Folder).then(|| path.clone());
             self.entries.push(DiskEntry::new(path, stat, same_as));
             if let Some(subfolder) = subfolder {
-                let name = subfolder.to_path();
-                self.descend(&on_disk.join(name.file_name().unwrap_or_default()), &subfolder)?;
+                self.descend(&subfolder)?;
             }
         }
         Ok(())
@@ -111,9 +111,12 @@ impl Walk<'_> {
     }
 }
 
-/// Lists everything below `folder` that matches none of the glob patterns `exclude`. Files that vanish
+/// Lists everything below `root` that matches none of the glob patterns `exclude`. Files that vanish
 /// meanwhile are left out.
-pub(crate) fn walk(folder: &Path, exclude: &[String]) -> Result<Vec<DiskEntry>, ContentError> {
+pub(crate) fn walk(
+    root: &FolderHandle,
+    exclude: &[String],
+) -> Result<Vec<DiskEntry>, ContentError> {
     let parse = |text: &String| {
         let invalid = |error: glob::PatternError| ContentError::Pattern {
             pattern: text.clone(),
@@ -122,8 +125,8 @@ pub(crate) fn walk(folder: &Path, exclude: &[String]) -> Result<Vec<DiskEntry>, 
         Pattern::new(text).map_err(invalid)
     };
     let exclude: Vec<Pattern> = exclude.iter().map(parse).collect::<Result<_, _>>()?;
-    let mut walk = Walk { exclude: &exclude, entries: Vec::new(), linked: BTreeMap::new() };
-    walk.descend(folder, &TreePath::default())?;
+    let mut walk = Walk { root, exclude: &exclude, entries: Vec::new(), linked: BTreeMap::new() };
+    walk.descend(&TreePath::default())?;
     Ok(walk.entries)
 }
 
@@ -133,14 +136,14 @@ pub(crate) fn has_vanished(error: &io::Error) -> bool {
 }
 
 /// Lists the files of one folder, in the order of their names.
-fn list_folder(on_disk: &Path, folder: &TreePath) -> io::Result<Vec<(TreePath, Stat)>> {
+fn list_folder(root: &FolderHandle, folder: &TreePath) -> io::Result<Vec<(TreePath, Stat)>> {
     let mut files = Vec::new();
-    for file in fs::read_dir(on_disk)? {
+    for file in root.list(folder)? {
         let file = file?;
         match file.metadata() {
             Err(error) if has_vanished(&error) => {}
             metadata => {
-                files.push((folder.join(&file.file_name()), Stat::from_metadata(&metadata?)?));
+                files.push((folder.join(&file.file_name()), Stat::from_metadata(&metadata?)));
             }
         }
     }

@@ -1,19 +1,28 @@
 //! File operations on Windows, which lacks the owners, modes and extended attributes of Unix.
 
 use std::{
-    fs::{File, Metadata},
+    fs::File,
     io::{self, ErrorKind},
     os::windows::fs::FileExt as _,
     path::Path,
     time::{Duration, UNIX_EPOCH},
 };
 
-use super::Inode;
+use cap_std::fs::Metadata;
+
+use super::{Inode, Place};
 use crate::{page::Attributes, path::Bytes};
 
 /// Returns a mode that makes every file executable, because Windows does not mark programs.
 pub(super) fn mode(_: &Metadata) -> u32 {
     0o755
+}
+
+/// Returns the time of the last modification in nanoseconds since 1970; 0 for an earlier time.
+pub(super) fn modified(metadata: &Metadata) -> i64 {
+    let time =
+        metadata.modified().ok().and_then(|time| time.into_std().duration_since(UNIX_EPOCH).ok());
+    time.map_or(0, |time| i64::try_from(time.as_nanos()).unwrap_or(i64::MAX))
 }
 
 /// Returns `None`. Without inodes there are no stamps, so each scan reads all files.
@@ -27,8 +36,8 @@ pub(crate) fn is_media_error(_: &io::Error) -> bool {
 }
 
 /// Opens a file for reading.
-pub(crate) fn open_file(path: &Path) -> io::Result<File> {
-    File::open(path)
+pub(crate) fn open_file(place: &Place) -> io::Result<File> {
+    Ok(place.parent.open(&place.name)?.into_std())
 }
 
 /// Fills `bytes` from `offset` in a file.
@@ -38,7 +47,7 @@ pub(crate) fn read_at(file: &File, bytes: &mut [u8], offset: u64) -> io::Result<
 }
 
 /// Fails, because symbolic links need a special privilege on Windows.
-pub(crate) fn link(_: &Bytes, _: &Path) -> io::Result<()> {
+pub(crate) fn link(_: &Bytes, _: &Place) -> io::Result<()> {
     Err(io::Error::new(ErrorKind::Unsupported, "this system restores no symbolic links"))
 }
 
@@ -48,14 +57,16 @@ pub(crate) fn extended_attributes(_: &Path) -> io::Result<Vec<(Bytes, Bytes)>> {
 }
 
 /// Does nothing. Restored files belong to the user who runs the node.
-pub(crate) fn set_owner_and_extended(_: &Path, _: &Attributes) -> io::Result<()> {
+pub(crate) fn set_owner_and_extended(_: &Place, _: &Attributes) -> io::Result<()> {
     Ok(())
 }
 
 /// Sets the modification time of a file. Folders are skipped, because they cannot be opened like
 /// files.
-pub(crate) fn set_mode_and_time(path: &Path, _: u32, modified: Option<i64>) -> io::Result<()> {
-    let since_epoch = modified.and_then(|time| u64::try_from(time).ok()).filter(|_| path.is_file());
+pub(crate) fn set_mode_and_time(place: &Place, _: u32, modified: Option<i64>) -> io::Result<()> {
+    let since_epoch = modified
+        .and_then(|time| u64::try_from(time).ok())
+        .filter(|_| place.parent.is_file(&place.name));
     let Some(since_epoch) = since_epoch.map(Duration::from_nanos) else { return Ok(()) };
-    File::options().write(true).open(path)?.set_modified(UNIX_EPOCH + since_epoch)
+    place.open_for_writing()?.set_modified(UNIX_EPOCH + since_epoch)
 }

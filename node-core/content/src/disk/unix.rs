@@ -1,18 +1,19 @@
 //! Files on Unix.
 
 use std::{
-    fs::{self, File, Metadata, Permissions},
+    fs::File,
     io::{self, ErrorKind},
-    os::unix::fs::{FileExt as _, MetadataExt as _, PermissionsExt as _, lchown, symlink},
+    os::unix::fs::{FileExt as _, lchown},
     path::Path,
 };
 
+use cap_std::fs::{Metadata, MetadataExt as _, Permissions, PermissionsExt as _};
 use rustix::{
-    fs::{AtFlags, CWD, Mode, OFlags, Timespec, Timestamps, UTIME_OMIT, XattrFlags},
+    fs::{AtFlags, Mode, OFlags, Timespec, Timestamps, UTIME_OMIT, XattrFlags},
     io::Errno,
 };
 
-use super::{FileId, Inode, Stat, StatKind};
+use super::{FileId, Inode, Place, StatKind};
 use crate::{
     page::{Attributes, FileOwner},
     path::{Bytes, system_name},
@@ -28,6 +29,11 @@ const SELINUX_LABEL: &[u8] = b"security.selinux";
 /// Returns the access rights of a file.
 pub(super) fn mode(metadata: &Metadata) -> u32 {
     metadata.mode() & 0o7777
+}
+
+/// Returns the time of the last modification in nanoseconds since 1970.
+pub(super) fn modified(metadata: &Metadata) -> i64 {
+    metadata.mtime().saturating_mul(NANOS_PER_SECOND).saturating_add(metadata.mtime_nsec())
 }
 
 /// Returns the identity, the time of change and the owner of a file.
@@ -49,9 +55,9 @@ pub(crate) fn is_media_error(error: &io::Error) -> bool {
 }
 
 /// Opens a regular file for reading. Fails with `NotFound` if a link, a pipe or a folder has taken its place.
-pub(crate) fn open_file(path: &Path) -> io::Result<File> {
+pub(crate) fn open_file(place: &Place) -> io::Result<File> {
     let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
-    let file = match rustix::fs::open(path, flags, Mode::empty()) {
+    let file = match rustix::fs::openat(&*place.parent, &place.name, flags, Mode::empty()) {
         Err(Errno::LOOP | Errno::NXIO) => return Err(ErrorKind::NotFound.into()),
         result => File::from(result?),
     };
@@ -64,8 +70,8 @@ pub(crate) fn read_at(file: &File, bytes: &mut [u8], offset: u64) -> io::Result<
 }
 
 /// Creates a symbolic link.
-pub(crate) fn link(target: &Bytes, path: &Path) -> io::Result<()> {
-    symlink(system_name(&target.0), path)
+pub(crate) fn link(target: &Bytes, place: &Place) -> io::Result<()> {
+    place.parent.symlink_contents(system_name(&target.0), &place.name)
 }
 
 /// Returns the extended attributes of a file or folder, in the order of their names.
@@ -94,23 +100,25 @@ pub(crate) fn extended_attributes(path: &Path) -> io::Result<Vec<(Bytes, Bytes)>
 
 /// Sets the owner and the extended attributes, where they differ; [`set_mode_and_time`] has to follow.
 /// Only a node that runs as `root` gives files to other owners.
-pub(crate) fn set_owner_and_extended(path: &Path, attributes: &Attributes) -> io::Result<()> {
+pub(crate) fn set_owner_and_extended(place: &Place, attributes: &Attributes) -> io::Result<()> {
     use ErrorKind::{InvalidInput, PermissionDenied};
 
-    let stat = Stat::at(path)?;
+    let stat = place.stat()?;
     let is_different = |owner: &FileOwner| stat.inode.is_some_and(|inode| inode.owner != *owner);
     // A new owner clears the capabilities of a file, which are an extended attribute.
     if let Some(FileOwner { user, group }) = attributes.owner.filter(is_different) {
-        match lchown(path, Some(user), Some(group)) {
+        match lchown(place.pinned_path(), Some(user), Some(group)) {
             // The node is not `root`, or the ids do not exist in its user namespace.
             Err(error) if matches!(error.kind(), InvalidInput | PermissionDenied) => {}
             result => result?,
         }
     }
-    if stat.kind == StatKind::Link { Ok(()) } else { set_extended(path, &attributes.extended) }
+    if stat.kind == StatKind::Link { Ok(()) } else { set_extended(place, &attributes.extended) }
 }
 
-fn set_extended(path: &Path, desired: &[(Bytes, Bytes)]) -> io::Result<()> {
+fn set_extended(place: &Place, desired: &[(Bytes, Bytes)]) -> io::Result<()> {
+    let path = place.pinned_path();
+    let path = path.as_path();
     let current = extended_attributes(path)?;
     if current == desired {
         return Ok(());
@@ -118,7 +126,7 @@ fn set_extended(path: &Path, desired: &[(Bytes, Bytes)]) -> io::Result<()> {
     // Setting user attributes needs write access. The attributes are set in reverse order of their
     // names, so that the access control list, which may remove that access, follows the user
     // attributes.
-    fs::set_permissions(path, Permissions::from_mode(0o700))?;
+    place.parent.set_permissions(&place.name, Permissions::from_mode(0o700))?;
     let obsolete = current
         .iter()
         .filter(|(name, _)| desired.iter().all(|(desired_name, _)| desired_name != name));
@@ -139,10 +147,10 @@ fn set_extended(path: &Path, desired: &[(Bytes, Bytes)]) -> io::Result<()> {
 }
 
 /// Sets the access rights and the time of a file or folder, where they differ.
-pub(crate) fn set_mode_and_time(path: &Path, mode: u32, modified: Option<i64>) -> io::Result<()> {
-    let stat = Stat::at(path)?;
+pub(crate) fn set_mode_and_time(place: &Place, mode: u32, modified: Option<i64>) -> io::Result<()> {
+    let stat = place.stat()?;
     if stat.mode != mode {
-        fs::set_permissions(path, Permissions::from_mode(mode & 0o7777))?;
+        place.parent.set_permissions(&place.name, Permissions::from_mode(mode & 0o7777))?;
     }
     if let Some(time) = modified.filter(|time| *time != stat.modified) {
         let last_modification = Timespec {
@@ -151,7 +159,7 @@ pub(crate) fn set_mode_and_time(path: &Path, mode: u32, modified: Option<i64>) -
         };
         let last_access = Timespec { tv_sec: 0, tv_nsec: UTIME_OMIT };
         let times = Timestamps { last_access, last_modification };
-        rustix::fs::utimensat(CWD, path, &times, AtFlags::SYMLINK_NOFOLLOW)?;
+        rustix::fs::utimensat(&*place.parent, &place.name, &times, AtFlags::SYMLINK_NOFOLLOW)?;
     }
     Ok(())
 }

@@ -411,3 +411,22 @@ fn only_the_root_of_a_data_folder_names_its_agent() {
     assert_eq!(trees.map(|tree| agent_of_tree(tree.content)), [Some(agent()), Some(agent())]);
     assert_eq!((agent_of_tree(files), trees[0].digest), (None, trees[1].digest));
 }
+
+/// A container can write to its data folder, and must not get the files of the node through it.
+#[test]
+fn subfolder_that_becomes_a_link_during_a_scan_is_not_followed() {
+    let (_store_folder, store) = store(1 << 30);
+    let [data, outside, restored] = [(); 3].map(|()| tempdir().unwrap());
+    let subfolder = data.path().join("sub");
+    fs::create_dir(&subfolder).unwrap();
+    fs::write(subfolder.join("identity"), "harmless").unwrap();
+    fs::write(outside.path().join("identity"), "private").unwrap();
+    let scan = Scan::new(&store, data.path(), Some(&agent()), &[], None).unwrap();
+    fs::remove_dir_all(&subfolder).unwrap();
+    symlink(outside.path(), &subfolder).unwrap();
+
+    let stored = scan.finish().unwrap();
+
+    store.restore(stored.content, restored.path()).unwrap();
+    assert!(!restored.path().join("sub/identity").exists());
+}

@@ -1,0 +1,139 @@
+//! Access to the files of a folder through a handle that no path can leave (O4).
+//!
+//! The program that owns a folder can replace any subfolder by a link at any moment, also between a
+//! check and a use. Paths are therefore resolved below the open folder, and never from the root.
+
+use std::{
+    fs::File,
+    io::{self, ErrorKind},
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use cap_std::{
+    ambient_authority,
+    fs::{Dir, OpenOptions, ReadDir},
+};
+
+use super::Stat;
+use crate::path::TreePath;
+
+/// Open folder.
+#[derive(Debug)]
+pub(crate) struct FolderHandle {
+    dir: Arc<Dir>,
+    path: PathBuf,
+}
+
+/// Name in an open folder, at which a file, folder or link may exist.
+#[derive(Debug)]
+pub(crate) struct Place {
+    pub(crate) parent: Arc<Dir>,
+    /// Single component; `.` for the folder itself.
+    pub(crate) name: PathBuf,
+    /// Whole path, for messages and for the free space of its volume.
+    pub(crate) path: PathBuf,
+}
+
+impl FolderHandle {
+    /// Opens a folder whose own path is trusted.
+    pub(crate) fn open(path: &Path) -> io::Result<Self> {
+        let dir = Arc::new(Dir::open_ambient_dir(path, ambient_authority())?);
+        Ok(Self { dir, path: path.to_owned() })
+    }
+
+    /// Returns the path at which the folder was opened.
+    pub(crate) fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// Returns the place of the folder itself.
+    pub(crate) fn root(&self) -> Place {
+        Place { parent: Arc::clone(&self.dir), name: ".".into(), path: self.path.clone() }
+    }
+
+    /// Returns the place of a path. Fails with `NotFound` if a link on the way leads outside.
+    pub(crate) fn place(&self, path: &TreePath) -> io::Result<Place> {
+        let relative = path.to_path();
+        let Some(name) = relative.file_name() else { return Ok(self.root()) };
+        let parent = match relative.parent().filter(|parent| !parent.as_os_str().is_empty()) {
+            Some(parent) => Arc::new(self.dir.open_dir(parent).map_err(escape_as_missing)?),
+            None => Arc::clone(&self.dir),
+        };
+        Ok(Place { parent, name: name.into(), path: self.path.join(&relative) })
+    }
+
+    /// Lists a folder. Fails with `NotFound` if a link on the way leads outside.
+    pub(crate) fn list(&self, folder: &TreePath) -> io::Result<ReadDir> {
+        if folder.is_root() {
+            self.dir.entries()
+        } else {
+            self.dir.read_dir(folder.to_path()).map_err(escape_as_missing)
+        }
+    }
+}
+
+impl Place {
+    /// Reads the metadata, without following a symbolic link.
+    pub(crate) fn stat(&self) -> io::Result<Stat> {
+        Ok(Stat::from_metadata(&self.parent.symlink_metadata(&self.name)?))
+    }
+
+    /// Creates a file; fails if the name exists.
+    pub(crate) fn create_file(&self) -> io::Result<File> {
+        let mut options = OpenOptions::new();
+        options.read(true).write(true).create_new(true);
+        Ok(self.parent.open_with(&self.name, &options)?.into_std())
+    }
+
+    /// Opens an existing file for writing.
+    pub(crate) fn open_for_writing(&self) -> io::Result<File> {
+        Ok(self.parent.open_with(&self.name, OpenOptions::new().write(true))?.into_std())
+    }
+
+    /// Creates a folder; fails if the name exists.
+    pub(crate) fn create_folder(&self) -> io::Result<()> {
+        self.parent.create_dir(&self.name)
+    }
+
+    /// Creates a hard link to the file `source`.
+    pub(crate) fn create_hard_link(&self, source: &Self) -> io::Result<()> {
+        source.parent.hard_link(&source.name, &self.parent, &self.name)
+    }
+
+    /// Returns the target of a symbolic link.
+    pub(crate) fn read_link(&self) -> io::Result<PathBuf> {
+        self.parent.read_link_contents(&self.name)
+    }
+
+    /// Deletes a file or link.
+    pub(crate) fn remove_file(&self) -> io::Result<()> {
+        self.parent.remove_file(&self.name)
+    }
+
+    /// Deletes an empty folder.
+    pub(crate) fn remove_folder(&self) -> io::Result<()> {
+        self.parent.remove_dir(&self.name)
+    }
+
+    /// Returns a path for system calls that accept no handle; they must not follow a link at its
+    /// end. On Linux it leads through the open parent, and is valid as long as this place exists.
+    pub(crate) fn pinned_path(&self) -> PathBuf {
+        #[cfg(target_os = "linux")]
+        {
+            let descriptor = std::os::fd::AsRawFd::as_raw_fd(&*self.parent);
+            Path::new(&format!("/proc/self/fd/{descriptor}")).join(&self.name)
+        }
+        #[cfg(not(target_os = "linux"))]
+        {
+            self.path.clone()
+        }
+    }
+}
+
+/// Converts the error of `cap-std` for a path that leads outside, which has no number of the
+/// operating system. The subfolder was replaced by a link, so its files have vanished.
+fn escape_as_missing(error: io::Error) -> io::Error {
+    let is_escape = error.kind() == ErrorKind::PermissionDenied && error.raw_os_error().is_none();
+    if is_escape { ErrorKind::NotFound.into() } else { error }
+}
