@@ -3,13 +3,16 @@
 use std::{
     collections::{BTreeMap, VecDeque},
     error::Error as _,
-    fs,
     io::{self, Write as _},
     path::Path,
-    time::Duration,
+    time::{Duration, UNIX_EPOCH},
 };
 
 use axum::body::{Body, Bytes};
+use cap_std::{
+    ambient_authority,
+    fs::{Dir, OpenOptions},
+};
 use covey_node::{
     control::{
         ApiError, CommandRequest, Frame, FrameError, McpAccess, Token, Topic, TopicView,
@@ -162,21 +165,14 @@ impl Client {
         serde_json::from_value(response).map_err(CliError::malformed)
     }
 
-    /// Downloads the archive at `path` below `/api`, and unpacks it into `folder`, which may exist.
-    ///
-    /// With `overwrite`, existing files are replaced; otherwise an existing file fails the call.
-    pub(super) async fn fetch_files(
-        &self,
-        path: &str,
-        folder: &Path,
-        overwrite: bool,
-    ) -> CliResult<()> {
+    /// Downloads the archive at `path` below `/api`, and unpacks it into `folder`; see [`unpack`].
+    pub(super) async fn fetch_files(&self, path: &str, folder: &Path) -> CliResult<()> {
         let (response, _connection) =
             self.send(Method::GET, path, "application/x-tar", Body::empty()).await?;
         let body = response.into_body().into_data_stream().map_err(io::Error::other);
         let files = SyncIoBridge::new(StreamReader::new(body));
         let folder = folder.to_owned();
-        let unpack_task = spawn_blocking(move || unpack(files, &folder, overwrite));
+        let unpack_task = spawn_blocking(move || unpack(files, &folder));
         let write_error = |source| CliError::Io { what: "write the files", source };
         unpack_task.await.map_err(io::Error::other).flatten().map_err(write_error)
     }
@@ -416,31 +412,59 @@ impl<T: DeserializeOwned> TopicTable<T> {
     }
 }
 
-/// Writes the files of an archive into `folder`. Folders that exist keep their access rights.
-fn unpack(files: impl io::Read, folder: &Path, overwrite: bool) -> io::Result<()> {
-    fs::create_dir_all(folder)?;
+/// Writes the files of an archive into the existing `folder`, which no path can leave. Existing
+/// folders keep their access rights, and an existing file fails the call.
+fn unpack(files: impl io::Read, folder: &Path) -> io::Result<()> {
+    let folder = Dir::open_ambient_dir(folder, ambient_authority())?;
     let mut archive = Archive::new(files);
-    archive.set_overwrite(overwrite);
     let mut new_folders = Vec::new();
     for entry in archive.entries()? {
         let mut entry = entry?;
-        if !entry.header().entry_type().is_dir() {
-            entry.unpack_in(folder)?;
-        } else if !folder.join(entry.path()?).exists() {
-            new_folders.push(entry);
+        let path = entry.path()?.into_owned();
+        let kind = entry.header().entry_type();
+        let mode = entry.header().mode()?;
+        let target = entry.link_name()?.unwrap_or_default().into_owned();
+        if kind.is_dir() {
+            if !folder.exists(&path) {
+                folder.create_dir(&path)?;
+                new_folders.push((path, mode));
+            }
+        } else if kind.is_hard_link() {
+            folder.hard_link(&target, &folder, &path)?;
+        } else if kind.is_symlink() {
+            #[cfg(unix)]
+            folder.symlink_contents(&target, &path)?;
+            #[cfg(not(unix))]
+            folder.symlink_file(&target, &path)?;
+        } else {
+            let mut options = OpenOptions::new();
+            let mut file =
+                folder.open_with(&path, options.write(true).create_new(true))?.into_std();
+            io::copy(&mut entry, &mut file)?;
+            let modified = UNIX_EPOCH.checked_add(Duration::from_secs(entry.header().mtime()?));
+            file.set_modified(modified.unwrap_or(UNIX_EPOCH))?;
+            #[cfg(unix)]
+            set_mode(&folder, &path, mode)?;
         }
     }
     // Apply the modes of new folders last, innermost first, because a mode may forbid writing to
     // the folder.
-    for mut entry in new_folders.into_iter().rev() {
-        entry.unpack_in(folder)?;
+    #[cfg(unix)]
+    for (path, mode) in new_folders.into_iter().rev() {
+        set_mode(&folder, &path, mode)?;
     }
     Ok(())
 }
 
+/// Sets the access rights of a file or folder, without the set-user-ID and set-group-ID bits.
+#[cfg(unix)]
+fn set_mode(folder: &Dir, path: &Path, mode: u32) -> io::Result<()> {
+    folder.set_permissions(path, cap_std::fs::PermissionsExt::from_mode(mode & 0o777))
+}
+
 #[cfg(all(test, unix))]
 mod tests {
-    use std::os::unix::fs::PermissionsExt as _;
+    use std::{fs, os::unix::fs::PermissionsExt as _};
 
     use tar::{EntryType, Header};
 
@@ -475,8 +499,26 @@ mod tests {
             archive.append_data(&mut header, name, io::empty()).unwrap();
         }
 
-        unpack(&*archive.into_inner().unwrap(), folder.path(), false).unwrap();
+        unpack(&*archive.into_inner().unwrap(), folder.path()).unwrap();
 
         assert_eq!(["new", "new/a", "old", "old/a"].map(mode), [0o700, 0o700, 0o750, 0o700]);
+    }
+
+    #[test]
+    fn archive_writes_nothing_through_its_own_link() {
+        let [folder, outside] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let mut archive = Builder::new(Vec::new());
+        let mut header = Header::new_gnu();
+        header.set_mode(0o600);
+        header.set_size(0);
+        header.set_entry_type(EntryType::Symlink);
+        archive.append_link(&mut header.clone(), "out", outside.path()).unwrap();
+        header.set_entry_type(EntryType::Regular);
+        archive.append_data(&mut header, "out/a", io::empty()).unwrap();
+
+        let result = unpack(&*archive.into_inner().unwrap(), folder.path());
+
+        assert!(result.is_err() && folder.path().join("out").is_symlink());
+        assert!(!outside.path().join("a").exists());
     }
 }

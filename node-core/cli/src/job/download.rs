@@ -28,7 +28,7 @@ pub(super) async fn fetch(
     let mut conflicts = Vec::new();
     for folder in patterns.iter().map(|pattern| &pattern.folder).collect::<BTreeSet<_>>() {
         let staging_folder = tempfile::tempdir_in(folder).map_err(write_error)?;
-        client.fetch_files(&format!("content/tree/{id}"), staging_folder.path(), false).await?;
+        client.fetch_files(&format!("content/tree/{id}"), staging_folder.path()).await?;
         let downloads = downloads.clone();
         let patterns = patterns.to_vec();
         let folder = folder.clone();
