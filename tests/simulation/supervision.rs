@@ -6,7 +6,9 @@ use covey_core::{Command, CommandOutcome, Input};
 use covey_sim::{World, invariant, workload};
 use covey_types::{
     Name,
-    agent::{AgentPhase, AgentSpec, ExitReason, Port, PortProtocol, Program, Runtime},
+    agent::{
+        AgentPhase, AgentSpec, ExitReason, Port, PortProtocol, Program, ProgramPolicy, Runtime,
+    },
 };
 
 use crate::harness::{each_seed, name, run_agent, runs_everywhere, settle, setup, start_agent};
@@ -458,6 +460,35 @@ fn nodes_on_one_computer_leave_the_tcp_ports_of_their_agents_alone() {
         let listeners = world.live().map(|(_, process)| !process.listeners.is_empty());
         assert_eq!(listeners.collect::<Vec<_>>(), listening, "the agent runs on {home}");
     }
+}
+
+/// The listener would get the clients of a server that the owner of the computer runs.
+#[test]
+fn node_that_runs_only_own_programs_opens_a_port_on_request() {
+    let mut world = World::cluster(setup(1, 2));
+    let listens = |world: &World| {
+        world.live().any(|(index, process)| index == 1 && !process.listeners.is_empty())
+    };
+    let program = Program { command: vec!["server".to_owned()], ..Program::default() };
+    let port = Port { protocol: PortProtocol::Tcp, number: Some(5_432), ..Port::default() };
+    let spec = AgentSpec {
+        runtime: Runtime::Program(program),
+        ports: vec![port],
+        ..workload::spec(name("db"))
+    };
+    let limit = Duration::from_secs(10);
+    world.ask(1, Command::SetPrograms { programs: ProgramPolicy::Own });
+    world.run_for(Duration::from_secs(1));
+
+    start_agent(&mut world, 0, spec);
+
+    assert!(world.run_until(limit, |world| runs_everywhere(world, &name("db"))));
+    assert!(!listens(&world));
+    let labels = [("tcp-5432".to_owned(), "db".to_owned())].into();
+    world.ask(1, Command::SetLabels { labels });
+    assert!(world.run_until(limit, listens));
+    world.ask(1, Command::SetLabels { labels: [].into() });
+    assert!(world.run_until(limit, |world| !listens(world)));
 }
 
 fn describe_agent(world: &World, agent: &Name) -> impl std::fmt::Debug {

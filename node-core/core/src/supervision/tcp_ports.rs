@@ -5,6 +5,9 @@
 //! cluster. The program listens at the number on its node; every other node listens there on its
 //! behalf. Nodes on the same computer share the port numbers, so a listener of one node would keep
 //! the program on another node from listening.
+//!
+//! A listener takes the place of any local server with that number. A node that runs only its own
+//! programs therefore listens for the agents of others only if it has the label `tcp-NUMBER`.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -12,7 +15,8 @@ use std::{
 };
 
 use covey_types::{
-    agent::{AgentPhase, AgentSpec, Port, PortProtocol, RuntimeKind, SpecError},
+    agent::{AgentPhase, AgentSpec, Port, PortProtocol, ProgramPolicy, RuntimeKind, SpecError},
+    certificate::Role,
     ids::{Name, NodeId},
     node_summary::NodeSummary,
 };
@@ -22,7 +26,8 @@ use crate::{
     outbox::{Effect, Outbox},
     records::SharedValue,
     supervision::{
-        HostedAgent, LocalView, ReportingNodes, desired_state, spec_of, status_of, summary_of,
+        HostedAgent, LocalView, ReportingNodes, desired_state, placement::is_permitted, spec_of,
+        status_of, summary_of,
     },
 };
 
@@ -31,6 +36,30 @@ use crate::{
 const FIRST_AUTO_PORT: u16 = 20_000;
 /// Size of the range from which numbers are chosen.
 const AUTO_PORT_COUNT: u16 = 10_000;
+/// Start of the key of a label by which a node asks for a port; the number follows.
+const LABEL_PREFIX: &str = "tcp-";
+
+/// Properties of this node that decide for which agents it listens on loopback.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct ListenerConsent {
+    /// `false` for an observer, whose clients reach no agent.
+    may_call: bool,
+    programs: ProgramPolicy,
+    /// Ports that the labels of the node ask for.
+    requested: BTreeSet<u16>,
+}
+
+impl ListenerConsent {
+    fn of(me: NodeId, view: LocalView<'_>) -> Self {
+        let Some(summary) = summary_of(view.gossip, me) else { return Self::default() };
+        let requested_port = |key: &String| key.strip_prefix(LABEL_PREFIX)?.parse::<u16>().ok();
+        Self {
+            may_call: view.roster.role(me) >= Some(Role::Worker),
+            programs: summary.programs,
+            requested: summary.labels.keys().filter_map(requested_port).collect(),
+        }
+    }
+}
 
 /// Ports at which this node accepts connections for agents of different nodes.
 #[derive(Debug, Default)]
@@ -44,6 +73,8 @@ pub(super) struct TcpPorts {
     for_containers: BTreeMap<u16, Name>,
     /// Agents that this node serves to the local network, as last published.
     on_lan: BTreeSet<Name>,
+    /// Consent at the last update.
+    consent: ListenerConsent,
 }
 
 impl TcpPorts {
@@ -57,6 +88,11 @@ impl TcpPorts {
         } else {
             self.specs.remove(name);
         }
+    }
+
+    /// Returns `true` if the role, the policy or the labels of this node call for an update.
+    pub(super) fn is_outdated(&self, me: NodeId, view: LocalView<'_>) -> bool {
+        !self.specs.is_empty() && self.consent != ListenerConsent::of(me, view)
     }
 
     /// Closes the ports of a program that is about to start on this node.
@@ -109,7 +145,7 @@ impl TcpPorts {
             |name: Name| desired_state(gossip, &name).is_some_and(|desired| desired.intent.run);
         // Two partitions may have assigned the same number. The first name then wins on every node.
         let specs = self.specs.iter().rev().filter_map(|name| spec_of(gossip, name));
-        let open: BTreeMap<u16, Name> = specs
+        let mut open: BTreeMap<u16, Name> = specs
             .filter(|spec| spec.instances().any(should_run) && spec.instances().all(is_elsewhere))
             .flat_map(|spec| {
                 let numbers = spec.ports.iter().filter_map(Port::tcp_number);
@@ -122,6 +158,11 @@ impl TcpPorts {
             let numbers = hosted.spec.ports.iter().filter_map(Port::tcp_number);
             for_containers.extend(numbers.map(|number| (number, hosted.spec.name.clone())));
         }
+        self.consent = ListenerConsent::of(me, view);
+        let ListenerConsent { may_call, requested, .. } = &self.consent;
+        open.retain(|number, name| {
+            *may_call && (requested.contains(number) || would_run_here(name, me, gossip))
+        });
         if open != self.open {
             self.open.clone_from(&open);
             out.effect(Effect::Listen(open));
@@ -153,6 +194,17 @@ impl TcpPorts {
             out.effect(Effect::ServeLan(on_lan));
         }
     }
+}
+
+/// Returns `true` if the owner of the node `me` allows the program of the agent `name`.
+fn would_run_here(name: &Name, me: NodeId, gossip: &GossipState) -> bool {
+    let Some((spec, summary)) = spec_of(gossip, name).zip(summary_of(gossip, me)) else {
+        return false;
+    };
+    spec.instances().any(|instance| {
+        desired_state(gossip, &instance)
+            .is_some_and(|desired| is_permitted(desired.spec, &desired.intent, me, summary))
+    })
 }
 
 /// Returns `true` for a program that may be about to listen at all addresses of this node.

@@ -87,6 +87,13 @@ impl Supervision {
             NodeRecordKey::Summary => {
                 self.assignments.record_sample(origin);
                 self.dirty.append(&mut self.waiting);
+                if origin == self.me && self.tcp_ports.is_outdated(self.me, view) {
+                    let specs = self.tcp_ports.specs.iter();
+                    let specs = specs.filter_map(|name| spec_of(view.gossip, name));
+                    for spec in specs {
+                        self.dirty.extend(spec.instances());
+                    }
+                }
             }
             NodeRecordKey::StartFailure(name) | NodeRecordKey::Data(name) => {
                 self.dirty.insert(name.clone());
