@@ -135,6 +135,17 @@ fn program_spec(args: &StartArgs) -> CliResult<AgentSpec> {
     if !spec.ports.is_empty() {
         spec.limits.start_ms = SERVER_START_MS;
     }
+    with_origins(spec, &args.reach.origin)
+}
+
+/// Lets the pages `origins` use all ports of a specification.
+fn with_origins(mut spec: AgentSpec, origins: &[String]) -> CliResult<AgentSpec> {
+    if spec.ports.is_empty() && !origins.is_empty() {
+        return Err(CliError::Usage("`--origin` needs `--port` or `--tcp`".to_owned()));
+    }
+    for port in &mut spec.ports {
+        port.origins = origins.to_vec();
+    }
     Ok(spec)
 }
 

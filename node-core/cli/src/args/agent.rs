@@ -271,6 +271,10 @@ pub(crate) struct ReachArgs {
     /// `/mcp`; `--image` needs `--port`
     #[arg(long, conflicts_with_all = ["builtin", "spec", "messages", "models"])]
     pub(crate) mcp: bool,
+    /// Further page that may use the ports from a browser: the name of an agent, or an origin such
+    /// as `http://localhost:3000`
+    #[arg(long, value_name = "PAGE", conflicts_with_all = ["builtin", "spec"])]
+    pub(crate) origin: Vec<String>,
 }
 
 #[derive(Debug, Args)]

@@ -19,8 +19,8 @@
 //!   (RFC 9110, section 9.2.1) and has no body, or if it is a request to a model.
 //! - **G2 Streamed.** Only the body of a request to a model is buffered. A slow reader slows down
 //!   its own connection, and no other.
-//! - **G3 Apart.** Pages of other sites reach no agent, and no agent's page reaches the control
-//!   interface, which has another origin.
+//! - **G3 Apart.** A page reaches only its own agent, and agents that list its origin. No agent's
+//!   page reaches the control interface, which has another origin.
 //! - **G4 Within the machine.** Containers reach only agents. The local network reaches only the
 //!   agents that a person opened to it.
 
@@ -46,7 +46,7 @@ use std::time::Duration;
 use covey_host::Host;
 use covey_net::{Net, Tunnel};
 use covey_os::task::TaskSet;
-use covey_types::Name;
+use covey_types::{Name, agent::Port};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
@@ -55,7 +55,7 @@ use self::{
     listeners::BlockedPorts,
 };
 use crate::{
-    base::{Base, supervisor::Supervisor},
+    base::{Base, requests::RequestQueue, supervisor::Supervisor},
     observe::{traces::Traces, traffic::TrafficMeters},
     rpc::{AgentCallError, NodeRpc, PreviousAttempt},
     serve::{models::Models, wake::WakeOnLan},
@@ -75,6 +75,7 @@ pub(crate) struct Gateway {
     net: Net,
     host: Host,
     rpc: NodeRpc,
+    requests: RequestQueue,
     connections: Connections,
     blocked_ports: BlockedPorts,
     meters: TrafficMeters,
@@ -146,13 +147,14 @@ pub(crate) fn start(
 ) -> Gateway {
     let host = base.host.clone();
     base.tunnels.register(move |_, request, stream| tunnel::accept(host.clone(), request, stream));
-    let Base { net, host, supervisor, tasks, .. } = base.clone();
+    let Base { net, host, requests, supervisor, tasks, .. } = base.clone();
     let connections = Connections::new(supervisor.clone());
     let meters = TrafficMeters::default();
     let gateway = Gateway {
         net,
         host,
         rpc,
+        requests,
         connections,
         blocked_ports: BlockedPorts::default(),
         meters,
@@ -180,6 +182,19 @@ impl Gateway {
     /// Returns a copy of this gateway with a separate connection pool and separate load counts.
     pub(crate) fn with_own_connections(&self) -> Self {
         Self { connections: Connections::new(self.supervisor.clone()), ..self.clone() }
+    }
+
+    /// Returns the further origins that a port of an agent lists; none if the node has stopped.
+    async fn origins(&self, agent: &Name, port: AgentPort) -> Vec<String> {
+        let agent = agent.clone();
+        let is_selected = move |candidate: &&Port| match port {
+            AgentPort::Tcp(number) => candidate.tcp_number() == Some(number),
+            AgentPort::Http | AgentPort::Mcp | AgentPort::Models => candidate.protocol.is_http(),
+        };
+        let origins = self.requests.read(move |node| {
+            node.spec(&agent)?.ports.iter().find(is_selected).map(|port| port.origins.clone())
+        });
+        origins.await.ok().flatten().unwrap_or_default()
     }
 
     /// Opens a connection to an agent, or to its least busy replica. Waits until `deadline` for an

@@ -5,6 +5,8 @@ use std::ops::RangeInclusive;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
+use crate::{agent::SpecError, ids::Name};
+
 /// Port at which the program of an agent listens on loopback. Every member of the cluster reaches
 /// an HTTP port under the name of the agent, and a TCP port under its number.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -19,6 +21,10 @@ pub struct Port {
     pub health: HealthCheck,
     #[ts(as = "Option<PortReach>", optional)]
     pub reach: PortReach,
+    /// Further pages that may send requests to the port from a browser, at most 16: the name of an
+    /// agent, or an origin such as `http://localhost:3000` (RFC 6454).
+    #[ts(as = "Option<Vec<String>>", optional)]
+    pub origins: Vec<String>,
 }
 
 impl Default for Port {
@@ -29,6 +35,7 @@ impl Default for Port {
             number: None,
             health: HealthCheck::default(),
             reach: PortReach::default(),
+            origins: Vec::new(),
         }
     }
 }
@@ -41,6 +48,10 @@ impl Port {
     pub(super) const RESERVED_FOR_NODES: RangeInclusive<u16> = 4_700..=4_799;
     /// Maximum length of a name, in bytes.
     const MAX_NAME_LEN: usize = 32;
+    /// Maximum number of further origins, which exceeds the pages that use one service.
+    const MAX_ORIGINS: usize = 16;
+    /// Maximum length of the host and port of an origin, in bytes: the limit of DNS, and a port.
+    const MAX_HOST_LEN: usize = 259;
 
     /// Returns the environment variable with the number of the port.
     #[must_use]
@@ -64,6 +75,31 @@ impl Port {
     /// Returns `true` if the port number is reserved for the nodes themselves.
     pub(super) fn belongs_to_nodes(&self) -> bool {
         self.number.is_some_and(|number| Self::RESERVED_FOR_NODES.contains(&number))
+    }
+
+    /// Validates the origins. Of the HTTP ports, browsers reach only the first through the gateway.
+    pub(super) fn check_origins(&self, is_first_http_port: bool) -> Result<(), SpecError> {
+        let is_reached = is_first_http_port || self.protocol == PortProtocol::Tcp;
+        if self.origins.is_empty() || is_reached && self.has_valid_origins() {
+            return Ok(());
+        }
+        let needs = "up to 16 names of agents or origins like http://localhost:3000, at a TCP port \
+                     or the first port that speaks HTTP";
+        Err(SpecError::Needs { field: "ports.origins", needs })
+    }
+
+    /// Returns `true` if each origin is the name of an agent, or a scheme and a host without a path.
+    fn has_valid_origins(&self) -> bool {
+        let is_valid = |origin: &String| match origin.split_once("://") {
+            Some((scheme, host)) => {
+                let allowed = |c: char| c.is_ascii_alphanumeric() || "-._:[]".contains(c);
+                matches!(scheme, "http" | "https")
+                    && (1..=Self::MAX_HOST_LEN).contains(&host.len())
+                    && host.chars().all(allowed)
+            }
+            None => Name::new(origin).is_ok() && !origin.contains(['/', ':']),
+        };
+        self.origins.len() <= Self::MAX_ORIGINS && self.origins.iter().all(is_valid)
     }
 
     /// Returns `true` if the name is valid.
@@ -137,10 +173,7 @@ impl Default for HealthCheck {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{
-        agent::{AgentSpec, Program, Runtime},
-        ids::Name,
-    };
+    use crate::agent::{AgentSpec, Program, Runtime};
 
     #[test]
     fn only_the_first_http_port_can_be_open_to_the_lan() {
@@ -174,5 +207,20 @@ mod tests {
         assert_eq!(tcp_number(PortProtocol::Tcp, 5_432), Some(5_432));
         assert_eq!(tcp_number(PortProtocol::Http, 5_432), None);
         assert_eq!(tcp_number(PortProtocol::Tcp, 4_702), None);
+    }
+
+    #[test]
+    fn origin_is_an_agent_or_a_scheme_with_a_host() {
+        let is_valid = |origin: &str| {
+            Port { origins: vec![origin.to_owned()], ..Port::default() }.has_valid_origins()
+        };
+
+        for origin in ["shop", "http://localhost:3000", "https://example.org"] {
+            assert!(is_valid(origin), "{origin}");
+        }
+        for origin in ["", "*", "localhost:3000", "http://", "http://a/", "file://a", "http://*.a"]
+        {
+            assert!(!is_valid(origin), "{origin}");
+        }
     }
 }

@@ -374,6 +374,7 @@ impl AgentSpec {
                 let needs = "the first port that speaks HTTP: the address leads there";
                 return Err(SpecError::Needs { field: "ports.reach", needs });
             }
+            port.check_origins(is_first_http_port)?;
             if port.protocol == PortProtocol::Openai && !is_first_http_port {
                 let needs = "the models at the first port that speaks HTTP";
                 return Err(SpecError::Needs { field: "ports.protocol", needs });

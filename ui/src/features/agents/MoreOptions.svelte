@@ -32,6 +32,7 @@
 <Options
   title="More options"
   faults={[
+    faults.origins,
     faults.healthTimeout,
     faults.memory,
     faults.start,
@@ -41,6 +42,15 @@
     faults.dependsOn,
   ]}
 >
+  {#if draft.protocol !== ""}
+    <TextField
+      label="Other pages that may use it"
+      hint="Agents or addresses. A browser is refused for all other pages."
+      fault={faults.origins}
+      bind:value={draft.origins}
+      placeholder="e.g. shop, http://localhost:3000"
+    />
+  {/if}
   {#if draft.protocol !== "tcp" && draft.protocol !== "" && draft.healthPath.trim() !== ""}
     <NumberField
       label="Health check timeout (ms)"

@@ -36,6 +36,7 @@ export function draftOf(spec: AgentSpec): Draft {
     protocol: port?.protocol ?? "",
     port: port?.number ?? null,
     lan: port?.reach === "lan",
+    origins: joinList(port?.origins ?? []),
     morePorts: morePorts.map((entry) => ({ ...entry })),
     healthPath: port?.health.path ?? "",
     healthMs: port?.health.timeout_ms ?? null,

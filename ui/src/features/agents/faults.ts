@@ -21,6 +21,7 @@ export type Faults = Partial<
     | "volumes"
     | "folder"
     | "port"
+    | "origins"
     | "healthPath"
     | "healthTimeout"
     | "address"
@@ -49,6 +50,9 @@ const IMAGE = /^[A-Za-z0-9][\w.\-/:@]*$/;
 const VOLUME = /^(?:[A-Za-z0-9][\w.-]*|\/[^:]*):\/[^:]*(?::[a-zA-Z,]+)?$/;
 /** Maximum length of a name. */
 const MAX_NAME = 64;
+
+/** Name of an agent, or an origin. */
+const PAGE = /^(?:[\w.-]+|https?:\/\/[\w.:[\]-]+)$/;
 
 /**
  * Returns the errors for which the node would reject `draft` or never run it, as far as the panel
@@ -82,6 +86,9 @@ export function faultsOf(draft: Draft): Faults {
       `${invalidVolume}: enter a name or a whole path, and a whole path in the container`,
     folder: folderFault(folder, hasFiles),
     port: port?.number == null ? undefined : outOfBounds(port.number, 1, 65_535),
+    origins: (port?.origins ?? []).every((origin) => PAGE.test(origin))
+      ? undefined
+      : "Names of agents, or addresses without a path",
     healthPath: isRelative(port?.health.path ?? "") ? "A path, for example /health" : undefined,
     healthTimeout: outOfBounds(port?.health.timeout_ms ?? 100, 100, 86_400_000),
     address: hasSlash ? "Without /: the name is part of the address" : undefined,

@@ -256,3 +256,9 @@ test("placement is summed up in a line", () => {
     "3 copies, same computer as cache, different computer from db and logs, larger side only, state saved",
   );
 });
+
+test("further pages of a port become its origins", () => {
+  const draft = { ...emptyDraft("web"), command: "api", origins: "shop, http://localhost:3000" };
+
+  expect(toSpec(draft).ports).toMatchObject([{ origins: ["shop", "http://localhost:3000"] }]);
+});

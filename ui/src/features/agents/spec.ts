@@ -50,6 +50,8 @@ export type Draft = {
   port: number | null;
   /** True if devices on the local network can open the port. */
   lan: boolean;
+  /** Further pages that may use the first port from a browser, as a list. */
+  origins: string;
   /** Ports after the first. */
   morePorts: Port[];
   healthPath: string;
@@ -156,6 +158,7 @@ export function emptyDraft(template: Template): Draft {
     protocol,
     port: null,
     lan: false,
+    origins: "",
     morePorts: [],
     healthPath: "",
     healthMs: null,
@@ -263,12 +266,16 @@ export function keepsState({ handoff, stdio, data }: Draft): boolean {
   return handoff && stdio === "json_rpc" && !data;
 }
 
-function portOf({ port, lan, healthPath, healthMs }: Draft, protocol: PortProtocol): Port {
+function portOf(draft: Draft, protocol: PortProtocol): Port {
+  const { port, lan, healthPath, healthMs } = draft;
   const path = protocol === "tcp" ? "" : healthPath.trim();
   const timeout = path === "" || healthMs === null ? {} : { timeout_ms: healthMs };
   const health = { path: path === "" ? null : path, every_ms: 5_000, failures: 3, ...timeout };
   const reach = lan && protocol !== "tcp" ? { reach: "lan" as const } : {};
-  return { name: protocol === "tcp" ? "tcp" : "web", protocol, number: port, health, ...reach };
+  const origins = splitList(draft.origins);
+  const pages = origins.length === 0 ? {} : { origins };
+  const name = protocol === "tcp" ? "tcp" : "web";
+  return { name, protocol, number: port, health, ...reach, ...pages };
 }
 
 /** Returns a further TCP port, with a name that none of `ports` has. */

@@ -35,6 +35,10 @@ const FETCH_MODE: HeaderName = HeaderName::from_static("sec-fetch-mode");
 const FETCH_DEST: HeaderName = HeaderName::from_static("sec-fetch-dest");
 const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 
+/// Body of the response to a request from a foreign page.
+pub(super) const FOREIGN_PAGE_TEXT: &str =
+    "Pages of other sites and agents have no access to this agent, unless it lists them.\n";
+
 /// Returns the agent that the `Host` header names: `NAME.localhost`, with any port (RFC 6761,
 /// section 6.3).
 pub(crate) fn agent_of(host: &str) -> Option<&str> {
@@ -138,9 +142,9 @@ pub(super) fn remove_hop_by_hop(headers: &mut HeaderMap) {
     }
 }
 
-/// Returns `true` for a cross-site request that the user did not initiate. The other site could
-/// otherwise read or control what the agents serve. Frames count too, since they enable
-/// clickjacking.
+/// Returns `true` for a request from a page of another origin that the user did not initiate. That
+/// page, which may belong to another agent, could otherwise read or control what an agent serves.
+/// Frames count too, since they enable clickjacking.
 pub(super) fn is_from_another_site(method: &Method, headers: &HeaderMap) -> bool {
     let header_text = |name: HeaderName| headers.get(name).and_then(|value| value.to_str().ok());
     let is_link = || {
@@ -153,10 +157,41 @@ pub(super) fn is_from_another_site(method: &Method, headers: &HeaderMap) -> bool
     // other hosts the referer is ignored, since every link to them would otherwise be refused.
     let referer = || header_text(header::REFERER).filter(|_| host.is_none_or(is_local));
     let is_foreign = match header_text(header::ORIGIN).or_else(referer).map(host_of) {
-        Some(page) => !is_local(page) && Some(page) != host,
-        None => header_text(FETCH_SITE) == Some("cross-site"),
+        Some(page) => !host.is_some_and(|host| host.eq_ignore_ascii_case(page)),
+        None => matches!(header_text(FETCH_SITE), Some("cross-site" | "same-site")),
     };
     is_foreign && !is_link()
+}
+
+/// Returns `true` if the page that sent a request is one of the further `origins` of a port. The
+/// name of an agent stands for its page at `endpoint_port` alone, because any program can serve
+/// `NAME.localhost` at another port.
+pub(super) fn is_from_listed_origin(
+    headers: &HeaderMap,
+    origins: &[String],
+    endpoint_port: Option<u16>,
+) -> bool {
+    let header_text = |name: HeaderName| headers.get(name).and_then(|value| value.to_str().ok());
+    let Some(url) = header_text(header::ORIGIN).or_else(|| header_text(header::REFERER)) else {
+        return false;
+    };
+    let Some((scheme, _)) = url.split_once("://") else { return false };
+    let page = host_of(url);
+    let host = header_text(header::HOST).unwrap_or_default();
+    let domain = if strip_domain(host, ".local").is_some() { ".local" } else { ".localhost" };
+    let agent =
+        strip_domain(page, domain).filter(|_| scheme == "http" && port_of(page) == endpoint_port);
+    let origin = format!("{scheme}://{page}");
+    let is_page = |listed: &String| {
+        listed.eq_ignore_ascii_case(&origin)
+            || agent.is_some_and(|agent| listed.eq_ignore_ascii_case(agent))
+    };
+    origins.iter().any(is_page)
+}
+
+/// Returns the port in a `Host` header.
+pub(super) fn port_of(host: &str) -> Option<u16> {
+    host.rsplit_once(':')?.1.parse().ok()
 }
 
 /// Returns the host and the port of a URL; empty if there is no host.
@@ -286,13 +321,38 @@ mod tests {
         assert!(!is_refused(Method::GET, &[page, link]));
         assert!(!is_refused(Method::GET, &[page, link, ("sec-fetch-dest", "document")]));
         assert!(is_refused(Method::GET, &[page, link, ("sec-fetch-dest", "iframe")]));
-        assert!(!is_refused(Method::POST, &[("origin", "http://shop.localhost:4702")]));
-        assert!(!is_refused(Method::POST, &[("origin", "http://127.0.0.1:3000")]));
+        let bank = ("host", "bank.localhost:4702");
+        assert!(!is_refused(Method::POST, &[bank, ("origin", "http://bank.localhost:4702")]));
+        assert!(is_refused(Method::POST, &[bank, ("origin", "http://toy.localhost:4702")]));
+        assert!(is_refused(Method::POST, &[bank, ("origin", "http://127.0.0.1:3000")]));
+        assert!(is_refused(Method::GET, &[bank, ("referer", "http://toy.localhost:4702/")]));
+        assert!(is_refused(Method::GET, &[bank, ("sec-fetch-site", "same-site")]));
         assert!(!is_refused(Method::POST, &[]));
         let own_origin = ("origin", "http://photos.local:4703");
         let lan_host = ("host", "photos.local:4703");
         assert!(!is_refused(Method::POST, &[own_origin, lan_host]));
         assert!(is_refused(Method::POST, &[foreign_origin, lan_host]));
         assert!(!is_refused(Method::GET, &[page, lan_host]), "a link");
+    }
+
+    #[test]
+    fn listed_origins_and_agents_pass() {
+        let origins = ["shop", "http://localhost:3000"].map(str::to_owned);
+        for (origin, passes) in [
+            ("http://shop.localhost:4702", true),
+            ("http://localhost:3000", true),
+            ("http://shop.localhost:8000", false),
+            ("http://shop.local:4702", false),
+            ("http://toy.localhost:4702", false),
+            ("http://localhost:30000", false),
+            ("http://shop", false),
+            ("null", false),
+        ] {
+            let headers = HeaderMap::from_iter([
+                (header::HOST, HeaderValue::from_static("bank.localhost:4702")),
+                (header::ORIGIN, HeaderValue::from_static(origin)),
+            ]);
+            assert_eq!(is_from_listed_origin(&headers, &origins, Some(4_702)), passes, "{origin}");
+        }
     }
 }

@@ -10,7 +10,7 @@ use std::{
 use axum::{
     body::{Body, Bytes},
     extract::Request,
-    http::{StatusCode, Version},
+    http::{StatusCode, Version, header::HOST},
     response::{IntoResponse as _, Response},
 };
 use covey_types::Name;
@@ -31,7 +31,10 @@ use super::{
     AgentPort, CONNECT_TIMEOUT, ConnectError, Downstream, Gateway, NewConnection,
     connections::{HttpConnection, InFlight, Instance},
     grpc::is_grpc,
-    headers::{is_from_another_site, is_upgrade, prepare, remove_hop_by_hop, set_framing_headers},
+    headers::{
+        FOREIGN_PAGE_TEXT, is_from_another_site, is_from_listed_origin, is_upgrade, port_of,
+        prepare, remove_hop_by_hop, set_framing_headers,
+    },
 };
 use crate::{
     observe::traffic::PendingCount,
@@ -85,8 +88,11 @@ impl Gateway {
         client: &Downstream,
     ) -> Response {
         if is_from_another_site(request.method(), request.headers()) {
-            let text = "Pages of other sites have no access to the agents of this cluster.\n";
-            return (StatusCode::FORBIDDEN, text).into_response();
+            let origins = Box::pin(self.origins(agent, AgentPort::Http)).await;
+            let host = request.headers().get(HOST).and_then(|host| host.to_str().ok());
+            if !is_from_listed_origin(request.headers(), &origins, host.and_then(port_of)) {
+                return (StatusCode::FORBIDDEN, FOREIGN_PAGE_TEXT).into_response();
+            }
         }
         let mut count = self.meters.begin(Some(agent));
         let span = self.begin_span(&mut request);
