@@ -115,6 +115,7 @@ impl HttpEndpoint {
             connections: TaskSet::default(),
         };
         let gateway = state.gateway.clone();
+        gateway.set_endpoint_port(address.port());
         let supervisor = state.control.node.parts.supervisor.clone();
         let http_server = serve(listener, Arc::new(state));
         let servers = async move {

@@ -25,6 +25,7 @@
 //!   agents that a person opened to it.
 
 mod audience;
+mod browser;
 mod clients;
 mod connections;
 mod containers;
@@ -41,7 +42,10 @@ mod server;
 mod trace;
 mod tunnel;
 
-use std::time::Duration;
+use std::{
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 
 use covey_host::Host;
 use covey_net::{Net, Tunnel};
@@ -78,6 +82,8 @@ pub(crate) struct Gateway {
     requests: RequestQueue,
     connections: Connections,
     blocked_ports: BlockedPorts,
+    /// Port of the pages of agents on this node, once the HTTP endpoint is open.
+    endpoint_port: Arc<OnceLock<u16>>,
     meters: TrafficMeters,
     traces: Traces,
     models: Models,
@@ -157,6 +163,7 @@ pub(crate) fn start(
         requests,
         connections,
         blocked_ports: BlockedPorts::default(),
+        endpoint_port: Arc::default(),
         meters,
         traces,
         models,
@@ -177,6 +184,11 @@ impl Gateway {
     /// Returns the TCP ports of agents at which this node cannot listen.
     pub(crate) fn blocked_ports(&self) -> Vec<BlockedPort> {
         self.blocked_ports.list()
+    }
+
+    /// Records the port at which this node serves the pages of agents. The first port stays.
+    pub(crate) fn set_endpoint_port(&self, port: u16) {
+        self.endpoint_port.get_or_init(|| port);
     }
 
     /// Returns a copy of this gateway with a separate connection pool and separate load counts.

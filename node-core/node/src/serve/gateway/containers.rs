@@ -10,7 +10,7 @@ use tokio::{net::TcpSocket, time::sleep};
 use super::{
     Gateway,
     audience::{Audience, AudienceListener},
-    listeners::BIND_INTERVAL,
+    listeners::{BIND_INTERVAL, PortClients},
     loopback::BACKLOG,
 };
 
@@ -25,7 +25,11 @@ impl Gateway {
     async fn listen_at_gateway(&self, network: ContainerNetwork, number: u16, agent: &Name) {
         loop {
             match bind(network, number) {
-                Ok(listener) => return self.accept_clients(listener, number, agent).await,
+                Ok(listener) => {
+                    return self
+                        .accept_clients(listener, PortClients::Containers, number, agent)
+                        .await;
+                }
                 // An agent that runs on this node may have bound the port on all addresses.
                 // Containers then reach the agent directly.
                 Err(_) if self.runs_here(agent) => return,

@@ -201,7 +201,7 @@ fn host_of(url: &str) -> &str {
 }
 
 /// Returns `true` for a host on this machine.
-fn is_local(host: &str) -> bool {
+pub(super) fn is_local(host: &str) -> bool {
     agent_of(host).is_some() || is_loopback(host)
 }
 

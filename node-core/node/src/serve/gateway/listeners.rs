@@ -3,23 +3,30 @@
 
 use std::{
     collections::{BTreeMap, btree_map::Entry},
-    io::ErrorKind,
+    io::{self, ErrorKind},
     net::Ipv4Addr,
     sync::Arc,
     time::Duration,
 };
 
 use axum::serve::Listener;
+use covey_net::Tunnel;
 use covey_os::task::Task;
 use covey_types::Name;
 use parking_lot::Mutex;
 use tokio::{
+    io::AsyncWriteExt as _,
     net::TcpStream,
     sync::{Semaphore, SemaphorePermit},
     time::{Instant, sleep},
 };
 
-use super::{AgentPort, CONNECT_TIMEOUT, Gateway, LoopbackListener, tunnel::relay_bytes};
+use super::{
+    AgentPort, CONNECT_TIMEOUT, Gateway, LoopbackListener,
+    browser::{Opening, read_opening},
+    headers::{FOREIGN_PAGE_TEXT, is_from_listed_origin},
+    tunnel::relay_bytes,
+};
 
 /// Interval between attempts to listen at a port that is in use.
 pub(super) const BIND_INTERVAL: Duration = Duration::from_millis(200);
@@ -101,7 +108,7 @@ impl Gateway {
         match clients {
             PortClients::Programs => {
                 let listener = self.blocked_ports.bind(number, &agent).await;
-                self.accept_clients(listener, number, &agent).await;
+                self.accept_clients(listener, clients, number, &agent).await;
             }
             PortClients::Containers => self.listen_for_containers(number, &agent).await,
         }
@@ -111,6 +118,7 @@ impl Gateway {
     pub(super) async fn accept_clients(
         &self,
         mut listener: impl Listener<Io = TcpStream>,
+        clients: PortClients,
         number: u16,
         agent: &Name,
     ) {
@@ -118,7 +126,13 @@ impl Gateway {
             let (client, _) = Listener::accept(&mut listener).await;
             // The semaphore is never closed.
             let Ok(permit) = CLIENT_PERMITS.acquire().await else { return };
-            self.tasks.spawn(self.clone().serve_client(client, permit, agent.clone(), number));
+            self.tasks.spawn(self.clone().serve_client(
+                client,
+                clients,
+                permit,
+                agent.clone(),
+                number,
+            ));
         }
     }
 
@@ -126,6 +140,7 @@ impl Gateway {
     async fn serve_client(
         self,
         mut client: TcpStream,
+        clients: PortClients,
         _permit: SemaphorePermit<'static>,
         agent: Name,
         port: u16,
@@ -136,11 +151,47 @@ impl Gateway {
         let deadline = Instant::now() + CONNECT_TIMEOUT;
         match self.connect(&agent, AgentPort::Tcp(port), deadline).await {
             Ok(mut connection) => {
-                let relay = relay_bytes(&mut client, &mut connection.tunnel);
+                let tunnel = &mut connection.tunnel;
+                let relay = async {
+                    // Browsers reach loopback, but not the listeners for containers.
+                    if matches!(clients, PortClients::Containers)
+                        || self.pass_opening(&mut client, tunnel, &agent, port).await.is_ok()
+                    {
+                        relay_bytes(&mut client, tunnel).await;
+                    }
+                };
                 self.run_connection(&connection.instance, relay).await;
             }
             Err(error) => tracing::debug!(%agent, port, %error, "client is disconnected"),
         }
+    }
+
+    /// Passes the first bytes of a client on to the agent. Fails if they are the request of a
+    /// browser for a foreign page, which gets a refusal instead.
+    async fn pass_opening(
+        &self,
+        client: &mut TcpStream,
+        tunnel: &mut Tunnel,
+        agent: &Name,
+        port: u16,
+    ) -> io::Result<()> {
+        let (bytes, opening) = read_opening(client, tunnel).await?;
+        let is_admitted = match opening {
+            Opening::Harmless => true,
+            Opening::ForeignPage(headers) => {
+                let origins = self.origins(agent, AgentPort::Tcp(port)).await;
+                is_from_listed_origin(&headers, &origins, self.endpoint_port.get().copied())
+            }
+            Opening::Refused => false,
+        };
+        if is_admitted {
+            tunnel.write_all(&bytes).await?;
+            return tunnel.flush().await;
+        }
+        let response =
+            format!("HTTP/1.1 403 Forbidden\r\nConnection: close\r\n\r\n{FOREIGN_PAGE_TEXT}");
+        client.write_all(response.as_bytes()).await?;
+        Err(ErrorKind::PermissionDenied.into())
     }
 }
 

@@ -1,0 +1,145 @@
+//! Requests of browsers at the TCP ports of agents. Any page can make a browser send HTTP to any
+//! port of loopback, and many protocols skip the lines that they do not understand.
+
+use std::io;
+
+use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, header};
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
+
+use super::headers::{is_from_another_site, is_local};
+
+/// Maximum length of the head of a request in bytes, above the limits of common servers.
+const MAX_HEAD_LEN: usize = 128 << 10;
+/// Size of one read in bytes. A browser writes its head at once, so the first read has the method.
+const READ_LEN: usize = 16 << 10;
+
+/// Meaning of the first bytes of a client.
+#[derive(Debug)]
+pub(super) enum Opening {
+    /// Another protocol, a client that is no browser, or a page of the port itself.
+    Harmless,
+    /// Request of a browser for a page of another origin, with its headers.
+    ForeignPage(HeaderMap),
+    /// Request of a browser under a foreign name (DNS rebinding), or a head without an end.
+    Refused,
+}
+
+/// Reads the first bytes of a client, and returns them with their meaning. Meanwhile the client gets
+/// all that the agent sends, because in some protocols the server begins.
+pub(super) async fn read_opening(
+    client: &mut (impl AsyncRead + AsyncWrite + Unpin),
+    agent: &mut (impl AsyncRead + Unpin),
+) -> io::Result<(Vec<u8>, Opening)> {
+    let mut head = Vec::with_capacity(READ_LEN);
+    let mut greeting = Vec::with_capacity(READ_LEN);
+    let mut is_agent_open = true;
+    loop {
+        tokio::select! {
+            length = client.read_buf(&mut head) => {
+                // A page can abort its request, so an incomplete head is never passed on.
+                let has_ended = length? == 0;
+                let opening = classify(&head).or_else(|| has_ended.then_some(Opening::Refused));
+                if let Some(opening) = opening {
+                    return Ok((head, opening));
+                }
+            }
+            length = agent.read_buf(&mut greeting), if is_agent_open => {
+                is_agent_open = length? > 0;
+                if is_agent_open {
+                    client.write_all(&greeting).await?;
+                    greeting.clear();
+                } else {
+                    client.shutdown().await?;
+                }
+            }
+        }
+    }
+}
+
+/// Returns the meaning of the first bytes; `None` while they are the incomplete head of a request.
+fn classify(bytes: &[u8]) -> Option<Opening> {
+    let mut words = bytes.splitn(2, |byte| *byte == b' ');
+    let method = words.next().and_then(|word| Method::from_bytes(word).ok());
+    let has_path = words.next().is_some_and(|rest| rest.starts_with(b"/"));
+    let Some(method) = method.filter(|_| has_path) else { return Some(Opening::Harmless) };
+    let text = String::from_utf8_lossy(bytes);
+    if text.split_once('\n').is_some_and(|(line, _)| !line.ends_with(" HTTP/1.1\r")) {
+        return Some(Opening::Harmless);
+    }
+    let Some((head, _body)) = text.split_once("\r\n\r\n") else {
+        return (bytes.len() > MAX_HEAD_LEN).then_some(Opening::Refused);
+    };
+    let parse = |line: &str| {
+        let (name, value) = line.split_once(':')?;
+        Some((name.parse::<HeaderName>().ok()?, value.trim().parse::<HeaderValue>().ok()?))
+    };
+    let mut headers = HeaderMap::new();
+    for (name, value) in head.lines().skip(1).filter_map(parse) {
+        if headers.try_append(name, value).is_err() {
+            return Some(Opening::Refused);
+        }
+    }
+    let host = headers.get(header::HOST).and_then(|host| host.to_str().ok());
+    Some(if !is_browser(&headers) {
+        Opening::Harmless
+    } else if !host.is_some_and(is_local) {
+        Opening::Refused
+    } else if is_from_another_site(&method, &headers) {
+        Opening::ForeignPage(headers)
+    } else {
+        Opening::Harmless
+    })
+}
+
+/// Returns `true` for the headers of a browser. A page can change the user agent in some browsers,
+/// but it cannot remove `Accept-Language` or `Origin`.
+fn is_browser(headers: &HeaderMap) -> bool {
+    let user_agent = headers.get(header::USER_AGENT);
+    user_agent.is_some_and(|name| name.as_bytes().starts_with(b"Mozilla/"))
+        || headers.contains_key(header::ACCEPT_LANGUAGE)
+        || headers.contains_key(header::ORIGIN)
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::duplex;
+
+    use super::*;
+
+    #[test]
+    fn only_foreign_requests_of_browsers_are_stopped() {
+        let meaning = |text: &str| match classify(text.as_bytes()) {
+            Some(Opening::Harmless) => "passes",
+            Some(Opening::ForeignPage(_)) => "foreign",
+            Some(Opening::Refused) => "refused",
+            None => "waits",
+        };
+        let post = |headers: &str| meaning(&format!("POST / HTTP/1.1\r\n{headers}\r\n\r\nbody"));
+
+        for other_protocol in ["PING", "get /key\r\n", "*1\r\n$4\r\nPING\r\n", "\0\0\0\x08"] {
+            assert_eq!(meaning(other_protocol), "passes", "{other_protocol:?}");
+        }
+        assert_eq!(meaning("POST / HTTP/1.1\r\nHost: localhost:80\r\n"), "waits");
+        assert_eq!(meaning(&format!("GET /{}", "a".repeat(MAX_HEAD_LEN))), "refused");
+        assert_eq!(post("Host: bucket.example.org"), "passes");
+        assert_eq!(post("Host: localhost:80\r\nOrigin: http://localhost:80"), "passes");
+        assert_eq!(post("Host: localhost:80\r\nOrigin: http://example.org"), "foreign");
+        assert_eq!(post("Host: example.org:80\r\nAccept-Language: en"), "refused");
+    }
+
+    #[tokio::test]
+    async fn server_that_begins_is_heard_before_the_client_writes() {
+        let (mut client, mut client_end) = duplex(64);
+        let (mut agent, mut agent_end) = duplex(64);
+        let dialogue = async {
+            agent.write_u8(7).await.unwrap();
+            assert_eq!(client.read_u8().await.unwrap(), 7);
+            client.write_all(b"EHLO a\r\n").await.unwrap();
+        };
+
+        let (opening, ()) = tokio::join!(read_opening(&mut client_end, &mut agent_end), dialogue);
+
+        let (bytes, opening) = opening.unwrap();
+        assert!(bytes == b"EHLO a\r\n" && matches!(opening, Opening::Harmless));
+    }
+}
