@@ -7,7 +7,6 @@ mod content;
 mod guard;
 mod jobs;
 mod login;
-mod loopback;
 mod mcp;
 mod panel;
 mod socket;
@@ -38,13 +37,13 @@ use hyper_util::service::TowerToHyperService;
 use serde_json::Value;
 use tokio::sync::watch;
 
-use self::{login::LoginCodes, loopback::LoopbackListener, mcp::OpenMcpCalls};
+use self::{login::LoginCodes, mcp::OpenMcpCalls};
 use super::{
     ApiError, ApiResult, Control, ErrorCode, Token,
     endpoint::{EndpointFile, PersistedEndpoint},
 };
 use crate::serve::{
-    gateway::{self, Downstream, Gateway, agent_of},
+    gateway::{self, Downstream, Gateway, LoopbackListener, agent_of},
     models::prometheus_text,
 };
 
@@ -92,6 +91,7 @@ impl HttpEndpoint {
     ///
     /// [`HttpEndpointError::NotLoopback`] for an address that other machines can reach, otherwise I/O
     /// errors.
+    #[expect(clippy::unused_async, reason = "binding and spawning need a runtime")]
     pub async fn open(
         control: Control,
         address: SocketAddr,
@@ -101,7 +101,7 @@ impl HttpEndpoint {
             return Err(HttpEndpointError::NotLoopback { address });
         }
         let to_listen_error = |source| HttpEndpointError::Listen { address, source };
-        let listener = LoopbackListener::bind(address).await.map_err(to_listen_error)?;
+        let listener = LoopbackListener::bind(address).map_err(to_listen_error)?;
         let address = listener.local_addr().map_err(to_listen_error)?;
         let (close, close_receiver) = watch::channel(false);
         let state = HttpState {
@@ -115,6 +115,7 @@ impl HttpEndpoint {
             connections: TaskSet::default(),
         };
         let gateway = state.gateway.clone();
+        gateway.set_endpoint_port(address.port());
         let supervisor = state.control.node.parts.supervisor.clone();
         let http_server = serve(listener, Arc::new(state));
         let servers = async move {
@@ -297,7 +298,7 @@ async fn serve(listener: LoopbackListener, shared: Arc<HttpState>) {
         let targets = Arc::clone(&targets);
         async move { route_request(&targets.0, &targets.1, request, &client).await }
     };
-    gateway::serve(listener, &connections, gateway::MAX_STREAMS, closed, handle).await;
+    gateway::serve(listener, &connections, gateway::ClientLimits::LOOPBACK, closed, handle).await;
 }
 
 /// Passes requests for `NAME.localhost` on to the agent `NAME`, which has a separate origin, and all
@@ -305,12 +306,15 @@ async fn serve(listener: LoopbackListener, shared: Arc<HttpState>) {
 async fn route_request(
     gateway: &Gateway,
     routes: &TowerToHyperService<Router>,
-    request: Request,
+    mut request: Request,
     client: &Downstream,
 ) -> Response {
     let agent = guard::single_header(request.headers(), &header::HOST).and_then(agent_of);
     match agent.map(|agent| Name::new(&agent.to_ascii_lowercase())) {
-        None => Box::pin(routes.call(request)).await.into_response(),
+        None => {
+            request.extensions_mut().insert(login::ClientSocket(client.peer));
+            Box::pin(routes.call(request)).await.into_response()
+        }
         Some(Ok(agent)) => gateway.serve(&agent, request, client).await,
         Some(Err(_)) => (StatusCode::NOT_FOUND, "No agent can have this name.\n").into_response(),
     }

@@ -20,13 +20,15 @@
 //!   (RFC 9110, section 9.2.1) and has no body, or if it is a request to a model.
 //! - **G2 Streamed.** Only the body of a request to a model is buffered. A slow reader slows down
 //!   its own connection, and no other.
-//! - **G3 Apart.** Pages of other sites reach no agent, and no agent's page reaches the control
-//!   interface, which has another origin.
+//! - **G3 Apart.** A page reaches only its own agent, and agents that list its origin. No agent's
+//!   page reaches the control interface, which has another origin.
 //! - **G4 Within the machine.** Containers reach only agents. The local network reaches only the
 //!   agents that a person opened to it.
 //! - **G5 Use alone.** A model server gets only requests that use its models, at every address.
 
 mod audience;
+mod browser;
+mod clients;
 mod connections;
 mod containers;
 #[cfg(any(test, feature = "fuzz"))]
@@ -36,6 +38,7 @@ mod headers;
 mod http;
 mod lan;
 mod listeners;
+mod loopback;
 mod mcp;
 mod model_filter;
 mod models;
@@ -44,28 +47,36 @@ mod server;
 mod trace;
 mod tunnel;
 
-use std::time::Duration;
+use std::{
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 
 use covey_host::Host;
 use covey_net::{Net, Tunnel};
 use covey_os::task::TaskSet;
-use covey_types::Name;
+use covey_types::{Name, agent::Port};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
-use self::connections::{Connections, InFlight, Instance};
+use self::{
+    connections::{Connections, InFlight, Instance},
+    listeners::BlockedPorts,
+};
 use crate::{
-    base::{Base, supervisor::Supervisor},
+    base::{Base, requests::RequestQueue, supervisor::Supervisor},
     observe::{traces::Traces, traffic::TrafficMeters},
     rpc::{AgentCallError, NodeRpc, PreviousAttempt},
     serve::{models::Models, wake::WakeOnLan},
 };
 
+pub(crate) use clients::ClientLimits;
 pub(crate) use headers::{agent_of, is_loopback};
 pub(crate) use lan::LanServices;
-pub(crate) use listeners::{PortClients, TcpListeners};
+pub(crate) use listeners::{BlockedPort, PortClients, TcpListeners};
+pub(crate) use loopback::LoopbackListener;
 pub(crate) use mcp::McpConnection;
-pub(crate) use server::{Downstream, MAX_STREAMS, serve};
+pub(crate) use server::{Downstream, serve};
 
 /// Connections to the ports of agents; cheap to clone.
 #[derive(Clone, Debug)]
@@ -73,7 +84,11 @@ pub(crate) struct Gateway {
     net: Net,
     host: Host,
     rpc: NodeRpc,
+    requests: RequestQueue,
     connections: Connections,
+    blocked_ports: BlockedPorts,
+    /// Port of the pages of agents on this node, once the HTTP endpoint is open.
+    endpoint_port: Arc<OnceLock<u16>>,
     meters: TrafficMeters,
     traces: Traces,
     models: Models,
@@ -146,11 +161,24 @@ pub(crate) fn start(
     base.tunnels.register(move |_, request, stream| {
         tunnel::accept(host.clone(), tasks.clone(), request, stream)
     });
-    let Base { net, host, supervisor, tasks, .. } = base.clone();
+    let Base { net, host, requests, supervisor, tasks, .. } = base.clone();
     let connections = Connections::new(supervisor.clone());
     let meters = TrafficMeters::default();
-    let gateway =
-        Gateway { net, host, rpc, connections, meters, traces, models, wake, supervisor, tasks };
+    let gateway = Gateway {
+        net,
+        host,
+        rpc,
+        requests,
+        connections,
+        blocked_ports: BlockedPorts::default(),
+        endpoint_port: Arc::default(),
+        meters,
+        traces,
+        models,
+        wake,
+        supervisor,
+        tasks,
+    };
     base.supervise_with("traffic reports", gateway.clone(), reports::send_reports);
     gateway
 }
@@ -161,9 +189,32 @@ impl Gateway {
         &self.meters
     }
 
+    /// Returns the TCP ports of agents at which this node cannot listen.
+    pub(crate) fn blocked_ports(&self) -> Vec<BlockedPort> {
+        self.blocked_ports.list()
+    }
+
+    /// Records the port at which this node serves the pages of agents. The first port stays.
+    pub(crate) fn set_endpoint_port(&self, port: u16) {
+        self.endpoint_port.get_or_init(|| port);
+    }
+
     /// Returns a copy of this gateway with a separate connection pool and separate load counts.
     pub(crate) fn with_own_connections(&self) -> Self {
         Self { connections: Connections::new(self.supervisor.clone()), ..self.clone() }
+    }
+
+    /// Returns the further origins that a port of an agent lists; none if the node has stopped.
+    async fn origins(&self, agent: &Name, port: AgentPort) -> Vec<String> {
+        let agent = agent.clone();
+        let is_selected = move |candidate: &&Port| match port {
+            AgentPort::Tcp(number) => candidate.tcp_number() == Some(number),
+            AgentPort::Http | AgentPort::Mcp | AgentPort::Models => candidate.protocol.is_http(),
+        };
+        let origins = self.requests.read(move |node| {
+            node.spec(&agent)?.ports.iter().find(is_selected).map(|port| port.origins.clone())
+        });
+        origins.await.ok().flatten().unwrap_or_default()
     }
 
     /// Opens a connection to an agent, or to its least busy replica. Waits until `deadline` for an

@@ -26,6 +26,7 @@ mod results;
 mod runner;
 mod starts;
 
+pub(crate) use execution::matches_fetch;
 pub(crate) use output::{JobOutputError, Jobs, OutputPart};
 
 use std::{io, path::PathBuf};

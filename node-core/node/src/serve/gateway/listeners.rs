@@ -3,27 +3,36 @@
 
 use std::{
     collections::{BTreeMap, btree_map::Entry},
-    io::ErrorKind,
-    net::{Ipv4Addr, Ipv6Addr, SocketAddr},
+    io::{self, ErrorKind},
+    net::Ipv4Addr,
+    sync::Arc,
     time::Duration,
 };
 
 use axum::serve::Listener;
+use covey_net::Tunnel;
 use covey_os::task::Task;
 use covey_types::Name;
+use parking_lot::Mutex;
 use tokio::{
-    net::{TcpListener, TcpStream},
+    io::AsyncWriteExt as _,
+    net::TcpStream,
     sync::{Semaphore, SemaphorePermit},
     time::{Instant, sleep},
 };
 
-use super::{AgentPort, CONNECT_TIMEOUT, Gateway, tunnel::relay_bytes};
+use super::{
+    AgentPort, CONNECT_TIMEOUT, Gateway, LoopbackListener,
+    browser::{Opening, read_opening},
+    headers::{FOREIGN_PAGE_TEXT, is_from_listed_origin},
+    tunnel::relay_bytes,
+};
 
 /// Interval between attempts to listen at a port that is in use.
 pub(super) const BIND_INTERVAL: Duration = Duration::from_millis(200);
-/// Number of failed attempts before a warning. The killed processes of an agent that ran on this
-/// node close their sockets shortly after the agent ends.
-const FAILURES_BEFORE_WARNING: u32 = 5;
+/// Number of failed attempts before a problem, which take 5 s. The killed processes of an agent that
+/// ran on this node close their sockets shortly after the agent ends.
+const FAILURES_BEFORE_PROBLEM: u32 = 25;
 
 /// Limit on concurrent clients, equal to the limit on tunnels. Further clients wait in the listen
 /// backlog, so that no user of the computer can exhaust the node's file descriptors.
@@ -36,6 +45,24 @@ pub(crate) enum PortClients {
     Programs,
     /// Containers of this node.
     Containers,
+}
+
+/// TCP port of an agent at which this node cannot listen.
+#[derive(Clone, Debug)]
+pub(crate) struct BlockedPort {
+    pub(crate) number: u16,
+    pub(crate) agent: Name,
+    pub(crate) cause: ErrorKind,
+}
+
+/// Blocked ports of this node, by number; cheap to clone.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct BlockedPorts(Arc<Mutex<BTreeMap<u16, BlockedPort>>>);
+
+/// Guard that removes a port from the blocked ports when the attempts to listen end.
+struct BlockedEntry<'a> {
+    ports: &'a BlockedPorts,
+    number: u16,
 }
 
 /// Open ports, each for an agent.
@@ -80,18 +107,10 @@ impl Gateway {
     async fn listen(self, clients: PortClients, number: u16, agent: Name) {
         match clients {
             PortClients::Programs => {
-                tokio::join!(
-                    self.listen_at((Ipv4Addr::LOCALHOST, number).into(), &agent),
-                    self.listen_at((Ipv6Addr::LOCALHOST, number).into(), &agent),
-                );
+                let listener = self.blocked_ports.bind(number, &agent).await;
+                self.accept_clients(listener, clients, number, &agent).await;
             }
             PortClients::Containers => self.listen_for_containers(number, &agent).await,
-        }
-    }
-
-    async fn listen_at(&self, address: SocketAddr, agent: &Name) {
-        if let Some(listener) = bind(address, agent).await {
-            self.accept_clients(listener, address.port(), agent).await;
         }
     }
 
@@ -99,6 +118,7 @@ impl Gateway {
     pub(super) async fn accept_clients(
         &self,
         mut listener: impl Listener<Io = TcpStream>,
+        clients: PortClients,
         number: u16,
         agent: &Name,
     ) {
@@ -106,7 +126,13 @@ impl Gateway {
             let (client, _) = Listener::accept(&mut listener).await;
             // The semaphore is never closed.
             let Ok(permit) = CLIENT_PERMITS.acquire().await else { return };
-            self.tasks.spawn(self.clone().serve_client(client, permit, agent.clone(), number));
+            self.tasks.spawn(self.clone().serve_client(
+                client,
+                clients,
+                permit,
+                agent.clone(),
+                number,
+            ));
         }
     }
 
@@ -114,6 +140,7 @@ impl Gateway {
     async fn serve_client(
         self,
         mut client: TcpStream,
+        clients: PortClients,
         _permit: SemaphorePermit<'static>,
         agent: Name,
         port: u16,
@@ -124,27 +151,103 @@ impl Gateway {
         let deadline = Instant::now() + CONNECT_TIMEOUT;
         match self.connect(&agent, AgentPort::Tcp(port), deadline).await {
             Ok(mut connection) => {
-                let relay = relay_bytes(&mut client, &mut connection.tunnel);
+                let tunnel = &mut connection.tunnel;
+                let relay = async {
+                    // Browsers reach loopback, but not the listeners for containers.
+                    if matches!(clients, PortClients::Containers)
+                        || self.pass_opening(&mut client, tunnel, &agent, port).await.is_ok()
+                    {
+                        relay_bytes(&mut client, tunnel).await;
+                    }
+                };
                 self.run_connection(&connection.instance, relay).await;
             }
             Err(error) => tracing::debug!(%agent, port, %error, "client is disconnected"),
         }
     }
+
+    /// Passes the first bytes of a client on to the agent. Fails if they are the request of a
+    /// browser for a foreign page, which gets a refusal instead.
+    async fn pass_opening(
+        &self,
+        client: &mut TcpStream,
+        tunnel: &mut Tunnel,
+        agent: &Name,
+        port: u16,
+    ) -> io::Result<()> {
+        let (bytes, opening) = read_opening(client, tunnel).await?;
+        let is_admitted = match opening {
+            Opening::Harmless => true,
+            Opening::ForeignPage(headers) => {
+                let origins = self.origins(agent, AgentPort::Tcp(port)).await;
+                is_from_listed_origin(&headers, &origins, self.endpoint_port.get().copied())
+            }
+            Opening::Refused => false,
+        };
+        if is_admitted {
+            tunnel.write_all(&bytes).await?;
+            return tunnel.flush().await;
+        }
+        let response =
+            format!("HTTP/1.1 403 Forbidden\r\nConnection: close\r\n\r\n{FOREIGN_PAGE_TEXT}");
+        client.write_all(response.as_bytes()).await?;
+        Err(ErrorKind::PermissionDenied.into())
+    }
 }
 
-/// Listens at an address of loopback once the address is free; `None` on a machine without IPv6.
-async fn bind(address: SocketAddr, agent: &Name) -> Option<TcpListener> {
-    let mut failures = 0_u32;
-    loop {
-        match TcpListener::bind(address).await {
-            Ok(listener) => return Some(listener),
-            Err(error) if address.is_ipv6() && error.kind() != ErrorKind::AddrInUse => return None,
-            Err(error) if failures == FAILURES_BEFORE_WARNING => {
-                tracing::warn!(%agent, %address, %error, "port of an agent is not available here");
+impl BlockedPorts {
+    /// Returns the ports at which this node cannot listen.
+    pub(crate) fn list(&self) -> Vec<BlockedPort> {
+        self.0.lock().values().cloned().collect()
+    }
+
+    /// Listens at the port `number` of both loopback addresses, once both are free. With only one
+    /// of them, some clients of the other program would reach the agent instead.
+    async fn bind(&self, number: u16, agent: &Name) -> LoopbackListener {
+        let _entry = BlockedEntry { ports: self, number };
+        let mut failures = 0_u32;
+        loop {
+            match LoopbackListener::bind((Ipv4Addr::LOCALHOST, number).into()) {
+                Ok(listener) => return listener,
+                Err(error) if failures == FAILURES_BEFORE_PROBLEM => {
+                    tracing::warn!(%agent, number, %error, "port of an agent is not available here");
+                    let port = BlockedPort { number, agent: agent.clone(), cause: error.kind() };
+                    self.0.lock().insert(number, port);
+                }
+                Err(_) => {}
             }
-            Err(_) => {}
+            failures = failures.saturating_add(1);
+            sleep(BIND_INTERVAL).await;
         }
-        failures = failures.saturating_add(1);
-        sleep(BIND_INTERVAL).await;
+    }
+}
+
+impl Drop for BlockedEntry<'_> {
+    fn drop(&mut self) {
+        self.ports.0.lock().remove(&self.number);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn port_of_another_program_is_listed_until_it_is_free() {
+        let other_program = LoopbackListener::bind((Ipv4Addr::LOCALHOST, 0).into()).unwrap();
+        let number = other_program.local_addr().unwrap().port();
+        let ports = BlockedPorts::default();
+        let agent = Name::new("db").unwrap();
+        let end_other_program = async {
+            while ports.list().is_empty() {
+                sleep(BIND_INTERVAL).await;
+            }
+            drop(other_program);
+        };
+
+        let (listener, ()) = tokio::join!(ports.bind(number, &agent), end_other_program);
+
+        assert_eq!(listener.local_addr().unwrap().port(), number);
+        assert!(ports.list().is_empty());
     }
 }
