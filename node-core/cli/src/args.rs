@@ -1,6 +1,9 @@
 //! Arguments of the command line; their doc comments are the help texts.
 
-use std::{env, path::PathBuf};
+use std::{
+    env,
+    path::{Path, PathBuf},
+};
 
 use clap::{Args, Command, Parser, Subcommand, ValueEnum};
 use covey_host::HostConfig;
@@ -133,9 +136,21 @@ impl NodeSelector {
         Ok(self.options()?.data_dir)
     }
 
-    /// Returns a client of the node, which must be running.
+    /// Returns a client of the node, which must be running. In an agent or job of that node, the
+    /// client has the rights of this program.
     pub(super) fn client(&self) -> CliResult<Client> {
-        Client::find(&self.data_folder()?)
+        let home = env::var_os(HostConfig::HOME_VARIABLE).map(PathBuf::from);
+        match home.zip(env::var(HostConfig::TOKEN_VARIABLE).ok()) {
+            Some((home, token)) if self.selects(&home) => Client::of_program(&home, token),
+            Some(_) | None => Client::find(&self.data_folder()?),
+        }
+    }
+
+    /// Returns `true` if the selected data folder is `home`, the folder in the environment. A
+    /// program may be unable to read the settings in that folder.
+    fn selects(&self, home: &Path) -> bool {
+        let folder = self.folder(Some(home.to_owned())).or_else(|| self.data_folder().ok());
+        folder.is_some_and(|folder| folder.canonicalize().ok() == home.canonicalize().ok())
     }
 }
 

@@ -6,10 +6,12 @@ use std::{
     fs,
     io::{self, Write as _},
     path::Path,
-    time::Duration,
+    thread,
+    time::{Duration, Instant},
 };
 
 use axum::body::{Body, Bytes};
+use covey_host::HostConfig;
 use covey_node::{
     control::{
         ApiError, CommandRequest, Frame, FrameError, McpAccess, Token, Topic, TopicView,
@@ -51,8 +53,8 @@ pub(super) type UploadArchive = Builder<SyncIoBridge<DuplexStream>>;
 pub(super) struct Client {
     endpoint: Endpoint,
     folder: String,
-    /// Process that holds the lock of the data folder.
-    holder: Holder,
+    /// Process that holds the lock of the data folder; `None` in a program of the node.
+    holder: Option<Holder>,
     connections: TaskSet,
 }
 
@@ -80,11 +82,34 @@ impl Client {
         let Some(holder) = Holder::find(data) else { return Err(CliError::NoNode { folder }) };
         match Endpoint::find(data) {
             Ok(Some(endpoint)) => {
-                Ok(Self { endpoint, folder, holder, connections: TaskSet::default() })
+                Ok(Self { endpoint, folder, holder: Some(holder), connections: TaskSet::default() })
             }
             Ok(None) => Err(no_node_error(folder, holder)),
             Err(source) => Err(CliError::Io { what: "read control.json", source }),
         }
+    }
+
+    /// Returns the client of an agent or job, with the access token of that program.
+    ///
+    /// Waits for the address, because a node starts its agents before it opens its endpoint.
+    pub(super) fn of_program(data: &Path, token: String) -> CliResult<Self> {
+        /// Interval of the attempts to read the address; the endpoint opens within milliseconds.
+        const RETRY_INTERVAL: Duration = Duration::from_millis(20);
+
+        let folder = data.display().to_string();
+        let deadline = Instant::now() + PROOF_TIMEOUT;
+        let url = loop {
+            match fs::read_to_string(HostConfig::address_file(data)) {
+                Ok(url) => break url,
+                Err(source) if source.kind() != io::ErrorKind::NotFound => {
+                    return Err(CliError::Io { what: "read the address of the node", source });
+                }
+                Err(_) if Instant::now() >= deadline => return Err(CliError::NoNode { folder }),
+                Err(_) => thread::sleep(RETRY_INTERVAL),
+            }
+        };
+        let endpoint = Endpoint { url, token, pid: 0 };
+        Ok(Self { endpoint, folder, holder: None, connections: TaskSet::default() })
     }
 
     /// Sends a request with the default timeout.
@@ -296,6 +321,11 @@ impl Client {
         self.connections.spawn(async move {
             let _result = connection.await;
         });
+        // The token of a program needs no protection here, because it ends with the node.
+        if self.holder.is_none() {
+            sender.ready().await.ok()?;
+            return Some(sender);
+        }
         let path = format!("/api/proof/{}", hex(&nonce));
         let request = hyper::Request::get(path).header(HOST, authority).body(Body::empty()).ok()?;
         let response = sender.send_request(request).await.ok()?;
@@ -305,7 +335,11 @@ impl Client {
     }
 
     fn no_node_error(&self) -> CliError {
-        no_node_error(self.folder.clone(), self.holder.clone())
+        let folder = self.folder.clone();
+        match self.holder.clone() {
+            Some(holder) => no_node_error(folder, holder),
+            None => CliError::NoNode { folder },
+        }
     }
 
     /// Returns the error for a request that got no response.
@@ -334,6 +368,12 @@ fn no_node_error(folder: String, holder: Holder) -> CliError {
 
 /// Returns the error for a failed WebSocket handshake.
 fn handshake_error(error: tungstenite::Error) -> CliError {
+    if let tungstenite::Error::Http(response) = &error
+        && let Some(body) = response.body()
+        && let Ok(refusal) = serde_json::from_slice::<ApiError>(body)
+    {
+        return refusal.into();
+    }
     let is_lost = matches!(
         error,
         tungstenite::Error::Io(_)

@@ -6,7 +6,7 @@ pub(super) mod files;
 mod map;
 mod socket;
 
-use std::{env, path::Path, pin::pin, time::Duration};
+use std::{path::Path, pin::pin, time::Duration};
 
 use covey_node::{
     control::{CancelTasks, GetJob, ListJobs, ListNodes, RunJobs, WaitForTasks},
@@ -49,7 +49,7 @@ pub(super) async fn run(client: &Client, out: &Out, args: RunArgs) -> CliResult<
     let downloads = Downloads::begin();
     let base_spec = JobSpec { send, stdin, fetch, ..base_spec };
     let jobs = vec![files::with_command(client, &command, base_spec).await?];
-    let jobs = RunJobs { jobs, name: None, attempts: None, parent: parent(), batch: None };
+    let jobs = RunJobs { jobs, name: None, attempts: None, batch: None };
     if detach {
         let response = client.request(&jobs).await?;
         let number = response.tasks.first().copied().ok_or(CliError::MalformedResponse(None))?;
@@ -74,11 +74,6 @@ pub(super) async fn run(client: &Client, out: &Out, args: RunArgs) -> CliResult<
     };
     let fetch_result = download::fetch(client, &downloads, &view, &patterns).await;
     finish(client, out, &view, fetch_result).await
-}
-
-/// Returns the number of the job in which this program runs, if it runs in one.
-pub(super) fn parent() -> Option<u64> {
-    env::var(JobSpec::VARIABLE).ok()?.parse().ok()
 }
 
 /// Prints the output of a job until its end, and returns its result.

@@ -10,7 +10,6 @@ use crate::{
     CliError, CliResult,
     args::WorkflowVerb,
     client::Client,
-    job::parent,
     out::{Out, table},
     text,
 };
@@ -24,7 +23,6 @@ pub(super) async fn run(client: &Client, out: &Out, verb: WorkflowVerb) -> CliRe
             let file_error =
                 |error: String| CliError::Usage(format!("{}: {error}", file.display()));
             let workflow = StartWorkflow::read(&file).map_err(file_error)?;
-            let workflow = StartWorkflow { parent: parent(), ..workflow };
             client.request(&workflow).await?;
             if wait {
                 return follow(client, out, workflow.name).await;

@@ -133,6 +133,63 @@ fn data_variable_of_a_job_is_its_own_folder() {
 }
 
 #[test]
+fn job_cannot_act_as_the_user_of_its_node() {
+    let node = Node::start("UTC");
+    let script = r#"for line in 'invite.create {}' 'node.programs {"programs":"own"}' \
+            'person.answer {"question":1,"answer":true}' 'session.answer {}' 'job.list {}'; do
+            covey --json api $line | grep -c forbidden_to_program
+        done"#;
+
+    let stdout = node.run_ok(&["run", "--", "sh", "-c", script]);
+
+    assert_eq!(stdout, "1\n".repeat(5));
+    let events = node.run_ok(&["--json", "api", "event.query", "{}"]);
+    assert!(events.contains("job/1") && events.contains("invite.create"), "{events}");
+}
+
+#[test]
+fn job_passes_on_only_its_own_secrets_and_reads_only_its_own_jobs() {
+    let node = Node::start("UTC");
+    let script = r#"printf 'correct horse' | covey secret set MINE > /dev/null
+        printf 'battery staple' | covey secret set OTHER > /dev/null
+        covey run -n -- echo private > /dev/null
+        run='covey run -n --secret MINE --'
+        $run $run sh -c 'echo ${#MINE}'
+        $run covey --json run -n --secret OTHER -- true | grep -c forbidden_to_program
+        $run covey --json job show 1 | grep -c forbidden_to_program
+        $run covey --json task show 1 | grep -c forbidden_to_program
+        $run sh -c 'covey job wait $(covey run -n -d -- true) && echo waited'"#;
+
+    assert_eq!(node.shell(script), "13\n1\n1\n1\nwaited\n");
+}
+
+#[test]
+fn token_of_a_job_ends_with_the_job() {
+    let node = Node::start("UTC");
+    let script = r#"token=$(covey run -n -- sh -c 'covey ls > /dev/null && echo $COVEY_ACCESS_TOKEN')
+        echo ${#token}
+        COVEY_ACCESS_TOKEN=$token covey --json ls | grep -c unauthorized"#;
+
+    assert_eq!(node.shell(script), "64\n1\n");
+}
+
+#[test]
+fn agent_starts_no_job_and_is_named_in_its_events() {
+    let node = Node::start("UTC");
+    let script =
+        "covey run -n -d -- true; covey event append probe.ran; echo probed; exec sleep 1000";
+
+    node.run_ok(&["start", "probe", "--wait", "0s", "--", "sh", "-c", script]);
+
+    let log = || String::from_utf8_lossy(&node.run(&["logs", "probe"]).stdout).into_owned();
+    eventually("the script has run", || log().contains("probed"));
+    assert!(log().contains("An agent may not use the command job.run"), "{}", log());
+    let events = node.run_ok(&["--json", "api", "event.query", "{}"]);
+    let events: serde_json::Value = serde_json::from_str(&events).unwrap();
+    assert!(events.to_string().contains(r#""source":"probe""#), "{events}");
+}
+
+#[test]
 fn map_of_the_panel_continues_after_a_restart_and_repeats_no_finished_input() {
     // Logs each input, and holds every input but `a` until the file `$GATE` exists.
     const COMMAND: &str = r#"echo {} >> "$LOG"

@@ -33,6 +33,7 @@ use crate::{
     config::HostConfig,
     container_network::ContainerNetwork,
     event::HostEvent,
+    identity::ProgramIdentity,
     job::{JobError, JobProgram, JobSpool},
     log::AgentLogStore,
     node_api::AgentIdentity,
@@ -106,6 +107,18 @@ impl Host {
     /// end of the lease that [`Self::extend_lease`] set last, even while this process is suspended.
     pub fn start_exclusive(&self, spec: Arc<AgentSpec>, epoch: Epoch, token: u64) {
         self.start_instance(spec, epoch, Some(token));
+    }
+
+    /// Returns the running program that holds the access token `token`.
+    #[must_use]
+    pub fn token_holder(&self, token: &str) -> Option<ProgramIdentity> {
+        #[cfg(unix)]
+        return self.0.programs.tokens.holder(token);
+        #[cfg(not(unix))]
+        {
+            let _unused_without_programs = token;
+            None
+        }
     }
 
     /// Returns the id of this node.

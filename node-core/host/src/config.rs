@@ -1,6 +1,9 @@
 //! Configuration of a host.
 
-use std::{path::PathBuf, sync::Arc};
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
 use covey_content::ContentStore;
 use covey_types::{NodeId, Wall};
@@ -33,4 +36,21 @@ impl HostConfig {
     /// Environment variable with the data folder of the node. The `covey` command uses it to find
     /// the node when an agent runs that command.
     pub const HOME_VARIABLE: &str = "COVEY_HOME";
+    /// Environment variable with the access token of a program, which the `covey` command prefers
+    /// to the token of the node.
+    pub const TOKEN_VARIABLE: &str = "COVEY_ACCESS_TOKEN";
+
+    /// Returns the folder of the files that a node with the data folder `home` writes for its
+    /// programs. These files contain no secrets.
+    #[must_use]
+    pub fn public_folder(home: &Path) -> PathBuf {
+        home.join("public")
+    }
+
+    /// Returns the file with the URL of the control interface, for programs. The file is missing
+    /// from the start of the host until the interface is open.
+    #[must_use]
+    pub fn address_file(home: &Path) -> PathBuf {
+        Self::public_folder(home).join("address")
+    }
 }

@@ -2,7 +2,7 @@
 
 use std::{collections::VecDeque, io, path::PathBuf, sync::Arc, time::Duration};
 
-use covey_types::{Name, agent::Program, secret::SecretName};
+use covey_types::{Name, agent::Program};
 use tokio::{
     fs::File,
     io::{
@@ -11,6 +11,8 @@ use tokio::{
     sync::{Mutex, watch},
 };
 
+use crate::identity::JobIdentity;
+
 /// Program of a job.
 #[derive(Clone, Debug)]
 pub struct JobProgram {
@@ -18,8 +20,7 @@ pub struct JobProgram {
     pub name: Option<Name>,
     /// Program with its working folder, which must exist.
     pub program: Program,
-    /// Secrets that the program gets as environment variables; the output masks them.
-    pub secrets: Vec<SecretName>,
+    pub identity: Arc<JobIdentity>,
     /// File with the standard input; `None`: empty.
     pub stdin: Option<PathBuf>,
     /// Arguments after those of `program`, each of which ends with a null byte.

@@ -8,8 +8,8 @@
 //! # Invariants
 //!
 //! - **C1 One list.** Both endpoints serve exactly the listed commands, with the same replies.
-//! - **C2 Authenticated.** A request without the token of the data folder, or from a foreign origin
-//!   or host name, reaches no command.
+//! - **C2 Authenticated.** A request without the token of the data folder or of a running program,
+//!   or from a foreign origin or host name, reaches no command.
 //! - **C3 Converging.** A snapshot with all later patches applied in order equals the view. A slow
 //!   reader costs the memory of one view, and receives fewer, larger patches.
 //!
@@ -53,6 +53,7 @@ mod node;
 mod pairing;
 mod person;
 mod precondition;
+mod program;
 mod requests;
 mod retirement;
 mod rows;

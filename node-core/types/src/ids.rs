@@ -190,6 +190,18 @@ impl Name {
         Self(hex(&node.0).into())
     }
 
+    /// Returns the name under which the program of a job acts, such as `job/17`.
+    #[must_use]
+    pub fn from_job(job: u64) -> Self {
+        Self(format!("job/{job}").into())
+    }
+
+    /// Returns the number in a name of [`Self::from_job`]; `None` for all other names.
+    #[must_use]
+    pub fn job(&self) -> Option<u64> {
+        self.0.strip_prefix("job/")?.parse().ok()
+    }
+
     /// Returns the namespace.
     #[must_use]
     pub fn namespace(&self) -> &str {

@@ -22,7 +22,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use tokio::{sync::watch, task::spawn_blocking, time::sleep};
 
 use super::{
-    describe_failure, describe_missing_files, download, files, parent,
+    describe_failure, describe_missing_files, download, files,
     socket::{JobMessage, JobSocket},
     spec,
 };
@@ -261,7 +261,7 @@ impl JobSeries<'_> {
         let name = self.name.clone();
         let attempts = Some(MAX_ATTEMPTS);
         let batch = Some(BatchPosition { id: self.id, index: first, size: self.total });
-        self.socket.run(RunJobs { jobs, name, attempts, parent: parent(), batch }).await
+        self.socket.run(RunJobs { jobs, name, attempts, batch }).await
     }
 
     fn on_message(&mut self, message: JobMessage) {

@@ -2,7 +2,7 @@
 
 use std::{
     collections::BTreeMap,
-    io,
+    fs, io,
     path::{Path, PathBuf},
     sync::{Arc, Weak},
     time::Duration,
@@ -41,6 +41,7 @@ use crate::{
     config::HostConfig,
     container_network::ContainerNetwork,
     guard::GuardProgram,
+    identity::ProgramTokens,
     job::{JobError, JobProgram, JobSpool},
     log::InstanceLog,
     node_api::{AgentSecrets, NodeApi},
@@ -56,6 +57,7 @@ pub(crate) struct Programs {
     pub(crate) agent_api: Arc<dyn NodeApi>,
     pub(crate) folders: Arc<DataFolders>,
     pub(crate) job_meter: JobMeter,
+    pub(crate) tokens: ProgramTokens,
     spawner: io::Result<Spawner>,
     groups: Arc<ProcessGroups>,
     /// Set once the containers of earlier processes of this node are removed.
@@ -131,6 +133,8 @@ impl Programs {
         tasks: &TaskSet,
     ) -> Self {
         files::sweep(&config.work_dir);
+        // The port of the last run may belong to another user by now, who must get no token.
+        let _missing = fs::remove_file(HostConfig::address_file(&config.home));
         tree::resume_below(&config.data_dir);
         let groups = Arc::new(ProcessGroups::default());
         tasks.spawn_critical("memory limits", enforce_memory_limits(Arc::downgrade(&groups)));
@@ -146,6 +150,7 @@ impl Programs {
             guard: config.guard,
             agent_api: config.agent_api,
             job_meter: JobMeter::default(),
+            tokens: ProgramTokens::default(),
             groups,
             swept,
             container_network,

@@ -1,9 +1,9 @@
-//! Identity on whose behalf a command runs: the user of this node, or an agent.
+//! Identity on whose behalf a command runs: the user of this node, an agent, or a job.
 
 use std::sync::Arc;
 
 use covey_core::{Command, CommandOutcome, Node};
-use covey_host::AgentIdentity;
+use covey_host::{AgentIdentity, JobIdentity, ProgramIdentity};
 use covey_store::Store;
 use covey_types::{Name, trace::TraceContext};
 
@@ -17,11 +17,14 @@ use crate::{
     work::messages::Messages,
 };
 
-/// User of this node, or an agent that runs here, with the clients for the commands that both may
-/// execute. Cheap to clone, and does not keep the node running.
+/// User of this node, or an agent or job that runs here, with the clients for the commands that all
+/// may execute. Cheap to clone, and does not keep the node running.
 #[derive(Clone, Debug)]
 pub(crate) struct Caller {
     pub(super) party: TradingParty,
+    /// Program whose access token the request carries; `None` for the user, and for a request on the
+    /// standard output of an agent.
+    pub(super) program: Option<ProgramIdentity>,
     pub(super) primitives: ScopedPrimitives,
     pub(super) market: Market,
     pub(super) session_client: SessionClient,
@@ -39,6 +42,7 @@ impl Caller {
     pub(super) fn user(node: &NodeHandle) -> Self {
         Self {
             party: TradingParty::Owner,
+            program: None,
             primitives: node.scoped_primitives(),
             market: node.market(),
             session_client: node.session_client(),
@@ -56,7 +60,30 @@ impl Caller {
         Self { party: TradingParty::Agent(agent), primitives, ..self.clone() }
     }
 
-    /// Returns the agent; `None` for the user of the node.
+    /// Creates the caller for a program of the same node that has shown its access token.
+    pub(super) fn for_program(&self, program: ProgramIdentity) -> Self {
+        let caller = match &program {
+            ProgramIdentity::Agent(agent) => self.for_agent(agent.clone()),
+            ProgramIdentity::Job(_) => self.clone(),
+        };
+        Self { program: Some(program), ..caller }
+    }
+
+    /// Returns the name of the agent or job; `None` for the user of the node.
+    pub(super) fn name(&self) -> Option<Name> {
+        let agent = self.agent().map(|agent| agent.name.clone());
+        agent.or_else(|| self.job().map(|job| Name::from_job(job.id)))
+    }
+
+    /// Returns the job; `None` for an agent, and for the user of the node.
+    pub(super) fn job(&self) -> Option<&JobIdentity> {
+        match &self.program {
+            Some(ProgramIdentity::Job(job)) => Some(job),
+            Some(ProgramIdentity::Agent(_)) | None => None,
+        }
+    }
+
+    /// Returns the agent; `None` for a job, and for the user of the node.
     pub(super) fn agent(&self) -> Option<&AgentIdentity> {
         match &self.party {
             TradingParty::Owner => None,
@@ -64,21 +91,33 @@ impl Caller {
         }
     }
 
-    /// Returns the name under which a request is made. An agent acts under its own name, and may omit
-    /// the name.
+    /// Returns the name under which a request is made. An agent or job acts under its own name, and
+    /// may omit the name.
     ///
     /// # Errors
     ///
-    /// [`ErrorCode::BadArguments`] if an agent states another name.
+    /// [`ErrorCode::BadArguments`] if an agent or job states another name.
     pub(super) fn acting_name(&self, requested_name: Option<Name>) -> ApiResult<Option<Name>> {
-        match (self.agent(), requested_name) {
+        match (self.name(), requested_name) {
             (None, requested_name) => Ok(requested_name),
-            (Some(agent), Some(requested_name)) if requested_name != agent.name => {
-                let reason = format!("an agent acts under its own name, {}", agent.name);
+            (Some(name), Some(requested_name)) if requested_name != name => {
+                let reason = format!("a program acts under its own name, {name}");
                 Err(ErrorCode::BadArguments { reason }.into())
             }
-            (Some(agent), _) => Ok(Some(agent.name.clone())),
+            (Some(name), _) => Ok(Some(name)),
         }
+    }
+
+    /// Returns the session that holds a lease or waits at a barrier; `None` for a new session.
+    ///
+    /// The commands in a script choose their sessions as a person does. Under the name of their
+    /// program they would count as one holder, and a lock would not keep them apart.
+    ///
+    /// # Errors
+    ///
+    /// See [`Self::acting_name`].
+    pub(super) fn holder_name(&self, requested_name: Option<Name>) -> ApiResult<Option<Name>> {
+        if self.program.is_some() { Ok(requested_name) } else { self.acting_name(requested_name) }
     }
 
     /// Returns the local agent that a request refers to: the calling agent, or for a user the agent

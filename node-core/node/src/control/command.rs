@@ -50,15 +50,27 @@ pub enum ConfirmationLevel {
     T3,
 }
 
+/// Programs that may execute a command with their own access token.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum ProgramAccess {
+    /// The command is for people alone. This is the default of a row.
+    People,
+    Agents,
+    Jobs,
+    /// Agents and jobs.
+    Programs,
+}
+
 /// Generates the table, the dispatch for people and for agents, and the types from one list.
 ///
 /// The handler of a row normally takes the [`Control`](super::Control). If the row ends with
-/// `Caller`, the handler takes a `Caller`, and agents may execute the command as well.
+/// `Caller`, the handler takes a `Caller`, and agents may request the command on their standard
+/// output as well. A [`ProgramAccess`] after `=>` opens the command to the tokens of programs.
 macro_rules! commands {
     ($(
         $name:literal $run:path: $request:ty => $reply:ty,
         $role:ident $tier:ident $title:literal $help:literal [$($keyword:literal),*]
-        $($client:ident)?;
+        $($client:ident)? $(=> $programs:ident)?;
     )*) => {
         /// Every command, in display order.
         pub const COMMANDS: &[CommandEntry] = &[$(CommandEntry {
@@ -75,7 +87,15 @@ macro_rules! commands {
             type Reply = $reply;
         })*
 
-        /// Executes a command for a person.
+        /// Returns the programs that may execute a command.
+        pub(super) fn program_access(command: &str) -> ProgramAccess {
+            match command {
+                $($($name => ProgramAccess::$programs,)?)*
+                _ => ProgramAccess::People,
+            }
+        }
+
+        /// Executes a command for the caller of `control`.
         pub(super) async fn dispatch(
             control: &Control,
             command: &str,
@@ -139,7 +159,7 @@ pub(super) fn execute<'a, R: CommandRequest + Send + 'a>(
 ) -> Execution<'a, Value> {
     Box::pin(async move {
         control.authorise(role).await?;
-        let actor = actor(&arguments);
+        let actor = control.caller.name().or_else(|| actor(&arguments));
         let request = read(arguments)?;
         guard::admit(control, R::COMMAND, actor).await?;
         Ok(to_json(&run(control, request).await?))

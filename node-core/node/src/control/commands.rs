@@ -2,7 +2,8 @@
 //!
 //! A row states the wire name, the handler with its arguments and its reply, the least role, the
 //! confirmation or `Read` if the command only reads, the title, the help text, the search terms,
-//! and `Caller` if agents may execute the command as well.
+//! `Caller` if agents may request the command on their standard output, and after `=>` the programs
+//! that may execute the command with their own token. A row without `=>` is refused to programs.
 
 #![expect(unused_qualifications, reason = "a row names the module of its handler")]
 
@@ -32,7 +33,7 @@ use ts_rs::{Config, TS as _, TypeVisitor};
 
 use super::{
     caller::Caller,
-    command::{commands, execute, execute_for},
+    command::{ProgramAccess, commands, execute, execute_for},
     *,
 };
 use crate::{
@@ -82,19 +83,20 @@ commands! {
         ["delete", "retire", "rm"];
     "agent.call" message::call: CallAgent => CallAnswer,
         Worker T0 "Call an agent" "Send an agent a message and wait for its answer."
-        ["message", "send", "request", "test"] Caller;
+        ["message", "send", "request", "test"] Caller => Programs;
     "agent.notify" message::notify: NotifyAgent => Notified,
         Worker T0 "Notify an agent" "Send an agent a message without an answer."
-        ["message", "send", "cast", "fire and forget"] Caller;
+        ["message", "send", "cast", "fire and forget"] Caller => Programs;
     "agent.broadcast" message::broadcast: Broadcast => Vec<TargetOutcome>,
         Worker T0 "Call many agents" "Send one message to many agents, selected by name or by what \
-        they offer, and list each outcome." ["broadcast", "multicast", "fan out"] Caller;
+        they offer, and list each outcome."
+        ["broadcast", "multicast", "fan out"] Caller => Programs;
     "agent.submit" message::submit: SubmitCall => CallHandle,
         Worker T0 "Call an agent asynchronously" "Send an agent a message and fetch its answer \
-        later." ["async", "background", "future"] Caller;
+        later." ["async", "background", "future"] Caller => Programs;
     "agent.result" message::result: GetResult => CallState,
         Worker Read "Get the answer of a call" "Fetch the answer to an asynchronous call."
-        ["async", "await", "future", "handle"] Caller;
+        ["async", "await", "future", "handle"] Caller => Programs;
     "agent.logs" agent::logs: AgentLogs => LogPage,
         Observer Read "Read an agent's log" "Read or search the log of an agent, wherever it ran."
         ["output", "stderr", "search"];
@@ -112,12 +114,13 @@ commands! {
         method of an agent." ["profile", "latency", "messages", "slow"];
     "agent.tools" mcp::tools: ListTools => Vec<ToolView>,
         Observer Read "List the tools of MCP servers" "List or search the tools of MCP servers, with \
-        their arguments." ["mcp", "assistant", "schema", "methods"];
+        their arguments." ["mcp", "assistant", "schema", "methods"] => Programs;
     "agent.state" agent::state: GetAgentState => AgentStateText,
         Operator Read "Show an agent's state" "Show the state that an agent exports, without secrets."
         ["inspect", "memory", "snapshot"];
     "agent.list" views::agents: ListAgents => Vec<AgentView>,
-        Observer Read "List agents" "List all agents of the cluster." ["ls", "show"] Caller;
+        Observer Read "List agents" "List all agents of the cluster."
+        ["ls", "show"] Caller => Programs;
 
     "data.list" data::list: ListData => Vec<DataHistory>,
         Observer Read "List the data of agents" "List the newest snapshot and the conflicts of each \
@@ -161,30 +164,30 @@ commands! {
 
     "task.submit" task::submit: SubmitTasks => TasksSubmitted,
         Worker T0 "Submit tasks" "Submit tasks to any agents that offer this kind of work."
-        ["work", "job", "queue", "run"] Caller;
+        ["work", "job", "queue", "run"] Caller => Programs;
     "task.get" task::get: GetTask => TaskView,
         Observer Read "Show a task" "Show the state and the result of a task."
-        ["work", "job", "result"] Caller;
+        ["work", "job", "result"] Caller => Programs;
     "task.list" task::list: ListTasks => TaskPage,
         Observer Read "List tasks" "List open and recent tasks, newest first."
         ["work", "jobs", "queue"];
     "task.wait" task::wait: WaitForTasks => TasksWaited,
         Observer Read "Wait for tasks" "Wait until tasks end, and return their results."
-        ["work", "job", "result"] Caller;
+        ["work", "job", "result"] Caller => Programs;
     "task.cancel" task::cancel: CancelTasks => TasksCancelled,
-        Worker T0 "Cancel tasks" "Cancel open tasks." ["abort", "stop", "job"] Caller;
+        Worker T0 "Cancel tasks" "Cancel open tasks." ["abort", "stop", "job"] Caller => Programs;
     "job.run" job::run: RunJobs => TasksSubmitted,
         Operator T0 "Run a job" "Run commands, each once on the least busy computer."
-        ["job", "execute", "batch", "remote", "ssh"];
+        ["job", "execute", "batch", "remote", "ssh"] => Jobs;
     "job.get" job::get: GetJob => JobView,
         Observer Read "Show a job" "Show a command that a computer runs, and its result."
-        ["run", "exit code", "result"];
+        ["run", "exit code", "result"] => Jobs;
     "job.list" job::list: ListJobs => Vec<JobView>,
         Observer Read "List jobs" "List the commands that computers run or have run, newest first."
         ["run", "batch"];
     "job.output" job::output: GetJobOutput => JobOutputView,
         Observer Read "Show the output of a job" "Show the end of the output of a job, also while the \
-        job runs." ["run", "log", "stdout"];
+        job runs." ["run", "log", "stdout"] => Jobs;
     "batch.start" batch::start: StartBatch => BatchStarted,
         Operator T0 "Run a job with files" "Run a command once, or once for each file, and write \
         the results to a folder of this computer." ["map", "convert", "many files", "parallel"];
@@ -214,10 +217,11 @@ commands! {
         queue, or of all." ["round robin", "least loaded", "power of two"];
 
     "node.list" views::nodes: ListNodes => Vec<NodeView>,
-        Observer Read "List computers" "List all members of the cluster." ["ls", "show", "members"];
+        Observer Read "List computers" "List all members of the cluster."
+        ["ls", "show", "members"] => Programs;
     "status.get" views::status: GetStatus => StatusView,
         Observer Read "Show the status" "Summarize this computer and its cluster."
-        ["overview", "health", "problems"];
+        ["overview", "health", "problems"] => Programs;
     "doctor.run" views::doctor: RunDoctor => DoctorReport,
         Observer Read "Run the doctor" "Explain why computers are not found or not reachable, and \
         how to fix it." ["diagnose", "problems", "firewall", "multicast", "discovery", "network"];
@@ -341,13 +345,13 @@ commands! {
 
     "topic.publish" message::publish: Publish => Published,
         Worker T0 "Publish on a topic" "Send a message to every subscriber of a topic."
-        ["message", "event", "broadcast", "pubsub"] Caller;
+        ["message", "event", "broadcast", "pubsub"] Caller => Programs;
     "topic.subscribe" message::subscribe: Subscribe => (),
         Worker T0 "Subscribe to a topic" "Subscribe an agent of this computer to a topic."
-        ["listen", "pubsub"] Caller;
+        ["listen", "pubsub"] Caller => Agents;
     "topic.unsubscribe" message::unsubscribe: Unsubscribe => (),
         Worker T0 "Unsubscribe from a topic" "Unsubscribe an agent of this computer from a topic."
-        ["leave", "pubsub"] Caller;
+        ["leave", "pubsub"] Caller => Agents;
 
     "name.register" name::register: Register => NameOutcomes,
         Worker T0 "Register names" "Register names for this computer." ["claim"];
@@ -356,17 +360,17 @@ commands! {
         ["release", "unregister"];
     "name.lookup" name::lookup: Lookup => Option<NameHolder>,
         Observer Read "Look up a name" "Show the computer that holds a name."
-        ["find", "resolve", "whereis"];
+        ["find", "resolve", "whereis"] => Programs;
 
     "name.search" name::search: NameQuery => NamePage,
         Observer Read "Search names" "Search names by metadata, offer, type, state, computer or \
-        namespace." ["find", "query", "filter", "select"] Caller;
+        namespace." ["find", "query", "filter", "select"] Caller => Programs;
     "name.count" name::count: CountNames => NameCount,
         Observer Read "Count names" "Count the names that match a search." ["how many", "total"]
         Caller;
     "name.wait" name::wait: WaitForName => NameHolder,
         Observer Read "Wait for a name" "Wait until any computer registers a name."
-        ["await", "until", "ready"];
+        ["await", "until", "ready"] => Programs;
     "name.set" name::set: SetName => Revision,
         Worker T0 "Set the metadata of a name" "Replace the metadata of a name of this computer, \
         if it is at the expected revision." ["update", "metadata", "compare"];
@@ -380,9 +384,10 @@ commands! {
         Worker T0 "Leave a group" "Leave a group." ["exit"];
     "group.members" group::members: ListMembers => Vec<MemberView>,
         Observer Read "List the members of a group" "List the computers and agents of a group."
-        ["owners", "who"] Caller;
+        ["owners", "who"] Caller => Programs;
     "group.list" group::groups: ListGroups => Vec<GroupSize>,
-        Observer Read "List groups" "List all groups with members." ["ls", "show"] Caller;
+        Observer Read "List groups" "List all groups with members."
+        ["ls", "show"] Caller => Programs;
     "namespace.list" group::namespaces: ListNamespaces => Vec<NamespaceView>,
         Observer Read "List namespaces" "List namespaces with their names and agents on each \
         computer."
@@ -409,69 +414,73 @@ commands! {
         Raft store, if no other computer can refill it." ["damaged", "disk", "disaster", "unsafe"];
     "lease.acquire" coordination::acquire: AcquireLease => LeaseHeld,
         Worker T0 "Acquire a lock" "Acquire a lock or a permit, or stand for election; optionally \
-        wait in the queue." ["mutex", "lease", "election", "campaign", "semaphore"] Caller;
+        wait in the queue."
+        ["mutex", "lease", "election", "campaign", "semaphore"] Caller => Programs;
     "lease.renew" coordination::renew: RenewLease => (),
         Worker T0 "Renew a lock" "Renew the lease of a lock, an election or a permit."
-        ["keep", "extend", "lease"] Caller;
+        ["keep", "extend", "lease"] Caller => Programs;
     "lease.release" coordination::release: ReleaseLease => (),
         Worker T1 "Release a lock" "Release a lock, an election or a permit to the next in the \
-        queue." ["unlock", "free", "resign"] Caller;
+        queue." ["unlock", "free", "resign"] Caller => Programs;
     "lease.revoke" coordination::revoke: RevokeLease => (),
         Operator T1 "Revoke a lock" "Revoke the lease of a holder: its token is fenced, and the \
         next in the queue follows." ["force", "unlock", "depose", "break", "evict"];
     "lease.watch" coordination::watch_lease: WatchLease => LockRead,
         Observer Read "Watch a lock" "Wait until a lock or an election has another holder."
-        ["observe", "leader"] Caller;
+        ["observe", "leader"] Caller => Programs;
     "barrier.wait" coordination::wait_at_barrier: WaitAtBarrier => BarrierPassed,
         Worker T0 "Wait at a barrier" "Wait until all parties have arrived."
-        ["rendezvous", "sync"] Caller;
+        ["rendezvous", "sync"] Caller => Programs;
     "barrier.break" coordination::break_barrier: BreakBarrier => (),
         Operator T1 "Break a barrier" "Break a barrier, and notify all waiting parties."
         ["cancel", "abort", "release"];
     "counter.add" coordination::add: AddToCounter => Counted,
         Worker T0 "Change a counter" "Add to a counter that loses no update."
-        ["increment", "count"] Caller;
+        ["increment", "count"] Caller => Programs;
     "counter.get" coordination::counter: ReadCounter => CounterRead,
-        Observer Read "Read a counter" "Read the current value of a counter." ["value"] Caller;
+        Observer Read "Read a counter" "Read the current value of a counter."
+        ["value"] Caller => Programs;
     "counter.remove" coordination::discard: RemoveCounter => (),
         Worker T1 "Remove a counter" "Remove a counter of scope cluster." ["delete", "reset"];
     "variable.register" coordination::register: RegisterVariable => VariableSet,
         Worker T0 "Create a variable" "Create a variable with a rule for its values and a list of \
-        writers." ["constraint", "permission", "schema"] Caller;
+        writers." ["constraint", "permission", "schema"] Caller => Programs;
     "variable.set" coordination::set: SetVariable => VariableSet,
         Worker T0 "Write a variable" "Write a variable, if it is at the expected version."
-        ["compare", "swap", "put"] Caller;
+        ["compare", "swap", "put"] Caller => Programs;
     "variable.get" coordination::variable: ReadVariable => VariableRead,
-        Observer Read "Read a variable" "Read the current value of a variable." ["value"] Caller;
+        Observer Read "Read a variable" "Read the current value of a variable."
+        ["value"] Caller => Programs;
     "variable.watch" coordination::watch_variable: WatchVariable => VariableChanges,
         Observer Read "Watch a variable" "Wait for writes of a variable; missed writes are reported."
-        ["subscribe", "changes"] Caller;
+        ["subscribe", "changes"] Caller => Programs;
     "variable.remove" coordination::remove: RemoveVariable => (),
         Worker T1 "Remove a variable" "Remove a variable and its history."
-        ["delete", "unset"] Caller;
+        ["delete", "unset"] Caller => Programs;
     "decision.propose" coordination::decide: ProposeDecision => Settled,
         Worker T0 "Propose a decision" "Propose an answer; the first committed one is final."
-        ["consensus", "decide", "once"] Caller;
+        ["consensus", "decide", "once"] Caller => Programs;
     "decision.get" coordination::decision: ReadDecision => DecisionRead,
         Observer Read "Read a decision" "Read the answer to a question."
-        ["consensus", "decided"] Caller;
+        ["consensus", "decided"] Caller => Programs;
     "decision.reopen" coordination::reopen: ReopenDecision => (),
         Operator T1 "Reopen a question" "Delete the answer, so that the question can be decided \
         again." ["delete", "forget"];
 
     "session.start" session::start: StartSession => SessionStarted,
         Worker T0 "Start a session" "Let agents vote, negotiate or share resources by a protocol."
-        ["vote", "consensus", "negotiate", "allocate", "coordinate", "ballot"] Caller;
+        ["vote", "consensus", "negotiate", "allocate", "coordinate", "ballot"] Caller => Programs;
     "session.get" session::get: GetSession => SessionView,
         Observer Read "Show a session" "Show the participants, messages and result of a session."
-        ["vote", "tally", "journal", "evidence"] Caller;
+        ["vote", "tally", "journal", "evidence"] Caller => Programs;
     "session.list" session::list: ListSessions => Vec<SessionRow>,
         Observer Read "List sessions" "List running and recent sessions." ["ls", "votes"];
     "session.wait" session::wait_for: WaitForSession => SessionView,
-        Observer Read "Wait for a session" "Wait until a session ends." ["result", "await"] Caller;
+        Observer Read "Wait for a session" "Wait until a session ends."
+        ["result", "await"] Caller => Programs;
     "session.answer" session::answer: AnswerInSession => (),
         Worker T0 "Answer in a session" "Send a message to a session as an agent of this computer."
-        ["vote", "ballot", "bid", "answer"] Caller;
+        ["vote", "ballot", "bid", "answer"] Caller => Agents;
     "session.cancel" session::cancel: CancelSession => (),
         Operator T1 "Cancel a session" "Cancel a session without a result, and notify waiting \
         callers." ["abort", "stop", "end"];
@@ -483,7 +492,7 @@ commands! {
         the results, and how it was rated." ["reputation", "rank", "track record", "expertise"];
     "protocol.list" session::protocols: ListProtocols => Vec<ProtocolView>,
         Observer Read "List protocols" "List the session protocols and their options."
-        ["vote", "kinds", "options"];
+        ["vote", "kinds", "options"] => Programs;
 
     "setting.list" setting::list: ListSettings => SettingsView,
         Observer Read "Show the settings" "List all settings with their values on this computer \
@@ -525,14 +534,14 @@ commands! {
 
     "event.append" event::append: AppendEvents => EventsAppended,
         Worker T0 "Append events" "Store application events, all or none, on this disk or also on \
-        another." ["publish", "write", "record", "log"] Caller;
+        another." ["publish", "write", "record", "log"] Caller => Programs;
     "event.subscribe" event::subscribe: SubscribeEvents => (),
         Worker T0 "Subscribe to events" "Send an agent of this computer each later event of some \
         kinds."
-        ["listen", "follow", "notify"] Caller;
+        ["listen", "follow", "notify"] Caller => Agents;
     "event.unsubscribe" event::unsubscribe: UnsubscribeEvents => (),
         Worker T0 "Unsubscribe from events" "Send an agent of this computer no more events."
-        ["stop", "follow"] Caller;
+        ["stop", "follow"] Caller => Agents;
     "event.query" event::query: EventQuery => EventPage,
         Observer Read "Search events" "Search the events of the cluster, newest or oldest first."
         ["history", "audit", "log"];
@@ -553,54 +562,54 @@ commands! {
 
     "auction.create" market::create: CreateAuction => AuctionOpened,
         Worker T0 "Start an auction" "Sell a lot by auction."
-        ["sell", "new", "english", "dutch", "vickrey", "sealed", "market"] Caller;
+        ["sell", "new", "english", "dutch", "vickrey", "sealed", "market"] Caller => Agents;
     "auction.bid" market::bid: BidInAuction => BidTaken,
         Worker T0 "Bid" "Place an open bid; the credits of the leading bid are held."
-        ["offer", "english", "market"] Caller;
+        ["offer", "english", "market"] Caller => Agents;
     "auction.accept" market::accept: AcceptPrice => BidTaken,
         Worker T0 "Accept the price" "Buy the lot of an auction with a falling price."
-        ["buy", "dutch", "market"] Caller;
+        ["buy", "dutch", "market"] Caller => Agents;
     "auction.commit" market::commit: CommitBid => BidTaken,
         Worker T0 "Place a sealed bid" "Place a bid that stays secret until the reveal phase."
-        ["seal", "vickrey", "first price", "market"] Caller;
+        ["seal", "vickrey", "first price", "market"] Caller => Agents;
     "auction.reveal" market::reveal: RevealBid => BidTaken,
         Worker T0 "Reveal a sealed bid" "Reveal a sealed bid in the reveal phase."
-        ["unseal", "vickrey", "first price", "market"] Caller;
+        ["unseal", "vickrey", "first price", "market"] Caller => Agents;
     "auction.close" market::close: CloseAuction => AuctionPhaseNow,
         Worker T1 "Close an auction" "Close an auction of this computer's user before its end."
-        ["end", "settle", "market"] Caller;
+        ["end", "settle", "market"] Caller => Agents;
     "auction.cancel" market::cancel: CancelAuction => AuctionPhaseNow,
         Worker T1 "Cancel an auction" "Cancel an auction, and release all held credits."
-        ["withdraw", "refund", "market"] Caller;
+        ["withdraw", "refund", "market"] Caller => Agents;
     "auction.list" market::list: ListAuctions => Vec<AuctionView>,
         Observer Read "List auctions" "List open and recent auctions."
-        ["market", "ls", "show"] Caller;
+        ["market", "ls", "show"] Caller => Agents;
     "auction.get" market::get: GetAuction => AuctionView,
         Observer Read "Show an auction" "Show an auction with its bids and outcome."
-        ["market", "show", "bids", "outcome"] Caller;
+        ["market", "show", "bids", "outcome"] Caller => Agents;
     "auction.kinds" market::kinds: ListAuctionKinds => Vec<AuctionKindView>,
         Observer Read "List kinds of auctions" "List the kinds of auctions with their rules and \
-        options." ["market", "rules", "options"] Caller;
+        options." ["market", "rules", "options"] Caller => Agents;
     "ledger.accounts" market::accounts: ListAccounts => Vec<AccountView>,
         Observer Read "List accounts" "List all accounts and balances."
         ["balance", "money", "credits"];
     "ledger.statement" market::statement: GetStatement => Statement,
         Observer Read "Show a statement" "Show the opening balance and the postings of an account."
-        ["account", "credits", "history"] Caller;
+        ["account", "credits", "history"] Caller => Agents;
     "ledger.issue" market::issue: IssueCredits => PostingMade,
         Admin T1 "Issue credits" "Issue new credits to an account." ["mint", "fund", "grant"];
     "ledger.transfer" market::transfer: TransferCredits => PostingMade,
         Worker T1 "Transfer credits" "Transfer credits of this computer's user to another account."
-        ["pay", "send", "fund"] Caller;
+        ["pay", "send", "fund"] Caller => Agents;
     "ledger.hold" market::hold: HoldCredits => CreditsHeld,
         Worker T0 "Hold credits" "Hold credits of this computer's user for another account."
-        ["escrow", "reserve", "authorise"] Caller;
+        ["escrow", "reserve", "authorise"] Caller => Agents;
     "ledger.capture" market::capture: CaptureHold => PostingMade,
         Worker T0 "Capture a hold" "Collect held credits; the remainder is returned."
-        ["escrow", "take", "charge"] Caller;
+        ["escrow", "take", "charge"] Caller => Agents;
     "ledger.release" market::release: ReleaseHold => PostingMade,
         Worker T0 "Release a hold" "Return held credits to the payer."
-        ["escrow", "refund", "void"] Caller;
+        ["escrow", "refund", "void"] Caller => Agents;
     "ledger.holds" market::holds: ListHolds => Vec<CreditHoldView>,
         Observer Read "List holds" "List held credits and their expiry." ["escrow"];
     "ledger.audit" market::audit: AuditLedger => LedgerAudit,
@@ -618,7 +627,7 @@ commands! {
     "metrics.report" metrics::report: ReportMetric => (),
         Worker T0 "Report a metric" "Report a number that an agent of this computer counts or \
         measures."
-        ["measure", "gauge", "queue", "custom"] Caller;
+        ["measure", "gauge", "queue", "custom"] Caller => Agents;
     "metrics.get" metrics::get: GetMetrics => MetricsRead,
         Observer Read "Read metrics" "Read time series of a computer or an agent: 15 minutes by \
         the second, and a month in longer steps." ["chart", "history", "latency", "cpu", "memory"];
@@ -685,7 +694,7 @@ commands! {
         ["cron", "timer", "delete"];
     "person.ask" person::ask: AskPerson => QuestionView,
         Worker T0 "Ask people" "Ask people to approve, to choose or to fill in a form, and wait for \
-        the answer." ["approval", "confirm", "human", "form"] Caller;
+        the answer." ["approval", "confirm", "human", "form"] Caller => Programs;
     "person.answer" person::answer: AnswerQuestion => (),
         Worker T0 "Answer a question" "Answer a question of an agent or a program; the first answer \
         counts." ["approve", "reject", "choose", "form"];
@@ -694,19 +703,19 @@ commands! {
         ["approval", "waiting", "human"];
     "model.list" model::list: ListModels => ModelCatalog,
         Observer Read "List models" "List the models of the cluster, and the model servers that this \
-        computer could share." ["ai", "llm", "chat", "ollama", "openai"];
+        computer could share." ["ai", "llm", "chat", "ollama", "openai"] => Programs;
     "model.chat" model::chat: ChatWithModel => String,
         Worker T0 "Chat with a model" "Send a chat to a model, and wait for the answer."
-        ["ai", "llm", "ask", "ollama", "openai"];
+        ["ai", "llm", "ask", "ollama", "openai"] => Programs;
     "workflow.start" workflow::start: StartWorkflow => (),
         Worker T0 "Start a workflow" "Run commands and tasks that depend on each other, and undo \
-        them after a failure." ["job", "steps", "pipeline", "saga", "graph"] Caller;
+        them after a failure." ["job", "steps", "pipeline", "saga", "graph"] Caller => Programs;
     "workflow.start_file" workflow::start_file: StartWorkflowFile => WorkflowStarted,
         Operator T0 "Start a workflow from a file" "Start the workflow of a YAML or JSON file on \
         this computer." ["job", "steps", "pipeline", "yaml"];
     "workflow.get" workflow::get: GetWorkflow => WorkflowView,
         Observer Read "Show a workflow" "Show the steps of a workflow and their progress."
-        ["job", "steps", "pipeline", "saga", "graph"] Caller;
+        ["job", "steps", "pipeline", "saga", "graph"] Caller => Programs;
     "workflow.list" workflow::list: ListWorkflows => Vec<WorkflowRow>,
         Observer Read "List workflows" "List running workflows and the latest ended ones."
         ["job", "steps", "pipeline", "saga"];

@@ -19,7 +19,7 @@ use crate::{NodeHandle, Views};
 #[derive(Clone, Debug)]
 pub struct Control {
     pub(super) node: NodeHandle,
-    /// User of the node, for the commands that agents may execute as well.
+    /// User of the node, or the program of [`Self::for_token`].
     pub(super) caller: Caller,
     pub(super) data: DataOperations,
     stop: Arc<watch::Sender<bool>>,
@@ -38,12 +38,19 @@ impl Control {
         }
     }
 
-    /// Executes the command named `command` on behalf of this node's own user.
+    /// Returns the control interface with the rights of the running program that holds `token`.
+    pub(super) fn for_token(&self, token: &str) -> Option<Self> {
+        let program = self.node.parts.host.token_holder(token)?;
+        Some(Self { caller: self.caller.for_program(program), ..self.clone() })
+    }
+
+    /// Executes the command named `command` on behalf of this node's own user, or of a program.
     ///
     /// # Errors
     ///
     /// See [`ErrorCode`].
     pub async fn call(&self, command: &str, arguments: Value) -> ApiResult<Value> {
+        self.caller.check_command(command).await?;
         match commands::dispatch(self, command, arguments).await {
             Ok(reply) => Ok(reply),
             Err(error) => Err(self.name_computers(error.for_command(command)).await),

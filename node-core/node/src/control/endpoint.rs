@@ -6,7 +6,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use covey_os::volume;
+use covey_host::HostConfig;
+use covey_os::{folder, volume};
 use serde::{Deserialize, Serialize};
 
 use super::Token;
@@ -40,12 +41,15 @@ impl Endpoint {
     /// File name in the data folder.
     pub const FILE: &str = "control.json";
 
-    /// Writes the file, readable by this user only, and replaces a file left by a crash.
+    /// Writes the file, readable by this user only, and replaces a file left by a crash. Also writes
+    /// the address alone, for programs.
     ///
     /// # Errors
     ///
     /// I/O errors.
     pub fn write_to(self, data_dir: &Path) -> io::Result<EndpointFile> {
+        folder::create_private(&HostConfig::public_folder(data_dir))?;
+        volume::replace_private(&HostConfig::address_file(data_dir), self.url.as_bytes())?;
         let path = data_dir.join(Self::FILE);
         volume::replace_private(&path, &serde_json::to_vec_pretty(&self)?)?;
         Ok(EndpointFile { path, endpoint: self })

@@ -64,6 +64,11 @@ pub enum ErrorCode {
         /// Least role that may execute the command.
         required_role: Role,
     },
+    /// The request exceeds the rights of the agent or job that made it.
+    ForbiddenToProgram {
+        /// Missing right, as a sentence without a full stop.
+        reason: String,
+    },
     /// An agent with this name exists.
     AgentExists { name: Name },
     /// No agent has this name.

@@ -224,7 +224,7 @@ impl FollowEvents {
 }
 
 pub(super) async fn append(caller: &Caller, request: AppendEvents) -> ApiResult<EventsAppended> {
-    let source = caller.agent().map(|agent| agent.name.clone());
+    let source = caller.name();
     let report = |event: NewEvent| {
         let NewEvent { kind, body, correlation, parent } = event;
         let body = body.into();

@@ -18,7 +18,7 @@ pub use content::streamed;
 use std::{io, net::SocketAddr, ops::RangeInclusive, sync::Arc, time::Duration};
 
 use axum::{
-    Json, Router,
+    Extension, Json, Router,
     body::Bytes,
     extract::{DefaultBodyLimit, Path, Request, State, rejection::BytesRejection},
     http::{StatusCode, header},
@@ -254,12 +254,15 @@ fn router(shared: Arc<HttpState>) -> Router {
     let metrics = Router::new()
         .route("/metrics", get(prometheus))
         .route_layer(middleware::from_fn_with_state(Arc::clone(&shared), guard::token));
-    let api = Router::new()
+    let for_programs_too = Router::new()
         .route("/command/{name}", post(command))
-        .route("/login/{code}", post(login::add))
         .route("/content/tree", post(content::put))
         .route("/content/tree/{id}", get(content::get))
+        .route_layer(middleware::from_fn_with_state(Arc::clone(&shared), guard::any_token));
+    let api = Router::new()
+        .route("/login/{code}", post(login::add))
         .route_layer(require_token)
+        .merge(for_programs_too)
         // These handlers check the token themselves, because a browser cannot set the headers of a
         // WebSocket request.
         .route("/subscribe", get(socket::open))
@@ -318,7 +321,7 @@ async fn route_request(
 }
 
 async fn command(
-    State(shared): HttpContext,
+    Extension(control): Extension<Control>,
     Path(name): Path<String>,
     body: Result<Bytes, BytesRejection>,
 ) -> ApiResult<Json<Value>> {
@@ -333,7 +336,7 @@ async fn command(
     let arguments = arguments.map_err(|error: serde_json::Error| ErrorCode::BadArguments {
         reason: error.to_string(),
     })?;
-    shared.control.call(&name, arguments).await.map(Json)
+    control.call(&name, arguments).await.map(Json)
 }
 
 /// Serves the models of the cluster. Requires no token, because the local programs that use the
@@ -371,7 +374,9 @@ impl IntoResponse for ApiError {
 fn http_status(cause: &ErrorCode) -> StatusCode {
     match cause {
         ErrorCode::Unauthorized => StatusCode::UNAUTHORIZED,
-        ErrorCode::ForeignOrigin | ErrorCode::Forbidden { .. } => StatusCode::FORBIDDEN,
+        ErrorCode::ForeignOrigin
+        | ErrorCode::Forbidden { .. }
+        | ErrorCode::ForbiddenToProgram { .. } => StatusCode::FORBIDDEN,
         ErrorCode::UnknownCommand { .. }
         | ErrorCode::UnknownTopic { .. }
         | ErrorCode::ArchiveUnreadable { .. }

@@ -24,8 +24,6 @@ pub struct RunJobs {
     pub name: Option<Name>,
     /// Number of attempts that may end with the loss of the computer: default 1, at most 100.
     pub attempts: Option<u32>,
-    /// Job whose program submits these jobs: they do not wait for its CPU.
-    pub parent: Option<u64>,
     /// Position of the first job in its batch; the other jobs follow in order.
     pub batch: Option<BatchPosition>,
 }
@@ -95,15 +93,18 @@ const MAX_LIST_LIMIT: u32 = 1_000;
 pub(super) const FRAME_QUEUE_CAPACITY: usize = 16;
 
 pub(super) async fn run(control: &Control, request: RunJobs) -> ApiResult<TasksSubmitted> {
-    let RunJobs { jobs, name, attempts, parent, batch } = request;
+    let RunJobs { jobs, name, attempts, batch } = request;
+    control.caller.check_submitter().await?;
+    let parent = control.caller.job();
     let task_client = &control.caller.task_client;
-    let level = task_client.job_level(parent)?;
+    let level = task_client.job_level(parent.map(|job| job.id))?;
     let class =
         if batch.is_some() && level == 0 { JobClass::Batch } else { JobClass::Level(level) };
     let task = |(offset, spec): (usize, JobSpec)| -> ApiResult<NewTask> {
         if spec.command.first().is_none_or(String::is_empty) {
             return Err(ErrorCode::bad_value("command", "").into());
         }
+        let spec = control.caller.restrict_job(spec)?;
         let task = NewTask::job_of_class(&spec, control.node.id(), class);
         let invalid = |_| ErrorCode::bad_value("needs", describe_needs(&spec));
         let task = task.map_err(invalid)?;
@@ -133,7 +134,11 @@ pub(super) async fn run(control: &Control, request: RunJobs) -> ApiResult<TasksS
     let are_all_reused = new_jobs.is_empty() && !reused_ids.is_empty();
     let new_ids = if are_all_reused { Vec::new() } else { task_client.submit(new_jobs).await? };
     let mut new_ids = new_ids.into_iter();
-    let tasks = reused_ids.into_iter().filter_map(|id| id.or_else(|| new_ids.next())).collect();
+    let tasks: Vec<u64> =
+        reused_ids.into_iter().filter_map(|id| id.or_else(|| new_ids.next())).collect();
+    if let Some(parent) = parent {
+        parent.add_children(&tasks);
+    }
     Ok(TasksSubmitted { tasks })
 }
 
@@ -149,6 +154,7 @@ pub(super) async fn list(control: &Control, request: ListJobs) -> ApiResult<Vec<
 
 /// Returns a job, with the reason if it waits for a computer.
 pub(super) async fn get(control: &Control, request: GetJob) -> ApiResult<JobView> {
+    control.caller.check_job_access(request.job)?;
     let mut view = control.caller.task_client.job(request.job).await?;
     if view.state == TaskPhase::Queued
         && view.reason.is_none()
@@ -168,6 +174,7 @@ pub(super) async fn get(control: &Control, request: GetJob) -> ApiResult<JobView
 }
 
 pub(super) async fn output(control: &Control, request: GetJobOutput) -> ApiResult<JobOutputView> {
+    control.caller.check_job_access(request.job)?;
     let (frames, mut output) = mpsc::channel::<OutputFrame>(FRAME_QUEUE_CAPACITY);
     let jobs = control.node.parts.jobs.clone();
     let reader = Task::spawn(async move { jobs.read(request.job, OutputPart::End, &frames).await });

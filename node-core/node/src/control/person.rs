@@ -175,7 +175,7 @@ async fn plan(caller: &Caller, request: AskPerson) -> ApiResult<QuestionPlan> {
     Ok(QuestionPlan {
         text,
         form,
-        agent: caller.agent().map(|agent| agent.name.clone()),
+        agent: caller.name(),
         role: role.unwrap_or(default_role),
         node,
         timeout_ms: timeout_ms.unwrap_or(ANSWER_TIMEOUT_MS),

@@ -155,7 +155,9 @@ pub(super) async fn submit(caller: &Caller, request: SubmitTasks) -> ApiResult<T
 }
 
 pub(super) async fn get(caller: &Caller, request: GetTask) -> ApiResult<TaskView> {
-    Ok(caller.task_client.task(request.task).await?)
+    let view = caller.task_client.task(request.task).await?;
+    check_access(caller, &view)?;
+    Ok(view)
 }
 
 pub(super) async fn list(control: &Control, request: ListTasks) -> ApiResult<TaskPage> {
@@ -168,14 +170,22 @@ pub(super) async fn list(control: &Control, request: ListTasks) -> ApiResult<Tas
 pub(super) async fn wait(caller: &Caller, request: WaitForTasks) -> ApiResult<TasksWaited> {
     let WaitForTasks { tasks, wait_ms } = request;
     let wait = wait_time("wait_ms", wait_ms, MAX_WAIT)?;
-    Ok(caller.task_client.wait(check_task_count(tasks)?, wait).await?)
+    let reply = caller.task_client.wait(check_task_count(tasks)?, wait).await?;
+    reply.tasks.iter().try_for_each(|view| check_access(caller, view))?;
+    Ok(reply)
 }
 
-/// Cancels tasks; an agent cancels only tasks that it submitted.
+/// Checks that the caller may read a task that is a job.
+fn check_access(caller: &Caller, view: &TaskView) -> ApiResult<()> {
+    if view.is_job { caller.check_job_access(view.task) } else { Ok(()) }
+}
+
+/// Cancels tasks; a program cancels only tasks that it submitted.
 pub(super) async fn cancel(caller: &Caller, request: CancelTasks) -> ApiResult<TasksCancelled> {
     let tasks = check_task_count(request.tasks)?;
-    let tasks = match caller.agent() {
-        Some(agent) => caller.task_client.cancel_own(&agent.name, tasks).await?,
+    let are_children = caller.job().is_some_and(|job| tasks.iter().all(|id| job.has_child(*id)));
+    let tasks = match caller.name().filter(|_| !are_children) {
+        Some(name) => caller.task_client.cancel_own(&name, tasks).await?,
         None => caller.task_client.cancel(tasks).await?,
     };
     Ok(TasksCancelled { tasks })

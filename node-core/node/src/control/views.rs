@@ -21,18 +21,20 @@ pub(super) async fn nodes(control: &Control, _: ListNodes) -> ApiResult<Vec<Node
 
 pub(super) async fn agents(caller: &Caller, _: ListAgents) -> ApiResult<Vec<AgentView>> {
     let mut agents = caller.view_now().await?.agents.clone();
-    if caller.agent().is_some() {
+    if caller.name().is_some() {
         agents.iter_mut().for_each(remove_private);
     }
     Ok(agents)
 }
 
-/// Removes the parts of a view that may contain secrets of the agent.
+/// Removes the parts of a view that may contain secrets of the agent, and the ids of its stored
+/// files, by which a job could fetch these files.
 fn remove_private(agent: &mut AgentView) {
     match &mut agent.runtime {
-        Runtime::Program(Program { command, env, .. }) => {
+        Runtime::Program(Program { command, env, tree, .. }) => {
             command.clear();
             env.clear();
+            *tree = None;
         }
         Runtime::Container(Container { command, entrypoint, env, .. }) => {
             command.clear();
@@ -41,6 +43,7 @@ fn remove_private(agent: &mut AgentView) {
         }
         Runtime::Builtin { .. } | Runtime::Endpoint { .. } => {}
     }
+    agent.data = None;
     if let Some(exit) = &mut agent.last_exit {
         exit.tail.clear();
     }

@@ -42,9 +42,6 @@ pub struct StartWorkflow {
     pub steps: BTreeMap<String, Value>,
     /// Idempotency key: a repeated request starts no other workflow.
     pub key: Option<String>,
-    /// Job whose program starts the workflow: the commands do not wait for its CPU.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub parent: Option<u64>,
 }
 
 /// Starts the workflow of a YAML or JSON file on this computer.
@@ -161,9 +158,10 @@ pub(super) async fn start_file(
 }
 
 pub(super) async fn start(caller: &Caller, request: StartWorkflow) -> ApiResult<()> {
-    let StartWorkflow { name, steps, key: raw_key, parent } = request;
+    let StartWorkflow { name, steps, key: raw_key } = request;
     let key = key(raw_key)?;
-    let level = caller.task_client.job_level(parent)?;
+    caller.check_submitter().await?;
+    let level = caller.task_client.job_level(caller.job().map(|job| job.id))?;
     let names: BTreeSet<String> = steps.keys().cloned().collect();
     let to_plan = |(step, value): (String, Value)| match step_plan(caller, level, &names, value) {
         Ok(plan) => Ok((step, plan)),
@@ -232,7 +230,8 @@ fn new_task(
             Err("workflows of agents have tasks, and no commands".to_owned())
         }
         (Some(run), None) => {
-            let spec = job_spec(run, has_value)?;
+            let spec = caller.restrict_job(job_spec(run, has_value)?);
+            let spec = spec.map_err(|error| error.why.trim_end_matches('.').to_owned())?;
             let task =
                 NewTask::job_of_class(&spec, caller.messages().node(), JobClass::Level(level));
             let task = task.map_err(|error| error.to_string())?;

@@ -27,7 +27,7 @@ pub struct AppEvent {
     /// Position in the batch, if published with others.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub batch: Option<BatchPlace>,
-    /// Agent that published the event; `None` for people and other programs.
+    /// Agent that published the event, or a job as `job/NUMBER`; `None` for people.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<Name>,
 }

@@ -7,6 +7,7 @@ use std::{
     os::unix::{ffi::OsStrExt as _, process::ExitStatusExt as _},
     path::Path,
     process::Stdio,
+    sync::Arc,
     time::Duration,
 };
 
@@ -24,6 +25,8 @@ use super::{
     tree,
 };
 use crate::{
+    config::HostConfig,
+    identity::ProgramIdentity,
     job::{JobError, JobProgram, JobSpool, JobStream},
     mask::{SecretMask, StreamMask},
     runtime::programs::Programs,
@@ -64,11 +67,12 @@ pub(crate) async fn run(
     spool: &JobSpool,
     stop: impl Future<Output = ()> + Send,
 ) -> Result<JobExit, JobError> {
-    let secrets = programs.secrets(&job.secrets).await?;
+    let secrets = programs.secrets(&job.identity.secrets).await?;
     let prepared_program = prepare(&job.program, Path::new("")).await?;
     let input =
         job.stdin.map_or_else(|| Ok(Stdio::null()), |path| File::open(path).map(Into::into));
     let extra_arguments = job.arguments.split_inclusive(|byte| *byte == 0);
+    let token = programs.tokens.issue(ProgramIdentity::Job(Arc::clone(&job.identity)))?;
     let mut command = isolated(programs, &prepared_program);
     command
         .args(job.program.command.iter().skip(1))
@@ -76,6 +80,7 @@ pub(crate) async fn run(
         .envs(UNBUFFERED)
         .envs(&job.program.env)
         .envs(secrets.iter().map(|(name, value)| (name.as_str(), value.reveal())))
+        .env(HostConfig::TOKEN_VARIABLE, token.reveal())
         .stdin(input?);
     let mut child = programs.spawner()?.spawn(command, None).await?;
     let group = JobGroup(group_of(&child)?);
@@ -99,6 +104,7 @@ pub(crate) async fn run(
             tree::kill(group.0).await;
         }
     }
+    drop(token);
     drop(metered_job);
     drop(group);
     programs.spawner()?.report_end(group_id).await;

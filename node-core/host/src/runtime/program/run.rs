@@ -29,6 +29,7 @@ use super::{
 };
 use crate::{
     config::HostConfig,
+    identity::{ProgramIdentity, ProgramToken},
     runtime::{
         data::FolderUser,
         instance::{TerminateOrder, ended_by},
@@ -63,6 +64,7 @@ struct RunningProgram {
     /// Standard input of a program that accepts no messages. It is kept open, because many programs
     /// exit when their input ends.
     _input: Option<ChildStdin>,
+    _token: ProgramToken,
 }
 
 /// Runs a program until its end. Returns the exit reason, and whether a message was in progress.
@@ -131,7 +133,9 @@ async fn start(
     let prepared_program = prepare(program, folder).await?;
     let assigned_ports = ports::assign(&context.spec.ports).await?;
     let lease_end = programs.lease_end(context.instance);
-    let command = command(programs, context, program, &assigned_ports, &prepared_program);
+    let token = programs.tokens.issue(ProgramIdentity::Agent(context.instance.identity()))?;
+    let mut command = command(programs, context, program, &assigned_ports, &prepared_program);
+    command.env(HostConfig::TOKEN_VARIABLE, token.reveal());
     let mut child = programs.spawner()?.spawn(command, lease_end).await?;
     let group = group_of(&child)?;
     programs.watch(group.as_raw_pid(), context.instance);
@@ -186,6 +190,7 @@ async fn start(
         tasks,
         readers: [reader, Task::spawn(log_stderr)],
         _input: input,
+        _token: token,
     })
 }
 

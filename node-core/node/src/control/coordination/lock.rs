@@ -96,7 +96,7 @@ pub struct LockRead {
 pub(crate) async fn acquire(caller: &Caller, request: AcquireLease) -> ApiResult<LeaseHeld> {
     let acquire = Acquire {
         lock: request.lock,
-        session: session(caller.acting_name(request.session)?, request.key.as_ref())?,
+        session: session(caller.holder_name(request.session)?, request.key.as_ref())?,
         permits: request.permits.unwrap_or(1),
         lease: request.lease_ms.map_or(caller.settings.values().lock_lease, Duration::from_millis),
         wait: check_wait(request.wait_ms)?,

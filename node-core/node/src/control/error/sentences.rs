@@ -49,6 +49,11 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
             ),
             "Use a computer with this role, or ask an admin to change the role of this computer.",
         ),
+        ErrorCode::ForbiddenToProgram { reason } => (
+            "Nothing was done.",
+            format!("{reason}."),
+            "Programs have fewer rights than people. Do this in the panel or in a terminal.",
+        ),
         ErrorCode::AgentExists { name } => (
             "The agent was not started.",
             format!("An agent named {name} already exists."),

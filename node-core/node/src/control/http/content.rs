@@ -6,9 +6,9 @@ use std::{
 };
 
 use axum::{
-    Json,
+    Extension, Json,
     body::{Body, Bytes},
-    extract::{Path, State},
+    extract::Path,
     http::{Uri, header},
     response::{IntoResponse as _, Response},
 };
@@ -24,10 +24,7 @@ use tokio::{
 };
 use tokio_util::io::{ReaderStream, StreamReader, SyncIoBridge};
 
-use super::{
-    super::{ApiError, ApiResult, ErrorCode},
-    HttpContext,
-};
+use super::super::{ApiError, ApiResult, Control, ErrorCode};
 use crate::content::ContentFetchError;
 
 /// Minimum role for exchanging files. The role is high because the content includes the data
@@ -69,9 +66,12 @@ impl Write for ClientPipe {
 }
 
 /// Stores the files of an archive, and announces them to the members.
-pub(super) async fn put(State(shared): HttpContext, body: Body) -> ApiResult<Json<StoredTree>> {
-    shared.control.authorise(REQUIRED_ROLE).await?;
-    let content = &shared.control.node.parts.content;
+pub(super) async fn put(
+    Extension(control): Extension<Control>,
+    body: Body,
+) -> ApiResult<Json<StoredTree>> {
+    authorise(&control).await?;
+    let content = &control.node.parts.content;
     let archive = StreamReader::new(Box::pin(with_stall_timeout(body.into_data_stream())));
     let mut archive = SyncIoBridge::new(archive);
     let guard = content.store().guard();
@@ -87,7 +87,7 @@ pub(super) async fn put(State(shared): HttpContext, body: Body) -> ApiResult<Jso
     });
     let tree = upload.await?;
     content.provide(tree.id);
-    shared.control.node.parts.tasks.spawn(async move {
+    control.node.parts.tasks.spawn(async move {
         sleep(UNOWNED_TTL).await;
         drop(guard);
     });
@@ -97,18 +97,18 @@ pub(super) async fn put(State(shared): HttpContext, body: Body) -> ApiResult<Jso
 /// Sends stored files as an archive, after fetching missing ones from other members. The query
 /// `from=NODE` names a member that has them.
 pub(super) async fn get(
-    State(shared): HttpContext,
+    Extension(control): Extension<Control>,
     Path(id): Path<String>,
     uri: Uri,
 ) -> ApiResult<Response> {
-    shared.control.authorise(REQUIRED_ROLE).await?;
+    authorise(&control).await?;
     let invalid =
         || ErrorCode::BadArguments { reason: "an id has 64 hexadecimal digits".to_owned() };
     let id: ContentId = id.parse().map_err(|_| invalid())?;
     let path_and_query = uri.into_parts().path_and_query;
     let holder: Option<NodeId> = path_and_query
         .and_then(|path_and_query| path_and_query.query()?.strip_prefix("from=")?.parse().ok());
-    let content = &shared.control.node.parts.content;
+    let content = &control.node.parts.content;
     let guard = content.store().guard();
     content.fetch(id, holder.as_slice()).await?;
     let store = content.store().clone();
@@ -119,6 +119,12 @@ pub(super) async fn get(
         store.write_archive(id, pipe).map_err(io::Error::other)
     });
     Ok(([(header::CONTENT_TYPE, "application/x-tar")], body).into_response())
+}
+
+/// Checks that the caller may exchange files. Programs need files only for the jobs that they run.
+async fn authorise(control: &Control) -> ApiResult<()> {
+    control.caller.check_command("job.run").await?;
+    control.authorise(REQUIRED_ROLE).await
 }
 
 /// Passes on the parts of an archive, and yields an error if the transfer stalls.

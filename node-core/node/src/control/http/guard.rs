@@ -10,7 +10,7 @@ use axum::{
 };
 
 use super::{
-    super::{ApiResult, ErrorCode},
+    super::{ApiResult, Control, ErrorCode, program::refusal},
     HttpState,
 };
 use crate::serve::gateway::is_loopback;
@@ -54,14 +54,50 @@ fn access_help(address: SocketAddr) -> String {
     )
 }
 
-/// Rejects requests without the bearer token (RFC 6750, section 2.1).
+/// Rejects requests without the bearer token of the node (RFC 6750, section 2.1).
 pub(super) async fn token(
     State(shared): State<Arc<HttpState>>,
     request: Request,
     next: Next,
 ) -> ApiResult<Response> {
-    let is_valid = bearer(request.headers()).is_some_and(|text| shared.token.is(text));
-    if is_valid { Ok(next.run(request).await) } else { Err(ErrorCode::Unauthorized.into()) }
+    require_user(&authenticate(&shared, bearer(request.headers()))?)?;
+    Ok(next.run(request).await)
+}
+
+/// Returns the control interface with the rights of the first valid token: that of the node, or that
+/// of a running program.
+pub(super) fn authenticate<'a>(
+    shared: &HttpState,
+    tokens: impl IntoIterator<Item = &'a str>,
+) -> ApiResult<Control> {
+    let control_for = |text: &str| {
+        if shared.token.is(text) {
+            Some(shared.control.clone())
+        } else {
+            shared.control.for_token(text)
+        }
+    };
+    tokens.into_iter().find_map(control_for).ok_or_else(|| ErrorCode::Unauthorized.into())
+}
+
+/// Rejects programs.
+pub(super) fn require_user(control: &Control) -> ApiResult<()> {
+    if control.caller.program.is_none() {
+        return Ok(());
+    }
+    Err(refusal("Programs may not use this part of Covey".to_owned()))
+}
+
+/// Rejects requests without the bearer token of the node or of a running program. The handler gets
+/// the [`Control`] with the rights of that token as an extension of the request.
+pub(super) async fn any_token(
+    State(shared): State<Arc<HttpState>>,
+    mut request: Request,
+    next: Next,
+) -> ApiResult<Response> {
+    let control = authenticate(&shared, bearer(request.headers()))?;
+    request.extensions_mut().insert(control);
+    Ok(next.run(request).await)
 }
 
 /// Returns the bearer token of a request.

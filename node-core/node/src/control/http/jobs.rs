@@ -41,7 +41,8 @@ const CANCEL_ATTEMPTS: (u32, Duration) = (60, Duration::from_secs(1));
 
 /// Jobs of a connected client.
 struct ClientJobs {
-    shared: Arc<HttpState>,
+    /// Control interface with the rights of the client.
+    control: Control,
     /// Ids of the client's jobs that have not ended.
     open: BTreeSet<u64>,
     messages: mpsc::Sender<Message>,
@@ -54,14 +55,17 @@ pub(super) async fn open(
     State(shared): State<Arc<HttpState>>,
     request: Request,
 ) -> ApiResult<Response> {
-    socket::upgrade(shared, request, MAX_MESSAGE_LEN, serve).await
+    let control = socket::authenticate(&shared, request.headers())?;
+    control.caller.check_command("job.run").await?;
+    let serve_client = move |shared, socket| serve(shared, control, socket);
+    socket::accept(shared, request, MAX_MESSAGE_LEN, serve_client).await
 }
 
-async fn serve(shared: Arc<HttpState>, socket: WebSocket) {
+async fn serve(shared: Arc<HttpState>, control: Control, socket: WebSocket) {
     let (messages, queue) = mpsc::channel(FRAME_QUEUE_CAPACITY);
     let mut close = shared.close.clone();
     let open = BTreeSet::new();
-    let mut jobs = ClientJobs { shared, open, messages, tasks: JoinSet::new() };
+    let mut jobs = ClientJobs { control, open, messages, tasks: JoinSet::new() };
     tokio::select! {
         () = jobs.run(socket, queue) => {}
         _ = close.wait_for(|close| *close) => {}
@@ -72,7 +76,7 @@ async fn serve(shared: Arc<HttpState>, socket: WebSocket) {
 impl ClientJobs {
     /// Serves the socket until the client closes it.
     async fn run(&mut self, mut socket: WebSocket, mut queue: mpsc::Receiver<Message>) {
-        let Ok(mut changes) = self.shared.control.caller.task_client.changes().await else {
+        let Ok(mut changes) = self.control.caller.task_client.changes().await else {
             return;
         };
         let mut next_check = Instant::now();
@@ -114,7 +118,7 @@ impl ClientJobs {
     async fn on_request(&mut self, request: JobRequest) -> Option<Message> {
         match request {
             JobRequest::Run(jobs) => {
-                let result = self.shared.control.call("job.run", to_json(&jobs)).await;
+                let result = self.control.call("job.run", to_json(&jobs)).await;
                 let result = result.and_then(command::read::<TasksSubmitted>);
                 Some(to_text(&match result {
                     Ok(TasksSubmitted { tasks }) => {
@@ -125,8 +129,11 @@ impl ClientJobs {
                 }))
             }
             JobRequest::Read { job, follows } => {
+                if let Err(error) = self.control.caller.check_job_access(job) {
+                    return Some(to_text(&JobReply::Error(error)));
+                }
                 let part = if follows { OutputPart::Whole } else { OutputPart::Written };
-                let control = self.shared.control.clone();
+                let control = self.control.clone();
                 self.tasks.spawn(send_output(control, job, part, self.messages.clone()));
                 None
             }
@@ -137,8 +144,7 @@ impl ClientJobs {
     /// files is reported later, once the files have been fetched.
     fn take_ended_jobs(&mut self) -> Vec<Message> {
         while self.tasks.try_join_next().is_some() {}
-        let ended_jobs =
-            self.shared.control.caller.task_client.ended_jobs(&self.open).unwrap_or_default();
+        let ended_jobs = self.control.caller.task_client.ended_jobs(&self.open).unwrap_or_default();
         for (id, _) in &ended_jobs {
             self.open.remove(id);
         }
@@ -147,11 +153,7 @@ impl ClientJobs {
             .filter_map(|(_, job)| job)
             .partition(|job| job.result.as_ref().is_some_and(|result| result.fetched.is_some()));
         for job in jobs_with_files {
-            self.tasks.spawn(report_fetched(
-                self.shared.control.clone(),
-                job,
-                self.messages.clone(),
-            ));
+            self.tasks.spawn(report_fetched(self.control.clone(), job, self.messages.clone()));
         }
         other_jobs
             .chunks(MAX_JOBS_PER_MESSAGE)
@@ -161,13 +163,13 @@ impl ClientJobs {
 
     /// Cancels the jobs of a client that has gone.
     async fn cancel(self) {
-        let Self { shared, open, tasks, .. } = self;
+        let Self { control, open, tasks, .. } = self;
         drop(tasks);
         let open: Vec<u64> = open.into_iter().collect();
         let (attempts, pause) = CANCEL_ATTEMPTS;
         for jobs in open.chunks(Tasks::MAX_SUBMISSION) {
             for _ in 0..attempts {
-                match shared.control.caller.task_client.cancel(jobs.to_vec()).await {
+                match control.caller.task_client.cancel(jobs.to_vec()).await {
                     Ok(_) | Err(ProposeError::Refused(_)) => break,
                     Err(error) => {
                         tracing::debug!(%error, "cannot cancel the jobs of a disconnected client");

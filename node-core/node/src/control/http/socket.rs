@@ -18,8 +18,8 @@ use tokio::{
 };
 
 use super::{
-    super::{ApiResult, ErrorCode, Frame, Viewport},
-    HttpState,
+    super::{ApiResult, Control, ErrorCode, Frame, Viewport},
+    HttpState, guard,
 };
 use crate::base::json::to_json;
 
@@ -61,16 +61,24 @@ pub(super) async fn open(
     upgrade(shared, request, MAX_MESSAGE_LEN, serve_socket).await
 }
 
-/// Opens a socket for a client that sends the token among the WebSocket protocols.
+/// Opens a socket for a client that sends the token of the node among the WebSocket protocols.
 pub(super) async fn upgrade<F: Future<Output = ()> + Send + 'static>(
     shared: Arc<HttpState>,
     request: Request,
     max_message_len: usize,
     serve: impl FnOnce(Arc<HttpState>, WebSocket) -> F + Send + 'static,
 ) -> ApiResult<Response> {
-    if !has_token(&shared, request.headers()) {
-        return Err(ErrorCode::Unauthorized.into());
-    }
+    guard::require_user(&authenticate(&shared, request.headers())?)?;
+    accept(shared, request, max_message_len, serve).await
+}
+
+/// Opens a socket for a client whose rights were checked.
+pub(super) async fn accept<F: Future<Output = ()> + Send + 'static>(
+    shared: Arc<HttpState>,
+    request: Request,
+    max_message_len: usize,
+    serve: impl FnOnce(Arc<HttpState>, WebSocket) -> F + Send + 'static,
+) -> ApiResult<Response> {
     let (mut parts, _) = request.into_parts();
     let upgrade = WebSocketUpgrade::from_request_parts(&mut parts, &()).await;
     Ok(match upgrade {
@@ -82,14 +90,18 @@ pub(super) async fn upgrade<F: Future<Output = ()> + Send + 'static>(
     })
 }
 
-fn has_token(shared: &HttpState, headers: &HeaderMap) -> bool {
+/// Returns the control interface with the rights of the token among the WebSocket protocols.
+pub(super) fn authenticate(shared: &HttpState, headers: &HeaderMap) -> ApiResult<Control> {
     let mut protocols = headers
         .get_all(header::SEC_WEBSOCKET_PROTOCOL)
         .iter()
         .filter_map(|value| value.to_str().ok())
         .flat_map(|value| value.split(','))
         .map(str::trim);
-    protocols.next() == Some("covey") && protocols.any(|text| shared.token.is(text))
+    if protocols.next() != Some("covey") {
+        return Err(ErrorCode::Unauthorized.into());
+    }
+    guard::authenticate(shared, protocols)
 }
 
 /// Serves a socket until either side closes. Dropping the subscriptions ends them.

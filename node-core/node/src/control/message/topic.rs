@@ -78,7 +78,7 @@ pub(crate) async fn publish(caller: &Caller, request: Publish) -> ApiResult<Publ
     let messages = caller.messages();
     let members = messages.members(topic_group(&topic)?).await?;
     let names = members.into_iter().filter_map(|member| member.agent).collect();
-    let params = notification_params(&topic, &body, caller.agent().map(|agent| &agent.name));
+    let params = notification_params(&topic, &body, caller.name().as_ref());
     let method: Arc<str> = MESSAGE_METHOD.into();
     let call = |name| {
         let call = RpcCall::new(name, Arc::clone(&method), params.clone(), timeout);

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use covey_cli::is_valid_command;
 use covey_core::crdt::CrdtCommand;
-use covey_host::AgentIdentity;
+use covey_host::{AgentIdentity, JobIdentity, ProgramIdentity};
 use covey_os::clock;
 use covey_state::{
     coordination::{CoordinationCommand, CoordinationError},
@@ -17,7 +17,8 @@ use serde_json::{Value, json};
 
 use super::{Site, expect_error, join, lone_node, start, until};
 use crate::control::{
-    ApiError, COMMANDS, Control, ErrorCode, InviteLink, caller::Caller, commands::dispatch_for,
+    ApiError, COMMANDS, ConfirmationLevel, Control, ErrorCode, InviteLink, caller::Caller,
+    commands::dispatch_for,
 };
 
 #[tokio::test]
@@ -109,6 +110,33 @@ async fn agents_act_under_their_own_names_and_as_workers() {
     let bid = json!({ "auction": 1, "commitment": "", "opening": opening });
     let refusal = dispatch_for(&agent, "auction.commit", bid).await.unwrap_err();
     assert!(matches!(refusal.cause, ErrorCode::BadArguments { .. }), "{refusal}");
+}
+
+#[tokio::test]
+async fn token_of_a_program_opens_no_command_of_an_operator_but_jobs() {
+    let (_site, control) = lone_node().await;
+    let agent = agent_caller(&control, "me");
+    let identity = ProgramIdentity::Agent(agent.agent().unwrap().clone());
+    let agent_with_token = control.caller.for_program(identity);
+    let job = Arc::new(JobIdentity::new(17, control.node.id(), Vec::new()));
+    let job = control.caller.for_program(ProgramIdentity::Job(job));
+
+    for entry in COMMANDS {
+        let name = entry.name;
+        let is_open_to_agents = agent_with_token.check_command(name).await.is_ok();
+        let is_open_to_jobs = job.check_command(name).await.is_ok();
+
+        let is_on_output = dispatch_for(&agent, name, json!({ "no_such": 1 })).await != Ok(None);
+        assert!(is_open_to_agents || !is_on_output, "{name}");
+        assert!(!is_open_to_agents || entry.role <= Role::Worker, "{name}");
+        assert!(!is_open_to_jobs || entry.role <= Role::Worker || name == "job.run", "{name}");
+        // Observers may change their own computer, and a job has no account.
+        let changes_computer =
+            entry.role == Role::Observer && entry.tier != ConfirmationLevel::Read;
+        let is_for_people = changes_computer || name == "person.answer";
+        assert!(!(is_for_people && (is_open_to_agents || is_open_to_jobs)), "{name}");
+        assert!(!(name.starts_with("ledger.") && is_open_to_jobs), "{name}");
+    }
 }
 
 #[tokio::test]

@@ -371,7 +371,7 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence!["Session ", Session(*session), outcome, detail(summary.as_str())]
         }
         EventKind::PersonAsked { question, text, agent: asker } => {
-            let asker = asker.as_ref().map_or(sentence!["A program"], |name| agent(name).into());
+            let asker = asker.as_ref().map_or(sentence!["A program"], program);
             sentence![asker, format!(" asked people, question {question}"), detail(text.as_str())]
         }
         EventKind::PersonAnswered { question, answer, in_time } => {
@@ -408,13 +408,18 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
         }
 
         EventKind::Reported(app_event) => {
-            let source = app_event.source.as_ref().map(|name| sentence![agent(name), ": "]);
+            let source = app_event.source.as_ref().map(|name| sentence![program(name), ": "]);
             sentence![source.unwrap_or_default(), app_event.kind.as_str()]
         }
         EventKind::Extended(unknown) => {
             sentence![origin, " recorded an event of a later version: ", unknown.text()]
         }
     }
+}
+
+/// Names an agent or a job.
+fn program(name: &Name) -> Sentence {
+    name.job().map_or_else(|| sentence![agent(name)], |job| sentence![format!("Job {job}")])
 }
 
 /// Describes a move. The cause precedes the agent, so that a client can put several agents behind

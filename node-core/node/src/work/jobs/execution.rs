@@ -13,7 +13,7 @@ use std::{
 };
 
 use covey_content::ContentError;
-use covey_host::{Host, JobError, JobProgram, JobSpool, JobStream};
+use covey_host::{Host, JobError, JobIdentity, JobProgram, JobSpool, JobStream};
 use covey_os::folder;
 use covey_state::balancer::{AttemptEnd, Queue, Task, TaskValue};
 use covey_types::{
@@ -229,7 +229,8 @@ impl JobExecution {
             None => Vec::new(),
         };
         let name = task.spec.session.clone().or_else(|| program_name(&spec.command));
-        let program = JobProgram { name, program, secrets: spec.secrets.clone(), stdin, arguments };
+        let identity = Arc::new(JobIdentity::new(id, task.by, spec.secrets.clone()));
+        let program = JobProgram { name, program, identity, stdin, arguments };
         // Makes the job's marker durable (J3). Jobs with several attempts may run twice anyway, and
         // skip the sync, which would slow down a map with thousands of jobs.
         if task.spec.attempts == 1 {

@@ -1,0 +1,98 @@
+//! Rights of programs that use the control interface with their own access token.
+
+use covey_host::{JobIdentity, ProgramIdentity};
+use covey_types::{
+    certificate::Role,
+    event::{EventClass, EventType},
+    job::JobSpec,
+};
+use serde_json::Map;
+
+use super::{
+    ApiError, ApiResult, COMMANDS, ConfirmationLevel, ErrorCode,
+    caller::Caller,
+    command::ProgramAccess,
+    commands::program_access,
+    event::{AppendEvents, NewEvent, append},
+};
+
+/// Type of the event that records a refused change. Its body names the command.
+const REFUSAL_EVENT: &str = "program.refused";
+
+impl Caller {
+    /// Checks that the caller may execute `command`, and records a refused change as an event.
+    pub(super) async fn check_command(&self, command: &str) -> ApiResult<()> {
+        let is_permitted = match (&self.program, program_access(command)) {
+            (Some(ProgramIdentity::Job(job)), _) if job.has_ended() => {
+                return Err(ErrorCode::Unauthorized.into());
+            }
+            (None, _)
+            | (Some(_), ProgramAccess::Programs)
+            | (Some(ProgramIdentity::Agent(_)), ProgramAccess::Agents)
+            | (Some(ProgramIdentity::Job(_)), ProgramAccess::Jobs) => true,
+            (Some(_), ProgramAccess::People | ProgramAccess::Agents | ProgramAccess::Jobs) => false,
+        };
+        if is_permitted {
+            return Ok(());
+        }
+        let Some(entry) = COMMANDS.iter().find(|entry| entry.name == command) else {
+            return Err(ErrorCode::UnknownCommand { command: command.to_owned() }.into());
+        };
+        if entry.tier != ConfirmationLevel::Read {
+            self.record_refusal(command).await;
+        }
+        let kind = if self.job().is_some() { "A job" } else { "An agent" };
+        Err(refusal(format!("{kind} may not use the command {command}")))
+    }
+
+    /// Checks that the caller may read the command and the output of the job `id`, which may contain
+    /// passwords. A program may read only the jobs that it has submitted.
+    pub(super) fn check_job_access(&self, id: u64) -> ApiResult<()> {
+        if self.name().is_none() || self.job().is_some_and(|job| job.has_child(id)) {
+            return Ok(());
+        }
+        Err(refusal(format!("The program has not started job {id}")))
+    }
+
+    /// Checks that the submitter of the calling job may still run jobs. This node submits the
+    /// children of a job, so the cluster checks only the role of this node.
+    pub(super) async fn check_submitter(&self) -> ApiResult<()> {
+        let Some(job) = self.job() else { return Ok(()) };
+        let views = self.view_now().await?;
+        let submitter = views.nodes.iter().find(|node| node.id == job.submitter);
+        if submitter.is_some_and(|node| node.role >= Role::Operator) {
+            return Ok(());
+        }
+        Err(refusal("The computer that started this job may no longer run jobs".to_owned()))
+    }
+
+    /// Returns a job that the caller submits, with no more rights than the caller.
+    pub(super) fn restrict_job(&self, spec: JobSpec) -> ApiResult<JobSpec> {
+        match self.job() {
+            Some(parent) => child_of(parent, spec).map_err(refusal),
+            None => Ok(spec),
+        }
+    }
+
+    async fn record_refusal(&self, command: &str) {
+        let Ok(kind) = EventType::new(REFUSAL_EVENT) else { return };
+        let body = Map::from_iter([("command".to_owned(), command.into())]);
+        let events = vec![NewEvent { kind, body, correlation: None, parent: None }];
+        if let Err(error) = append(self, AppendEvents { events, class: EventClass::Local }).await {
+            tracing::warn!(command, %error, "cannot record the refused command of a program");
+        }
+    }
+}
+
+/// Returns the error for a request that exceeds the rights of a program.
+pub(super) fn refusal(reason: String) -> ApiError {
+    ErrorCode::ForbiddenToProgram { reason }.into()
+}
+
+/// Returns the job that `parent` submits as `spec`; the error names a right that `parent` lacks.
+fn child_of(parent: &JobIdentity, spec: JobSpec) -> Result<JobSpec, String> {
+    if let Some(secret) = spec.secrets.iter().find(|secret| !parent.secrets.contains(secret)) {
+        return Err(format!("A job passes on only its own secrets, and lacks {}", secret.as_str()));
+    }
+    Ok(spec)
+}
