@@ -17,6 +17,7 @@ mod agent;
 mod alert;
 mod auction;
 pub(super) mod choices;
+mod confinement;
 mod coordination;
 mod data;
 mod event;

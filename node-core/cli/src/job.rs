@@ -156,7 +156,7 @@ fn describe_missing_files(view: &JobView) -> Option<String> {
 
 /// Returns the specification of a job without its command and files.
 pub(super) async fn spec(client: &Client, args: JobArgs) -> CliResult<JobSpec> {
-    let JobArgs { on, needs, env, secret, timeout } = args;
+    let JobArgs { on, needs, env, secret, timeout, confinement } = args;
     let node = match on {
         Some(text) => {
             let nodes = client.request(&ListNodes {}).await?;
@@ -167,7 +167,8 @@ pub(super) async fn spec(client: &Client, args: JobArgs) -> CliResult<JobSpec> {
     let needs = needs.into_iter().collect();
     let env = env.into_iter().collect();
     let timeout_ms = timeout.map(text::millis);
-    Ok(JobSpec { node, needs, env, secrets: secret, timeout_ms, ..JobSpec::default() })
+    let confinement = confinement.confinement();
+    Ok(JobSpec { node, needs, env, secrets: secret, timeout_ms, confinement, ..JobSpec::default() })
 }
 
 /// Implements `covey job`.

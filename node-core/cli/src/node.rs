@@ -244,6 +244,9 @@ async fn set_program_policy(client: &Client, out: &Out, programs: ProgramPolicy)
     let text = match programs {
         ProgramPolicy::Own => "this node does not accept agents from other computers",
         ProgramPolicy::Cluster => "this node accepts agents from other computers",
+        ProgramPolicy::Confined => {
+            "this node accepts confined agents and containers from other computers"
+        }
     };
     client.change(out, &SetPrograms { programs }, text).await
 }

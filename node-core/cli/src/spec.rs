@@ -30,6 +30,12 @@ pub(super) fn from_args(args: &StartArgs) -> CliResult<AgentSpec> {
         let folder = args.spec.as_deref().and_then(Path::parent).unwrap_or(Path::new(""));
         add_command_files(folder, command, files)?;
     }
+    if let Some(confinement) = args.confinement.confinement() {
+        let Runtime::Program(program) = &mut spec.runtime else {
+            return Err(CliError::Usage("`--confine` applies only to programs".to_owned()));
+        };
+        program.confinement = Some(confinement);
+    }
     if let Some(limit) = args.start_timeout {
         spec.limits.start_ms = text::millis(limit);
     }
@@ -100,7 +106,7 @@ fn program_spec(args: &StartArgs) -> CliResult<AgentSpec> {
         }
         None => {
             let folder = folder.transpose()?;
-            Runtime::Program(Program { command, env, files, stdio, folder, tree: None })
+            Runtime::Program(Program { command, env, files, stdio, folder, ..Program::default() })
         }
     };
     let mut spec = new_spec(args, runtime)?;

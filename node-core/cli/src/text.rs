@@ -80,6 +80,7 @@ pub(super) fn programs(programs: ProgramPolicy) -> &'static str {
     match programs {
         ProgramPolicy::Own => "own",
         ProgramPolicy::Cluster => "cluster",
+        ProgramPolicy::Confined => "confined",
     }
 }
 

@@ -189,6 +189,79 @@ fn agent_starts_no_job_and_is_named_in_its_events() {
     assert!(events.to_string().contains(r#""source":"probe""#), "{events}");
 }
 
+/// Each line of the script prints its name if the attempt succeeds.
+#[test]
+fn confined_job_reaches_only_its_own_and_stated_paths() {
+    const ATTEMPTS: &str = r#"exec 2> /dev/null
+        touch own "$HOME/own" "$TMPDIR/own" && echo own
+        cat "$0/in/file" && touch "$0/out/file" && echo stated
+        covey ls > /dev/null && echo covey
+        touch "$0/in/new" && echo write
+        cat "$0/key" && echo key
+        cat "$COVEY_HOME/control.json" && echo token
+        cat "/proc/$PPID/cmdline" && echo process
+        cat "/proc/$PPID/root$0/key" && echo root
+        kill -0 $PPID && echo signal
+        python3 -c 'import socket; socket.socket(socket.AF_UNIX)' && echo socket
+        python3 -c 'import socket; socket.socket(socket.AF_INET)' && echo network
+        covey run -n -- cat "$0/key" && echo child
+        covey run -n --confine --allow-read "$0" -- true && echo wider
+        covey run -n --confine --allow-read "$0/in" -- ls "$0/in""#;
+    let node = Node::start("UTC");
+    if !is_confining(&node) {
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let root = folder.path().canonicalize().unwrap();
+    let path = |name: &str| root.join(name).display().to_string();
+    for (name, file) in [("in", "in/file"), ("out", "key")] {
+        fs::create_dir(path(name)).unwrap();
+        fs::write(path(file), "").unwrap();
+    }
+    let (read, write) = (path("in"), path("out"));
+    let options = ["run", "--confine", "--allow-read", &read, "--allow-write", &write];
+    let command = ["--env", "PATH=/usr/bin:/bin", "--", "sh", "-c"];
+    let programs = Path::new(COVEY).parent().unwrap().display();
+    let script = format!("PATH=$PATH:'{programs}'\n{ATTEMPTS}");
+
+    let stdout =
+        node.run_ok(&[&options[..], &command, &[script.as_str(), root.to_str().unwrap()]].concat());
+
+    assert_eq!(stdout, "own\nstated\ncovey\nnetwork\nfile\n");
+}
+
+#[test]
+fn confined_agent_keeps_data_and_its_variables_do_not_reach_the_guard() {
+    let node = Node::start("UTC");
+    if !is_confining(&node) {
+        return;
+    }
+    // The dynamic linker writes a file for each process that gets these variables.
+    let folder = tempfile::tempdir().unwrap();
+    let output = format!("LD_DEBUG_OUTPUT={}/linker", folder.path().display());
+    let options =
+        ["--wait", "0s", "--keep-data", "--confine", "-e", "LD_DEBUG=statistics", "-e", &output];
+    let script = r#"touch "$COVEY_DATA/own" && ! ls "$COVEY_HOME" && echo "kept $LD_DEBUG"
+        exec sleep 1000"#;
+
+    node.run_ok(&[&["start", "probe"][..], &options, &["--", "sh", "-c", script]].concat());
+
+    eventually("the script has run", || {
+        String::from_utf8_lossy(&node.run(&["logs", "probe"]).stdout).contains("kept statistics")
+    });
+    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
+}
+
+/// Returns `true` if the system can confine programs; otherwise checks that the node refuses them.
+fn is_confining(node: &Node) -> bool {
+    let runtime = serde_json::json!({ "kind": "program", "command": ["true"], "confinement": {} });
+    let request = serde_json::json!({ "spec": { "name": "probe", "runtime": runtime } });
+    let preview = node.run_ok(&["api", "agent.preview", &request.to_string()]);
+    let can_confine = covey_host::can_confine();
+    assert_eq!(preview.contains("cannot confine"), !can_confine, "{preview}");
+    can_confine
+}
+
 #[test]
 fn map_of_the_panel_continues_after_a_restart_and_repeats_no_finished_input() {
     // Logs each input, and holds every input but `a` until the file `$GATE` exists.

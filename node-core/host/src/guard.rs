@@ -5,6 +5,7 @@
 //! - `__guard run PARENT FILES PROGRAM ARGS…` prepares its process and then executes the program.
 //!   It restores the limit on open files with which the node was started. On Linux, it also asks
 //!   the kernel to kill it when the node dies, and marks itself so that its daemons can be found.
+//!   For a confined program, it enters the [sandbox](crate::sandbox).
 //! - `__guard watch` runs once per node, and reads lines from the node. The end of its input means
 //!   that the node died. The guard then kills all remaining process groups and containers. This
 //!   covers the children of programs, and systems without a signal on the parent's death.
@@ -175,6 +176,7 @@ mod unix {
     use rustix::process::{Pid, Signal, kill_process_group};
 
     use super::{GUARD, GuardProgram};
+    use crate::sandbox::Sandbox;
     use covey_os::{clock, descriptors};
 
     /// Process groups, each with the end of its lease; `None` if unlimited.
@@ -238,7 +240,11 @@ mod unix {
         }
         #[cfg(target_os = "linux")]
         super::linux::mark(parent);
-        report_not_started(&exec_program(Command::new(program).args(args)))
+        let mut command = Command::new(program);
+        if let Err(error) = Sandbox::enter_if_passed(&mut command) {
+            return report_not_started(&error);
+        }
+        report_not_started(&exec_program(command.args(args)))
     }
 
     /// Executes the program. A recently written file is busy while another thread of the node is

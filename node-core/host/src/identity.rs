@@ -8,7 +8,7 @@ use std::{
     },
 };
 
-use covey_types::{NodeId, secret::SecretName};
+use covey_types::{NodeId, agent::Confinement, job::JobSpec, secret::SecretName};
 use parking_lot::Mutex;
 
 use crate::node_api::AgentIdentity;
@@ -29,6 +29,7 @@ pub struct JobIdentity {
     pub submitter: NodeId,
     /// Secrets that the program gets as environment variables; the output masks them.
     pub secrets: Vec<SecretName>,
+    pub confinement: Option<Confinement>,
     /// Numbers of the jobs that this job has submitted.
     children: Mutex<BTreeSet<u64>>,
     has_ended: AtomicBool,
@@ -37,9 +38,15 @@ pub struct JobIdentity {
 impl JobIdentity {
     /// Creates the identity of a job that is about to run.
     #[must_use]
-    pub fn new(id: u64, submitter: NodeId, secrets: Vec<SecretName>) -> Self {
-        let has_ended = AtomicBool::new(false);
-        Self { id, submitter, secrets, children: Mutex::default(), has_ended }
+    pub fn new(id: u64, submitter: NodeId, spec: &JobSpec) -> Self {
+        Self {
+            id,
+            submitter,
+            secrets: spec.secrets.clone(),
+            confinement: spec.confinement.clone(),
+            children: Mutex::default(),
+            has_ended: AtomicBool::new(false),
+        }
     }
 
     /// Records that this job has submitted `jobs`.
@@ -131,7 +138,7 @@ mod tests {
     #[test]
     fn token_is_valid_until_its_program_ends() {
         let tokens = ProgramTokens::default();
-        let job = Arc::new(JobIdentity::new(17, NodeId([1; 32]), Vec::new()));
+        let job = Arc::new(JobIdentity::new(17, NodeId([1; 32]), &JobSpec::default()));
         let token = tokens.issue(ProgramIdentity::Job(Arc::clone(&job))).unwrap();
         let text = token.reveal().to_owned();
         assert!(tokens.holder(&text).is_some() && !job.has_ended());

@@ -21,6 +21,8 @@ pub struct JobProgram {
     /// Program with its working folder, which must exist.
     pub program: Program,
     pub identity: Arc<JobIdentity>,
+    /// Folder that is created for the temporary files of a confined program; the caller deletes it.
+    pub scratch: PathBuf,
     /// File with the standard input; `None`: empty.
     pub stdin: Option<PathBuf>,
     /// Arguments after those of `program`, each of which ends with a null byte.

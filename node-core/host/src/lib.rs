@@ -38,6 +38,7 @@ mod methods;
 mod node_api;
 mod runtime;
 mod sampler;
+mod sandbox;
 pub mod sharded;
 
 pub use agents::{AgentMeasure, Host};
@@ -53,3 +54,4 @@ pub use log::AgentLogStore;
 pub use methods::MethodMeasure;
 pub use node_api::{AgentIdentity, AgentSecrets, FetchError, NodeApi, NodeApiError, NodeApiResult};
 pub use sampler::{MachineMeasure, SampleError, Sampler};
+pub use sandbox::can_confine;

@@ -48,6 +48,7 @@ impl Sampler {
             cpus: u16::try_from(system.cpus().len().max(1)).unwrap_or(u16::MAX),
             memory_mib: mib(system.total_memory()),
             gpu: !sensors.latest().gpus.is_empty(),
+            can_confine: crate::sandbox::can_confine(),
             ..Machine::default()
         };
         Ok((Self { system, sensors }, machine))

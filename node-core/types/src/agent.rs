@@ -2,6 +2,7 @@
 
 pub(crate) mod blob;
 mod catalog;
+mod confinement;
 mod container;
 mod data;
 mod endpoint;
@@ -23,6 +24,7 @@ mod status;
 use serde::{Deserialize, Serialize};
 
 pub use catalog::{Capture, Catalog, FolderState};
+pub use confinement::{Confinement, Isolation};
 pub use container::Container;
 pub use data::{DataFolder, DataOperation, DataOutcome, DataReport, DataStart};
 pub use kind::AgentKind;

@@ -64,7 +64,13 @@ pub enum EventKind {
     /// A user renamed the reporting node.
     NodeRenamed { old: String, new: String },
     /// A user allowed or forbade programs of other nodes on the reporting node.
-    ProgramsAllowed { cluster: bool },
+    ProgramsAllowed {
+        cluster: bool,
+        /// `true` if programs of other nodes must be confined, or containers.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        #[ts(as = "Option<bool>", optional)]
+        confined: bool,
+    },
     /// A user set the labels of the reporting node.
     LabelsSet { labels: Vec<String> },
     /// A node was admitted to the cluster.

@@ -9,7 +9,12 @@ use std::{collections::BTreeMap, sync::Arc};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::{agent::blob, content::ContentId, ids::NodeId, secret::SecretName};
+use crate::{
+    agent::{Confinement, blob},
+    content::ContentId,
+    ids::NodeId,
+    secret::SecretName,
+};
 
 /// Command that runs on a computer that may run programs of the submitter.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, TS)]
@@ -43,6 +48,10 @@ pub struct JobSpec {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub timeout_ms: Option<u64>,
+    /// Confinement; `None`: the program has the rights of the node's user.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional = nullable)]
+    pub confinement: Option<Confinement>,
 }
 
 /// Result of a job.
@@ -112,9 +121,11 @@ impl JobSpec {
     #[must_use]
     pub fn size(&self) -> usize {
         /// Size of an empty specification: a byte for each field.
-        const EMPTY_SIZE: usize = 12;
+        const EMPTY_SIZE: usize = 13;
         let maps = self.env.iter().chain(&self.needs).flat_map(|(name, value)| [name, value]);
-        let texts = self.command.iter().chain(&self.fetch).chain(maps).map(String::as_str);
+        let paths = self.confinement.iter().flat_map(Confinement::paths);
+        let texts =
+            self.command.iter().chain(&self.fetch).chain(maps).chain(paths).map(String::as_str);
         let texts = texts.chain(self.secrets.iter().map(SecretName::as_str));
         let ids = self.files().count() + usize::from(self.node.is_some());
         EMPTY_SIZE + texts.map(|text| text.len() + 1).sum::<usize>() + ids * size_of::<ContentId>()

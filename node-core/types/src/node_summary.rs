@@ -52,6 +52,9 @@ pub struct NodeSummary {
     /// Last readings of temperature, disk, network and GPUs.
     #[serde(default)]
     pub sensors: SensorReadings,
+    /// `true` if the system can confine programs.
+    #[serde(default)]
+    pub can_confine: bool,
 }
 
 impl NodeSummary {
@@ -85,6 +88,7 @@ impl NodeSummary {
             away_since: None,
             networks: Vec::new(),
             sensors: SensorReadings::default(),
+            can_confine: false,
         }
     }
 }

@@ -80,6 +80,11 @@ fn specification_text(runtime: &Runtime, addresses: &[String]) -> String {
             vec![("server", url.clone().unwrap_or_else(|| format!("localhost:{port}")))]
         }
     };
+    if let Some(confinement) = runtime.confinement() {
+        fields.push(("confined", "yes".to_owned()));
+        fields.push(("may read", shell_join(&confinement.read)));
+        fields.push(("may write", shell_join(&confinement.write)));
+    }
     fields.push(("addresses", addresses.join(" ")));
     fields.retain(|(_, value)| !value.is_empty());
     let lines: Vec<_> = fields.iter().map(|(name, value)| format!("{name:<10} {value}")).collect();

@@ -16,6 +16,7 @@ use covey_types::{
 
 use super::{
     choices::{BUILTINS, RESTARTS, choice},
+    confinement::ConfinementArgs,
     pair,
 };
 use crate::text::parse_span;
@@ -210,6 +211,8 @@ pub(crate) struct StartArgs {
     pub(crate) arch: Vec<String>,
     #[command(flatten)]
     pub(crate) data: DataArgs,
+    #[command(flatten)]
+    pub(crate) confinement: ConfinementArgs,
     #[command(flatten)]
     pub(crate) place: PlaceArgs,
     /// Restart policy

@@ -28,6 +28,7 @@ pub(crate) const ROLES: Choices = &[
 pub(crate) const PROGRAMS: Choices = &[
     ("own", "Programs that this node's own user started"),
     ("cluster", "Programs that any operator or admin of the cluster started"),
+    ("confined", "Own programs; of others only confined ones and containers, without local paths"),
 ];
 pub(crate) const BUILTINS: Choices = &[
     ("echo", "Answers `echo` with its parameters"),

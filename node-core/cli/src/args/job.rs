@@ -5,7 +5,7 @@ use std::{ffi::OsString, path::PathBuf, time::Duration};
 use clap::{Args, Subcommand};
 use covey_types::{Name, secret::SecretName};
 
-use super::pair;
+use super::{confinement::ConfinementArgs, pair};
 use crate::text::parse_span;
 
 #[derive(Debug, Args)]
@@ -97,6 +97,8 @@ pub(crate) struct JobArgs {
     /// Time after which the command is ended, with the exit code 124; default and maximum: 30 days
     #[arg(long, value_name = "SPAN", value_parser = parse_span)]
     pub(crate) timeout: Option<Duration>,
+    #[command(flatten)]
+    pub(crate) confinement: ConfinementArgs,
 }
 
 #[derive(Debug, Subcommand)]

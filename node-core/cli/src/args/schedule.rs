@@ -68,7 +68,7 @@ pub(crate) struct ScheduleArgs {
     /// Submit a task for an agent with this capability: COMMAND is then the method, followed by its
     /// parameters as JSON
     #[arg(long, value_name = "CAPABILITY")]
-    #[arg(conflicts_with_all = ["send", "on", "needs", "env", "secret"])]
+    #[arg(conflicts_with_all = ["send", "on", "needs", "env", "secret", "confine"])]
     pub(crate) cap: Vec<String>,
     /// Program and arguments
     #[arg(last = true, required = true, value_name = "COMMAND")]

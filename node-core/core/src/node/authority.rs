@@ -441,8 +441,9 @@ impl Node {
 
     fn set_programs(&mut self, now: Now, programs: ProgramPolicy) {
         self.profile.programs = Some(programs);
-        let cluster = programs == ProgramPolicy::Cluster;
-        self.store_profile(now, EventKind::ProgramsAllowed { cluster });
+        let cluster = programs != ProgramPolicy::Own;
+        let confined = programs == ProgramPolicy::Confined;
+        self.store_profile(now, EventKind::ProgramsAllowed { cluster, confined });
     }
 
     fn store_profile(&mut self, now: Now, kind: EventKind) {

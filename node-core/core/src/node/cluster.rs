@@ -178,6 +178,7 @@ impl Node {
             away_since: self.profile.whereabouts.away_since,
             networks: self.networks.clone(),
             sensors: self.sensors.clone(),
+            can_confine: self.machine.can_confine,
         };
         let name = (SharedKey::NodeName(self.me), SharedValue::NodeName(summary.name.clone()));
         // Until the first report, the addresses of the last run remain.

@@ -67,6 +67,7 @@ pub struct StoredState {
 
 /// Machine of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties of a machine")]
 pub struct Machine {
     pub version: String,
     /// `linux`, `macos`, `windows`.
@@ -88,6 +89,8 @@ pub struct Machine {
     pub battery: bool,
     /// `true` if the machine had a GPU at the start of the node.
     pub gpu: bool,
+    /// `true` if the system can confine programs.
+    pub can_confine: bool,
     /// Name that the node derives from the host name; `None` if an option states the name.
     pub host_name: Option<String>,
 }
@@ -105,6 +108,7 @@ impl Default for Machine {
             ask: Values::default().market_ask,
             battery: false,
             gpu: false,
+            can_confine: false,
             host_name: None,
         }
     }

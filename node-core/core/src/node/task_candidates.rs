@@ -2,7 +2,7 @@
 
 use covey_state::balancer::{JobQueue, NodeLoad, Queue, TaskCandidate};
 use covey_types::{
-    agent::{AgentSpec, DataSetId, Intent, Program, Runtime},
+    agent::{AgentSpec, Confinement, DataSetId, Intent, Isolation, Program, Runtime},
     certificate::Role,
     ids::{Name, NodeId},
 };
@@ -74,8 +74,13 @@ impl Node {
         let Some(owner) = nodes.iter().find(is_owner).map(|member| member.node) else {
             return Vec::new();
         };
-        let mut spec =
-            AgentSpec::new(Name::from_node_id(owner), Runtime::Program(Program::default()));
+        // Placement depends only on the isolation, so any folder stands for the jobs' paths.
+        let program = Program {
+            confinement: (job.isolation != Isolation::Unconfined).then(Confinement::default),
+            folder: (job.isolation == Isolation::SharedPaths).then(String::new),
+            ..Program::default()
+        };
+        let mut spec = AgentSpec::new(Name::from_node_id(owner), Runtime::Program(program));
         spec.placement.labels.clone_from(&job.labels);
         spec.placement.os = PROGRAM_SYSTEMS.map(str::to_owned).to_vec();
         let intent = Intent {

@@ -120,5 +120,6 @@ pub(super) fn readers(owner: NodeId, view: LocalView<'_>) -> impl Iterator<Item 
 /// Returns `true` if a member runs programs of other nodes' users.
 fn is_host(node: NodeId, view: LocalView<'_>) -> bool {
     let policy = summary_of(view.gossip, node).map(|summary| summary.programs);
-    view.roster.role(node) >= Some(Role::Worker) && policy == Some(ProgramPolicy::Cluster)
+    view.roster.role(node) >= Some(Role::Worker)
+        && policy.is_some_and(|policy| policy != ProgramPolicy::Own)
 }

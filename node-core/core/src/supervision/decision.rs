@@ -17,7 +17,7 @@ use crate::{
         hosted_agent::{HostedAgent, MigrationStage},
         intent_of,
         placement::{self, MemberReachability, PlacementCandidate},
-        spec_of,
+        spec_of, summary_of,
     },
 };
 
@@ -118,7 +118,11 @@ impl DecisionInputs<'_> {
                     && candidate.node != self.me
                     && placement::exclusions(desired.spec, &desired.intent, candidate).is_empty()
             });
-            if self.lacks_lease(desired) || self.is_barred_away(desired) {
+            // The new specification may be one that the owner of this node does not allow.
+            let is_refused = summary_of(self.view.gossip, self.me).is_some_and(|summary| {
+                !placement::is_permitted(desired.spec, &desired.intent, self.me, summary)
+            });
+            if is_refused || self.lacks_lease(desired) || self.is_barred_away(desired) {
                 return Decision::Stop;
             }
             return Decision::Renew(

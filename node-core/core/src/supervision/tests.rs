@@ -4,8 +4,8 @@ use std::{collections::BTreeMap, time::Duration};
 
 use covey_types::{
     agent::{
-        AgentExit, AgentSpec, Builtin, Container, ExitConsequence, ExitReason, Intent, Placement,
-        Program, ProgramPolicy, RestartPolicy, RestartRule, Runtime, replica::base_of,
+        AgentExit, AgentSpec, Builtin, Confinement, Container, ExitConsequence, ExitReason, Intent,
+        Placement, Program, ProgramPolicy, RestartPolicy, RestartRule, Runtime, replica::base_of,
     },
     certificate::Role,
     ids::{Name, NodeId},
@@ -135,6 +135,40 @@ fn program_of_another_user_stays_off_a_node_that_allows_none() {
 
         assert_eq!(exclusions(&spec, &intent, &nodes[0]), []);
         assert_eq!(exclusions(&spec, &intent, &nodes[1]), [Exclusion::Programs]);
+    }
+}
+
+#[test]
+fn node_that_demands_confinement_opens_no_path_to_others() {
+    let mut summaries = summaries(2);
+    for (_, summary) in &mut summaries {
+        summary.programs = ProgramPolicy::Confined;
+        summary.can_confine = true;
+    }
+    let nodes = candidates(&summaries);
+    let intent = Intent { owner: nodes[0].node, ..intent() };
+    let program = |confinement: Option<Confinement>, folder: Option<String>| {
+        Runtime::Program(Program { folder, confinement, ..Program::default() })
+    };
+    let container = |volume: &str| {
+        Runtime::Container(Container { volumes: vec![volume.to_owned()], ..Container::default() })
+    };
+    let reads_home = Confinement { read: vec!["/home".to_owned()], write: Vec::new() };
+
+    for (runtime, is_accepted) in [
+        (program(Some(Confinement::default()), None), true),
+        (container("notes:/notes"), true),
+        (program(None, None), false),
+        (program(Some(reads_home), None), false),
+        (program(Some(Confinement::default()), Some("/home".to_owned())), false),
+        (container("/:/host"), false),
+        (Runtime::Endpoint { port: 22, url: None }, false),
+    ] {
+        let spec = AgentSpec { runtime, ..spec("a") };
+
+        let expected = if is_accepted { Vec::new() } else { vec![Exclusion::Unconfined] };
+        assert_eq!(exclusions(&spec, &intent, &nodes[1]), expected, "{:?}", spec.runtime);
+        assert_eq!(exclusions(&spec, &intent, &nodes[0]), []);
     }
 }
 

@@ -6,6 +6,7 @@
 //! concurrency limit of the specification. [`run`] runs the program until its end, [`mailbox`]
 //! queues messages, and [`tree`] pauses all its processes for a snapshot.
 
+mod confinement;
 pub(crate) mod files;
 mod format;
 pub(crate) mod job;

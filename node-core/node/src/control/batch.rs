@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, path::PathBuf};
 
 use covey_state::balancer::Tasks;
-use covey_types::{Name, NodeId, job::JobSpec, secret::SecretName};
+use covey_types::{Name, NodeId, agent::Confinement, job::JobSpec, secret::SecretName};
 use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 use ts_rs::TS;
@@ -40,6 +40,8 @@ pub struct StartBatch {
     pub env: BTreeMap<String, String>,
     /// Secrets that the jobs get as environment variables.
     pub secrets: Vec<SecretName>,
+    /// Confinement of the jobs; default: they have the rights of the user of their computer.
+    pub confinement: Option<Confinement>,
 }
 
 /// Started batch.
@@ -88,7 +90,18 @@ requests_with! {
 }
 
 pub(super) async fn start(control: &Control, request: StartBatch) -> ApiResult<BatchStarted> {
-    let StartBatch { name, command, inputs, pattern, files, results, node, env, secrets } = request;
+    let StartBatch {
+        name,
+        command,
+        inputs,
+        pattern,
+        files,
+        results,
+        node,
+        env,
+        secrets,
+        confinement,
+    } = request;
     let inputs = local_paths(&inputs)?;
     let mut plan = BatchPlan {
         name,
@@ -96,7 +109,13 @@ pub(super) async fn start(control: &Control, request: StartBatch) -> ApiResult<B
         inputs: Vec::new(),
         files: local_paths(&files)?,
         results: results.as_deref().map(local_folder).transpose()?,
-        common: JobSpec { node, env, secrets, ..JobSpec::default() },
+        common: control.caller.restrict_job(JobSpec {
+            node,
+            env,
+            secrets,
+            confinement,
+            ..JobSpec::default()
+        })?,
     };
     let preparation = spawn_blocking(move || -> Result<BatchPlan, JobSetupError> {
         if !inputs.is_empty() || pattern.is_some() {

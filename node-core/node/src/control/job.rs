@@ -166,7 +166,8 @@ pub(super) async fn get(control: &Control, request: GetJob) -> ApiResult<JobView
             "all computers that may run it are busy"
         } else {
             "no computer may run it: check the labels, which computers run programs of others, \
-             that one has Linux or macOS, and that the submitter is an operator"
+             that one has Linux or macOS and can confine a confined job, and that the submitter \
+             is an operator"
         };
         view.reason = Some(reason.to_owned());
     }

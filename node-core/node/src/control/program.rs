@@ -2,6 +2,7 @@
 
 use covey_host::{JobIdentity, ProgramIdentity};
 use covey_types::{
+    agent::Confinement,
     certificate::Role,
     event::{EventClass, EventType},
     job::JobSpec,
@@ -68,6 +69,9 @@ impl Caller {
 
     /// Returns a job that the caller submits, with no more rights than the caller.
     pub(super) fn restrict_job(&self, spec: JobSpec) -> ApiResult<JobSpec> {
+        if let Some(Err(error)) = spec.confinement.as_ref().map(Confinement::check) {
+            return Err(ErrorCode::BadArguments { reason: error.to_string() }.into());
+        }
         match self.job() {
             Some(parent) => child_of(parent, spec).map_err(refusal),
             None => Ok(spec),
@@ -94,5 +98,10 @@ fn child_of(parent: &JobIdentity, spec: JobSpec) -> Result<JobSpec, String> {
     if let Some(secret) = spec.secrets.iter().find(|secret| !parent.secrets.contains(secret)) {
         return Err(format!("A job passes on only its own secrets, and lacks {}", secret.as_str()));
     }
-    Ok(spec)
+    let Some(outer) = &parent.confinement else { return Ok(spec) };
+    let confinement = spec.confinement.clone().unwrap_or_default();
+    if let Some(path) = confinement.path_beyond(outer) {
+        return Err(format!("A confined job passes on only its own paths, and lacks {path}"));
+    }
+    Ok(JobSpec { confinement: Some(confinement), ..spec })
 }

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::{
+    agent::Isolation,
     ids::{NodeId, hex, unhex},
     job::JobSpec,
 };
@@ -23,6 +24,9 @@ pub struct JobQueue {
     node: Option<NodePrefix>,
     /// Required labels.
     pub labels: BTreeMap<String, String>,
+    /// Isolation of the jobs, which a node must offer and may demand.
+    #[serde(default)]
+    pub isolation: Isolation,
 }
 
 /// Class of a job. Each node has one job slot per CPU for every class.
@@ -64,6 +68,10 @@ impl From<NodeId> for NodePrefix {
 impl JobQueue {
     /// Word in the text of every queue of jobs. No task of an agent may require it as a capability.
     pub const WORD: &str = "covey-run";
+    /// Word of a queue of confined jobs.
+    const CONFINED: &str = "confined";
+    /// Word of a queue of confined jobs that get paths of their computer.
+    const CONFINED_WITH_PATHS: &str = "confined-with-paths";
 
     /// Returns the queue of a job.
     pub(super) fn new(
@@ -76,6 +84,7 @@ impl JobQueue {
             submitter: submitter.into(),
             node: spec.node.map(NodePrefix::from),
             labels: spec.needs.clone(),
+            isolation: Isolation::from_confinement(spec.confinement.as_ref()),
         };
         checked_words(&queue.words())?;
         Ok(queue)
@@ -113,6 +122,11 @@ impl JobQueue {
         });
         words.extend(self.node.map(|node| format!("on:{}", hex(&node.0))));
         words.extend(self.labels.iter().map(|(name, value)| format!("{name}={value}")));
+        words.extend(match self.isolation {
+            Isolation::Unconfined => None,
+            Isolation::SharedPaths => Some(Self::CONFINED_WITH_PATHS.to_owned()),
+            Isolation::Full => Some(Self::CONFINED.to_owned()),
+        });
         words.sort_unstable();
         words
     }
@@ -123,9 +137,14 @@ impl JobQueue {
         let mut submitter = None;
         let mut node = None;
         let mut labels = BTreeMap::new();
+        let mut isolation = Isolation::Unconfined;
         for word in words.iter().filter(|word| **word != Self::WORD) {
             if let Some((name, value)) = word.split_once('=') {
                 labels.insert(name.to_owned(), value.to_owned());
+            } else if *word == Self::CONFINED {
+                isolation = Isolation::Full;
+            } else if *word == Self::CONFINED_WITH_PATHS {
+                isolation = Isolation::SharedPaths;
             } else if let Some(text) = word.strip_prefix("from:/") {
                 class = match text {
                     "batch" => JobClass::Batch,
@@ -139,7 +158,7 @@ impl JobQueue {
                 node = Some(NodePrefix(unhex(word.strip_prefix("on:")?)?));
             }
         }
-        Some(Self { class, submitter: submitter?, node, labels })
+        Some(Self { class, submitter: submitter?, node, labels, isolation })
     }
 }
 

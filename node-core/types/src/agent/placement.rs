@@ -69,4 +69,7 @@ pub enum ProgramPolicy {
     Own,
     /// Programs started by any operator or admin of the cluster.
     Cluster,
+    /// Programs of this node's own user; of other users only confined programs and containers that
+    /// get no path of this computer.
+    Confined,
 }

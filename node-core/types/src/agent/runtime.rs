@@ -7,7 +7,7 @@ use ts_rs::TS;
 
 use crate::{
     ContentId,
-    agent::{Container, Port, PortProtocol, blob},
+    agent::{Confinement, Container, Port, PortProtocol, blob},
 };
 
 /// Runtime of an agent.
@@ -58,6 +58,10 @@ pub struct Program {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub tree: Option<ContentId>,
+    /// Confinement; default: the program has the rights of the node's user.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub confinement: Option<Confinement>,
 }
 
 /// Contents of a program's standard streams.

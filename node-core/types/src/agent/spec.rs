@@ -7,9 +7,9 @@ use ts_rs::TS;
 
 use crate::{
     agent::{
-        Container, DataFolder, Dependency, Handoff, PartitionClass, Placement, PlacementStrategy,
-        Port, PortProtocol, PortReach, Program, RestartPolicy, RestartRule, Runtime, RuntimeKind,
-        Stdio, SupervisionGroup, relative_program,
+        Confinement, Container, DataFolder, Dependency, Handoff, PartitionClass, Placement,
+        PlacementStrategy, Port, PortProtocol, PortReach, Program, RestartPolicy, RestartRule,
+        Runtime, RuntimeKind, Stdio, SupervisionGroup, relative_program,
     },
     ids::Name,
     metadata::{self, Metadata, MetadataError},
@@ -231,6 +231,7 @@ impl AgentSpec {
         }
         metadata::check(&self.metadata)?;
         self.check_program()?;
+        self.runtime.confinement().map_or(Ok(()), Confinement::check)?;
         self.check_ports()?;
         self.check_secrets()?;
         self.check_data()?;

@@ -9,7 +9,12 @@ use std::{collections::BTreeMap, sync::Arc};
 use serde::{Deserialize, Serialize};
 
 use super::{JobExit, JobOutput, JobResult, JobSpec};
-use crate::{agent::blob, content::ContentId, ids::NodeId, secret::SecretName};
+use crate::{
+    agent::{Confinement, blob},
+    content::ContentId,
+    ids::NodeId,
+    secret::SecretName,
+};
 
 #[derive(Serialize, Deserialize)]
 #[serde(remote = "JobSpec")]
@@ -25,6 +30,8 @@ struct BinarySpec {
     inputs: Vec<ContentId>,
     arguments: Option<ContentId>,
     timeout_ms: Option<u64>,
+    #[serde(default)]
+    confinement: Option<Confinement>,
 }
 
 #[derive(Serialize, Deserialize)]

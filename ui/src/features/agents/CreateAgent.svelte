@@ -10,6 +10,7 @@
   import Field from "$design/Field.svelte";
   import Modal from "$design/Modal.svelte";
   import TextField from "$design/TextField.svelte";
+  import ConfinementFields from "$features/files/ConfinementFields.svelte";
   import type { NodeView } from "$lib/ipc/bindings";
   import type { SpecDraft } from "$lib/ipc/protocol";
   import { hostOf, pinSentence } from "$lib/format/agent";
@@ -227,6 +228,12 @@
       </Columns>
       {#if !isBuiltin(draft.template)}
         <ProgramFields bind:draft {faults} {tried} />
+        {#if draft.template !== "container" && draft.template !== "endpoint"}
+          <ConfinementFields
+            bind:draft={draft.confinement}
+            isExposed={draft.lan && draft.protocol !== "" && draft.protocol !== "tcp"}
+          />
+        {/if}
         <Environment bind:draft {faults} {tried} />
         {#if draft.template !== "endpoint"}
           <DataFields bind:keeps={draft.data} bind:folder={dataFrom} isNew={!exists} />

@@ -46,6 +46,18 @@
     <dt>Working folder</dt>
     <dd><code>{runtime.folder}</code></dd>
   {/if}
+  {#if runtime.kind === "program"}
+    <dt>Rights</dt>
+    <dd>{runtime.confinement ? "Confined" : "Those of the user of its computer"}</dd>
+    {#if runtime.confinement?.read.length}
+      <dt>May read</dt>
+      <dd>{@render lines(runtime.confinement.read)}</dd>
+    {/if}
+    {#if runtime.confinement?.write.length}
+      <dt>May change</dt>
+      <dd>{@render lines(runtime.confinement.write)}</dd>
+    {/if}
+  {/if}
   {#each agent.ports as { name, number, protocol, health } (name)}
     <dt>{protocol === "tcp" ? "TCP port" : "HTTP port"}</dt>
     <dd>

@@ -103,3 +103,14 @@ test("removal of a port or a dependency leaves the others as they are", () => {
 
   expect([after.ports, after.depends_on]).toEqual([[base.ports[1]], [depends_on[1]]]);
 });
+
+test("confinement survives the form, and can be lifted", () => {
+  const confinement = { isOn: true, folders: [{ path: " /srv/photos ", writes: false }] };
+  const spec = toSpec({ ...emptyDraft("web"), command: "serve", confinement }) as AgentSpec;
+  const draft = draftOf(spec);
+
+  expect(spec.runtime).toMatchObject({ confinement: { read: ["/srv/photos"], write: [] } });
+  expect(applyDraft(spec, draft)).toEqual(spec);
+  const lifted = applyDraft(spec, { ...draft, confinement: { ...confinement, isOn: false } });
+  expect(lifted.runtime).not.toHaveProperty("confinement");
+});

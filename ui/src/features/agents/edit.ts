@@ -1,5 +1,6 @@
 // Editing of an existing specification. Values that the form does not show are preserved.
 
+import { confinementDraft } from "$features/files/confinement";
 import { pluralize } from "$lib/format/number";
 import { shellQuote } from "$lib/format/shell";
 import type { AgentSpec, Program } from "$lib/ipc/bindings";
@@ -98,6 +99,7 @@ function runtimeDraft(runtime: AgentSpec["runtime"]): Partial<Draft> {
         variables: pairsOf(runtime.env),
         folder,
         stdio,
+        confinement: confinementDraft(runtime.confinement),
         source: sourceOf(runtime) ?? "",
       };
     }

@@ -1,5 +1,6 @@
 // Validation of the agent form.
 
+import { confinementFault } from "$features/files/confinement";
 import { nameFault, secretNameFault } from "$lib/format/id";
 import { count } from "$lib/format/number";
 
@@ -20,6 +21,7 @@ export type Faults = Partial<
     | "image"
     | "volumes"
     | "folder"
+    | "confinement"
     | "port"
     | "healthPath"
     | "healthTimeout"
@@ -81,6 +83,7 @@ export function faultsOf(draft: Draft): Faults {
       invalidVolume &&
       `${invalidVolume}: enter a name or a whole path, and a whole path in the container`,
     folder: folderFault(folder, hasFiles),
+    confinement: runtime.kind === "program" ? confinementFault(draft.confinement) : undefined,
     port: port?.number == null ? undefined : outOfBounds(port.number, 1, 65_535),
     healthPath: isRelative(port?.health.path ?? "") ? "A path, for example /health" : undefined,
     healthTimeout: outOfBounds(port?.health.timeout_ms ?? 100, 100, 86_400_000),

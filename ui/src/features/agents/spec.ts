@@ -1,5 +1,10 @@
 // Conversion of the agent form to a specification.
 
+import {
+  type ConfinementDraft,
+  confinementDraft,
+  confinementField,
+} from "$features/files/confinement";
 import type {
   Builtin,
   PartitionClass,
@@ -36,6 +41,7 @@ export type Draft = {
   variables: Pair[];
   /** Working directory on the node. If empty, the program gets a new directory with the files. */
   folder: string;
+  confinement: ConfinementDraft;
   /** Agents with `json_rpc` accept messages. */
   stdio: Stdio;
   image: string;
@@ -148,6 +154,7 @@ export function emptyDraft(template: Template): Draft {
     paths: [],
     variables: [],
     folder: "",
+    confinement: confinementDraft(),
     stdio: template === "mcp" ? "mcp" : isUserProgram ? "log" : "json_rpc",
     image: "",
     volumes: [],
@@ -309,6 +316,7 @@ export function describePlacement(draft: Draft): string {
 
 function runtime(draft: Draft): SpecDraft["runtime"] {
   const env = Object.fromEntries(filled(draft.variables).map(({ key, value }) => [key, value]));
+  const confinement = confinementField(draft.confinement);
   switch (draft.template) {
     case "echo":
     case "counter":
@@ -320,7 +328,7 @@ function runtime(draft: Draft): SpecDraft["runtime"] {
       const contents = base64(new TextEncoder().encode(draft.source));
       const file = { path: "agent.py", contents, executable: false };
       const command = ["python3", "agent.py"];
-      return { kind: "program", command, env, files: [file], stdio: "json_rpc" };
+      return { kind: "program", command, env, files: [file], stdio: "json_rpc", ...confinement };
     }
     case "endpoint": {
       const url = draft.url.trim();
@@ -352,6 +360,7 @@ function runtime(draft: Draft): SpecDraft["runtime"] {
         stdio: draft.stdio,
         ...(folder === "" ? {} : { folder }),
         ...(folder === "" && draft.tree !== "" ? { tree: draft.tree } : {}),
+        ...confinement,
       };
     }
   }

@@ -3,6 +3,8 @@
   import Columns from "$design/Columns.svelte";
   import Segments from "$design/Segments.svelte";
   import TextField from "$design/TextField.svelte";
+  import { confinementFault, confinementField } from "$features/files/confinement";
+  import ConfinementFields from "$features/files/ConfinementFields.svelte";
   import PathField from "$features/files/PathField.svelte";
   import PathList from "$features/files/PathList.svelte";
   import { batches } from "$lib/state/batches.svelte";
@@ -45,7 +47,7 @@
     if (isMap && map.inputs.length === 0) return "Choose the files.";
     if (command.trim() === "") return "Enter a command.";
     if (isMap && results.trim() === "") return "Choose a folder for the results.";
-    return variablesFault(options);
+    return confinementFault(options.confinement) ?? variablesFault(options);
   }
 
   /** Returns `true` if an input has the extension. Under a pattern, the first inputs decide. */
@@ -68,6 +70,7 @@
         ...(options.node === "" ? {} : { node: options.node }),
         env: envOf(options),
         secrets: options.secrets,
+        ...confinementField(options.confinement),
       }))
     );
   }
@@ -130,5 +133,6 @@
       bind:value={sharedFile}
     />
   {/if}
+  <ConfinementFields bind:draft={options.confinement} />
   <Environment bind:options />
 </FormDialog>

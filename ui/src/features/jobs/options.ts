@@ -1,5 +1,6 @@
 // Options that the forms of jobs and schedules share.
 
+import { type ConfinementDraft, confinementDraft } from "$features/files/confinement";
 import type { JobSpec } from "$lib/ipc/bindings";
 
 export type JobOptions = {
@@ -7,11 +8,19 @@ export type JobOptions = {
   node: string;
   variables: { name: string; value: string }[];
   secrets: string[];
+  confinement: ConfinementDraft;
 };
 
-export function optionsOf(job?: Pick<JobSpec, "node" | "env" | "secrets"> | null): JobOptions {
+export function optionsOf(
+  job?: Pick<JobSpec, "node" | "env" | "secrets" | "confinement"> | null,
+): JobOptions {
   const variables = Object.entries(job?.env ?? {}).map(([name, value]) => ({ name, value }));
-  return { node: job?.node ?? "", variables, secrets: [...(job?.secrets ?? [])] };
+  return {
+    node: job?.node ?? "",
+    variables,
+    secrets: [...(job?.secrets ?? [])],
+    confinement: confinementDraft(job?.confinement),
+  };
 }
 
 export const envOf = ({ variables }: JobOptions): Record<string, string> =>

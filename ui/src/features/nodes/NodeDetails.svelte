@@ -17,6 +17,12 @@
   const witness = $derived(
     node.this && cluster.status && !cluster.alone ? WITNESSES[cluster.status.witness] : null,
   );
+
+  const HOSTING = {
+    cluster: "Agents of all computers",
+    confined: "Agents of other computers only if confined or in a container",
+    own: "Only agents started there",
+  } as const;
 </script>
 
 <Properties>
@@ -55,7 +61,7 @@
   {/each}
   {#if !node.this}
     <dt>Hosting</dt>
-    <dd>{node.programs === "cluster" ? "Agents of all computers" : "Only agents started there"}</dd>
+    <dd>{HOSTING[node.programs]}</dd>
     <dt>Portable</dt>
     <dd>{node.portable ? (node.away ? "Yes, and away from home" : "Yes") : "No"}</dd>
     <dt>Labels</dt>

@@ -5,13 +5,18 @@
 
   type Props = { programs: ProgramPolicy; onchange: (programs: ProgramPolicy) => unknown };
   const { programs, onchange }: Props = $props();
+
+  const HINTS = {
+    cluster:
+      "If one computer fails, its agents continue on the other. They can use the files of the user who runs Covey there.",
+    confined: "Agents of other computers run here only if they are confined or in a container.",
+    own: "Agents of other computers do not run here, even if theirs fails.",
+  } as const satisfies Record<ProgramPolicy, string>;
 </script>
 
 <Toggle
   label="Agents may run on either computer"
-  on={programs === "cluster"}
-  hint={programs === "cluster"
-    ? "If one computer fails, its agents continue on the other. They can use the files of the user who runs Covey there."
-    : "Agents of other computers do not run here, even if theirs fails."}
+  on={programs !== "own"}
+  hint={HINTS[programs]}
   onchange={(on) => onchange(on ? "cluster" : "own")}
 />

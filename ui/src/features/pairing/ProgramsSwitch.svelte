@@ -9,20 +9,34 @@
 
 <Toggle
   label="Allow agents from other computers"
-  on={programs === "cluster"}
-  hint={programs === "cluster"
-    ? "Agents of all operators can run here with your user's rights, also when their own computer fails."
-    : "Only agents started on this computer run here."}
+  on={programs !== "own"}
+  hint={programs === "own"
+    ? "Only agents started on this computer run here."
+    : "Agents of all operators can run here, also when their own computer fails."}
   onchange={(on) => onchange(on ? "cluster" : "own")}
 />
+{#if programs !== "own"}
+  <div>
+    <Toggle
+      label="Only if confined or in a container"
+      on={programs === "confined"}
+      hint="Their agents and jobs then get none of your folders. Confinement needs Linux 6.12 or later."
+      onchange={(on) => onchange(on ? "confined" : "cluster")}
+    />
+  </div>
+{/if}
 <p class="quiet">
-  Agents have the same access to this computer as you. Allow this only if you trust all operators.
-  Built-in agents always run.
+  An agent that is not confined has the same access to this computer as you. Allow those only if you
+  trust all operators. Built-in agents always run.
 </p>
 
 <style>
+  div,
   p {
     margin-top: var(--space-3);
+  }
+
+  p {
     font-size: var(--text-small);
   }
 </style>

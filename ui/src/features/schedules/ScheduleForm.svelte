@@ -9,6 +9,7 @@
   import TextField from "$design/TextField.svelte";
   import PathField from "$features/files/PathField.svelte";
   import ComputerField from "$features/jobs/ComputerField.svelte";
+  import ConfinementFields from "$features/files/ConfinementFields.svelte";
   import Environment from "$features/jobs/Environment.svelte";
   import FormDialog from "$features/jobs/FormDialog.svelte";
   import { asSentence } from "$lib/format/batch";
@@ -148,5 +149,8 @@
   {#if schedule === undefined}
     <TextField label="Name" placeholder={defaultName(draft)} bind:value={draft.name} />
   {/if}
-  {#if draft.template === "command"}<Environment bind:options={draft.options} />{/if}
+  {#if draft.template === "command"}
+    <ConfinementFields bind:draft={draft.options.confinement} />
+    <Environment bind:options={draft.options} />
+  {/if}
 </FormDialog>

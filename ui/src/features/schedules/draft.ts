@@ -1,5 +1,6 @@
 // Content of the form of a schedule, and its conversion from and to the node's forms.
 
+import { confinementFault, confinementField } from "$features/files/confinement";
 import { envOf, type JobOptions, optionsOf, toName, variablesFault } from "$features/jobs/options";
 import { type Timing, timingOf } from "$lib/format/schedule";
 import type { AddSchedule, JobSpec, ScheduleView } from "$lib/ipc/bindings";
@@ -83,7 +84,7 @@ export function draftFault(draft: ScheduleDraft): string | null {
   if (draft.template === "command") {
     if (draft.command.trim() === "") return "Enter a command.";
     if (toName(draft.name) + defaultName(draft) === "") return "Enter a name.";
-    return variablesFault(draft.options);
+    return confinementFault(draft.options.confinement) ?? variablesFault(draft.options);
   }
   if (![draft.source, draft.destination].every((path) => path.trim().startsWith("/")))
     return "Choose both folders, or enter their whole paths, such as /home/ada/Photos.";
@@ -112,6 +113,8 @@ export function requestOf(draft: ScheduleDraft, schedule: ScheduleView | undefin
           ...(keepsCommand ? {} : { command: ["sh", "-c", draft.command] }),
           env: envOf(options),
           secrets: options.secrets,
+          ...(schedule?.job?.confinement ? { confinement: null } : {}),
+          ...confinementField(options.confinement),
           node: options.node === "" ? null : options.node,
         };
   const request = { cron: cronOf(draft), work: { job: { ...schedule?.job, ...job } } };

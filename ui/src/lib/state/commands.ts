@@ -244,15 +244,17 @@ export function labelNode(labels: Record<string, string>): Promise<boolean> {
   const previous = cluster.self?.labels ?? labels;
   return runCommand("Labels saved", "node.label", { labels }, () => labelNode(previous));
 }
-export const setPrograms = (programs: ProgramPolicy): Promise<boolean> =>
-  runCommand(
-    programs === "cluster"
-      ? "Agents from other computers allowed"
-      : "Agents from other computers blocked",
-    "node.programs",
-    { programs },
-    () => setPrograms(programs === "cluster" ? "own" : "cluster"),
+const POLICY_NOTES = {
+  cluster: "Agents from other computers allowed",
+  confined: "Agents from other computers must be confined",
+  own: "Agents from other computers blocked",
+} as const satisfies Record<ProgramPolicy, string>;
+export function setPrograms(programs: ProgramPolicy): Promise<boolean> {
+  const previous = cluster.self?.programs ?? programs;
+  return runCommand(POLICY_NOTES[programs], "node.programs", { programs }, () =>
+    setPrograms(previous),
   );
+}
 export const setPortable = (portable: boolean): Promise<boolean> =>
   runCommand(
     `This computer is ${portable ? "portable" : "fixed"}`,

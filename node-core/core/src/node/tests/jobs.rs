@@ -1,7 +1,10 @@
 //! Nodes that may run a job.
 
 use covey_state::balancer::NewTask;
-use covey_types::{agent::ProgramPolicy, job::JobSpec};
+use covey_types::{
+    agent::{Confinement, ProgramPolicy},
+    job::JobSpec,
+};
 
 use super::TestNode;
 use crate::node::Command;
@@ -17,4 +20,18 @@ fn node_whose_os_runs_no_programs_is_no_candidate_for_jobs() {
     node.command(Command::SetPrograms { programs: ProgramPolicy::Cluster });
 
     assert!(node.node.task_candidates(&queue).is_empty());
+}
+
+#[test]
+fn confined_job_waits_for_a_node_that_can_confine() {
+    let mut node = TestNode::start();
+    let spec = JobSpec { confinement: Some(Confinement::default()), ..JobSpec::default() };
+    let queue = NewTask::job(&spec, node.node.id()).unwrap().queue;
+    assert_eq!(queue.to_string().parse(), Ok(queue.clone()));
+    assert!(node.node.task_candidates(&queue).is_empty());
+
+    node.node.machine.can_confine = true;
+    node.command(Command::SetPrograms { programs: ProgramPolicy::Confined });
+
+    assert_eq!(node.node.task_candidates(&queue).len(), 1);
 }

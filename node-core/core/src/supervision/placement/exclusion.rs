@@ -1,7 +1,9 @@
 //! Constraints that exclude a node for an agent.
 
 use covey_types::{
-    agent::{AgentSpec, Intent, Placement, PlacementStrategy, ProgramPolicy, RuntimeKind},
+    agent::{
+        AgentSpec, Intent, Isolation, Placement, PlacementStrategy, ProgramPolicy, RuntimeKind,
+    },
     certificate::Role,
     ids::{Name, NodeId},
     node_summary::NodeSummary,
@@ -61,6 +63,12 @@ pub enum Exclusion {
     /// The owner of the node allows no programs of remote users.
     #[error("does not accept agents from other computers")]
     Programs,
+    /// The owner of the node demands full isolation of the programs of remote users.
+    #[error("accepts from other computers only confined agents and containers without its folders")]
+    Unconfined,
+    /// The agent is confined, and the system of the node cannot enforce that.
+    #[error("cannot confine programs, which needs Linux 6.12 or later with Landlock")]
+    NoConfinement,
     /// A portable computer in another network runs no agents of other owners.
     #[error("away from home")]
     Away,
@@ -115,7 +123,15 @@ pub fn exclusions(
         violations.push(Exclusion::NoAsk);
     }
     if !is_permitted(spec, intent, candidate.node, summary) {
-        violations.push(Exclusion::Programs);
+        let demands_isolation = summary.programs == ProgramPolicy::Confined;
+        violations.push(if demands_isolation {
+            Exclusion::Unconfined
+        } else {
+            Exclusion::Programs
+        });
+    }
+    if spec.runtime.confinement().is_some() && !summary.can_confine {
+        violations.push(Exclusion::NoConfinement);
     }
     if is_barred_away(spec, intent, candidate.node, summary) {
         violations.push(Exclusion::Away);
@@ -157,7 +173,11 @@ pub fn is_permitted(
     summary: &NodeSummary,
 ) -> bool {
     let is_foreign = spec.runtime.kind() != RuntimeKind::Builtin && intent.owner != node;
-    !is_foreign || summary.programs != ProgramPolicy::Own
+    match summary.programs {
+        ProgramPolicy::Own => !is_foreign,
+        ProgramPolicy::Confined => !is_foreign || spec.runtime.isolation() == Isolation::Full,
+        ProgramPolicy::Cluster => true,
+    }
 }
 
 /// Returns `true` if a node fulfils the constraints of an agent, regardless of the load.

@@ -108,8 +108,14 @@ pub(crate) fn prepare_existing(
     Ok(PreparedProgram { folder: folder.to_owned(), program })
 }
 
-/// Removes the folder of an instance, and the folder of its agent if empty.
+/// Returns the folder for the temporary files of a confined instance, beside its working `folder`.
+pub(crate) fn scratch_of(folder: &Path) -> PathBuf {
+    folder.with_extension("tmp")
+}
+
+/// Removes the folders of an instance, and the folder of its agent if empty.
 pub(crate) fn remove(folder: &Path) -> io::Result<()> {
+    covey_os::folder::remove(&scratch_of(folder))?;
     covey_os::folder::remove(folder)?;
     if let Some(parent) = folder.parent() {
         let _not_empty = fs::remove_dir(parent);
@@ -126,12 +132,14 @@ pub(crate) fn sweep(work_dir: &Path) {
             continue;
         }
         for instance in children(&agent.path()) {
+            let path = instance.path();
             let parse_epoch = |name: &OsStr| name.to_str()?.parse::<u64>().ok();
-            if parse_epoch(&instance.file_name()).is_some()
-                && let Err(error) = remove(&instance.path())
+            if path.file_stem().and_then(parse_epoch).is_some()
+                && (path.extension().is_none() || path == scratch_of(&path))
+                && let Err(error) = remove(&path)
             {
                 tracing::debug!(
-                    path = %instance.path().display(),
+                    path = %path.display(),
                     %error,
                     "cannot remove the agent folder"
                 );

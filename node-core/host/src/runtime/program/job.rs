@@ -20,6 +20,7 @@ use tokio::{
 };
 
 use super::{
+    confinement::{RunPaths, confine},
     files::ProgramStartError,
     run::{TERM_GRACE, UNBUFFERED, ended, group_of, isolated, prepare, watch_end},
     tree,
@@ -69,8 +70,10 @@ pub(crate) async fn run(
 ) -> Result<JobExit, JobError> {
     let secrets = programs.secrets(&job.identity.secrets).await?;
     let prepared_program = prepare(&job.program, Path::new("")).await?;
-    let input =
-        job.stdin.map_or_else(|| Ok(Stdio::null()), |path| File::open(path).map(Into::into));
+    let input = job
+        .stdin
+        .as_ref()
+        .map_or_else(|| Ok(Stdio::null()), |path| File::open(path).map(Into::into));
     let extra_arguments = job.arguments.split_inclusive(|byte| *byte == 0);
     let token = programs.tokens.issue(ProgramIdentity::Job(Arc::clone(&job.identity)))?;
     let mut command = isolated(programs, &prepared_program);
@@ -82,6 +85,14 @@ pub(crate) async fn run(
         .envs(secrets.iter().map(|(name, value)| (name.as_str(), value.reveal())))
         .env(HostConfig::TOKEN_VARIABLE, token.reveal())
         .stdin(input?);
+    let paths = RunPaths {
+        home: programs.home.clone(),
+        scratch: job.scratch,
+        // The program may open its input again, as `/dev/stdin`.
+        own: job.stdin.into_iter().chain([prepared_program.folder.clone()]).collect(),
+        stated_folder: None,
+    };
+    confine(&mut command, &job.program, &prepared_program, paths).await?;
     let mut child = programs.spawner()?.spawn(command, None).await?;
     let group = JobGroup(group_of(&child)?);
     let group_id = group.0.as_raw_pid().unsigned_abs();

@@ -22,6 +22,7 @@ use tokio::{
 };
 
 use super::{
+    confinement::{RunPaths, confine},
     files::{self, PreparedProgram, ProgramStartError},
     node_requests::NodeRequests,
     pipes::{self, Signal},
@@ -133,9 +134,8 @@ async fn start(
     let prepared_program = prepare(program, folder).await?;
     let assigned_ports = ports::assign(&context.spec.ports).await?;
     let lease_end = programs.lease_end(context.instance);
-    let token = programs.tokens.issue(ProgramIdentity::Agent(context.instance.identity()))?;
     let mut command = command(programs, context, program, &assigned_ports, &prepared_program);
-    command.env(HostConfig::TOKEN_VARIABLE, token.reveal());
+    let token = grant_rights(programs, context, program, &prepared_program, &mut command).await?;
     let mut child = programs.spawner()?.spawn(command, lease_end).await?;
     let group = group_of(&child)?;
     programs.watch(group.as_raw_pid(), context.instance);
@@ -192,6 +192,29 @@ async fn start(
         _input: input,
         _token: token,
     })
+}
+
+/// Gives the finished `command` of an agent its access token and its confinement.
+async fn grant_rights(
+    programs: &Programs,
+    context: ProgramParts<'_>,
+    program: &Program,
+    prepared: &PreparedProgram,
+    command: &mut Command,
+) -> Result<ProgramToken, ProgramStartError> {
+    let ProgramParts { spec, instance, .. } = context;
+    let token = programs.tokens.issue(ProgramIdentity::Agent(instance.identity()))?;
+    command.env(HostConfig::TOKEN_VARIABLE, token.reveal());
+    let folder = files::folder_of(&programs.work_dir, &spec.name, instance.epoch);
+    let data_folder = spec.data.as_ref().map(|_| programs.folders.path(&spec.name));
+    let paths = RunPaths {
+        home: programs.home.clone(),
+        scratch: files::scratch_of(&folder),
+        own: program.folder.is_none().then_some(folder).into_iter().chain(data_folder).collect(),
+        stated_folder: program.folder.clone(),
+    };
+    confine(command, program, prepared, paths).await?;
+    Ok(token)
 }
 
 fn initialize(programs: &Programs, context: ProgramParts<'_>) -> Vec<u8> {

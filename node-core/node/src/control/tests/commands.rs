@@ -12,7 +12,7 @@ use covey_state::{
     request_key::IdempotencyKey,
     settings::{SettingProblem, SettingsError},
 };
-use covey_types::{Name, certificate::Role, lease::LockKey, scope::ReplicationScope};
+use covey_types::{Name, certificate::Role, job::JobSpec, lease::LockKey, scope::ReplicationScope};
 use serde_json::{Value, json};
 
 use super::{Site, expect_error, join, lone_node, start, until};
@@ -118,7 +118,7 @@ async fn token_of_a_program_opens_no_command_of_an_operator_but_jobs() {
     let agent = agent_caller(&control, "me");
     let identity = ProgramIdentity::Agent(agent.agent().unwrap().clone());
     let agent_with_token = control.caller.for_program(identity);
-    let job = Arc::new(JobIdentity::new(17, control.node.id(), Vec::new()));
+    let job = Arc::new(JobIdentity::new(17, control.node.id(), &JobSpec::default()));
     let job = control.caller.for_program(ProgramIdentity::Job(job));
 
     for entry in COMMANDS {

@@ -46,10 +46,13 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
         EventKind::NodeRenamed { old, new } => {
             sentence![origin, format!(" was renamed from {old} to {new}")]
         }
-        EventKind::ProgramsAllowed { cluster: true } => {
+        EventKind::ProgramsAllowed { cluster: true, confined: true } => {
+            sentence![origin, " accepts confined agents and containers from other computers"]
+        }
+        EventKind::ProgramsAllowed { cluster: true, confined: false } => {
             sentence![origin, " accepts agents from other computers"]
         }
-        EventKind::ProgramsAllowed { cluster: false } => {
+        EventKind::ProgramsAllowed { cluster: false, .. } => {
             sentence![origin, " accepts only its own agents"]
         }
         EventKind::LabelsSet { labels } if labels.is_empty() => {

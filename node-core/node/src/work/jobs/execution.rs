@@ -18,7 +18,7 @@ use covey_os::folder;
 use covey_state::balancer::{AttemptEnd, Queue, Task, TaskValue};
 use covey_types::{
     ContentId, DurationExt as _, Name, NodeId,
-    agent::{DataFolder, Program, Stdio},
+    agent::{DataFolder, Isolation, Program},
     job::{JobExit, JobOutput, JobResult, JobSpec},
 };
 use tokio::{
@@ -73,6 +73,9 @@ enum ExecutionError {
     /// The task is in a queue of jobs, but is a call.
     #[error("the task is no job")]
     NoJob,
+    /// The queue of the job states another isolation than its specification.
+    #[error("the job is not confined as its queue states")]
+    WrongIsolation,
     /// The input files of the job could not be fetched.
     #[error("its files did not arrive: {0}")]
     Files(#[from] ContentFetchError),
@@ -199,7 +202,7 @@ impl JobExecution {
         if !is_permitted {
             return Err(ExecutionError::NotBegun("the computer does not run this program"));
         }
-        let spec = task.spec.payload.job().ok_or(ExecutionError::NoJob)?.clone();
+        let spec = job_of(task)?.clone();
         let work = folder.join("work");
         let input = folder.join("input");
         // `io::Error::other` hides the kind of the error. A full disk then does not fail the job:
@@ -215,22 +218,16 @@ impl JobExecution {
                 None => error.into(),
             })?;
         }
-        let program = Program {
-            command: spec.command.clone(),
-            env: job_variables(&spec.env, id, self.jobs.node(), &work),
-            files: Vec::new(),
-            stdio: Stdio::Log,
-            folder: Some(work.display().to_string()),
-            tree: None,
-        };
+        let program = job_program(&spec, id, self.jobs.node(), &work);
+        let scratch = folder.join("tmp");
         let stdin = spec.stdin.map(|_| input.join("stdin"));
         let arguments = match spec.arguments {
             Some(_) => tokio::fs::read(input.join(JobSpec::ARGUMENTS_FILE)).await?,
             None => Vec::new(),
         };
         let name = task.spec.session.clone().or_else(|| program_name(&spec.command));
-        let identity = Arc::new(JobIdentity::new(id, task.by, spec.secrets.clone()));
-        let program = JobProgram { name, program, identity, stdin, arguments };
+        let identity = Arc::new(JobIdentity::new(id, task.by, &spec));
+        let program = JobProgram { name, program, identity, scratch, stdin, arguments };
         // Makes the job's marker durable (J3). Jobs with several attempts may run twice anyway, and
         // skip the sync, which would slow down a map with thousands of jobs.
         if task.spec.attempts == 1 {
@@ -326,6 +323,26 @@ impl JobExecution {
         let id = result.map_err(store_error_to_io)?;
         content.provide(id);
         Ok(id)
+    }
+}
+
+/// Returns the specification of a job. The submitter chose the queue, by which this node has accepted
+/// the job, so both must state the same isolation.
+fn job_of(task: &Task) -> Result<&JobSpec, ExecutionError> {
+    let spec = task.spec.payload.job().ok_or(ExecutionError::NoJob)?;
+    let isolation = Isolation::from_confinement(spec.confinement.as_ref());
+    let is_as_stated = task.spec.queue.job().is_some_and(|queue| queue.isolation == isolation);
+    if is_as_stated { Ok(spec) } else { Err(ExecutionError::WrongIsolation) }
+}
+
+/// Returns the program of the job `id`, which runs on `node` in the folder `work`.
+fn job_program(spec: &JobSpec, id: u64, node: NodeId, work: &Path) -> Program {
+    Program {
+        command: spec.command.clone(),
+        env: job_variables(&spec.env, id, node, work),
+        folder: Some(work.display().to_string()),
+        confinement: spec.confinement.clone(),
+        ..Program::default()
     }
 }
 
@@ -429,7 +446,9 @@ fn failure_end(error: &ExecutionError) -> AttemptEnd {
     match error {
         ExecutionError::NotBegun(_) => AttemptEnd::NotStarted { reason },
         ExecutionError::CannotRun(_) => AttemptEnd::Unable { reason },
-        ExecutionError::NoJob | ExecutionError::SameName(_) => AttemptEnd::Failed { reason },
+        ExecutionError::NoJob | ExecutionError::WrongIsolation | ExecutionError::SameName(_) => {
+            AttemptEnd::Failed { reason }
+        }
         // An argument or a pattern is invalid, or the output too long.
         ExecutionError::Io(error)
             if matches!(

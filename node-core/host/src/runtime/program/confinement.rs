@@ -1,0 +1,192 @@
+//! Choice of the paths that a confined program may use.
+
+use std::{
+    env, fs, io,
+    path::{Path, PathBuf},
+};
+
+use covey_os::folder;
+use covey_types::agent::{Confinement, Program};
+use tokio::{process::Command, task};
+
+use super::files::{PreparedProgram, ProgramStartError};
+use crate::{
+    config::HostConfig,
+    sandbox::{Sandbox, can_confine},
+};
+
+/// Installed software and its configuration, which every confined program may read.
+///
+/// The folders of processes in `/proc` are left out, because a command line may contain a password,
+/// or the address that opens the panel.
+const SYSTEM_PATHS: [&str; 21] = [
+    "/bin",
+    "/etc",
+    "/etc/resolv.conf",
+    "/lib",
+    "/lib32",
+    "/lib64",
+    "/nix/store",
+    "/opt",
+    "/proc/cpuinfo",
+    "/proc/filesystems",
+    "/proc/loadavg",
+    "/proc/meminfo",
+    "/proc/stat",
+    "/proc/sys",
+    "/proc/uptime",
+    "/proc/version",
+    "/run/resolvconf",
+    "/run/systemd/resolve",
+    "/sbin",
+    "/sys",
+    "/usr",
+];
+/// Devices that every confined program may read and write.
+const DEVICES: [&str; 5] = ["/dev/full", "/dev/null", "/dev/random", "/dev/urandom", "/dev/zero"];
+
+/// Paths of one run of a program.
+#[derive(Debug)]
+pub(super) struct RunPaths {
+    /// Data folder of the node.
+    pub(super) home: PathBuf,
+    /// Folder for temporary files, which the caller deletes after the run.
+    pub(super) scratch: PathBuf,
+    /// Files and folders of this run that the node has created, in its own folder.
+    pub(super) own: Vec<PathBuf>,
+    /// Working folder that the specification names.
+    pub(super) stated_folder: Option<String>,
+}
+
+/// Makes the guard of `command` confine the program, if the specification says so. The environment
+/// of `command` must be complete.
+pub(super) async fn confine(
+    command: &mut Command,
+    program: &Program,
+    prepared: &PreparedProgram,
+    paths: RunPaths,
+) -> Result<(), ProgramStartError> {
+    let Some(confinement) = program.confinement.clone() else { return Ok(()) };
+    if !can_confine() {
+        let error = "this computer cannot confine programs, which needs Linux 6.12 or later with \
+                     Landlock";
+        return Err(ProgramStartError::CannotRun(error.to_owned()));
+    }
+    for name in ["HOME", "TMPDIR"].into_iter().filter(|name| !program.env.contains_key(*name)) {
+        command.env(name, &paths.scratch);
+    }
+    let executable = prepared.program.clone();
+    let work = task::spawn_blocking(move || plan(&confinement, &paths, &executable));
+    work.await.map_err(io::Error::other)??.pass_to(command.as_std_mut());
+    Ok(())
+}
+
+/// Returns the sandbox of a run, and creates its folder for temporary files.
+fn plan(
+    confinement: &Confinement,
+    paths: &RunPaths,
+    executable: &Path,
+) -> Result<Sandbox, ProgramStartError> {
+    let home = paths.home.canonicalize()?;
+    let public_folder = HostConfig::public_folder(&home);
+    folder::create_private(&public_folder)?;
+    folder::create_private(&paths.scratch)?;
+    let command_line = env::current_exe().ok().map(|node| node.with_file_name("covey"));
+    let system_paths = SYSTEM_PATHS.map(PathBuf::from).into_iter().chain(command_line);
+    let mut read = vec![public_folder];
+    for path in system_paths.filter_map(|path| path.canonicalize().ok()) {
+        add_without(&mut read, path, &home)?;
+    }
+    for path in &confinement.read {
+        read.push(stated_path(path, &home)?);
+    }
+    let mut write: Vec<PathBuf> =
+        DEVICES.iter().filter_map(|device| Path::new(device).canonicalize().ok()).collect();
+    for path in paths.own.iter().chain([&paths.scratch]) {
+        write.push(path.canonicalize()?);
+    }
+    for path in confinement.write.iter().chain(&paths.stated_folder) {
+        write.push(stated_path(path, &home)?);
+    }
+    let executable = executable.canonicalize()?;
+    if !read.iter().chain(&write).any(|path| executable.starts_with(path)) {
+        let path = executable.display();
+        let error = format!("a confined program may not read {path}: allow reading its folder");
+        return Err(ProgramStartError::CannotRun(error));
+    }
+    Ok(Sandbox { read, write })
+}
+
+/// Adds `path` to `paths`; if `path` contains `home`, adds everything around `home` instead. Landlock
+/// has no rule that denies a folder inside an allowed folder.
+fn add_without(paths: &mut Vec<PathBuf>, path: PathBuf, home: &Path) -> io::Result<()> {
+    if !home.starts_with(&path) {
+        paths.push(path);
+    } else if path != home {
+        for entry in fs::read_dir(&path)? {
+            let entry = entry?;
+            if !entry.file_type()?.is_symlink() {
+                add_without(paths, entry.path(), home)?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Checks a path of the specification. Links are refused, because an earlier run of the program may
+/// have placed them.
+fn stated_path(text: &str, home: &Path) -> Result<PathBuf, ProgramStartError> {
+    let problem = match Path::new(text).canonicalize() {
+        Err(error) => error.to_string(),
+        Ok(path) if path.starts_with(home) || home.starts_with(&path) => {
+            "it would open the folder of Covey; choose a narrower folder".to_owned()
+        }
+        Ok(path) if path != Path::new(text) => {
+            format!("it leads to {}; state that path if it is meant", path.display())
+        }
+        Ok(path) => return Ok(path),
+    };
+    Err(ProgramStartError::CannotRun(format!("a confined program cannot get {text}: {problem}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::symlink;
+
+    use super::*;
+
+    #[test]
+    fn stated_path_never_opens_the_folder_of_the_node() {
+        let (_root, root, home) = root_with_home();
+        symlink(root.join("photos"), root.join("link")).unwrap();
+        let is_accepted =
+            |path: &str| stated_path(root.join(path).to_str().unwrap(), &home).is_ok();
+
+        assert!(is_accepted("photos") && is_accepted("photos/"));
+        for path in ["", "apps", "apps/covey", "apps/covey/data", "link", "missing"] {
+            assert!(!is_accepted(path), "{path}");
+        }
+    }
+
+    #[test]
+    fn system_folder_is_opened_around_the_folder_of_the_node() {
+        let (_root, root, home) = root_with_home();
+        symlink(&home, root.join("link")).unwrap();
+        let mut paths = Vec::new();
+
+        add_without(&mut paths, root.clone(), &home).unwrap();
+
+        paths.sort();
+        assert_eq!(paths, [root.join("apps/editor"), root.join("photos")]);
+    }
+
+    fn root_with_home() -> (tempfile::TempDir, PathBuf, PathBuf) {
+        let folder = tempfile::tempdir().unwrap();
+        let root = folder.path().canonicalize().unwrap();
+        for path in ["apps/covey/data", "apps/editor", "photos"] {
+            fs::create_dir_all(root.join(path)).unwrap();
+        }
+        let home = root.join("apps/covey");
+        (folder, root, home)
+    }
+}

@@ -1,0 +1,92 @@
+//! Sandbox of a confined program, which the [guard](crate::guard) enters before it executes the
+//! program.
+//!
+//! The node describes the sandbox in the environment of the guard. The variables of the program
+//! travel there under a prefix, because one such as `LD_PRELOAD` would otherwise run code in the
+//! guard before the sandbox exists.
+
+#[cfg(all(target_os = "linux", target_pointer_width = "64"))]
+mod linux;
+
+#[cfg(unix)]
+pub(crate) use unix::Sandbox;
+
+/// Returns `true` if this system can confine programs: 64-bit Linux 6.12 or later, with Landlock.
+#[must_use]
+pub fn can_confine() -> bool {
+    #[cfg(all(target_os = "linux", target_pointer_width = "64"))]
+    return linux::is_supported();
+    #[cfg(not(all(target_os = "linux", target_pointer_width = "64")))]
+    return false;
+}
+
+#[cfg(unix)]
+mod unix {
+    use std::{
+        env,
+        ffi::{OsStr, OsString},
+        io,
+        os::unix::ffi::OsStrExt as _,
+        path::PathBuf,
+        process::Command,
+    };
+
+    /// Prefix of the numbered variables with the paths for reading.
+    const READ: &str = "COVEY_SANDBOX_READ_";
+    /// Prefix of the numbered variables with the paths for writing.
+    const WRITE: &str = "COVEY_SANDBOX_WRITE_";
+    /// Prefix of the variables of the program.
+    const VARIABLE: &str = "COVEY_SANDBOX_VARIABLE_";
+
+    /// Paths that a confined program may use: absolute, and without symbolic links.
+    #[derive(Debug)]
+    pub(crate) struct Sandbox {
+        pub(crate) read: Vec<PathBuf>,
+        /// Paths for reading and writing; never empty.
+        pub(crate) write: Vec<PathBuf>,
+    }
+
+    impl Sandbox {
+        /// Passes the sandbox to the command of a guard, whose environment must be complete.
+        pub(crate) fn pass_to(&self, guard: &mut Command) {
+            let with_prefix = |(name, value): (&OsStr, Option<&OsStr>)| {
+                let mut prefixed_name = OsString::from(VARIABLE);
+                prefixed_name.push(name);
+                Some((prefixed_name, value?.to_owned()))
+            };
+            let variables: Vec<_> = guard.get_envs().filter_map(with_prefix).collect();
+            guard.env_clear().envs(variables);
+            for (prefix, paths) in [(READ, &self.read), (WRITE, &self.write)] {
+                for (index, path) in paths.iter().enumerate() {
+                    guard.env(format!("{prefix}{index}"), path);
+                }
+            }
+        }
+
+        /// Confines this process if the node has passed a sandbox, and gives `program` its
+        /// variables. After an error the program must not be executed.
+        pub(crate) fn enter_if_passed(program: &mut Command) -> io::Result<()> {
+            let paths = |prefix: &str| -> Vec<PathBuf> {
+                variables_after(prefix).into_iter().map(|(_, path)| path.into()).collect()
+            };
+            let sandbox = Self { read: paths(READ), write: paths(WRITE) };
+            if sandbox.write.is_empty() {
+                return Ok(());
+            }
+            program.env_clear().envs(variables_after(VARIABLE));
+            #[cfg(all(target_os = "linux", target_pointer_width = "64"))]
+            return super::linux::enter(&sandbox);
+            #[cfg(not(all(target_os = "linux", target_pointer_width = "64")))]
+            return Err(io::ErrorKind::Unsupported.into());
+        }
+    }
+
+    /// Returns the variables of this process that begin with `prefix`, without the prefix.
+    fn variables_after(prefix: &str) -> Vec<(OsString, OsString)> {
+        let without_prefix = |(name, value): (OsString, OsString)| {
+            let rest = name.as_bytes().strip_prefix(prefix.as_bytes())?;
+            Some((OsStr::from_bytes(rest).to_owned(), value))
+        };
+        env::vars_os().filter_map(without_prefix).collect()
+    }
+}
