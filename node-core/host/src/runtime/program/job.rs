@@ -7,6 +7,7 @@ use std::{
     os::unix::{ffi::OsStrExt as _, process::ExitStatusExt as _},
     path::Path,
     process::Stdio,
+    sync::Arc,
     time::Duration,
 };
 
@@ -19,11 +20,14 @@ use tokio::{
 };
 
 use super::{
+    confinement::{RunPaths, confine},
     files::ProgramStartError,
     run::{TERM_GRACE, UNBUFFERED, ended, group_of, isolated, prepare, watch_end},
     tree,
 };
 use crate::{
+    config::HostConfig,
+    identity::ProgramIdentity,
     job::{JobError, JobProgram, JobSpool, JobStream},
     mask::{SecretMask, StreamMask},
     runtime::programs::Programs,
@@ -64,11 +68,14 @@ pub(crate) async fn run(
     spool: &JobSpool,
     stop: impl Future<Output = ()> + Send,
 ) -> Result<JobExit, JobError> {
-    let secrets = programs.secrets(&job.secrets).await?;
+    let secrets = programs.secrets(&job.identity.secrets).await?;
     let prepared_program = prepare(&job.program, Path::new("")).await?;
-    let input =
-        job.stdin.map_or_else(|| Ok(Stdio::null()), |path| File::open(path).map(Into::into));
+    let input = job
+        .stdin
+        .as_ref()
+        .map_or_else(|| Ok(Stdio::null()), |path| File::open(path).map(Into::into));
     let extra_arguments = job.arguments.split_inclusive(|byte| *byte == 0);
+    let token = programs.tokens.issue(ProgramIdentity::Job(Arc::clone(&job.identity)))?;
     let mut command = isolated(programs, &prepared_program);
     command
         .args(job.program.command.iter().skip(1))
@@ -76,7 +83,16 @@ pub(crate) async fn run(
         .envs(UNBUFFERED)
         .envs(&job.program.env)
         .envs(secrets.iter().map(|(name, value)| (name.as_str(), value.reveal())))
+        .env(HostConfig::TOKEN_VARIABLE, token.reveal())
         .stdin(input?);
+    let paths = RunPaths {
+        home: programs.home.clone(),
+        scratch: job.scratch,
+        // The program may open its input again, as `/dev/stdin`.
+        own: job.stdin.into_iter().chain([prepared_program.folder.clone()]).collect(),
+        stated_folder: None,
+    };
+    confine(&mut command, &job.program, &prepared_program, paths).await?;
     let mut child = programs.spawner()?.spawn(command, None).await?;
     let group = JobGroup(group_of(&child)?);
     let group_id = group.0.as_raw_pid().unsigned_abs();
@@ -99,6 +115,7 @@ pub(crate) async fn run(
             tree::kill(group.0).await;
         }
     }
+    drop(token);
     drop(metered_job);
     drop(group);
     programs.spawner()?.report_end(group_id).await;

@@ -22,6 +22,7 @@ use tokio::{
 };
 
 use super::{
+    confinement::{RunPaths, confine},
     files::{self, PreparedProgram, ProgramStartError},
     node_requests::NodeRequests,
     pipes::{self, Signal},
@@ -29,6 +30,7 @@ use super::{
 };
 use crate::{
     config::HostConfig,
+    identity::{ProgramIdentity, ProgramToken},
     runtime::{
         data::FolderUser,
         instance::{TerminateOrder, ended_by},
@@ -63,6 +65,7 @@ struct RunningProgram {
     /// Standard input of a program that accepts no messages. It is kept open, because many programs
     /// exit when their input ends.
     _input: Option<ChildStdin>,
+    _token: ProgramToken,
 }
 
 /// Runs a program until its end. Returns the exit reason, and whether a message was in progress.
@@ -131,7 +134,8 @@ async fn start(
     let prepared_program = prepare(program, folder).await?;
     let assigned_ports = ports::assign(&context.spec.ports).await?;
     let lease_end = programs.lease_end(context.instance);
-    let command = command(programs, context, program, &assigned_ports, &prepared_program);
+    let mut command = command(programs, context, program, &assigned_ports, &prepared_program);
+    let token = grant_rights(programs, context, program, &prepared_program, &mut command).await?;
     let mut child = programs.spawner()?.spawn(command, lease_end).await?;
     let group = group_of(&child)?;
     programs.watch(group.as_raw_pid(), context.instance);
@@ -188,7 +192,31 @@ async fn start(
         tasks,
         readers: [reader, Task::spawn(log_stderr)],
         _input: input,
+        _token: token,
     })
+}
+
+/// Gives the finished `command` of an agent its access token and its confinement.
+async fn grant_rights(
+    programs: &Programs,
+    context: ProgramParts<'_>,
+    program: &Program,
+    prepared: &PreparedProgram,
+    command: &mut Command,
+) -> Result<ProgramToken, ProgramStartError> {
+    let ProgramParts { spec, instance, .. } = context;
+    let token = programs.tokens.issue(ProgramIdentity::Agent(instance.identity()))?;
+    command.env(HostConfig::TOKEN_VARIABLE, token.reveal());
+    let folder = files::folder_of(&programs.work_dir, &spec.name, instance.epoch);
+    let data_folder = spec.data.as_ref().map(|_| programs.folders.path(&spec.name));
+    let paths = RunPaths {
+        home: programs.home.clone(),
+        scratch: files::scratch_of(&folder),
+        own: program.folder.is_none().then_some(folder).into_iter().chain(data_folder).collect(),
+        stated_folder: program.folder.clone(),
+    };
+    confine(command, program, prepared, paths).await?;
+    Ok(token)
 }
 
 fn initialize(programs: &Programs, context: ProgramParts<'_>) -> Vec<u8> {
