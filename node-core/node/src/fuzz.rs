@@ -32,6 +32,7 @@ use crate::{
 pub const PARSERS: &[Parser] = &[
     rpc::fuzz::FRAME,
     gateway::fuzz::HEAD,
+    gateway::fuzz::OPENING,
     gateway::fuzz::PORT_REQUEST,
     Parser::wire::<ContentRequest>("content-request"),
     Parser::wire::<JobOutputRequest>("output-request"),

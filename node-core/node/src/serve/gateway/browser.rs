@@ -57,7 +57,7 @@ pub(super) async fn read_opening(
 }
 
 /// Returns the meaning of the first bytes; `None` while they are the incomplete head of a request.
-fn classify(bytes: &[u8]) -> Option<Opening> {
+pub(super) fn classify(bytes: &[u8]) -> Option<Opening> {
     let mut words = bytes.splitn(2, |byte| *byte == b' ');
     let method = words.next().and_then(|word| Method::from_bytes(word).ok());
     let has_path = words.next().is_some_and(|rest| rest.starts_with(b"/"));

@@ -1,16 +1,24 @@
-//! Headers of requests, and the first message of a tunnel to a port, under fuzzing.
+//! Headers of requests, and the first bytes at a TCP port and in a tunnel, under fuzzing.
 
 use axum::http::{HeaderName, HeaderValue, Request, Version};
 use covey_sim::fuzz::{Parser, consume, seeds_of};
 
-use super::{Downstream, headers, tunnel::PortRequest};
+use super::{Downstream, browser, headers, tunnel::PortRequest};
 
 pub(crate) const HEAD: Parser = Parser::new("http-head", check_head, || seeds_of(&[SEED]));
+pub(crate) const OPENING: Parser = Parser::new("tcp-opening", check_opening, || seeds_of(OPENINGS));
 pub(crate) const PORT_REQUEST: Parser = Parser::wire::<PortRequest>("port-request");
 
 const SEED: &str = "http://a.localhost/b?c\nhost:a.localhost:80\norigin:http://[::1]:80\n\
                     referer:http://b/\nconnection:upgrade, x-forwarded-for\nupgrade:websocket\n\
                     cookie:a\ncookie:b\nx-forwarded-for:10.0.0.9\nforwarded:for=10.0.0.9";
+
+const OPENINGS: &[&str] =
+    &["POST /a HTTP/1.1\r\nHost: localhost:80\r\nOrigin: http://b\r\n\r\nc", "GET /a\r\n"];
+
+fn check_opening(bytes: &[u8]) {
+    consume(browser::classify(bytes));
+}
 
 /// Reads a URI and headers, one per line, in place of hyper. The agent must see the client's true
 /// address, and no other.

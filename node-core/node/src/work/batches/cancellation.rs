@@ -18,7 +18,8 @@ use crate::base::{
 /// Timeout for a [`BatchCancellation`], which takes one write to a disk.
 const CANCELLATION_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Request to submit no further job of a batch. The response is `false` after a refusal.
+/// Request to submit no further job of a batch. The response is `true`; a refusal closes the
+/// tunnel.
 #[derive(Debug, Serialize, Deserialize)]
 struct BatchCancellation {
     id: u64,
@@ -26,20 +27,16 @@ struct BatchCancellation {
 
 impl TunnelRequest for BatchCancellation {
     const NAME: &'static str = "batch_cancellation";
+    const ROLE: Role = Role::Operator;
 }
 
 /// Serves the cancellations of other members.
 pub(super) fn serve(base: &Base, batches: Batches) {
-    let requests = base.requests.clone();
-    base.tunnels.register(move |from, request: BatchCancellation, mut tunnel| {
-        let (batches, requests) = (batches.clone(), requests.clone());
+    base.tunnels.register(move |_, request: BatchCancellation, mut tunnel| {
+        let batches = batches.clone();
         async move {
-            let is_allowed = requests.read(move |node| node.role_of(from) >= Some(Role::Operator));
-            let is_allowed = is_allowed.await.unwrap_or(false);
-            if is_allowed {
-                batches.halt_local(request.id).await;
-            }
-            drop(tunnel::write(&mut tunnel, &is_allowed).await);
+            batches.halt_local(request.id).await;
+            drop(tunnel::write(&mut tunnel, &true).await);
         }
     });
 }
