@@ -5,7 +5,7 @@
 //! middle must therefore choose a nonce for either side before knowing theirs, and cannot search
 //! for nonces that make the two codes equal (short authentication strings, after Vaudenay, *Secure
 //! Communications over Insecure Channels Based on Short Authenticated Strings*, CRYPTO 2005).
-//! Invites and join keys are secrets that are proven over the same transcript, never sent.
+//! Invites and join keys are secrets that are proven for the keys of both sides, never sent.
 //!
 //! # Invariants
 //!
@@ -14,7 +14,8 @@
 //! - **P2 Same code.** Both sides derive the code from the same transcript, or show different
 //!   codes.
 //! - **P3 Bounded.** A joining node has at most one request; requests, nearby nodes and invites are
-//!   bounded and expire.
+//!   bounded and expire. An address has a share of the requests, and the proof of a secret needs no
+//!   request.
 //!
 //! # Not here
 //!

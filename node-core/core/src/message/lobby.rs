@@ -40,7 +40,7 @@ pub struct Nonce(pub [u8; 32]);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Commitment(pub [u8; 32]);
 
-/// Keyed BLAKE3 hash over the transcript: proves knowledge of the secret, for this pairing only.
+/// Keyed BLAKE3 hash that proves knowledge of a secret, for one pairing only.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Proof {
     pub secret: SecretId,
@@ -55,8 +55,8 @@ pub enum LobbyRequest {
     Hello(Hello),
     /// Requests to join, with a commitment to a nonce.
     Ask { hello: Hello, commitment: Commitment },
-    /// Reveals the nonce, with a proof if the joiner holds a secret.
-    Reveal { nonce: Nonce, proof: Option<Proof> },
+    /// Reveals the nonce.
+    Reveal { nonce: Nonce },
     /// Polls for the decision of a user.
     Wait,
     /// Withdraws the join request.
@@ -70,6 +70,9 @@ pub enum LobbyRequest {
     /// Invites a node that is alone in its cluster to join. A user on that node decides whether to
     /// send a join request.
     Offer,
+    /// Requests to join with the proof of a secret. The host decides at once, so the request
+    /// occupies no slot there. A repeated request has the same nonce.
+    Redeem { hello: Hello, nonce: Nonce, proof: Proof },
 }
 
 /// Response to a [`LobbyRequest`].
@@ -81,7 +84,7 @@ pub enum LobbyAnswer {
     Asked { hello: Hello, nonce: Nonce },
     /// Response to `Reveal` and `Wait`: no decision yet.
     Pending,
-    /// Response to `Reveal` and `Wait`: the joiner is admitted.
+    /// Response to `Reveal`, `Wait` and `Redeem`: the joiner is admitted.
     Accepted {
         /// Proof of membership of the joiner.
         certificate: Certificate,
@@ -104,7 +107,7 @@ pub enum LobbyAnswer {
     Refused(Refusal),
     /// Response to `Withdraw` and `Offer`.
     Done,
-    /// Response to `Ask`: this node may not admit members, but the listed members may.
+    /// Response to `Ask` and `Redeem`: this node may not admit members, but the listed members may.
     Referred(Vec<Referral>),
 }
 

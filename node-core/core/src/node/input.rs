@@ -1,6 +1,6 @@
 //! Inputs of a node.
 
-use std::sync::Arc;
+use std::{net::IpAddr, sync::Arc};
 
 use covey_state::{
     cluster_state::{LeaseUpdate, NameCommandError, Voters},
@@ -64,6 +64,8 @@ pub enum Input {
     LobbyAsked {
         /// Sender; the transport verified the key.
         from: NodeId,
+        /// Address of the sender. A stranger can create any number of keys, but few addresses.
+        source: IpAddr,
         ticket: Ticket,
         request: LobbyRequest,
     },

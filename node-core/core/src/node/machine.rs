@@ -187,9 +187,9 @@ impl Node {
                 self.membership.on_dial_failed(now, peer, failure, &mut self.out);
             }
             Input::Found(discovered_node) => self.pairing.on_found(now, discovered_node),
-            Input::LobbyAsked { from, ticket, request } => {
+            Input::LobbyAsked { from, source, ticket, request } => {
                 let admins = self.other_admins();
-                self.pairing.on_lobby_request(now, from, ticket, request, admins);
+                self.pairing.on_lobby_request(now, from, source, ticket, request, admins);
             }
             Input::LobbyAnswered { ticket, result } => {
                 self.pairing.on_answered(now, ticket, result);

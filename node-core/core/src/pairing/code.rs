@@ -41,7 +41,7 @@ impl Transcript {
     }
 
     /// Returns the concatenated fields; their fixed lengths make the encoding unambiguous.
-    pub(super) fn bytes(&self) -> Vec<u8> {
+    fn bytes(&self) -> Vec<u8> {
         [self.joiner.0, self.host.0, self.cluster.0, self.joiner_nonce.0, self.host_nonce.0]
             .concat()
     }

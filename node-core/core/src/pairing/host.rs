@@ -1,6 +1,6 @@
 //! Host side of pairing: answers to joining nodes and members, and decisions of users.
 
-use std::time::Duration;
+use std::{net::IpAddr, time::Duration};
 
 use covey_types::{
     certificate::{Certificate, Role},
@@ -15,9 +15,9 @@ use super::{
     LocalIdentity, Pairing, PairingOutput, Transcript,
     invite::Invites,
     join_attempt::JoinAttempt,
-    join_requests::{IssuedCertificate, JoinRequest, RequestStage},
+    join_requests::{IssuedCertificate, JoinRequest, Redemption, RequestStage},
     machine::PendingRequestKind,
-    secret::{PairingSecret, ProofSide},
+    secret::{PairingSecret, ProofContext, ProofSide},
 };
 use crate::{
     message::{
@@ -34,7 +34,13 @@ struct ProvenSecret {
 }
 
 impl Pairing {
-    pub(super) fn answer(&mut self, now: Now, from: NodeId, request: LobbyRequest) -> LobbyAnswer {
+    pub(super) fn answer(
+        &mut self,
+        now: Now,
+        from: NodeId,
+        source: IpAddr,
+        request: LobbyRequest,
+    ) -> LobbyAnswer {
         let Some(hello) = self.hello.clone() else { return LobbyAnswer::Refused(Refusal::Busy) };
         let result = match request {
             LobbyRequest::Hello(peer_hello) => {
@@ -42,9 +48,9 @@ impl Pairing {
                 Ok(LobbyAnswer::Hello(hello))
             }
             LobbyRequest::Ask { hello: peer_hello, commitment } => self
-                .answer_ask(now, from, peer_hello, commitment)
+                .answer_ask(now, from, source, peer_hello, commitment)
                 .map(|nonce| LobbyAnswer::Asked { hello, nonce }),
-            LobbyRequest::Reveal { nonce, proof } => self.answer_reveal(now, from, nonce, proof),
+            LobbyRequest::Reveal { nonce } => self.answer_reveal(now, from, nonce),
             LobbyRequest::Wait => self.answer_wait(from),
             LobbyRequest::Withdraw => {
                 self.join_requests.close(from);
@@ -54,6 +60,9 @@ impl Pairing {
                 self.answer_admit(now, from, certificate, addresses)
             }
             LobbyRequest::Offer => self.answer_offer(from),
+            LobbyRequest::Redeem { hello: peer_hello, nonce, proof } => {
+                self.answer_redeem(now, from, peer_hello, nonce, &proof)
+            }
         };
         result.unwrap_or_else(LobbyAnswer::Refused)
     }
@@ -62,21 +71,28 @@ impl Pairing {
         &mut self,
         now: Now,
         from: NodeId,
+        source: IpAddr,
         peer_hello: Hello,
         commitment: Commitment,
     ) -> Result<Nonce, Refusal> {
+        self.check_joiner(now, from, &peer_hello)?;
+        let nonce = self.nonce();
+        self.join_requests.open(now, from, source, peer_hello.sanitized(), commitment, nonce)?;
+        Ok(nonce)
+    }
+
+    /// Records the hello of a joiner, and checks that this node may admit the joiner now.
+    fn check_joiner(&mut self, now: Now, from: NodeId, peer_hello: &Hello) -> Result<(), Refusal> {
         self.record_hello(now, from, DiscoveryMethod::Inbound, peer_hello.clone());
         self.check_may_admit(now, from)?;
-        self.resolve_crossing_requests(now, from, &peer_hello)?;
+        self.resolve_crossing_requests(now, from, peer_hello)?;
         let shares_key = peer_hello.join_key.is_some() && peer_hello.join_key == self.join_key_id();
         // A lone node with the same join key admits no node until it has had time to discover the
         // others, and none at all if a better host is nearby.
         if shares_key && self.is_alone() && (!self.has_settled(now.at) || self.has_better_host()) {
             return Err(Refusal::Busy);
         }
-        let nonce = self.nonce();
-        self.join_requests.open(now, from, peer_hello.sanitized(), commitment, nonce)?;
-        Ok(nonce)
+        Ok(())
     }
 
     fn check_may_admit(&self, now: Now, node: NodeId) -> Result<&LocalIdentity, Refusal> {
@@ -122,7 +138,6 @@ impl Pairing {
         now: Now,
         from: NodeId,
         nonce: Nonce,
-        proof: Option<Proof>,
     ) -> Result<LobbyAnswer, Refusal> {
         let Some(request) = self.join_requests.request(from).cloned() else {
             return self.answer_wait(from);
@@ -146,29 +161,31 @@ impl Pairing {
             joiner_nonce: nonce,
             host_nonce: request.host_nonce,
         };
-        match proof {
-            Some(proof) => self.admit_with_proof(now, from, &request, &transcript, &proof),
-            None => Ok(self.show(now, from, &request, &transcript)),
-        }
+        Ok(self.show(now, from, &request, &transcript))
     }
 
-    fn admit_with_proof(
+    /// Admits a node that proves a secret. An invalid proof is refused without a back-off, because
+    /// the refusals of strangers would displace those that a user decided.
+    fn answer_redeem(
         &mut self,
         now: Now,
         from: NodeId,
-        request: &JoinRequest,
-        transcript: &Transcript,
+        peer_hello: Hello,
+        nonce: Nonce,
         proof: &Proof,
     ) -> Result<LobbyAnswer, Refusal> {
-        let proven_secret = self.secret_of(proof).filter(|proven_secret| {
-            proven_secret.secret.confirms(ProofSide::Joiner, transcript, proof)
-        });
-        let Some(proven_secret) = proven_secret else {
-            self.join_requests.refuse(now.at, from, Refusal::BadProof);
-            return Err(Refusal::BadProof);
-        };
-        let counter_proof = proven_secret.secret.prove(ProofSide::Host, transcript);
-        self.issue(now, from, &request.hello.name, proven_secret.role, Some(counter_proof))?;
+        let redemption = self.join_requests.issued(from).and_then(|issued| issued.redemption);
+        if redemption.is_some_and(|redemption| redemption.nonce == nonce) {
+            return self.answer_wait(from);
+        }
+        self.check_joiner(now, from, &peer_hello)?;
+        let context = ProofContext { joiner: from, host: self.me, nonce };
+        let ProvenSecret { secret, role } = self
+            .secret_of(proof)
+            .filter(|proven| proven.secret.confirms(ProofSide::Joiner, &context, proof))
+            .ok_or(Refusal::BadProof)?;
+        let redemption = Redemption { nonce, proof: secret.prove(ProofSide::Host, &context) };
+        self.issue(now, from, &peer_hello.sanitized().name, role, Some(redemption))?;
         self.invites.remove(proof.secret);
         self.answer_wait(from)
     }
@@ -247,13 +264,13 @@ impl Pairing {
         node: NodeId,
         name: &str,
         role: Role,
-        proof: Option<Proof>,
+        redemption: Option<Redemption>,
     ) -> Result<(), Refusal> {
         let serial = self.rng.next_u64();
         let identity = self.check_may_admit(now, node)?;
         let certificate =
             identity.certificate.issue(&identity.key, node, role, serial, now.wall, None);
-        self.join_requests.issue(now.at, node, certificate.clone(), proof);
+        self.join_requests.issue(now.at, node, certificate.clone(), redemption);
         self.push(PairingOutput::Admitted { node, name: name.to_owned(), certificate });
         Ok(())
     }
@@ -391,7 +408,7 @@ fn accepted_response(identity: &LocalIdentity, issued: &IssuedCertificate) -> Lo
         host: identity.certificate.clone(),
         cluster_name: identity.cluster_name.clone(),
         founded: identity.founded,
-        proof: issued.proof,
+        proof: issued.redemption.map(|redemption| redemption.proof),
         addresses: identity.addresses.clone(),
     }
 }

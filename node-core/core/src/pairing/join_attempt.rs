@@ -13,7 +13,7 @@ use super::{
     Transcript,
     machine::PendingRequestKind,
     nearby::sanitize,
-    secret::{PairingSecret, ProofSide},
+    secret::{PairingSecret, ProofContext, ProofSide},
 };
 use crate::{
     message::{
@@ -53,6 +53,8 @@ pub(super) struct JoinAttempt {
 
 #[derive(Clone, Copy, Debug)]
 enum JoinStep {
+    /// The only step of a request with a secret.
+    Redeeming,
     Asking,
     Revealing(Transcript),
     Waiting(Transcript),
@@ -111,7 +113,9 @@ impl JoinAttempt {
             digits,
             words,
             phase: match self.step {
-                JoinStep::Asking | JoinStep::Revealing(_) => OwnRequestPhase::Sent,
+                JoinStep::Redeeming | JoinStep::Asking | JoinStep::Revealing(_) => {
+                    OwnRequestPhase::Sent
+                }
                 JoinStep::Waiting(_) => OwnRequestPhase::Waiting,
                 JoinStep::Ended(phase) => phase,
             },
@@ -119,18 +123,20 @@ impl JoinAttempt {
         }
     }
 
+    const fn context(&self, me: NodeId) -> ProofContext {
+        ProofContext { joiner: me, host: self.host, nonce: self.nonce }
+    }
+
     fn request(&self, me: NodeId, hello: Hello) -> Option<LobbyRequest> {
         Some(match &self.step {
             JoinStep::Asking => {
                 LobbyRequest::Ask { hello, commitment: Commitment::seal(me, self.nonce) }
             }
-            JoinStep::Revealing(transcript) => LobbyRequest::Reveal {
-                nonce: self.nonce,
-                proof: self
-                    .secret
-                    .as_ref()
-                    .map(|secret| secret.prove(ProofSide::Joiner, transcript)),
-            },
+            JoinStep::Redeeming => {
+                let proof = self.secret.as_ref()?.prove(ProofSide::Joiner, &self.context(me));
+                LobbyRequest::Redeem { hello, nonce: self.nonce, proof }
+            }
+            JoinStep::Revealing(_) => LobbyRequest::Reveal { nonce: self.nonce },
             JoinStep::Waiting(_) => LobbyRequest::Wait,
             JoinStep::Ended(_) => return None,
         })
@@ -140,18 +146,21 @@ impl JoinAttempt {
     /// a host that received a proof returned its own. A different admin may have issued the
     /// certificate of this node.
     fn check(&self, me: NodeId, wall: Wall, acceptance: &Acceptance) -> Result<(), Refusal> {
-        let (JoinStep::Revealing(transcript) | JoinStep::Waiting(transcript)) = &self.step else {
-            return Err(Refusal::NoRequest);
-        };
         let Acceptance { certificate, host, proof, .. } = acceptance;
-        let is_own_valid =
-            certificate.verify(transcript.cluster, wall).is_ok_and(|(node, _)| node == me);
-        let is_host_valid = host.verify(transcript.cluster, wall) == Ok((self.host, Role::Admin));
+        let cluster = match &self.step {
+            JoinStep::Redeeming => certificate.cluster,
+            JoinStep::Revealing(transcript) | JoinStep::Waiting(transcript) => transcript.cluster,
+            JoinStep::Asking | JoinStep::Ended(_) => return Err(Refusal::NoRequest),
+        };
+        let is_own_valid = certificate.verify(cluster, wall).is_ok_and(|(node, _)| node == me);
+        let is_host_valid = host.verify(cluster, wall) == Ok((self.host, Role::Admin));
         if !(is_own_valid && is_host_valid) {
             return Err(Refusal::BadCertificate);
         }
         let is_proven = self.secret.as_ref().is_none_or(|secret| {
-            proof.as_ref().is_some_and(|proof| secret.confirms(ProofSide::Host, transcript, proof))
+            proof
+                .as_ref()
+                .is_some_and(|proof| secret.confirms(ProofSide::Host, &self.context(me), proof))
         });
         if is_proven { Ok(()) } else { Err(Refusal::BadProof) }
     }
@@ -277,7 +286,7 @@ impl Pairing {
             chosen_cluster: self.shared_cluster(host).filter(|_| is_by_code),
             unconfirmed: is_by_code && offers,
             nonce: self.nonce(),
-            step: JoinStep::Asking,
+            step: if is_by_code { JoinStep::Asking } else { JoinStep::Redeeming },
             code: None,
             in_flight: None,
             next_request_at: now.at,
@@ -399,9 +408,10 @@ impl Pairing {
         let Some(attempt) = &mut self.attempt else { return };
         let timeout = match attempt.step {
             JoinStep::Waiting(_) => JoinAttempt::WAITING_SILENCE_TIMEOUT,
-            JoinStep::Asking | JoinStep::Revealing(_) | JoinStep::Ended(_) => {
-                JoinAttempt::SILENCE_TIMEOUT
-            }
+            JoinStep::Redeeming
+            | JoinStep::Asking
+            | JoinStep::Revealing(_)
+            | JoinStep::Ended(_) => JoinAttempt::SILENCE_TIMEOUT,
         };
         if now.at.since(attempt.last_answer) >= timeout {
             self.end_join_request(now, OwnRequestPhase::Unreachable);
@@ -428,9 +438,10 @@ impl Pairing {
         if attempt.deadline <= now.at {
             let phase = match attempt.step {
                 JoinStep::Waiting(_) => OwnRequestPhase::Refused { reason: Refusal::Expired },
-                JoinStep::Asking | JoinStep::Revealing(_) | JoinStep::Ended(_) => {
-                    OwnRequestPhase::Unreachable
-                }
+                JoinStep::Redeeming
+                | JoinStep::Asking
+                | JoinStep::Revealing(_)
+                | JoinStep::Ended(_) => OwnRequestPhase::Unreachable,
             };
             self.end_join_request(now, phase);
             return;

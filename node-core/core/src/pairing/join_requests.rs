@@ -1,6 +1,6 @@
 //! Join requests at a host: open requests, remembered refusals, and certificates in delivery.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, net::IpAddr, time::Duration};
 
 use covey_types::{
     DurationExt as _,
@@ -17,8 +17,9 @@ use crate::message::{Commitment, Hello, Nonce, Proof, Refusal};
 #[derive(Debug, Default)]
 pub(super) struct JoinRequests {
     requests: BTreeMap<NodeId, JoinRequest>,
-    /// Times at which the slots of requests that ended early become free.
-    cooldowns: Vec<Instant>,
+    /// Slots of requests that ended early: the source address, and the time at which the slot
+    /// becomes free.
+    cooldowns: Vec<(IpAddr, Instant)>,
     refusals: BTreeMap<NodeId, RefusedRequest>,
     issued: BTreeMap<NodeId, IssuedCertificate>,
 }
@@ -29,6 +30,7 @@ pub(super) struct JoinRequest {
     pub(super) hello: Hello,
     pub(super) host_nonce: Nonce,
     pub(super) stage: RequestStage,
+    source: IpAddr,
     requested_at: Instant,
     expires: Instant,
     expires_wall: Wall,
@@ -47,9 +49,19 @@ pub(super) enum RequestStage {
 #[derive(Clone, Debug)]
 pub(super) struct IssuedCertificate {
     pub(super) certificate: Certificate,
-    pub(super) proof: Option<Proof>,
+    /// `None` if a user accepted the node.
+    pub(super) redemption: Option<Redemption>,
     /// Time at which the certificate is dropped.
     until: Instant,
+}
+
+/// Admission by a secret.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Redemption {
+    /// Nonce of the joiner, which identifies a repeated request.
+    pub(super) nonce: Nonce,
+    /// Proof of this node.
+    pub(super) proof: Proof,
 }
 
 /// Latest refusal of a node.
@@ -70,6 +82,8 @@ impl JoinRequests {
     /// The number is more than a user would review at once, and small enough that an attacker
     /// cannot find a matching code by opening and abandoning requests; see [`Self::SLOT_COOLDOWN`].
     pub(super) const CAPACITY: usize = 16;
+    /// Maximum number of slots per source address: one request, and its repetition.
+    const MAX_PER_SOURCE: usize = 2;
     /// Time for which a request that ended early occupies its slot. With 16 slots, 192 attempts are
     /// possible in the two minutes for which a code is shown, against 2^52 codes.
     const SLOT_COOLDOWN: Duration = Duration::from_secs(10);
@@ -85,26 +99,31 @@ impl JoinRequests {
         &mut self,
         now: Now,
         node: NodeId,
+        source: IpAddr,
         hello: Hello,
         commitment: Commitment,
         host_nonce: Nonce,
     ) -> Result<(), Refusal> {
-        self.check_room(now.at, node)?;
+        self.check_room(now.at, node, source)?;
         self.close(node);
         self.issued.remove(&node);
         let expires = now.at + Self::REVEAL_TIMEOUT;
         let requested_at = now.at;
         let expires_wall = now.wall;
         let stage = RequestStage::Sealed(commitment);
-        let request = JoinRequest { hello, host_nonce, stage, requested_at, expires, expires_wall };
+        let request =
+            JoinRequest { hello, host_nonce, stage, source, requested_at, expires, expires_wall };
         self.requests.insert(node, request);
         Ok(())
     }
 
-    fn check_room(&self, at: Instant, node: NodeId) -> Result<(), Refusal> {
+    fn check_room(&self, at: Instant, node: NodeId, source: IpAddr) -> Result<(), Refusal> {
         let is_backing_off = self.refusals.get(&node).is_some_and(|refusal| refusal.until > at);
         let is_full = self.requests.len() + self.cooldowns.len() >= Self::CAPACITY;
-        if is_backing_off || is_full { Err(Refusal::Busy) } else { Ok(()) }
+        let open = self.requests.values().filter(|request| request.source == source).count();
+        let cooling = self.cooldowns.iter().filter(|(address, _)| *address == source).count();
+        let exceeds_share = open + cooling >= Self::MAX_PER_SOURCE;
+        if is_backing_off || is_full || exceeds_share { Err(Refusal::Busy) } else { Ok(()) }
     }
 
     pub(super) fn request(&self, node: NodeId) -> Option<&JoinRequest> {
@@ -123,8 +142,11 @@ impl JoinRequests {
     /// Closes a request without a result.
     pub(super) fn close(&mut self, node: NodeId) -> bool {
         let request = self.requests.remove(&node);
-        self.cooldowns
-            .extend(request.iter().map(|request| request.requested_at + Self::SLOT_COOLDOWN));
+        self.cooldowns.extend(
+            request
+                .iter()
+                .map(|request| (request.source, request.requested_at + Self::SLOT_COOLDOWN)),
+        );
         request.is_some()
     }
 
@@ -155,12 +177,12 @@ impl JoinRequests {
         at: Instant,
         node: NodeId,
         certificate: Certificate,
-        proof: Option<Proof>,
+        redemption: Option<Redemption>,
     ) {
         self.requests.remove(&node);
         self.refusals.remove(&node);
         let until = at + Pairing::REQUEST_TIMEOUT;
-        self.issued.insert(node, IssuedCertificate { certificate, proof, until });
+        self.issued.insert(node, IssuedCertificate { certificate, redemption, until });
     }
 
     pub(super) fn issued(&self, node: NodeId) -> Option<&IssuedCertificate> {
@@ -201,7 +223,7 @@ impl JoinRequests {
             let expires = at + Self::MAX_BACK_OFF;
             self.add_refusal(node, RefusedRequest { reason, count, until: at, expires });
         }
-        self.cooldowns.retain(|free_at| *free_at > at);
+        self.cooldowns.retain(|(_, free_at)| *free_at > at);
         self.refusals.retain(|_, refusal| refusal.expires > at);
         self.issued.retain(|_, issued| issued.until > at);
     }
@@ -210,7 +232,8 @@ impl JoinRequests {
         let requests = self.requests.values().map(|request| request.expires);
         let refusals = self.refusals.values().map(|refusal| refusal.expires);
         let issued = self.issued.values().map(|issued| issued.until);
-        requests.chain(refusals).chain(issued).chain(self.cooldowns.iter().copied()).min()
+        let cooldowns = self.cooldowns.iter().map(|(_, free_at)| *free_at);
+        requests.chain(refusals).chain(issued).chain(cooldowns).min()
     }
 
     pub(super) fn view(&self) -> Vec<RequestView> {

@@ -2,6 +2,7 @@
 
 use std::{
     collections::{BTreeMap, VecDeque},
+    net::IpAddr,
     time::Duration,
 };
 
@@ -171,12 +172,13 @@ impl Pairing {
         &mut self,
         now: Now,
         from: NodeId,
+        source: IpAddr,
         ticket: Ticket,
         request: LobbyRequest,
         admins: Vec<Referral>,
     ) {
         self.sweep(now);
-        let mut answer = self.answer(now, from, request);
+        let mut answer = self.answer(now, from, source, request);
         if answer == LobbyAnswer::Refused(Refusal::CannotAdmit) && !admins.is_empty() {
             answer = LobbyAnswer::Referred(admins);
         }

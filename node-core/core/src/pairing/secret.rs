@@ -1,7 +1,25 @@
 //! Secrets shared by two nodes, proven to each other and never sent.
 
-use super::Transcript;
-use crate::message::{Proof, SecretId};
+use covey_types::ids::NodeId;
+
+use crate::message::{Nonce, Proof, SecretId};
+
+/// Pairing that a proof is valid for. The transport authenticates both keys, so a relayed proof is
+/// invalid.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct ProofContext {
+    pub(super) joiner: NodeId,
+    pub(super) host: NodeId,
+    /// Nonce of the joiner.
+    pub(super) nonce: Nonce,
+}
+
+impl ProofContext {
+    /// Returns the concatenated fields; their fixed lengths make the encoding unambiguous.
+    fn bytes(&self) -> Vec<u8> {
+        [self.joiner.0, self.host.0, self.nonce.0].concat()
+    }
+}
 
 /// Key derived from the secret of an invite or from a join key.
 #[derive(Clone)]
@@ -45,22 +63,22 @@ impl PairingSecret {
     }
 
     /// Creates a proof by `side` that it knows the secret, valid for this pairing only.
-    pub(super) fn prove(&self, side: ProofSide, transcript: &Transcript) -> Proof {
-        Proof { secret: self.id, mac: *self.mac(side, transcript).as_bytes() }
+    pub(super) fn prove(&self, side: ProofSide, context: &ProofContext) -> Proof {
+        Proof { secret: self.id, mac: *self.mac(side, context).as_bytes() }
     }
 
-    /// Returns `true` if `side` created `proof` with this secret over `transcript`.
-    pub(super) fn confirms(&self, side: ProofSide, transcript: &Transcript, proof: &Proof) -> bool {
+    /// Returns `true` if `side` created `proof` with this secret for `context`.
+    pub(super) fn confirms(&self, side: ProofSide, context: &ProofContext, proof: &Proof) -> bool {
         // `blake3::Hash` compares in constant time.
-        proof.secret == self.id && self.mac(side, transcript) == blake3::Hash::from(proof.mac)
+        proof.secret == self.id && self.mac(side, context) == blake3::Hash::from(proof.mac)
     }
 
-    fn mac(&self, side: ProofSide, transcript: &Transcript) -> blake3::Hash {
+    fn mac(&self, side: ProofSide, context: &ProofContext) -> blake3::Hash {
         let tag: &[u8] = match side {
             ProofSide::Joiner => b"joiner",
             ProofSide::Host => b"host",
         };
-        blake3::keyed_hash(&self.key, &[tag, &transcript.bytes()].concat())
+        blake3::keyed_hash(&self.key, &[tag, &context.bytes()].concat())
     }
 }
 

@@ -200,8 +200,8 @@ impl Lobby {
         request: &[u8],
         channel: ResponseChannel<Vec<u8>>,
     ) {
-        let is_within_limits = self.requests.admit_request(connection).is_some();
-        let Some(from) = node_of(&peer).filter(|_| is_within_limits) else {
+        let source = self.requests.admit_request(connection);
+        let Some((from, source)) = node_of(&peer).zip(source) else {
             tracing::debug!(%peer, "lobby request dropped");
             return;
         };
@@ -218,7 +218,7 @@ impl Lobby {
         };
         let ticket = Ticket(self.requests.next_ticket);
         let has_room = self.requests.unanswered.len() < MAX_UNANSWERED_REQUESTS;
-        if has_room && self.outbox.offer(Input::LobbyAsked { from, ticket, request }) {
+        if has_room && self.outbox.offer(Input::LobbyAsked { from, source, ticket, request }) {
             self.requests.next_ticket += 1;
             self.requests.unanswered.insert(ticket, channel);
         } else {

@@ -148,7 +148,7 @@ impl Peer {
     pub(super) async fn answer_hello(&mut self) -> NodeId {
         let (from, ticket) = self
             .wait_for(|event| match event {
-                Ok(Input::LobbyAsked { from, ticket, request: LobbyRequest::Hello(_) }) => {
+                Ok(Input::LobbyAsked { from, ticket, request: LobbyRequest::Hello(_), .. }) => {
                     Some((from, ticket))
                 }
                 _ => None,

@@ -1,5 +1,7 @@
 //! Discovery, and requests between nodes of different clusters.
 
+use std::net::Ipv4Addr;
+
 use covey_core::{
     Input,
     message::{DiscoveredNode, DiscoveryMethod, LobbyAnswer, LobbyFailure, LobbyRequest},
@@ -85,7 +87,9 @@ impl World {
         self.last_ticket += 1;
         let receiver_ticket = Ticket(self.last_ticket);
         self.current_lobby_request = Some((receiver_ticket, from, boot_count, ticket));
-        let input = Input::LobbyAsked { from: self.id(from), ticket: receiver_ticket, request };
+        let source = Ipv4Addr::from_bits(u32::try_from(from).unwrap_or(u32::MAX)).into();
+        let input =
+            Input::LobbyAsked { from: self.id(from), source, ticket: receiver_ticket, request };
         self.feed(to, input);
         assert!(self.current_lobby_request.is_none(), "lobby: n{to} owes an answer to n{from}");
     }

@@ -1,13 +1,13 @@
 //! Resource use under ten thousand non-members.
 
-use std::time::Duration;
+use std::{net::IpAddr, time::Duration};
 
-use covey_types::{ids::NodeId, time::Wall};
+use covey_types::{certificate::Role, ids::NodeId, time::Wall};
 
 use super::world::{SECOND, World, lone_identity};
 use crate::{
     message::{Commitment, Hello, LobbyAnswer, LobbyRequest, Nonce, Proof, SecretId},
-    pairing::PairingSettings,
+    pairing::{OwnRequestPhase, PairingSettings},
 };
 
 #[test]
@@ -20,7 +20,7 @@ fn ten_thousand_strangers_leave_sixteen_requests() {
         let nonce = Nonce([1; 32]);
         let commitment = Commitment::seal(stranger, nonce);
         world.send_request(0, stranger, LobbyRequest::Ask { hello, commitment });
-        world.send_request(0, stranger, LobbyRequest::Reveal { nonce, proof: None });
+        world.send_request(0, stranger, LobbyRequest::Reveal { nonce });
     }
 
     let view = world.nodes[0].pairing.view();
@@ -33,6 +33,42 @@ fn ten_thousand_strangers_leave_sixteen_requests() {
     );
     assert!(view.nearby.iter().all(|neighbour| neighbour.name.chars().count() <= 40));
     assert!(world.nodes[0].events.len() <= 16);
+}
+
+#[test]
+fn stranger_with_many_keys_and_one_address_blocks_no_request() {
+    let mut world = World::new(5, 2, &PairingSettings::default());
+    world.discover_all(SECOND);
+    world.run(2 * SECOND);
+    let source = IpAddr::from([10, 0, 0, 66]);
+    for number in 0..100 {
+        let stranger = open_request(&mut world, number, source);
+        // Withdrawn requests count against the share, too.
+        if number > 0 {
+            world.send_request_from(0, stranger, source, LobbyRequest::Withdraw);
+        }
+    }
+
+    world.ask(1, 0);
+    world.run(SECOND);
+
+    assert_eq!(world.phase(1), Some(OwnRequestPhase::Waiting));
+    assert_eq!(world.nodes[0].pairing.view().requests.len(), 2);
+}
+
+#[test]
+fn invite_admits_while_strangers_occupy_every_slot() {
+    let mut world = World::new(6, 2, &PairingSettings::default());
+    let invite = world.invite(0, Role::Worker, Duration::from_hours(1));
+    for number in 0..100_u8 {
+        open_request(&mut world, number.into(), IpAddr::from([10, 0, 0, number]));
+    }
+    assert_eq!(world.nodes[0].pairing.view().requests.len(), 16);
+
+    world.use_invite(1, 0, invite);
+    world.run(SECOND);
+
+    assert_eq!(world.clusters().len(), 1);
 }
 
 #[test]
@@ -61,11 +97,7 @@ fn all_pairing_state_expires() {
         let commitment = Commitment([0; 32]);
         world.send_request(0, stranger, LobbyRequest::Hello(hello.clone()));
         world.send_request(0, stranger, LobbyRequest::Ask { hello, commitment });
-        world.send_request(
-            0,
-            stranger,
-            LobbyRequest::Reveal { nonce: Nonce([1; 32]), proof: None },
-        );
+        world.send_request(0, stranger, LobbyRequest::Reveal { nonce: Nonce([1; 32]) });
     }
 
     world.run(Duration::from_hours(3));
@@ -89,10 +121,10 @@ fn every_request_gets_one_response_in_every_state() {
                     let commitment = Commitment::seal(stranger, Nonce([1; 32]));
                     LobbyRequest::Ask { hello, commitment }
                 }
-                3 => LobbyRequest::Reveal { nonce: Nonce([1; 32]), proof: None },
+                3 => LobbyRequest::Reveal { nonce: Nonce([1; 32]) },
                 4 => {
-                    let proof = Some(Proof { secret: SecretId([0; 16]), mac: [0; 32] });
-                    LobbyRequest::Reveal { nonce: Nonce([1; 32]), proof }
+                    let proof = Proof { secret: SecretId([0; 16]), mac: [0; 32] };
+                    LobbyRequest::Redeem { hello, nonce: Nonce([1; 32]), proof }
                 }
                 5 => LobbyRequest::Wait,
                 6 => LobbyRequest::Offer,
@@ -102,12 +134,22 @@ fn every_request_gets_one_response_in_every_state() {
         }
         match state {
             0 => world.ask(1, 0),
-            _ => world.accept(0, 1, covey_types::certificate::Role::Worker),
+            _ => world.accept(0, 1, Role::Worker),
         }
         world.run(SECOND);
     }
     let me = world.nodes[1].id;
     world.send_request(1, me, LobbyRequest::Wait);
+}
+
+/// Sends both steps of a stranger's join request to the first node, and returns the stranger.
+fn open_request(world: &mut World, number: u32, source: IpAddr) -> NodeId {
+    let (stranger, hello) = stranger(number);
+    let nonce = Nonce([1; 32]);
+    let commitment = Commitment::seal(stranger, nonce);
+    world.send_request_from(0, stranger, source, LobbyRequest::Ask { hello, commitment });
+    world.send_request_from(0, stranger, source, LobbyRequest::Reveal { nonce });
+    stranger
 }
 
 fn stranger(number: u32) -> (NodeId, Hello) {

@@ -86,7 +86,7 @@ fn codes_differ_with_a_man_in_the_middle() {
     let ticket = world.ticket();
     world.with_pairing(1, |pairing, now| pairing.request_to_join(now, ticket, id(MALLORY)));
     world.run(SECOND);
-    let reveal = LobbyRequest::Reveal { nonce: Nonce([8; 32]), proof: None };
+    let reveal = LobbyRequest::Reveal { nonce: Nonce([8; 32]) };
     world.send_request(0, id(MALLORY), reveal);
 
     let at_host = world.nodes[0].pairing.view().requests.remove(0);
@@ -120,12 +120,12 @@ fn committed_nonce_cannot_be_chosen_again() {
     let mut world = World::new(3, 1, &PairingSettings::default());
     open_request(&mut world, 50, Nonce([0; 32])).unwrap();
 
-    let wrong_reveal = LobbyRequest::Reveal { nonce: Nonce([1; 32]), proof: None };
+    let wrong_reveal = LobbyRequest::Reveal { nonce: Nonce([1; 32]) };
 
     let answer = world.send_request(0, id(50), wrong_reveal);
     assert_eq!(answer, LobbyAnswer::Refused(Refusal::BadReveal));
     for byte in 2..=255 {
-        let reveal = LobbyRequest::Reveal { nonce: Nonce([byte; 32]), proof: None };
+        let reveal = LobbyRequest::Reveal { nonce: Nonce([byte; 32]) };
         assert!(matches!(world.send_request(0, id(50), reveal), LobbyAnswer::Refused(_)));
     }
     assert!(world.nodes[0].pairing.view().requests.is_empty());
@@ -154,7 +154,7 @@ fn thousand_attempts_at_a_code_are_limited_to_sixteen() {
 fn shown_nonce_cannot_be_changed() {
     let mut world = World::new(5, 1, &PairingSettings::default());
     open_request(&mut world, 50, Nonce([1; 32])).unwrap();
-    let reveal = |byte| LobbyRequest::Reveal { nonce: Nonce([byte; 32]), proof: None };
+    let reveal = |byte| LobbyRequest::Reveal { nonce: Nonce([byte; 32]) };
     assert_eq!(world.send_request(0, id(50), reveal(1)), LobbyAnswer::Pending);
 
     let repeated_response = world.send_request(0, id(50), reveal(1));

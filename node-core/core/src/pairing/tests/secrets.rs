@@ -6,9 +6,12 @@ use covey_types::certificate::Role;
 
 use super::world::{KEY, MaliciousHost, SECOND, World, id, lone_identity, with_key};
 use crate::{
-    message::{Commitment, LobbyAnswer, LobbyRequest, Nonce, Proof, Refusal},
+    message::{LobbyAnswer, LobbyRequest, Nonce, Refusal},
     outbox::CommandError,
-    pairing::{OwnRequestPhase, PairingSettings, PairingSettingsError},
+    pairing::{
+        OwnRequestPhase, PairingSettings, PairingSettingsError,
+        secret::{ProofContext, ProofSide},
+    },
 };
 
 const REFUSED: Option<OwnRequestPhase> =
@@ -175,15 +178,20 @@ fn proof_cannot_be_replayed_in_another_pairing() {
     world.run(5 * SECOND);
     let nonce = Nonce([3; 32]);
     let hello = lone_identity(9, covey_types::time::Wall(u64::MAX)).hello(None);
-    let commitment = Commitment::seal(id(9), nonce);
-    world.send_request(0, id(9), LobbyRequest::Ask { hello, commitment });
+    let context = ProofContext { joiner: id(9), host: id(0), nonce };
+    let proof = with_key(KEY).secret().unwrap().prove(ProofSide::Joiner, &context);
+    let request = LobbyRequest::Redeem { hello, nonce, proof };
 
-    let secret = with_key(KEY).secret().unwrap().id();
-    let stale_proof = Proof { secret, mac: [1; 32] };
-    let answer =
-        world.send_request(0, id(9), LobbyRequest::Reveal { nonce, proof: Some(stale_proof) });
+    let replayed = world.send_request(0, id(8), request.clone());
+    let original = world.send_request(0, id(9), request.clone());
 
-    assert_eq!(answer, LobbyAnswer::Refused(Refusal::BadProof));
+    assert_eq!(replayed, LobbyAnswer::Refused(Refusal::BadProof));
+    assert!(matches!(original, LobbyAnswer::Accepted { .. }));
+    assert_eq!(
+        world.send_request(0, id(9), request),
+        original,
+        "a repetition gets one certificate"
+    );
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! A few nodes in one lobby, on virtual time, with delayed messages.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, net::IpAddr, time::Duration};
 
 use covey_types::{
     certificate::{Certificate, Revocations, Role},
@@ -16,8 +16,8 @@ use rand_chacha::{
 
 use crate::{
     message::{
-        DiscoveredNode, DiscoveryMethod, LobbyAnswer, LobbyFailure, LobbyRequest, Nonce, Referral,
-        SecretId,
+        DiscoveredNode, DiscoveryMethod, LobbyAnswer, LobbyFailure, LobbyRequest, Nonce, Proof,
+        Referral, SecretId,
     },
     outbox::{CommandError, CommandOutcome},
     pairing::{LocalIdentity, Pairing, PairingOutput, PairingSettings},
@@ -166,17 +166,30 @@ impl World {
         result
     }
 
-    /// Sends a request to a node from an arbitrary sender, and returns the single response.
+    /// Sends a request to a node from an arbitrary sender, and returns the single response. Each
+    /// sender has a separate address.
     pub(super) fn send_request(
         &mut self,
         to: usize,
         from: NodeId,
         request: LobbyRequest,
     ) -> LobbyAnswer {
+        let source = IpAddr::from(*from.0.first_chunk::<16>().unwrap());
+        self.send_request_from(to, from, source, request)
+    }
+
+    /// Sends a request from the address `source`, and returns the single response.
+    pub(super) fn send_request_from(
+        &mut self,
+        to: usize,
+        from: NodeId,
+        source: IpAddr,
+        request: LobbyRequest,
+    ) -> LobbyAnswer {
         let ticket = self.ticket();
         let admins = self.other_admins(to);
         let node = &mut self.nodes[to];
-        node.pairing.on_lobby_request(self.now, from, ticket, request, admins);
+        node.pairing.on_lobby_request(self.now, from, source, ticket, request, admins);
         let mut answers = Vec::new();
         let mut other_outputs = Vec::new();
         while let Some(output) = node.pairing.take_output() {
@@ -249,7 +262,7 @@ impl World {
                 self.with_pairing(to, |pairing, now| pairing.on_answered(now, ticket, result));
             }
             Delivery::Request { from, ticket, request } => {
-                if matches!(request, LobbyRequest::Ask { .. }) {
+                if matches!(request, LobbyRequest::Ask { .. } | LobbyRequest::Redeem { .. }) {
                     self.nodes[to].asked.push(from);
                 }
                 let answer = self.send_request(to, from, request);
@@ -438,29 +451,35 @@ impl MaliciousHost {
             LobbyRequest::Reveal { .. } | LobbyRequest::Wait if self.relay.is_some() => {
                 LobbyAnswer::Pending
             }
-            LobbyRequest::Reveal { proof, .. } => {
-                let issued = Wall(2);
-                LobbyAnswer::Accepted {
-                    certificate: identity.certificate.issue(
-                        &identity.key,
-                        from,
-                        Role::Worker,
-                        7,
-                        issued,
-                        None,
-                    ),
-                    host: identity.certificate,
-                    cluster_name: identity.cluster_name,
-                    founded: identity.founded,
-                    proof: *proof,
-                    addresses: Vec::new(),
-                }
+            LobbyRequest::Reveal { .. } => acceptance(identity, from, None),
+            LobbyRequest::Redeem { proof, .. } => {
+                self.asks += 1;
+                acceptance(identity, from, Some(*proof))
             }
             LobbyRequest::Wait
             | LobbyRequest::Withdraw
             | LobbyRequest::Admit { .. }
             | LobbyRequest::Offer => LobbyAnswer::Done,
         }
+    }
+}
+
+/// Returns the response with which the node of `identity` admits `joiner`.
+fn acceptance(identity: LocalIdentity, joiner: NodeId, proof: Option<Proof>) -> LobbyAnswer {
+    LobbyAnswer::Accepted {
+        certificate: identity.certificate.issue(
+            &identity.key,
+            joiner,
+            Role::Worker,
+            7,
+            Wall(2),
+            None,
+        ),
+        host: identity.certificate,
+        cluster_name: identity.cluster_name,
+        founded: identity.founded,
+        proof,
+        addresses: Vec::new(),
     }
 }
 
