@@ -7,6 +7,7 @@ use std::{
 };
 
 use covey_types::NodeId;
+use serde::Deserialize;
 
 /// Default port of the lobby, also assumed for addresses without a port.
 pub const DEFAULT_LOBBY_PORT: u16 = 4700;
@@ -28,6 +29,8 @@ pub struct NetConfig {
     /// Local addresses to listen on; `0.0.0.0` or `::` is skipped if the machine lacks that address
     /// family.
     pub listen: Vec<IpAddr>,
+    /// Source addresses whose connections the lobby accepts.
+    pub lobby_sources: SourceScope,
     /// Enables discovery by multicast on the LAN.
     pub mdns: bool,
     /// Folder in which instances on this machine publish their addresses, because multicast is
@@ -42,6 +45,16 @@ pub struct NetConfig {
     pub dns_servers: Vec<SocketAddr>,
     /// Known addresses of members from earlier runs.
     pub address_book: Vec<PeerAddresses>,
+}
+
+/// Source addresses from which a network accepts connections.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum SourceScope {
+    /// Addresses that the internet does not route, and those in a subnet of this machine.
+    Local,
+    /// All addresses.
+    Any,
 }
 
 /// Known addresses of a node.
@@ -63,6 +76,7 @@ impl NetConfig {
             lobby_port: DEFAULT_LOBBY_PORT,
             fabric_port: DEFAULT_FABRIC_PORT,
             listen: vec![Ipv4Addr::UNSPECIFIED.into(), Ipv6Addr::UNSPECIFIED.into()],
+            lobby_sources: SourceScope::Local,
             mdns: true,
             same_machine: None,
             static_addresses: Vec::new(),
@@ -79,6 +93,7 @@ impl fmt::Debug for NetConfig {
             .field("lobby_port", &self.lobby_port)
             .field("fabric_port", &self.fabric_port)
             .field("listen", &self.listen)
+            .field("lobby_sources", &self.lobby_sources)
             .field("mdns", &self.mdns)
             .field("same_machine", &self.same_machine)
             .field("static_addresses", &self.static_addresses)

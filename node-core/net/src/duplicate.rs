@@ -30,6 +30,7 @@ use tokio::{sync::mpsc, time::timeout};
 use super::{
     address,
     beacon::DuplicateSighting,
+    config::SourceScope,
     event::NetEvent,
     instance::ProcessInstance,
     lobby::{self, CheckQuestion, CheckReply, LobbyBehaviourEvent},
@@ -130,7 +131,7 @@ async fn query_duplicate(
     lobby: SocketAddr,
 ) -> Option<CheckReply> {
     let key = keypair(entropy::bytes().ok()?)?;
-    let mut swarm = lobby::swarm(&key).ok()?;
+    let mut swarm = lobby::swarm(&key, SourceScope::Local).ok()?;
     let multiaddr = address::from_socket_addr(lobby);
     swarm.dial(DialOpts::peer_id(peer).addresses(vec![multiaddr]).build()).ok()?;
     loop {

@@ -76,6 +76,39 @@ fn contains(interface: &Interface, own_ip: IpAddr, peer: IpAddr) -> bool {
         && difference & address.netmask.to_bits() == 0
 }
 
+/// Returns `true` if `peer` is a private address, or lies in a subnet of this machine.
+pub(super) fn is_local(peer: IpAddr) -> bool {
+    let peer = peer.to_canonical();
+    let is_neighbour = |interface: &Interface| is_in_subnet(interface, peer);
+    is_private(peer) || if_addrs::get_if_addrs().unwrap_or_default().iter().any(is_neighbour)
+}
+
+/// Returns `true` for addresses that the internet does not route: loopback, link-local, private
+/// (RFC 1918, RFC 4193), and the shared range that overlay networks use (RFC 6598).
+fn is_private(ip: IpAddr) -> bool {
+    match ip {
+        IpAddr::V4(ip) => {
+            let is_shared = matches!(ip.octets(), [100, 64..=127, _, _]);
+            ip.is_loopback() || ip.is_link_local() || ip.is_private() || is_shared
+        }
+        IpAddr::V6(ip) => ip.is_loopback() || ip.is_unicast_link_local() || ip.is_unique_local(),
+    }
+}
+
+/// Returns `true` if `peer` is in the subnet of an interface. An empty prefix is no subnet.
+fn is_in_subnet(interface: &Interface, peer: IpAddr) -> bool {
+    let (common_bits, prefix_len) = match (&interface.addr, peer) {
+        (IfAddr::V4(own), IpAddr::V4(peer)) => {
+            ((own.ip.to_bits() ^ peer.to_bits()).leading_zeros(), own.prefixlen)
+        }
+        (IfAddr::V6(own), IpAddr::V6(peer)) => {
+            ((own.ip.to_bits() ^ peer.to_bits()).leading_zeros(), own.prefixlen)
+        }
+        (IfAddr::V4(_), IpAddr::V6(_)) | (IfAddr::V6(_), IpAddr::V4(_)) => return false,
+    };
+    prefix_len > 0 && common_bits >= u32::from(prefix_len)
+}
+
 /// Returns a link per IPv4 address, and a link per interface for IPv6. Links beyond the maximum are
 /// dropped, first those with only a link-local address, typical of virtual machines and containers.
 fn links_of(interfaces: Vec<Interface>) -> Vec<MulticastLink> {
@@ -168,6 +201,17 @@ mod tests {
         assert!(!is_on_link("10.0.1.7"), "behind a router");
         let tunnel = Interface { is_p2p: true, ..v4(2, [10, 0, 0, 1]) };
         assert!(!contains(&tunnel, tunnel.ip(), "10.0.0.7".parse().unwrap()));
+    }
+
+    #[test]
+    fn public_address_is_local_only_in_a_subnet_of_this_machine() {
+        let interfaces = [v4(1, [198, 51, 100, 1]), v6(1, "2001:db8:1::1")];
+        let is_neighbour = |peer: &str| {
+            interfaces.iter().any(|interface| is_in_subnet(interface, peer.parse().unwrap()))
+        };
+
+        assert!(is_neighbour("198.51.100.7") && is_neighbour("2001:db8:1::7"));
+        assert!(!is_neighbour("198.51.101.7") && !is_neighbour("2001:db8:2::7"));
     }
 
     #[test]

@@ -44,7 +44,7 @@ mod translate;
 mod transport;
 mod uplink;
 
-pub use config::{DEFAULT_FABRIC_PORT, DEFAULT_LOBBY_PORT, NetConfig, PeerAddresses};
+pub use config::{DEFAULT_FABRIC_PORT, DEFAULT_LOBBY_PORT, NetConfig, PeerAddresses, SourceScope};
 pub use error::{DialAddressError, NetError, Network, SendError};
 pub use event::{ByteStream, FrameSink, NetEvent, TrafficClass, Tunnel};
 pub use handle::Net;

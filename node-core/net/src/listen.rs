@@ -186,13 +186,13 @@ mod tests {
     use libp2p::{identity::Keypair, swarm::SwarmEvent};
 
     use super::*;
-    use crate::lobby;
+    use crate::{config::SourceScope, lobby};
 
     #[tokio::test]
     async fn preferred_port_is_bound_once_its_holder_exits() {
         let port_holder = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
         let preferred_port = port_holder.local_addr().unwrap().port();
-        let mut swarm = lobby::swarm(&Keypair::generate_ed25519()).unwrap();
+        let mut swarm = lobby::swarm(&Keypair::generate_ed25519(), SourceScope::Local).unwrap();
         let ips = vec![Ipv4Addr::LOCALHOST.into()];
         let mut listeners =
             Listeners::bind_all(&mut swarm, Network::Lobby, ips, any_port, Some(preferred_port))

@@ -3,6 +3,8 @@
 //! The lobby exchanges requests and responses of at most 16 KiB. Discovered nodes are reported to
 //! the driver; the node decides how to react.
 //!
+//! By default, connections from the internet are closed before the handshake.
+//!
 //! # Resource bounds
 //!
 //! - 128 connections, 32 per address and 4 per peer, with 8 streams of a 256 KiB window: 256 MiB if

@@ -16,11 +16,12 @@ use libp2p::{
     },
 };
 
-use super::{address, limits::PENDING_PER_ADDRESS};
+use super::{address, config::SourceScope, interfaces, limits::PENDING_PER_ADDRESS};
 
-/// Denies incoming connections from an address that has reached its limit.
+/// Denies incoming connections from an address that is out of scope or has reached its limit.
 #[derive(Debug)]
 pub(super) struct SourceLimits {
+    scope: SourceScope,
     established_limit: usize,
     pending: SourceCounts,
     established: SourceCounts,
@@ -38,10 +39,16 @@ struct SourceCounts {
 #[error("{0} has reached its connection limit")]
 struct SourceLimitReached(IpAddr);
 
+/// Error for an address outside [`SourceScope::Local`].
+#[derive(Debug, thiserror::Error)]
+#[error("{0} is not in a local network")]
+struct SourceNotLocal(IpAddr);
+
 impl SourceLimits {
     /// Creates the limits with `established_limit` established connections per address.
-    pub(super) fn new(established_limit: usize) -> Self {
+    pub(super) fn new(scope: SourceScope, established_limit: usize) -> Self {
         Self {
+            scope,
             established_limit,
             pending: SourceCounts::default(),
             established: SourceCounts::default(),
@@ -87,6 +94,11 @@ impl NetworkBehaviour for SourceLimits {
         _: &Multiaddr,
         remote: &Multiaddr,
     ) -> Result<(), ConnectionDenied> {
+        if self.scope == SourceScope::Local
+            && let Some(ip) = address::ip_of(remote).filter(|ip| !interfaces::is_local(*ip))
+        {
+            return Err(ConnectionDenied::new(SourceNotLocal(ip)));
+        }
         self.pending.add(connection, remote, PENDING_PER_ADDRESS)
     }
 
@@ -148,6 +160,28 @@ impl NetworkBehaviour for SourceLimits {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::NetConfig;
+
+    #[test]
+    fn lobby_denies_the_internet_before_the_handshake_by_default() {
+        let is_accepted = |scope, ip: &str| {
+            let remote = address::tcp(ip.parse().unwrap(), 1);
+            let connection = ConnectionId::new_unchecked(1);
+            let mut limits = SourceLimits::new(scope, 1);
+            limits.handle_pending_inbound_connection(connection, &remote, &remote).is_ok()
+        };
+        let default_scope = NetConfig::new([1; 32]).lobby_sources;
+
+        for ip in
+            ["127.0.0.1", "192.168.7.7", "100.64.0.7", "::ffff:10.0.0.7", "fe80::7", "fd77::7"]
+        {
+            assert!(is_accepted(default_scope, ip), "{ip}");
+        }
+        for ip in ["8.8.8.8", "::ffff:8.8.8.8", "2001:4860:4860::8888"] {
+            assert!(!is_accepted(default_scope, ip), "{ip}");
+            assert!(is_accepted(SourceScope::Any, ip), "{ip}");
+        }
+    }
 
     #[test]
     fn address_regains_a_slot_when_a_connection_ends() {

@@ -62,7 +62,7 @@ pub fn start(
     let node = translate::node_of(&key.public().to_peer_id()).ok_or_else(bad_key)?;
     let setup_error = |source| NetError::Setup { network: Network::Fabric, source };
     let mut fabric_swarm = fabric::swarm(&key).map_err(setup_error)?;
-    let mut lobby_swarm = lobby::swarm(&key)?;
+    let mut lobby_swarm = lobby::swarm(&key, config.lobby_sources)?;
     let ports = (config.lobby_port, config.fabric_port);
     let lobby_listeners =
         Listeners::open(&mut lobby_swarm, Network::Lobby, &config.listen, ports.0)?;

@@ -299,6 +299,7 @@ fn net_config(options: &StartOptions, key: [u8; 32], stored: &StoredState) -> Ne
         lobby_port: options.lobby_port,
         fabric_port: options.fabric_port,
         listen: options.listen.clone(),
+        lobby_sources: options.lobby_sources,
         mdns: options.mdns,
         same_machine: options.same_machine.clone(),
         static_addresses: options.peers.clone(),

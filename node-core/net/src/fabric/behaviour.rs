@@ -16,6 +16,7 @@ use libp2p_kad as kad;
 
 use super::gossip;
 use crate::{
+    config::SourceScope,
     lanes,
     limits::{FABRIC_PER_PEER, MAX_STREAMS, PENDING_CONNECTIONS},
     sources, transport,
@@ -61,7 +62,7 @@ fn behaviour(key: &Keypair) -> Result<FabricBehaviour, SetupError> {
         limits: connection_limits::Behaviour::new(limits),
         // Established connections per address are not limited, because any number of members may
         // run on one machine.
-        sources: sources::SourceLimits::new(usize::MAX),
+        sources: sources::SourceLimits::new(SourceScope::Any, usize::MAX),
         lanes: lanes::LanesBehaviour::default(),
         gossip: gossip::behaviour(key)?,
         routing: routing(peer),

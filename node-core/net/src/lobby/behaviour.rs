@@ -14,6 +14,7 @@ use super::{
     codec::{LobbyCodec, PROTOCOL},
 };
 use crate::{
+    config::SourceScope,
     error::{NetError, Network},
     limits::{
         LOBBY_CONNECTIONS, LOBBY_IDLE_TIMEOUT, LOBBY_PER_ADDRESS, LOBBY_PER_PEER, LOBBY_REQUESTS,
@@ -32,17 +33,17 @@ pub(crate) struct LobbyBehaviour {
 }
 
 /// Creates a swarm without listeners.
-pub(crate) fn swarm(key: &Keypair) -> Result<Swarm<LobbyBehaviour>, NetError> {
+pub(crate) fn swarm(key: &Keypair, scope: SourceScope) -> Result<Swarm<LobbyBehaviour>, NetError> {
     let mut yamux = yamux::Config::default();
     yamux.set_max_num_streams(LOBBY_STREAMS);
     let config = SwarmConfig::with_tokio_executor()
         .with_idle_connection_timeout(LOBBY_IDLE_TIMEOUT)
         .with_max_negotiating_inbound_streams(LOBBY_REQUESTS);
-    transport::swarm(key, yamux, behaviour(), config)
+    transport::swarm(key, yamux, behaviour(scope), config)
         .map_err(|error| NetError::Setup { network: Network::Lobby, source: Box::new(error) })
 }
 
-fn behaviour() -> LobbyBehaviour {
+fn behaviour(scope: SourceScope) -> LobbyBehaviour {
     let limits = ConnectionLimits::default()
         .with_max_pending_incoming(Some(PENDING_CONNECTIONS))
         .with_max_established_incoming(Some(LOBBY_CONNECTIONS))
@@ -52,7 +53,7 @@ fn behaviour() -> LobbyBehaviour {
         .with_max_concurrent_streams(LOBBY_REQUESTS);
     LobbyBehaviour {
         limits: connection_limits::Behaviour::new(limits),
-        sources: sources::SourceLimits::new(LOBBY_PER_ADDRESS),
+        sources: sources::SourceLimits::new(scope, LOBBY_PER_ADDRESS),
         checks: request_response::Behaviour::new(
             [(checks::PROTOCOL, ProtocolSupport::Full)],
             requests.clone(),

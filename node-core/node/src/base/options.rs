@@ -10,7 +10,7 @@ use std::{
 };
 
 use covey_core::{Node, event_store::Retention};
-use covey_net::{DEFAULT_FABRIC_PORT, DEFAULT_LOBBY_PORT};
+use covey_net::{DEFAULT_FABRIC_PORT, DEFAULT_LOBBY_PORT, SourceScope};
 use covey_state::settings::{SettingScope, setting};
 use covey_types::{Name, agent::ProgramPolicy, node_summary::NodeSummary};
 use serde::{Deserialize, Deserializer};
@@ -38,6 +38,8 @@ pub struct StartOptions {
     pub fabric_port: u16,
     /// Addresses of this machine to listen on.
     pub listen: Vec<IpAddr>,
+    /// Source addresses that the lobby answers.
+    pub lobby_sources: SourceScope,
     /// Enables discovery by multicast on the LAN.
     pub mdns: bool,
     /// Folder through which instances on this machine discover each other; `None` disables this.
@@ -242,6 +244,7 @@ impl Default for StartOptions {
             lobby_port: 0,
             fabric_port: 0,
             listen: vec![Ipv4Addr::UNSPECIFIED.into(), Ipv6Addr::UNSPECIFIED.into()],
+            lobby_sources: SourceScope::Local,
             mdns: true,
             same_machine: Some(rendezvous_dir()),
             peers: Vec::new(),
