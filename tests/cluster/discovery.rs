@@ -129,7 +129,9 @@ fn joining_by_address_works_where_multicast_is_blocked() {
     let [host, joiner] = &nodes;
 
     let code = joiner.cli_ok(&["join", &format!("{}:{}", Lan::address(1), Node::LOBBY_PORT)]);
-    host.cli_ok(&["accept", code["digits"].as_str().unwrap()]);
+    for node in [joiner, host] {
+        node.cli_ok(&["accept", code["digits"].as_str().unwrap()]);
+    }
 
     eventually("both are one cluster", TIMEOUT, || check_one_cluster(&nodes));
     // A member is alive a moment before its summary, which a placement needs, has arrived.

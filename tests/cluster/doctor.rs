@@ -101,7 +101,9 @@ fn many_interfaces_and_a_taken_port_are_reported_and_block_no_peer() {
     await_verdict(joiner, "multicast", "ok");
 
     let code = joiner.cli_ok(&["join", "[fe80::1%eth0]:4100"]);
-    host.cli_ok(&["accept", code["digits"].as_str().unwrap()]);
+    for node in [joiner, host] {
+        node.cli_ok(&["accept", code["digits"].as_str().unwrap()]);
+    }
     for node in &nodes {
         eventually("they are members", TIMEOUT, || {
             let status = node.cli_ok(&["status"]);

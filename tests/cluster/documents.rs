@@ -23,6 +23,12 @@ const SUBSTITUTIONS: &[(&str, &str, &str)] = &[
         "sh -c 'mkdir frames; echo > frames/{}' ::: $(seq 9)",
         "neither computer has Blender",
     ),
+    ("covey join 192.168.1.7", "covey join 192.168.1.7 | tee pairing-code", "it prints the code"),
+    (
+        "407915       # on the second",
+        "$(sed -n 's/.*covey accept //p' pairing-code) #",
+        REASON_PRINTED_NUMBER,
+    ),
     ("192.168.1.7", "$KITCHEN", "the address of the other computer"),
     ("accept 407915", "accept attic", "the node that asked"),
     ("covey barrier wait", "thrice covey barrier wait", "it returns when three wait"),
@@ -73,6 +79,7 @@ const REASON_PRINTED_NUMBER: &str = "a number that was printed before";
 /// Prefixes of the lines that run on the second computer, each with its reason.
 const SECOND_NODE_PREFIXES: &[(&str, &str)] = &[
     ("covey join", "it asks the first"),
+    ("covey accept 407915       # on the second", "both computers accept"),
     ("covey auction bid", "a seller does not bid"),
     ("covey auction accept", "a seller does not bid"),
     ("covey auction seal", "a seller does not bid"),

@@ -95,7 +95,9 @@ fn pair_by_cli(joiner: &Node, host: &Node) {
         (&join_request["digits"], &join_request["words"]),
         (&code["digits"], &code["words"])
     );
-    host.cli_ok(&["accept", code["digits"].as_str().unwrap()]);
+    for node in [joiner, host] {
+        node.cli_ok(&["accept", code["digits"].as_str().unwrap()]);
+    }
     for node in [joiner, host] {
         eventually("both are members", TIMEOUT, || {
             let nodes = node.cli_ok(&["node", "ls"]);

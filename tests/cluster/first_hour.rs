@@ -29,8 +29,8 @@ fn commands_of_the_readme_lead_to_agents_that_survive_the_loss_of_the_first_comp
     let hello = file_option("hello.py", "```python\nimport os, socket");
     let greet = file_option("greet.py", "```python\nimport json, sys");
     let commands = readme_block("```sh\ncovey join 192.168.1.7 ");
-    let [join, accept, serve, url] = commands.lines().collect::<Vec<_>>()[..] else {
-        panic!("four commands: {commands}")
+    let [join, confirm, accept, serve, url] = commands.lines().collect::<Vec<_>>()[..] else {
+        panic!("five commands: {commands}")
     };
     let commands = readme_block("```sh\ncovey start greeter ");
     let [start, call] = commands.lines().collect::<Vec<_>>()[..] else {
@@ -39,6 +39,7 @@ fn commands_of_the_readme_lead_to_agents_that_survive_the_loss_of_the_first_comp
 
     let address = format!("{}:{}", Lan::address(1), Node::LOBBY_PORT);
     let code = run(&second, join, &[("192.168.1.7", &address)]);
+    run(&second, confirm, &[("407915", code["digits"].as_str().unwrap())]);
     run(&first, accept, &[("407915", code["digits"].as_str().unwrap())]);
     let start_output = run(&first, serve, &[(" -- ", &hello)]);
     assert!(

@@ -57,6 +57,7 @@ fn accepted_node_is_a_member_within_two_seconds() {
             _ => Err(format!("{joiner_pairing} {host_pairing}")),
         }
     });
+    drop(joiner.get("pairing.confirm", &json!({})));
     drop(host.get("pairing.accept", &json!({ "node": joiner.id(), "role": "operator" })));
     let accepted_at = Instant::now();
     for node in [&host, &joiner] {

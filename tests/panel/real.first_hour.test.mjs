@@ -14,9 +14,9 @@ import { findCard, findChip } from "./support/home.mjs";
 const README = new URL("../../README.md", import.meta.url);
 /** This timeout leaves room for a busy machine. */
 const TIMEOUT_MS = 30_000;
-const MAX_CLICKS = 5;
+const MAX_CLICKS = 6;
 
-test("five clicks lead to a web service that survives the loss of its computer", async (t) => {
+test("six clicks lead to a web service that survives the loss of its computer", async (t) => {
   const cluster = new Cluster();
   const browser = await launch();
   t.after(async () => {
@@ -40,6 +40,8 @@ test("five clicks lead to a web service that survives the loss of its computer",
 
   await click(findButton("Ask to join studio"));
   await click(host.getByRole("button", { name: "Accept kitchen" }));
+  await host.getByText("Press Codes match on kitchen").waitFor();
+  await click(findButton("Codes match"));
   await findCard(page, "studio").waitFor();
   await click(findButton("Web service"));
   await page.getByRole("region", { name: "Files" }).waitFor();

@@ -260,15 +260,15 @@ describe("three real nodes", { concurrency: false }, () => {
   step(
     "command line asks, both sides show one code, and a click admits the node",
     async () => {
-      const commandOutput = kitchen.covey("node", "ask", "studio");
+      const output = await kitchen.covey("node", "ask", "studio");
       await page.getByText("kitchen wants to join").waitFor();
       const shownCode = await readCode(page);
       const { own_request: request } = await kitchen.call("pairing.get");
       assert.equal(shownCode.digits, request.digits.replaceAll(/\D/g, ""));
       for (const word of request.words)
         assert.ok(shownCode.words.includes(word), word);
+      await kitchen.covey("accept", request.digits);
       await accept(kitchen);
-      const output = await commandOutput;
       for (const word of request.words)
         assert.ok(output.includes(word), output);
     },
@@ -284,6 +284,7 @@ describe("three real nodes", { concurrency: false }, () => {
       await page.getByText("attic wants to join").waitFor();
       await other.page.locator(".code").waitFor();
       assert.deepEqual(await readCode(page), await readCode(other.page));
+      await other.page.getByRole("button", { name: "Codes match" }).click();
       await accept(attic);
       await findCard(other.page, "kitchen").waitFor();
       assert.deepEqual(other.faults, []);

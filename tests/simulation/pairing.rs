@@ -68,7 +68,11 @@ fn request_reaches_every_admin_and_any_of_them_accepts() {
     let requests = |index: usize| world.node(index).unwrap().pairing().requests;
     assert!(is_shown, "{:?}", requests(0));
     assert_eq!(requests(1)[0].digits, requests(0)[0].digits);
-    let reply = world.ask(1, Command::Accept { node: third_id, role: Role::Operator });
+    let accept = Command::Accept { node: third_id, role: Role::Operator };
+    let early_reply = world.ask(1, accept.clone());
+    assert_eq!(early_reply, Some(Err(CommandError::Pairing(Refusal::Unconfirmed))));
+    world.confirm_code(2, 1);
+    let reply = world.ask(1, accept);
     assert_eq!(reply, Some(Ok(CommandOutcome::Done)));
     assert!(world.run_until(Duration::from_secs(5), World::one_cluster));
 }
@@ -230,6 +234,7 @@ fn joiner_whose_answer_was_lost_asks_again_and_is_let_in() {
             !world.node(0).unwrap().pairing().requests.is_empty() || world.one_cluster()
         });
         assert!(is_shown, "seed {seed}");
+        world.confirm_code(1, 0);
         world.command(0, accept);
         let joined = world.run_until(Duration::from_secs(10), |world| {
             world.node(1).unwrap().cluster() == world.node(0).unwrap().cluster()
@@ -271,7 +276,8 @@ pub(crate) fn world_with_join_request(
     (world, request)
 }
 
-/// Sends a join request from the second node, and returns the request as the first shows it.
+/// Sends a join request from the second node, confirms its code there, and returns the request as
+/// the first shows it.
 pub(crate) fn ask(world: &mut World) -> covey_types::node_summary::RequestView {
     let seed = world.seed();
     let host = world.id(0);
@@ -283,5 +289,6 @@ pub(crate) fn ask(world: &mut World) -> covey_types::node_summary::RequestView {
             && own_request.is_some_and(|own_request| own_request.digits.is_some())
     });
     assert!(shown, "seed {seed}: no request");
+    world.confirm_code(1, 0);
     world.node(0).unwrap().pairing().requests.remove(0)
 }

@@ -67,7 +67,7 @@ const EXIT_CODES: &str = "\
 A cluster in three steps:
   covey node                     on each machine; keep it running
   covey join 192.168.1.7         on the second: requests to join, prints a code
-  covey accept 407915            on the first: compare the codes, then accept
+  covey accept 407915            on both: compare the codes, then accept
 
 Exit codes:
   0  success
@@ -159,7 +159,7 @@ pub(super) enum Verb {
     /// Join a cluster by invite link, or request to join the node at an address
     #[command(after_help = "Examples:\n  covey join 'covey://join/…'\n  covey join 192.168.1.7")]
     Join(JoinArgs),
-    /// Accept a join request or an invitation; compare the code on both screens first
+    /// Accept a join request, on both computers; compare the code on both screens first
     Accept {
         /// Name, id or id prefix of the node, or the six digits of its code
         #[arg(value_name = "CODE")]

@@ -1,6 +1,10 @@
 //! Implements the commands for joining a cluster and admitting nodes.
 
-use std::{ops::ControlFlow, time::Duration};
+use std::{
+    io::{self, IsTerminal as _},
+    ops::ControlFlow,
+    time::Duration,
+};
 
 use covey_core::{
     node::NodeView,
@@ -11,7 +15,12 @@ use covey_node::control::{
     LeaveCluster, ListNodes, Refuse, RequestJoin, RevokeInvite, Topic, Withdraw,
 };
 use covey_os::clock;
-use covey_types::{NodeId, agent::ProgramPolicy, certificate::Role, node_summary::RequestView};
+use covey_types::{
+    NodeId,
+    agent::ProgramPolicy,
+    certificate::Role,
+    node_summary::{RequestProgress, RequestView},
+};
 
 use super::{
     CliError, CliResult, archive,
@@ -170,17 +179,18 @@ async fn send_join_request(
     };
     let own_request = wait::until(client, out, &Topic::Pairing, CODE_TIMEOUT, check_code).await?;
     let has_code = own_request.is_some();
-    if let Some(OwnRequestView { name, digits, words, unconfirmed, .. }) = own_request {
+    if let Some(OwnRequestView { name, digits, words, .. }) = own_request {
         let digits = digits.unwrap_or_default();
-        let place = if unconfirmed { "on both computers" } else { "there" };
         let reply = serde_json::json!({ "node": node, "digits": digits, "words": words });
-        if !(out.json && wait_for_answer) {
+        let code = code(&digits, &words);
+        if wait_for_answer && !out.json && io::stdin().is_terminal() {
+            confirm_in_terminal(client, out, &name, &code).await?;
+        } else if !(out.json && wait_for_answer) {
             out.result(&reply, || {
                 format!(
-                    "Compare this code with the one on {name}:\n\n  {}\n\nIf they match, accept \
-                     {place}: covey accept {digits}\nIf they differ, someone may be \
-                     intercepting: covey node withdraw",
-                    code(&digits, &words)
+                    "Compare this code with the one on {name}:\n\n  {code}\n\nIf they match, accept \
+                     on both computers: covey accept {digits}\nIf they differ, someone may be \
+                     intercepting: covey node withdraw"
                 )
             });
         }
@@ -190,6 +200,17 @@ async fn send_join_request(
         return Ok(());
     }
     wait_until_joined(client, out, node, PERSON_TIMEOUT).await
+}
+
+/// Asks the user to compare the code, and confirms or withdraws the join request.
+async fn confirm_in_terminal(client: &Client, out: &Out, host: &str, code: &str) -> CliResult<()> {
+    if !out.confirm(&format!("\n  {code}\n\nDoes {host} show the same code?")) {
+        client.request(&Withdraw {}).await?;
+        return Err(CliError::Failed("the join request was withdrawn".to_owned()));
+    }
+    client.request(&ConfirmCode {}).await?;
+    out.note(&format!("waiting until {host} accepts the request"));
+    Ok(())
 }
 
 /// Waits until `host` and this node are members of one cluster, or `host` refuses.
@@ -295,6 +316,9 @@ pub(super) async fn accept(
     let role = role_or_default(client, role).await?;
     client.request(&Accept { node: request.node, role: Some(role) }).await?;
     out.done(&format!("accepted {} as {}", request.name, text::role(role)));
+    if request.progress != RequestProgress::Confirmed {
+        out.note(&format!("{} joins once the code is confirmed there", request.name));
+    }
     let nodes = client.request(&ListNodes {}).await?;
     if nodes.iter().any(|node| node.this && node.programs == ProgramPolicy::Cluster) {
         out.note(

@@ -551,6 +551,7 @@ fn start_args(arguments: &[&str]) -> StartArgs {
 fn request(seed: u8, name: &str, digits: &str) -> RequestView {
     RequestView {
         host: None,
+        progress: Default::default(),
         node: NodeId([seed; 32]),
         name: name.to_owned(),
         os: "linux".to_owned(),

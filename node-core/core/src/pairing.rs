@@ -9,8 +9,9 @@
 //!
 //! # Invariants
 //!
-//! - **P1 Asked first.** A certificate is issued only to a node that a user accepted, or that
-//!   proved a secret held by this node; an invite admits once.
+//! - **P1 Asked first.** A certificate is issued only after the users of both nodes approved the
+//!   code, or to a node that proved a secret held by this node; an invite admits once. A joiner
+//!   without a secret ignores a certificate until its user has confirmed the code.
 //! - **P2 Same code.** Both sides derive the code from the same transcript, or show different
 //!   codes.
 //! - **P3 Bounded.** A joining node has at most one request; requests, nearby nodes and invites are

@@ -218,6 +218,21 @@ pub struct RequestView {
     pub expires: Wall,
     /// Admin that received the request; `None` for this node.
     pub host: Option<NodeId>,
+    #[serde(default)]
+    pub progress: RequestProgress,
+}
+
+/// Decisions about a join request so far. The second decision admits the node.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum RequestProgress {
+    /// No user has decided.
+    #[default]
+    Open,
+    /// The user of the host accepted.
+    Accepted,
+    /// The user of the joiner confirmed the code.
+    Confirmed,
 }
 
 /// Addresses of a LAN interface, used to wake the machine from sleep.

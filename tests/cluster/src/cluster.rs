@@ -145,6 +145,7 @@ fn pair_as(role: &str, joiner: &Node, host: &Node) {
         });
         if is_shown && codes_match { Ok(()) } else { Err(state()) }
     });
+    drop(joiner.get("pairing.confirm", &json!({})));
     drop(host.get("pairing.accept", &json!({ "node": joiner.id(), "role": role })));
     for (node, peer) in [(joiner, host), (host, joiner)] {
         eventually(&format!("{} sees {} alive", node.name(), peer.name()), STEP_TIMEOUT, || {

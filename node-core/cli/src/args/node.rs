@@ -72,7 +72,7 @@ pub(crate) struct AskArgs {
     /// Name, id or id prefix of the node, as in `covey node nearby`
     #[arg(value_name = "NEARBY")]
     pub(crate) node: String,
-    /// Wait until a person there has answered
+    /// Ask in the terminal whether the codes match, and wait until a person there has answered
     #[arg(long)]
     pub(crate) wait: bool,
     /// Show what the node would keep and what would be archived; send no request
@@ -88,7 +88,8 @@ pub(crate) struct JoinArgs {
     /// Show what the node would keep and what would be archived; do not join
     #[arg(long, conflicts_with = "wait")]
     pub(crate) plan: bool,
-    /// With an address: wait until a person there has answered
+    /// With an address: ask in the terminal whether the codes match, and wait until a person there
+    /// has answered
     #[arg(long)]
     pub(crate) wait: bool,
 }

@@ -73,6 +73,8 @@ pub enum LobbyRequest {
     /// Requests to join with the proof of a secret. The host decides at once, so the request
     /// occupies no slot there. A repeated request has the same nonce.
     Redeem { hello: Hello, nonce: Nonce, proof: Proof },
+    /// Replaces `Wait` once the user of the joiner has confirmed the code.
+    Confirm,
 }
 
 /// Response to a [`LobbyRequest`].
@@ -82,9 +84,9 @@ pub enum LobbyAnswer {
     Hello(Hello),
     /// Response to `Ask`, with the nonce of the host.
     Asked { hello: Hello, nonce: Nonce },
-    /// Response to `Reveal` and `Wait`: no decision yet.
+    /// Response to `Reveal`, `Wait` and `Confirm`: no decision yet.
     Pending,
-    /// Response to `Reveal`, `Wait` and `Redeem`: the joiner is admitted.
+    /// Response to `Reveal`, `Wait`, `Confirm` and `Redeem`: the joiner is admitted.
     Accepted {
         /// Proof of membership of the joiner.
         certificate: Certificate,
@@ -175,6 +177,9 @@ pub enum Refusal {
     /// request itself.
     #[error("the other computer is not in the chosen cluster")]
     ClusterChanged,
+    /// Request at a different admin, whose code the joiner's user has not confirmed yet.
+    #[error("the code is not confirmed on the joining computer yet")]
+    Unconfirmed,
 }
 
 /// Cause of a missing response from the lobby.

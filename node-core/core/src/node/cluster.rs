@@ -273,13 +273,7 @@ impl Node {
                             .iter()
                             .all(|local_request| local_request.node != node) =>
                     {
-                        self.pairing.admit_forwarded(
-                            now,
-                            ticket,
-                            node,
-                            request.name.as_str(),
-                            role,
-                        );
+                        self.pairing.admit_forwarded(now, ticket, request, role);
                     }
                     Some(_) | None => self.pairing.accept(now, ticket, node, role),
                 }

@@ -64,9 +64,9 @@ pub enum Command {
     Ask { peer: NodeId },
     /// Withdraws the join request.
     Withdraw,
-    /// Confirms the code of the join request that answers an offer.
+    /// Confirms that the host shows the same code as the join request of this node.
     Confirm,
-    /// Admits a node that requested to join.
+    /// Admits a node that requested to join, once its user has confirmed the code.
     Accept { node: NodeId, role: Role },
     /// Refuses a join request.
     Refuse { node: NodeId },

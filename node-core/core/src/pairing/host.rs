@@ -6,7 +6,7 @@ use covey_types::{
     certificate::{Certificate, Role},
     event::EventKind,
     ids::{NodeId, Ticket},
-    node_summary::RequestView,
+    node_summary::{RequestProgress, RequestView},
     time::Now,
 };
 use rand_chacha::rand_core::Rng as _;
@@ -15,7 +15,7 @@ use super::{
     LocalIdentity, Pairing, PairingOutput, Transcript,
     invite::Invites,
     join_attempt::JoinAttempt,
-    join_requests::{IssuedCertificate, JoinRequest, Redemption, RequestStage},
+    join_requests::{Approval, IssuedCertificate, JoinRequest, Redemption, RequestStage},
     machine::PendingRequestKind,
     secret::{PairingSecret, ProofContext, ProofSide},
 };
@@ -52,6 +52,7 @@ impl Pairing {
                 .map(|nonce| LobbyAnswer::Asked { hello, nonce }),
             LobbyRequest::Reveal { nonce } => self.answer_reveal(now, from, nonce),
             LobbyRequest::Wait => self.answer_wait(from),
+            LobbyRequest::Confirm => self.answer_confirm(now, from),
             LobbyRequest::Withdraw => {
                 self.join_requests.close(from);
                 Ok(LobbyAnswer::Done)
@@ -216,6 +217,21 @@ impl Pairing {
         LobbyAnswer::Pending
     }
 
+    /// Records that the joiner's user confirmed the code, and admits a joiner that is accepted.
+    fn answer_confirm(&mut self, now: Now, from: NodeId) -> Result<LobbyAnswer, Refusal> {
+        if let Ok(request) = self.displayed_request(from).cloned() {
+            match request.approval {
+                Approval::Accepted(role) => {
+                    self.issue(now, from, &request.hello.name, role, None)?
+                }
+                Approval::Open | Approval::Confirmed => {
+                    self.join_requests.approve(from, Approval::Confirmed);
+                }
+            }
+        }
+        self.answer_wait(from)
+    }
+
     fn answer_wait(&self, from: NodeId) -> Result<LobbyAnswer, Refusal> {
         match self.join_requests.request(from).map(|request| &request.stage) {
             Some(RequestStage::Shown(..)) => return Ok(LobbyAnswer::Pending),
@@ -303,7 +319,8 @@ impl Pairing {
         self.reply(ticket, result);
     }
 
-    /// Admits a node whose code a user compared; replies once the certificate is issued.
+    /// Accepts a node whose code a user compared. The certificate is issued once the joiner's user
+    /// has confirmed the code too, so that a request that is abandoned leaves no member behind.
     pub fn accept(&mut self, now: Now, ticket: Ticket, node: NodeId, role: Role) {
         self.advance(now);
         let result = self.accept_request(now, node, role);
@@ -313,19 +330,22 @@ impl Pairing {
 
     fn accept_request(&mut self, now: Now, node: NodeId, role: Role) -> Result<(), Refusal> {
         let request = self.displayed_request(node)?.clone();
-        self.issue(now, node, &request.hello.name, role, None)
+        if request.approval == Approval::Confirmed {
+            return self.issue(now, node, &request.hello.name, role, None);
+        }
+        self.check_may_admit(now, node)?;
+        self.join_requests.approve(node, Approval::Accepted(role));
+        Ok(())
     }
 
-    /// Admits a node that sent its join request to a remote admin, after a user compared the code.
-    pub fn admit_forwarded(
-        &mut self,
-        now: Now,
-        ticket: Ticket,
-        node: NodeId,
-        name: &str,
-        role: Role,
-    ) {
-        let result = self.issue(now, node, name, role, None);
+    /// Admits a node that sent its join request to a remote admin, after the users of both nodes
+    /// compared the code.
+    pub fn admit_forwarded(&mut self, now: Now, ticket: Ticket, request: &RequestView, role: Role) {
+        let result = if request.progress == RequestProgress::Confirmed {
+            self.issue(now, request.node, &request.name, role, None)
+        } else {
+            Err(Refusal::Unconfirmed)
+        };
         self.reply(ticket, result.map(|()| CommandOutcome::Done).map_err(CommandError::Pairing));
         self.advance(now);
     }

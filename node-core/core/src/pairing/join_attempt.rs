@@ -35,8 +35,8 @@ pub(super) struct JoinAttempt {
     /// `None` if a secret identifies the host, or if the host was alone and may have changed its
     /// cluster since.
     chosen_cluster: Option<ClusterId>,
-    /// `true` if this request answers an offer, until a user of this node has compared the code.
-    /// Without that step, a stranger could offer the membership and accept the request at once.
+    /// `true` until a user of this node has compared the code; `false` if a secret identifies the
+    /// host. A stranger with a familiar name would accept at once, and could then run programs here.
     unconfirmed: bool,
     nonce: Nonce,
     step: JoinStep,
@@ -137,7 +137,8 @@ impl JoinAttempt {
                 LobbyRequest::Redeem { hello, nonce: self.nonce, proof }
             }
             JoinStep::Revealing(_) => LobbyRequest::Reveal { nonce: self.nonce },
-            JoinStep::Waiting(_) => LobbyRequest::Wait,
+            JoinStep::Waiting(_) if self.unconfirmed => LobbyRequest::Wait,
+            JoinStep::Waiting(_) => LobbyRequest::Confirm,
             JoinStep::Ended(_) => return None,
         })
     }
@@ -227,13 +228,13 @@ impl Pairing {
         self.advance(now);
     }
 
-    /// Confirms that the host shows the same code: this node accepts the membership that it was
-    /// offered.
+    /// Confirms that the host shows the same code: this node joins once the host accepts it.
     pub fn confirm(&mut self, now: Now, ticket: Ticket) {
         self.advance(now);
         let result = match &mut self.attempt {
             Some(attempt) if matches!(attempt.step, JoinStep::Waiting(_)) => {
                 attempt.unconfirmed = false;
+                attempt.next_request_at = now.at;
                 Ok(CommandOutcome::Done)
             }
             Some(_) | None => Err(CommandError::Pairing(Refusal::NoRequest)),
@@ -274,7 +275,6 @@ impl Pairing {
         // A secret identifies the host by its proof. Without a secret, users compare the code.
         let is_by_code = secret.is_none();
         let neighbour = self.nearby.get(host);
-        let offers = neighbour.is_some_and(|neighbour| neighbour.offers);
         let (name, cluster_name) = neighbour.map_or_else(Default::default, |neighbour| {
             (neighbour.hello.name.clone(), neighbour.hello.cluster_name.clone())
         });
@@ -284,7 +284,7 @@ impl Pairing {
             cluster_name,
             secret,
             chosen_cluster: self.shared_cluster(host).filter(|_| is_by_code),
-            unconfirmed: is_by_code && offers,
+            unconfirmed: is_by_code,
             nonce: self.nonce(),
             step: if is_by_code { JoinStep::Asking } else { JoinStep::Redeeming },
             code: None,
@@ -309,8 +309,8 @@ impl Pairing {
         };
         attempt.in_flight = None;
         let result = match result {
-            // The acceptance is ignored until the user has confirmed the code. The host keeps the
-            // certificate, and returns it again at the next poll.
+            // The acceptance is ignored until the user has confirmed the code: a stranger does not
+            // wait for the confirmation.
             Ok(LobbyAnswer::Accepted { .. }) if attempt.unconfirmed => Ok(LobbyAnswer::Pending),
             other => other,
         };

@@ -4,9 +4,9 @@ use std::{collections::BTreeMap, net::IpAddr, time::Duration};
 
 use covey_types::{
     DurationExt as _,
-    certificate::Certificate,
+    certificate::{Certificate, Role},
     ids::NodeId,
-    node_summary::RequestView,
+    node_summary::{RequestProgress, RequestView},
     time::{Instant, Now, Wall},
 };
 
@@ -30,6 +30,7 @@ pub(super) struct JoinRequest {
     pub(super) hello: Hello,
     pub(super) host_nonce: Nonce,
     pub(super) stage: RequestStage,
+    pub(super) approval: Approval,
     source: IpAddr,
     requested_at: Instant,
     expires: Instant,
@@ -43,6 +44,16 @@ pub(super) enum RequestStage {
     Sealed(Commitment),
     /// The joiner revealed its nonce, and the code is shown to users.
     Shown(Nonce, PairingCode),
+}
+
+/// First of the two decisions that admit a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Approval {
+    Open,
+    /// A user of this node accepted the joiner with a role.
+    Accepted(Role),
+    /// The user of the joiner confirmed the code.
+    Confirmed,
 }
 
 /// Certificate issued by this node, kept until its delivery is certain.
@@ -111,8 +122,16 @@ impl JoinRequests {
         let requested_at = now.at;
         let expires_wall = now.wall;
         let stage = RequestStage::Sealed(commitment);
-        let request =
-            JoinRequest { hello, host_nonce, stage, source, requested_at, expires, expires_wall };
+        let request = JoinRequest {
+            hello,
+            host_nonce,
+            stage,
+            approval: Approval::Open,
+            source,
+            requested_at,
+            expires,
+            expires_wall,
+        };
         self.requests.insert(node, request);
         Ok(())
     }
@@ -136,6 +155,12 @@ impl JoinRequests {
             request.stage = RequestStage::Shown(nonce, code);
             request.expires = now.at + Pairing::REQUEST_TIMEOUT;
             request.expires_wall = later(now.wall, Pairing::REQUEST_TIMEOUT);
+        }
+    }
+
+    pub(super) fn approve(&mut self, node: NodeId, approval: Approval) {
+        if let Some(request) = self.requests.get_mut(&node) {
+            request.approval = approval;
         }
     }
 
@@ -248,6 +273,11 @@ impl JoinRequests {
                     words: code.words.clone(),
                     expires: request.expires_wall,
                     host: None,
+                    progress: match request.approval {
+                        Approval::Open => RequestProgress::Open,
+                        Approval::Accepted(_) => RequestProgress::Accepted,
+                        Approval::Confirmed => RequestProgress::Confirmed,
+                    },
                 }),
                 RequestStage::Sealed(_) => None,
             })

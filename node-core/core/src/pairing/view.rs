@@ -69,7 +69,7 @@ pub struct OwnRequestView {
     pub words: Vec<String>,
     /// Progress of the request.
     pub phase: OwnRequestPhase,
-    /// `true` if the host offered the membership: a user of this node must confirm the code.
+    /// `true` until a user of this node has confirmed the code; `false` with an invite.
     pub unconfirmed: bool,
 }
 
@@ -79,7 +79,7 @@ pub struct OwnRequestView {
 pub enum OwnRequestPhase {
     /// Sent to the host.
     Sent,
-    /// Both screens show the code; a user at the host must decide.
+    /// Both screens show the code; the users of both nodes must decide.
     Waiting,
     /// Refused by the host.
     Refused { reason: Refusal },

@@ -233,8 +233,8 @@ commands! {
         Observer T0 "Cancel the join request" "Cancel the join request of this computer."
         ["cancel"];
     "pairing.confirm" pairing::confirm: ConfirmCode => (),
-        Observer T0 "Confirm the code" "Confirm that the computer that invites this one shows the \
-        same code." ["compare", "pair", "digits", "match"];
+        Observer T0 "Confirm the code" "Confirm that the computer that this one asked to join shows \
+        the same code." ["compare", "pair", "digits", "match"];
     "pairing.accept" pairing::accept: Accept => (),
         Admin T0 "Accept a computer" "Accept a join request; by default the second computer \
         becomes an admin, and others operators." ["admit", "pair", "allow"];

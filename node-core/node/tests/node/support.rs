@@ -75,6 +75,7 @@ pub(crate) async fn join(joiner: &NodeHandle, host: &NodeHandle, role: Role) {
     let request = host_views.pairing.requests.iter().find(|r| r.node == joiner.id()).unwrap();
     assert_eq!(Some(&request.digits), own_request.digits.as_ref());
     assert_eq!(request.words, own_request.words);
+    joiner.command(joiner.id(), Command::Confirm).await.unwrap();
     host.command(host.id(), Command::Accept { node: joiner.id(), role }).await.unwrap();
     for (node, peer) in [(joiner, host), (host, joiner)] {
         wait_until(node, |views| {

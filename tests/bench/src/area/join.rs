@@ -89,6 +89,13 @@ async fn join_time_ms() -> Result<f64, BenchError> {
         }
     });
     code_shown.await?;
+    joiner.ask("pairing.confirm", &json!({})).await?;
+    let confirmation = until("the host has the confirmation", STEP_TIMEOUT, async || {
+        let pairing = pairing(&host).await?;
+        let progress = pairing.pointer("/requests/0/progress").and_then(Value::as_str);
+        if progress == Some("confirmed") { Ok(()) } else { Err(pairing.to_string()) }
+    });
+    confirmation.await?;
     let started_at = Instant::now();
     host.ask("pairing.accept", &json!({ "node": joiner.id() })).await?;
     let members = until("both are members", STEP_TIMEOUT, async || {

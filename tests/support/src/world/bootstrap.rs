@@ -11,6 +11,7 @@ use covey_types::{
     agent::ProgramPolicy,
     certificate::{Certificate, Role},
     hlc::Stamp,
+    node_summary::RequestProgress,
 };
 use ed25519_dalek::SigningKey;
 
@@ -96,11 +97,7 @@ impl World {
             self.wait_for_discovery(index);
             self.command(index, Command::Ask { peer: first_node });
             let node = self.id(index);
-            let has_request = self.run_until(Self::PAIRING_TIMEOUT, |world| {
-                let requests = world.node(0).map(|n| n.pairing().requests).unwrap_or_default();
-                requests.iter().any(|request| request.node == node)
-            });
-            assert!(has_request, "n0 does not show the join request of n{index}");
+            self.confirm_code(index, 0);
             let role = if index % 2 == 0 { Role::Admin } else { Role::Operator };
             self.command(0, Command::Accept { node, role });
         }
@@ -110,6 +107,28 @@ impl World {
             self.live().map(|(_, process)| process.node.status()).collect::<Vec<_>>()
         );
         self.run_for(Duration::from_secs(2));
+    }
+
+    /// Confirms the code of the join request of `joiner`, and runs until `admin` shows the
+    /// confirmation.
+    ///
+    /// # Panics
+    ///
+    /// If a step takes more than half a minute.
+    pub fn confirm_code(&mut self, joiner: usize, admin: usize) {
+        let has_code = self.run_until(Self::PAIRING_TIMEOUT, |world| {
+            let own_request = world.node(joiner).and_then(|node| node.pairing().own_request);
+            own_request.is_some_and(|request| request.digits.is_some())
+        });
+        assert!(has_code, "n{joiner} shows no code");
+        self.command(joiner, Command::Confirm);
+        let node = self.id(joiner);
+        let is_confirmed = self.run_until(Self::PAIRING_TIMEOUT, |world| {
+            let requests = world.node(admin).map(|n| n.pairing().requests).unwrap_or_default();
+            let request = requests.iter().find(|request| request.node == node);
+            request.is_some_and(|request| request.progress == RequestProgress::Confirmed)
+        });
+        assert!(is_confirmed, "n{admin} does not show the confirmed request of n{joiner}");
     }
 
     /// Returns `true` if every node reports every node as alive.

@@ -40,6 +40,14 @@
   let selectedRole = $state<Role>();
   const role = $derived(selectedRole ?? newcomer);
   let busy = $state(false);
+  const isAccepted = $derived(request.progress === "accepted");
+  /** Reason why the request cannot be accepted now. Only its host can wait for the confirmation. */
+  const obstacle = $derived.by(() => {
+    if (busy) return "In progress.";
+    if (isAccepted) return "Already accepted.";
+    const isEarly = request.host !== null && request.progress === "open";
+    return reason ?? (isEarly ? `Press Codes match on ${request.name} first.` : null);
+  });
 
   async function respond(send: () => unknown) {
     busy = true;
@@ -52,7 +60,11 @@
   <div class="who">
     <h2 {id}><strong>{request.name}</strong> wants to join</h2>
     <p class="soft">
-      A {osLabel(request.os)} computer. Accept only if its screen shows the same code.
+      {#if isAccepted}
+        Accepted. Press Codes match on {request.name} to finish.
+      {:else}
+        A {osLabel(request.os)} computer. Accept only if its screen shows the same code.
+      {/if}
       <span class="number quiet" title="Time until the request expires">
         {countdown(request.expires, now)} left
       </span>
@@ -71,11 +83,7 @@
     <p class="can">{ROLES[role].can}</p>
     <div class="either"><EitherComputer {programs} onchange={onprograms} /></div>
     <div class="buttons">
-      <Button
-        look="primary"
-        reason={busy ? "In progress." : reason}
-        onclick={() => respond(() => onaccept(role))}
-      >
+      <Button look="primary" reason={obstacle} onclick={() => respond(() => onaccept(role))}>
         Accept {request.name}
       </Button>
       {#if onlater}

@@ -178,6 +178,7 @@ export const REFUSALS = {
   no_request: "The request has expired. Try again.",
   member: "This computer is in a cluster with others. Leave it first.",
   cluster_changed: "That computer is not in the cluster that you chose. Try again.",
+  unconfirmed: "Press Codes match on the joining computer first.",
   version: "Incompatible versions of Covey. Update the older one.",
 } as const satisfies Record<Refusal, string>;
 

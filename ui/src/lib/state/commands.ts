@@ -195,7 +195,7 @@ export const askToJoin = (node: string, name: string) =>
 export const withdraw = () => runCommand("Request cancelled", "pairing.withdraw", {});
 export const confirmCode = () => runCommand("Code confirmed", "pairing.confirm", {});
 export const accept = (node: string, role: Role, name: string) =>
-  runCommand(`${name} joined`, "pairing.accept", { node, role });
+  runCommand(`${name} accepted`, "pairing.accept", { node, role });
 export const refuse = (node: string, name: string) =>
   runCommand(`Request of ${name} declined`, "pairing.refuse", { node });
 /** Answers a question to people; the first answer counts. */

@@ -6,7 +6,7 @@ import { postpone, withoutPostponed } from "./requests.svelte";
 
 test("computer that asks again is shown again", () => {
   const request: RequestView = {
-    ...{ node: "a", name: "lucky-jay", os: "linux", host: null },
+    ...{ node: "a", name: "lucky-jay", os: "linux", host: null, progress: "open" },
     ...{ digits: "872431", words: ["window", "essay", "iron", "yarn"], expires: 0 },
   };
   const secondRequest = { ...request, digits: "104225" };

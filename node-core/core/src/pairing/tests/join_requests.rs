@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use covey_types::{certificate::Role, event::EventKind};
+use covey_types::{certificate::Role, event::EventKind, node_summary::RequestProgress};
 
-use super::world::{SECOND, World};
+use super::world::{MaliciousHost, SECOND, World, id};
 use crate::{
     message::{LobbyAnswer, Refusal},
     outbox::CommandError,
@@ -23,6 +23,45 @@ fn accepted_stranger_is_a_member_within_a_second() {
     assert_eq!(world.nodes[0].replies, [Ok(crate::outbox::CommandOutcome::Done)]);
     assert!(world.nodes[0].pairing.view().requests.is_empty());
     assert_eq!(world.phase(1), None);
+}
+
+#[test]
+fn stranger_that_accepts_at_once_gains_nothing_without_the_confirmation() {
+    let mut world = World::new(13, 1, &PairingSettings::default());
+    world.attacker = Some(MaliciousHost::new(60, None));
+    world.discover_attacker();
+    world.run(2 * SECOND);
+
+    let ticket = world.ticket();
+    world.with_pairing(0, |pairing, now| pairing.request_to_join(now, ticket, id(60)));
+    world.run(SECOND);
+    assert_eq!(world.phase(0), Some(OwnRequestPhase::Waiting));
+    world.run(2 * Pairing::REQUEST_TIMEOUT);
+
+    assert_eq!(world.nodes[0].joins, 0);
+    assert_eq!(world.phase(0), Some(OwnRequestPhase::Refused { reason: Refusal::Expired }));
+}
+
+#[test]
+fn either_decision_alone_adds_no_member() {
+    for first in [RequestProgress::Accepted, RequestProgress::Confirmed] {
+        let mut world = with_pending_request(14);
+        let decide = |world: &mut World, is_at_host: bool| {
+            if is_at_host {
+                world.accept_at_host(0, 1, Role::Worker);
+            } else {
+                world.confirm(1);
+            }
+            world.run(SECOND);
+        };
+
+        decide(&mut world, first == RequestProgress::Accepted);
+        assert_eq!(world.nodes[0].pairing.view().requests[0].progress, first);
+        assert_eq!((world.nodes[0].identity.members.len(), world.nodes[1].joins), (1, 0));
+        decide(&mut world, first == RequestProgress::Confirmed);
+
+        assert_eq!((world.clusters().len(), world.role(1)), (1, Role::Worker));
+    }
 }
 
 #[test]
@@ -172,12 +211,11 @@ fn lone_node_shows_the_offer_of_an_admin_and_its_user_decides() {
 
     world.ask(2, 0);
     world.run(SECOND);
-    world.accept(0, 2, Role::Worker);
+    world.accept_at_host(0, 2, Role::Worker);
     world.run(SECOND);
     assert_eq!(world.phase(2), Some(OwnRequestPhase::Waiting), "nobody compared the code here");
 
-    let ticket = world.ticket();
-    world.with_pairing(2, |pairing, now| pairing.confirm(now, ticket));
+    world.confirm(2);
     world.run(SECOND);
     assert_eq!(world.clusters().len(), 1);
 }

@@ -381,7 +381,19 @@ impl World {
         self.with_pairing(joiner, |pairing, now| pairing.request_to_join(now, ticket, peer));
     }
 
+    /// Confirms the code at the joiner.
+    pub(super) fn confirm(&mut self, joiner: usize) {
+        let ticket = self.ticket();
+        self.with_pairing(joiner, |pairing, now| pairing.confirm(now, ticket));
+    }
+
+    /// Approves a request on both sides.
     pub(super) fn accept(&mut self, host: usize, joiner: usize, role: Role) {
+        self.confirm(joiner);
+        self.accept_at_host(host, joiner, role);
+    }
+
+    pub(super) fn accept_at_host(&mut self, host: usize, joiner: usize, role: Role) {
         let ticket = self.ticket();
         let node = self.nodes[joiner].id;
         self.with_pairing(host, |pairing, now| pairing.accept(now, ticket, node, role));
@@ -448,18 +460,21 @@ impl MaliciousHost {
                 self.asks += 1;
                 LobbyAnswer::Asked { hello, nonce }
             }
-            LobbyRequest::Reveal { .. } | LobbyRequest::Wait if self.relay.is_some() => {
+            LobbyRequest::Reveal { .. } | LobbyRequest::Wait | LobbyRequest::Confirm
+                if self.relay.is_some() =>
+            {
                 LobbyAnswer::Pending
             }
-            LobbyRequest::Reveal { .. } => acceptance(identity, from, None),
+            LobbyRequest::Reveal { .. } | LobbyRequest::Wait | LobbyRequest::Confirm => {
+                acceptance(identity, from, None)
+            }
             LobbyRequest::Redeem { proof, .. } => {
                 self.asks += 1;
                 acceptance(identity, from, Some(*proof))
             }
-            LobbyRequest::Wait
-            | LobbyRequest::Withdraw
-            | LobbyRequest::Admit { .. }
-            | LobbyRequest::Offer => LobbyAnswer::Done,
+            LobbyRequest::Withdraw | LobbyRequest::Admit { .. } | LobbyRequest::Offer => {
+                LobbyAnswer::Done
+            }
         }
     }
 }
