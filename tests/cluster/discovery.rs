@@ -5,38 +5,41 @@ use std::{fs, net::Ipv4Addr, time::Duration};
 use covey_cluster::{Cluster, Lan, Node, builtin, eventually, pair};
 use serde_json::{Value, json};
 
-const TIMEOUT: Duration = Duration::from_secs(40);
-const KEY: &str = "join_key = \"3f9a1c77e0b24d58\"";
+use crate::join_key::{key_setting, start_founder};
 
-/// Three to seven nodes start at the same instant with one key. They form one cluster, and none
-/// waits forever.
+const TIMEOUT: Duration = Duration::from_secs(40);
+
+/// Two to six nodes start at the same instant with one key. They join its cluster, and none waits
+/// forever.
 #[test]
 fn nodes_started_at_the_same_instant_become_one_cluster() {
     for size in [3_u8, 5, 7] {
         let Some(lan) = Lan::new(size) else { return };
+        let mut founder = Node::new(&lan, 1, "n1", "");
+        let settings = key_setting(&start_founder(&mut founder));
         let mut nodes: Vec<_> =
-            (1..=size).map(|host| Node::new(&lan, host, &format!("n{host}"), KEY)).collect();
+            (2..=size).map(|host| Node::new(&lan, host, &format!("n{host}"), &settings)).collect();
 
         nodes.iter_mut().for_each(Node::launch);
         nodes.iter_mut().for_each(Node::await_endpoint);
 
+        nodes.push(founder);
         let (_, elapsed) =
             eventually("all are one cluster", TIMEOUT * 2, || check_one_cluster(&nodes));
         println!("{size} nodes: {} ms", elapsed.as_millis());
     }
 }
 
-/// A node with another cluster and another key is discovered but not connected. Both sides report
-/// the reason.
+/// A node of another cluster is discovered but not connected. Both sides list each other.
 #[test]
 fn node_of_another_cluster_is_reported_and_changes_nothing() {
     let Some(lan) = Lan::new(3) else { return };
-    let other_key = "join_key = \"another-key-of-sixteen\"";
-    let mut nodes = [(1, "a", KEY), (2, "b", KEY), (3, "stranger", other_key)]
-        .map(|(host, name, settings)| Node::new(&lan, host, name, settings));
+    let mut a = Node::new(&lan, 1, "a", "");
+    let settings = key_setting(&start_founder(&mut a));
+    let mut nodes = [a, Node::new(&lan, 2, "b", &settings), Node::new(&lan, 3, "stranger", "")];
 
-    nodes.iter_mut().for_each(Node::launch);
-    nodes.iter_mut().for_each(Node::await_endpoint);
+    nodes[1..].iter_mut().for_each(Node::launch);
+    nodes[1..].iter_mut().for_each(Node::await_endpoint);
 
     let [a, b, stranger] = &nodes;
     eventually("the two are one cluster", TIMEOUT, || {
@@ -48,12 +51,11 @@ fn node_of_another_cluster_is_reported_and_changes_nothing() {
         }
     });
     for (node, peer) in [(a, stranger), (stranger, a)] {
-        eventually("the different join key is reported", TIMEOUT, || {
+        eventually("the other cluster is reported", TIMEOUT, || {
             let pairing = node.get("pairing.get", &json!({}));
             let nearby = pairing["nearby"].as_array().unwrap();
-            let row = nearby.iter().find(|row| row["node"] == peer.id()).cloned();
-            let row = row.ok_or_else(|| pairing.to_string())?;
-            if row["join_key"] == "other" { Ok(()) } else { Err(row.to_string()) }
+            let is_listed = nearby.iter().any(|row| row["node"] == peer.id());
+            if is_listed { Ok(()) } else { Err(pairing.to_string()) }
         });
     }
     assert_eq!(status(stranger)["nodes_known"], 1);
@@ -187,26 +189,19 @@ fn node_with_bad_seeds_runs_alone_and_reports_them() {
 #[test]
 fn address_of_a_worker_is_enough_to_join() {
     let Some(lan) = Lan::new(3) else { return };
-    let without_mdns = format!("mdns = false\n{KEY}");
-    let with_seed =
-        |host| format!("{without_mdns}\npeers = [\"{}:{}\"]", Lan::address(host), Node::LOBBY_PORT);
-    let settings = [without_mdns.clone(), with_seed(1), with_seed(2)];
-    let mut nodes: Vec<_> = (1..=3_u8)
-        .zip(settings)
-        .map(|(host, settings)| Node::new(&lan, host, &format!("n{host}"), &settings))
-        .collect();
+    let mut nodes = vec![Node::new(&lan, 1, "n1", "mdns = false")];
+    let link = start_founder(&mut nodes[0]);
+    let (key, _) = link.split_once('?').unwrap();
 
-    for count in 1..=3 {
-        nodes[count - 1].launch();
-        nodes[count - 1].await_endpoint();
-        eventually("all so far are members", TIMEOUT * 2, || check_one_cluster(&nodes[..count]));
-        if count == 2 {
-            nodes[0].cli_ok(&["node", "role", "n2", "worker"]);
-            eventually("the second is a worker", TIMEOUT, || {
-                let role = nodes[1].get("status.get", &json!({}))["role"].clone();
-                if role == "worker" { Ok(()) } else { Err(role.to_string()) }
-            });
-        }
+    // Each node knows only the address of its predecessor, and the second node is a worker.
+    for host in 2..=3 {
+        let link = format!("{key}?at={}:{}", Lan::address(host - 1), Node::LOBBY_PORT);
+        let settings = format!("mdns = false\n{}", key_setting(&link));
+        let mut node = Node::new(&lan, host, &format!("n{host}"), &settings);
+        node.start();
+        nodes.push(node);
+        eventually("all so far are members", TIMEOUT * 2, || check_one_cluster(&nodes));
+        assert_eq!(status(&nodes[1])["role"], "worker");
     }
 }
 
@@ -215,18 +210,13 @@ fn address_of_a_worker_is_enough_to_join() {
 #[test]
 fn one_address_is_enough_to_reach_every_member() {
     let Some(lan) = Lan::new(4) else { return };
-    let without_mdns = format!("mdns = false\n{KEY}");
-    let with_seed =
-        format!("{without_mdns}\npeers = [\"{}:{}\"]", Lan::address(1), Node::LOBBY_PORT);
-    let mut nodes: Vec<_> = (1..=4_u8)
-        .map(|host| {
-            let settings = if host == 1 { &without_mdns } else { &with_seed };
-            Node::new(&lan, host, &format!("n{host}"), settings)
-        })
-        .collect();
+    let mut nodes = vec![Node::new(&lan, 1, "n1", "mdns = false")];
+    // The key contains the address of the first node.
+    let settings = format!("mdns = false\n{}", key_setting(&start_founder(&mut nodes[0])));
+    nodes.extend((2..=4).map(|host| Node::new(&lan, host, &format!("n{host}"), &settings)));
 
-    nodes.iter_mut().for_each(Node::launch);
-    nodes.iter_mut().for_each(Node::await_endpoint);
+    nodes[1..].iter_mut().for_each(Node::launch);
+    nodes[1..].iter_mut().for_each(Node::await_endpoint);
 
     eventually("all are connected to all", TIMEOUT * 2, || check_one_cluster(&nodes));
     let report = nodes[3].cli_ok(&["doctor"]);

@@ -5,91 +5,106 @@ use std::{fs, time::Duration};
 use covey_cluster::{Lan, Node, eventually};
 use serde_json::{Value, json};
 
+const TIMEOUT: Duration = Duration::from_secs(60);
+
 #[test]
-fn nodes_with_one_join_key_become_one_cluster() {
-    let Some(lan) = Lan::new(3) else { return };
+fn key_from_settings_file_or_environment_admits_workers() {
+    let Some(lan) = Lan::new(4) else { return };
+    let mut founder = Node::new(&lan, 1, "founder", "");
+    let key = start_founder(&mut founder);
     let folder = tempfile::tempdir().unwrap();
-    let key = folder.path().join("key");
-    fs::write(&key, "3f9a1c77e0b24d58\n").unwrap();
-    let mut nodes =
-        [(1, "a"), (2, "b"), (3, "c")].map(|(host, name)| Node::new(&lan, host, name, ""));
+    let key_file = folder.path().join("key");
+    fs::write(&key_file, format!("{key}\n")).unwrap();
+    let mut by_settings = Node::new(&lan, 2, "a", &key_setting(&key));
+    let mut by_file = Node::new(&lan, 3, "b", "");
+    let mut by_variable = Node::new(&lan, 4, "c", "");
+    by_variable.prepare(&format!("export COVEY_JOIN_KEY='{key}'"));
 
-    for node in &mut nodes {
-        node.launch_with(&["--join-key-file", key.to_str().unwrap()]);
-    }
-    nodes.iter_mut().for_each(Node::await_endpoint);
-    // The nodes admit each other automatically, and refuse join requests meanwhile. `covey join`
-    // must succeed both during that time and afterwards.
-    let first_address = format!("{}:{}", Lan::address(1), Node::LOBBY_PORT);
-    for _ in 0..2 {
-        nodes[1].cli_ok(&["join", &first_address]);
-    }
+    by_settings.launch();
+    by_file.launch_with(&["--join-key-file", key_file.to_str().unwrap()]);
+    by_variable.launch();
 
-    let status_of = |node: &Node| node.get("status.get", &json!({}));
-    eventually("all are in one cluster", Duration::from_secs(60), || {
-        let statuses: Vec<Value> = nodes.iter().map(status_of).collect();
-        let is_one_cluster = statuses.iter().all(|status| {
-            status["nodes_alive"] == 3 && status["cluster"] == statuses[0]["cluster"]
-        });
-        if is_one_cluster { Ok(()) } else { Err(json!(statuses).to_string()) }
+    let mut joiners = [by_settings, by_file, by_variable];
+    joiners.iter_mut().for_each(Node::await_endpoint);
+    let cluster = status(&founder)["cluster"].clone();
+    for node in &joiners {
+        await_members(node, 4);
+        let status = status(node);
+        assert_eq!((&status["cluster"], &status["role"]), (&cluster, &json!("worker")));
+    }
+    eventually("the key is removed from the settings", TIMEOUT, || {
+        let settings = fs::read_to_string(joiners[0].data().join("covey.toml")).unwrap();
+        if settings.contains("join_key") { Err(settings) } else { Ok(()) }
     });
-    // After the loss of any node, another one can admit computers and recover the cluster.
-    let mut roles = nodes.map(|node| status_of(&node)["role"].as_str().unwrap().to_owned());
-    roles.sort();
-    assert_eq!(roles, ["admin", "admin", "operator"]);
 }
 
-/// Without discovery, the typed address is all that the node has.
+/// Without discovery, the addresses of the key are all that the node has.
 #[test]
-fn join_succeeds_by_any_route_and_reports_existing_membership() {
+fn join_accepts_a_key_and_reports_existing_membership() {
     let Some(lan) = Lan::new(2) else { return };
-    let settings = "join_key = \"3f9a1c77e0b24d58\"\nmdns = false";
-    let mut nodes = [(1, "a"), (2, "b")].map(|(host, name)| Node::new(&lan, host, name, settings));
-    nodes.iter_mut().for_each(Node::launch);
-    nodes.iter_mut().for_each(Node::await_endpoint);
-    let address = format!("{}:{}", Lan::address(1), Node::LOBBY_PORT);
+    let mut founder = Node::new(&lan, 1, "founder", "mdns = false");
+    let mut joiner = Node::new(&lan, 2, "joiner", "mdns = false");
+    joiner.launch();
+    let key = start_founder(&mut founder);
+    joiner.await_endpoint();
 
-    let first_join = nodes[1].cli(&["join", &address]);
+    let first_join = joiner.cli(&["join", &key]);
 
     assert_eq!(first_join.code, Some(0), "{first_join:?}");
     assert!(!first_join.stderr.contains("already a member"), "{first_join:?}");
-    let admin = nodes.iter().find(|node| node.cli_ok(&["status"])["role"] == "admin").unwrap();
-    let invite = admin.cli_ok(&["node", "invite"]);
-    for target in [&address, invite["link"].as_str().unwrap()] {
-        let second_join = nodes[1].cli(&["join", target]);
+    let address = format!("{}:{}", Lan::address(1), Node::LOBBY_PORT);
+    for target in [&address, &key] {
+        let second_join = joiner.cli(&["join", target]);
         assert_eq!(second_join.code, Some(0), "{second_join:?}");
         assert!(second_join.stderr.contains("already a member"), "{second_join:?}");
     }
 }
 
 #[test]
-fn node_with_another_join_key_stays_outside() {
-    let Some(lan) = Lan::new(3) else { return };
-    let key = |key: &str| format!("join_key = {key:?}");
-    let shared_key = key("3f9a1c77e0b24d58");
-    let mut nodes = [
-        Node::new(&lan, 1, "a", &shared_key),
-        Node::new(&lan, 2, "b", &shared_key),
-        Node::new(&lan, 3, "stranger", &key("another-key-of-sixteen")),
-    ];
+fn node_with_a_revoked_key_stays_outside_and_reports_it() {
+    let Some(lan) = Lan::new(2) else { return };
+    let mut founder = Node::new(&lan, 1, "founder", "");
+    let key = start_founder(&mut founder);
+    founder.cli_ok(&["node", "uninvite", "--all"]);
+    let mut stranger = Node::new(&lan, 2, "stranger", &key_setting(&key));
 
-    nodes.iter_mut().for_each(Node::launch);
-    nodes.iter_mut().for_each(Node::await_endpoint);
+    stranger.start();
 
-    let status = |node: &Node| node.get("status.get", &json!({}));
-    eventually("those with the key are members", Duration::from_secs(60), || {
-        let alive_counts = (&status(&nodes[0])["nodes_alive"], &status(&nodes[1])["nodes_alive"]);
-        if alive_counts == (&json!(2), &json!(2)) {
-            Ok(())
-        } else {
-            Err(format!("{alive_counts:?}"))
-        }
+    eventually("the doctor reports the refusal", TIMEOUT, || {
+        let report = stranger.get("doctor.run", &json!({}));
+        let mut sources = report["sources"].as_array().unwrap().iter();
+        let source = sources.find(|source| source["kind"] == "join_key").unwrap();
+        let is_reported = source["error"].as_str().is_some_and(|error| error.contains("revoked"));
+        if is_reported { Ok(()) } else { Err(source.to_string()) }
     });
-    eventually("the stranger tried and was seen", Duration::from_secs(30), || {
-        let pairing = nodes[2].get("pairing.get", &json!({}));
-        let nearby_count = pairing["nearby"].as_array().map_or(0, Vec::len);
-        if nearby_count == 2 { Ok(()) } else { Err(pairing.to_string()) }
+    assert_eq!(status(&stranger)["nodes_known"], 1);
+    assert_eq!(status(&founder)["nodes_known"], 1);
+}
+
+/// Starts the first node of a cluster, and returns a join key for workers.
+pub(crate) fn start_founder(founder: &mut Node) -> String {
+    founder.start();
+    let (key, _) = eventually("the founder creates a key with its address", TIMEOUT, || {
+        let invite = founder.cli(&["node", "invite", "--reusable"]);
+        let address = Lan::address(founder.host()).to_string();
+        let link = invite.json["link"].as_str().filter(|link| link.contains(&address));
+        link.map(str::to_owned).ok_or_else(|| format!("{invite:?}"))
     });
-    assert_eq!(status(&nodes[2])["nodes_known"], 1);
-    assert_eq!(status(&nodes[0])["nodes_known"], 2);
+    key
+}
+
+/// Returns the line of `covey.toml` that sets a join key.
+pub(crate) fn key_setting(key: &str) -> String {
+    format!("join_key = {key:?}")
+}
+
+fn await_members(node: &Node, count: usize) {
+    eventually("all are in one cluster", TIMEOUT, || {
+        let status = status(node);
+        if status["nodes_alive"] == count { Ok(()) } else { Err(status.to_string()) }
+    });
+}
+
+fn status(node: &Node) -> Value {
+    node.get("status.get", &json!({}))
 }

@@ -396,6 +396,16 @@ test("invite is shown once with its link, and revoked", async () => {
       .waitFor({ state: "detached" });
     const link = page.getByText(/^covey:\/\/join\//);
     assert.equal(await link.count(), 0, "the revoked link is hidden");
+
+    await page.getByRole("button", { name: "Create invite" }).click();
+    await link.waitFor();
+    await page.getByLabel("Admits").selectOption("Any number (join key)");
+    await page.getByRole("button", { name: "Create join key" }).click();
+    const keyRow = page.getByText(/join key for any number of\s+workers/);
+    await keyRow.waitFor();
+    await page.getByRole("button", { name: "Revoke all…" }).click();
+    await page.getByRole("button", { name: "Revoke all", exact: true }).click();
+    await keyRow.waitFor({ state: "detached" });
   });
 });
 

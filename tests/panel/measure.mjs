@@ -16,6 +16,7 @@ import {
 import { matchRow } from "./support/paint.mjs";
 import { PROGRAM } from "./support/program.mjs";
 import { watchScreen } from "./support/screen.mjs";
+import { join } from "./support/seed.mjs";
 import { until } from "./support/webdriver.mjs";
 import { tick } from "./replay/generate.mjs";
 import { SCENES } from "./replay/scenes.mjs";
@@ -79,23 +80,21 @@ async function measureLoad() {
 
 /** Measures the delay from an event on one of three real nodes to its pixels in the panel. */
 async function measureScreen() {
-  const cluster = new Cluster({ COVEY_JOIN_KEY: "key-of-the-bench" });
+  const cluster = new Cluster();
   const browser = await launch();
   try {
     const studio = await cluster.start("studio");
     const kitchen = await cluster.start("kitchen");
-    const nodes = [studio, kitchen, await cluster.start("attic")];
+    const attic = await cluster.start("attic");
+    const nodes = [studio, kitchen, attic];
+    await join(studio, kitchen, "admin");
+    await join(studio, attic);
     await waitForMembers(studio, nodes.length);
     const { page } = await open(browser, studio.panel);
     const panel = new Panel(page, studio, await studio.watchEvents());
-    // A join key admits only workers, so the founder sends the commands.
-    const founder = await findNode(nodes, async (node) => {
-      const { role } = await node.call("status.get");
-      return role === "admin";
-    });
     await go(page, "#/agents");
     for (let number = 0; number < AGENTS; number += 1)
-      await panel.watchInstance(founder, `agent-${number}`);
+      await panel.watchInstance(studio, `agent-${number}`);
     await go(page, "#/computers");
     for (let loss = 0; loss < LOSSES; loss += 1) {
       await panel.watchLoss(kitchen);
@@ -117,11 +116,6 @@ async function waitForMembers(node, size) {
     },
     TIMEOUT_MS,
   );
-}
-
-async function findNode(nodes, matches) {
-  for (const node of nodes) if (await matches(node)) return node;
-  throw new Error("no node matches");
 }
 
 /** Times the panel of one node against the events of that node. */

@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-use covey_core::{
-    Command, CommandError, CommandOutcome, message::Refusal, pairing::PairingSettings,
-};
+use covey_core::{Command, CommandError, CommandOutcome, message::Refusal, records::InviteKey};
 use covey_sim::{World, workload};
 use covey_types::certificate::Role;
 
@@ -155,37 +153,69 @@ fn invite_admits_once() {
     let mut world = World::new(setup(1, 3));
     world.boot_all();
     world.run_for(Duration::from_secs(3));
-    let invite = Command::Invite { role: Role::Operator, ttl: Duration::from_secs(600) };
-    let Some(Ok(CommandOutcome::Invite { secret, .. })) = world.ask(0, invite) else {
-        panic!("no invite");
-    };
+    let key = create_invite(&mut world, 0, false);
     let host = world.id(0);
-    world.command(1, Command::UseInvite { host, secret });
+    world.command(1, Command::UseInvite { host, key });
     let cluster = |world: &World, index: usize| world.node(index).unwrap().cluster();
     let joined = world.run_until(Duration::from_secs(5), |w| cluster(w, 1) == cluster(w, 0));
     assert!(joined);
 
-    world.command(2, Command::UseInvite { host, secret });
+    world.command(2, Command::UseInvite { host, key });
 
     world.run_for(Duration::from_secs(5));
     assert_ne!(cluster(&world, 2), cluster(&world, 0));
 }
 
-/// Three to seven nodes start at the same instant.
+/// Two to six nodes start at the same instant. The second member is no admin, as it is by hand.
 #[test]
-fn nodes_with_one_join_key_become_one_cluster_by_themselves() {
+fn nodes_with_a_join_key_become_workers_by_themselves() {
     for seed in 0..50 {
-        let mut setup = setup(seed, 3 + usize::try_from(seed % 5).unwrap());
-        setup.pairing =
-            PairingSettings { join_key: Some("correct horse battery staple".to_owned()) };
-        let mut world = World::new(setup);
+        let machines = 3 + usize::try_from(seed % 5).unwrap();
+        let mut world = World::new(setup(seed, machines));
+        world.boot(0);
+        let key = create_invite(&mut world, 0, true);
+        world.set_join_key(key);
 
-        world.boot_all();
+        (1..machines).for_each(|index| world.boot(index));
 
-        let joined = world.run_until(Duration::from_secs(60), World::one_cluster);
-        let clusters: Vec<_> = world.live().map(|(_, p)| p.node.cluster()).collect();
-        assert!(joined, "seed {seed}: {clusters:?}");
+        assert!(world.run_until(Duration::from_secs(60), World::one_cluster), "seed {seed}");
+        assert!(
+            (1..machines).all(|index| world.node(index).unwrap().status().role == Role::Worker)
+        );
     }
+}
+
+#[test]
+fn any_admin_admits_by_a_join_key_also_after_a_restart() {
+    let (mut world, key) = two_admins_with_key();
+    world.kill(0);
+    world.kill(1);
+    world.boot(0);
+
+    assert!(is_admitted(&mut world, key));
+}
+
+#[test]
+fn any_admin_revokes_all_invites() {
+    let (mut world, key) = two_admins_with_key();
+    create_invite(&mut world, 0, false);
+
+    assert_eq!(world.ask(0, Command::UninviteAll), Some(Ok(CommandOutcome::Done)));
+
+    assert!(world.run_until(Duration::from_secs(10), |world| {
+        world.live().all(|(_, process)| process.node.pairing().invites.is_empty())
+    }));
+    assert!(!is_admitted(&mut world, key));
+}
+
+#[test]
+fn join_key_ends_with_the_removal_of_its_creator() {
+    let (mut world, key) = two_admins_with_key();
+    let node = world.id(1);
+
+    assert_eq!(world.ask(0, Command::Revoke { node }), Some(Ok(CommandOutcome::Done)));
+
+    assert!(!is_admitted(&mut world, key));
 }
 
 #[test]
@@ -264,6 +294,39 @@ fn host_that_dies_before_it_answers_leaves_the_joiner_alone() {
         });
         assert!(is_shown, "seed {seed}");
     }
+}
+
+/// Creates an invite for workers that is valid for ten minutes.
+fn create_invite(world: &mut World, admin: usize, reusable: bool) -> InviteKey {
+    let invite = Command::Invite { role: Role::Worker, ttl: Duration::from_mins(10), reusable };
+    let Some(Ok(CommandOutcome::Invite { key, .. })) = world.ask(admin, invite) else {
+        panic!("no invite");
+    };
+    key
+}
+
+/// Returns two admins and a lone node, with a join key of the second admin that the first has
+/// stored.
+fn two_admins_with_key() -> (World, InviteKey) {
+    let mut world = World::new(setup(1, 3));
+    world.boot(0);
+    world.boot(1);
+    let request = ask(&mut world);
+    world.command(0, Command::Accept { node: request.node, role: Role::Admin });
+    world.run_for(Duration::from_secs(3));
+    let key = create_invite(&mut world, 1, true);
+    world.boot(2);
+    world.run_for(Duration::from_secs(3));
+    assert_eq!(world.node(0).unwrap().pairing().invites.len(), 1);
+    (world, key)
+}
+
+/// Uses `key` on the third node at the first node, and returns `true` if the third node joins.
+fn is_admitted(world: &mut World, key: InviteKey) -> bool {
+    let host = world.id(0);
+    world.command(2, Command::UseInvite { host, key });
+    world
+        .run_until(Duration::from_secs(10), |world| world.node(2).unwrap().cluster() == key.cluster)
 }
 
 /// Returns two nodes and the join request of the second, as the first shows it.

@@ -47,10 +47,12 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: NodeArgs) -> C
         NodeVerb::Ask(ask) => pairing::ask(&selector.client()?, out, ask).await,
         NodeVerb::Withdraw => pairing::withdraw(&selector.client()?, out).await,
         NodeVerb::Refuse { node } => pairing::refuse(&selector.client()?, out, &node).await,
-        NodeVerb::Invite { role, ttl } => {
-            pairing::invite(&selector.client()?, out, role, ttl).await
+        NodeVerb::Invite { role, ttl, reusable } => {
+            pairing::invite(&selector.client()?, out, role, ttl, reusable).await
         }
-        NodeVerb::Uninvite { id } => pairing::uninvite(&selector.client()?, out, id).await,
+        NodeVerb::Uninvite { id, all } => {
+            pairing::uninvite(&selector.client()?, out, id, all).await
+        }
         NodeVerb::Leave { force } => pairing::leave(&selector.client()?, out, force).await,
         NodeVerb::Role { node, role: new_role } => {
             set_role(&selector.client()?, out, &node, new_role).await

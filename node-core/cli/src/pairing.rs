@@ -8,11 +8,14 @@ use std::{
 
 use covey_core::{
     node::NodeView,
-    pairing::{KeyMatch, OwnRequestPhase, OwnRequestView, PairingView},
+    pairing::{OwnRequestPhase, OwnRequestView, PairingView},
 };
-use covey_node::control::{
-    Accept, ConfirmCode, Dial, GetJoinPlan, GetPairing, GetStatus, Invite, InviteLink, Join,
-    LeaveCluster, ListNodes, Refuse, RequestJoin, RevokeInvite, Topic, Withdraw,
+use covey_node::{
+    base::invite::InviteLink,
+    control::{
+        Accept, ConfirmCode, Dial, GetJoinPlan, GetPairing, GetStatus, Invite, Join, LeaveCluster,
+        ListNodes, Refuse, RequestJoin, RevokeInvite, Topic, Withdraw,
+    },
 };
 use covey_os::clock;
 use covey_types::{
@@ -35,8 +38,6 @@ use super::{
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
 /// Timeout for the other node's part of the pairing code, or for admission by invite.
 const CODE_TIMEOUT: Duration = Duration::from_secs(15);
-/// Timeout for nodes with the same join key to form one cluster.
-const JOIN_KEY_TIMEOUT: Duration = Duration::from_secs(60);
 /// Timeout for a person's answer; join requests expire after two minutes.
 const PERSON_TIMEOUT: Duration = Duration::from_secs(125);
 
@@ -96,10 +97,11 @@ pub(super) fn requests_text(pairing: &PairingView) -> String {
     if !pairing.invites.is_empty() {
         let row = |invite: &covey_core::pairing::InviteView| {
             let time_left = text::ago(invite.expires, now);
-            vec![invite.id.clone(), text::role(invite.role).to_owned(), time_left]
+            let admits = if invite.reusable { "any number" } else { "one" }.to_owned();
+            vec![invite.id.clone(), admits, text::role(invite.role).to_owned(), time_left]
         };
         let rows: Vec<_> = pairing.invites.iter().map(row).collect();
-        parts.push(table(&["INVITE", "ROLE", ">LEFT"], &rows));
+        parts.push(table(&["INVITE", "ADMITS", "ROLE", ">LEFT"], &rows));
     }
     parts.join("\n\n")
 }
@@ -195,7 +197,7 @@ async fn send_join_request(
             });
         }
     }
-    // Without a code no person is involved: the join key admits this node.
+    // Without a code no person is involved: a join key has admitted this node meanwhile.
     if has_code && !wait_for_answer {
         return Ok(());
     }
@@ -378,13 +380,19 @@ pub(super) async fn invite(
     out: &Out,
     role: Option<Role>,
     ttl: Option<Duration>,
+    reusable: bool,
 ) -> CliResult<()> {
     let ttl_ms = ttl.map(text::millis);
-    let invite = client.request(&Invite { role, ttl_ms }).await?;
+    let invite = client.request(&Invite { role, ttl_ms, reusable }).await?;
     out.result(&invite, || invite.link.clone());
     if !out.json {
+        let (count, usage) = if reusable {
+            ("any number of nodes", "on each machine: `join_key` in covey.toml, or covey join LINK")
+        } else {
+            ("one node", "on the other machine: covey join LINK")
+        };
         out.note(&format!(
-            "admits one node as {} until {}; on the other machine: covey join LINK",
+            "admits {count} as {} until {}; {usage}",
             text::role(invite.role),
             text::format_time(invite.expires)
         ));
@@ -392,63 +400,53 @@ pub(super) async fn invite(
     Ok(())
 }
 
-pub(super) async fn uninvite(client: &Client, out: &Out, id: String) -> CliResult<()> {
-    client.change(out, &RevokeInvite { id }, "invite revoked").await
+pub(super) async fn uninvite(
+    client: &Client,
+    out: &Out,
+    id: Option<String>,
+    all: bool,
+) -> CliResult<()> {
+    let text = if all { "all invites and join keys revoked" } else { "invite revoked" };
+    client.change(out, &RevokeInvite { id, all }, text).await
 }
 
 pub(super) async fn join(client: &Client, out: &Out, args: JoinArgs) -> CliResult<()> {
     let Some(target) = args.target.filter(|_| !args.plan) else {
         return show_plan(client, out).await;
     };
-    let by_link = target.trim().starts_with("covey:");
-    if by_link && args.wait {
+    if !target.trim().starts_with("covey:") {
+        return join_by_address(client, out, target, args.wait).await;
+    }
+    if args.wait {
         return Err(CliError::Usage(
             "--wait requires an address: an invite needs no approval".into(),
         ));
     }
-    let host = if by_link {
-        let link = target.parse::<InviteLink>();
-        link.map_err(|error| CliError::Usage(error.to_string()))?.host
-    } else {
-        client.request(&Dial { address: target.clone() }).await?.node
-    };
-    if is_member(client, host).await? {
-        out.note("already a member");
-        return print_membership(client, out).await;
-    }
-    if !by_link {
-        return join_node(client, out, host, args.wait).await;
+    let link = target.parse::<InviteLink>().map_err(|error| CliError::Usage(error.to_string()))?;
+    if client.request(&GetStatus {}).await?.cluster == link.key.cluster {
+        return print_existing_membership(client, out).await;
     }
     warn_of_lost_state(client, out).await?;
-    client.request_within(&Join { link: target }, CODE_TIMEOUT * 2).await?;
+    let host = client.request_within(&Join { link: target }, CODE_TIMEOUT * 2).await?.node;
     wait_until_joined(client, out, host, CODE_TIMEOUT).await
 }
 
-/// Sends a join request to the dialled node `host`.
-///
-/// Nodes with the same join key admit each other, and may refuse a request while they decide which
-/// of them joins the other. Such a refusal is ignored if the membership follows.
-async fn join_node(
+/// Sends a join request to the node at `address`.
+async fn join_by_address(
     client: &Client,
     out: &Out,
-    host: NodeId,
+    address: String,
     wait_for_answer: bool,
 ) -> CliResult<()> {
-    wait_until_nearby(client, out, host).await?;
-    let pairing = client.request(&GetPairing {}).await?;
-    let nearby_node = pairing.nearby.iter().find(|nearby_node| nearby_node.node == host);
-    let shares_key = nearby_node.is_some_and(|nearby_node| nearby_node.join_key == KeyMatch::Same);
-    match send_join_request(client, out, host, wait_for_answer).await {
-        Err(error) if shares_key || is_member(client, host).await? => {
-            match wait_for_member(client, out, host, JOIN_KEY_TIMEOUT).await {
-                Ok(()) => print_membership(client, out).await,
-                Err(_) => Err(error),
-            }
-        }
-        result => result,
+    let host = client.request(&Dial { address }).await?.node;
+    if client.request(&ListNodes {}).await?.iter().any(|node| node.id == host) {
+        return print_existing_membership(client, out).await;
     }
+    wait_until_nearby(client, out, host).await?;
+    send_join_request(client, out, host, wait_for_answer).await
 }
 
-async fn is_member(client: &Client, host: NodeId) -> CliResult<bool> {
-    Ok(client.request(&ListNodes {}).await?.iter().any(|node| node.id == host))
+async fn print_existing_membership(client: &Client, out: &Out) -> CliResult<()> {
+    out.note("already a member");
+    print_membership(client, out).await
 }

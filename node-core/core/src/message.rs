@@ -16,8 +16,8 @@ pub use gossip::{
 };
 pub(crate) use lobby::sanitize_addresses;
 pub use lobby::{
-    Commitment, DiscoveredNode, DiscoveryMethod, Hello, LobbyAnswer, LobbyFailure, LobbyRequest,
-    Nonce, Proof, Referral, Refusal, SecretId,
+    Commitment, DiscoveredNode, DiscoveryMethod, Hello, HostProof, JoinerProof, LobbyAnswer,
+    LobbyFailure, LobbyRequest, Nonce, Referral, Refusal,
 };
 pub use migration::{MigrationMessage, TransferId};
 pub use seq_range::SeqRange;

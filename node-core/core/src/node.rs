@@ -24,6 +24,7 @@ mod headline;
 mod health;
 mod home;
 mod input;
+mod invites;
 mod joining;
 mod machine;
 mod monitor;

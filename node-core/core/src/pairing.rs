@@ -5,17 +5,19 @@
 //! middle must therefore choose a nonce for either side before knowing theirs, and cannot search
 //! for nonces that make the two codes equal (short authentication strings, after Vaudenay, *Secure
 //! Communications over Insecure Channels Based on Short Authenticated Strings*, CRYPTO 2005).
-//! Invites and join keys are secrets that are proven for the keys of both sides, never sent.
+//!
+//! An invite is a generated secret that is proven for the keys of both sides, and never sent. A join
+//! key is a reusable invite.
 //!
 //! # Invariants
 //!
 //! - **P1 Asked first.** A certificate is issued only after the users of both nodes approved the
-//!   code, or to a node that proved a secret held by this node; an invite admits once. A joiner
-//!   without a secret ignores a certificate until its user has confirmed the code.
+//!   code, or with the role of a valid invite that the node proved; a single-use invite admits once.
+//!   A joiner without an invite ignores a certificate until its user has confirmed the code.
 //! - **P2 Same code.** Both sides derive the code from the same transcript, or show different
 //!   codes.
 //! - **P3 Bounded.** A joining node has at most one request; requests, nearby nodes and invites are
-//!   bounded and expire. An address has a share of the requests, and the proof of a secret needs no
+//!   bounded and expire. An address has a share of the requests, and the proof of an invite needs no
 //!   request.
 //!
 //! # Not here
@@ -43,5 +45,5 @@ pub use code::{PairingCode, Transcript};
 pub use local_identity::LocalIdentity;
 pub use machine::Pairing;
 pub use output::PairingOutput;
-pub use settings::{PairingSettings, PairingSettingsError};
-pub use view::{InviteView, KeyMatch, NearbyView, OwnRequestPhase, OwnRequestView, PairingView};
+pub use settings::PairingSettings;
+pub use view::{InviteView, NearbyView, OwnRequestPhase, OwnRequestView, PairingView};

@@ -5,6 +5,7 @@
 mod alert;
 mod clock;
 mod data;
+mod invite;
 mod item;
 mod migration;
 mod profile;
@@ -17,6 +18,7 @@ mod writer;
 pub use alert::{Acknowledged, Alert, AlertChange, AlertSilence, Breach, Muted};
 pub use clock::{Causality, VectorClock};
 pub use data::{DataRecord, Discarded};
+pub use invite::{InviteId, InviteKey, InviteRecord};
 pub use item::{
     AgentAssignment, ForwardingRecord, GroupMembership, NodeRecord, NodeRecordKey, RecordKind,
     RecordVersion, Scheduling, SharedKey, SharedValue, StartFailure,

@@ -38,7 +38,7 @@ pub enum SourceKind {
     Dns,
     /// Addresses that members exchange about other members.
     Routing,
-    /// Join key, which admits any discovered node that holds the same key.
+    /// Join key, with which this node asks the nearby members of its cluster.
     JoinKey,
 }
 

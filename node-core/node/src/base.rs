@@ -6,6 +6,7 @@
 pub mod csv;
 pub mod desktop;
 pub(crate) mod handlers;
+pub mod invite;
 pub(crate) mod json;
 pub mod logging;
 pub mod options;

@@ -18,7 +18,9 @@ use tokio::sync::{mpsc, watch};
 use crate::{
     NodeHandle, StartOptions,
     archive::Archives,
-    base::{Base, requests::RequestQueue, supervisor::Supervisor, tunnel::Tunnels},
+    base::{
+        Base, options::join_key, requests::RequestQueue, supervisor::Supervisor, tunnel::Tunnels,
+    },
     content::{self, Content},
     control::AgentApi,
     decide::{
@@ -61,9 +63,10 @@ struct Foundation {
 ///
 /// See [`StartError`].
 #[expect(clippy::too_many_lines, reason = "assembles the components in sequence")]
-pub async fn start(options: StartOptions) -> Result<NodeHandle, StartError> {
+pub async fn start(mut options: StartOptions) -> Result<NodeHandle, StartError> {
     descriptors::raise();
     let lock = driver::open_folder(&options)?;
+    join_key::apply(&mut options);
     let key = identity::load_or_create(&options.path(IDENTITY))?;
     let id = NodeId(key.verifying_key().to_bytes());
     let (store_events, from_store) = mpsc::channel(QUEUE_CAPACITY);
@@ -140,6 +143,7 @@ pub async fn start(options: StartOptions) -> Result<NodeHandle, StartError> {
         stopped: stopped_receiver,
     };
     agent_api.open(&handle);
+    discard_join_key_after_use(&base, &options, &handle);
     let inputs = DriverInputs {
         net: from_net,
         store: from_store,
@@ -221,6 +225,22 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     })
 }
 
+/// Discards the configured join key once this node is in the cluster of the key.
+fn discard_join_key_after_use(base: &Base, options: &StartOptions, node: &NodeHandle) {
+    let Some(key) = options.join_key.as_ref().map(|link| link.key) else { return };
+    let data_dir = options.data_dir.clone();
+    let mut views = node.views();
+    base.tasks.spawn(async move {
+        if views.wait_for(|views| views.status.cluster == key.cluster).await.is_err() {
+            return;
+        }
+        let discard = tokio::task::spawn_blocking(move || join_key::discard(&data_dir, key));
+        if let Ok(Err(error)) = discard.await {
+            tracing::warn!(%error, "used join key could not be discarded");
+        }
+    });
+}
+
 /// Starts consensus for the cluster of this node, with a separate store for each cluster.
 fn start_consensus(
     options: &StartOptions,
@@ -255,7 +275,7 @@ fn host_config(
 
 fn doctor_config(options: &StartOptions) -> DoctorConfig {
     DoctorConfig {
-        join_key: options.join_key.is_some(),
+        join_key: options.join_key.as_ref().map(|link| link.key.cluster),
         unusable: options.unusable.clone(),
         listen: options.listen.clone(),
     }

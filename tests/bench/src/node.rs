@@ -101,6 +101,7 @@ impl Node {
         let log = File::options().create(true).append(true).open(self.data.with_extension("log"));
         let log = log.map_err(BenchError::io("make a log"))?;
         let mut command = self.command()?;
+        command.envs(site::join_key(&self.data).map(|key| ("COVEY_JOIN_KEY", key)));
         command.arg("node").stdout(Stdio::null()).stderr::<File>(log);
         let started_at = Instant::now();
         let child = self.place.inside(|| command.spawn());
@@ -128,7 +129,11 @@ impl Node {
     /// Starts the process and waits until the control interface answers.
     pub(crate) async fn start(&mut self) -> Result<(), BenchError> {
         self.launch()?;
-        self.ready().await.map(drop)
+        self.ready().await?;
+        let create_invite = async |arguments: Value| {
+            self.ask("invite.create", &arguments).await.map_err(|error| error.to_string())
+        };
+        site::ensure_join_key(&self.data, create_invite).await
     }
 
     /// Kills the process.

@@ -8,9 +8,18 @@ use std::{
 };
 
 use covey_node::StartOptions;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::error::BenchError;
+use crate::{
+    error::BenchError,
+    wait::{STEP_TIMEOUT, until},
+};
+
+/// File of a site with the join key, which the first keyed node creates.
+const KEY_FILE: &str = "join-key";
+/// Extension of the file that marks a data folder as that of a keyed node.
+const KEYED_MARK: &str = "keyed";
 
 /// Discovery and admission of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,13 +55,14 @@ impl Site {
         let shared_folder = format!("same_machine = {:?}", self.path().join("meeting"));
         let loopback = "mdns = false\nlisten = [\"127.0.0.1\"]";
         let no_shared_folder = "same_machine = false";
-        let key = "join_key = \"key-of-the-bench\"";
+        if matches!(discovery, Discovery::Keyed | Discovery::KeyedMulticast) {
+            fs::write(data.with_extension(KEYED_MARK), "")
+                .map_err(BenchError::io("mark a node"))?;
+        }
         let discovery = match discovery {
             Discovery::Disabled => format!("{loopback}\n{no_shared_folder}"),
-            Discovery::ManualAdmission => format!("{loopback}\n{shared_folder}"),
-            Discovery::Keyed => format!("{loopback}\n{shared_folder}\n{key}"),
-            Discovery::Multicast => no_shared_folder.to_owned(),
-            Discovery::KeyedMulticast => format!("{no_shared_folder}\n{key}"),
+            Discovery::ManualAdmission | Discovery::Keyed => format!("{loopback}\n{shared_folder}"),
+            Discovery::Multicast | Discovery::KeyedMulticast => no_shared_folder.to_owned(),
         };
         let settings = format!("name = {node:?}\nprograms = \"cluster\"\n{discovery}\n");
         DirBuilder::new()
@@ -62,6 +72,33 @@ impl Site {
             .map_err(BenchError::io("make a data folder"))?;
         Ok(data)
     }
+}
+
+/// Returns the file with the join key for the node in `data`; `None` unless the node is keyed.
+fn key_file(data: &Path) -> Option<PathBuf> {
+    data.with_extension(KEYED_MARK).exists().then(|| data.with_file_name(KEY_FILE))
+}
+
+/// Returns the join key for the node in `data`; `None` if the node is not keyed, or is the first.
+pub(crate) fn join_key(data: &Path) -> Option<String> {
+    fs::read_to_string(key_file(data)?).ok()
+}
+
+/// Creates the join key of the site, if the running node in `data` is the first keyed node.
+/// `create_invite` executes `invite.create` there.
+pub(crate) async fn ensure_join_key(
+    data: &Path,
+    create_invite: impl AsyncFn(Value) -> Result<Value, String>,
+) -> Result<(), BenchError> {
+    let Some(path) = key_file(data).filter(|path| !path.exists()) else { return Ok(()) };
+    // Measurements kill any node, and send their commands to any of the rest.
+    let arguments = json!({ "role": "admin", "reusable": true });
+    let invite = until("the first node creates a join key", STEP_TIMEOUT, async || {
+        create_invite(arguments.clone()).await
+    });
+    let invite = invite.await?;
+    let link = invite.get("link").and_then(Value::as_str).unwrap_or_default();
+    fs::write(path, link).map_err(BenchError::io("store a join key"))
 }
 
 /// The `covey` that was built beside the benchmark.

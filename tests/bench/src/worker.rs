@@ -13,9 +13,10 @@ use std::{
 };
 
 use covey_core::{Command, CommandOutcome};
-use covey_node::{NodeHandle, StartOptions};
+use covey_node::{NodeHandle, StartOptions, base::options::parse_join_key, control::Control};
 use covey_types::{Name, NodeId};
 use rustix::process::{Pid, Signal, kill_process};
+use serde_json::Value;
 use tokio::{
     io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, Lines},
     process::{Child, ChildStdin, ChildStdout},
@@ -134,9 +135,18 @@ fn worker_ended_error() -> BenchError {
 
 /// Starts a node inside this process.
 pub(crate) async fn embed(data: PathBuf) -> Result<NodeHandle, BenchError> {
-    let mut options = StartOptions::in_folder(data)?;
+    let mut options = StartOptions::in_folder(data.clone())?;
     options.guard = Some(site::covey()?);
-    Ok(covey_node::start(options).await?)
+    let join_key = site::join_key(&data).map(|key| parse_join_key(&key)).transpose();
+    options.join_key = join_key.map_err(|error| refused_error("join_key", &error))?;
+    let node = covey_node::start(options).await?;
+    let create_invite = async |arguments: Value| {
+        let control = Control::new(node.clone());
+        let result = Box::pin(control.call("invite.create", arguments)).await;
+        result.map_err(|error| format!("{error:?}"))
+    };
+    site::ensure_join_key(&data, create_invite).await?;
+    Ok(node)
 }
 
 /// Name `number` with this prefix.

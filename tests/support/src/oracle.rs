@@ -212,6 +212,7 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
         | Command::Refuse { .. }
         | Command::Invite { .. }
         | Command::Uninvite { .. }
+        | Command::UninviteAll
         | Command::UseInvite { .. }
         | Command::Leave
         | Command::LeaveCluster

@@ -45,6 +45,7 @@
           reason={adminReason()}
           oncreate={commands.createInvite}
           onrevoke={commands.revokeInvite}
+          onrevokeall={commands.revokeAllInvites}
         />
       </Section>
     </div>

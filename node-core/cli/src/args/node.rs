@@ -50,7 +50,7 @@ pub(crate) struct NodeArgs {
     /// DNS name of nodes, as `name` or `name:port`; SRV records `_covey._tcp.NAME` are followed
     #[arg(long, value_name = "NAME")]
     pub(crate) dns: Vec<String>,
-    /// File with the join key that admits unattended nodes; alternatively set `COVEY_JOIN_KEY`
+    /// File with a join key from `covey node invite --reusable`; alternatively set `COVEY_JOIN_KEY`
     #[arg(long, value_name = "FILE")]
     pub(crate) join_key_file: Option<PathBuf>,
     /// Programs that this node may run
@@ -132,19 +132,26 @@ pub(crate) enum NodeVerb {
         #[arg(value_name = "CODE")]
         node: String,
     },
-    /// Create an invite link that admits one node, once, without a person
+    /// Create an invite link that admits one node without a person, or a join key for many
     Invite {
-        /// Role of the new member; default: as for `covey accept`
+        /// Role of the new member; default: as for `covey accept`, and worker for a join key
         #[arg(long, value_parser = choice::<Role>(ROLES))]
         role: Option<Role>,
         /// Lifetime of the link, at most the setting `invites.max_age`
         #[arg(long, value_name = "SPAN", value_parser = parse_span)]
         ttl: Option<Duration>,
+        /// Create a join key, which admits any number of nodes; valid for a day by default
+        #[arg(long)]
+        reusable: bool,
     },
-    /// Revoke an invite
+    /// Revoke an invite or a join key
     Uninvite {
         /// Id of the invite, from `covey node requests`
-        id: String,
+        #[arg(required_unless_present = "all")]
+        id: Option<String>,
+        /// Revoke all invites and join keys of the cluster
+        #[arg(long, conflicts_with = "id")]
+        all: bool,
     },
     /// Leave the cluster for good and become a cluster of one; `covey join --plan` shows what the
     /// node keeps

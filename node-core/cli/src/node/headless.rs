@@ -4,10 +4,7 @@ use std::env;
 
 use covey_node::{
     StartOptions,
-    base::{
-        logging,
-        options::{self, SecretText},
-    },
+    base::{invite::InviteLink, logging, options},
     control::{Control, http::HttpEndpoint},
     driver::StopCause,
 };
@@ -83,7 +80,7 @@ fn apply_arguments(options: &mut StartOptions, args: NodeArgs) -> CliResult<()> 
     options.peers.extend(args.peer);
     options.dns.extend(args.dns);
     if let Some(key) = key {
-        options.join_key = Some(SecretText(key));
+        options.join_key = Some(key);
     }
     if let Some(programs) = args.programs {
         options.programs = Some(programs);
@@ -101,23 +98,16 @@ fn apply_arguments(options: &mut StartOptions, args: NodeArgs) -> CliResult<()> 
     Ok(())
 }
 
-/// Returns the join key from the file or the environment, trimmed.
-fn join_key(args: &NodeArgs) -> CliResult<Option<String>> {
+/// Returns the join key from the file or the environment.
+fn join_key(args: &NodeArgs) -> CliResult<Option<InviteLink>> {
     let key = match &args.join_key_file {
         Some(path) => Some(std::fs::read_to_string(path).map_err(|error| {
             CliError::Usage(format!("cannot read the join key {}: {error}", path.display()))
         })?),
         None => env::var(JOIN_KEY_VARIABLE).ok(),
     };
-    let key = key.map(|key| key.trim().to_owned());
-    if key.as_ref().is_some_and(|key| key.chars().count() < MIN_KEY_LEN) {
-        return Err(CliError::Usage(format!("a join key has {MIN_KEY_LEN} characters or more")));
-    }
-    Ok(key)
+    key.map(|key| options::parse_join_key(&key).map_err(CliError::Usage)).transpose()
 }
-
-/// Minimum length of a join key: 16 random hexadecimal digits are 64 bits.
-const MIN_KEY_LEN: usize = 16;
 
 /// Waits for Ctrl-C or SIGTERM.
 #[cfg(unix)]

@@ -122,7 +122,7 @@ pub(crate) fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) 
             Role::Admin
         }
         SharedKey::Member(_) => return None,
-        SharedKey::Revoked(_) | SharedKey::Generation => Role::Admin,
+        SharedKey::Revoked(_) | SharedKey::Generation | SharedKey::Invite(_) => Role::Admin,
         SharedKey::Spec(_)
         | SharedKey::Scheduling(_)
         | SharedKey::Namespace(_)

@@ -7,6 +7,8 @@ use covey_types::{
 };
 use serde::{Deserialize, Serialize};
 
+use crate::records::InviteId;
+
 /// Description of a node, available to any node in the lobby.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hello {
@@ -24,13 +26,7 @@ pub struct Hello {
     pub version: String,
     /// `linux`, `macos`, `windows`.
     pub os: String,
-    /// Identifier of the configured join key, if any: a hash that does not reveal the key.
-    pub join_key: Option<SecretId>,
 }
-
-/// Identifier of a secret: the first 16 bytes of its hash.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct SecretId(pub [u8; 16]);
 
 /// Random bytes contributed by one side.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,13 +36,17 @@ pub struct Nonce(pub [u8; 32]);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Commitment(pub [u8; 32]);
 
-/// Keyed BLAKE3 hash that proves knowledge of a secret, for one pairing only.
+/// Proof that a joiner knows the secret of an invite, for one pairing only.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Proof {
-    pub secret: SecretId,
-    /// Keyed hash.
-    pub mac: [u8; 32],
+pub struct JoinerProof {
+    pub invite: InviteId,
+    /// Both halves of an Ed25519 signature.
+    pub signature: [[u8; 32]; 2],
 }
+
+/// Keyed BLAKE3 hash that proves that a host knows the verifier of an invite, for one pairing only.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HostProof(pub [u8; 32]);
 
 /// Request to a node in the lobby.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -70,9 +70,9 @@ pub enum LobbyRequest {
     /// Invites a node that is alone in its cluster to join. A user on that node decides whether to
     /// send a join request.
     Offer,
-    /// Requests to join with the proof of a secret. The host decides at once, so the request
+    /// Requests to join with the proof of an invite. The host decides at once, so the request
     /// occupies no slot there. A repeated request has the same nonce.
-    Redeem { hello: Hello, nonce: Nonce, proof: Proof },
+    Redeem { hello: Hello, nonce: Nonce, proof: JoinerProof },
     /// Replaces `Wait` once the user of the joiner has confirmed the code.
     Confirm,
 }
@@ -94,8 +94,8 @@ pub enum LobbyAnswer {
         host: Certificate,
         cluster_name: String,
         founded: Wall,
-        /// Proof of the same secret by the host, if the joiner proved a secret.
-        proof: Option<Proof>,
+        /// Proof of the host, if the joiner proved an invite.
+        proof: Option<HostProof>,
         /// Fabric addresses of the host.
         addresses: Vec<String>,
     },
@@ -149,8 +149,8 @@ pub enum Refusal {
     /// Nonce that differs from the commitment.
     #[error("the other computer changed its nonce")]
     BadReveal,
-    /// Unknown, used or expired secret.
-    #[error("the invite or join key is invalid")]
+    /// Unknown, used, revoked or expired invite.
+    #[error("the invite or join key is unknown, used, revoked or expired")]
     BadProof,
     /// Certificate that is invalid in this cluster.
     #[error("the certificate is invalid in this cluster")]
@@ -180,6 +180,9 @@ pub enum Refusal {
     /// Request at a different admin, whose code the joiner's user has not confirmed yet.
     #[error("the code is not confirmed on the joining computer yet")]
     Unconfirmed,
+    /// Single-use invite of a different admin.
+    #[error("only the computer that created the invite accepts it")]
+    NotCreator,
 }
 
 /// Cause of a missing response from the lobby.

@@ -63,6 +63,7 @@ impl Command {
             | Self::Refuse { .. }
             | Self::Invite { .. }
             | Self::Uninvite { .. }
+            | Self::UninviteAll
             | Self::Revoke { .. }
             | Self::SetRole { .. }
             | Self::BeginGeneration { .. } => RequiredRole::Role(Role::Admin),
@@ -251,6 +252,7 @@ impl Node {
             Command::RemoveSecret { name } => {
                 self.run_supervision(actor, name, without_supervision(secrets::remove))?;
             }
+            Command::UninviteAll => self.revoke_all_invites(now),
             Command::Ask { .. }
             | Command::Withdraw
             | Command::Confirm

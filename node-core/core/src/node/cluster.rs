@@ -138,10 +138,10 @@ impl Node {
             key: self.key.clone(),
             addresses: self.addresses.clone(),
             members: self.roster.members(),
-            default_role: self.default_role(),
             revoked: self.roster.revoked().clone(),
         };
         self.pairing.set_identity(now, identity);
+        self.update_invites(now);
     }
 
     /// Publishes the summary of this node, and updates its name and LAN addresses in the shared
@@ -279,17 +279,15 @@ impl Node {
                 }
             }
             Command::Refuse { node } => self.pairing.refuse(now, ticket, node),
-            Command::Invite { role, ttl } => {
+            Command::Invite { role, ttl, reusable } => {
                 if ttl.is_zero() || ttl > self.settings.max_invite_age {
                     let value = format!("{} s", ttl.as_secs());
                     return Err(CommandError::Invalid { field: "ttl", value });
                 }
-                self.pairing.invite(now, ticket, role, ttl);
+                self.pairing.invite(now, ticket, role, ttl, reusable);
             }
             Command::Uninvite { id } => self.pairing.uninvite(now, ticket, &id),
-            Command::UseInvite { host, secret } => {
-                self.pairing.use_invite(now, ticket, host, secret);
-            }
+            Command::UseInvite { host, key } => self.pairing.use_invite(now, ticket, host, key),
             _ => {}
         }
         Ok(())
@@ -345,6 +343,7 @@ impl Node {
                 PairingOutput::MemberMet { node, certificate, addresses } => {
                     self.add_member(now, node, certificate, addresses);
                 }
+                PairingOutput::ShareInvite { id, invite } => self.share_invite(now, id, invite),
                 PairingOutput::Event(kind) => {
                     self.out.internal_event(InternalEvent::Event(None, kind));
                 }

@@ -16,6 +16,7 @@ use crate::{
     crdt::CrdtCommand,
     migration::{HandOverReason, Rebalance},
     monitor::AlertCommand,
+    records::InviteKey,
     registry::NameCommand,
 };
 
@@ -70,15 +71,17 @@ pub enum Command {
     Accept { node: NodeId, role: Role },
     /// Refuses a join request.
     Refuse { node: NodeId },
-    /// Creates a single-use invite.
-    Invite { role: Role, ttl: Duration },
+    /// Creates an invite; a `reusable` invite is a join key.
+    Invite { role: Role, ttl: Duration, reusable: bool },
     /// Revokes an invite.
     Uninvite {
         /// Identifier from [`InviteView::id`](crate::pairing::InviteView::id).
         id: String,
     },
+    /// Revokes all invites and join keys of the cluster.
+    UninviteAll,
     /// Joins a different cluster with an invite.
-    UseInvite { host: NodeId, secret: [u8; 16] },
+    UseInvite { host: NodeId, key: InviteKey },
     /// Removes a node from the cluster permanently.
     Revoke { node: NodeId },
     /// Changes the role of a member.

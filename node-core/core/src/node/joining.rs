@@ -74,7 +74,6 @@ impl Node {
         if self.roster.iter().all(|(node, _)| node == self.me) {
             return Some(CommandOutcome::Done);
         }
-        self.pairing.disable_automatic_join();
         self.gossip.share(now, SharedKey::Member(self.me), SharedValue::Deleted, &mut self.out);
         self.departure = Some((vec![ticket], now.at + Self::DEPARTURE_DELAY, own_agents));
         None

@@ -12,6 +12,7 @@ use covey_types::{
 use crate::{
     message::Refusal,
     outbox::{NameError, NameOwner},
+    records::InviteKey,
 };
 
 /// Result of a successful command; durable when reported.
@@ -21,7 +22,7 @@ pub enum CommandOutcome {
     Done,
     /// Invite, with a secret that is shown once.
     Invite {
-        secret: [u8; 16],
+        key: InviteKey,
         /// Identifier of the invite in lists.
         id: String,
     },

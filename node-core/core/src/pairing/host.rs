@@ -5,7 +5,7 @@ use std::{net::IpAddr, time::Duration};
 use covey_types::{
     certificate::{Certificate, Role},
     event::EventKind,
-    ids::{NodeId, Ticket},
+    ids::{NodeId, Ticket, hex, unhex},
     node_summary::{RequestProgress, RequestView},
     time::Now,
 };
@@ -15,23 +15,18 @@ use super::{
     LocalIdentity, Pairing, PairingOutput, Transcript,
     invite::Invites,
     join_attempt::JoinAttempt,
-    join_requests::{Approval, IssuedCertificate, JoinRequest, Redemption, RequestStage},
+    join_requests::{Approval, IssuedCertificate, JoinRequest, Redemption, RequestStage, later},
     machine::PendingRequestKind,
-    secret::{PairingSecret, ProofContext, ProofSide},
+    secret::{ProofContext, Verifier},
 };
 use crate::{
     message::{
-        Commitment, DiscoveryMethod, Hello, LobbyAnswer, LobbyFailure, LobbyRequest, Nonce, Proof,
-        Refusal,
+        Commitment, DiscoveryMethod, Hello, JoinerProof, LobbyAnswer, LobbyFailure, LobbyRequest,
+        Nonce, Refusal,
     },
     outbox::{CommandError, CommandOutcome},
+    records::{InviteId, InviteKey, InviteRecord},
 };
-
-/// Secret of this node that a joiner proved, and the granted role.
-struct ProvenSecret {
-    secret: PairingSecret,
-    role: Role,
-}
 
 impl Pairing {
     pub(super) fn answer(
@@ -86,14 +81,7 @@ impl Pairing {
     fn check_joiner(&mut self, now: Now, from: NodeId, peer_hello: &Hello) -> Result<(), Refusal> {
         self.record_hello(now, from, DiscoveryMethod::Inbound, peer_hello.clone());
         self.check_may_admit(now, from)?;
-        self.resolve_crossing_requests(now, from, peer_hello)?;
-        let shares_key = peer_hello.join_key.is_some() && peer_hello.join_key == self.join_key_id();
-        // A lone node with the same join key admits no node until it has had time to discover the
-        // others, and none at all if a better host is nearby.
-        if shares_key && self.is_alone() && (!self.has_settled(now.at) || self.has_better_host()) {
-            return Err(Refusal::Busy);
-        }
-        Ok(())
+        self.resolve_crossing_requests(now, from, peer_hello)
     }
 
     fn check_may_admit(&self, now: Now, node: NodeId) -> Result<&LocalIdentity, Refusal> {
@@ -165,7 +153,7 @@ impl Pairing {
         Ok(self.show(now, from, &request, &transcript))
     }
 
-    /// Admits a node that proves a secret. An invalid proof is refused without a back-off, because
+    /// Admits a node that proves an invite. An invalid proof is refused without a back-off, because
     /// the refusals of strangers would displace those that a user decided.
     fn answer_redeem(
         &mut self,
@@ -173,7 +161,7 @@ impl Pairing {
         from: NodeId,
         peer_hello: Hello,
         nonce: Nonce,
-        proof: &Proof,
+        proof: &JoinerProof,
     ) -> Result<LobbyAnswer, Refusal> {
         let redemption = self.join_requests.issued(from).and_then(|issued| issued.redemption);
         if redemption.is_some_and(|redemption| redemption.nonce == nonce) {
@@ -181,22 +169,21 @@ impl Pairing {
         }
         self.check_joiner(now, from, &peer_hello)?;
         let context = ProofContext { joiner: from, host: self.me, nonce };
-        let ProvenSecret { secret, role } = self
-            .secret_of(proof)
-            .filter(|proven| proven.secret.confirms(ProofSide::Joiner, &context, proof))
-            .ok_or(Refusal::BadProof)?;
-        let redemption = Redemption { nonce, proof: secret.prove(ProofSide::Host, &context) };
-        self.issue(now, from, &peer_hello.sanitized().name, role, Some(redemption))?;
-        self.invites.remove(proof.secret);
-        self.answer_wait(from)
-    }
-
-    fn secret_of(&self, proof: &Proof) -> Option<ProvenSecret> {
-        if let Some((secret, role)) = self.invites.get(proof.secret) {
-            return Some(ProvenSecret { secret: secret.clone(), role });
+        let invite = self.invites.get(proof.invite).ok_or(Refusal::BadProof)?;
+        let verifier = Verifier(invite.verifier);
+        if !verifier.confirms_joiner(&context, proof) {
+            return Err(Refusal::BadProof);
         }
-        let key = self.join_key.as_ref().filter(|key| key.id() == proof.secret)?;
-        Some(ProvenSecret { secret: key.clone(), role: self.identity.as_ref()?.default_role })
+        // Two admins that are apart could each admit a node.
+        if !invite.reusable && invite.creator != self.me {
+            return Err(Refusal::NotCreator);
+        }
+        let redemption = Redemption { nonce, proof: verifier.prove(&context) };
+        self.issue(now, from, &peer_hello.sanitized().name, invite.role, Some(redemption))?;
+        if !invite.reusable {
+            self.delete_invite(proof.invite);
+        }
+        self.answer_wait(from)
     }
 
     /// Shows the code of a request to users, and records the request as an event.
@@ -381,11 +368,11 @@ impl Pairing {
         self.advance(now);
     }
 
-    /// Creates an invite that admits one node as `role` within `ttl`. Invites exist in memory only:
-    /// a restart of this node ends them.
-    pub fn invite(&mut self, now: Now, ticket: Ticket, role: Role, ttl: Duration) {
+    /// Creates an invite that admits one node as `role` within `ttl`, or any number of nodes if it is
+    /// `reusable`. Only the reply contains the secret.
+    pub fn invite(&mut self, now: Now, ticket: Ticket, role: Role, ttl: Duration, reusable: bool) {
         self.advance(now);
-        let result = self.add_invite(now, role, ttl);
+        let result = self.add_invite(now, role, ttl, reusable);
         self.reply(ticket, result);
         self.advance(now);
     }
@@ -395,8 +382,9 @@ impl Pairing {
         now: Now,
         role: Role,
         ttl: Duration,
+        reusable: bool,
     ) -> Result<CommandOutcome, CommandError> {
-        self.check_may_admit(now, self.me)?;
+        let cluster = self.check_may_admit(now, self.me)?.cluster();
         if ttl.is_zero() || ttl > Invites::MAX_TTL {
             return Err(CommandError::Invalid { field: "ttl", value: format!("{ttl:?}") });
         }
@@ -405,20 +393,33 @@ impl Pairing {
         }
         let mut secret = [0; 16];
         self.rng.fill_bytes(&mut secret);
-        let id = self.invites.add(now, secret, role, ttl);
+        let key = InviteKey { cluster, secret };
+        let id = key.id();
+        let expires = later(now.wall, ttl);
+        let invite =
+            InviteRecord { verifier: key.verifier().0, role, expires, reusable, creator: self.me };
+        self.invites.add(now, id, invite);
+        self.push(PairingOutput::ShareInvite { id, invite: Some(invite) });
         self.push(PairingOutput::Event(EventKind::InviteCreated { role }));
-        Ok(CommandOutcome::Invite { secret, id })
+        Ok(CommandOutcome::Invite { key, id: hex(&id.0) })
     }
 
     /// Revokes an invite.
     pub fn uninvite(&mut self, now: Now, ticket: Ticket, id: &str) {
         self.advance(now);
-        let result = if self.invites.remove_named(id) {
-            Ok(CommandOutcome::Done)
-        } else {
-            Err(CommandError::Invalid { field: "id", value: id.to_owned() })
+        let result = match unhex(id).map(InviteId).filter(|id| self.invites.get(*id).is_some()) {
+            Some(id) => {
+                self.delete_invite(id);
+                Ok(CommandOutcome::Done)
+            }
+            None => Err(CommandError::Invalid { field: "id", value: id.to_owned() }),
         };
         self.reply(ticket, result);
+    }
+
+    fn delete_invite(&mut self, id: InviteId) {
+        self.invites.remove(id);
+        self.push(PairingOutput::ShareInvite { id, invite: None });
     }
 }
 

@@ -1,62 +1,44 @@
-//! Invites: secrets that admit a node once, without a user at the host.
+//! Valid invites of the cluster.
 
 use std::{collections::BTreeMap, time::Duration};
 
 use covey_types::{
-    certificate::Role,
     ids::hex,
-    time::{Instant, Now, Wall},
+    time::{Instant, Now},
 };
 
-use super::{InviteView, join_requests::later, secret::PairingSecret};
-use crate::message::SecretId;
+use super::InviteView;
+use crate::records::{InviteId, InviteRecord};
 
-/// Valid invites, in memory only: a restart ends them.
+/// Valid invites: a copy of the shared values.
 #[derive(Debug, Default)]
 pub(super) struct Invites {
-    invites: BTreeMap<SecretId, Invite>,
-}
-
-#[derive(Debug)]
-struct Invite {
-    secret: PairingSecret,
-    role: Role,
-    expires: Instant,
-    expires_wall: Wall,
+    /// Each invite, with the time at which to remove it from the list.
+    invites: BTreeMap<InviteId, (InviteRecord, Instant)>,
 }
 
 impl Invites {
-    pub(super) const CAPACITY: usize = 32;
-    /// Maximum time to live. An invite is meant for a node that is expected soon.
+    const CAPACITY: usize = 32;
+    /// Maximum time to live, which limits the harm of a forgotten copy.
     pub(super) const MAX_TTL: Duration = Duration::from_hours(24 * 30);
 
     pub(super) fn is_full(&self) -> bool {
         self.invites.len() >= Self::CAPACITY
     }
 
-    /// Adds an invite and returns its identifier for lists.
-    pub(super) fn add(&mut self, now: Now, secret: [u8; 16], role: Role, ttl: Duration) -> String {
-        let secret = PairingSecret::from_invite(secret);
-        let id = secret.id();
-        let expires = now.at + ttl;
-        let expires_wall = later(now.wall, ttl);
-        self.invites.insert(id, Invite { secret, role, expires, expires_wall });
-        display_id(id)
+    /// Adds an invite, unless it has expired.
+    pub(super) fn add(&mut self, now: Now, id: InviteId, invite: InviteRecord) {
+        let ttl = Duration::from_millis(invite.expires.0.saturating_sub(now.wall.0));
+        if !ttl.is_zero() {
+            self.invites.insert(id, (invite, now.at + ttl.min(Self::MAX_TTL)));
+        }
     }
 
-    pub(super) fn remove_named(&mut self, id: &str) -> bool {
-        let old_len = self.invites.len();
-        self.invites.retain(|secret, _| display_id(*secret) != id);
-        self.invites.len() < old_len
+    pub(super) fn get(&self, id: InviteId) -> Option<InviteRecord> {
+        self.invites.get(&id).map(|(invite, _)| *invite)
     }
 
-    /// Returns the secret and the role of an invite.
-    pub(super) fn get(&self, id: SecretId) -> Option<(&PairingSecret, Role)> {
-        self.invites.get(&id).map(|invite| (&invite.secret, invite.role))
-    }
-
-    /// Removes a used invite.
-    pub(super) fn remove(&mut self, id: SecretId) {
+    pub(super) fn remove(&mut self, id: InviteId) {
         self.invites.remove(&id);
     }
 
@@ -64,26 +46,24 @@ impl Invites {
         self.invites.clear();
     }
 
-    pub(super) fn sweep(&mut self, at: Instant) {
-        self.invites.retain(|_, invite| invite.expires > at);
+    /// Removes expired invites. Both clocks count, because the monotonic clock may stop in sleep.
+    pub(super) fn sweep(&mut self, now: Now) {
+        self.invites.retain(|_, (invite, until)| *until > now.at && invite.expires > now.wall);
     }
 
     pub(super) fn next_timeout(&self) -> Option<Instant> {
-        self.invites.values().map(|invite| invite.expires).min()
+        self.invites.values().map(|(_, until)| *until).min()
     }
 
     pub(super) fn view(&self) -> Vec<InviteView> {
         self.invites
             .iter()
-            .map(|(id, invite)| InviteView {
-                id: display_id(*id),
+            .map(|(id, (invite, _))| InviteView {
+                id: hex(&id.0),
                 role: invite.role,
-                expires: invite.expires_wall,
+                expires: invite.expires,
+                reusable: invite.reusable,
             })
             .collect()
     }
-}
-
-fn display_id(id: SecretId) -> String {
-    hex(&id.0)
 }

@@ -10,17 +10,15 @@ use covey_types::{
 
 use super::{
     LocalIdentity, OwnRequestPhase, OwnRequestView, Pairing, PairingCode, PairingOutput,
-    Transcript,
-    machine::PendingRequestKind,
-    nearby::sanitize,
-    secret::{PairingSecret, ProofContext, ProofSide},
+    Transcript, machine::PendingRequestKind, nearby::sanitize, secret::ProofContext,
 };
 use crate::{
     message::{
-        Commitment, DiscoveryMethod, Hello, LobbyAnswer, LobbyFailure, LobbyRequest, Nonce, Proof,
-        Refusal, sanitize_addresses,
+        Commitment, DiscoveryMethod, Hello, HostProof, LobbyAnswer, LobbyFailure, LobbyRequest,
+        Nonce, Refusal, sanitize_addresses,
     },
     outbox::{CommandError, CommandOutcome},
+    records::InviteKey,
 };
 
 /// Join request of this node to a host.
@@ -29,13 +27,13 @@ pub(super) struct JoinAttempt {
     host: NodeId,
     name: String,
     cluster_name: String,
-    secret: Option<PairingSecret>,
+    key: Option<InviteKey>,
     /// Cluster that the user chose; the request is refused if the host turns out to be in another.
     ///
-    /// `None` if a secret identifies the host, or if the host was alone and may have changed its
+    /// `None` if an invite identifies the host, or if the host was alone and may have changed its
     /// cluster since.
     chosen_cluster: Option<ClusterId>,
-    /// `true` until a user of this node has compared the code; `false` if a secret identifies the
+    /// `true` until a user of this node has compared the code; `false` if an invite identifies the
     /// host. A stranger with a familiar name would accept at once, and could then run programs here.
     unconfirmed: bool,
     nonce: Nonce,
@@ -53,7 +51,7 @@ pub(super) struct JoinAttempt {
 
 #[derive(Clone, Copy, Debug)]
 enum JoinStep {
-    /// The only step of a request with a secret.
+    /// The only step of a request with an invite.
     Redeeming,
     Asking,
     Revealing(Transcript),
@@ -67,7 +65,7 @@ struct Acceptance {
     host: Certificate,
     cluster_name: String,
     founded: Wall,
-    proof: Option<Proof>,
+    proof: Option<HostProof>,
     addresses: Vec<String>,
 }
 
@@ -133,7 +131,7 @@ impl JoinAttempt {
                 LobbyRequest::Ask { hello, commitment: Commitment::seal(me, self.nonce) }
             }
             JoinStep::Redeeming => {
-                let proof = self.secret.as_ref()?.prove(ProofSide::Joiner, &self.context(me));
+                let proof = self.key?.prove(&self.context(me));
                 LobbyRequest::Redeem { hello, nonce: self.nonce, proof }
             }
             JoinStep::Revealing(_) => LobbyRequest::Reveal { nonce: self.nonce },
@@ -143,13 +141,13 @@ impl JoinAttempt {
         })
     }
 
-    /// Checks that both certificates of `acceptance` are valid in the cluster of the code, and that
-    /// a host that received a proof returned its own. A different admin may have issued the
-    /// certificate of this node.
+    /// Checks that both certificates of `acceptance` are valid in the cluster of the code or the
+    /// invite, and that a host that received a proof returned its own. A different admin may have
+    /// issued the certificate of this node.
     fn check(&self, me: NodeId, wall: Wall, acceptance: &Acceptance) -> Result<(), Refusal> {
         let Acceptance { certificate, host, proof, .. } = acceptance;
         let cluster = match &self.step {
-            JoinStep::Redeeming => certificate.cluster,
+            JoinStep::Redeeming => self.key.ok_or(Refusal::NoRequest)?.cluster,
             JoinStep::Revealing(transcript) | JoinStep::Waiting(transcript) => transcript.cluster,
             JoinStep::Asking | JoinStep::Ended(_) => return Err(Refusal::NoRequest),
         };
@@ -158,10 +156,8 @@ impl JoinAttempt {
         if !(is_own_valid && is_host_valid) {
             return Err(Refusal::BadCertificate);
         }
-        let is_proven = self.secret.as_ref().is_none_or(|secret| {
-            proof
-                .as_ref()
-                .is_some_and(|proof| secret.confirms(ProofSide::Host, &self.context(me), proof))
+        let is_proven = self.key.is_none_or(|key| {
+            proof.is_some_and(|proof| key.verifier().confirms_host(&self.context(me), proof))
         });
         if is_proven { Ok(()) } else { Err(Refusal::BadProof) }
     }
@@ -169,7 +165,7 @@ impl JoinAttempt {
 
 impl Pairing {
     /// Requests to join the cluster of a nearby node; the view shows the progress. A pending
-    /// request is withdrawn. If both nodes have the same join key, the key is proven.
+    /// request is withdrawn.
     ///
     /// An admin of a cluster with other members offers a lone node the membership instead, and the
     /// reply waits for the response of that node.
@@ -192,8 +188,6 @@ impl Pairing {
         if Some(neighbour.hello.cluster) == self.cluster() {
             return Err(CommandError::Invalid { field: "peer", value: peer.to_string() });
         }
-        let shares_key =
-            neighbour.hello.join_key.is_some() && neighbour.hello.join_key == self.join_key_id();
         let is_host =
             |identity: &LocalIdentity| identity.members.len() > 1 && identity.may_admit(now.wall);
         if self.identity.as_ref().is_some_and(is_host) {
@@ -203,19 +197,17 @@ impl Pairing {
         if self.attempt.as_ref().is_some_and(|attempt| attempt.is_live() && attempt.host == peer) {
             return Ok(Some(CommandOutcome::Done));
         }
-        let secret = self.join_key.clone().filter(|_| shares_key);
-        self.start_join_request(now, peer, secret)?;
+        self.start_join_request(now, peer, None)?;
         Ok(Some(CommandOutcome::Done))
     }
 
-    /// Requests to join with an invite, at the node that created it; no user there needs to accept.
-    pub fn use_invite(&mut self, now: Now, ticket: Ticket, host: NodeId, secret: [u8; 16]) {
+    /// Requests to join with an invite, at an admin of its cluster; no user there needs to accept.
+    pub fn use_invite(&mut self, now: Now, ticket: Ticket, host: NodeId, key: InviteKey) {
         self.advance(now);
         let result = if host == self.me {
             Err(CommandError::Invalid { field: "host", value: host.to_string() })
         } else {
-            let secret = Some(PairingSecret::from_invite(secret));
-            self.start_join_request(now, host, secret).map_err(CommandError::Pairing)
+            self.start_join_request(now, host, Some(key)).map_err(CommandError::Pairing)
         };
         self.reply(ticket, result.map(|()| CommandOutcome::Done));
         self.advance(now);
@@ -262,7 +254,7 @@ impl Pairing {
         &mut self,
         now: Now,
         host: NodeId,
-        secret: Option<PairingSecret>,
+        key: Option<InviteKey>,
     ) -> Result<(), Refusal> {
         let Some(identity) = self.identity.as_ref().filter(|_| self.new_certificate.is_none())
         else {
@@ -272,8 +264,8 @@ impl Pairing {
             return Err(Refusal::Member);
         }
         self.drop_join_request(now);
-        // A secret identifies the host by its proof. Without a secret, users compare the code.
-        let is_by_code = secret.is_none();
+        // An invite identifies the host by its proof. Without an invite, users compare the code.
+        let is_by_code = key.is_none();
         let neighbour = self.nearby.get(host);
         let (name, cluster_name) = neighbour.map_or_else(Default::default, |neighbour| {
             (neighbour.hello.name.clone(), neighbour.hello.cluster_name.clone())
@@ -282,7 +274,7 @@ impl Pairing {
             host,
             name,
             cluster_name,
-            secret,
+            key,
             chosen_cluster: self.shared_cluster(host).filter(|_| is_by_code),
             unconfirmed: is_by_code,
             nonce: self.nonce(),
@@ -424,7 +416,7 @@ impl Pairing {
         let Some(attempt) = &mut self.attempt else { return };
         attempt.step = JoinStep::Ended(phase);
         let host = attempt.host;
-        self.record_request_end(now.at, host, phase);
+        self.record_request_end(now.at, host);
     }
 
     /// Sends the next step of a pending join request, or starts a request without a user.

@@ -11,7 +11,7 @@ use covey_types::{
 };
 
 use super::{Pairing, PairingCode};
-use crate::message::{Commitment, Hello, Nonce, Proof, Refusal};
+use crate::message::{Commitment, Hello, HostProof, Nonce, Refusal};
 
 /// State of the join requests at a host.
 #[derive(Debug, Default)]
@@ -66,13 +66,13 @@ pub(super) struct IssuedCertificate {
     until: Instant,
 }
 
-/// Admission by a secret.
+/// Admission by an invite.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Redemption {
     /// Nonce of the joiner, which identifies a repeated request.
     pub(super) nonce: Nonce,
     /// Proof of this node.
-    pub(super) proof: Proof,
+    pub(super) proof: HostProof,
 }
 
 /// Latest refusal of a node.

@@ -9,7 +9,7 @@ use covey_types::{
 };
 use ed25519_dalek::SigningKey;
 
-use crate::message::{Hello, Refusal, SecretId};
+use crate::message::{Hello, Refusal};
 
 /// Identity of this node and its cluster, as provided by membership.
 #[derive(Clone)]
@@ -30,8 +30,6 @@ pub struct LocalIdentity {
     pub addresses: Vec<String>,
     /// Every member of the cluster, including the node.
     pub members: BTreeSet<NodeId>,
-    /// Default role of the next member.
-    pub default_role: Role,
     /// Revocations of removed and demoted nodes.
     pub revoked: Revocations,
 }
@@ -41,7 +39,7 @@ impl LocalIdentity {
         self.certificate.cluster
     }
 
-    pub(super) fn hello(&self, join_key: Option<SecretId>) -> Hello {
+    pub(super) fn hello(&self) -> Hello {
         Hello {
             name: self.name.clone(),
             cluster: self.cluster(),
@@ -51,7 +49,6 @@ impl LocalIdentity {
             admits: self.admits(),
             version: self.version.clone(),
             os: self.os.clone(),
-            join_key,
         }
     }
 

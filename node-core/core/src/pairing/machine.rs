@@ -18,7 +18,7 @@ use rand_chacha::{
 
 use super::{
     LocalIdentity, PairingOutput, PairingSettings, PairingView, invite::Invites,
-    join_attempt::JoinAttempt, join_requests::JoinRequests, nearby::Nearby, secret::PairingSecret,
+    join_attempt::JoinAttempt, join_requests::JoinRequests, nearby::Nearby,
 };
 use crate::{
     message::{
@@ -26,13 +26,15 @@ use crate::{
         Referral, Refusal, sanitize_addresses,
     },
     outbox::{CommandError, CommandOutcome},
+    records::{InviteId, InviteKey, InviteRecord},
 };
 
 /// Pairing of a node, as a host and as a joiner.
 #[derive(Debug)]
 pub struct Pairing {
     pub(super) me: NodeId,
-    pub(super) join_key: Option<PairingSecret>,
+    /// Configured join key, until this node is in the cluster of the key or changes its cluster.
+    pub(super) join_key: Option<InviteKey>,
     pub(super) rng: ChaCha20Rng,
     pub(super) identity: Option<LocalIdentity>,
     pub(super) hello: Option<Hello>,
@@ -42,13 +44,6 @@ pub struct Pairing {
     pub(super) attempt: Option<JoinAttempt>,
     /// Certificate for the cluster that this node is joining, until `identity` contains it.
     pub(super) new_certificate: Option<Certificate>,
-    /// Time of the first contact with a node of a different cluster, since this node entered its
-    /// cluster.
-    pub(super) first_sighting: Option<Instant>,
-    /// `true` after a user made this node leave its cluster. The node then no longer joins
-    /// automatically with its join key.
-    pub(super) has_left: bool,
-    pub(super) started: Instant,
     pending: BTreeMap<Ticket, PendingRequest>,
     tickets: u64,
     outputs: VecDeque<PairingOutput>,
@@ -77,12 +72,6 @@ pub(super) enum PendingRequestKind {
 impl Pairing {
     /// Timeout for the decision of a user about a request.
     pub const REQUEST_TIMEOUT: Duration = Duration::from_mins(2);
-    /// Time for which a lone node observes the lobby before it acts without a user.
-    pub const SETTLE_TIMEOUT: Duration = Duration::from_secs(2);
-    /// Time after its start in which a lone node admits no node by join key. Nodes on a LAN
-    /// discover each other within three seconds, so nodes that start together know the oldest of
-    /// them by then.
-    pub const HOST_SETTLE_TIMEOUT: Duration = Duration::from_secs(4);
     /// Minimum interval of membership proofs to the same node.
     const PROVE_INTERVAL: Duration = Duration::from_secs(5);
     /// Minimum interval between hellos that discovery causes, per node.
@@ -94,13 +83,12 @@ impl Pairing {
     const PENDING_TIMEOUT: Duration = Duration::from_secs(60);
 
     /// Creates the state of a node that pairs once [`Self::set_identity`] has provided its
-    /// identity. `seed` must come from the operating system and be used for nothing else;
-    /// `settings` have passed [`PairingSettings::check`].
+    /// identity. `seed` must come from the operating system and be used for nothing else.
     #[must_use]
-    pub fn new(now: Now, me: NodeId, settings: &PairingSettings, seed: [u8; 32]) -> Self {
+    pub fn new(me: NodeId, settings: &PairingSettings, seed: [u8; 32]) -> Self {
         Self {
             me,
-            join_key: settings.secret(),
+            join_key: settings.join_key,
             rng: ChaCha20Rng::from_seed(seed),
             identity: None,
             hello: None,
@@ -109,19 +97,18 @@ impl Pairing {
             invites: Invites::default(),
             attempt: None,
             new_certificate: None,
-            first_sighting: None,
-            has_left: false,
-            started: now.at,
             pending: BTreeMap::new(),
             tickets: 0,
             outputs: VecDeque::new(),
         }
     }
 
-    /// Forbids join requests without a user until the next restart, after a user had this node
-    /// leave its cluster.
-    pub fn disable_automatic_join(&mut self) {
-        self.has_left = true;
+    /// Replaces the invites by those of the shared values; follows every [`Self::set_identity`].
+    pub fn set_invites(&mut self, now: Now, invites: Vec<(InviteId, InviteRecord)>) {
+        self.invites.clear();
+        for (id, invite) in invites {
+            self.invites.add(now, id, invite);
+        }
     }
 
     /// Applies a change of the membership, the names or the addresses. A change of the cluster ends
@@ -135,7 +122,9 @@ impl Pairing {
         if has_changed_cluster {
             self.reset_requests();
         }
-        let hello = identity.hello(self.join_key.as_ref().map(PairingSecret::id));
+        self.join_key =
+            self.join_key.filter(|key| !has_changed_cluster && key.cluster != identity.cluster());
+        let hello = identity.hello();
         if self.hello.as_ref() != Some(&hello) {
             self.outputs.push_back(PairingOutput::SetHello(hello.clone()));
         }
@@ -243,7 +232,7 @@ impl Pairing {
     #[must_use]
     pub fn view(&self) -> PairingView {
         PairingView {
-            nearby: self.nearby.view(self.identity.as_ref(), self.join_key_id()),
+            nearby: self.nearby.view(self.identity.as_ref()),
             requests: self.join_requests.view(),
             own_request: self.attempt.as_ref().map(JoinAttempt::view),
             invites: self.invites.view(),
@@ -298,12 +287,8 @@ impl Pairing {
         by: DiscoveryMethod,
         hello: Hello,
     ) {
-        let Some(cluster) = self.cluster() else { return };
-        if node == self.me {
+        if node == self.me || self.identity.is_none() {
             return;
-        }
-        if hello.cluster != cluster {
-            self.first_sighting.get_or_insert(now.at);
         }
         self.nearby.record_hello(now, node, by, hello);
         self.prove_to_member(now, node);
@@ -313,7 +298,6 @@ impl Pairing {
         self.join_requests.clear();
         self.invites.clear();
         self.attempt = None;
-        self.first_sighting = None;
     }
 
     fn prove_to_member(&mut self, now: Now, node: NodeId) {
@@ -408,7 +392,7 @@ impl Pairing {
     fn sweep(&mut self, now: Now) {
         self.nearby.sweep(now.at);
         self.join_requests.sweep(now.at);
-        self.invites.sweep(now.at);
+        self.invites.sweep(now);
         self.pending.retain(|_, request| request.sent_at + Self::PENDING_TIMEOUT > now.at);
     }
 

@@ -1,14 +1,14 @@
 //! Nearby nodes known from the lobby, with the results of join requests to them.
 
-use std::{cmp::Reverse, collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, time::Duration};
 
 use covey_types::{
     ids::{ClusterId, NodeId},
     time::{Instant, Now, Wall},
 };
 
-use super::{KeyMatch, LocalIdentity, NearbyView};
-use crate::message::{DiscoveryMethod, Hello, SecretId};
+use super::{LocalIdentity, NearbyView};
+use crate::message::{DiscoveryMethod, Hello};
 
 /// Nodes that sent a hello within the last minute.
 #[derive(Debug, Default)]
@@ -145,11 +145,7 @@ impl Nearby {
     ///
     /// Nodes that claim the same cluster are left out. So are members, because their last hello may
     /// precede their admission.
-    pub(super) fn view(
-        &self,
-        identity: Option<&LocalIdentity>,
-        key: Option<SecretId>,
-    ) -> Vec<NearbyView> {
+    pub(super) fn view(&self, identity: Option<&LocalIdentity>) -> Vec<NearbyView> {
         let is_member = |node: NodeId, neighbour: &NearbyNode| {
             identity.is_some_and(|identity| {
                 identity.members.contains(&node) || neighbour.hello.cluster == identity.cluster()
@@ -157,17 +153,12 @@ impl Nearby {
         };
         self.iter()
             .filter(|(node, neighbour)| !is_member(*node, neighbour))
-            .map(|(node, neighbour)| neighbour.view(node, key))
+            .map(|(node, neighbour)| neighbour.view(node))
             .collect()
     }
 }
 
 impl NearbyNode {
-    /// Number of consecutive failures after which this node stops deferring to a node that claims
-    /// the same join key. That many attempts take about 30 seconds, which is enough for a working
-    /// host.
-    const MAX_DEFERRALS: u32 = 5;
-
     /// Returns `true` if the local node sends periodic hellos to this node.
     fn needs_hellos(&self, cluster: ClusterId) -> bool {
         self.hello.cluster != cluster && self.source != DiscoveryMethod::Inbound
@@ -185,23 +176,7 @@ impl NearbyNode {
         self.retry_at = at + back_off + jitter;
     }
 
-    /// Extends the back-off to minutes, for a node that is not trustworthy or rejects this node.
-    pub(super) fn back_off_long(&mut self, at: Instant) {
-        self.failures = self.failures.max(8);
-        self.back_off(at, Duration::ZERO);
-    }
-
-    /// Returns `true` if the node may yet admit this node.
-    pub(super) const fn may_admit(&self) -> bool {
-        self.failures < Self::MAX_DEFERRALS
-    }
-
-    fn view(&self, node: NodeId, key: Option<SecretId>) -> NearbyView {
-        let join_key = match (self.hello.join_key, key) {
-            (Some(peer_key), Some(own_key)) if peer_key == own_key => KeyMatch::Same,
-            (Some(_), Some(_)) => KeyMatch::Other,
-            (None, _) | (_, None) => KeyMatch::None,
-        };
+    fn view(&self, node: NodeId) -> NearbyView {
         NearbyView {
             node,
             name: self.hello.name.clone(),
@@ -212,7 +187,6 @@ impl NearbyNode {
             version: self.hello.version.clone(),
             os: self.hello.os.clone(),
             discovered_by: self.source,
-            join_key,
             seen: self.seen.wall,
             offers: self.offers,
         }
@@ -242,11 +216,6 @@ impl Hello {
     /// order.
     pub(super) fn host_precedence(&self) -> (bool, Wall, ClusterId) {
         (self.members < 2, self.founded, self.cluster)
-    }
-
-    /// Orders clusters by preference for joining: most members, then oldest, then smallest id.
-    pub(super) fn join_preference(&self) -> (Reverse<u16>, Wall, ClusterId) {
-        (Reverse(self.members), self.founded, self.cluster)
     }
 }
 

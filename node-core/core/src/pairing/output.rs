@@ -10,6 +10,7 @@ use covey_types::{
 use crate::{
     message::{Hello, LobbyAnswer, LobbyRequest},
     outbox::{CommandError, CommandOutcome},
+    records::{InviteId, InviteRecord},
 };
 
 /// Output of pairing; executed in order.
@@ -51,6 +52,8 @@ pub enum PairingOutput {
         /// Fabric addresses of the member.
         addresses: Vec<String>,
     },
+    /// Writes an invite to the shared values; `None` deletes the invite.
+    ShareInvite { id: InviteId, invite: Option<InviteRecord> },
     /// Records an event.
     Event(EventKind),
     /// Answers a command.

@@ -1,8 +1,19 @@
-//! Secrets shared by two nodes, proven to each other and never sent.
+//! Secrets of invites, and the proofs of both sides.
+//!
+//! The secret yields an Ed25519 key pair. The joiner signs with the private key, and the members
+//! store the public key, the verifier. The host proves in turn that it knows the verifier, which is
+//! never sent in the lobby: an admin that was removed before the invite existed cannot pose as a host.
 
 use covey_types::ids::NodeId;
+use ed25519_dalek::{Signature, Signer as _, SigningKey, VerifyingKey};
 
-use crate::message::{Nonce, Proof, SecretId};
+use crate::{
+    message::{HostProof, JoinerProof, Nonce},
+    records::{InviteId, InviteKey},
+};
+
+/// Public key of an invite.
+pub(super) struct Verifier(pub(super) [u8; 32]);
 
 /// Pairing that a proof is valid for. The transport authenticates both keys, so a relayed proof is
 /// invalid.
@@ -21,69 +32,56 @@ impl ProofContext {
     }
 }
 
-/// Key derived from the secret of an invite or from a join key.
-#[derive(Clone)]
-pub(super) struct PairingSecret {
-    id: SecretId,
-    key: [u8; 32],
-}
-
-/// Side that creates a proof. The side is part of the hash, so that a proof that is sent back to
-/// its author is invalid.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum ProofSide {
-    /// Joining node.
-    Joiner,
-    /// Host that receives the join request.
-    Host,
-}
-
-impl PairingSecret {
-    /// Derives the key from the secret of an invite.
-    pub(super) fn from_invite(secret: [u8; 16]) -> Self {
-        Self::from_key(blake3::derive_key("covey pairing 1 invite", &secret))
+impl InviteKey {
+    /// Returns the identifier of the invite, which reveals neither the secret nor the verifier.
+    #[must_use]
+    pub fn id(&self) -> InviteId {
+        self.verifier().id()
     }
 
-    /// Derives the key from a join key; ignores surrounding white space, such as the line end of a
-    /// file.
-    pub(super) fn from_join_key(text: &str) -> Self {
-        Self::from_key(blake3::derive_key("covey pairing 1 join key", text.trim().as_bytes()))
+    pub(super) fn verifier(&self) -> Verifier {
+        Verifier(self.signing_key().verifying_key().to_bytes())
     }
 
-    fn from_key(key: [u8; 32]) -> Self {
+    pub(super) fn prove(&self, context: &ProofContext) -> JoinerProof {
+        let signature = self.signing_key().sign(&context.bytes());
+        JoinerProof { invite: self.id(), signature: [*signature.r_bytes(), *signature.s_bytes()] }
+    }
+
+    fn signing_key(&self) -> SigningKey {
+        let material = [self.cluster.0.as_slice(), self.secret.as_slice()].concat();
+        SigningKey::from_bytes(&blake3::derive_key("covey pairing 1 invite", &material))
+    }
+}
+
+impl Verifier {
+    fn id(&self) -> InviteId {
         let mut id = [0; 16];
-        let hash = blake3::derive_key("covey pairing 1 secret id", &key);
+        let hash = blake3::derive_key("covey pairing 1 invite id", &self.0);
         id.iter_mut().zip(hash).for_each(|(to, from)| *to = from);
-        Self { id: SecretId(id), key }
+        InviteId(id)
     }
 
-    /// Returns the identifier of the secret, which does not reveal it.
-    pub(super) const fn id(&self) -> SecretId {
-        self.id
+    /// Returns `true` if a holder of the secret created `proof` for `context`.
+    pub(super) fn confirms_joiner(&self, context: &ProofContext, proof: &JoinerProof) -> bool {
+        let [r, s] = proof.signature;
+        let signature = Signature::from_components(r, s);
+        VerifyingKey::from_bytes(&self.0)
+            .is_ok_and(|key| key.verify_strict(&context.bytes(), &signature).is_ok())
     }
 
-    /// Creates a proof by `side` that it knows the secret, valid for this pairing only.
-    pub(super) fn prove(&self, side: ProofSide, context: &ProofContext) -> Proof {
-        Proof { secret: self.id, mac: *self.mac(side, context).as_bytes() }
+    pub(super) fn prove(&self, context: &ProofContext) -> HostProof {
+        HostProof(*self.mac(context).as_bytes())
     }
 
-    /// Returns `true` if `side` created `proof` with this secret for `context`.
-    pub(super) fn confirms(&self, side: ProofSide, context: &ProofContext, proof: &Proof) -> bool {
+    /// Returns `true` if a holder of this verifier created `proof` for `context`.
+    pub(super) fn confirms_host(&self, context: &ProofContext, proof: HostProof) -> bool {
         // `blake3::Hash` compares in constant time.
-        proof.secret == self.id && self.mac(side, context) == blake3::Hash::from(proof.mac)
+        self.mac(context) == blake3::Hash::from(proof.0)
     }
 
-    fn mac(&self, side: ProofSide, context: &ProofContext) -> blake3::Hash {
-        let tag: &[u8] = match side {
-            ProofSide::Joiner => b"joiner",
-            ProofSide::Host => b"host",
-        };
-        blake3::keyed_hash(&self.key, &[tag, &context.bytes()].concat())
-    }
-}
-
-impl std::fmt::Debug for PairingSecret {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_tuple("PairingSecret").field(&self.id).finish()
+    fn mac(&self, context: &ProofContext) -> blake3::Hash {
+        let key = blake3::derive_key("covey pairing 1 host proof", &self.0);
+        blake3::keyed_hash(&key, &context.bytes())
     }
 }

@@ -36,24 +36,10 @@ pub struct NearbyView {
     /// Operating system.
     pub os: String,
     pub discovered_by: DiscoveryMethod,
-    /// Comparison of its join key with the join key of this node.
-    pub join_key: KeyMatch,
     /// Time of the latest hello.
     pub seen: Wall,
     /// `true` if a user there offers this node the membership.
     pub offers: bool,
-}
-
-/// Comparison of a nearby node's join key with the join key of this node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-#[serde(rename_all = "snake_case")]
-pub enum KeyMatch {
-    /// No join key on at least one side: a user decides about the admission.
-    None,
-    /// Equal join keys: the admission is automatic.
-    Same,
-    /// Different join keys: no automatic admission.
-    Other,
 }
 
 /// Join request of this node.
@@ -94,4 +80,6 @@ pub struct InviteView {
     pub id: String,
     pub role: Role,
     pub expires: Wall,
+    /// `true` for a join key, which admits any number of nodes.
+    pub reusable: bool,
 }

@@ -16,9 +16,9 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 
 use crate::records::{
-    Alert, AlertSilence, Breach, CounterEntry, DataRecord, Discarded, Freeze, MemberViews,
-    MigrationStatus, RebalancePlan, SealedSecret, SnapshotVersion, VariableEntry, WrappedKey,
-    WriterId,
+    Alert, AlertSilence, Breach, CounterEntry, DataRecord, Discarded, Freeze, InviteId,
+    InviteRecord, MemberViews, MigrationStatus, RebalancePlan, SealedSecret, SnapshotVersion,
+    VariableEntry, WrappedKey, WriterId,
 };
 
 /// Key of a node record.
@@ -188,6 +188,8 @@ pub enum SharedKey {
     Freeze,
     /// LAN addresses of a node, by which it is woken.
     LanAddresses(NodeId),
+    /// Invite or join key.
+    Invite(InviteId),
     /// Key that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -258,6 +260,8 @@ pub enum SharedValue {
     Freeze(Arc<Freeze>),
     /// LAN addresses of a node.
     LanAddresses(Vec<LanAddress>),
+    /// Invite or join key.
+    Invite(Arc<InviteRecord>),
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),

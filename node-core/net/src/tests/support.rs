@@ -186,7 +186,6 @@ pub(super) fn hello(name: &str) -> Hello {
         admits: true,
         version: "0.1.0".to_owned(),
         os: "linux".to_owned(),
-        join_key: None,
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::{
     collections::BTreeMap,
-    fmt, io,
+    io,
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
     num::{NonZeroU8, NonZeroU32},
     path::{self, PathBuf},
@@ -15,7 +15,10 @@ use covey_state::settings::{SettingScope, setting};
 use covey_types::{Name, agent::ProgramPolicy, node_summary::NodeSummary};
 use serde::{Deserialize, Deserializer};
 
+use super::invite::InviteLink;
+
 mod folder;
+pub(crate) mod join_key;
 
 pub use folder::rendezvous_dir;
 
@@ -53,9 +56,9 @@ pub struct StartOptions {
     /// DNS servers, as `IP` or `IP:port`; empty: the servers of the system.
     #[serde(deserialize_with = "dns_servers")]
     pub dns_servers: Vec<SocketAddr>,
-    /// Secret that admits a node to the cluster without approval by a person; at least 16
-    /// characters.
-    pub join_key: Option<SecretText>,
+    /// Invite with which this node joins its cluster without a person.
+    #[serde(deserialize_with = "key_link")]
+    pub join_key: Option<InviteLink>,
     /// Programs that this node may run for others; default: the previously stored choice.
     pub programs: Option<ProgramPolicy>,
     /// Declares the computer portable or fixed; default: the previously stored choice, initially
@@ -265,17 +268,6 @@ impl Default for StartOptions {
     }
 }
 
-/// Text that is never logged.
-#[derive(Clone, PartialEq, Eq, Deserialize)]
-#[serde(transparent)]
-pub struct SecretText(pub String);
-
-impl fmt::Debug for SecretText {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Secret")
-    }
-}
-
 /// Invalid options; nothing was started or written.
 #[derive(Debug, thiserror::Error)]
 pub enum OptionsError {
@@ -304,6 +296,17 @@ pub fn node_name(text: &str) -> Result<String, String> {
     name.ok_or_else(|| format!("a node's name has 1 to {max_len} characters, and no line breaks"))
 }
 
+/// Parses a join key.
+///
+/// # Errors
+///
+/// The reason, and the way to a valid key.
+pub fn parse_join_key(text: &str) -> Result<InviteLink, String> {
+    text.parse::<InviteLink>().map_err(|error| {
+        format!("the join key is invalid: {error}; `covey node invite --reusable` creates one")
+    })
+}
+
 /// Validates the labels of a node.
 ///
 /// # Errors
@@ -322,6 +325,10 @@ pub fn node_labels(labels: BTreeMap<String, String>) -> Result<BTreeMap<String, 
 
 fn name<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
     node_name(&String::deserialize(deserializer)?).map(Some).map_err(serde::de::Error::custom)
+}
+
+fn key_link<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<InviteLink>, D::Error> {
+    parse_join_key(&String::deserialize(deserializer)?).map(Some).map_err(serde::de::Error::custom)
 }
 
 fn labels<'de, D: Deserializer<'de>>(

@@ -244,12 +244,13 @@ commands! {
         Observer T0 "Find a computer by its address" "Contact the computer at an address."
         ["connect", "ip", "address"];
     "invite.create" pairing::invite: Invite => InviteCreated,
-        Admin T0 "Create an invite" "Create a link that admits one computer, once, for a short \
-        time."
-        ["link", "share"];
+        Admin T0 "Create an invite" "Create a link that admits one computer, or a join key that \
+        admits any number, for a limited time."
+        ["link", "share", "join key", "unattended"];
     "invite.revoke" pairing::revoke_invite: RevokeInvite => (),
-        Admin T0 "Revoke an invite" "Revoke an invite link." ["cancel", "link"];
-    "cluster.join" pairing::join: Join => (),
+        Admin T0 "Revoke an invite" "Revoke an invite or a join key, or all of them."
+        ["cancel", "link", "join key"];
+    "cluster.join" pairing::join: Join => Dialled,
         Observer T1 "Join with an invite" "Join the cluster of an invite link."
         ["link", "paste", "pair"];
     "cluster.leave" pairing::leave: LeaveCluster => (),

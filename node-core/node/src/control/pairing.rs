@@ -2,17 +2,19 @@
 
 use std::time::Duration;
 
-use covey_core::{Command, CommandOutcome, problems::Operation};
+use covey_core::{Command, CommandOutcome, message::Refusal, problems::Operation};
 use covey_os::clock;
-use covey_types::{DurationExt as _, NodeId, Wall, certificate::Role};
+use covey_types::{ClusterId, DurationExt as _, NodeId, Wall, certificate::Role};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{
-    ApiResult, ConfirmCode, Control, ErrorCode, InviteLink, Withdraw, core::unexpected, departure,
-    invite::to_short_address, precondition,
+    ApiResult, ConfirmCode, Control, ErrorCode, Withdraw, core::unexpected, departure, precondition,
 };
-use crate::Views;
+use crate::{
+    Views,
+    base::invite::{InviteLink, LinkError, to_short_address},
+};
 
 /// Leaves the cluster permanently: this node then forms a new cluster alone.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -65,19 +67,25 @@ pub struct Dialled {
     pub node: NodeId,
 }
 
-/// Creates a single-use invite.
+/// Creates an invite.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
-#[ts(optional_fields)]
 pub struct Invite {
     /// Role of the new member; default
     /// [`StatusView::default_role`](covey_core::node::StatusView::default_role), or operator while
-    /// another invite admits an admin.
+    /// another invite admits an admin. The default for a join key is worker.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
     pub role: Option<Role>,
-    /// Lifetime in milliseconds: default `invites.age`, at most `invites.max_age`.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    /// Lifetime in milliseconds: default `invites.age`, or a day for a join key; at most
+    /// `invites.max_age`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
     pub ttl_ms: Option<u64>,
+    /// `true` creates a join key, which admits any number of nodes; default `false`.
+    #[serde(default)]
+    #[ts(as = "Option<bool>", optional)]
+    pub reusable: bool,
 }
 
 /// New invite; no other reply contains the link.
@@ -93,12 +101,18 @@ pub struct InviteCreated {
     pub expires: Wall,
 }
 
-/// Revokes an invite.
+/// Revokes an invite or a join key, or all of them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct RevokeInvite {
     /// Id of the invite; see [`InviteCreated::id`].
-    pub id: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub id: Option<String>,
+    /// `true` instead of `id` revokes all invites and join keys of the cluster.
+    #[serde(default)]
+    #[ts(as = "Option<bool>", optional)]
+    pub all: bool,
 }
 
 /// Joins a cluster with an invite.
@@ -111,6 +125,8 @@ pub struct Join {
 
 /// Timeout for the handshake of a dialled node.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
+/// Default lifetime of a join key: enough to set up several machines.
+const JOIN_KEY_TTL: Duration = Duration::from_hours(24);
 
 pub(super) async fn request(control: &Control, request: RequestJoin) -> ApiResult<()> {
     control.execute(Command::Ask { peer: request.node }).await
@@ -168,7 +184,9 @@ pub(super) async fn dial(control: &Control, request: Dial) -> ApiResult<Dialled>
 
 pub(super) async fn invite(control: &Control, request: Invite) -> ApiResult<InviteCreated> {
     let values = control.node.settings().values();
-    let default_ttl = values.invite_age.min(values.max_invite_age);
+    let reusable = request.reusable;
+    let usual_ttl = if reusable { JOIN_KEY_TTL } else { values.invite_age };
+    let default_ttl = usual_ttl.min(values.max_invite_age);
     let ttl = request.ttl_ms.map_or(default_ttl, Duration::from_millis);
     if ttl.is_zero() || ttl > values.max_invite_age {
         return Err(ErrorCode::bad_value("ttl_ms", ttl.as_millis().to_string()).into());
@@ -180,12 +198,13 @@ pub(super) async fn invite(control: &Control, request: Invite) -> ApiResult<Invi
     let created_at = clock::wall();
     let role = match request.role {
         Some(role) => role,
+        None if reusable => Role::Worker,
         None => default_invite_role(&*control.view_now().await?),
     };
-    let outcome = control.command(Command::Invite { role, ttl }).await?;
-    let CommandOutcome::Invite { secret, id } = outcome else { return Err(unexpected(&outcome)) };
+    let outcome = control.command(Command::Invite { role, ttl, reusable }).await?;
+    let CommandOutcome::Invite { key, id } = outcome else { return Err(unexpected(&outcome)) };
     let addresses = addresses.iter().map(|address| to_short_address(address)).collect();
-    let link = InviteLink { host: control.node.id(), secret, addresses }.to_string();
+    let link = InviteLink { key, addresses }.to_string();
     let ttl_ms = ttl.saturating_millis();
     Ok(InviteCreated { role, link, id, expires: Wall(created_at.0.saturating_add(ttl_ms)) })
 }
@@ -200,39 +219,51 @@ fn without_loopback(addresses: Vec<String>) -> Vec<String> {
 }
 
 pub(super) async fn revoke_invite(control: &Control, request: RevokeInvite) -> ApiResult<()> {
-    control.execute(Command::Uninvite { id: request.id }).await
+    let command = match (request.id, request.all) {
+        (Some(id), false) => Command::Uninvite { id },
+        (None, true) => Command::UninviteAll,
+        (Some(_), true) => return Err(ErrorCode::bad_value("all", "true").into()),
+        (None, false) => return Err(ErrorCode::bad_value("id", "").into()),
+    };
+    control.execute(command).await
 }
 
-/// Dials the addresses of the invite until its host responds, waits for the handshake, and uses the
-/// invite.
-pub(super) async fn join(control: &Control, request: Join) -> ApiResult<()> {
-    let InviteLink { host, secret, addresses } = request
+/// Dials the addresses of the invite until a member of its cluster responds, and uses the invite
+/// there.
+///
+/// Further nearby nodes are not tried: users judge a link from a website by its addresses.
+pub(super) async fn join(control: &Control, request: Join) -> ApiResult<Dialled> {
+    let InviteLink { key, addresses } = request
         .link
         .parse()
-        .map_err(|error: super::LinkError| ErrorCode::BadLink { reason: error.to_string() })?;
-    let mut failure = None;
+        .map_err(|error: LinkError| ErrorCode::BadLink { reason: error.to_string() })?;
+    if control.view_now().await?.status.nodes_known > 1 {
+        return Err(ErrorCode::PairingRejected { reason: Refusal::Member }.into());
+    }
+    let mut result = Err(ErrorCode::BadLink { reason: LinkError::NoAddress.to_string() }.into());
     for address in addresses {
-        match control.node.dial_address(&address).await {
-            Ok(node) if node == host => {
-                failure = None;
-                break;
-            }
-            Ok(_) => failure = Some(ErrorCode::Unreachable { target: address }.into()),
-            Err(error) => failure = Some(error.into()),
+        result = dial_member(control, address, key.cluster).await;
+        if result.is_ok() {
+            break;
         }
     }
-    if let Some(error) = failure {
-        return Err(error);
-    }
+    let host = result?;
+    control.execute(Command::UseInvite { host, key }).await?;
+    Ok(Dialled { node: host })
+}
+
+/// Dials `address`, and waits until the node there reports that it is in `cluster`.
+async fn dial_member(control: &Control, address: String, cluster: ClusterId) -> ApiResult<NodeId> {
+    let node = control.node.dial_address(&address).await?;
     let mut views = control.node.views();
-    let handshake =
-        views.wait_for(|views| views.pairing.nearby.iter().any(|nearby| nearby.node == host));
+    let handshake = views.wait_for(|views| {
+        views.pairing.nearby.iter().any(|nearby| nearby.node == node && nearby.cluster == cluster)
+    });
     match tokio::time::timeout(HELLO_TIMEOUT, handshake).await {
-        Ok(Ok(_)) => {}
-        Ok(Err(_)) => return Err(ErrorCode::Stopping.into()),
-        Err(_) => return Err(ErrorCode::Unreachable { target: host.to_string() }.into()),
+        Ok(Ok(_)) => Ok(node),
+        Ok(Err(_)) => Err(ErrorCode::Stopping.into()),
+        Err(_) => Err(ErrorCode::Unreachable { target: address }.into()),
     }
-    control.execute(Command::UseInvite { host, secret }).await
 }
 
 #[cfg(test)]

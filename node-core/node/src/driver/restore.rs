@@ -32,7 +32,7 @@ pub(crate) fn restore_node(
         stored: StoredState { incarnation, ..stored },
         retention: options.retention(),
         machine: with_configured_limits(Machine { host_name, ..machine }, values),
-        pairing: PairingSettings { join_key: options.join_key.as_ref().map(|key| key.0.clone()) },
+        pairing: PairingSettings { join_key: options.join_key.as_ref().map(|link| link.key) },
     };
     let clock = Clock::start();
     let node = Node::new(clock.now(), restore);

@@ -3,12 +3,14 @@
 #[cfg(test)]
 mod support;
 
+use std::time::Duration;
+
 use covey_core::{
     Command, CommandOutcome,
     node::{AgentView, NodeState},
 };
 use covey_node::{
-    base::options::SecretText,
+    base::invite::InviteLink,
     driver::{self, StartError, StopCause},
     rpc::AgentCallError,
 };
@@ -302,11 +304,14 @@ async fn members_reconnect_after_a_full_shutdown() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn join_key_admits_without_a_person() {
     let site = Site::new();
-    let key = "a key of more than sixteen characters";
-    let a =
-        site.start_with("a", |options| options.join_key = Some(SecretText(key.to_owned()))).await;
-    let b =
-        site.start_with("b", |options| options.join_key = Some(SecretText(key.to_owned()))).await;
+    let a = site.start("a").await;
+    let invite =
+        Command::Invite { role: Role::Worker, ttl: Duration::from_hours(1), reusable: true };
+    let outcome = a.command(a.id(), invite).await.unwrap();
+    let CommandOutcome::Invite { key, .. } = outcome else { panic!("{outcome:?}") };
+    // Without an address, discovery finds the cluster.
+    let link = InviteLink { key, addresses: Vec::new() };
+    let b = site.start_with("b", |options| options.join_key = Some(link.clone())).await;
 
     for node in [&a, &b] {
         wait_until(node, |views| alive_count(views) == 2).await;

@@ -208,10 +208,10 @@ schema! {
         Duration { min: Duration::from_mins(1), max: Duration::from_hours(24) }
         Network "Invites are valid for"
         "Lifetime of an invite, unless you choose another.";
-    max_invite_age: Duration = Duration::from_hours(24), "invites.max_age" Cluster
-        Duration { min: Duration::from_mins(1), max: Duration::from_hours(24) }
+    max_invite_age: Duration = Duration::from_hours(24 * 30), "invites.max_age" Cluster
+        Duration { min: Duration::from_mins(1), max: Duration::from_hours(24 * 30) }
         Network "Longest invite"
-        "Maximum lifetime of an invite.";
+        "Maximum lifetime of an invite or a join key.";
     loads_per_s: u32 = 50, "loads.per_second" Cluster
         Count { min: 1, max: 1_000, unit: "per second" }
         Developer "Rate of load reports"

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use covey_core::{
     Command, Node,
-    records::{Profile, SharedKey, SharedValue},
+    records::{InviteKey, Profile, SharedKey, SharedValue},
 };
 use covey_types::{
     Wall,
@@ -80,6 +80,11 @@ impl World {
     /// Starts all machines.
     pub fn boot_all(&mut self) {
         (0..self.setup.machines).for_each(|index| self.boot(index));
+    }
+
+    /// Configures a join key for all nodes that start from now on.
+    pub const fn set_join_key(&mut self, key: InviteKey) {
+        self.setup.pairing.join_key = Some(key);
     }
 
     /// Pairs every node with the first, which accepts each.

@@ -1,11 +1,12 @@
-<!-- @component Invite links. Each admits one computer, once, for a limited time. -->
+<!-- @component Invites for one computer and join keys for many, each for a limited time. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
+  import Confirm from "$design/Confirm.svelte";
   import Copy from "$design/Copy.svelte";
   import QrCode from "$design/QrCode.svelte";
   import type { InviteView, Role } from "$lib/ipc/bindings";
   import { ROLE_ORDER, ROLES } from "$lib/format/node";
-  import { countdown } from "$lib/format/time";
+  import { coarseSpan, countdown } from "$lib/format/time";
   import type { Result } from "$lib/state/commands";
   import { saveFile } from "$lib/state/save";
 
@@ -16,43 +17,59 @@
     /** Default role of an invite. */
     newcomer: Role;
     reason: string | null;
-    oncreate: (role: Role, ttl_ms: number) => Promise<Result<CreatedInvite>>;
+    oncreate: (role: Role, ttl_ms: number, reusable: boolean) => Promise<Result<CreatedInvite>>;
     onrevoke: (id: string) => unknown;
+    onrevokeall: () => unknown;
   };
-  const { invites, now, newcomer, reason, oncreate, onrevoke }: Props = $props();
+  const { invites, now, newcomer, reason, oncreate, onrevoke, onrevokeall }: Props = $props();
 
+  const DAY_MS = 86_400_000;
   const LIFETIMES = [
     { ms: 600_000, label: "10 minutes" },
     { ms: 3_600_000, label: "1 hour" },
-    { ms: 86_400_000, label: "1 day" },
+    { ms: DAY_MS, label: "1 day" },
+    { ms: 7 * DAY_MS, label: "7 days" },
+    { ms: 30 * DAY_MS, label: "30 days" },
   ];
 
+  let reusable = $state(false);
   let selectedRole = $state<Role>();
   /**
    * True if an open invite grants the role admin. The default role is then lowered to operator,
    * because that invite may already admit the second admin.
    */
   const hasAdminInvite = $derived(invites.some((invite) => invite.role === "admin"));
-  const role = $derived(
-    selectedRole ?? (hasAdminInvite && newcomer === "admin" ? "operator" : newcomer),
-  );
-  let ttlMs = $state(600_000);
+  const inviteRole = $derived(hasAdminInvite && newcomer === "admin" ? "operator" : newcomer);
+  const role = $derived(selectedRole ?? (reusable ? "worker" : inviteRole));
+  let selectedTtlMs = $state<number>();
+  const ttlMs = $derived(selectedTtlMs ?? (reusable ? DAY_MS : 600_000));
   let createdInvite = $state.raw<CreatedInvite>();
   let fault = $state<string>();
 
   /** The new invite, until it is used, revoked or expired. */
-  const visibleInvite = $derived(
-    invites.some(({ id }) => id === createdInvite?.id) ? createdInvite : undefined,
-  );
+  const visibleInvite = $derived.by(() => {
+    const invite = invites.find(({ id }) => id === createdInvite?.id);
+    return invite && createdInvite && { ...invite, link: createdInvite.link };
+  });
+
+  const timeLeft = (expires: number) =>
+    expires - now > 2 * DAY_MS ? coarseSpan(expires - now) : countdown(expires, now);
 
   async function create() {
-    const result = await oncreate(role, ttlMs);
+    const result = await oncreate(role, ttlMs, reusable);
     createdInvite = result.ok ? result.value : undefined;
     fault = result.ok ? undefined : result.text;
   }
 </script>
 
 <div class="make">
+  <label>
+    <span>Admits</span>
+    <select bind:value={reusable}>
+      <option value={false}>One computer</option>
+      <option value={true}>Any number (join key)</option>
+    </select>
+  </label>
   <label>
     <span>Role</span>
     <select bind:value={() => role, (next) => (selectedRole = next)} title={ROLES[role].can}>
@@ -61,11 +78,11 @@
   </label>
   <label>
     <span>Expires in</span>
-    <select bind:value={ttlMs}>
+    <select bind:value={() => ttlMs, (next) => (selectedTtlMs = next)}>
       {#each LIFETIMES as { ms, label } (ms)}<option value={ms}>{label}</option>{/each}
     </select>
   </label>
-  <Button small {reason} onclick={create}>Create invite</Button>
+  <Button small {reason} onclick={create}>{reusable ? "Create join key" : "Create invite"}</Button>
 </div>
 
 {#if fault}<p class="refusal" role="alert">{fault}</p>{/if}
@@ -73,9 +90,11 @@
 {#if visibleInvite}
   <div class="made" role="status">
     <p>
-      Paste this on the other computer. Single use. Expires in
-      <span class="number">{countdown(visibleInvite.expires, now)}</span>. Copy it now: it is not
-      shown again.
+      {visibleInvite.reusable
+        ? "Paste this on each computer, or put it in its settings. Keep it like a password."
+        : "Paste this on the other computer. Single use."} Expires in
+      <span class="number">{timeLeft(visibleInvite.expires)}</span>. Copy it now: it is not shown
+      again.
     </p>
     <div class="line">
       <code class="link">{visibleInvite.link}</code>
@@ -101,9 +120,11 @@
     {#each invites as invite (invite.id)}
       <li>
         <span>
-          <code>{invite.id.slice(0, 8)}</code> for one {ROLES[invite.role].label.toLowerCase()}
+          <code>{invite.id.slice(0, 8)}</code>
+          {invite.reusable ? "join key for any number of" : "for one"}
+          {ROLES[invite.role].label.toLowerCase()}{invite.reusable ? "s" : ""}
         </span>
-        <span class="number quiet">{countdown(invite.expires, now)} left</span>
+        <span class="number quiet">{timeLeft(invite.expires)} left</span>
         <Button
           small
           look="ghost"
@@ -114,8 +135,18 @@
       </li>
     {/each}
   </ul>
+  {#if invites.length > 1}
+    <div class="below">
+      <Confirm
+        action="Revoke all"
+        sentence="No invite or join key admits a computer any more. Members stay."
+        {reason}
+        onconfirm={onrevokeall}>Revoke all…</Confirm
+      >
+    </div>
+  {/if}
 {:else}
-  <p class="quiet none">For a computer that is not listed nearby, or one without a screen.</p>
+  <p class="quiet below">For a computer that is not listed nearby, or one without a screen.</p>
 {/if}
 
 <style>
@@ -176,7 +207,7 @@
     gap: var(--space-3);
   }
 
-  .none {
+  .below {
     margin-top: var(--space-3);
   }
 

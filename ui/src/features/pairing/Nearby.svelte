@@ -71,9 +71,7 @@
             {host.members > 1
               ? `Cluster of ${pluralize(host.members, "computer")}`
               : `${osLabel(host.os)} · on its own`} · {FOUND_BY[host.discovered_by]} ·
-            <span class="whole">{ago(host.seen, now)}</span>{host.join_key === "other"
-              ? " · different join key"
-              : ""}
+            <span class="whole">{ago(host.seen, now)}</span>
           </span>
           {#if asking.includes(host.node)}
             <span class="advice">It waits for your answer.</span>

@@ -15,7 +15,6 @@ const member = (name: string, admits: boolean): NearbyView => ({
   version: "1",
   os: "linux",
   discovered_by: admits ? "mdns" : "dns",
-  join_key: "none",
   seen: 0,
   offers: admits,
 });

@@ -23,7 +23,7 @@ export const SOURCES = {
   address: { label: "Address", what: "Listed in covey.toml" },
   dns: { label: "DNS name", what: "Set under dns in covey.toml, resolved every 30 s" },
   routing: { label: "Members", what: "Addresses shared by members" },
-  join_key: { label: "Join key", what: "Admits computers with the same key" },
+  join_key: { label: "Join key", what: "Joins the cluster of a configured key" },
 } as const satisfies Record<SourceKind, { label: string; what: string }>;
 
 export const SOURCE_STATES = {

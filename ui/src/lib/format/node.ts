@@ -170,7 +170,7 @@ export const REFUSALS = {
   refused: "Your request was declined.",
   expired: "No response within two minutes. Try again when someone is at that computer.",
   bad_reveal: "Pairing failed a security check. Do not pair over this network.",
-  bad_proof: "Invalid invite: it was used, revoked, or has expired.",
+  bad_proof: "Invalid invite or join key: it was used, revoked, or has expired.",
   bad_certificate: "Invalid membership certificate. Try again.",
   revoked: "This computer was removed from that cluster.",
   busy: "Too many open requests there. Try again in a minute.",
@@ -178,6 +178,7 @@ export const REFUSALS = {
   no_request: "The request has expired. Try again.",
   member: "This computer is in a cluster with others. Leave it first.",
   cluster_changed: "That computer is not in the cluster that you chose. Try again.",
+  not_creator: "Only the computer that created this invite accepts it. Check that it is on.",
   unconfirmed: "Press Codes match on the joining computer first.",
   version: "Incompatible versions of Covey. Update the older one.",
 } as const satisfies Record<Refusal, string>;

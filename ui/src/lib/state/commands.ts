@@ -207,8 +207,10 @@ export const join = (link: string) => runCommand("Joining…", "cluster.join", {
 export const leaveCluster = () => runCommand("Left the cluster", "cluster.leave", {});
 export const readArchive = (id: number) => tryCommand("archive.get", { id });
 export const replayArchive = (id: number) => tryCommand("archive.replay", { id });
-export const createInvite = (role: Role, ttl_ms: number) =>
-  tryCommand("invite.create", { role, ttl_ms });
+export const createInvite = (role: Role, ttl_ms: number, reusable: boolean) =>
+  tryCommand("invite.create", { role, ttl_ms, reusable });
+export const revokeAllInvites = () =>
+  runCommand("All invites and join keys revoked", "invite.revoke", { all: true });
 export const revokeInvite = (id: string) => runCommand("Invite revoked", "invite.revoke", { id });
 export function setRole(node: string, role: Role, name: string): Promise<boolean> {
   const previous = cluster.nodeById.get(node)?.role ?? role;

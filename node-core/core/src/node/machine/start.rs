@@ -70,7 +70,7 @@ impl Node {
             gossip,
             roster,
             membership: Membership::new(now, me, stored.incarnation),
-            pairing: Pairing::new(now, me, &restore.pairing, seed),
+            pairing: Pairing::new(me, &restore.pairing, seed),
             registry: Registry::new(me),
             supervision: Supervision::new(now, me, is_alone),
             data: DataService::new(now, me, stored.catalogs),

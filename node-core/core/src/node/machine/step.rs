@@ -110,6 +110,7 @@ impl Node {
             InternalEvent::SharedChanged(SharedKey::Member(_) | SharedKey::Revoked(_)) => {
                 self.on_roster(now);
             }
+            InternalEvent::SharedChanged(SharedKey::Invite(_)) => self.update_invites(now),
             InternalEvent::SharedChanged(SharedKey::Secret(name)) => self.on_secret(name),
             InternalEvent::SharedChanged(SharedKey::WrappedKey(name, node)) if *node == self.me => {
                 self.on_secret(name);

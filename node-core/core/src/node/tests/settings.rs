@@ -20,7 +20,8 @@ use crate::{
 #[test]
 fn invite_lasts_no_longer_than_the_setting() {
     let mut node = TestNode::start();
-    let invite = Command::Invite { role: Role::Worker, ttl: Duration::from_hours(2) };
+    let invite =
+        Command::Invite { role: Role::Worker, ttl: Duration::from_hours(2), reusable: false };
     node.command(invite.clone());
     node.sync();
     let max_invite_age = Duration::from_hours(1);

@@ -141,7 +141,7 @@ fn only_an_admin_below_the_chain_limit_admits() {
         assert_eq!(world.phase(1), Some(expected_phase));
     }
     let ticket = world.ticket();
-    world.with_pairing(0, |pairing, now| pairing.invite(now, ticket, Role::Worker, SECOND));
+    world.with_pairing(0, |pairing, now| pairing.invite(now, ticket, Role::Worker, SECOND, false));
     let refusal = Err(CommandError::Pairing(Refusal::CannotAdmit));
     assert_eq!(world.nodes[0].replies, [refusal]);
 }

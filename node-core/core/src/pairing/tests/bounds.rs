@@ -6,8 +6,9 @@ use covey_types::{certificate::Role, ids::NodeId, time::Wall};
 
 use super::world::{SECOND, World, lone_identity};
 use crate::{
-    message::{Commitment, Hello, LobbyAnswer, LobbyRequest, Nonce, Proof, SecretId},
+    message::{Commitment, Hello, JoinerProof, LobbyAnswer, LobbyRequest, Nonce},
     pairing::{OwnRequestPhase, PairingSettings},
+    records::InviteId,
 };
 
 #[test]
@@ -123,7 +124,7 @@ fn every_request_gets_one_response_in_every_state() {
                 }
                 3 => LobbyRequest::Reveal { nonce: Nonce([1; 32]) },
                 4 => {
-                    let proof = Proof { secret: SecretId([0; 16]), mac: [0; 32] };
+                    let proof = JoinerProof { invite: InviteId([0; 16]), signature: [[0; 32]; 2] };
                     LobbyRequest::Redeem { hello, nonce: Nonce([1; 32]), proof }
                 }
                 5 => LobbyRequest::Wait,
@@ -155,7 +156,7 @@ fn open_request(world: &mut World, number: u32, source: IpAddr) -> NodeId {
 fn stranger(number: u32) -> (NodeId, Hello) {
     let mut node = [0xaa; 32];
     node[..4].copy_from_slice(&number.to_be_bytes());
-    let mut hello = lone_identity(40, Wall(1)).hello(None);
+    let mut hello = lone_identity(40, Wall(1)).hello();
     hello.name = "x\u{202e}\n".repeat(1000);
     (NodeId(node), hello)
 }

@@ -79,7 +79,7 @@ fn codes_differ_with_a_man_in_the_middle() {
     let mut world = World::new(2, 2, &PairingSettings::default());
     let host_nonce = open_request(&mut world, MALLORY, Nonce([8; 32])).unwrap();
     let cluster = world.nodes[0].identity.certificate.cluster;
-    world.attacker = Some(MaliciousHost::new(MALLORY, None).relaying(cluster, host_nonce));
+    world.attacker = Some(MaliciousHost::new(MALLORY).relaying(cluster, host_nonce));
     world.discover_attacker();
     world.run(SECOND);
 
@@ -102,10 +102,10 @@ fn host_in_another_cluster_than_the_chosen_one_is_refused() {
     let mut world = World::new(6, 2, &PairingSettings::default());
     let cluster = world.nodes[0].identity.certificate.cluster;
     world.discover_all(SECOND);
-    world.attacker = Some(MaliciousHost::new(MALLORY, None).relaying(cluster, Nonce([1; 32])));
+    world.attacker = Some(MaliciousHost::new(MALLORY).relaying(cluster, Nonce([1; 32])));
     world.discover_attacker();
     world.run(2 * SECOND);
-    world.attacker = Some(MaliciousHost::new(MALLORY, None));
+    world.attacker = Some(MaliciousHost::new(MALLORY));
 
     let ticket = world.ticket();
     world.with_pairing(1, |pairing, now| pairing.request_to_join(now, ticket, id(MALLORY)));
@@ -166,8 +166,7 @@ fn shown_nonce_cannot_be_changed() {
 
 /// Sends a join request of `stranger` that commits to `nonce`, and returns the nonce of the host.
 fn open_request(world: &mut World, stranger: u8, nonce: Nonce) -> Result<Nonce, Refusal> {
-    let hello: Hello =
-        super::world::lone_identity(stranger, covey_types::time::Wall(1)).hello(None);
+    let hello: Hello = super::world::lone_identity(stranger, covey_types::time::Wall(1)).hello();
     let commitment = Commitment::seal(id(stranger), nonce);
     let answer = world.send_request(0, id(stranger), LobbyRequest::Ask { hello, commitment });
     if let LobbyAnswer::Refused(reason) = answer {

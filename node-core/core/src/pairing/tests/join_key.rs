@@ -4,13 +4,17 @@ use std::time::Duration;
 
 use covey_types::{certificate::Role, time::Wall};
 
-use super::world::{KEY, SECOND, World, with_key};
-use crate::pairing::PairingSettings;
+use super::world::{MaliciousHost, SECOND, World, id, lone_identity};
+use crate::{
+    message::{LobbyRequest, Nonce, Refusal},
+    pairing::{OwnRequestPhase, PairingSettings},
+    records::InviteKey,
+};
 
 #[test]
-fn seven_lone_nodes_with_one_key_end_in_one_cluster() {
-    for seed in 0..50 {
-        let mut world = World::new(seed, 7, &with_key(KEY));
+fn join_key_admits_any_number_of_nodes_with_its_role() {
+    for seed in 0..10 {
+        let (mut world, _) = founder_and_joiners(seed, 6);
         world.latency = Duration::from_millis(200);
         world.discover_all(Duration::from_secs(3));
 
@@ -18,20 +22,7 @@ fn seven_lone_nodes_with_one_key_end_in_one_cluster() {
 
         assert_eq!(world.clusters().len(), 1, "seed {seed}");
         assert!(world.nodes[1..].iter().all(|node| node.joins == 1), "seed {seed}");
-    }
-}
-
-/// No node discovers the oldest node, but the oldest discovers all others, so they join through it.
-#[test]
-fn lone_nodes_found_one_way_only_end_in_one_cluster() {
-    for seed in 0..20 {
-        let mut world = World::new(seed, 4, &with_key(KEY));
-        world.latency = Duration::from_millis(100);
-        world.discover_all_one_way(0);
-
-        world.run(Duration::from_secs(60));
-
-        assert_eq!(world.clusters().len(), 1, "seed {seed}");
+        assert!((1..7).all(|node| world.role(node) == Role::Worker), "seed {seed}");
     }
 }
 
@@ -39,7 +30,7 @@ fn lone_nodes_found_one_way_only_end_in_one_cluster() {
 #[test]
 fn lossy_lobby_ends_in_one_cluster_too() {
     for seed in 0..20 {
-        let mut world = World::new(seed, 5, &with_key(KEY));
+        let (mut world, _) = founder_and_joiners(seed, 4);
         (world.latency, world.loss) = (Duration::from_millis(100), 20);
         for _ in 0..60 {
             world.discover_all(SECOND);
@@ -52,100 +43,82 @@ fn lossy_lobby_ends_in_one_cluster_too() {
 }
 
 #[test]
-fn late_node_joins_through_the_founder() {
-    let mut world = World::new(1, 3, &with_key(KEY));
+fn node_that_knows_only_a_worker_is_referred_to_an_admin() {
+    let (mut world, _) = founder_and_joiners(1, 2);
+    world.discover_one_way(1, 0);
+    world.run(3 * SECOND);
+
+    world.discover_one_way(2, 1);
+    world.run(3 * SECOND);
+
+    assert!(!world.nodes[2].located.is_empty());
+    assert_eq!(world.clusters().len(), 1);
+}
+
+#[test]
+fn hello_does_not_depend_on_the_join_key() {
+    let (mut world, _) = founder_and_joiners(2, 1);
+    let mut without_keys = World::new(2, 2, &PairingSettings::default());
+    let request = LobbyRequest::Hello(lone_identity(9, Wall(1)).hello());
+
+    for node in 0..2 {
+        let answer = world.send_request(node, id(9), request.clone());
+        assert_eq!(answer, without_keys.send_request(node, id(9), request.clone()));
+    }
+}
+
+#[test]
+fn expired_join_key_admits_nobody() {
+    let (mut world, _) = founder_and_joiners(3, 1);
+    world.run(Duration::from_hours(1));
+
+    world.discover_all(Duration::ZERO);
+    world.run(SECOND);
+
+    assert_eq!(world.phase(1), Some(OwnRequestPhase::Refused { reason: Refusal::BadProof }));
+    assert_eq!(world.clusters().len(), 2);
+}
+
+#[test]
+fn stranger_that_claims_the_cluster_does_not_keep_the_node_out() {
+    let (mut world, key) = founder_and_joiners(4, 1);
+    world.attacker = Some(MaliciousHost::new(60).relaying(key.cluster, Nonce([1; 32])));
+    world.discover_attacker();
+    world.run(2 * SECOND);
+    assert_eq!(world.nodes[1].joins, 0);
+
     world.discover_all(SECOND);
-    world.run(Duration::from_secs(20));
-    let late_node = world.add(3, &with_key(KEY));
+    world.run(3 * SECOND);
+
+    assert_eq!(world.nodes[1].identity.cluster(), key.cluster);
+    assert!(world.attacker.unwrap().asks > 0);
+}
+
+#[test]
+fn node_drops_its_key_after_use() {
+    let (mut world, _) = founder_and_joiners(5, 1);
+    world.discover_all(SECOND);
+    world.run(3 * SECOND);
+    assert_eq!(world.nodes[1].joins, 1);
+
+    world.nodes[1].identity = lone_identity(1, Wall(1));
+    world.update_identity(1);
+    world.discover_all(SECOND);
+    world.run(Duration::from_secs(60));
+
+    assert_eq!(world.nodes[1].joins, 1);
+}
+
+#[test]
+fn node_asks_no_cluster_but_that_of_its_key() {
+    let (mut world, _) = founder_and_joiners(6, 1);
+    let stranger = world.add(2, &PairingSettings::default());
+    world.nodes[0].reachable = false;
     world.discover_all(SECOND);
 
     world.run(Duration::from_secs(60));
 
-    assert_eq!(world.clusters().len(), 1);
-    assert_eq!(world.nodes[late_node].joins, 1);
-}
-
-/// The one node whose address the others know need not be the oldest. It then joins another node,
-/// may not admit members itself, and refers joiners to an admin.
-#[test]
-fn nodes_that_know_one_address_form_one_cluster_whichever_is_oldest() {
-    for seed in 0..50 {
-        let mut world = World::new(seed, 4, &with_key(KEY));
-        world.latency = Duration::from_millis(100);
-        for node in 0..4 {
-            world.nodes[node].identity.default_role = Role::Operator;
-            world.update_identity(node);
-        }
-        for _ in 0..8 {
-            for finder in [0, 1, 3] {
-                world.discover_one_way(finder, 2);
-            }
-            world.run(Duration::from_secs(10));
-        }
-
-        assert_eq!(world.role(2), Role::Operator, "seed {seed}");
-        assert!(!world.nodes[3].located.is_empty(), "seed {seed}");
-        assert_eq!(world.clusters().len(), 1, "seed {seed}");
-    }
-}
-
-#[test]
-fn two_clusters_with_one_key_stay_apart() {
-    let mut world = World::new(2, 2, &with_key(KEY));
-    for node in 0..2 {
-        let absent_member = super::world::id(80 + u8::try_from(node).unwrap());
-        world.nodes[node].identity.members.insert(absent_member);
-        world.update_identity(node);
-    }
-    world.discover_all(SECOND);
-
-    world.run(Duration::from_secs(30));
-
-    assert_eq!(world.clusters().len(), 2);
-    assert!(world.nodes.iter().all(|node| node.asked.is_empty()));
-}
-
-#[test]
-fn lone_node_asks_the_largest_cluster_then_the_oldest() {
-    for (members, expected) in [([2, 2, 2], 0), ([2, 3, 4], 2), ([2, 3, 3], 1)] {
-        let mut world = World::new(3, 4, &with_key(KEY));
-        for (node, count) in members.into_iter().enumerate() {
-            let absent_members = (0..count - 1).map(|number| super::world::id(80 + number));
-            world.nodes[node].identity.members.extend(absent_members);
-            world.update_identity(node);
-        }
-        world.discover_all(SECOND);
-
-        world.run(Duration::from_secs(30));
-
-        assert_eq!(world.clusters().len(), 3, "{members:?}");
-        let cluster = |node: usize| world.nodes[node].identity.cluster();
-        assert_eq!(cluster(3), cluster(expected), "{members:?}");
-    }
-}
-
-#[test]
-fn oldest_of_lone_nodes_asks_nobody() {
-    let mut world = World::new(4, 3, &with_key(KEY));
-    world.discover_all(SECOND);
-
-    world.run(Duration::from_secs(30));
-
-    assert_eq!(world.phase(0), None);
-    assert_eq!(world.nodes[0].joins, 0);
-    assert_eq!(world.clusters().len(), 1);
-}
-
-#[test]
-fn nobody_is_asked_before_two_seconds() {
-    let mut world = World::new(5, 2, &with_key(KEY));
-    world.discover_all(Duration::ZERO);
-
-    world.run(Duration::from_millis(1900));
-    assert_eq!(world.phase(1), None);
-    world.run(Duration::from_millis(400));
-
-    assert!(world.phase(1).is_some());
+    assert!(world.nodes[stranger].asked.is_empty());
 }
 
 #[test]
@@ -160,16 +133,22 @@ fn node_without_a_key_asks_nobody() {
 
 #[test]
 fn member_of_a_cluster_asks_nobody() {
-    let mut world = World::new(8, 2, &with_key(KEY));
-    world.nodes[1].identity.members.insert(super::world::id(80));
-    world.nodes[1].identity.founded = Wall(u64::MAX);
+    let (mut world, _) = founder_and_joiners(8, 1);
+    world.nodes[1].identity.members.insert(id(80));
     world.update_identity(1);
-    world.nodes[0].identity.members.extend([81, 82].map(super::world::id));
-    world.update_identity(0);
     world.discover_all(SECOND);
 
     world.run(Duration::from_secs(30));
 
     assert!(world.nodes[0].asked.is_empty());
-    assert_eq!(world.role(1), Role::Admin);
+}
+
+/// Returns a founder with `count` lone nodes that hold its join key for workers, and the key.
+fn founder_and_joiners(seed: u64, count: u8) -> (World, InviteKey) {
+    let mut world = World::new(seed, 1, &PairingSettings::default());
+    let key = world.join_key(0, Role::Worker);
+    for _ in 0..count {
+        world.add_with_key(key);
+    }
+    (world, key)
 }

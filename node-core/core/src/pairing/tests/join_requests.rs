@@ -28,7 +28,7 @@ fn accepted_stranger_is_a_member_within_a_second() {
 #[test]
 fn stranger_that_accepts_at_once_gains_nothing_without_the_confirmation() {
     let mut world = World::new(13, 1, &PairingSettings::default());
-    world.attacker = Some(MaliciousHost::new(60, None));
+    world.attacker = Some(MaliciousHost::new(60));
     world.discover_attacker();
     world.run(2 * SECOND);
 

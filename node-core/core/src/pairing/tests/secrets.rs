@@ -1,17 +1,15 @@
-//! Invites and join keys.
+//! Invites, and the proofs of their secrets.
 
 use std::time::Duration;
 
-use covey_types::certificate::Role;
+use covey_types::{certificate::Role, time::Wall};
 
-use super::world::{KEY, MaliciousHost, SECOND, World, id, lone_identity, with_key};
+use super::world::{MaliciousHost, SECOND, World, id, lone_identity};
 use crate::{
-    message::{LobbyAnswer, LobbyRequest, Nonce, Refusal},
+    message::{JoinerProof, LobbyAnswer, LobbyRequest, Nonce, Refusal},
     outbox::CommandError,
-    pairing::{
-        OwnRequestPhase, PairingSettings, PairingSettingsError,
-        secret::{ProofContext, ProofSide},
-    },
+    pairing::{OwnRequestPhase, PairingSettings, secret::ProofContext},
+    records::InviteKey,
 };
 
 const REFUSED: Option<OwnRequestPhase> =
@@ -20,7 +18,7 @@ const HOUR: Duration = Duration::from_hours(1);
 
 #[test]
 fn invite_admits_without_a_person_and_once() {
-    let mut world = discovered_world(1, 3, &PairingSettings::default());
+    let mut world = discovered_world(1, 3);
     let secret = world.invite(0, Role::Operator, HOUR);
 
     world.use_invite(1, 0, secret);
@@ -36,7 +34,7 @@ fn invite_admits_without_a_person_and_once() {
 
 #[test]
 fn expired_invite_admits_nobody() {
-    let mut world = discovered_world(2, 2, &PairingSettings::default());
+    let mut world = discovered_world(2, 2);
     let secret = world.invite(0, Role::Worker, HOUR);
 
     world.run(HOUR);
@@ -49,10 +47,10 @@ fn expired_invite_admits_nobody() {
 
 #[test]
 fn wrong_secret_admits_nobody() {
-    let mut world = discovered_world(3, 2, &PairingSettings::default());
-    world.invite(0, Role::Worker, HOUR);
+    let mut world = discovered_world(3, 2);
+    let key = world.invite(0, Role::Worker, HOUR);
 
-    world.use_invite(1, 0, [0; 16]);
+    world.use_invite(1, 0, InviteKey { secret: [0; 16], ..key });
     world.run(SECOND);
 
     assert_eq!(world.phase(1), REFUSED);
@@ -61,7 +59,7 @@ fn wrong_secret_admits_nobody() {
 
 #[test]
 fn revoked_invite_admits_nobody() {
-    let mut world = discovered_world(4, 2, &PairingSettings::default());
+    let mut world = discovered_world(4, 2);
     let secret = world.invite(0, Role::Worker, HOUR);
     let id = world.nodes[0].pairing.view().invites[0].id.clone();
 
@@ -83,7 +81,7 @@ fn invites_are_bounded_in_number_and_time() {
     let ttls = [HOUR, Duration::ZERO, Duration::from_hours(24 * 31)];
     for ttl in ttls {
         let ticket = world.ticket();
-        world.with_pairing(0, |pairing, now| pairing.invite(now, ticket, Role::Worker, ttl));
+        world.with_pairing(0, |pairing, now| pairing.invite(now, ticket, Role::Worker, ttl, false));
     }
 
     let replies = &world.nodes[0].replies;
@@ -94,7 +92,7 @@ fn invites_are_bounded_in_number_and_time() {
 
 #[test]
 fn lost_acceptance_is_sent_again() {
-    let mut world = discovered_world(6, 2, &PairingSettings::default());
+    let mut world = discovered_world(6, 2);
     let secret = world.invite(0, Role::Worker, HOUR);
     world.latency = Duration::ZERO;
     world.use_invite(1, 0, secret);
@@ -111,75 +109,72 @@ fn lost_acceptance_is_sent_again() {
     );
 }
 
-/// The first joiner becomes an admin, because a cluster that loses its only admin can admit no
-/// node.
 #[test]
-fn join_key_admits_with_the_default_role() {
-    let mut world = discovered_world(7, 3, &with_key(KEY));
+fn single_use_invite_admits_only_at_its_creator() {
+    let mut world = discovered_world(7, 3);
+    let admin_key = world.invite(0, Role::Admin, HOUR);
+    world.use_invite(1, 0, admin_key);
+    world.run(SECOND);
+    let key = world.invite(0, Role::Worker, HOUR);
 
-    world.run(20 * SECOND);
+    world.use_invite(2, 1, key);
+    world.run(SECOND);
 
-    assert_eq!(world.clusters().len(), 1);
-    let mut roles = [1, 2].map(|node| world.role(node));
-    roles.sort();
-    assert_eq!((world.role(0), roles), (Role::Admin, [Role::Operator, Role::Admin]));
+    assert_eq!(world.phase(2), Some(OwnRequestPhase::Refused { reason: Refusal::NotCreator }));
 }
 
+/// The host has a valid certificate of the cluster, like an admin that was removed.
 #[test]
-fn node_with_another_join_key_is_ignored() {
-    let mut world = World::new(8, 1, &with_key(KEY));
-    world.add(1, &with_key("another long enough key"));
-    world.discover_all(SECOND);
-
-    world.run(30 * SECOND);
-
-    assert_eq!(world.clusters().len(), 2);
-    assert!(world.nodes.iter().all(|node| node.asked.is_empty()));
-}
-
-/// The attacker copies the key's hash from a hello, admits every node, and echoes the proof that it
-/// received.
-#[test]
-fn host_without_the_key_cannot_forge_its_proof() {
-    let mut world = World::new(9, 2, &with_key(KEY));
-    let secret = with_key(KEY).secret().unwrap().id();
-    world.attacker = Some(MaliciousHost::new(60, Some(secret)));
-    world.discover_attacker();
-
-    world.run(5 * SECOND);
-    assert_eq!(world.phase(1), REFUSED);
-    world.discover_all(SECOND);
-    world.run(30 * SECOND);
-
-    assert_eq!(
-        world.nodes[1].identity.certificate.cluster,
-        world.nodes[0].identity.certificate.cluster
-    );
-    assert_eq!(world.attacker.unwrap().asks, 2);
-}
-
-#[test]
-fn host_that_lacks_the_invite_is_refused() {
+fn host_that_lacks_the_verifier_is_refused() {
     let mut world = World::new(10, 1, &PairingSettings::default());
-    world.attacker = Some(MaliciousHost::new(60, None));
-    world.discover_attacker();
+    world.attacker = Some(MaliciousHost::new(60));
+    let key = InviteKey { cluster: lone_identity(60, Wall(1)).cluster(), secret: [9; 16] };
 
     let ticket = world.ticket();
-    world.with_pairing(0, |pairing, now| pairing.use_invite(now, ticket, id(60), [9; 16]));
+    world.with_pairing(0, |pairing, now| pairing.use_invite(now, ticket, id(60), key));
     world.run(SECOND);
 
     assert_eq!(world.phase(0), REFUSED);
     assert_eq!(world.nodes[0].joins, 0);
 }
 
+/// A member copies the verifier into a cluster that it controls.
+#[test]
+fn host_in_another_cluster_than_that_of_the_key_is_refused() {
+    let mut world = discovered_world(8, 3);
+    let key = world.join_key(0, Role::Worker);
+    let (_, record) = world.invites[&key.id()];
+    world.with_pairing(1, |pairing, now| pairing.set_invites(now, vec![(key.id(), record)]));
+
+    world.use_invite(2, 1, key);
+    world.run(SECOND);
+
+    assert_eq!(world.phase(2), Some(OwnRequestPhase::Refused { reason: Refusal::BadCertificate }));
+    assert_eq!(world.nodes[2].joins, 0);
+}
+
+#[test]
+fn id_of_an_invite_is_not_enough_to_join() {
+    let mut world = discovered_world(9, 1);
+    let key = world.join_key(0, Role::Worker);
+    let nonce = Nonce([3; 32]);
+    let context = ProofContext { joiner: id(9), host: id(0), nonce };
+    let guess = InviteKey { secret: [0; 16], ..key };
+    let proof = JoinerProof { invite: key.id(), ..guess.prove(&context) };
+    let hello = lone_identity(9, Wall(1)).hello();
+
+    let answer = world.send_request(0, id(9), LobbyRequest::Redeem { hello, nonce, proof });
+
+    assert_eq!(answer, LobbyAnswer::Refused(Refusal::BadProof));
+}
+
 #[test]
 fn proof_cannot_be_replayed_in_another_pairing() {
-    let mut world = discovered_world(11, 1, &with_key(KEY));
-    world.run(5 * SECOND);
+    let mut world = discovered_world(11, 1);
+    let key = world.join_key(0, Role::Worker);
     let nonce = Nonce([3; 32]);
-    let hello = lone_identity(9, covey_types::time::Wall(u64::MAX)).hello(None);
-    let context = ProofContext { joiner: id(9), host: id(0), nonce };
-    let proof = with_key(KEY).secret().unwrap().prove(ProofSide::Joiner, &context);
+    let hello = lone_identity(9, Wall(1)).hello();
+    let proof = key.prove(&ProofContext { joiner: id(9), host: id(0), nonce });
     let request = LobbyRequest::Redeem { hello, nonce, proof };
 
     let replayed = world.send_request(0, id(8), request.clone());
@@ -194,18 +189,9 @@ fn proof_cannot_be_replayed_in_another_pairing() {
     );
 }
 
-#[test]
-fn short_join_key_is_refused_and_no_key_is_printed() {
-    let error = PairingSettingsError::ShortJoinKey { found: 15, least: 16 };
-    assert_eq!(with_key("  fifteen letters\n").check(), Err(error));
-    assert_eq!(with_key("sixteen letters!").check(), Ok(()));
-    assert_eq!(PairingSettings::default().check(), Ok(()));
-    assert!(!format!("{:?}", with_key(KEY)).contains("horse"));
-}
-
 /// Returns a world of `count` lone nodes that have discovered each other.
-fn discovered_world(seed: u64, count: u8, settings: &PairingSettings) -> World {
-    let mut world = World::new(seed, count, settings);
+fn discovered_world(seed: u64, count: u8) -> World {
+    let mut world = World::new(seed, count, &PairingSettings::default());
     world.discover_all(SECOND);
     world.run(SECOND);
     world

@@ -16,15 +16,14 @@ use rand_chacha::{
 
 use crate::{
     message::{
-        DiscoveredNode, DiscoveryMethod, LobbyAnswer, LobbyFailure, LobbyRequest, Nonce, Proof,
-        Referral, SecretId,
+        DiscoveredNode, DiscoveryMethod, HostProof, LobbyAnswer, LobbyFailure, LobbyRequest, Nonce,
+        Referral,
     },
     outbox::{CommandError, CommandOutcome},
     pairing::{LocalIdentity, Pairing, PairingOutput, PairingSettings},
+    records::{InviteId, InviteKey, InviteRecord},
 };
 
-/// A join key that is long enough.
-pub(super) const KEY: &str = "correct horse battery";
 /// Wall-clock time at which a world starts.
 const START: Wall = Wall(1_700_000_000_000);
 
@@ -38,6 +37,8 @@ pub(super) struct World {
     pub(super) loss: u64,
     /// Malicious host.
     pub(super) attacker: Option<MaliciousHost>,
+    /// Shared invites of all clusters, which reach every member at once.
+    pub(super) invites: BTreeMap<InviteId, (ClusterId, InviteRecord)>,
     /// Messages in transit with their receivers, by time of delivery and sequence number.
     in_transit: BTreeMap<(Instant, u64), (usize, Delivery)>,
     /// Requests in transit: the sender and its own ticket, by the ticket at the receiver.
@@ -79,6 +80,7 @@ impl World {
             latency: Duration::from_millis(20),
             loss: 0,
             attacker: None,
+            invites: BTreeMap::new(),
             in_transit: BTreeMap::new(),
             open_requests: BTreeMap::new(),
             count: 0,
@@ -94,7 +96,7 @@ impl World {
         let id = NodeId(key.verifying_key().to_bytes());
         let mut seed = [number; 32];
         self.rng.fill_bytes(&mut seed);
-        let mut pairing = Pairing::new(self.now, id, settings, seed);
+        let mut pairing = Pairing::new(id, settings, seed);
         let identity = lone_identity(number, Wall(START.0 + u64::from(number)));
         pairing.set_identity(self.now, identity.clone());
         self.nodes.push(TestNode {
@@ -133,16 +135,6 @@ impl World {
             Delivery::Found(DiscoveredNode { node, by: DiscoveryMethod::Address }),
             SECOND,
         );
-    }
-
-    /// Lets `finder` discover every other node, while no node discovers it.
-    pub(super) fn discover_all_one_way(&mut self, finder: usize) {
-        let ids: Vec<NodeId> = self.nodes.iter().map(|node| node.id).collect();
-        for node in ids.iter().filter(|node| **node != ids[finder]) {
-            let discovery =
-                Delivery::Found(DiscoveredNode { node: *node, by: DiscoveryMethod::Mdns });
-            self.post(finder, discovery, SECOND);
-        }
     }
 
     pub(super) fn discover_attacker(&mut self) {
@@ -317,7 +309,6 @@ impl World {
                 let identity = &mut self.nodes[node].identity;
                 assert!(host.verify(certificate.cluster, self.now.wall).is_ok());
                 identity.members = [me, host_id].into();
-                identity.default_role = Role::Operator;
                 identity.revoked = Revocations::default();
                 (identity.certificate, identity.founded) = (certificate, founded);
                 identity.cluster_name = cluster_name;
@@ -326,9 +317,9 @@ impl World {
             }
             PairingOutput::Admitted { node: joiner, .. } => {
                 self.nodes[node].identity.members.insert(joiner);
-                self.nodes[node].identity.default_role = Role::Operator;
                 self.update_identity(node);
             }
+            PairingOutput::ShareInvite { id, invite } => self.share_invite(node, id, invite),
             PairingOutput::MemberMet { node: member, .. } => self.nodes[node].met.push(member),
             PairingOutput::Event(kind) => self.nodes[node].events.push(kind),
             PairingOutput::Reply { result, .. } => self.nodes[node].replies.push(result),
@@ -338,6 +329,23 @@ impl World {
     pub(super) fn update_identity(&mut self, node: usize) {
         let identity = self.nodes[node].identity.clone();
         self.with_pairing(node, |pairing, now| pairing.set_identity(now, identity));
+        self.update_invites(node);
+    }
+
+    fn share_invite(&mut self, writer: usize, id: InviteId, invite: Option<InviteRecord>) {
+        let cluster = self.nodes[writer].identity.cluster();
+        self.invites.remove(&id);
+        self.invites.extend(invite.map(|invite| (id, (cluster, invite))));
+        for node in 0..self.nodes.len() {
+            self.update_invites(node);
+        }
+    }
+
+    fn update_invites(&mut self, node: usize) {
+        let own_cluster = self.nodes[node].identity.cluster();
+        let invites = self.invites.iter().filter(|(_, (cluster, _))| *cluster == own_cluster);
+        let invites = invites.map(|(id, (_, invite))| (*id, *invite)).collect();
+        self.nodes[node].pairing.set_invites(self.now, invites);
     }
 
     fn post(&mut self, to: usize, delivery: Delivery, within: Duration) {
@@ -405,18 +413,36 @@ impl World {
         self.with_pairing(host, |pairing, now| pairing.refuse(now, ticket, node));
     }
 
-    pub(super) fn invite(&mut self, host: usize, role: Role, ttl: Duration) -> [u8; 16] {
+    pub(super) fn invite(&mut self, host: usize, role: Role, ttl: Duration) -> InviteKey {
         let ticket = self.ticket();
-        self.with_pairing(host, |pairing, now| pairing.invite(now, ticket, role, ttl));
-        let outcome = self.nodes[host].replies.pop().unwrap().unwrap();
-        let CommandOutcome::Invite { secret, .. } = outcome else { panic!("{outcome:?}") };
-        secret
+        self.with_pairing(host, |pairing, now| pairing.invite(now, ticket, role, ttl, false));
+        self.created_key(host)
     }
 
-    pub(super) fn use_invite(&mut self, joiner: usize, host: usize, secret: [u8; 16]) {
+    /// Creates a join key that is valid for an hour.
+    pub(super) fn join_key(&mut self, host: usize, role: Role) -> InviteKey {
+        let ticket = self.ticket();
+        let ttl = Duration::from_hours(1);
+        self.with_pairing(host, |pairing, now| pairing.invite(now, ticket, role, ttl, true));
+        self.created_key(host)
+    }
+
+    fn created_key(&mut self, host: usize) -> InviteKey {
+        let outcome = self.nodes[host].replies.pop().unwrap().unwrap();
+        let CommandOutcome::Invite { key, .. } = outcome else { panic!("{outcome:?}") };
+        key
+    }
+
+    /// Adds a lone node that is configured with a join key.
+    pub(super) fn add_with_key(&mut self, key: InviteKey) -> usize {
+        let number = u8::try_from(self.nodes.len()).unwrap();
+        self.add(number, &PairingSettings { join_key: Some(key) })
+    }
+
+    pub(super) fn use_invite(&mut self, joiner: usize, host: usize, key: InviteKey) {
         let ticket = self.ticket();
         let host = self.nodes[host].id;
-        self.with_pairing(joiner, |pairing, now| pairing.use_invite(now, ticket, host, secret));
+        self.with_pairing(joiner, |pairing, now| pairing.use_invite(now, ticket, host, key));
     }
 
     /// Returns the phase of the node's own join request.
@@ -433,15 +459,14 @@ impl World {
 /// Malicious host that admits every node, and claims that its cluster is the oldest.
 pub(super) struct MaliciousHost {
     number: u8,
-    join_key: Option<SecretId>,
     /// Cluster to claim and nonce to relay, instead of admitting nodes.
     relay: Option<(ClusterId, Nonce)>,
     pub(super) asks: usize,
 }
 
 impl MaliciousHost {
-    pub(super) fn new(number: u8, join_key: Option<SecretId>) -> Self {
-        Self { number, join_key, relay: None, asks: 0 }
+    pub(super) fn new(number: u8) -> Self {
+        Self { number, relay: None, asks: 0 }
     }
 
     pub(super) fn relaying(self, cluster: ClusterId, nonce: Nonce) -> Self {
@@ -450,7 +475,7 @@ impl MaliciousHost {
 
     fn answer(&mut self, from: NodeId, request: &LobbyRequest) -> LobbyAnswer {
         let identity = lone_identity(self.number, Wall(1));
-        let mut hello = identity.hello(self.join_key);
+        let mut hello = identity.hello();
         let own_claim = (hello.cluster, Nonce([1; 32]));
         let (cluster, nonce) = self.relay.unwrap_or(own_claim);
         hello.cluster = cluster;
@@ -470,7 +495,7 @@ impl MaliciousHost {
             }
             LobbyRequest::Redeem { proof, .. } => {
                 self.asks += 1;
-                acceptance(identity, from, Some(*proof))
+                acceptance(identity, from, Some(HostProof(proof.signature[0])))
             }
             LobbyRequest::Withdraw | LobbyRequest::Admit { .. } | LobbyRequest::Offer => {
                 LobbyAnswer::Done
@@ -480,7 +505,7 @@ impl MaliciousHost {
 }
 
 /// Returns the response with which the node of `identity` admits `joiner`.
-fn acceptance(identity: LocalIdentity, joiner: NodeId, proof: Option<Proof>) -> LobbyAnswer {
+fn acceptance(identity: LocalIdentity, joiner: NodeId, proof: Option<HostProof>) -> LobbyAnswer {
     LobbyAnswer::Accepted {
         certificate: identity.certificate.issue(
             &identity.key,
@@ -522,12 +547,6 @@ pub(super) fn lone_identity(number: u8, founded: Wall) -> LocalIdentity {
         key: key(number),
         addresses: vec![format!("/memory/{number}")],
         members: [id(number)].into(),
-        default_role: Role::Admin,
         revoked: Revocations::default(),
     }
-}
-
-/// Returns settings with a join key.
-pub(super) fn with_key(key: &str) -> PairingSettings {
-    PairingSettings { join_key: Some(key.to_owned()) }
 }

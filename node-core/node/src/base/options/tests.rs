@@ -91,10 +91,10 @@ fn profile_cannot_leave_the_data_folder() {
 }
 
 #[test]
-fn join_key_does_not_show_in_logs() {
-    let key = SecretText("a key of sixteen characters".to_owned());
+fn join_key_that_a_person_chose_is_refused() {
+    let error = toml::from_str::<StartOptions>("join_key = \"correct-horse-battery\"").unwrap_err();
 
-    assert!(!format!("{key:?}").contains("sixteen"));
+    assert!(error.message().contains("covey node invite --reusable"), "{error}");
 }
 
 #[cfg(unix)]

@@ -16,8 +16,9 @@ use covey_types::{Name, certificate::Role, lease::LockKey, scope::ReplicationSco
 use serde_json::{Value, json};
 
 use super::{Site, expect_error, join, lone_node, start, until};
-use crate::control::{
-    ApiError, COMMANDS, Control, ErrorCode, InviteLink, caller::Caller, commands::dispatch_for,
+use crate::{
+    base::invite::InviteLink,
+    control::{ApiError, COMMANDS, Control, ErrorCode, caller::Caller, commands::dispatch_for},
 };
 
 #[tokio::test]
@@ -117,6 +118,7 @@ async fn default_role_is_admin_for_only_one_open_invite() {
     let invite_role =
         async |arguments| control.call("invite.create", arguments).await.unwrap()["role"].clone();
 
+    assert_eq!(invite_role(json!({ "reusable": true })).await, "worker");
     assert_eq!(invite_role(json!({})).await, "admin");
     assert_eq!(invite_role(json!({})).await, "operator");
     assert_eq!(invite_role(json!({ "role": "admin" })).await, "admin");
@@ -135,7 +137,7 @@ async fn join_waits_until_the_host_of_the_invite_is_nearby() {
 
     until(&joiner, |views| views.status.nodes_alive == 2).await;
     let link: InviteLink = invite["link"].as_str().unwrap().parse().unwrap();
-    assert_eq!(link.host, host.node.id());
+    assert_eq!(link.key.cluster, host.view_now().await.unwrap().status.cluster);
     let created_ms = invite["expires"].as_u64().unwrap() - 60_000;
     assert!((start_ms..=clock::wall().0).contains(&created_ms), "{created_ms}");
 }
@@ -147,7 +149,9 @@ async fn values_out_of_bounds_are_refused_by_name() {
     for (command, arguments, field) in [
         ("agent.call", json!({ "name": name, "method": "m", "timeout_ms": 0 }), "timeout_ms"),
         ("agent.logs", json!({ "name": name, "lines": 1_001 }), "lines"),
-        ("invite.create", json!({ "ttl_ms": 86_400_001 }), "ttl_ms"),
+        ("invite.create", json!({ "ttl_ms": 2_592_000_001_u64 }), "ttl_ms"),
+        ("invite.revoke", json!({}), "id"),
+        ("invite.revoke", json!({ "id": "a", "all": true }), "all"),
         ("event.query", json!({ "limit": 0 }), "limit"),
         ("event.follow", json!({ "position": "oldest", "wait_ms": 30_001 }), "wait_ms"),
         ("name.register", json!({ "names": [] }), "names"),

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use covey_core::{
     message::DiscoveryMethod,
     node::{AgentView, NodeState, NodeView, StatusView},
-    pairing::{KeyMatch, NearbyView, PairingView},
+    pairing::{NearbyView, PairingView},
 };
 use covey_types::{
     ClusterId, Name, NodeId, Wall,
@@ -125,7 +125,6 @@ fn views() -> Views {
         version: "0.1.0".into(),
         os: "linux".into(),
         discovered_by: DiscoveryMethod::Mdns,
-        join_key: KeyMatch::None,
         seen: Wall(900),
         offers: false,
     };

@@ -1,14 +1,14 @@
-//! Checks of other nodes: clusters, join keys, versions, clocks and duplicate identities.
+//! Checks of other nodes: clusters, versions, clocks and duplicate identities.
 
 use std::{collections::BTreeMap, time::Duration};
 
-use covey_core::{pairing::KeyMatch, problems::ProblemKind};
+use covey_core::problems::ProblemKind;
 use covey_net::CheckFailure;
 use covey_types::hlc::Clock;
 
 use super::{CheckKind, CheckView, DoctorFacts, Verdict};
 
-/// Checks for nearby nodes of other clusters or with another join key.
+/// Checks for nearby nodes of other clusters.
 pub(super) fn other_clusters(facts: &DoctorFacts<'_>) -> CheckView {
     let kind = CheckKind::OtherCluster;
     let nearby = &facts.views.pairing.nearby;
@@ -20,20 +20,10 @@ pub(super) fn other_clusters(facts: &DoctorFacts<'_>) -> CheckView {
         let cluster = &near.cluster_name;
         let member_count =
             if near.members == 1 { "1 member" } else { &format!("{} members", near.members) };
-        let key = match near.join_key {
-            KeyMatch::Other => " Its join key differs from that of this computer.",
-            KeyMatch::Same => " It has the join key of this computer.",
-            KeyMatch::None => "",
-        };
-        format!("{name} belongs to the cluster “{cluster}” with {member_count}.{key}")
+        format!("{name} belongs to the cluster “{cluster}” with {member_count}.")
     });
     let evidence: Vec<_> = sentences.collect();
     let is_alone = facts.views.nodes.len() < 2;
-    if let Some(near) = nearby.iter().find(|near| near.join_key == KeyMatch::Other) {
-        return CheckView::new(kind, Verdict::Warn, "A computer nearby has another join key")
-            .with_evidence(evidence)
-            .with_fix(join_key_fix(is_alone, near.members));
-    }
     if !is_alone {
         let title = "Computers of other clusters are nearby, and are not connected";
         return CheckView::new(kind, Verdict::Ok, title).with_evidence(evidence);
@@ -41,27 +31,6 @@ pub(super) fn other_clusters(facts: &DoctorFacts<'_>) -> CheckView {
     CheckView::new(kind, Verdict::Warn, "Computers nearby belong to other clusters")
         .with_evidence(evidence)
         .with_fix("Ask to join one of them, on the page Computers.")
-}
-
-/// Returns the fix for a nearby node with another join key.
-///
-/// Only a node that is alone in its cluster can join another, so the fix depends on which of the
-/// two nodes is alone.
-fn join_key_fix(is_alone: bool, peer_member_count: u16) -> &'static str {
-    match (is_alone, peer_member_count < 2) {
-        (true, _) => {
-            "Give both the same join key and start them again, or let this computer in by hand: \
-             ask to join here, on the page Computers, and accept there."
-        }
-        (false, true) => {
-            "Give both the same join key and start them again, or let the other one in by hand: \
-             ask to join there, on the page Computers, and accept here."
-        }
-        (false, false) => {
-            "Both have other members, and clusters do not merge. To move a single computer, let it \
-             leave its cluster and ask to join the other, both on its page Computers."
-        }
-    }
 }
 
 /// Checks for nodes with another version.

@@ -2,9 +2,9 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-use covey_core::pairing::KeyMatch;
+use covey_core::pairing::OwnRequestPhase;
 use covey_net::{Evidence, Network, SourceKind, SourceReport, SourceState};
-use covey_types::NodeId;
+use covey_types::{ClusterId, NodeId};
 
 use super::machine::{Firewall, MachineEvidence};
 use crate::{Views, base::options::UnusableSetting};
@@ -12,8 +12,8 @@ use crate::{Views, base::options::UnusableSetting};
 /// Configuration relevant to the checks.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct DoctorConfig {
-    /// A join key is configured.
-    pub(crate) join_key: bool,
+    /// Cluster of the configured join key, unless the key was used in an earlier run.
+    pub(crate) join_key: Option<ClusterId>,
     /// Settings that were ignored.
     pub(crate) unusable: Vec<UnusableSetting>,
     /// Addresses to listen on; empty: all.
@@ -40,25 +40,35 @@ impl DoctorFacts<'_> {
         name.filter(|name| !name.is_empty()).map_or_else(short, |name| format!("“{name}”"))
     }
 
-    /// Reports the state of each discovery source, and of the join key among nearby nodes.
+    /// Reports the state of each discovery source, and of the join key.
     pub(super) fn sources(&self) -> Vec<SourceReport> {
         let mut sources = self.evidence.sources.clone();
-        let is_same = |key: &KeyMatch| *key == KeyMatch::Same;
-        let match_count =
-            self.views.pairing.nearby.iter().filter(|near| is_same(&near.join_key)).count();
-        sources.push(SourceReport {
-            kind: SourceKind::JoinKey,
-            target: String::new(),
-            state: match (self.config.join_key, match_count) {
-                (false, _) => SourceState::Off,
-                (true, 0) => SourceState::NoneFound,
-                (true, _) => SourceState::Found,
-            },
-            tried_ms_ago: None,
-            found: u32::try_from(match_count).unwrap_or(u32::MAX),
-            error: None,
-        });
+        sources.push(self.join_key_report());
         sources
+    }
+
+    /// Reports the nearby members of the join key's cluster, and their refusal of the key.
+    fn join_key_report(&self) -> SourceReport {
+        let pairing = &self.views.pairing;
+        let cluster = self.config.join_key.filter(|cluster| *cluster != self.views.status.cluster);
+        let hosts = || pairing.nearby.iter().filter(|near| Some(near.cluster) == cluster);
+        let request = pairing
+            .own_request
+            .as_ref()
+            .filter(|request| hosts().any(|host| host.node == request.node));
+        let error = request.and_then(|request| match request.phase {
+            OwnRequestPhase::Refused { reason } => Some(reason.to_string()),
+            OwnRequestPhase::Sent | OwnRequestPhase::Waiting | OwnRequestPhase::Unreachable => None,
+        });
+        let found = u32::try_from(hosts().count()).unwrap_or(u32::MAX);
+        let state = match (cluster, &error, found) {
+            (None, ..) => SourceState::Off,
+            (Some(_), Some(_), _) => SourceState::Failing,
+            (Some(_), None, 0) => SourceState::NoneFound,
+            (Some(_), None, _) => SourceState::Found,
+        };
+        let kind = SourceKind::JoinKey;
+        SourceReport { kind, target: String::new(), state, tried_ms_ago: None, found, error }
     }
 
     /// Checks if `listen` excludes the address at which `peer` reaches this machine.

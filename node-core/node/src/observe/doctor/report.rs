@@ -57,7 +57,7 @@ pub enum CheckKind {
     OneWay,
     /// Connections to members.
     Members,
-    /// Nearby nodes of other clusters or with another join key.
+    /// Nearby nodes of other clusters.
     OtherCluster,
     /// Versions of other nodes.
     Version,

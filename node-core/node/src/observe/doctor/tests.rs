@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use covey_core::{
     message::DiscoveryMethod,
     node::{NodeState, NodeView, StatusView},
-    pairing::{KeyMatch, NearbyView, PairingView},
+    pairing::{NearbyView, PairingView},
     problems::{ProblemKind, ProblemView},
 };
 use covey_net::{
@@ -350,45 +350,22 @@ fn member_behind_a_closed_fabric_port_is_named() {
     assert!(check.evidence[0].contains("“heron” responds, but its port for members"));
 }
 
-/// A node with another cluster or another key is not connected, and the reason is reported.
+/// A node of another cluster is not connected, and the reason is reported.
 #[test]
-fn other_clusters_and_other_keys_are_named() {
+fn other_clusters_are_named() {
     let mut case = healthy();
-    case.views.pairing.nearby.push(nearby(KeyMatch::None));
-    case.assert_only(CheckKind::OtherCluster, Verdict::Ok);
-    case.views.pairing.nearby.push(nearby(KeyMatch::Other));
+    case.views.pairing.nearby.push(nearby());
 
-    let check = case.assert_only(CheckKind::OtherCluster, Verdict::Warn);
+    let check = case.assert_only(CheckKind::OtherCluster, Verdict::Ok);
 
-    assert!(check.evidence[1].contains("join key differs"), "{check:?}");
-}
-
-/// Only a node without other members may request to join.
-#[test]
-fn fix_for_another_join_key_names_the_node_that_can_join() {
-    let advice = |this_alone: bool, members| {
-        let mut case = healthy();
-        if this_alone {
-            case.views.nodes.truncate(1);
-        }
-        case.views.pairing.nearby.push(NearbyView { members, ..nearby(KeyMatch::Other) });
-        let checks = case.examine().checks;
-        let check = checks.into_iter().find(|check| check.kind == CheckKind::OtherCluster);
-        let fix = check.unwrap().fix.unwrap();
-        assert_usable(&fix);
-        fix
-    };
-
-    assert!(advice(true, 3).contains("ask to join here"));
-    assert!(advice(false, 1).contains("ask to join there"));
-    assert!(advice(false, 3).contains("leave its cluster"));
+    assert!(check.evidence[0].contains("belongs to the cluster “other”"), "{check:?}");
 }
 
 #[test]
 fn lone_node_beside_a_cluster_is_advised_to_join() {
     let mut case = healthy();
     case.views.nodes.truncate(1);
-    case.views.pairing.nearby.push(nearby(KeyMatch::None));
+    case.views.pairing.nearby.push(nearby());
 
     let report = case.examine();
 
@@ -490,8 +467,8 @@ fn node_without_discovery_is_reported() {
 #[test]
 fn join_key_is_listed_among_the_sources() {
     let mut case = healthy();
-    case.config.join_key = true;
-    case.views.pairing.nearby.push(nearby(KeyMatch::Same));
+    case.config.join_key = Some(nearby().cluster);
+    case.views.pairing.nearby.push(nearby());
 
     let sources = case.examine().sources;
 
@@ -556,7 +533,7 @@ fn source(kind: SourceKind, target: &str, state: SourceState) -> SourceReport {
     SourceReport { kind, target, state, tried_ms_ago: Some(1), found, error: None }
 }
 
-fn nearby(join_key: KeyMatch) -> NearbyView {
+fn nearby() -> NearbyView {
     NearbyView {
         node: NodeId([7; 32]),
         name: "stranger".to_owned(),
@@ -567,7 +544,6 @@ fn nearby(join_key: KeyMatch) -> NearbyView {
         version: "0.1.0".to_owned(),
         os: "linux".to_owned(),
         discovered_by: DiscoveryMethod::Mdns,
-        join_key,
         seen: Wall(1),
         offers: false,
     }

@@ -92,7 +92,7 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
         }
         EventKind::JoinRefused { node } => sentence![origin, " declined the request of ", node],
         EventKind::InviteCreated { role } => {
-            sentence![origin, " created an invite for one ", role_name(*role)]
+            sentence![origin, " created an invite with the role ", role_name(*role)]
         }
         EventKind::ClusterEntered { from, agents } => {
             let with_agents = match agents {

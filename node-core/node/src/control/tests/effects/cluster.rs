@@ -209,6 +209,10 @@ pub(super) async fn members([otter, heron, wren]: [&Person<'_>; 3]) {
     let spare_invite = invite().await;
     otter.run("invite.revoke", json!({ "id": spare_invite["id"] })).await;
     otter.await_value(("pairing.get", json!({})), "/invites", json!([])).await;
+    otter.run("invite.create", json!({ "reusable": true })).await;
+    otter.await_value(("pairing.get", json!({})), "/invites/0/reusable", true).await;
+    otter.run("invite.revoke", json!({ "all": true })).await;
+    otter.await_value(("pairing.get", json!({})), "/invites", json!([])).await;
     heron.run("cluster.join", json!({ "link": invite().await["link"] })).await;
     let cluster = otter.run("status.get", json!({})).await["cluster"].clone();
     heron.await_value(("coordination.get", json!({})), "/group/cluster", cluster).await;

@@ -3,18 +3,18 @@
 use std::{fmt, iter, str::FromStr};
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
-use covey_types::NodeId;
+use covey_core::records::InviteKey;
+use covey_types::ClusterId;
 
-/// Invite link: address and identity of the inviting node, and a single-use secret.
+/// Invite link: the cluster, a generated secret, and the addresses of the inviting node.
 ///
 /// The link is short, since people copy and scan it. Its form is
-/// `covey://join/KEY?at=192.168.1.7:4700`, where `KEY` is the node id and the secret in Base64.
-#[derive(Clone, PartialEq, Eq)]
+/// `covey://join/KEY?at=192.168.1.7:4700`, where `KEY` is the cluster id and the secret in
+/// Base64. A join key has the same form.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct InviteLink {
-    pub host: NodeId,
-    /// Single-use secret.
-    pub secret: [u8; 16],
-    /// Lobby addresses of the node, as a person types them; never empty.
+    pub key: InviteKey,
+    /// Lobby addresses of the node, as a person types them; never empty in a parsed link.
     pub addresses: Vec<String>,
 }
 
@@ -24,7 +24,7 @@ pub enum LinkError {
     /// The text does not begin with `covey://join/`.
     #[error("it does not begin with covey://join/")]
     Scheme,
-    /// The key, which holds node id and secret, is invalid.
+    /// The key, which holds cluster id and secret, is invalid.
     #[error("the key in it is not 64 letters, digits, hyphens and underscores")]
     Key,
     /// The link has no address.
@@ -46,17 +46,12 @@ impl InviteLink {
 
 impl fmt::Display for InviteLink {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let key = URL_SAFE_NO_PAD.encode([self.host.0.as_slice(), self.secret.as_slice()].concat());
+        let InviteKey { cluster, secret } = self.key;
+        let key = URL_SAFE_NO_PAD.encode([cluster.0.as_slice(), secret.as_slice()].concat());
         write!(f, "{}{key}", Self::PREFIX)?;
         let separators = iter::once('?').chain(iter::repeat('&'));
         let mut addresses = self.addresses.iter().take(Self::MAX_ADDRESSES).zip(separators);
         addresses.try_for_each(|(address, separator)| write!(f, "{separator}at={address}"))
-    }
-}
-
-impl fmt::Debug for InviteLink {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("InviteLink").field("host", &self.host).finish_non_exhaustive()
     }
 }
 
@@ -67,7 +62,7 @@ impl FromStr for InviteLink {
         let rest = text.trim().strip_prefix(Self::PREFIX).ok_or(LinkError::Scheme)?;
         let (key, query) = rest.split_once('?').ok_or(LinkError::NoAddress)?;
         let key = URL_SAFE_NO_PAD.decode(key).map_err(|_| LinkError::Key)?;
-        let (host, secret) = key.split_first_chunk().ok_or(LinkError::Key)?;
+        let (cluster, secret) = key.split_first_chunk().ok_or(LinkError::Key)?;
         let secret: [u8; 16] = secret.try_into().map_err(|_| LinkError::Key)?;
         let mut addresses = Vec::new();
         for part in query.split('&') {
@@ -81,12 +76,12 @@ impl FromStr for InviteLink {
         if addresses.is_empty() {
             return Err(LinkError::NoAddress);
         }
-        Ok(Self { host: NodeId(*host), secret, addresses })
+        Ok(Self { key: InviteKey { cluster: ClusterId(*cluster), secret }, addresses })
     }
 }
 
 /// Shortens the multiaddress of a TCP port to `ip:port`.
-pub(super) fn to_short_address(address: &str) -> String {
+pub(crate) fn to_short_address(address: &str) -> String {
     match address.split('/').collect::<Vec<_>>().as_slice() {
         ["", "ip4", ip, "tcp", port] => format!("{ip}:{port}"),
         ["", "ip6", ip, "tcp", port] => format!("[{ip}]:{port}"),
@@ -108,8 +103,7 @@ mod tests {
 
     fn link() -> InviteLink {
         InviteLink {
-            host: NodeId([7; 32]),
-            secret: [9; 16],
+            key: InviteKey { cluster: ClusterId([7; 32]), secret: [9; 16] },
             addresses: ["/ip4/10.0.0.1/tcp/4100", "/ip6/fd77::1/tcp/4100"]
                 .map(to_short_address)
                 .into(),
@@ -123,6 +117,13 @@ mod tests {
         assert_eq!(text.parse(), Ok(link()));
         assert!(text.ends_with("?at=10.0.0.1:4100&at=[fd77::1]:4100"), "{text}");
         assert!(text.len() <= 120, "{text}");
+    }
+
+    #[test]
+    fn secret_does_not_show_in_logs() {
+        let text = format!("{:?}", link());
+
+        assert!(!text.contains("9, 9") && !text.contains("CQkJ"), "{text}");
     }
 
     #[test]

@@ -1,0 +1,84 @@
+//! End of a configured join key: a node uses a key once, and then removes it from its settings.
+
+use std::{
+    fs::{self, File},
+    io::{self, Write as _},
+    path::Path,
+};
+
+use covey_core::records::InviteKey;
+use covey_os::folder;
+use covey_types::ids::hex;
+
+use super::{InviteLink, StartOptions};
+
+/// File in the data folder with the id of the used key. A key from the environment returns at every
+/// start, and must not bring back a node that has left.
+const USED_FILE: &str = "used-join-key";
+
+/// Drops a join key that this node has used, and adds the addresses of an unused key to the peers.
+pub(crate) fn apply(options: &mut StartOptions) {
+    let used_id = fs::read_to_string(options.path(USED_FILE)).unwrap_or_default();
+    options.join_key.take_if(|link| hex(&link.key.id().0) == used_id);
+    if let Some(link) = &options.join_key {
+        options.peers.extend(link.addresses.iter().cloned());
+    }
+}
+
+/// Removes `key` from the settings file, and records it as used even if that fails.
+pub(crate) fn discard(data_dir: &Path, key: InviteKey) -> io::Result<()> {
+    let removal = remove_from_settings(&data_dir.join(StartOptions::FILE), key);
+    fs::write(data_dir.join(USED_FILE), hex(&key.id().0)).and(removal)
+}
+
+/// Replaces the settings file atomically by a copy without the line of `key`.
+fn remove_from_settings(path: &Path, key: InviteKey) -> io::Result<()> {
+    if !path.exists() {
+        return Ok(());
+    }
+    let path = path.canonicalize()?;
+    let text = fs::read_to_string(&path)?;
+    let rest: String = text.split_inclusive('\n').filter(|line| !sets_key(line, key)).collect();
+    if rest == text {
+        return Ok(());
+    }
+    let copy_path = path.with_extension("new");
+    let mut copy = File::create(&copy_path)?;
+    copy.set_permissions(fs::metadata(&path)?.permissions())?;
+    copy.write_all(rest.as_bytes())?;
+    copy.sync_all()?;
+    fs::rename(&copy_path, &path)?;
+    path.parent().map_or(Ok(()), folder::sync)
+}
+
+/// Returns `true` if `line` sets `join_key` to a link with `key`.
+fn sets_key(line: &str, key: InviteKey) -> bool {
+    let table = line.parse::<toml::Table>().unwrap_or_default();
+    let link = table.get("join_key").and_then(toml::Value::as_str);
+    link.is_some_and(|link| link.parse::<InviteLink>().is_ok_and(|link| link.key == key))
+}
+
+#[cfg(test)]
+mod tests {
+    use covey_types::ClusterId;
+
+    use super::*;
+
+    #[test]
+    fn used_key_leaves_the_settings_and_is_not_used_again() {
+        let dir = tempfile::tempdir().unwrap();
+        let key = InviteKey { cluster: ClusterId([7; 32]), secret: [9; 16] };
+        let link = InviteLink { key, addresses: vec!["10.0.0.1:4700".to_owned()] };
+        let path = dir.path().join(StartOptions::FILE);
+        fs::write(&path, format!("# attic\njoin_key = \"{link}\" # new\nmdns = false\n")).unwrap();
+        let mut options = StartOptions::in_folder(dir.path().to_owned()).unwrap();
+        apply(&mut options);
+        assert_eq!(options.peers, link.addresses);
+
+        discard(dir.path(), key).unwrap();
+
+        assert_eq!(fs::read_to_string(&path).unwrap(), "# attic\nmdns = false\n");
+        apply(&mut options);
+        assert_eq!(options.join_key, None);
+    }
+}
