@@ -106,6 +106,10 @@ test("lone computer has a first step on every page, and its doctor skips unteste
       name: "Join the cluster at 10.0.0.1:4700?",
     });
     await dialog.getByRole("button", { name: "Cancel" }).click();
+    // A website may ask the user to edit the link.
+    await field.fill(link.replace("abc", "abcd"));
+    await page.getByRole("button", { name: "Join", exact: true }).click();
+    await dialog.getByRole("button", { name: "Cancel" }).click();
   });
 });
 

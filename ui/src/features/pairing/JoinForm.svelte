@@ -14,12 +14,12 @@
 
   /**
    * Invite link from the address of the page. Any website can open such an address, so the link
-   * only fills the field, and joining needs a confirmation.
+   * only fills the field, and joining needs a confirmation, also after an edit.
    */
   const openedLink = $derived((route().query["link"] ?? "").trim());
   let text = $derived(openedLink);
   let busy = $state(false);
-  /** True while the dialog asks the user to confirm `openedLink`. */
+  /** True while the dialog asks the user to confirm the link. */
   let isConfirming = $state(false);
 
   const input = $derived(text.trim());
@@ -35,7 +35,7 @@
   async function submit(event: SubmitEvent) {
     event.preventDefault();
     if (input === "" || busy) return;
-    if (isLink && input === openedLink) isConfirming = true;
+    if (isLink && openedLink !== "") isConfirming = true;
     else await connect();
   }
 
