@@ -20,7 +20,7 @@ use covey_types::{
     agent::{AgentSpec, DataSetId, Intent, PartitionClass, Program, ProgramPolicy, Runtime},
     certificate::Role,
     hlc::Stamp,
-    node_summary::{NodeSummary, RequestView},
+    node_summary::{NodeSummary, RequestProgress, RequestView},
 };
 
 use crate::harness::{name, run_agent, setup};
@@ -140,6 +140,7 @@ fn summary_with_request(origin: NodeId) -> GossipDelta {
         words: Vec::new(),
         expires: Wall(World::EPOCH_MS + YEAR_MS),
         host: None,
+        progress: RequestProgress::Open,
     };
     let summary = NodeSummary { requests: vec![request], ..NodeSummary::placeholder(origin) };
     GossipDelta::Shard(ShardDelta {

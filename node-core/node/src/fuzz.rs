@@ -8,8 +8,9 @@ use tempfile::tempdir;
 
 use crate::{
     StartOptions,
+    base::invite::InviteLink,
     content::ContentRequest,
-    control::{InviteLink, StartWorkflow},
+    control::StartWorkflow,
     observe::{
         inspect::{LinksQuery, MethodsQuery, NodeLogQuery, StateQuery},
         monitor::MetricQuery,

@@ -175,7 +175,7 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         // Certificates and departures are their own proof: see `Roster::permits`.
         SharedKey::Member(_) | SharedKey::Left(..) => return None,
         SharedKey::Revoked(subject) if *subject == node => return None,
-        SharedKey::Revoked(_) | SharedKey::Generation => Role::Admin,
+        SharedKey::Revoked(_) | SharedKey::Generation | SharedKey::Invite(_) => Role::Admin,
         SharedKey::Intent(_) if *value == SharedValue::Deleted => Role::Operator,
         SharedKey::Spec(_)
         | SharedKey::Scheduling(_)

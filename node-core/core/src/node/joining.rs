@@ -75,7 +75,6 @@ impl Node {
         if self.roster.iter().all(|(node, _)| node == self.me) {
             return Some(CommandOutcome::Done);
         }
-        self.pairing.disable_automatic_join();
         self.write_departure(now);
         self.departure = Some((vec![ticket], now.at + Self::DEPARTURE_DELAY, own_agents));
         None
@@ -84,7 +83,6 @@ impl Node {
     /// Completes a departure that the end of the last process interrupted.
     pub(super) fn resume_departure(&mut self, now: Now) {
         if self.gossip.shared().get(&self.departure_key()).is_some() {
-            self.pairing.disable_automatic_join();
             let at = now.at + Self::DEPARTURE_DELAY;
             self.departure = Some((Vec::new(), at, OwnAgents::Transferred));
         }

@@ -10,17 +10,15 @@ use covey_types::{
 
 use super::{
     LocalIdentity, OwnRequestPhase, OwnRequestView, Pairing, PairingCode, PairingOutput,
-    Transcript,
-    machine::PendingRequestKind,
-    nearby::sanitize,
-    secret::{PairingSecret, ProofSide},
+    Transcript, machine::PendingRequestKind, nearby::sanitize, secret::ProofContext,
 };
 use crate::{
     message::{
-        Commitment, DiscoveryMethod, Hello, LobbyAnswer, LobbyFailure, LobbyRequest, Nonce, Proof,
-        Refusal, sanitize_addresses,
+        Commitment, DiscoveryMethod, Hello, HostProof, LobbyAnswer, LobbyFailure, LobbyRequest,
+        Nonce, Refusal, sanitize_addresses,
     },
     outbox::{CommandError, CommandOutcome},
+    records::InviteKey,
 };
 
 /// Join request of this node to a host.
@@ -29,14 +27,14 @@ pub(super) struct JoinAttempt {
     host: NodeId,
     name: String,
     cluster_name: String,
-    secret: Option<PairingSecret>,
+    key: Option<InviteKey>,
     /// Cluster that the user chose; the request is refused if the host turns out to be in another.
     ///
-    /// `None` if a secret identifies the host, or if the host was alone and may have changed its
+    /// `None` if an invite identifies the host, or if the host was alone and may have changed its
     /// cluster since.
     chosen_cluster: Option<ClusterId>,
-    /// `true` if this request answers an offer, until a user of this node has compared the code.
-    /// Without that step, a stranger could offer the membership and accept the request at once.
+    /// `true` until a user of this node has compared the code; `false` if an invite identifies the
+    /// host. A stranger with a familiar name would accept at once, and could then run programs here.
     unconfirmed: bool,
     nonce: Nonce,
     step: JoinStep,
@@ -53,6 +51,8 @@ pub(super) struct JoinAttempt {
 
 #[derive(Clone, Copy, Debug)]
 enum JoinStep {
+    /// The only step of a request with an invite.
+    Redeeming,
     Asking,
     Revealing(Transcript),
     Waiting(Transcript),
@@ -65,7 +65,7 @@ struct Acceptance {
     host: Certificate,
     cluster_name: String,
     founded: Wall,
-    proof: Option<Proof>,
+    proof: Option<HostProof>,
     addresses: Vec<String>,
 }
 
@@ -111,7 +111,9 @@ impl JoinAttempt {
             digits,
             words,
             phase: match self.step {
-                JoinStep::Asking | JoinStep::Revealing(_) => OwnRequestPhase::Sent,
+                JoinStep::Redeeming | JoinStep::Asking | JoinStep::Revealing(_) => {
+                    OwnRequestPhase::Sent
+                }
                 JoinStep::Waiting(_) => OwnRequestPhase::Waiting,
                 JoinStep::Ended(phase) => phase,
             },
@@ -119,39 +121,43 @@ impl JoinAttempt {
         }
     }
 
+    const fn context(&self, me: NodeId) -> ProofContext {
+        ProofContext { joiner: me, host: self.host, nonce: self.nonce }
+    }
+
     fn request(&self, me: NodeId, hello: Hello) -> Option<LobbyRequest> {
         Some(match &self.step {
             JoinStep::Asking => {
                 LobbyRequest::Ask { hello, commitment: Commitment::seal(me, self.nonce) }
             }
-            JoinStep::Revealing(transcript) => LobbyRequest::Reveal {
-                nonce: self.nonce,
-                proof: self
-                    .secret
-                    .as_ref()
-                    .map(|secret| secret.prove(ProofSide::Joiner, transcript)),
-            },
-            JoinStep::Waiting(_) => LobbyRequest::Wait,
+            JoinStep::Redeeming => {
+                let proof = self.key?.prove(&self.context(me));
+                LobbyRequest::Redeem { hello, nonce: self.nonce, proof }
+            }
+            JoinStep::Revealing(_) => LobbyRequest::Reveal { nonce: self.nonce },
+            JoinStep::Waiting(_) if self.unconfirmed => LobbyRequest::Wait,
+            JoinStep::Waiting(_) => LobbyRequest::Confirm,
             JoinStep::Ended(_) => return None,
         })
     }
 
-    /// Checks that both certificates of `acceptance` are valid in the cluster of the code, and that
-    /// a host that received a proof returned its own. A different admin may have issued the
-    /// certificate of this node.
+    /// Checks that both certificates of `acceptance` are valid in the cluster of the code or the
+    /// invite, and that a host that received a proof returned its own. A different admin may have
+    /// issued the certificate of this node.
     fn check(&self, me: NodeId, wall: Wall, acceptance: &Acceptance) -> Result<(), Refusal> {
-        let (JoinStep::Revealing(transcript) | JoinStep::Waiting(transcript)) = &self.step else {
-            return Err(Refusal::NoRequest);
-        };
         let Acceptance { certificate, host, proof, .. } = acceptance;
-        let is_own_valid =
-            certificate.verify(transcript.cluster, wall).is_ok_and(|(node, _)| node == me);
-        let is_host_valid = host.verify(transcript.cluster, wall) == Ok((self.host, Role::Admin));
+        let cluster = match &self.step {
+            JoinStep::Redeeming => self.key.ok_or(Refusal::NoRequest)?.cluster,
+            JoinStep::Revealing(transcript) | JoinStep::Waiting(transcript) => transcript.cluster,
+            JoinStep::Asking | JoinStep::Ended(_) => return Err(Refusal::NoRequest),
+        };
+        let is_own_valid = certificate.verify(cluster, wall).is_ok_and(|(node, _)| node == me);
+        let is_host_valid = host.verify(cluster, wall) == Ok((self.host, Role::Admin));
         if !(is_own_valid && is_host_valid) {
             return Err(Refusal::BadCertificate);
         }
-        let is_proven = self.secret.as_ref().is_none_or(|secret| {
-            proof.as_ref().is_some_and(|proof| secret.confirms(ProofSide::Host, transcript, proof))
+        let is_proven = self.key.is_none_or(|key| {
+            proof.is_some_and(|proof| key.verifier().confirms_host(&self.context(me), proof))
         });
         if is_proven { Ok(()) } else { Err(Refusal::BadProof) }
     }
@@ -159,7 +165,7 @@ impl JoinAttempt {
 
 impl Pairing {
     /// Requests to join the cluster of a nearby node; the view shows the progress. A pending
-    /// request is withdrawn. If both nodes have the same join key, the key is proven.
+    /// request is withdrawn.
     ///
     /// An admin of a cluster with other members offers a lone node the membership instead, and the
     /// reply waits for the response of that node.
@@ -182,8 +188,6 @@ impl Pairing {
         if Some(neighbour.hello.cluster) == self.cluster() {
             return Err(CommandError::Invalid { field: "peer", value: peer.to_string() });
         }
-        let shares_key =
-            neighbour.hello.join_key.is_some() && neighbour.hello.join_key == self.join_key_id();
         let is_host =
             |identity: &LocalIdentity| identity.members.len() > 1 && identity.may_admit(now.wall);
         if self.identity.as_ref().is_some_and(is_host) {
@@ -193,19 +197,17 @@ impl Pairing {
         if self.attempt.as_ref().is_some_and(|attempt| attempt.is_live() && attempt.host == peer) {
             return Ok(Some(CommandOutcome::Done));
         }
-        let secret = self.join_key.clone().filter(|_| shares_key);
-        self.start_join_request(now, peer, secret)?;
+        self.start_join_request(now, peer, None)?;
         Ok(Some(CommandOutcome::Done))
     }
 
-    /// Requests to join with an invite, at the node that created it; no user there needs to accept.
-    pub fn use_invite(&mut self, now: Now, ticket: Ticket, host: NodeId, secret: [u8; 16]) {
+    /// Requests to join with an invite, at an admin of its cluster; no user there needs to accept.
+    pub fn use_invite(&mut self, now: Now, ticket: Ticket, host: NodeId, key: InviteKey) {
         self.advance(now);
         let result = if host == self.me {
             Err(CommandError::Invalid { field: "host", value: host.to_string() })
         } else {
-            let secret = Some(PairingSecret::from_invite(secret));
-            self.start_join_request(now, host, secret).map_err(CommandError::Pairing)
+            self.start_join_request(now, host, Some(key)).map_err(CommandError::Pairing)
         };
         self.reply(ticket, result.map(|()| CommandOutcome::Done));
         self.advance(now);
@@ -218,13 +220,13 @@ impl Pairing {
         self.advance(now);
     }
 
-    /// Confirms that the host shows the same code: this node accepts the membership that it was
-    /// offered.
+    /// Confirms that the host shows the same code: this node joins once the host accepts it.
     pub fn confirm(&mut self, now: Now, ticket: Ticket) {
         self.advance(now);
         let result = match &mut self.attempt {
             Some(attempt) if matches!(attempt.step, JoinStep::Waiting(_)) => {
                 attempt.unconfirmed = false;
+                attempt.next_request_at = now.at;
                 Ok(CommandOutcome::Done)
             }
             Some(_) | None => Err(CommandError::Pairing(Refusal::NoRequest)),
@@ -252,7 +254,7 @@ impl Pairing {
         &mut self,
         now: Now,
         host: NodeId,
-        secret: Option<PairingSecret>,
+        key: Option<InviteKey>,
     ) -> Result<(), Refusal> {
         let Some(identity) = self.identity.as_ref().filter(|_| self.new_certificate.is_none())
         else {
@@ -262,10 +264,9 @@ impl Pairing {
             return Err(Refusal::Member);
         }
         self.drop_join_request(now);
-        // A secret identifies the host by its proof. Without a secret, users compare the code.
-        let is_by_code = secret.is_none();
+        // An invite identifies the host by its proof. Without an invite, users compare the code.
+        let is_by_code = key.is_none();
         let neighbour = self.nearby.get(host);
-        let offers = neighbour.is_some_and(|neighbour| neighbour.offers);
         let (name, cluster_name) = neighbour.map_or_else(Default::default, |neighbour| {
             (neighbour.hello.name.clone(), neighbour.hello.cluster_name.clone())
         });
@@ -273,11 +274,11 @@ impl Pairing {
             host,
             name,
             cluster_name,
-            secret,
+            key,
             chosen_cluster: self.shared_cluster(host).filter(|_| is_by_code),
-            unconfirmed: is_by_code && offers,
+            unconfirmed: is_by_code,
             nonce: self.nonce(),
-            step: JoinStep::Asking,
+            step: if is_by_code { JoinStep::Asking } else { JoinStep::Redeeming },
             code: None,
             in_flight: None,
             next_request_at: now.at,
@@ -300,8 +301,8 @@ impl Pairing {
         };
         attempt.in_flight = None;
         let result = match result {
-            // The acceptance is ignored until the user has confirmed the code. The host keeps the
-            // certificate, and returns it again at the next poll.
+            // The acceptance is ignored until the user has confirmed the code: a stranger does not
+            // wait for the confirmation.
             Ok(LobbyAnswer::Accepted { .. }) if attempt.unconfirmed => Ok(LobbyAnswer::Pending),
             other => other,
         };
@@ -399,9 +400,10 @@ impl Pairing {
         let Some(attempt) = &mut self.attempt else { return };
         let timeout = match attempt.step {
             JoinStep::Waiting(_) => JoinAttempt::WAITING_SILENCE_TIMEOUT,
-            JoinStep::Asking | JoinStep::Revealing(_) | JoinStep::Ended(_) => {
-                JoinAttempt::SILENCE_TIMEOUT
-            }
+            JoinStep::Redeeming
+            | JoinStep::Asking
+            | JoinStep::Revealing(_)
+            | JoinStep::Ended(_) => JoinAttempt::SILENCE_TIMEOUT,
         };
         if now.at.since(attempt.last_answer) >= timeout {
             self.end_join_request(now, OwnRequestPhase::Unreachable);
@@ -414,7 +416,7 @@ impl Pairing {
         let Some(attempt) = &mut self.attempt else { return };
         attempt.step = JoinStep::Ended(phase);
         let host = attempt.host;
-        self.record_request_end(now.at, host, phase);
+        self.record_request_end(now.at, host);
     }
 
     /// Sends the next step of a pending join request, or starts a request without a user.
@@ -428,9 +430,10 @@ impl Pairing {
         if attempt.deadline <= now.at {
             let phase = match attempt.step {
                 JoinStep::Waiting(_) => OwnRequestPhase::Refused { reason: Refusal::Expired },
-                JoinStep::Asking | JoinStep::Revealing(_) | JoinStep::Ended(_) => {
-                    OwnRequestPhase::Unreachable
-                }
+                JoinStep::Redeeming
+                | JoinStep::Asking
+                | JoinStep::Revealing(_)
+                | JoinStep::Ended(_) => OwnRequestPhase::Unreachable,
             };
             self.end_join_request(now, phase);
             return;

@@ -2,7 +2,7 @@
 //!
 //! No message may reach an assertion of the node, or make a view panic.
 
-use std::time::Duration;
+use std::{net::Ipv4Addr, time::Duration};
 
 use covey_core::{
     Input, Node,
@@ -68,7 +68,8 @@ fn deliver(node: &mut Node, now: &mut Now, from: NodeId, ticket: Ticket, deliver
             node.handle(*now, Input::Published { from, publication: *publication });
         }
         Delivery::Request(request) => {
-            node.handle(*now, Input::LobbyAsked { from: STRANGER, ticket, request: *request });
+            let (source, request) = (Ipv4Addr::LOCALHOST.into(), *request);
+            node.handle(*now, Input::LobbyAsked { from: STRANGER, source, ticket, request });
         }
         Delivery::Answer(ticket, answer) => {
             node.handle(*now, Input::LobbyAnswered { ticket, result: Ok(*answer) });

@@ -195,7 +195,7 @@ export const askToJoin = (node: string, name: string) =>
 export const withdraw = () => runCommand("Request cancelled", "pairing.withdraw", {});
 export const confirmCode = () => runCommand("Code confirmed", "pairing.confirm", {});
 export const accept = (node: string, role: Role, name: string) =>
-  runCommand(`${name} joined`, "pairing.accept", { node, role });
+  runCommand(`${name} accepted`, "pairing.accept", { node, role });
 export const refuse = (node: string, name: string) =>
   runCommand(`Request of ${name} declined`, "pairing.refuse", { node });
 /** Answers a question to people; the first answer counts. */
@@ -207,8 +207,10 @@ export const join = (link: string) => runCommand("Joining…", "cluster.join", {
 export const leaveCluster = () => runCommand("Left the cluster", "cluster.leave", {});
 export const readArchive = (id: number) => tryCommand("archive.get", { id });
 export const replayArchive = (id: number) => tryCommand("archive.replay", { id });
-export const createInvite = (role: Role, ttl_ms: number) =>
-  tryCommand("invite.create", { role, ttl_ms });
+export const createInvite = (role: Role, ttl_ms: number, reusable: boolean) =>
+  tryCommand("invite.create", { role, ttl_ms, reusable });
+export const revokeAllInvites = () =>
+  runCommand("All invites and join keys revoked", "invite.revoke", { all: true });
 export const revokeInvite = (id: string) => runCommand("Invite revoked", "invite.revoke", { id });
 export function setRole(node: string, role: Role, name: string): Promise<boolean> {
   const previous = cluster.nodeById.get(node)?.role ?? role;
