@@ -5,9 +5,12 @@ use std::{fmt, str::FromStr, sync::Arc};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use zeroize::Zeroizing;
 
-use crate::ids::checked_text;
+use crate::ids::{Name, checked_text};
 
-/// Name of a secret, and of the environment variable that holds the value.
+/// Name of a secret: `VARIABLE` or `SCOPE/VARIABLE`, such as `db/POSTGRES_PASSWORD`.
+///
+/// Programs get the value as the environment variable `VARIABLE`. The scope is a [`Name`], and
+/// keeps different values of the same variable apart.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(transparent)]
 pub struct SecretName(Arc<str>);
@@ -21,8 +24,8 @@ pub struct SecretValue(Zeroizing<String>);
 pub enum SecretError {
     /// Name that an environment variable cannot have, or that belongs to Covey.
     #[error(
-        "expected 1 to {} letters, digits and '_', without a digit at the start; names that begin \
-         with COVEY_ belong to Covey",
+        "expected 1 to {} letters, digits and '_', without a digit at the start, alone or after \
+         a scope such as db/; names that begin with COVEY_ belong to Covey",
         SecretName::MAX_LEN
     )]
     Name,
@@ -32,7 +35,7 @@ pub enum SecretError {
 }
 
 impl SecretName {
-    /// Maximum length in bytes. The limit is low because every member stores the name.
+    /// Maximum length of the variable in bytes. The limit is low because every member stores the name.
     pub const MAX_LEN: usize = 64;
 
     /// Parses `text`.
@@ -41,17 +44,26 @@ impl SecretName {
     ///
     /// Returns [`SecretError::Name`] if `text` is no valid name.
     pub fn new(text: &str) -> Result<Self, SecretError> {
-        let is_valid = text.len() <= Self::MAX_LEN
-            && text.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
-            && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
-            && !text.starts_with("COVEY_");
+        let parts = text.rsplit_once('/');
+        let variable = parts.map_or(text, |(_, variable)| variable);
+        let is_valid = parts.is_none_or(|(scope, _)| Name::new(scope).is_ok())
+            && variable.len() <= Self::MAX_LEN
+            && variable.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
+            && variable.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+            && !variable.starts_with("COVEY_");
         if is_valid { Ok(Self(text.into())) } else { Err(SecretError::Name) }
+    }
+
+    /// Returns the name of the environment variable: the name without its scope.
+    #[must_use]
+    pub fn variable(&self) -> &str {
+        self.0.rsplit('/').next().unwrap_or_default()
     }
 }
 
 impl SecretValue {
-    /// Maximum length in bytes. At this length, the 32 secrets of an agent take half of the 2 MiB
-    /// that Linux allows for the arguments and environment of a program.
+    /// Maximum length in bytes. At this length, 32 secrets take half of the 2 MiB that
+    /// Linux allows for the arguments and environment of a program.
     pub const MAX_LEN: usize = 32 << 10;
 
     /// Creates a value.
@@ -104,6 +116,16 @@ mod tests {
             assert!(SecretName::new(name).is_ok(), "{name}");
         }
         for name in ["", "1A", "A-B", "A=B", "É", "COVEY_TOKEN", &"A".repeat(65)] {
+            assert_eq!(SecretName::new(name), Err(SecretError::Name), "{name}");
+        }
+    }
+
+    #[test]
+    fn scope_is_no_part_of_the_variable() {
+        for name in ["TOKEN", "db/TOKEN", "lab/db/TOKEN"] {
+            assert_eq!(SecretName::new(name).unwrap().variable(), "TOKEN");
+        }
+        for name in ["/TOKEN", "db/", "Db/TOKEN", "db/COVEY_TOKEN"] {
             assert_eq!(SecretName::new(name), Err(SecretError::Name), "{name}");
         }
     }

@@ -20,8 +20,8 @@ use crate::{
     supervision::LocalView,
 };
 
-/// Maximum number of secrets: each has a key per member, so a thousand members store 100,000 keys.
-pub const MAX_SECRETS: usize = 100;
+/// Maximum number of secrets: each has a key per reader, so a hundred readers store 100,000 keys.
+pub const MAX_SECRETS: usize = 1_000;
 
 /// Sets or changes a secret of the user of `actor`.
 ///

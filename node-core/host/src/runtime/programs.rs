@@ -117,7 +117,8 @@ impl ProgramParts<'_> {
         );
         let secrets = self.secrets.iter();
         variables.extend(
-            secrets.map(|(name, value)| to_owned_pair((name.as_str(), value.reveal().to_owned()))),
+            secrets
+                .map(|(name, value)| to_owned_pair((name.variable(), value.reveal().to_owned()))),
         );
         variables.extend(identity.into_iter().chain(token).map(to_owned_pair));
         variables

@@ -1,6 +1,6 @@
 //! Specification of an agent, and its validation.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -194,9 +194,9 @@ impl AgentSpec {
     const MAX_PORTS: u64 = 16;
     /// Maximum number of agents per relation.
     const MAX_RELATIONS: u64 = 32;
-    /// Maximum number of secrets; [`SecretValue::MAX_LEN`](crate::secret::SecretValue::MAX_LEN)
-    /// depends on it.
-    const MAX_SECRETS: u64 = 32;
+    /// Maximum number of secrets. An import makes one of each line of an environment file, and
+    /// large ones have about a hundred lines.
+    const MAX_SECRETS: u64 = 256;
 
     /// Creates a specification with default values.
     #[must_use]
@@ -411,6 +411,10 @@ impl AgentSpec {
 
     fn check_secrets(&self) -> Result<(), SpecError> {
         let needs_error = |needs| Err(SpecError::Needs { field: "secrets", needs });
+        let variables: BTreeSet<&str> = self.secrets.iter().map(SecretName::variable).collect();
+        if variables.len() < self.secrets.iter().collect::<BTreeSet<_>>().len() {
+            return needs_error("a different variable for each secret");
+        }
         match &self.runtime {
             Runtime::Builtin { .. } | Runtime::Endpoint { url: None, .. }
                 if !self.secrets.is_empty() =>
@@ -418,7 +422,7 @@ impl AgentSpec {
                 needs_error("a program, or an API at runtime.url")
             }
             Runtime::Program(Program { env, .. }) | Runtime::Container(Container { env, .. })
-                if self.secrets.iter().any(|name| env.contains_key(name.as_str())) =>
+                if variables.iter().any(|name| env.contains_key(*name)) =>
             {
                 needs_error("variables that runtime.env does not set")
             }

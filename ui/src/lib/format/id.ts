@@ -51,8 +51,8 @@ function sortKey(name: string): string {
 
 /** Validates the name of a secret. Returns the error, or undefined. */
 export function secretNameFault(text: string): string | undefined {
-  if (text.startsWith("COVEY_")) return "Names that begin with COVEY_ are reserved.";
-  return /^[A-Za-z_]\w{0,63}$/.test(text)
+  if (/(?:^|\/)COVEY_/.test(text)) return "Names that begin with COVEY_ are reserved.";
+  return /^(?:[a-z\d][a-z\d._-]*\/){0,2}[A-Za-z_]\w{0,63}$/.test(text)
     ? undefined
     : "Use letters, digits and _, as in API_TOKEN.";
 }

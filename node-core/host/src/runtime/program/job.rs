@@ -75,7 +75,7 @@ pub(crate) async fn run(
         .args(extra_arguments.filter_map(|word| word.strip_suffix(&[0])).map(OsStr::from_bytes))
         .envs(UNBUFFERED)
         .envs(&job.program.env)
-        .envs(secrets.iter().map(|(name, value)| (name.as_str(), value.reveal())))
+        .envs(secrets.iter().map(|(name, value)| (name.variable(), value.reveal())))
         .stdin(input?);
     let mut child = programs.spawner()?.spawn(command, None).await?;
     let group = JobGroup(group_of(&child)?);
