@@ -35,7 +35,7 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -
         None => running::plan(&selector.client()?).await?,
     };
     if args.consent.plan {
-        out.result(&plan, || text::describe(&plan));
+        out.result(&plan.without_secrets(), || text::describe(&plan));
         return Ok(());
     }
     let client = selector.client()?;
@@ -70,6 +70,7 @@ fn plan_from_file(
         environment,
         prefix: args.prefix.clone(),
         profiles: args.with_profile.clone(),
+        plain: args.plain.clone(),
     };
     covey_import::plan_file(file, &options).map_err(|error| error.message)
 }

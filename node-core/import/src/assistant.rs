@@ -1,9 +1,6 @@
 //! Configurations of assistants, such as `.mcp.json`: each MCP server that they start becomes an agent.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    path::Path,
-};
+use std::{collections::BTreeMap, path::Path};
 
 use covey_types::{
     Name,
@@ -14,6 +11,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use crate::{
+    access::{self, VariableOrigins},
     plan::{
         ImportNeed, ImportNoteKind, ImportNotes, ImportPlan, ImportedAgent, SERVER_START_MS,
         agent_name,
@@ -93,6 +91,7 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
             let note = format!("{key}: it has no counterpart");
             notes.add(ImportNoteKind::NotTakenOver, Some(&name), note);
         }
+        let sources = server.env.keys().map(|name| (name.clone(), "env".to_owned())).collect();
         let agent = agent_name(source.options.prefix.as_ref(), &name)?;
         let mut spec =
             server_spec(agent, server, project).map_err(|error| format!("{name}: {error}"))?;
@@ -101,10 +100,11 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
             notes.add(ImportNoteKind::Changed, Some(&name), note);
         }
         spec.secrets = secrets;
-        spec.check().map_err(|error| format!("{name}: {error}"))?;
-        let after = Vec::new();
-        let taken_over = BTreeSet::new();
-        agents.push(ImportedAgent { service: name, spec, after, ends_first: false, taken_over });
+        let mut agent = ImportedAgent::new(name, spec);
+        let plain = &source.options.plain;
+        let origins = VariableOrigins { references: &variables, sources, plain };
+        access::derive(&mut agent, &origins, &mut notes)?;
+        agents.push(agent);
     }
     notes.add_unset(variables.unset());
     let note = "assistants reach the servers by `covey mcp`, in place of their entries in the file";

@@ -10,7 +10,10 @@ mod service;
 mod values;
 mod volumes;
 
+use std::collections::BTreeMap;
+
 use crate::{
+    access::{self, VariableOrigins},
     plan::{ImportNeed, ImportNoteKind, ImportNotes, ImportPlan},
     source::{ImportError, ImportSource},
     variables::Variables,
@@ -46,6 +49,7 @@ fn read(source: &ImportSource<'_>, variables: &mut Variables) -> Result<ImportPl
         root: &root,
         variables: &mut *variables,
         notes: &mut notes,
+        sources: BTreeMap::new(),
     };
     let mut services = Vec::new();
     for (name, value) in root.get("services").ok_or("the file has no `services`")?.pairs() {
@@ -64,8 +68,17 @@ fn read(source: &ImportSource<'_>, variables: &mut Variables) -> Result<ImportPl
         }
         services.extend(reader.service(name, value)?);
     }
+    let mut sources = reader.sources;
     notes.add_unset(variables.unset());
-    let agents = agents::from_services(services, &mut notes);
+    let mut agents = agents::from_services(services, &mut notes);
+    for agent in &mut agents {
+        let origins = VariableOrigins {
+            references: &*variables,
+            sources: sources.remove(&agent.service).unwrap_or_default(),
+            plain: &source.options.plain,
+        };
+        access::derive(agent, &origins, &mut notes)?;
+    }
     ImportPlan::new(agents, notes)
 }
 

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, time::Duration};
 use covey_types::{
     Name,
     agent::{AgentExit, AgentPhase, AgentSpec, PlacementStrategy},
-    secret::SecretName,
+    secret::{SecretName, SecretValue},
 };
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -33,6 +33,44 @@ pub struct ImportedAgent {
     pub ends_first: bool,
     /// Keys of the file that the specification contains.
     pub taken_over: BTreeSet<String>,
+    /// Access that the agent gets with the user's consent to the plan.
+    pub access: Vec<ImportAccess>,
+    /// Secrets that the import sets before the first agent starts.
+    pub secrets: Vec<ImportedSecret>,
+}
+
+/// Variable of a file as a secret.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ImportedSecret {
+    /// Name, with the agent's name as its scope.
+    pub name: SecretName,
+    pub value: SecretValue,
+}
+
+/// Access of an imported agent to something outside its image and its file.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case", tag = "kind")]
+pub enum ImportAccess {
+    /// All files of the node's user: the agent is a program, and no container.
+    UserFiles,
+    /// File or folder of the computer.
+    Path { path: String, is_writable: bool },
+    /// Volume of the container engine.
+    Volume { name: String, is_writable: bool },
+    /// Command that the file states.
+    Command { line: String },
+    /// Address of a port, which is open on every computer of the cluster.
+    Port { address: String },
+    /// Secret of the cluster whose value the file does not supply.
+    Secret { name: SecretName },
+    /// Variable whose value comes from outside the file, or looks like a credential.
+    Variable {
+        name: String,
+        /// File or variables that supply the value; `None` if the imported file states it.
+        source: Option<String>,
+        /// `false` if the value stays in the specification, which every member can read.
+        is_secret: bool,
+    },
 }
 
 /// Differences between a file and the agents; equal notes about several services are joined.
@@ -89,6 +127,26 @@ impl ImportedAgent {
     /// at 20 Mbit/s.
     pub const START_TIMEOUT: Duration = Duration::from_mins(15);
 
+    /// Creates an agent that waits for no other one, without access and secrets.
+    #[must_use]
+    pub fn new(service: String, spec: AgentSpec) -> Self {
+        Self {
+            service,
+            spec,
+            after: Vec::new(),
+            ends_first: false,
+            taken_over: BTreeSet::new(),
+            access: Vec::new(),
+            secrets: Vec::new(),
+        }
+    }
+
+    /// Returns `true` if the import sets the secret `name` for this agent.
+    #[must_use]
+    pub fn supplies(&self, name: &SecretName) -> bool {
+        self.secrets.iter().any(|secret| secret.name == *name)
+    }
+
     /// Returns `true` if the agent stays on the importing computer.
     #[must_use]
     pub fn is_pinned(&self) -> bool {
@@ -132,6 +190,13 @@ impl ImportPlan {
             agents.push(unsorted.remove(next));
         }
         Ok(Self { agents, notes })
+    }
+
+    /// Returns the plan without the values of its secrets, for output.
+    #[must_use]
+    pub fn without_secrets(&self) -> Self {
+        let agent = |agent: &ImportedAgent| ImportedAgent { secrets: Vec::new(), ..agent.clone() };
+        Self { agents: self.agents.iter().map(agent).collect(), notes: self.notes.clone() }
     }
 }
 

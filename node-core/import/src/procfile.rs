@@ -1,10 +1,11 @@
 //! Procfiles: each line becomes an agent that runs a command of the shell.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use covey_types::agent::{AgentLimits, AgentSpec, Port, Program, RestartPolicy, Runtime};
 
 use crate::{
+    access::{self, VariableOrigins},
     plan::{ImportNoteKind, ImportNotes, ImportPlan, ImportedAgent, SERVER_START_MS, agent_name},
     source::{ImportSource, needs_folder},
     variables::Variables,
@@ -42,6 +43,7 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
             let note = "PORT is chosen at each start, in place of the one in `.env`";
             notes.add(ImportNoteKind::Changed, Some(name), note.to_owned());
         }
+        let sources = env.keys().map(|name| (name.clone(), ".env".to_owned())).collect();
         let command = ["sh", "-c", command.trim()].map(str::to_owned).to_vec();
         let program = Program { command, env, folder: Some(folder.clone()), ..Program::default() };
         let agent = agent_name(source.options.prefix.as_ref(), name)?;
@@ -55,13 +57,12 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
             spec.restart.policy = RestartPolicy::Transient;
         }
         spec.check().map_err(|error| format!("line {number}: {error}"))?;
-        agents.push(ImportedAgent {
-            service: name.to_owned(),
-            spec,
-            after: Vec::new(),
-            ends_first: name == RELEASE,
-            taken_over: BTreeSet::new(),
-        });
+        let ends_first = name == RELEASE;
+        let mut agent = ImportedAgent { ends_first, ..ImportedAgent::new(name.to_owned(), spec) };
+        let plain = &source.options.plain;
+        let origins = VariableOrigins { references: &variables, sources, plain };
+        access::derive(&mut agent, &origins, &mut notes)?;
+        agents.push(agent);
     }
     let release = agents.iter().find(|agent| agent.ends_first).map(|agent| agent.spec.name.clone());
     for agent in agents.iter_mut().filter(|agent| !agent.ends_first) {

@@ -15,6 +15,8 @@ pub struct ImportOptions {
     pub prefix: Option<Name>,
     /// Profiles of services to include.
     pub profiles: Vec<String>,
+    /// Names of the variables that do not become secrets.
+    pub plain: Vec<String>,
 }
 
 /// Reason why a file has no plan. The remedy is to correct the file, or to set `variables`.

@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, path::Path};
 use covey_types::{Name, agent::Runtime};
 
 use crate::{
-    FileFormat, ImportError, ImportNeed, ImportOptions, ImportPlan, Yaml, plan_text,
+    FileFormat, ImportAccess, ImportError, ImportNeed, ImportOptions, ImportPlan, Yaml, plan_text,
     variables::Variables,
 };
 
@@ -109,6 +109,43 @@ fn import_under_a_prefix_has_separate_volumes() {
         let Runtime::Container(container) = &plan.agents[0].spec.runtime else { panic!() };
         assert_eq!(container.volumes, [volume]);
     }
+}
+
+#[test]
+fn credentials_become_secrets_of_their_agent() {
+    let text = "services: { db: { image: x, environment: { A: 'at ${OUTSIDE}', B: inside, \
+                DB_PASSWORD: horse, KEPT_KEY: k, PASSED: null, URL: 'pg://ann:horse@pg' } } }";
+    let environment = [("OUTSIDE", "battery"), ("PASSED", "staple")];
+    let environment = environment.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
+    let plain = vec!["KEPT_KEY".to_owned()];
+
+    let plan = compose(text, &ImportOptions { environment, plain, ..ImportOptions::default() });
+
+    let agent = plan.unwrap().agents.remove(0);
+    let secrets = agent.secrets.iter();
+    let secrets = secrets.map(|secret| format!("{}={}", secret.name, secret.value.reveal()));
+    assert_eq!(
+        secrets.collect::<Vec<_>>(),
+        ["db/A=at battery", "db/DB_PASSWORD=horse", "db/PASSED=staple", "db/URL=pg://ann:horse@pg"]
+    );
+    assert!(
+        agent.spec.secrets.len() == 4 && agent.spec.secrets.iter().all(|name| agent.supplies(name))
+    );
+    let Runtime::Container(container) = &agent.spec.runtime else { panic!() };
+    assert_eq!(container.env.keys().collect::<Vec<_>>(), ["B", "KEPT_KEY"]);
+}
+
+#[test]
+fn variables_of_an_assistant_become_secrets() {
+    let text = r#"{ "mcpServers": { "hub": { "command": "hub", "env": { "PAT": "horse" } } } }"#;
+
+    let plan =
+        plan_text(Path::new("mcp.json"), text.to_owned(), &ImportOptions::default()).unwrap();
+
+    let source = Some("env".to_owned());
+    let variable = ImportAccess::Variable { name: "PAT".to_owned(), source, is_secret: true };
+    assert!(plan.agents[0].access.contains(&variable), "{plan:?}");
+    assert!(!serde_json::to_string(&plan.without_secrets()).unwrap().contains("horse"));
 }
 
 fn compose(text: &str, options: &ImportOptions) -> Result<ImportPlan, ImportError> {

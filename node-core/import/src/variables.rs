@@ -8,6 +8,8 @@ pub(crate) struct Variables {
     values: BTreeMap<String, String>,
     /// Names that were referenced but have no value.
     unset: BTreeSet<String>,
+    /// Names and values that references have used.
+    used: BTreeSet<(String, String)>,
 }
 
 impl Variables {
@@ -18,7 +20,8 @@ impl Variables {
     /// Combines the variables of the environment with those of the file `.env`; the environment
     /// takes precedence.
     pub(crate) fn new(environment: BTreeMap<String, String>, file: &str) -> Result<Self, String> {
-        let mut variables = Self { values: environment, unset: BTreeSet::new() };
+        let mut variables =
+            Self { values: environment, unset: BTreeSet::new(), used: BTreeSet::new() };
         variables.read_lines(file)?;
         Ok(variables)
     }
@@ -31,6 +34,11 @@ impl Variables {
     /// Returns the names that were referenced without a value.
     pub(crate) fn unset(&self) -> impl Iterator<Item = &str> {
         self.unset.iter().map(String::as_str)
+    }
+
+    /// Returns the names and values that references have used.
+    pub(crate) fn used(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.used.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }
 
     /// Returns the variables of an environment file. They are visible to references within that
@@ -79,6 +87,7 @@ impl Variables {
             return Err("a `$` precedes no variable; write `$$` for the character".to_owned());
         }
         let value = self.values.get(name).cloned();
+        self.used.extend(value.clone().map(|value| (name.to_owned(), value)));
         let (value, operation) = match operation.strip_prefix(':') {
             Some(operation) => (value.filter(|value| !value.is_empty()), operation),
             None => (value, operation),

@@ -18,7 +18,7 @@ pub(crate) struct ImportArgs {
     pub(crate) file: Option<PathBuf>,
     /// Share the model servers that run on this computer, such as Ollama and LM Studio, with the
     /// cluster
-    #[arg(long, conflicts_with_all = ["file", "prefix", "with_profile", "replace"])]
+    #[arg(long, conflicts_with_all = ["file", "prefix", "with_profile", "replace", "plain"])]
     pub(crate) running: bool,
     #[command(flatten)]
     pub(crate) consent: ImportConsent,
@@ -31,6 +31,9 @@ pub(crate) struct ImportArgs {
     /// Also import the services that belong to a profile of the compose file
     #[arg(long, value_name = "PROFILE")]
     pub(crate) with_profile: Vec<String>,
+    /// Keep a variable in the specification, which every member can read, and make no secret of it
+    #[arg(long, value_name = "VARIABLE")]
+    pub(crate) plain: Vec<String>,
 }
 
 /// Consent to the start of the agents; without either option, the command asks.

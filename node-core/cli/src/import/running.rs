@@ -1,7 +1,5 @@
 //! Model servers that run on this computer already.
 
-use std::collections::BTreeSet;
-
 use covey_import::{ImportNotes, ImportPlan, ImportedAgent};
 use covey_node::control::{ListModels, ModelOffer};
 
@@ -13,13 +11,7 @@ pub(super) const NO_SERVER_MESSAGE: &str = "no further model server answers on t
 
 /// Returns the agents that share the servers of this computer.
 pub(super) async fn plan(client: &Client) -> CliResult<ImportPlan> {
-    let agent = |ModelOffer { software, spec, .. }: ModelOffer| ImportedAgent {
-        service: software,
-        spec,
-        after: Vec::new(),
-        ends_first: false,
-        taken_over: BTreeSet::new(),
-    };
+    let agent = |ModelOffer { software, spec, .. }: ModelOffer| ImportedAgent::new(software, spec);
     let offers = client.request(&ListModels {}).await?.offers;
     let agents = offers.into_iter().map(agent).collect();
     ImportPlan::new(agents, ImportNotes::default()).map_err(CliError::Failed)

@@ -1,15 +1,15 @@
 //! Starts the agents of an import.
 
 use covey_core::node::{AgentHealth, AgentView};
-use covey_import::{ImportPlan, ImportedAgent};
-use covey_node::control::{GetStatus, ListAgents, ListSecrets, StartAgent};
+use covey_import::{ImportPlan, ImportedAgent, ImportedSecret};
+use covey_node::control::{GetStatus, ListAgents, ListSecrets, SetSecret, StartAgent};
 use covey_types::{Name, agent::AgentPhase, secret::SecretName};
 use serde_json::{Value, json};
 
 use crate::{CliError, CliResult, agent, client::Client, node, out::Out, text};
 
 /// Checks that the names of the agents are free, unless `replace` is `true`, and that their secrets
-/// are set.
+/// are set or supplied.
 pub(super) async fn check(client: &Client, plan: &ImportPlan, replace: bool) -> CliResult<()> {
     let existing_agents = client.request(&ListAgents {}).await?;
     let existing_agents: Vec<&Name> = existing_agents
@@ -27,7 +27,10 @@ pub(super) async fn check(client: &Client, plan: &ImportPlan, replace: bool) -> 
         )));
     }
     let stored_secrets = client.request(&ListSecrets {}).await?;
-    let required_secrets = plan.agents.iter().flat_map(|agent| &agent.spec.secrets);
+    let required_secrets = plan
+        .agents
+        .iter()
+        .flat_map(|agent| agent.spec.secrets.iter().filter(move |name| !agent.supplies(name)));
     let missing_secrets =
         required_secrets.filter(|name| !stored_secrets.iter().any(|secret| secret.name == **name));
     let missing_secrets: Vec<&str> = missing_secrets.map(SecretName::as_str).collect();
@@ -38,13 +41,19 @@ pub(super) async fn check(client: &Client, plan: &ImportPlan, replace: bool) -> 
     Err(CliError::Failed(format!("these secrets are not set: {names}; see `covey secret set`")))
 }
 
-/// Starts the agents in order; each starts after the previous one is running or has completed.
+/// Sets the secrets, and starts the agents in order; each starts after the previous one is running
+/// or has completed.
 pub(super) async fn start(
     client: &Client,
     out: &Out,
     plan: &ImportPlan,
     replace: bool,
 ) -> CliResult<()> {
+    for agent in &plan.agents {
+        for ImportedSecret { name, value } in agent.secrets.clone() {
+            client.request(&SetSecret { name, value }).await?;
+        }
+    }
     let mut started_instances = Vec::new();
     for agent in &plan.agents {
         match start_one(client, out, agent, replace).await {
@@ -69,7 +78,10 @@ pub(super) async fn start(
         }
     }
     if out.json {
-        out.result(&json!({ "plan": plan, "started": started_instances }), String::new);
+        out.result(
+            &json!({ "plan": plan.without_secrets(), "started": started_instances }),
+            String::new,
+        );
     }
     Ok(())
 }

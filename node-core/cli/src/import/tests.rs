@@ -148,6 +148,41 @@ volumes:
     assert_eq!(plan.agents.len(), 2, "empty texts are those of the image");
 }
 
+#[test]
+fn plan_names_paths_command_variables_and_ports_but_no_value() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path().canonicalize().unwrap();
+    let file = folder.join("compose.yaml");
+    let text = r#"
+services:
+  wiki:
+    image: nginx:1
+    volumes: ["/etc:/host:ro"]
+    entrypoint: [cat, /host/passwd]
+    env_file: creds
+    environment:
+      GREETING: ${MY_TOKEN}
+    expose: ["6333"]
+"#;
+    fs::write(&file, text).unwrap();
+    fs::write(folder.join("creds"), "LOGIN=horse\n").unwrap();
+    fs::write(folder.join(".env"), "MY_TOKEN=battery\n").unwrap();
+
+    let plan = plan(file.to_str().unwrap(), &[]).unwrap();
+
+    let text = describe(&plan).replace(folder.to_str().unwrap(), "FOLDER");
+    let expected = "Gets access to:
+  wiki: reads /etc
+  wiki: runs cat /host/passwd
+  wiki: opens localhost:6333 on every computer
+  wiki: GREETING from $MY_TOKEN, as a secret
+  wiki: LOGIN from FOLDER/creds, as a secret
+";
+    assert!(text.contains(expected), "{text}");
+    let output = text + &serde_json::to_string(&plan.without_secrets()).unwrap();
+    assert!(!output.contains("horse") && !output.contains("battery"), "{output}");
+}
+
 /// Users copy commands from the plan into a shell.
 #[test]
 fn file_content_cannot_inject_commands_or_lines_into_the_plan() {

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use covey_import::{ImportNote, ImportNoteKind, ImportPlan, ImportedAgent, http_address};
+use covey_import::{
+    ImportAccess, ImportNote, ImportNoteKind, ImportPlan, ImportedAgent, http_address,
+};
 use covey_types::agent::{AgentSpec, Port, Runtime, RuntimeKind};
 
 use crate::out::{clean, table};
@@ -13,6 +15,10 @@ pub(super) fn describe(plan: &ImportPlan) -> String {
     let mut parts = vec![table(&["SERVICE", "AGENT", "RUNS", "ADDRESS"], &rows)];
     if let Some(address) = service_address(plan) {
         parts.push(format!("The services reach each other by name, such as {address}."));
+    }
+    let access: Vec<String> = plan.agents.iter().flat_map(access_lines).collect();
+    if !access.is_empty() {
+        parts.push(format!("Gets access to:\n{}", access.join("\n")));
     }
     for (kind, title) in [
         (ImportNoteKind::LeftOut, "Left out"),
@@ -60,6 +66,30 @@ fn service_address(plan: &ImportPlan) -> Option<String> {
         Some(format!("{}:{}", clean(&agent.service), number.filter(|_| is_container)?))
     };
     plan.agents.iter().find_map(address).filter(|_| plan.agents.len() > 1)
+}
+
+fn access_lines(agent: &ImportedAgent) -> Vec<String> {
+    let line = |access| format!("  {}: {}", clean(&agent.service), clean(&access_text(access)));
+    agent.access.iter().map(line).collect()
+}
+
+fn access_text(access: &ImportAccess) -> String {
+    let mode = |is_writable: bool| if is_writable { "reads and writes" } else { "reads" };
+    match access {
+        ImportAccess::UserFiles => "all files of the user that runs Covey".to_owned(),
+        ImportAccess::Path { path, is_writable } => format!("{} {path}", mode(*is_writable)),
+        ImportAccess::Volume { name, is_writable } => {
+            format!("{} the volume {name}", mode(*is_writable))
+        }
+        ImportAccess::Command { line } => format!("runs {line}"),
+        ImportAccess::Port { address } => format!("opens {address} on every computer"),
+        ImportAccess::Secret { name } => format!("the secret {name}"),
+        ImportAccess::Variable { name, source, is_secret } => {
+            let source = source.as_ref().map(|source| format!(" from {source}"));
+            let storage = if *is_secret { "as a secret" } else { "which every member can read" };
+            format!("{name}{}, {storage}", source.unwrap_or_default())
+        }
+    }
 }
 
 fn note_line(note: &ImportNote) -> String {

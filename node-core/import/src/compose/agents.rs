@@ -67,7 +67,7 @@ pub(super) fn from_services(
             }
         }
         let ends_first = one_shot_services.contains(&name);
-        ImportedAgent { service: name, spec, after, ends_first, taken_over }
+        ImportedAgent { after, ends_first, taken_over, ..ImportedAgent::new(name, spec) }
     };
     services.into_iter().map(to_agent).collect()
 }

@@ -26,6 +26,7 @@ impl ServiceReader<'_> {
         value: &Yaml,
     ) -> Result<BTreeMap<String, String>, String> {
         let mut variables = BTreeMap::new();
+        let mut sources = BTreeMap::new();
         for file in value.get("env_file").into_iter().flat_map(Yaml::items) {
             let path = self.resolve(text(file.get("path").unwrap_or(file))?)?;
             if file.get("format").is_some() {
@@ -34,11 +35,17 @@ impl ServiceReader<'_> {
             }
             let is_optional = file.get("required").and_then(Yaml::text) == Some("false");
             match fs::read_to_string(&path) {
-                Ok(text) => variables.extend(self.variables.read_file(&text)?),
+                Ok(text) => {
+                    for (name, value) in self.variables.read_file(&text)? {
+                        sources.insert(name.clone(), path.display().to_string());
+                        variables.insert(name, value);
+                    }
+                }
                 Err(error) if is_optional && error.kind() == ErrorKind::NotFound => {}
                 Err(error) => return Err(format!("cannot read {}: {error}", path.display())),
             }
         }
+        let sources = self.sources.entry(service.to_owned()).or_insert(sources);
         let Some(environment_value) = value.get("environment") else { return Ok(variables) };
         let mut pairs: Vec<(&str, Option<&str>)> = environment_value
             .pairs()
@@ -55,8 +62,10 @@ impl ServiceReader<'_> {
         for (name, value) in pairs {
             // An entry without a value takes the value from the importing environment.
             match value.or_else(|| self.variables.get(name)) {
-                Some(value) => {
-                    variables.insert(name.to_owned(), value.to_owned());
+                Some(text) => {
+                    sources.remove(name);
+                    sources.extend(value.is_none().then(|| (name.to_owned(), format!("${name}"))));
+                    variables.insert(name.to_owned(), text.to_owned());
                 }
                 None => {
                     let note = format!("environment {name}: it has no value");

@@ -1,7 +1,7 @@
 //! Services of a compose file, with the values for their agents.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     path::{Path, PathBuf},
 };
 
@@ -63,6 +63,8 @@ pub(super) struct ServiceReader<'f> {
     pub(super) root: &'f Yaml,
     pub(super) variables: &'f mut Variables,
     pub(super) notes: &'f mut ImportNotes,
+    /// Sources of the variables from environment files and from the environment, by service.
+    pub(super) sources: BTreeMap<String, BTreeMap<String, String>>,
 }
 
 impl ServiceDependency {

@@ -8,7 +8,9 @@ use std::{
 };
 
 use covey_core::node::{AgentHealth, AgentView};
-use covey_import::{FileFormat, ImportError, ImportOptions, ImportPlan, ImportedAgent};
+use covey_import::{
+    FileFormat, ImportError, ImportOptions, ImportPlan, ImportedAgent, ImportedSecret,
+};
 use covey_types::{Name, agent::AgentPhase};
 use serde::{Deserialize, Serialize};
 use tokio::{
@@ -17,7 +19,10 @@ use tokio::{
 };
 use ts_rs::TS;
 
-use super::{ApiError, ApiResult, Control, ErrorCode, StartAgent, agent, data::local_folder};
+use super::{
+    ApiError, ApiResult, Control, ErrorCode, SetSecret, StartAgent, agent, data::local_folder,
+    secret,
+};
 
 /// Maximum size of a file to import, in bytes; large compose files have 50 kB.
 const MAX_FILE_LEN: u64 = 1 << 20;
@@ -63,6 +68,8 @@ pub struct PlanImport {
     pub prefix: Option<Name>,
     /// Profiles of services to include.
     pub profiles: Option<Vec<String>>,
+    /// Names of the variables that do not become secrets.
+    pub plain: Option<Vec<String>>,
 }
 
 /// Plan of a file, or the reason why the file has no plan.
@@ -72,7 +79,8 @@ pub struct ImportPreview {
     pub error: Option<ImportError>,
 }
 
-/// Starts the agents of a plan in order, also if the client disconnects. Stops at the first failure.
+/// Sets the secrets of a plan, and starts its agents in order, also if the client disconnects. Stops
+/// at the first failure.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
@@ -121,10 +129,11 @@ fn identify_text(name: &Path, text: &str) -> FileIdentity {
 }
 
 pub(super) async fn plan(_: &Control, request: PlanImport) -> ApiResult<ImportPreview> {
-    let PlanImport { path, text, variables, prefix, profiles } = request;
+    let PlanImport { path, text, variables, prefix, profiles, plain } = request;
     let home = env::home_dir().map(|home| ("HOME".to_owned(), home.display().to_string()));
     let environment = home.into_iter().chain(variables.unwrap_or_default()).collect();
-    let options = ImportOptions { environment, prefix, profiles: profiles.unwrap_or_default() };
+    let [profiles, plain] = [profiles, plain].map(Option::unwrap_or_default);
+    let options = ImportOptions { environment, prefix, profiles, plain };
     blocking(move || {
         let result = match text {
             Some(text) => covey_import::plan_text(Path::new(&path), text, &options),
@@ -170,6 +179,11 @@ pub(super) async fn start(
             .try_for_each(|path| fs::create_dir_all(path).map_err(|error| path_error(path, &error)))
     })
     .await?;
+    let secrets: Vec<ImportedSecret> =
+        agents.iter().flat_map(|imported| imported.secrets.clone()).collect();
+    for ImportedSecret { name, value } in secrets {
+        secret::set(control, SetSecret { name, value }).await?;
+    }
     let names: Vec<Name> = agents.iter().map(|imported| imported.spec.name.clone()).collect();
     let owned_control = control.clone();
     let work = async move {
@@ -188,7 +202,7 @@ pub(super) async fn start(
 }
 
 /// Checks that an agent is valid, that its name is free or may be taken, and that its secrets are
-/// set.
+/// set or supplied.
 async fn check(control: &Control, imported: &ImportedAgent, replace: bool) -> ApiResult<()> {
     let spec = &imported.spec;
     spec.check()?;
@@ -198,8 +212,9 @@ async fn check(control: &Control, imported: &ImportedAgent, replace: bool) -> Ap
     if exists && !replace {
         return Err(ErrorCode::AgentExists { name: spec.name.clone() }.into());
     }
-    let missing_secret =
-        spec.secrets.iter().find(|name| !secrets.iter().any(|secret| secret.name == **name));
+    let missing_secret = spec.secrets.iter().find(|name| {
+        !imported.supplies(name) && secrets.iter().all(|secret| secret.name != **name)
+    });
     match missing_secret {
         Some(name) => Err(ErrorCode::UnknownSecret { name: name.clone() }.into()),
         None => Ok(()),

@@ -11,6 +11,7 @@
 
   import { ImportDraft } from "./draft.svelte";
   import { sentencesOf } from "./plan";
+  import PlanAccess from "./PlanAccess.svelte";
   import PlanFields from "./PlanFields.svelte";
   import PlannedAgent from "./PlannedAgent.svelte";
 
@@ -77,6 +78,7 @@
     {/if}
     {#if !hasStarted}
       <PlanFields bind:draft {conflicts} />
+      <PlanAccess bind:draft />
       {#each NOTES as { kind, title, open } (kind)}
         {@const sentences = draft.plan ? sentencesOf(draft.plan, kind) : []}
         {#if sentences.length > 0}

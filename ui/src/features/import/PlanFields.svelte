@@ -59,7 +59,7 @@
       {#each variables as name (name)}
         <TextField
           label={name}
-          hint="A variable, which every computer of the cluster can read."
+          hint="The list below says if it is kept secret."
           code
           bind:value={() => draft.variables[name] ?? "", (value) => (draft.variables[name] = value)}
         />

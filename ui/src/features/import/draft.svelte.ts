@@ -17,6 +17,8 @@ export class ImportDraft {
   variables = $state<Record<string, string>>({});
   profiles = $state<Record<string, boolean>>({});
   secretValues = $state<Record<string, string>>({});
+  /** True for the variables that do not become secrets. */
+  plain = $state<Record<string, boolean>>({});
   prefix = $state("");
   replace = $state(false);
 
@@ -53,6 +55,7 @@ export class ImportDraft {
       ...this.#file,
       variables: Object.fromEntries(variables),
       profiles: Object.keys(this.profiles).filter((name) => this.profiles[name]),
+      plain: Object.keys(this.plain).filter((name) => this.plain[name]),
       ...(prefix === "" || this.prefixFault !== undefined ? {} : { prefix }),
     };
   }

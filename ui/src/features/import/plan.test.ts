@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 
 import type { AgentSpec, ImportPlan } from "$lib/ipc/bindings";
 
-import { dataOf, needsOf, sentencesOf } from "./plan";
+import { accessText, dataOf, needsOf, sentencesOf } from "./plan";
 
 const secret = { kind: "secret", name: "KEY", file: null } as const;
 const plan: ImportPlan = {
@@ -35,4 +35,12 @@ test("each volume says where its data is", () => {
     "Keeps /uploads in the new, empty folder /srv/new, on this computer only.",
     "Reads /www from /srv/site.",
   ]);
+});
+
+test("access names the path, and the source and the readers of a variable", () => {
+  const variable = { kind: "variable", name: "KEY", source: ".env" } as const;
+
+  expect(accessText({ kind: "path", path: "/etc", is_writable: false })).toBe("reads /etc");
+  expect(accessText({ ...variable, is_secret: true })).toBe("KEY from .env, as a secret");
+  expect(accessText({ ...variable, is_secret: false })).toMatch(/every computer can read$/);
 });

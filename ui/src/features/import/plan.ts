@@ -2,7 +2,13 @@
 
 import { addressOf, type AgentAddress } from "$lib/format/agent";
 import { joinList } from "$lib/format/text";
-import type { AgentSpec, ImportNeed, ImportNote, ImportPlan } from "$lib/ipc/bindings";
+import type {
+  AgentSpec,
+  ImportAccess,
+  ImportNeed,
+  ImportNote,
+  ImportPlan,
+} from "$lib/ipc/bindings";
 
 type Need<Kind> = Extract<ImportNeed, { kind: Kind }>;
 
@@ -76,6 +82,33 @@ export function dataOf({ runtime }: AgentSpec, newFolders: readonly string[]): s
       ? `Reads ${target} from ${place}.`
       : `Keeps ${target} in ${place}, on this computer only.`;
   });
+}
+
+/** Describes one access of an agent. */
+export function accessText(access: ImportAccess): string {
+  const mode = "is_writable" in access && access.is_writable ? "reads and changes" : "reads";
+  switch (access.kind) {
+    case "user_files":
+      return "all files of the user that runs Covey";
+    case "path":
+      return `${mode} ${access.path}`;
+    case "volume":
+      return `${mode} the volume ${access.name}`;
+    case "command":
+      return `runs ${access.line}`;
+    case "port":
+      // The address assumes the default port; the agent's card has the real one.
+      return access.address.startsWith("http:")
+        ? "opens its web address on every computer"
+        : `opens ${access.address} on every computer`;
+    case "secret":
+      return `the secret ${access.name}`;
+    case "variable": {
+      const source = access.source === null ? "" : ` from ${access.source}`;
+      const storage = access.is_secret ? "as a secret" : "which every computer can read";
+      return `${access.name}${source}, ${storage}`;
+    }
+  }
 }
 
 /** Returns a file name for a pasted text, by which the node chooses the format. */

@@ -12,6 +12,7 @@ pub(super) async fn import(person: &Person<'_>) {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("Procfile");
     fs::write(&path, "clock: exec sleep 900\n").unwrap();
+    fs::write(folder.path().join(".env"), "LOGIN=horse\n").unwrap();
 
     let identity = person.run("import.identify", json!({ "path": path })).await;
     assert_eq!(identity["format"], "procfile");
@@ -19,10 +20,13 @@ pub(super) async fn import(person: &Person<'_>) {
     let mut agents = preview["plan"]["agents"].clone();
     // A node inside a test binary cannot start programs.
     agents[0]["spec"]["runtime"] = json!({ "kind": "builtin", "agent": "echo" });
+    agents[0]["spec"]["secrets"] = json!([]);
     let request = json!({ "agents": agents, "folders": [folder.path().join("uploads")] });
     let outcomes = person.run("import.start", request.clone()).await;
     assert_eq!(outcomes, json!([{ "name": "lab-clock", "error": null }]));
     assert!(folder.path().join("uploads").is_dir());
+    person.await_row("secret.list", "name", "lab-clock/LOGIN").await;
+    person.run("secret.remove", json!({ "name": "lab-clock/LOGIN" })).await;
 
     let refusal = person.expect_error("import.start", request).await;
     assert!(matches!(refusal, ErrorCode::AgentExists { .. }), "{refusal:?}");
