@@ -152,6 +152,8 @@ pub struct Outbox {
     /// `take_leading_epoch` is called.
     has_leading_epoch: bool,
     rng: ChaCha8Rng,
+    /// Latest randomness of the operating system; `None` in a simulation.
+    entropy: Option<[u8; 32]>,
     /// Number of issued tickets.
     tickets: u64,
 }
@@ -168,6 +170,7 @@ impl Outbox {
             has_leading_epoch: false,
             clock,
             rng: ChaCha8Rng::from_seed(seed),
+            entropy: None,
             tickets: 0,
         }
     }
@@ -298,10 +301,18 @@ impl Outbox {
         self.rng.next_u64().checked_rem(bound).unwrap_or(0)
     }
 
-    /// Returns a seed for a separate generator.
+    /// Replaces the randomness of the operating system from which [`Self::seed`] derives its result.
+    pub fn set_entropy(&mut self, entropy: [u8; 32]) {
+        self.entropy = Some(entropy);
+    }
+
+    /// Returns a key, or a seed for a separate generator.
+    ///
+    /// The result depends on the entropy of the current step, so two copies of a running virtual
+    /// machine do not make the same key.
     pub fn seed(&mut self) -> [u8; 32] {
         let mut seed = [0; 32];
         self.rng.fill_bytes(&mut seed);
-        seed
+        self.entropy.map_or(seed, |entropy| *blake3::keyed_hash(&entropy, &seed).as_bytes())
     }
 }

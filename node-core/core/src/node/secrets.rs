@@ -13,6 +13,11 @@ use crate::{
 };
 
 impl Node {
+    /// Takes fresh randomness of the operating system for the keys of the next step.
+    pub fn set_entropy(&mut self, entropy: [u8; 32]) {
+        self.out.set_entropy(entropy);
+    }
+
     /// Returns all secrets without their values, ordered by name.
     #[must_use]
     pub fn secrets(&self) -> Vec<SecretView> {

@@ -29,8 +29,8 @@ pub struct WrappedKey {
 /// Key that is encrypted for the holder of a node's identity.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SealedKey {
-    /// Public key of the ephemeral key pair.
-    pub ephemeral: [u8; 32],
+    /// Encapsulated key of HPKE: the public key of the ephemeral key pair.
+    pub encapsulated: Vec<u8>,
     /// Ciphertext and tag.
     pub sealed: Vec<u8>,
 }

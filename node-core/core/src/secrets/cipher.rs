@@ -1,8 +1,8 @@
 //! Encryption of secrets and of their keys.
 //!
-//! Every AES-256-GCM key (SP 800-38D) encrypts one text, so the nonce is constant. The key of a
-//! secret is wrapped under the shared secret of the reader and an ephemeral key pair (X25519,
-//! RFC 7748), hashed with both public keys. The Ed25519 key of a node serves as its X25519 key, so
+//! A value is encrypted with AES-256-GCM (SP 800-38D) under a key that encrypts no other text, so
+//! the nonce is constant. This key is sealed for each reader by HPKE (RFC 9180) in its base mode,
+//! with X25519, HKDF-SHA256 and AES-256-GCM. The Ed25519 key of a node serves as its X25519 key, so
 //! the node id is all that others need: Thormarker, *On using the same key pair for Ed25519 and an
 //! X25519 based KEM* (2021), proves that both uses are secure together.
 
@@ -12,10 +12,17 @@ use aes_gcm::{
 };
 use covey_types::{ids::NodeId, secret::SecretName};
 use ed25519_dalek::{SigningKey, VerifyingKey};
+use hpke::{
+    Deserializable as _, Kem, OpModeR, OpModeS, Serializable as _, aead::AesGcm256,
+    kdf::HkdfSha256, kem::X25519HkdfSha256,
+};
+use rand_chacha::{ChaCha20Rng, rand_core::SeedableRng as _};
 
 use crate::records::SealedKey;
 
 const NONCE: [u8; 12] = [0; 12];
+/// Context of HPKE, which separates this use of a node's key from any other.
+const INFO: &[u8] = b"covey 1 key of a secret";
 
 /// Returns the associated data that binds a ciphertext to the name and the `version` of a secret.
 pub(super) fn label(name: &SecretName, version: u64) -> Vec<u8> {
@@ -43,25 +50,36 @@ pub(super) fn wrap(
 ) -> Option<SealedKey> {
     let reader_key =
         VerifyingKey::from_bytes(&reader.0).ok().filter(|reader_key| !reader_key.is_weak())?;
-    let pair = SigningKey::from_bytes(&seed);
-    let shared_secret = reader_key.to_montgomery().mul_clamped(pair.to_scalar_bytes());
-    let ephemeral = pair.verifying_key().to_bytes();
-    let sealed = encrypt(wrapping_key(shared_secret.0, ephemeral, reader), label, &key);
-    Some(SealedKey { ephemeral, sealed })
+    let reader_key = reader_key.to_montgomery().to_bytes();
+    let reader_key = <X25519HkdfSha256 as Kem>::PublicKey::from_bytes(&reader_key).ok()?;
+    let (encapsulated, sealed) =
+        hpke::single_shot_seal_with_rng::<AesGcm256, HkdfSha256, X25519HkdfSha256>(
+            &OpModeS::Base,
+            &reader_key,
+            INFO,
+            &key,
+            label,
+            &mut ChaCha20Rng::from_seed(seed),
+        )
+        .ok()?;
+    Some(SealedKey { encapsulated: encapsulated.to_bytes().to_vec(), sealed })
 }
 
 /// Decrypts the result of [`wrap`] with the identity of the reader.
 pub(super) fn unwrap(identity: &SigningKey, label: &[u8], wrapped: &SealedKey) -> Option<[u8; 32]> {
-    let ephemeral_key = VerifyingKey::from_bytes(&wrapped.ephemeral).ok()?;
-    let shared_secret = ephemeral_key.to_montgomery().mul_clamped(identity.to_scalar_bytes());
-    let reader = NodeId(identity.verifying_key().to_bytes());
-    let key = wrapping_key(shared_secret.0, wrapped.ephemeral, reader);
-    decrypt(key, label, &wrapped.sealed)?.try_into().ok()
-}
-
-fn wrapping_key(shared_secret: [u8; 32], ephemeral: [u8; 32], reader: NodeId) -> [u8; 32] {
-    let material = [shared_secret, ephemeral, reader.0].concat();
-    blake3::derive_key("covey 1 key that wraps the key of a secret", &material)
+    let private_key = identity.to_scalar_bytes();
+    let private_key = <X25519HkdfSha256 as Kem>::PrivateKey::from_bytes(&private_key).ok()?;
+    let encapsulated =
+        <X25519HkdfSha256 as Kem>::EncappedKey::from_bytes(&wrapped.encapsulated).ok()?;
+    let key = hpke::single_shot_open::<AesGcm256, HkdfSha256, X25519HkdfSha256>(
+        &OpModeR::Base,
+        &private_key,
+        &encapsulated,
+        INFO,
+        &wrapped.sealed,
+        label,
+    );
+    key.ok()?.try_into().ok()
 }
 
 fn cipher(key: [u8; 32]) -> Aes256Gcm {

@@ -82,7 +82,7 @@ pub fn seal(
     out: &mut Outbox,
 ) -> Vec<(SharedKey, SharedValue)> {
     let key = out.seed();
-    let version = out.random_below(u64::MAX);
+    let version = u64::from_be_bytes(out.seed().first_chunk().copied().unwrap_or_default());
     let sealed = cipher::encrypt(key, &cipher::label(name, version), value.reveal().as_bytes());
     let secret = SealedSecret { owner, at, version, sealed };
     let secret = (SharedKey::Secret(name.clone()), SharedValue::Secret(Arc::new(secret)));

@@ -11,7 +11,7 @@ use covey_core::{
     migration::Migration,
 };
 use covey_net::{DuplicateIdentity, PeerAddresses};
-use covey_os::clock::Clock;
+use covey_os::{clock::Clock, entropy};
 use covey_raft::{MembershipSnapshot, PeerLoss, PeerProgress};
 use covey_state::cluster_state::LeaseUpdate;
 use covey_store::StoreEvent;
@@ -218,6 +218,7 @@ impl Driver {
         let now = self.clock.now();
         if self.node.poll_timeout().is_some_and(|at| at <= now.at) {
             self.views.changed(ViewChange::Metrics);
+            self.renew_entropy();
             self.node.handle_timeout(now);
             self.execute_effects().await;
             self.update_membership();
@@ -325,8 +326,18 @@ impl Driver {
             _ => ViewChange::State,
         };
         self.views.changed(change);
+        self.renew_entropy();
         self.node.handle(self.clock.now(), input);
         self.execute_effects().await;
+    }
+
+    /// Passes randomness of the operating system to the node, since any step may make a key.
+    fn renew_entropy(&mut self) {
+        // The node got its seed from the same source at its start. After a failure, keys derive
+        // from that seed and the last entropy, and are still unpredictable.
+        if let Ok(bytes) = entropy::bytes() {
+            self.node.set_entropy(bytes);
+        }
     }
 
     /// Releases names with an expired lease, even if the monotonic clock was paused.

@@ -10,6 +10,7 @@ use super::TestNode;
 use crate::{
     node::Command,
     outbox::{CommandError, StoreRecord},
+    records::SharedKey,
     secrets::MissingSecret,
 };
 
@@ -55,6 +56,20 @@ fn value_is_encrypted_on_disk_and_survives_a_restart() {
     };
     assert!(!node.disk.iter().any(has_plaintext));
     assert!(node.node.open_secrets(&[token()]).is_ok());
+}
+
+/// Two copies of a running virtual machine have the same state, and differ in their entropy.
+#[test]
+fn copies_of_a_node_encrypt_under_different_keys() {
+    let sealed = |entropy| {
+        let mut node = TestNode::start();
+        node.node.set_entropy([entropy; 32]);
+        node.command(Command::SetSecret { name: token(), value: value("correct horse") });
+        node.node.shared().get(&SharedKey::Secret(token())).cloned().unwrap()
+    };
+
+    assert_eq!(sealed(1), sealed(1));
+    assert_ne!(sealed(1), sealed(2));
 }
 
 #[test]
