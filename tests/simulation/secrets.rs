@@ -4,12 +4,16 @@ use std::time::Duration;
 
 use covey_core::{
     Command, CommandOutcome,
+    outbox::CommandError,
+    problems::ProblemKind,
     records::{SharedKey, SharedValue},
     secrets::SecretView,
 };
 use covey_sim::World;
 use covey_types::{
-    agent::ProgramPolicy,
+    Name,
+    agent::{AgentSpec, Program, ProgramPolicy, Runtime},
+    audience::Audience,
     certificate::Role,
     secret::{SecretName, SecretValue},
 };
@@ -25,23 +29,23 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 fn member_that_becomes_a_reader_gets_the_key_also_after_the_loss_of_the_owner() {
     each_seed("secrets", 0..50, |seed| {
         let mut world = World::cluster(setup(seed, 3));
-        run(&mut world, 2, Command::SetPrograms { programs: ProgramPolicy::Own });
-        let is_own = |world: &World| {
-            world.node_view(0, 2).is_some_and(|node| node.programs == ProgramPolicy::Own)
-        };
-        assert!(world.run_until(TIMEOUT, is_own), "seed {seed}");
+        set_role(&mut world, 0, 1, Role::Worker);
+        run(&mut world, 1, Command::SetPrograms { programs: ProgramPolicy::Cluster });
 
         run(&mut world, 0, set("first"));
-        assert!(world.run_until(TIMEOUT, |world| can_read(world, 1, "first")), "seed {seed}");
+        assert!(world.run_until(TIMEOUT, |world| can_read(world, 2, "first")), "seed {seed}");
         world.run_for(Duration::from_secs(2));
-        assert!(!can_read(&world, 2, "first"), "seed {seed}");
+        assert!(
+            !can_read(&world, 1, "first"),
+            "seed {seed}: a worker is no reader by its own statement"
+        );
 
         world.kill(0);
-        run(&mut world, 2, Command::SetPrograms { programs: ProgramPolicy::Cluster });
-        assert!(world.run_until(TIMEOUT, |world| can_read(world, 2, "first")), "seed {seed}");
+        set_role(&mut world, 2, 1, Role::Operator);
+        assert!(world.run_until(TIMEOUT, |world| can_read(world, 1, "first")), "seed {seed}");
 
-        run(&mut world, 1, set("second"));
-        assert!(world.run_until(TIMEOUT, |world| can_read(world, 2, "second")), "seed {seed}");
+        run(&mut world, 2, set("second"));
+        assert!(world.run_until(TIMEOUT, |world| can_read(world, 1, "second")), "seed {seed}");
         world.boot(0);
         assert!(world.run_until(TIMEOUT, |world| can_read(world, 0, "second")), "seed {seed}");
         Ok(())
@@ -76,6 +80,64 @@ fn removed_member_is_named_until_the_secret_changes() {
 }
 
 #[test]
+fn only_the_owner_and_admins_change_a_secret_and_its_readers() {
+    let mut world = cluster_with_secret_for_admins();
+    let forbidden = Some(Err(CommandError::Forbidden { required_role: Role::Admin }));
+
+    for command in
+        [share(Audience::Operators), set("other"), Command::RemoveSecret { name: token() }]
+    {
+        assert_eq!(world.ask(1, command), forbidden);
+    }
+    assert!(!can_read(&world, 1, "first"));
+
+    run(&mut world, 2, share(Audience::Operators));
+    assert!(world.run_until(TIMEOUT, |world| can_read(world, 1, "first")));
+}
+
+#[test]
+fn demotion_and_a_shorter_list_each_mark_the_secret_until_it_changes() {
+    let mut world = World::cluster(setup(1, 3));
+    let is_reported = |world: &World| {
+        let problems = world.node(0).unwrap().problems();
+        problems.iter().any(|problem| problem.kind == ProblemKind::SecretExposed)
+    };
+    run(&mut world, 0, set("first"));
+    assert!(world.run_until(TIMEOUT, |world| can_read(world, 1, "first")));
+
+    set_role(&mut world, 0, 1, Role::Worker);
+    assert_eq!(view(&world, 0).exposed_to, ["machine 1"]);
+    run(&mut world, 0, share(Audience::Only([].into())));
+    assert_eq!(view(&world, 0).exposed_to.len(), 2);
+    assert!(is_reported(&world));
+    assert!(world.run_until(TIMEOUT, |world| (1..3).all(|index| !can_read(world, index, "first"))));
+
+    run(&mut world, 0, set("second"));
+    assert_eq!(view(&world, 0).readers, [world.id(0)]);
+    assert!(!is_reported(&world));
+}
+
+#[test]
+fn agent_is_placed_neither_on_nor_by_a_member_that_may_not_read_its_secret() {
+    let mut world = cluster_with_secret_for_admins();
+    for (host, reason) in
+        [(1, "may not read the secret API_TOKEN"), (0, "started the agent may not")]
+    {
+        let program = Program { command: vec!["true".to_owned()], ..Program::default() };
+        let spec = AgentSpec::new(Name::new("bot").unwrap(), Runtime::Program(program));
+        let spec = Box::new(AgentSpec { secrets: vec![token()], ..spec });
+        let pin = Some(world.id(host));
+
+        let result = world.ask(1, Command::StartAgent { spec, pin, replace: false });
+
+        let Some(Err(CommandError::CannotPlace { reasons, .. })) = &result else {
+            panic!("{result:?}")
+        };
+        assert!(reasons.iter().any(|text| text.contains(reason)), "{reasons:?}");
+    }
+}
+
+#[test]
 fn secrets_of_a_user_join_another_cluster_with_the_node() {
     let mut world = World::new(setup(1, 2));
     world.boot_all();
@@ -87,12 +149,44 @@ fn secrets_of_a_user_join_another_cluster_with_the_node() {
     assert!(world.run_until(TIMEOUT, |world| can_read(world, 0, "first")));
 }
 
+/// Returns a cluster whose secret the admins 0 and 2 read, and the operator 1 only knows of.
+fn cluster_with_secret_for_admins() -> World {
+    let mut world = World::cluster(setup(1, 3));
+    let audience = Some(Audience::Only([world.id(2)].into()));
+    let value = SecretValue::new("first".to_owned()).unwrap();
+    run(&mut world, 0, Command::SetSecret { name: token(), value, audience });
+    let has_arrived = |world: &World| {
+        let secrets = world.node(1).unwrap().secrets();
+        let is_complete = secrets.first().is_some_and(|secret| {
+            secret.readers.len() == 2 && secret.audience == Audience::Only([world.id(2)].into())
+        });
+        is_complete && can_read(world, 2, "first")
+    };
+    assert!(world.run_until(TIMEOUT, has_arrived));
+    world.run_for(Duration::from_secs(2));
+    world
+}
+
+fn set_role(world: &mut World, admin: usize, index: usize, role: Role) {
+    let node = world.id(index);
+    assert!(matches!(world.ask(admin, Command::SetRole { node, role }), Some(Ok(_))));
+    let has_role = |world: &World| {
+        [admin, index].iter().all(|at| world.node(*at).unwrap().role_of(node) == Some(role))
+    };
+    assert!(world.run_until(TIMEOUT, has_role));
+}
+
+fn share(audience: Audience) -> Command {
+    Command::ShareSecret { name: token(), audience }
+}
+
 fn token() -> SecretName {
     SecretName::new("API_TOKEN").unwrap()
 }
 
 fn set(value: &str) -> Command {
-    Command::SetSecret { name: token(), value: SecretValue::new(value.to_owned()).unwrap() }
+    let value = SecretValue::new(value.to_owned()).unwrap();
+    Command::SetSecret { name: token(), value, audience: None }
 }
 
 /// Executes a command that must succeed.

@@ -1,8 +1,10 @@
 //! Resolves a node from a name or an id prefix.
 
+use std::collections::BTreeSet;
+
 use covey_core::node::NodeView;
 use covey_node::control::ListNodes;
-use covey_types::NodeId;
+use covey_types::{NodeId, audience::Audience};
 
 use super::{CliError, CliResult, client::Client};
 
@@ -45,4 +47,13 @@ pub(super) fn named(nodes: &[NodeView]) -> Vec<(NodeId, &str)> {
 pub(super) async fn member(client: &Client, text: &str) -> CliResult<NodeId> {
     let nodes = client.request(&ListNodes {}).await?;
     node(text, &named(&nodes))
+}
+
+/// Returns the audience of the members that `texts` name; `None` without a name.
+pub(super) async fn audience(client: &Client, texts: &[String]) -> CliResult<Option<Audience>> {
+    let mut nodes = BTreeSet::new();
+    for text in texts {
+        nodes.insert(member(client, text).await?);
+    }
+    Ok((!nodes.is_empty()).then_some(Audience::Only(nodes)))
 }

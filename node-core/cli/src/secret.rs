@@ -3,10 +3,11 @@
 use std::io::{self, IsTerminal as _};
 
 use covey_core::secrets::SecretView;
-use covey_node::control::{ListSecrets, RemoveSecret, SetSecret};
+use covey_node::control::{ListSecrets, RemoveSecret, SetSecret, ShareSecret};
 use covey_os::clock;
 use covey_types::{
     Wall,
+    audience::Audience,
     secret::{SecretName, SecretValue},
 };
 
@@ -14,17 +15,26 @@ use super::{
     CliError, CliResult,
     args::SecretVerb,
     client::Client,
-    node,
+    find, node,
     out::{Out, table},
     text::{self, NodeNameTable},
 };
 
 pub(super) async fn run(client: &Client, out: &Out, verb: SecretVerb) -> CliResult<()> {
     match verb {
-        SecretVerb::Set { name } => {
+        SecretVerb::Set { name, readers } => {
+            let audience = find::audience(client, &readers).await?;
             let value = read_value(out, &name).await?;
-            client.request(&SetSecret { name: name.clone(), value }).await?;
+            client.request(&SetSecret { name: name.clone(), value, audience }).await?;
             out.done(&format!("set {name}; agents get the value at their next start"));
+        }
+        SecretVerb::Share { name, readers, operators } => {
+            let chosen = find::audience(client, &readers).await?;
+            let audience = chosen.filter(|_| !operators).unwrap_or(Audience::Operators);
+            client.request(&ShareSecret { name: name.clone(), audience }).await?;
+            out.done(&format!(
+                "changed the readers of {name}; change its value if one was removed"
+            ));
         }
         SecretVerb::Ls => {
             let secrets = client.request(&ListSecrets {}).await?;
@@ -49,15 +59,18 @@ fn secret_table(secrets: &[SecretView], names: &NodeNameTable, now: Wall) -> Str
             secret.name.to_string(),
             text::ago(now, secret.at),
             names.of(secret.owner),
-            readers.join(", "),
+            match secret.audience {
+                Audience::Operators => format!("operators and admins: {}", readers.join(", ")),
+                Audience::Only(_) => readers.join(", "),
+            },
             match secret.exposed_to.as_slice() {
                 [] => "-".to_owned(),
-                removed_nodes => format!("rotate: {} could read it", removed_nodes.join(", ")),
+                former_readers => format!("rotate: {} could read it", former_readers.join(", ")),
             },
         ]
     };
     let rows: Vec<_> = secrets.iter().map(row).collect();
-    table(&["NAME", ">SET", "BY", "READERS", "NOTE"], &rows)
+    table(&["NAME", ">SET", "OWNER", "READERS", "NOTE"], &rows)
 }
 
 /// Reads the value of a secret from the terminal, without echo, or from a pipe or file. Trailing

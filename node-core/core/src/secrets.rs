@@ -1,13 +1,13 @@
 //! Secrets: values that only the programs of agents see.
 //!
 //! A secret is a shared value, encrypted under a random key. Each reader has a copy of that key,
-//! encrypted for the identity of the reader. The readers are the owner, whose user set the secret,
-//! and the members that run programs of other nodes' users.
+//! encrypted for the identity of the reader. The owner of the secret, or an admin, chooses the
+//! readers; by default they are all operators and admins.
 //!
 //! Another member may become a reader later. A present reader then wraps the key for that member:
-//! the owner, or else the reader with the lowest id. The wrapped keys are separate shared values,
-//! since the latest write of a shared value wins: a new reader must not undo a change of the
-//! secret.
+//! the owner, or else the operator or admin with the lowest id. The choice of readers and the
+//! wrapped keys are separate shared values, since the latest write of a shared value wins: a new
+//! reader must not undo a change of the secret.
 //!
 //! # Not here
 //!
@@ -18,6 +18,6 @@ mod command;
 mod machine;
 mod read;
 
-pub use command::{MAX_SECRETS, remove, seal, set};
+pub use command::{MAX_SECRETS, remove, seal, set, share};
 pub use machine::Secrets;
-pub use read::{MissingSecret, SecretView, open, views};
+pub use read::{MissingSecret, SecretView, exposed, open, views};

@@ -242,6 +242,8 @@ pub enum EventKind {
     SecretSet { name: SecretName },
     /// A user removed a secret.
     SecretRemoved { name: SecretName },
+    /// A user changed the readers of a secret.
+    SecretShared { name: SecretName },
     /// A run of a schedule failed; `task` is `None` if no task was accepted.
     ScheduleFailed { schedule: Name, planned: Wall, task: Option<u64>, reason: Excerpt },
     /// Runs of a schedule were missed, since no node could start them: `count` runs, the latest of

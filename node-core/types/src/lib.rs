@@ -24,6 +24,7 @@ pub mod agent;
 pub mod alert;
 pub mod ansi;
 pub mod attestation;
+pub mod audience;
 pub mod certificate;
 pub mod content;
 pub mod credits;

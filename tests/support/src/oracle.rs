@@ -191,6 +191,8 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
             vec![SharedKey::AlertSilence(*rule, subject.clone())]
         }
         Command::BeginGeneration { .. } => vec![SharedKey::Generation],
+        // The key of the readers names the owner, which the command does not state.
+        Command::ShareSecret { .. } => Vec::new(),
         Command::SetSecret { name, .. } | Command::RemoveSecret { name } => {
             vec![SharedKey::Secret(name.clone())]
         }

@@ -7,10 +7,32 @@ use covey_types::secret::SecretName;
 pub(crate) enum SecretVerb {
     /// Set or change a secret: type its value, or pass it on standard input
     #[command(after_help = "Examples:\n  covey secret set API_TOKEN\n  \
-        covey secret set TLS_KEY < key.pem")]
+        covey secret set TLS_KEY < key.pem\n  covey secret set API_TOKEN --for desktop,pi")]
     Set {
         /// Name of the secret, and of the environment variable
         name: SecretName,
+        /// Nodes that may read the secret besides its owner; default: the present readers, or all
+        /// operators and admins for a new secret
+        #[arg(long = "for", value_name = "NODE", value_delimiter = ',')]
+        readers: Vec<String>,
+    },
+    /// Choose the nodes that may read a secret
+    #[command(after_help = "Examples:\n  covey secret share API_TOKEN --for desktop,pi\n  \
+        covey secret share API_TOKEN --operators")]
+    Share {
+        /// Name of the secret
+        name: SecretName,
+        /// Nodes that may read the secret besides its owner
+        #[arg(
+            long = "for",
+            value_name = "NODE",
+            value_delimiter = ',',
+            required_unless_present = "operators"
+        )]
+        readers: Vec<String>,
+        /// Let all operators and admins read the secret, also those that join later
+        #[arg(long, conflicts_with = "readers")]
+        operators: bool,
     },
     /// List secrets without their values
     Ls,

@@ -51,7 +51,7 @@ pub(super) async fn start(
 ) -> CliResult<()> {
     for agent in &plan.agents {
         for ImportedSecret { name, value } in agent.secrets.clone() {
-            client.request(&SetSecret { name, value }).await?;
+            client.request(&SetSecret { name, value, audience: None }).await?;
         }
     }
     let mut started_instances = Vec::new();

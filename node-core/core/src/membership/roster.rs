@@ -123,22 +123,25 @@ pub(crate) fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) 
         }
         SharedKey::Member(_) => return None,
         SharedKey::Revoked(_) | SharedKey::Generation => Role::Admin,
+        // Only an admin writes a secret, or chooses its readers, in the name of another owner.
+        SharedKey::Secret(_) if matches!(value, SharedValue::Secret(secret) if secret.owner != node) => {
+            Role::Admin
+        }
+        SharedKey::SecretReaders(_, owner) if *owner != node => Role::Admin,
         SharedKey::Spec(_)
         | SharedKey::Scheduling(_)
         | SharedKey::Namespace(_)
         | SharedKey::Cleanup(_)
         | SharedKey::AlertSilence(..)
         | SharedKey::Secret(_)
+        | SharedKey::SecretReaders(..)
+        | SharedKey::WrappedKey(..)
         | SharedKey::Freeze
         | SharedKey::Discarded(_)
         | SharedKey::Rebalance => Role::Operator,
         // Workers write these keys in normal operation. The host of a finished agent updates its
-        // intent, stewards write assignments and alerts, and a reader of a secret wraps its key for
-        // other members.
-        SharedKey::Intent(_)
-        | SharedKey::Assignment(_)
-        | SharedKey::Alert(..)
-        | SharedKey::WrappedKey(..) => Role::Worker,
+        // intent, and stewards write assignments and alerts.
+        SharedKey::Intent(_) | SharedKey::Assignment(_) | SharedKey::Alert(..) => Role::Worker,
         SharedKey::NodeName(subject) | SharedKey::LanAddresses(subject) if *subject == node => {
             Role::Observer
         }

@@ -49,6 +49,7 @@ impl Command {
             | Self::Drain { .. }
             | Self::Alert { .. }
             | Self::SetSecret { .. }
+            | Self::ShareSecret { .. }
             | Self::RemoveSecret { .. }
             | Self::Freeze { .. }
             | Self::Rebalance(_) => RequiredRole::Role(Role::Operator),
@@ -245,8 +246,11 @@ impl Node {
             }
             Command::NoteSettings { events } => self.record_settings_changes(actor, events),
             Command::NoteGuard { events } => self.record_guard_events(now, actor, events),
-            Command::SetSecret { name, value } => {
-                secrets::set(actor, name, &value, local_view!(self), &mut self.out)?;
+            Command::SetSecret { name, value, audience } => {
+                secrets::set(actor, name, &value, audience, local_view!(self), &mut self.out)?;
+            }
+            Command::ShareSecret { name, audience } => {
+                secrets::share(actor, name, audience, local_view!(self), &mut self.out)?;
             }
             Command::RemoveSecret { name } => {
                 self.run_supervision(actor, name, without_supervision(secrets::remove))?;

@@ -5,6 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 use covey_types::{
     agent::{AgentSpec, ProgramPolicy, SnapshotId},
     alert::{AlertRule, Subject},
+    audience::Audience,
     certificate::Role,
     event::{AppEvent, EventClass, EventKind},
     ids::{Name, NodeId},
@@ -137,8 +138,10 @@ pub enum Command {
         /// user of this node.
         events: Vec<(Name, EventKind)>,
     },
-    /// Sets or changes a secret of agents.
-    SetSecret { name: SecretName, value: SecretValue },
+    /// Sets or changes a secret of agents; without `audience`, its readers stay as they are.
+    SetSecret { name: SecretName, value: SecretValue, audience: Option<Audience> },
+    /// Chooses the readers of a secret.
+    ShareSecret { name: SecretName, audience: Audience },
     /// Removes a secret.
     RemoveSecret { name: SecretName },
     /// Freezes the placement of agents, or resumes it.

@@ -51,7 +51,7 @@ impl Node {
             variables: self.crdt_variables(CrdtScope::Global, usize::MAX),
             locals: self.crdt.locals().map(|(name, _)| name.clone()).collect(),
             events: self.events.ranges().get(&self.me).map_or(0, |range| range.count()),
-            secrets: self.own_secrets().into_iter().map(|(name, _)| name).collect(),
+            secrets: self.own_secrets().into_iter().map(|(name, ..)| name).collect(),
         }
     }
 

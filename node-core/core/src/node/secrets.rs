@@ -1,6 +1,10 @@
 //! Secrets of agents: values for the agents of this node, and transfer to another cluster.
 
+use std::sync::Arc;
+
 use covey_types::{
+    alert::Subject,
+    audience::Audience,
     hlc::Stamp,
     ids::Name,
     secret::{SecretName, SecretValue},
@@ -9,6 +13,8 @@ use covey_types::{
 
 use crate::{
     node::Node,
+    problems::{ProblemKind, ProblemView, Remedy},
+    records::{SharedKey, SharedValue},
     secrets::{self, MissingSecret, SecretView},
 };
 
@@ -21,7 +27,7 @@ impl Node {
     /// Returns all secrets without their values, ordered by name.
     #[must_use]
     pub fn secrets(&self) -> Vec<SecretView> {
-        secrets::views(&self.gossip)
+        secrets::views(self.local_view())
     }
 
     /// Returns the values of secrets, for an agent that starts on this node.
@@ -34,7 +40,8 @@ impl Node {
         names: &[SecretName],
     ) -> Result<Vec<(SecretName, SecretValue)>, MissingSecret> {
         let open = |name: &SecretName| {
-            let value = secrets::open(name, &self.key, &self.gossip);
+            let is_denied = self.local_view().secret_rights().denies_reading(name, self.me);
+            let value = secrets::open(name, &self.key, &self.gossip).filter(|_| !is_denied);
             value.map(|value| (name.clone(), value)).ok_or_else(|| MissingSecret(name.clone()))
         };
         names.iter().map(open).collect()
@@ -42,7 +49,7 @@ impl Node {
 
     /// Retries the agents that could not start on this node because the secret `name` was missing.
     pub(super) fn on_secret(&mut self, name: &SecretName) {
-        if secrets::open(name, &self.key, &self.gossip).is_some() {
+        if self.open_secrets(std::slice::from_ref(name)).is_ok() {
             self.supervision.retry_agents_with(name, &self.gossip, &mut self.out);
         }
     }
@@ -57,26 +64,45 @@ impl Node {
         }
     }
 
+    /// Returns the problem of the secrets that a former reader could read.
+    pub(super) fn secret_problem(&self) -> Option<ProblemView> {
+        let names = secrets::exposed(self.local_view());
+        let (first, others) = names.split_first()?;
+        let text = match others.len() {
+            0 => format!("The secret {first} should be changed"),
+            count => format!("The secret {first} and {count} more should be changed"),
+        };
+        let subject = Subject::Cluster(self.cluster());
+        let problem = ProblemView::new(ProblemKind::SecretExposed, subject, text)
+            .detail("A computer that may no longer read a value could have kept it.");
+        Some(problem.remedy(Remedy::set_secret(first)))
+    }
+
     /// Returns the secrets of this node's user, which are transferred to another cluster.
-    pub(super) fn own_secrets(&self) -> Vec<(SecretName, SecretValue)> {
+    pub(super) fn own_secrets(&self) -> Vec<(SecretName, SecretValue, Audience)> {
         let own_secrets = self.secrets().into_iter().filter(|secret| secret.owner == self.me);
         own_secrets
-            .filter_map(|SecretView { name, .. }| {
+            .filter_map(|SecretView { name, audience, .. }| {
                 let value = secrets::open(&name, &self.key, &self.gossip)?;
-                Some((name, value))
+                Some((name, value, audience))
             })
             .collect()
     }
 
     /// Writes the transferred secrets to the new cluster with the oldest possible stamp, so that
     /// existing secrets of the same name win.
-    pub(super) fn import_secrets(&mut self, now: Now, imported: &[(SecretName, SecretValue)]) {
+    pub(super) fn import_secrets(
+        &mut self,
+        now: Now,
+        imported: &[(SecretName, SecretValue, Audience)],
+    ) {
         let oldest_stamp = Stamp { wall: Wall(0), counter: 0, node: self.me };
-        for (name, value) in imported {
+        for (name, value, audience) in imported {
             let readers = std::iter::once(self.me);
-            for (key, value) in
-                secrets::seal(self.me, now.wall, name, value, readers, &mut self.out)
-            {
+            let sealed = secrets::seal(self.me, now.wall, name, value, readers, &mut self.out);
+            let audience = SharedValue::SecretReaders(Arc::new(audience.clone()));
+            let audience = (SharedKey::SecretReaders(name.clone(), self.me), audience);
+            for (key, value) in std::iter::once(audience).chain(sealed) {
                 self.gossip.adopt(now, key, oldest_stamp, value, &mut self.out);
             }
         }

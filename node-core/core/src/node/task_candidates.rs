@@ -77,6 +77,7 @@ impl Node {
         let mut spec =
             AgentSpec::new(Name::from_node_id(owner), Runtime::Program(Program::default()));
         spec.placement.labels.clone_from(&job.labels);
+        spec.secrets = job.secrets.iter().cloned().collect();
         spec.placement.os = PROGRAM_SYSTEMS.map(str::to_owned).to_vec();
         let intent = Intent {
             run: true,

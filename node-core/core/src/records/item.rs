@@ -5,6 +5,7 @@ use std::{sync::Arc, time::Duration};
 use covey_types::{
     agent::{AgentSpec, AgentStatus, Intent},
     alert::{AlertRule, Subject},
+    audience::Audience,
     certificate::{Certificate, Revocation},
     ids::{Incarnation, Name, NodeId},
     name_claim::{NameBackend, NameClaimRecord},
@@ -188,6 +189,8 @@ pub enum SharedKey {
     Freeze,
     /// LAN addresses of a node, by which it is woken.
     LanAddresses(NodeId),
+    /// Readers of a secret; in effect while the node owns the secret.
+    SecretReaders(SecretName, NodeId),
     /// Key that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -258,6 +261,8 @@ pub enum SharedValue {
     Freeze(Arc<Freeze>),
     /// LAN addresses of a node.
     LanAddresses(Vec<LanAddress>),
+    /// Readers of a secret.
+    SecretReaders(Arc<Audience>),
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 /// Encrypted value of a secret; every reader has a [`WrappedKey`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SealedSecret {
-    /// Node whose user set the value.
+    /// Node whose user chooses the readers.
     pub owner: NodeId,
     /// Time of the change.
     pub at: Wall,
@@ -22,7 +22,7 @@ pub struct SealedSecret {
 pub struct WrappedKey {
     /// [`SealedSecret::version`] of the value.
     pub version: u64,
-    /// Encrypted key; `None` after the removal of the member from the cluster.
+    /// Encrypted key; `None` after the member lost the right to read the secret.
     pub sealed: Option<SealedKey>,
 }
 

@@ -24,9 +24,10 @@ const NONCE: [u8; 12] = [0; 12];
 /// Context of HPKE, which separates this use of a node's key from any other.
 const INFO: &[u8] = b"covey 1 key of a secret";
 
-/// Returns the associated data that binds a ciphertext to the name and the `version` of a secret.
-pub(super) fn label(name: &SecretName, version: u64) -> Vec<u8> {
-    [name.as_str().as_bytes(), &version.to_be_bytes()].concat()
+/// Returns the associated data that binds a ciphertext to the name, the `owner` and the `version`
+/// of a secret. An operator that republishes a secret as its own therefore gets no key.
+pub(super) fn label(name: &SecretName, owner: NodeId, version: u64) -> Vec<u8> {
+    [name.as_str().as_bytes(), &owner.0, &version.to_be_bytes()].concat()
 }
 
 /// Encrypts `text`. AES-GCM refuses only texts of more than 64 GiB; for such a text the result is
@@ -91,16 +92,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn key_unwraps_only_for_its_reader_and_version() {
+    fn key_unwraps_only_for_its_reader_owner_and_version() {
         let [reader, other] = [[1; 32], [2; 32]].map(|seed| SigningKey::from_bytes(&seed));
         let name = SecretName::new("API_TOKEN").unwrap();
         let id = NodeId(reader.verifying_key().to_bytes());
 
-        let wrapped = wrap([3; 32], id, &label(&name, 7), [9; 32]).unwrap();
+        let wrapped = wrap([3; 32], id, &label(&name, id, 7), [9; 32]).unwrap();
 
-        assert_eq!(unwrap(&reader, &label(&name, 7), &wrapped), Some([9; 32]));
-        assert_eq!(unwrap(&other, &label(&name, 7), &wrapped), None);
-        assert_eq!(unwrap(&reader, &label(&name, 8), &wrapped), None);
+        assert_eq!(unwrap(&reader, &label(&name, id, 7), &wrapped), Some([9; 32]));
+        assert_eq!(unwrap(&other, &label(&name, id, 7), &wrapped), None);
+        assert_eq!(unwrap(&reader, &label(&name, id, 8), &wrapped), None);
+        assert_eq!(unwrap(&reader, &label(&name, NodeId([5; 32]), 7), &wrapped), None);
     }
 
     /// With a public key of low order, the X25519 shared secret is predictable.

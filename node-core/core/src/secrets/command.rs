@@ -1,8 +1,10 @@
-//! Commands of users: set and remove secrets.
+//! Commands of users: set, share and remove secrets.
 
 use std::sync::Arc;
 
 use covey_types::{
+    audience::Audience,
+    certificate::Role,
     event::EventKind,
     ids::NodeId,
     secret::{SecretName, SecretValue},
@@ -12,7 +14,7 @@ use covey_types::{
 use super::{
     cipher,
     machine::readers,
-    read::{find, secrets, wrapped_keys},
+    read::{secrets, wrapped_keys},
 };
 use crate::{
     outbox::{CommandError, Outbox},
@@ -23,26 +25,69 @@ use crate::{
 /// Maximum number of secrets: each has a key per reader, so a hundred readers store 100,000 keys.
 pub const MAX_SECRETS: usize = 1_000;
 
-/// Sets or changes a secret of the user of `actor`.
+/// Sets or changes a secret. Without `audience`, a new secret gets the default audience, and an
+/// existing one keeps its readers.
+///
+/// The user of `actor` owns a new secret, and one whose owner is no operator any more.
 ///
 /// # Errors
 ///
-/// Returns [`CommandError::TooManySecrets`] for another secret beyond [`MAX_SECRETS`].
+/// Returns [`CommandError::TooManySecrets`] for another secret beyond [`MAX_SECRETS`], and the
+/// errors of [`share`] about the actor and the audience.
 pub fn set(
     actor: NodeId,
     name: SecretName,
     value: &SecretValue,
+    audience: Option<Audience>,
     view: LocalView<'_>,
     out: &mut Outbox,
 ) -> Result<(), CommandError> {
-    let gossip = view.gossip;
-    if find(&name, gossip).is_none() && secrets(gossip).count() >= MAX_SECRETS {
+    let rights = view.secret_rights();
+    let owner = if rights.secret(&name).is_some() {
+        let owner = checked_owner(actor, &name, view)?;
+        if view.roster.role(owner) >= Some(Role::Operator) { owner } else { actor }
+    } else if secrets(view.gossip).count() < MAX_SECRETS {
+        actor
+    } else {
         return Err(CommandError::TooManySecrets { max: MAX_SECRETS });
+    };
+    let stored = rights.audience(&name);
+    let audience = match (audience, stored) {
+        (Some(audience), _) => checked_audience(audience, view)?,
+        (None, Some((_, audience))) => audience.clone(),
+        // The owner's choice has not arrived, and may be narrower than the default.
+        (None, None) if rights.secret(&name).is_some() => Audience::Only([actor].into()),
+        (None, None) => Audience::default(),
+    };
+    // Writing an unchanged audience could undo a concurrent change of it.
+    if stored != Some((owner, &audience)) {
+        write_audience(&name, owner, audience.clone(), out);
     }
-    for (key, value) in seal(actor, view.now.wall, &name, value, readers(actor, view), out) {
+    let readers = readers(owner, &audience, view);
+    for (key, value) in seal(owner, view.now.wall, &name, value, readers, out) {
         out.write_shared(key, value);
     }
     out.event_by(actor, EventKind::SecretSet { name });
+    Ok(())
+}
+
+/// Chooses the readers of a secret.
+///
+/// # Errors
+///
+/// Returns [`CommandError::NoSecret`] if the secret is unknown, [`CommandError::Forbidden`] unless
+/// `actor` is its owner or an admin, [`CommandError::NoNode`] for a reader that is no member, and
+/// [`CommandError::Invalid`] for an observer.
+pub fn share(
+    actor: NodeId,
+    name: SecretName,
+    audience: Audience,
+    view: LocalView<'_>,
+    out: &mut Outbox,
+) -> Result<(), CommandError> {
+    let owner = checked_owner(actor, &name, view)?;
+    write_audience(&name, owner, checked_audience(audience, view)?, out);
+    out.event_by(actor, EventKind::SecretShared { name });
     Ok(())
 }
 
@@ -50,29 +95,62 @@ pub fn set(
 ///
 /// # Errors
 ///
-/// Returns [`CommandError::NoSecret`] if the secret is unknown.
+/// Returns [`CommandError::NoSecret`] if the secret is unknown, and [`CommandError::Forbidden`]
+/// unless `actor` is its owner or an admin.
 pub fn remove(
     actor: NodeId,
     name: SecretName,
     view: LocalView<'_>,
     out: &mut Outbox,
 ) -> Result<(), CommandError> {
-    if find(&name, view.gossip).is_none() {
-        return Err(CommandError::NoSecret { name });
-    }
+    let owner = checked_owner(actor, &name, view)?;
     let keys = wrapped_keys(&name, view.gossip);
     let keys = keys.map(|(node, _)| SharedKey::WrappedKey(name.clone(), node));
-    for key in keys.chain([SharedKey::Secret(name.clone())]) {
+    let secret = [SharedKey::Secret(name.clone()), SharedKey::SecretReaders(name.clone(), owner)];
+    for key in keys.chain(secret) {
         out.write_shared(key, SharedValue::Deleted);
     }
     out.event_by(actor, EventKind::SecretRemoved { name });
     Ok(())
 }
 
+/// Returns the owner of a secret that `actor` may change.
+fn checked_owner(
+    actor: NodeId,
+    name: &SecretName,
+    view: LocalView<'_>,
+) -> Result<NodeId, CommandError> {
+    let secret = view.secret_rights().secret(name);
+    let owner = secret.ok_or_else(|| CommandError::NoSecret { name: name.clone() })?.owner;
+    if actor == owner || view.roster.role(actor) == Some(Role::Admin) {
+        Ok(owner)
+    } else {
+        Err(CommandError::Forbidden { required_role: Role::Admin })
+    }
+}
+
+/// Returns `audience` if each of its nodes can be a reader.
+fn checked_audience(audience: Audience, view: LocalView<'_>) -> Result<Audience, CommandError> {
+    if let Audience::Only(nodes) = &audience {
+        for &node in nodes {
+            if view.roster.role(node).ok_or(CommandError::NoNode { node })? == Role::Observer {
+                let value = "an observer, which reads no secrets".to_owned();
+                return Err(CommandError::Invalid { field: "audience", value });
+            }
+        }
+    }
+    Ok(audience)
+}
+
+fn write_audience(name: &SecretName, owner: NodeId, audience: Audience, out: &mut Outbox) {
+    let key = SharedKey::SecretReaders(name.clone(), owner);
+    out.write_shared(key, SharedValue::SecretReaders(Arc::new(audience)));
+}
+
 /// Encrypts `value` under a new key, and wraps that key for each of `readers`. Returns the shared
 /// values to write.
 ///
-/// `owner` is the node whose user set the value, and `at` is the time of the change.
+/// `at` is the time of the change.
 pub fn seal(
     owner: NodeId,
     at: Wall,
@@ -83,23 +161,25 @@ pub fn seal(
 ) -> Vec<(SharedKey, SharedValue)> {
     let key = out.seed();
     let version = u64::from_be_bytes(out.seed().first_chunk().copied().unwrap_or_default());
-    let sealed = cipher::encrypt(key, &cipher::label(name, version), value.reveal().as_bytes());
-    let secret = SealedSecret { owner, at, version, sealed };
-    let secret = (SharedKey::Secret(name.clone()), SharedValue::Secret(Arc::new(secret)));
-    let reader_keys = readers.filter_map(|reader| wrap(name, version, key, reader, out));
-    std::iter::once(secret).chain(reader_keys).collect()
+    let label = cipher::label(name, owner, version);
+    let sealed = cipher::encrypt(key, &label, value.reveal().as_bytes());
+    let secret = Arc::new(SealedSecret { owner, at, version, sealed });
+    let entry = (SharedKey::Secret(name.clone()), SharedValue::Secret(Arc::clone(&secret)));
+    let reader_keys = readers.filter_map(|reader| wrap(name, &secret, key, reader, out));
+    std::iter::once(entry).chain(reader_keys).collect()
 }
 
 /// Encrypts the key of a value for `reader`; `None` if the id of the reader is not a secure public
 /// key.
 pub(super) fn wrap(
     name: &SecretName,
-    version: u64,
+    secret: &SealedSecret,
     key: [u8; 32],
     reader: NodeId,
     out: &mut Outbox,
 ) -> Option<(SharedKey, SharedValue)> {
-    let sealed = cipher::wrap(out.seed(), reader, &cipher::label(name, version), key)?;
-    let wrapped = WrappedKey { version, sealed: Some(sealed) };
+    let label = cipher::label(name, secret.owner, secret.version);
+    let sealed = cipher::wrap(out.seed(), reader, &label, key)?;
+    let wrapped = WrappedKey { version: secret.version, sealed: Some(sealed) };
     Some((SharedKey::WrappedKey(name.clone(), reader), SharedValue::WrappedKey(Arc::new(wrapped))))
 }

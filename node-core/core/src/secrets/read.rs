@@ -2,6 +2,7 @@
 
 use covey_types::{
     Name,
+    audience::Audience,
     ids::NodeId,
     secret::{SecretName, SecretValue},
     time::Wall,
@@ -14,19 +15,22 @@ use super::cipher;
 use crate::{
     gossip::GossipState,
     records::{SealedSecret, SharedKey, SharedValue, WrappedKey},
+    supervision::LocalView,
 };
 
 /// Secret without its value.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct SecretView {
     pub name: SecretName,
-    /// Node whose user set the value.
+    /// Node whose user may change the secret and its audience, besides the admins.
     pub owner: NodeId,
     /// Time of the last change.
     pub at: Wall,
-    /// Members that can read the value.
+    /// Members that may read the value.
+    pub audience: Audience,
+    /// Members of the audience that have the key.
     pub readers: Vec<NodeId>,
-    /// Names of former members that could read the value, which should be changed therefore.
+    /// Names of former readers that could read the value, which should be changed therefore.
     pub exposed_to: Vec<String>,
     /// Agents whose specifications use the secret.
     pub agents: Vec<Name>,
@@ -39,22 +43,28 @@ pub struct MissingSecret(pub SecretName);
 
 /// Returns all secrets, ordered by name.
 #[must_use]
-pub fn views(gossip: &GossipState) -> Vec<SecretView> {
+pub fn views(local: LocalView<'_>) -> Vec<SecretView> {
+    let gossip = local.gossip;
+    let rights = local.secret_rights();
     let specs = gossip.shared().iter().filter_map(|(_, value)| {
         if let SharedValue::Spec(spec) = value { Some(spec) } else { None }
     });
     let specs: Vec<_> = specs.filter(|spec| !spec.secrets.is_empty()).collect();
     let view = |(name, secret): (&SecretName, &SealedSecret)| {
         let keys = wrapped_keys(name, gossip).filter(|(_, key)| key.version == secret.version);
-        let (removed_members, members): (Vec<_>, Vec<_>) =
-            keys.partition(|(node, _)| was_removed(*node, gossip));
+        let (former_readers, members): (Vec<_>, Vec<_>) =
+            keys.partition(|(node, _)| rights.denies_reading(name, *node));
         let readers = members.into_iter().filter(|(_, key)| key.sealed.is_some());
         SecretView {
             name: name.clone(),
             owner: secret.owner,
             at: secret.at,
+            audience: rights.audience(name).map_or_else(
+                || Audience::Only([secret.owner].into()),
+                |(_, audience)| audience.clone(),
+            ),
             readers: readers.map(|(node, _)| node).collect(),
-            exposed_to: removed_members
+            exposed_to: former_readers
                 .into_iter()
                 .map(|(node, _)| node_name(node, gossip))
                 .collect(),
@@ -68,26 +78,39 @@ pub fn views(gossip: &GossipState) -> Vec<SecretView> {
     secrets(gossip).map(view).collect()
 }
 
+/// Returns the secrets whose present values a former reader could read.
+#[must_use]
+pub fn exposed(view: LocalView<'_>) -> Vec<SecretName> {
+    let rights = view.secret_rights();
+    let is_exposed = |(name, secret): &(&SecretName, &SealedSecret)| {
+        wrapped_keys(name, view.gossip)
+            .any(|(node, key)| key.version == secret.version && rights.denies_reading(name, node))
+    };
+    secrets(view.gossip).filter(is_exposed).map(|(name, _)| name.clone()).collect()
+}
+
 /// Returns the value of a secret; `None` if the holder of `identity` cannot read it.
 #[must_use]
 pub fn open(name: &SecretName, identity: &SigningKey, gossip: &GossipState) -> Option<SecretValue> {
     let secret = find(name, gossip)?;
-    let key = content_key(name, secret.version, identity, gossip)?;
-    let text = cipher::decrypt(key, &cipher::label(name, secret.version), &secret.sealed)?;
+    let key = content_key(name, secret, identity, gossip)?;
+    let label = cipher::label(name, secret.owner, secret.version);
+    let text = cipher::decrypt(key, &label, &secret.sealed)?;
     SecretValue::new(String::from_utf8(text).ok()?).ok()
 }
 
 /// Returns the key of a secret's value; `None` if the holder of `identity` has no copy.
 pub(super) fn content_key(
     name: &SecretName,
-    version: u64,
+    secret: &SealedSecret,
     identity: &SigningKey,
     gossip: &GossipState,
 ) -> Option<[u8; 32]> {
     let reader = NodeId(identity.verifying_key().to_bytes());
     let value = gossip.shared().get(&SharedKey::WrappedKey(name.clone(), reader))?;
     let SharedValue::WrappedKey(wrapped) = value else { return None };
-    cipher::unwrap(identity, &cipher::label(name, version), wrapped.sealed.as_ref()?)
+    let label = cipher::label(name, secret.owner, secret.version);
+    cipher::unwrap(identity, &label, wrapped.sealed.as_ref()?)
 }
 
 pub(super) fn secrets(gossip: &GossipState) -> impl Iterator<Item = (&SecretName, &SealedSecret)> {
@@ -97,7 +120,7 @@ pub(super) fn secrets(gossip: &GossipState) -> impl Iterator<Item = (&SecretName
     })
 }
 
-pub(super) fn find<'a>(name: &SecretName, gossip: &'a GossipState) -> Option<&'a SealedSecret> {
+fn find<'a>(name: &SecretName, gossip: &'a GossipState) -> Option<&'a SealedSecret> {
     let value = gossip.shared().get(&SharedKey::Secret(name.clone()))?;
     if let SharedValue::Secret(secret) = value { Some(secret) } else { None }
 }
@@ -115,12 +138,6 @@ pub(super) fn wrapped_keys<'a>(
         }
         _ => None,
     })
-}
-
-/// Returns `true` if `node` left the cluster permanently, or was removed.
-pub(super) fn was_removed(node: NodeId, gossip: &GossipState) -> bool {
-    let membership = gossip.shared().entry(&SharedKey::Member(node));
-    matches!(membership, Some((_, SharedValue::Deleted)))
 }
 
 fn node_name(node: NodeId, gossip: &GossipState) -> String {

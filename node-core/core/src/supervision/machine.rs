@@ -31,7 +31,7 @@ use crate::{
         decision::Decision,
         is_leaving,
         moves::MoveTracker,
-        placement::{MemberReachability, PlacementCandidate},
+        placement::{MemberReachability, PlacementCandidate, SecretRights},
         spec_of,
         tcp_ports::TcpPorts,
     },
@@ -46,6 +46,14 @@ pub struct LocalView<'a> {
     pub roster: &'a Roster,
     /// Liveness of the members.
     pub membership: &'a Membership,
+}
+
+impl<'a> LocalView<'a> {
+    /// Returns the rights of the members to secrets.
+    #[must_use]
+    pub fn secret_rights(self) -> SecretRights<'a> {
+        SecretRights { shared: self.gossip.shared(), roster: self.roster }
+    }
 }
 
 /// Agents hosted by this node, and agents that this node may have to start.
@@ -176,6 +184,7 @@ impl Supervision {
                 },
                 summary: summary_of(view.gossip, node),
                 name: name_of(view.gossip, node),
+                secrets: view.secret_rights(),
             }
         };
         view.roster.iter().map(candidate).collect()
@@ -227,7 +236,12 @@ impl Supervision {
         )]
         match event {
             InternalEvent::RecordChanged(origin, key) => self.on_record(*origin, key, view, out),
-            InternalEvent::SharedChanged(SharedKey::Scheduling(_) | SharedKey::Freeze) => {
+            InternalEvent::SharedChanged(
+                SharedKey::Scheduling(_)
+                | SharedKey::Freeze
+                | SharedKey::Secret(_)
+                | SharedKey::SecretReaders(..),
+            ) => {
                 self.dirty.append(&mut self.waiting);
             }
             InternalEvent::MembersChanged => self.on_partition_change(now, view),

@@ -5,11 +5,13 @@
 
 mod exclusion;
 mod score;
+mod secret_rights;
 
 pub use exclusion::{
     Exclusion, exclusions, is_barred_away, is_permitted, is_suitable, travels_with,
 };
 pub use score::{score, steward};
+pub use secret_rights::SecretRights;
 
 use covey_types::{
     agent::{AgentSpec, Intent},
@@ -31,6 +33,7 @@ pub struct PlacementCandidate<'a> {
     pub summary: Option<&'a NodeSummary>,
     /// Last known name, also of a node that is offline.
     pub name: Option<&'a str>,
+    pub secrets: SecretRights<'a>,
 }
 
 /// Reachability of a member.

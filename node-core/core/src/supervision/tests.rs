@@ -1,21 +1,35 @@
 //! Placement and the restart rule; whole clusters are tested in the simulator.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, sync::LazyLock, time::Duration};
 
 use covey_types::{
     agent::{
         AgentExit, AgentSpec, Builtin, Container, ExitConsequence, ExitReason, Intent, Placement,
         Program, ProgramPolicy, RestartPolicy, RestartRule, Runtime, replica::base_of,
     },
-    certificate::Role,
+    certificate::{Certificate, Role},
     ids::{Name, NodeId},
     node_summary::NodeSummary,
     time::Wall,
 };
+use ed25519_dalek::SigningKey;
 
-use crate::supervision::placement::{
-    Exclusion, MemberReachability, PlacementCandidate, best_node, exclusions,
+use crate::{
+    gossip::shared::SharedValues,
+    membership::Roster,
+    supervision::placement::{
+        Exclusion, MemberReachability, PlacementCandidate, SecretRights, best_node, exclusions,
+    },
 };
+
+/// State of a cluster without secrets.
+static NO_SECRETS: LazyLock<(SharedValues, Roster)> = LazyLock::new(|| {
+    let key = SigningKey::from_bytes(&[1; 32]);
+    let founder = Certificate::for_founder(&key, NodeId([1; 32]), Wall(0));
+    let shared = SharedValues::default();
+    let roster = Roster::new(&founder, &shared, Wall(0));
+    (shared, roster)
+});
 
 /// The same members yield the same placement a thousand times, in any order of the member list.
 #[test]
@@ -264,6 +278,7 @@ fn candidates(summaries: &[(NodeId, NodeSummary)]) -> Vec<PlacementCandidate<'_>
             agents: 0,
             summary: Some(summary),
             name: Some(&summary.name),
+            secrets: SecretRights { shared: &NO_SECRETS.0, roster: &NO_SECRETS.1 },
         })
         .collect()
 }

@@ -656,6 +656,9 @@ commands! {
     "secret.set" secret::set: SetSecret => (),
         Operator T0 "Set a secret" "Set or change a value that agents get as an environment \
         variable." ["token", "password", "key", "credentials"];
+    "secret.share" secret::share: ShareSecret => (),
+        Operator T0 "Choose who reads a secret" "Choose the computers that can read a secret, and \
+        run the agents that use it." ["readers", "token", "password", "access"];
     "secret.list" secret::list: ListSecrets => Vec<SecretView>,
         Observer Read "List secrets" "List all secrets without their values."
         ["token", "password", "key", "credentials"];

@@ -182,7 +182,7 @@ pub(super) async fn start(
     let secrets: Vec<ImportedSecret> =
         agents.iter().flat_map(|imported| imported.secrets.clone()).collect();
     for ImportedSecret { name, value } in secrets {
-        secret::set(control, SetSecret { name, value }).await?;
+        secret::set(control, SetSecret { name, value, audience: None }).await?;
     }
     let names: Vec<Name> = agents.iter().map(|imported| imported.spec.name.clone()).collect();
     let owned_control = control.clone();

@@ -158,6 +158,9 @@ pub(super) async fn get(control: &Control, request: GetJob) -> ApiResult<JobView
         let is_busy = candidates.values().any(|candidates| !candidates.is_empty());
         let reason = if is_busy {
             "all computers that may run it are busy"
+        } else if !view.spec.secrets.is_empty() {
+            "no computer may run it: check that the submitter and a computer that runs its \
+             programs may read its secrets, and check the labels"
         } else {
             "no computer may run it: check the labels, which computers run programs of others, \
              that one has Linux or macOS, and that the submitter is an operator"

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use covey_types::{
     ids::{NodeId, hex, unhex},
     job::JobSpec,
+    secret::SecretName,
 };
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -23,6 +24,9 @@ pub struct JobQueue {
     node: Option<NodePrefix>,
     /// Required labels.
     pub labels: BTreeMap<String, String>,
+    /// Secrets that the node must be permitted to read.
+    #[serde(default)]
+    pub secrets: BTreeSet<SecretName>,
 }
 
 /// Class of a job. Each node has one job slot per CPU for every class.
@@ -76,6 +80,7 @@ impl JobQueue {
             submitter: submitter.into(),
             node: spec.node.map(NodePrefix::from),
             labels: spec.needs.clone(),
+            secrets: spec.secrets.iter().cloned().collect(),
         };
         checked_words(&queue.words())?;
         Ok(queue)
@@ -99,6 +104,7 @@ impl JobQueue {
         const FIXED_SIZE: usize = 24;
         FIXED_SIZE
             + self.labels.iter().map(|(name, value)| name.len() + value.len() + 2).sum::<usize>()
+            + self.secrets.iter().map(|name| name.as_str().len() + 1).sum::<usize>()
     }
 
     /// Returns the sorted words of the queue's text form.
@@ -113,8 +119,14 @@ impl JobQueue {
         });
         words.extend(self.node.map(|node| format!("on:{}", hex(&node.0))));
         words.extend(self.labels.iter().map(|(name, value)| format!("{name}={value}")));
+        words.extend(self.secrets.iter().map(|name| format!("secret:{name}")));
         words.sort_unstable();
         words
+    }
+
+    /// Returns the secret that a word of the text form names.
+    pub(super) fn secret_of(word: &str) -> Option<SecretName> {
+        SecretName::new(word.strip_prefix("secret:")?).ok()
     }
 
     /// Parses [`Self::words`], as people type them to select a queue.
@@ -123,9 +135,12 @@ impl JobQueue {
         let mut submitter = None;
         let mut node = None;
         let mut labels = BTreeMap::new();
+        let mut secrets = BTreeSet::new();
         for word in words.iter().filter(|word| **word != Self::WORD) {
             if let Some((name, value)) = word.split_once('=') {
                 labels.insert(name.to_owned(), value.to_owned());
+            } else if let Some(name) = Self::secret_of(word) {
+                secrets.insert(name);
             } else if let Some(text) = word.strip_prefix("from:/") {
                 class = match text {
                     "batch" => JobClass::Batch,
@@ -139,7 +154,7 @@ impl JobQueue {
                 node = Some(NodePrefix(unhex(word.strip_prefix("on:")?)?));
             }
         }
-        Some(Self { class, submitter: submitter?, node, labels })
+        Some(Self { class, submitter: submitter?, node, labels, secrets })
     }
 }
 
@@ -216,5 +231,17 @@ mod tests {
             assert_eq!(wire::from_bytes::<Queue>(&wire::to_bytes(&queue).unwrap()).unwrap(), queue);
         }
         assert_eq!("covey-run".parse::<Queue>(), Err(QueueError));
+    }
+
+    #[test]
+    fn secrets_of_a_job_do_not_count_against_the_words_of_its_queue() {
+        let secrets = (0..20).map(|index| format!("app/KEY_{index}").parse().unwrap()).collect();
+        let spec = JobSpec { secrets, ..JobSpec::default() };
+
+        let jobs = JobQueue::new(&spec, NodeId([1; 32]), JobClass::Batch).unwrap();
+
+        assert_eq!(jobs.secrets.len(), 20);
+        let queue = Queue::Jobs(jobs);
+        assert_eq!(queue.to_string().parse::<Queue>().unwrap(), queue);
     }
 }

@@ -86,7 +86,11 @@ pub(super) fn checked_words<T: AsRef<str>>(words: &[T]) -> Result<BTreeSet<&str>
         (1..=Queue::MAX_WORD_LEN).contains(&word.len())
             && !word.contains(|c: char| c == '+' || c.is_control() || c.is_whitespace())
     };
-    let are_valid = (1..=Queue::MAX_WORDS).contains(&words.len()) && words.iter().all(is_valid);
+    // The size of a job limits its secrets.
+    let is_job = words.contains(JobQueue::WORD);
+    let is_limited = |word: &&str| !is_job || JobQueue::secret_of(word).is_none();
+    let limited: Vec<&str> = words.iter().copied().filter(is_limited).collect();
+    let are_valid = (1..=Queue::MAX_WORDS).contains(&limited.len()) && limited.iter().all(is_valid);
     are_valid.then_some(words).ok_or(QueueError)
 }
 

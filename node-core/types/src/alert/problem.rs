@@ -117,6 +117,8 @@ kinds! {
     SnapshotDamaged "snapshot_damaged" Warning;
     /// A background task of this node has panicked, and was restarted.
     InternalError "internal_error" Critical;
+    /// A node that may no longer read a secret had its present value.
+    SecretExposed "secret_exposed" Warning;
 }
 
 impl ProblemKind {

@@ -9,17 +9,32 @@
   import { commandLineOf } from "$lib/format/shell";
   import { joinList } from "$lib/format/text";
   import { ago } from "$lib/format/time";
-  import { operatorReason } from "$lib/state/actions";
+  import type { SecretView } from "$lib/ipc/bindings";
+  import { adminReason, operatorReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
+  import { cluster } from "$lib/state/cluster.svelte";
   import { agentHref, route, setQuery } from "$lib/state/route.svelte";
   import { secrets } from "$lib/state/secrets.svelte";
 
   import SetSecret from "./SetSecret.svelte";
+  import ShareSecret from "./ShareSecret.svelte";
 
   let isAdding = $state(false);
+  let shared = $state.raw<SecretView>();
   const chosen = $derived(route().query["secret"]);
 
   $effect(() => secrets.start());
+
+  /** Returns the reason why this computer may not change a secret, or null. */
+  function changeReason({ owner }: SecretView): string | null {
+    if (owner === cluster.self?.id || adminReason() === null) return operatorReason();
+    return `Only ${cluster.nodeName(owner)} and admins can change this secret.`;
+  }
+
+  function readersOf({ audience, readers }: SecretView): string {
+    if (audience === "operators") return "all operators and admins";
+    return joinList(readers.map((id) => cluster.nodeName(id))).join("") || "no computer";
+  }
 
   const removal = (agents: readonly string[]) =>
     agents.length === 0
@@ -34,12 +49,13 @@
     </Button>
   {/snippet}
   <p class="quiet">
-    Passwords and tokens that programs get as environment variables, on every computer. They are
-    stored encrypted, and cannot be read back.
+    Passwords and tokens that programs get as environment variables, on the computers that you
+    choose. They are stored encrypted, and cannot be read back.
   </p>
   {#if secrets.fault}<p class="bad" role="alert">{secrets.fault}</p>{/if}
   <ul>
-    {#each secrets.list ?? [] as { name, at, agents, exposed_to } (name)}
+    {#each secrets.list ?? [] as secret (secret.name)}
+      {@const { name, at, agents, exposed_to } = secret}
       <li aria-label={name}>
         <KeyRound aria-hidden="true" />
         <div class="text">
@@ -53,22 +69,25 @@
                 {index > 0 ? ", " : ""}<a href={agentHref(agent)}>{agent}</a>
               {/each}
             {/if}
-            · set {ago(at, now())}
+            · set {ago(at, now())} · read by {readersOf(secret)}
           </p>
           {#if exposed_to.length > 0}
             <p class="bad">
-              Change it: {joinList(exposed_to).join("")} could read it, and left the cluster.
+              Change it: {joinList(exposed_to).join("")} may no longer read it, but could have kept it.
             </p>
           {/if}
         </div>
         <div class="actions">
-          <Button small reason={operatorReason()} onclick={() => setQuery({ secret: name })}>
+          <Button small reason={changeReason(secret)} onclick={() => (shared = secret)}
+            >Readers</Button
+          >
+          <Button small reason={changeReason(secret)} onclick={() => setQuery({ secret: name })}>
             Change
           </Button>
           <Confirm
             action="Remove {name}"
             sentence={removal(agents)}
-            reason={operatorReason()}
+            reason={changeReason(secret)}
             line={commandLineOf("secret.remove", name)}
             onconfirm={() => secrets.remove(name)}>Remove</Confirm
           >
@@ -82,6 +101,8 @@
 
 {#if chosen !== undefined}
   {#key chosen}<SetSecret name={chosen} onclose={() => setQuery({ secret: null })} />{/key}
+{:else if shared}
+  <ShareSecret secret={shared} onclose={() => (shared = undefined)} />
 {:else if isAdding}
   <SetSecret onclose={() => (isAdding = false)} />
 {/if}

@@ -7,9 +7,11 @@
   import Modal from "$design/Modal.svelte";
   import SecretField from "$design/SecretField.svelte";
   import TextField from "$design/TextField.svelte";
+  import AudienceField from "$features/audience/AudienceField.svelte";
   import { secretNameFault } from "$lib/format/id";
   import { commandLineOf } from "$lib/format/shell";
   import { joinList, listOrCount } from "$lib/format/text";
+  import type { Audience } from "$lib/ipc/bindings";
   import { operatorReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { restartAgent } from "$lib/state/commands";
@@ -21,6 +23,8 @@
 
   let typedName = $state(untrack(() => fixedName ?? ""));
   let value = $state("");
+  /** Undefined until the user chooses: an existing secret then keeps its readers. */
+  let audience = $state.raw<Audience>();
   let tried = $state(false);
   let busy = $state(false);
   let error = $state<string>();
@@ -47,7 +51,7 @@
     // Agents that wait for a new secret start by themselves.
     const users = existing?.agents.filter(hasProcess) ?? [];
     busy = true;
-    error = await secrets.set([{ name, value }]);
+    error = await secrets.set([{ name, value, ...(audience === undefined ? {} : { audience }) }]);
     busy = false;
     if (error !== undefined) return;
     value = "";
@@ -99,6 +103,13 @@
         hint="Stored and sent encrypted. It cannot be shown again."
         fault={tried && value === "" ? "Enter the value." : undefined}
         bind:value
+      />
+      <AudienceField
+        label="Who can read it"
+        owner={existing?.owner ?? cluster.self?.id}
+        bind:audience={
+          () => audience ?? existing?.audience ?? "operators", (chosen) => (audience = chosen)
+        }
       />
       {#if tried && fixedName !== undefined && nameFault}<p role="alert">{nameFault}</p>{/if}
       {#if error}<p role="alert">{error}</p>{/if}

@@ -76,6 +76,7 @@ const APPEARANCES = {
   settings_dropped: { category: "settings", tone: "warn" },
   rate_reset: { category: "settings", tone: "idle" },
   secret_set: { category: "settings", tone: "idle" },
+  secret_shared: { category: "settings", tone: "idle" },
   secret_removed: { category: "settings", tone: "idle" },
   lease_granted: { category: "consensus", tone: "active" },
   lease_ended: { category: "consensus", tone: "idle" },

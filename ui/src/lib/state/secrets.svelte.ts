@@ -1,6 +1,7 @@
 // Secrets without their values, polled while a page or a form shows them.
 
-import type { SecretView } from "$lib/ipc/bindings";
+import type { Audience, SecretView } from "$lib/ipc/bindings";
+import type { Args } from "$lib/ipc/protocol";
 
 import { type Result, runCommand, tryCommand } from "./commands";
 import { repeat } from "./repeat";
@@ -28,12 +29,20 @@ class Secrets {
   }
 
   /** Sets secrets one after the other. Returns the first error, or undefined. */
-  async set(values: readonly { name: string; value: string }[]): Promise<string | undefined> {
+  async set(values: readonly Args<"secret.set">[]): Promise<string | undefined> {
     for (const secret of values) {
       const result = await tryCommand("secret.set", secret);
       if (!result.ok) return result.text;
     }
     if (values.length > 0) await this.#reload();
+    return undefined;
+  }
+
+  /** Chooses the readers of a secret. Returns the error, or undefined. */
+  async share(name: string, audience: Audience): Promise<string | undefined> {
+    const result = await tryCommand("secret.share", { name, audience });
+    if (!result.ok) return result.text;
+    await this.#reload();
     return undefined;
   }
 

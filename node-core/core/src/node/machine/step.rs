@@ -110,7 +110,9 @@ impl Node {
             InternalEvent::SharedChanged(SharedKey::Member(_) | SharedKey::Revoked(_)) => {
                 self.on_roster(now);
             }
-            InternalEvent::SharedChanged(SharedKey::Secret(name)) => self.on_secret(name),
+            InternalEvent::SharedChanged(
+                SharedKey::Secret(name) | SharedKey::SecretReaders(name, _),
+            ) => self.on_secret(name),
             InternalEvent::SharedChanged(SharedKey::WrappedKey(name, node)) if *node == self.me => {
                 self.on_secret(name);
             }
@@ -149,7 +151,7 @@ impl Node {
         self.data.on_internal_event(&event, view, &mut self.out);
         self.migration.on_internal_event(now, &event, view, &mut self.out);
         self.crdt.on_internal_event(now, &event, &self.gossip, &mut self.out);
-        self.secrets.on_internal_event(&event, view);
+        self.secrets.on_internal_event(&event);
         RoutePublisher::on_internal_event(&event, &mut self.out);
     }
 

@@ -22,7 +22,7 @@ fn agent_that_lacks_its_secret_starts_once_the_secret_is_set() {
     node.report_exit("a", ExitReason::CannotRun { error: missing.to_string() });
     assert_eq!((missing, node.started.len()), (MissingSecret(token()), 1));
 
-    node.command(Command::SetSecret { name: token(), value: value("correct horse") });
+    node.command(set_token());
 
     assert_eq!(node.started.len(), 2);
     let result = node.node.open_secrets(&[token()]);
@@ -35,7 +35,7 @@ fn secret_that_arrives_during_a_start_is_used_by_the_next() {
     let mut node = TestNode::start();
     node.command(start_with_token());
     let missing = node.node.open_secrets(&[token()]).unwrap_err();
-    node.command(Command::SetSecret { name: token(), value: value("correct horse") });
+    node.command(set_token());
 
     node.report_exit("a", ExitReason::CannotRun { error: missing.to_string() });
 
@@ -45,7 +45,7 @@ fn secret_that_arrives_during_a_start_is_used_by_the_next() {
 #[test]
 fn value_is_encrypted_on_disk_and_survives_a_restart() {
     let mut node = TestNode::start();
-    node.command(Command::SetSecret { name: token(), value: value("correct horse") });
+    node.command(set_token());
 
     let node = node.restart();
 
@@ -64,7 +64,7 @@ fn copies_of_a_node_encrypt_under_different_keys() {
     let sealed = |entropy| {
         let mut node = TestNode::start();
         node.node.set_entropy([entropy; 32]);
-        node.command(Command::SetSecret { name: token(), value: value("correct horse") });
+        node.command(set_token());
         node.node.shared().get(&SharedKey::Secret(token())).cloned().unwrap()
     };
 
@@ -75,7 +75,7 @@ fn copies_of_a_node_encrypt_under_different_keys() {
 #[test]
 fn removed_secret_is_unknown() {
     let mut node = TestNode::start();
-    node.command(Command::SetSecret { name: token(), value: value("correct horse") });
+    node.command(set_token());
 
     node.command(Command::RemoveSecret { name: token() });
     node.command(Command::RemoveSecret { name: token() });
@@ -91,6 +91,10 @@ fn start_with_token() -> Command {
     let spec = AgentSpec::new(Name::new("a").unwrap(), Runtime::Program(program));
     let spec = Box::new(AgentSpec { secrets: vec![token()], ..spec });
     Command::StartAgent { spec, pin: None, replace: false }
+}
+
+fn set_token() -> Command {
+    Command::SetSecret { name: token(), value: value("correct horse"), audience: None }
 }
 
 fn token() -> SecretName {

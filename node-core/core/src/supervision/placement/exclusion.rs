@@ -5,6 +5,7 @@ use covey_types::{
     certificate::Role,
     ids::{Name, NodeId},
     node_summary::NodeSummary,
+    secret::SecretName,
 };
 
 use crate::supervision::placement::PlacementCandidate;
@@ -61,6 +62,12 @@ pub enum Exclusion {
     /// The owner of the node allows no programs of remote users.
     #[error("does not accept agents from other computers")]
     Programs,
+    /// The node is no reader of a secret of the agent.
+    #[error("may not read the secret {0}")]
+    Secret(SecretName),
+    /// The owner of the agent is no reader of one of its secrets.
+    #[error("the computer that started the agent may not read the secret {0}")]
+    SecretOfOwner(SecretName),
     /// A portable computer in another network runs no agents of other owners.
     #[error("away from home")]
     Away,
@@ -120,6 +127,11 @@ pub fn exclusions(
     if is_barred_away(spec, intent, candidate.node, summary) {
         violations.push(Exclusion::Away);
     }
+    let rights = candidate.secrets;
+    let secret = spec.secrets.iter().find(|name| rights.denies_reading(name, candidate.node));
+    violations.extend(secret.cloned().map(Exclusion::Secret));
+    let secret = spec.secrets.iter().find(|name| rights.denies_use(name, intent.owner));
+    violations.extend(secret.cloned().map(Exclusion::SecretOfOwner));
     violations
 }
 

@@ -243,6 +243,9 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![origin, format!(" dropped a queued change: {change}; {reason}")]
         }
         EventKind::SecretSet { name } => sentence![origin, format!(" set the secret {name}")],
+        EventKind::SecretShared { name } => {
+            sentence![origin, format!(" changed who can read the secret {name}")]
+        }
         EventKind::SecretRemoved { name } => {
             sentence![origin, format!(" removed the secret {name}")]
         }

@@ -236,6 +236,10 @@ pub(super) async fn secrets(person: &Person<'_>) {
     assert_eq!(row["readers"], json!([person.id()]));
     assert!(!row.to_string().contains(value), "{row}");
 
+    let audience = json!({ "only": [person.id()] });
+    person.run("secret.share", json!({ "name": "API_TOKEN", "audience": audience })).await;
+    assert_eq!(person.await_row("secret.list", "name", "API_TOKEN").await["audience"], audience);
+
     person.run("secret.remove", json!({ "name": "API_TOKEN" })).await;
     person.await_no_row("secret.list", "name", "API_TOKEN").await;
 }

@@ -1,0 +1,56 @@
+//! Members that an owner trusts with a secret, or with the data of an agent.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use crate::{certificate::Role, ids::NodeId};
+
+/// Members that an owner trusts. Only the owner's choice and the roles that admins grant count, so
+/// no member enters an audience by its own statement.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum Audience {
+    /// All operators and admins, also those that join later.
+    #[default]
+    Operators,
+    /// The owner and these members.
+    Only(BTreeSet<NodeId>),
+}
+
+impl Audience {
+    /// Returns `true` if `node` belongs to the audience of `owner`. `role` is the present role of
+    /// `node`; `None` for a node that is no member.
+    ///
+    /// Observers belong to no audience, and the owner counts only as an operator or admin.
+    #[must_use]
+    pub fn includes(&self, owner: NodeId, node: NodeId, role: Option<Role>) -> bool {
+        let is_operator = role >= Some(Role::Operator);
+        match self {
+            Self::Operators => is_operator,
+            Self::Only(nodes) => {
+                is_operator && node == owner || role >= Some(Role::Worker) && nodes.contains(&node)
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn worker_needs_to_be_chosen_and_an_observer_never_counts() {
+        let [owner, chosen, other] = [1, 2, 3].map(|byte| NodeId([byte; 32]));
+        let roles = [None, Some(Role::Observer), Some(Role::Worker), Some(Role::Operator)];
+        let by_role =
+            |audience: &Audience, node| roles.map(|role| audience.includes(owner, node, role));
+        let only = Audience::Only([chosen].into());
+
+        assert_eq!(by_role(&Audience::Operators, other), [false, false, false, true]);
+        assert_eq!(by_role(&only, owner), [false, false, false, true]);
+        assert_eq!(by_role(&only, chosen), [false, false, true, true]);
+        assert_eq!(by_role(&only, other), [false; 4]);
+    }
+}
