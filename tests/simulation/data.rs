@@ -10,6 +10,7 @@ use covey_sim::{World, invariant::Violation, workload};
 use covey_types::{
     Name,
     agent::{AgentSpec, DataFolder, PartitionClass, Program, ProgramPolicy, Runtime},
+    audience::Audience,
     certificate::Role,
 };
 
@@ -190,6 +191,32 @@ fn replicas_stay_on_nodes_that_may_run_the_agent_for_every_seed() {
         }
         Err(Violation::new("copies stay", format!("{actual:?}")))
     });
+}
+
+/// The second machine is a worker that states that it runs the programs of all.
+#[test]
+fn snapshots_and_logs_reach_a_worker_only_if_the_owner_lists_it() {
+    let mut world = cluster(1);
+    let node = world.id(1);
+    drop(world.ask(0, Command::SetRole { node, role: Role::Worker }));
+    drop(world.ask(1, Command::SetPrograms { programs: ProgramPolicy::Cluster }));
+    world.run_for(Duration::from_secs(1));
+    let agent = write(&mut world, PartitionClass::default());
+    world.run_for(Duration::from_secs(5));
+
+    assert_eq!(versions(&world, &agent).map(|version| version.is_some()), [true, false, true]);
+    assert!(!world.node(0).unwrap().may_read_data(&agent, node));
+    assert_eq!(world.node(0).unwrap().log_keeper(&agent), Some(world.id(2)));
+
+    let mut spec = Box::new(spec(&agent, PartitionClass::default()));
+    spec.placement.keepers = Audience::Only([node].into());
+    let result = world.ask(0, Command::StartAgent { spec, pin: None, replace: true });
+
+    assert!(matches!(result, Some(Ok(_))), "{result:?}");
+    let is_copied = |world: &World| versions(world, &agent)[1].is_some();
+    assert!(world.run_until(Duration::from_secs(60), is_copied));
+    assert_eq!(world.node(0).unwrap().log_keeper(&agent), Some(node));
+    assert!(!world.node(0).unwrap().may_keep_data(&agent, world.id(2)));
 }
 
 #[test]

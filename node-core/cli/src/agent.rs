@@ -237,6 +237,9 @@ pub(super) fn agent_table(agents: &[AgentView], names: &NodeNameTable, now: Wall
 /// Starts an agent and waits until it runs.
 async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
     let mut spec = spec::from_args(args)?;
+    if let Some(keepers) = find::audience(client, &args.place.keepers).await? {
+        spec.placement.keepers = keepers;
+    }
     spec::describe_files(&spec).iter().for_each(|line| out.note(line));
     spec::store_large_files(client, &mut spec).await?;
     let lacks_readiness_check = spec.ports.is_empty()

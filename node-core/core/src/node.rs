@@ -25,6 +25,7 @@ mod health;
 mod home;
 mod input;
 mod joining;
+mod log_keeper;
 mod machine;
 mod monitor;
 mod names;

@@ -3,7 +3,6 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use covey_types::{
-    certificate::Role,
     ids::{Name, NodeId},
     node_summary::NodeSummary,
     time::Instant,
@@ -11,7 +10,7 @@ use covey_types::{
 
 use crate::supervision::{
     DesiredState, LocalView, desired_state,
-    placement::{self, is_permitted},
+    placement::{self, is_keeper, is_permitted},
     summary_of,
 };
 
@@ -61,15 +60,15 @@ pub(super) fn backup_node(name: &Name, holder: NodeId, view: LocalView<'_>) -> O
 
 /// Returns `true` if a member may receive the state and the files of an agent.
 ///
-/// Observers may not, because they run no agents. Neither may a node that accepts only the programs
-/// of its own user, if the agent belongs to another user.
+/// The owner of the agent chooses these members. A node can only decline: it accepts only the
+/// programs of its own user, and the agent belongs to another user.
 pub(crate) fn may_have_state(
     desired: &DesiredState<'_>,
     node: NodeId,
     view: LocalView<'_>,
 ) -> bool {
-    let is_host = view.roster.role(node).is_some_and(|role| role != Role::Observer);
-    let summary = summary_of(view.gossip, node).filter(|_| is_host);
+    let is_trusted = is_keeper(desired.spec, &desired.intent, node, view.roster.role(node));
+    let summary = summary_of(view.gossip, node).filter(|_| is_trusted);
     summary.is_some_and(|summary| is_permitted(desired.spec, &desired.intent, node, summary))
 }
 

@@ -118,7 +118,10 @@ impl DecisionInputs<'_> {
                     && candidate.node != self.me
                     && placement::exclusions(desired.spec, &desired.intent, candidate).is_empty()
             });
-            if self.lacks_lease(desired) || self.is_barred_away(desired) {
+            let role = self.view.roster.role(self.me);
+            let is_distrusted = desired.spec.keeps_state()
+                && !placement::is_keeper(desired.spec, &desired.intent, self.me, role);
+            if self.lacks_lease(desired) || self.is_barred_away(desired) || is_distrusted {
                 return Decision::Stop;
             }
             return Decision::Renew(

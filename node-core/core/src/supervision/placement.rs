@@ -8,7 +8,7 @@ mod score;
 mod secret_rights;
 
 pub use exclusion::{
-    Exclusion, exclusions, is_barred_away, is_permitted, is_suitable, travels_with,
+    Exclusion, exclusions, is_barred_away, is_keeper, is_permitted, is_suitable, travels_with,
 };
 pub use score::{score, steward};
 pub use secret_rights::SecretRights;

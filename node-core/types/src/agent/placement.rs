@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::ids::Name;
+use crate::{audience::Audience, ids::Name};
 
 /// Constraints on the node of an agent, and the strategy that selects a permitted node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -35,6 +35,10 @@ pub struct Placement {
     /// `true` if a joining node takes over its share of the agents; only agents with state hand-off
     /// are moved.
     pub redistribute: bool,
+    /// Members that may store snapshots and copies of the log. An agent that keeps data or state
+    /// runs only on these.
+    #[ts(as = "Option<Audience>", optional)]
+    pub keepers: Audience,
 }
 
 /// Strategy that selects a node among those permitted. All but the first two depend on existing

@@ -3,7 +3,9 @@
   import NumberField from "$design/NumberField.svelte";
   import SelectField from "$design/SelectField.svelte";
   import TextField from "$design/TextField.svelte";
+  import AudienceField from "$features/audience/AudienceField.svelte";
   import type { PartitionClass, PlacementStrategy } from "$lib/ipc/bindings";
+  import { cluster } from "$lib/state/cluster.svelte";
 
   import type { Faults } from "./faults";
   import Options from "./Options.svelte";
@@ -111,6 +113,11 @@
     label="Required labels"
     hint="For example room=lab, or gpu with any value."
     bind:value={draft.labels}
+  />
+  <AudienceField
+    label="Who may keep its snapshots and log"
+    owner={cluster.self?.id}
+    bind:audience={draft.keepers}
   />
   <SelectField label="Operating system" options={systems} bind:value={draft.os} />
   <SelectField

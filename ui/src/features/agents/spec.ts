@@ -1,6 +1,7 @@
 // Conversion of the agent form to a specification.
 
 import type {
+  Audience,
   Builtin,
   PartitionClass,
   GroupStrategy,
@@ -71,6 +72,8 @@ export type Draft = {
   labels: string;
   near: string;
   apart: string;
+  /** Computers that may keep the data and copies of the log. */
+  keepers: Audience;
   strategy: PlacementStrategy;
   spreadBy: string;
   replicas: number;
@@ -171,6 +174,7 @@ export function emptyDraft(template: Template): Draft {
     labels: "",
     near: "",
     apart: "",
+    keepers: "operators",
     strategy: "rendezvous",
     spreadBy: "",
     replicas: 1,
@@ -229,6 +233,7 @@ export function toSpec(draft: Draft): SpecDraft {
       spread_by:
         canSpreadByLabel(draft) && draft.spreadBy.trim() !== "" ? draft.spreadBy.trim() : null,
       redistribute: handoff && draft.redistribute,
+      keepers: draft.keepers,
     },
     limits: {
       memory_mib: draft.memoryMib ?? UNLIMITED_MIB,

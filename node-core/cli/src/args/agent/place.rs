@@ -35,6 +35,10 @@ pub(crate) struct PlaceArgs {
     /// Agent that must run on another node
     #[arg(long, value_name = "AGENT")]
     apart: Vec<Name>,
+    /// Nodes besides this one that may keep the agent's data and copies of its log; default: all
+    /// operators and admins
+    #[arg(long, value_name = "NODE", value_delimiter = ',')]
+    pub(crate) keepers: Vec<String>,
     /// Number of replicas, named NAME.1, NAME.2 and so on
     #[arg(long, value_name = "COUNT")]
     replicas: Option<u32>,

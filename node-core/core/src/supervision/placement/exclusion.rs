@@ -68,6 +68,9 @@ pub enum Exclusion {
     /// The owner of the agent is no reader of one of its secrets.
     #[error("the computer that started the agent may not read the secret {0}")]
     SecretOfOwner(SecretName),
+    /// The agent keeps data or state, and its owner does not trust the node with them.
+    #[error("is not among the computers that may keep the agent's data")]
+    NoKeeper,
     /// A portable computer in another network runs no agents of other owners.
     #[error("away from home")]
     Away,
@@ -127,12 +130,22 @@ pub fn exclusions(
     if is_barred_away(spec, intent, candidate.node, summary) {
         violations.push(Exclusion::Away);
     }
+    if spec.keeps_state() && !is_keeper(spec, intent, candidate.node, Some(candidate.role)) {
+        violations.push(Exclusion::NoKeeper);
+    }
     let rights = candidate.secrets;
     let secret = spec.secrets.iter().find(|name| rights.denies_reading(name, candidate.node));
     violations.extend(secret.cloned().map(Exclusion::Secret));
     let secret = spec.secrets.iter().find(|name| rights.denies_use(name, intent.owner));
     violations.extend(secret.cloned().map(Exclusion::SecretOfOwner));
     violations
+}
+
+/// Returns `true` if the owner of an agent trusts `node` with its data and with copies of its log.
+/// `role` is `None` for a node that is no member.
+#[must_use]
+pub fn is_keeper(spec: &AgentSpec, intent: &Intent, node: NodeId, role: Option<Role>) -> bool {
+    spec.placement.keepers.includes(intent.owner, node, role)
 }
 
 /// Returns `true` if `node` is away from home, and the agent neither belongs to its user nor travels
