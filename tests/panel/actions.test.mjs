@@ -501,8 +501,10 @@ test("address is added and tested, and is notified when a service fails", async 
       .click();
     await page.getByText("Webhook", { exact: true }).click();
     const addresses = page.getByRole("list", { name: "Addresses" });
+    // The path of an address is a secret, and is not shown.
+    const shown = (url) => url.replace("/hook", "/…");
     const rowOf = (url) =>
-      addresses.getByRole("listitem").filter({ hasText: url });
+      addresses.getByRole("listitem").filter({ hasText: shown(url) });
     for (const url of [working, broken]) {
       await page.getByLabel("Web address").fill(url);
       await page.getByRole("button", { name: "Add address" }).click();
@@ -512,7 +514,7 @@ test("address is added and tested, and is notified when a service fails", async 
     await page.getByRole("button", { name: "Send a test" }).click();
     await rowOf(working).getByText("Test delivered").waitFor();
     await rowOf(broken).getByText("Test not delivered").waitFor();
-    await page.getByRole("button", { name: `Remove ${broken}` }).click();
+    await page.getByRole("button", { name: `Remove ${shown(broken)}` }).click();
     await rowOf(broken).waitFor({ state: "detached" });
 
     const runtime = { kind: "program", command: ["false"], stdio: "log" };

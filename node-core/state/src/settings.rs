@@ -26,6 +26,7 @@
 mod alert_rules;
 mod alert_targets;
 mod command;
+mod credentials;
 mod error;
 mod kind;
 mod layer;
@@ -45,6 +46,7 @@ pub use alert_targets::{AlertTarget, AlertTargetError, AlertTargets};
 pub use command::{
     SettingChange, SettingTarget, SettingsCommand, SettingsResponse, SettingsResult,
 };
+pub use credentials::conceal_credentials;
 pub use error::{SettingProblem, SettingsError};
 pub use kind::{Level, SettingKind, SettingValue};
 pub use layer::{Resolved, SettingSources};

@@ -214,12 +214,17 @@ impl AlertMonitor {
         }
     }
 
-    /// Returns the members that can be stewards.
+    /// Returns the members that can be stewards: the present operators and admins, which can read
+    /// the credentials of notifications, or without any of them the present workers.
     fn steward_candidates(&self, inputs: LocalView<'_>) -> Vec<NodeId> {
-        let is_eligible = |(node, role): &(NodeId, Role)| {
-            *role != Role::Observer && (*node == self.me || inputs.membership.is_present(*node))
+        let candidates = |min_role: Role| -> Vec<NodeId> {
+            let is_eligible = |(node, role): &(NodeId, Role)| {
+                *role >= min_role && (*node == self.me || inputs.membership.is_present(*node))
+            };
+            inputs.roster.iter().filter(is_eligible).map(|(node, _)| node).collect()
         };
-        inputs.roster.iter().filter(is_eligible).map(|(node, _)| node).collect()
+        let operators = candidates(Role::Operator);
+        if operators.is_empty() { candidates(Role::Worker) } else { operators }
     }
 
     /// Returns `true` if this node is the steward of a rule and a subject.

@@ -1,14 +1,18 @@
 //! Commands about secrets. No command returns a value.
 
 use covey_core::{Command, Node, secrets::SecretView};
+use covey_os::entropy;
+use covey_state::settings::conceal_credentials;
 use covey_types::{
+    Name,
     audience::Audience,
+    ids::hex,
     secret::{SecretName, SecretValue},
 };
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{ApiResult, Control, ListSecrets};
+use super::{ApiResult, Control, ErrorCode, ListSecrets};
 
 /// Sets or changes a secret; agents get the new value at their next start.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -55,4 +59,39 @@ pub(super) async fn list(control: &Control, _: ListSecrets) -> ApiResult<Vec<Sec
 
 pub(super) async fn remove(control: &Control, request: RemoveSecret) -> ApiResult<()> {
     control.execute(Command::RemoveSecret { name: request.name }).await
+}
+
+/// Stores the credentials in the value of the setting `key` as secrets, and returns the value that
+/// refers to them.
+///
+/// No secret is overwritten, so the present value keeps working if the change fails, and earlier
+/// versions of the settings can be restored.
+pub(super) async fn conceal(control: &Control, key: &Name, value: &str) -> ApiResult<String> {
+    if let Ok(unchanged) = conceal_credentials(key, value, |_| Err(())) {
+        return Ok(unchanged);
+    }
+    let scope = format!("{key}/");
+    let open_scope = move |node: &Node| -> Vec<(SecretName, SecretValue)> {
+        let names = node.secrets().into_iter().map(|secret| secret.name);
+        let names = names.filter(|name| name.as_str().starts_with(&scope));
+        names.flat_map(|name| node.open_secrets(&[name]).unwrap_or_default()).collect()
+    };
+    let mut known = control.node.read(open_scope).await?;
+    let stored_count = known.len();
+    let concealed = conceal_credentials(key, value, |credential| -> Result<SecretName, String> {
+        if let Some((name, _)) = known.iter().find(|(_, secret)| secret.reveal() == credential) {
+            return Ok(name.clone());
+        }
+        let id = entropy::bytes::<4>().map_err(|error| error.to_string())?;
+        let name = SecretName::new(&format!("{key}/CREDENTIAL_{}", hex(&id)));
+        let name = name.map_err(|error| error.to_string())?;
+        let secret = SecretValue::new(credential.to_owned()).map_err(|error| error.to_string())?;
+        known.push((name.clone(), secret));
+        Ok(name)
+    });
+    let concealed = concealed.map_err(|reason| ErrorCode::BadArguments { reason })?;
+    for (name, value) in known.split_off(stored_count) {
+        control.execute(Command::SetSecret { name, value, audience: None }).await?;
+    }
+    Ok(concealed)
 }

@@ -5,7 +5,7 @@ use covey_types::Name;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{ApiResult, Control, ErrorCode, ListSettings, core};
+use super::{ApiResult, Control, ErrorCode, ListSettings, core, secret};
 use crate::{
     handle::{SettingRequest, SettingsChanged},
     settings::{LocalSettingsError, SettingsView},
@@ -107,7 +107,12 @@ pub(super) async fn change(
     control: &Control,
     request: ChangeSettings,
 ) -> ApiResult<SettingsChanged> {
-    let ChangeSettings { changes, expected, queue, key } = request;
+    let ChangeSettings { mut changes, expected, queue, key } = request;
+    for change in &mut changes {
+        if let Some(value) = &mut change.value {
+            *value = secret::conceal(control, &change.key, value).await?;
+        }
+    }
     let command = SettingsCommand::Change { changes, expected };
     let key = core::key(key)?;
     Ok(control.node.change_settings(SettingRequest { command, key, queue }).await?)

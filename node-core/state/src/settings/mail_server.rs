@@ -51,6 +51,13 @@ impl MailServer {
         matches!(scheme, "smtp" | "smtps").then_some(url)
     }
 
+    /// Returns this server with another password; unchanged if the server has no login.
+    #[must_use]
+    pub fn with_password(&self, password: &str) -> Self {
+        let Some((user, old)) = self.url().and_then(|url| url.login) else { return self.clone() };
+        Self(self.0.replacen(&format!("://{user}:{old}@"), &format!("://{user}:{password}@"), 1))
+    }
+
     /// Returns the address for events and logs: scheme and host alone.
     #[must_use]
     pub fn redacted(&self) -> String {

@@ -36,10 +36,14 @@
     return joinList(readers.map((id) => cluster.nodeName(id))).join("") || "no computer";
   }
 
-  const removal = (agents: readonly string[]) =>
-    agents.length === 0
-      ? "The value is deleted on all computers. No agent uses it."
-      : `The value is deleted on all computers. ${joinList(agents).join("")} cannot start again without it.`;
+  const isForNotifications = (name: string) => /^alerts\.(?:notify|smtp)\//u.test(name);
+
+  const removal = (name: string, agents: readonly string[]) =>
+    isForNotifications(name)
+      ? "The value is deleted on all computers. Notifications that still use it fail."
+      : agents.length === 0
+        ? "The value is deleted on all computers. No agent uses it."
+        : `The value is deleted on all computers. ${joinList(agents).join("")} cannot start again without it.`;
 </script>
 
 <Section title="Secrets" card>
@@ -61,7 +65,9 @@
         <div class="text">
           <code>{name}</code>
           <p class="quiet">
-            {#if agents.length === 0}
+            {#if isForNotifications(name)}
+              Made for notifications
+            {:else if agents.length === 0}
               No agent uses it
             {:else}
               Used by
@@ -86,7 +92,7 @@
           </Button>
           <Confirm
             action="Remove {name}"
-            sentence={removal(agents)}
+            sentence={removal(name, agents)}
             reason={changeReason(secret)}
             line={commandLineOf("secret.remove", name)}
             onconfirm={() => secrets.remove(name)}>Remove</Confirm

@@ -16,7 +16,7 @@
     ntfy: {
       label: "Phone (ntfy)",
       field: "Topic",
-      hint: "Install the free app ntfy, and subscribe to this topic there. Choose a name that is hard to guess, or enter the address of a topic on your own server.",
+      hint: "Install the free app ntfy, and subscribe to this topic there. Choose a name that is hard to guess, or enter the address of a topic on your own server. It is stored as a secret, and not shown again.",
       fault: "Use letters, digits and hyphens, or a whole address.",
     },
     mail: {

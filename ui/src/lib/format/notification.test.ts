@@ -18,3 +18,12 @@ test("mail server keeps a password with any characters", () => {
   expect(parseMailServer(mailServerText(server))).toEqual(server);
   expect(parseMailServer("smtps://ann@example.org:pw@host").user).toBe("ann@example.org");
 });
+
+test("reference to a secret is not shown in an address, and survives the form", () => {
+  const server = "smtps://ann:${alerts.smtp/CREDENTIAL_1a}@mail.example.org";
+
+  expect(parseTarget("ntfy:https://ntfy.sh/${alerts.notify/CREDENTIAL_1a}").address).toBe(
+    "https://ntfy.sh/…",
+  );
+  expect(mailServerText(parseMailServer(server))).toBe(server);
+});

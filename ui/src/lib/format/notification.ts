@@ -6,10 +6,14 @@ const PREFIXES = { ntfy: "ntfy:", mail: "mailto:", webhook: "" } as const;
 /** Server of a topic that is given by its name alone. */
 const NTFY_SERVER = "https://ntfy.sh/";
 
+/** Reference to the secret that holds a credential of a setting. */
+const REFERENCE = /\$\{alerts\.\w+\/\w+\}$/u;
+
 /** Splits a word of `alerts.notify` into its kind and its address. */
 export function parseTarget(target: string): { kind: TargetKind; address: string } {
   const kind = (["ntfy", "mail"] as const).find((kind) => target.startsWith(PREFIXES[kind]));
-  return { kind: kind ?? "webhook", address: target.slice(PREFIXES[kind ?? "webhook"].length) };
+  const address = target.slice(PREFIXES[kind ?? "webhook"].length).replace(REFERENCE, "…");
+  return { kind: kind ?? "webhook", address };
 }
 
 /** Returns the word of `alerts.notify` for a typed address; undefined if the address is invalid. */
@@ -43,7 +47,8 @@ export function parseMailServer(text: string): MailServer {
 }
 
 export function mailServerText({ scheme, host, user, password, from }: MailServer): string {
-  const login = user === "" ? "" : `${encodeURIComponent(user)}:${encodeURIComponent(password)}@`;
+  const encoded = REFERENCE.test(password) ? password : encodeURIComponent(password);
+  const login = user === "" ? "" : `${encodeURIComponent(user)}:${encoded}@`;
   return `${scheme}://${login}${host.trim()}${from.trim() === "" ? "" : `?from=${from.trim()}`}`;
 }
 

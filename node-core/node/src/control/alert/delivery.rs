@@ -26,9 +26,12 @@ pub(crate) async fn test(
     let message = &AlertMessage::test(clock::wall(), &name);
     let values = control.node.settings().values();
     let mail_server = &values.mail_server;
+    let requests = control.caller.messages().request_queue();
     let outcomes = values.alert_targets.as_slice().iter().map(|target| async move {
-        let error =
-            deliver(target, mail_server, message).await.err().map(|error| error.to_string());
+        let error = deliver(requests, target, mail_server, message)
+            .await
+            .err()
+            .map(|error| error.to_string());
         AlertTargetOutcome { target: target.to_string(), error }
     });
     Ok(join_all(outcomes).await)

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use covey_host::http_client::{self, HttpClientError};
 use covey_state::settings::{AlertTarget, MailServer};
+use covey_types::secret::{SecretName, SecretValue};
 use hyper::StatusCode;
 use tokio::time::timeout;
 
@@ -11,6 +12,7 @@ use super::{
     mail::{self, MailError},
     message::AlertMessage,
 };
+use crate::base::requests::RequestQueue;
 
 /// Reason why a destination has not confirmed a notification.
 #[derive(Debug, thiserror::Error)]
@@ -24,6 +26,9 @@ pub(crate) enum DeliveryError {
     /// The mail server has not confirmed the email.
     #[error(transparent)]
     Mail(#[from] MailError),
+    /// This node cannot read the secret with the address or the password.
+    #[error("{0}")]
+    Secret(String),
     /// The destination did not respond in time.
     #[error("no answer within {} s", TIMEOUT.as_secs())]
     TimedOut,
@@ -34,13 +39,16 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Sends a notification to a destination.
 pub(crate) async fn deliver(
+    requests: &RequestQueue,
     target: &AlertTarget,
     mail_server: &MailServer,
     message: &AlertMessage,
 ) -> Result<(), DeliveryError> {
     let key = ("Idempotency-Key", message.id.as_str());
     let attempt = async {
-        match target {
+        let url = open(requests, target.secret()).await?;
+        let target = url.map_or_else(|| target.clone(), |url| target.with_url(url.reveal()));
+        match &target {
             AlertTarget::Webhook(url) => {
                 let headers = [key, ("Content-Type", "application/json")];
                 post(url, &headers, message.details.to_string()).await
@@ -51,10 +59,26 @@ pub(crate) async fn deliver(
                 let headers = [key, title, ("Priority", priority), ("Tags", tag)];
                 post(url, &headers, message.text.clone()).await
             }
-            AlertTarget::Mail(address) => Ok(mail::send(mail_server, address, message).await?),
+            AlertTarget::Mail(address) => {
+                let password = open(requests, mail_server.secret()).await?;
+                let server = password.map(|password| mail_server.with_password(password.reveal()));
+                Ok(mail::send(server.as_ref().unwrap_or(mail_server), address, message).await?)
+            }
         }
     };
     timeout(TIMEOUT, attempt).await.unwrap_or(Err(DeliveryError::TimedOut))
+}
+
+/// Returns the value of `secret`; `None` for a setting that refers to no secret.
+async fn open(
+    requests: &RequestQueue,
+    secret: Option<SecretName>,
+) -> Result<Option<SecretValue>, DeliveryError> {
+    let Some(name) = secret else { return Ok(None) };
+    let result = requests.read(move |node| node.open_secrets(&[name])).await;
+    let result = result.map_err(|error| DeliveryError::Secret(error.to_string()))?;
+    let mut values = result.map_err(|missing| DeliveryError::Secret(missing.to_string()))?;
+    Ok(values.pop().map(|(_, value)| value))
 }
 
 async fn post(url: &str, headers: &[(&str, &str)], body: String) -> Result<(), DeliveryError> {

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use covey_core::{Input, Node, monitor::AlertNotice};
 use covey_os::task::reap;
 use covey_state::settings::{AlertTarget, MailServer, Values};
-use covey_types::alert::Subject;
+use covey_types::{alert::Subject, certificate::Role, secret::SecretName};
 use futures::future::join_all;
 use tokio::{
     sync::{mpsc, watch},
@@ -49,7 +49,15 @@ pub(super) async fn notify(
         if current_values.alert_targets.as_slice().is_empty() {
             continue;
         }
-        let Ok(due_notices) = requests.read(Node::alert_notices).await else { return };
+        let secrets = secrets_of(&current_values);
+        let due_notices = move |node: &Node| {
+            // A worker that cannot read the credentials leaves the notifications to the next
+            // operator that becomes the steward.
+            let can_send = node.role_of(node.id()) >= Some(Role::Operator)
+                || node.open_secrets(&secrets).is_ok();
+            if can_send { node.alert_notices() } else { Vec::new() }
+        };
+        let Ok(due_notices) = requests.read(due_notices).await else { return };
         let due_notices = due_notices.into_iter().map(|notice| (message::id_of(&notice), notice));
         let mut due_notices: BTreeMap<String, AlertNotice> = due_notices.collect();
         // A finished task stays listed while its notice is still due, because the node may not have
@@ -64,10 +72,25 @@ pub(super) async fn notify(
         for (id, notice) in due_notices.into_iter().take(free_slots) {
             let name = name_of(&notice.alert.subject, &views);
             let message = AlertMessage::new(&notice, &name, &views.status.problems);
-            let delivery = send(notice, message, Arc::clone(&current_values), inputs.clone());
+            let delivery = send(
+                notice,
+                message,
+                Arc::clone(&current_values),
+                requests.clone(),
+                inputs.clone(),
+            );
             running.insert(id, deliveries.spawn(delivery));
         }
     }
+}
+
+/// Returns the secrets that hold the credentials of the destinations.
+fn secrets_of(values: &Values) -> Vec<SecretName> {
+    let secret = |target: &AlertTarget| match target {
+        AlertTarget::Webhook(_) | AlertTarget::Ntfy(_) => target.secret(),
+        AlertTarget::Mail(_) => values.mail_server.secret(),
+    };
+    values.alert_targets.as_slice().iter().filter_map(secret).collect()
 }
 
 fn name_of(subject: &Subject, views: &Views) -> String {
@@ -85,11 +108,14 @@ async fn send(
     notice: AlertNotice,
     message: AlertMessage,
     values: Arc<Values>,
+    requests: RequestQueue,
     inputs: mpsc::Sender<Input>,
 ) {
     let targets = values.alert_targets.as_slice().iter();
+    let deliveries =
+        targets.map(|target| deliver_or_warn(&requests, target, &values.mail_server, &message));
     tokio::select! {
-        _ = join_all(targets.map(|target| deliver_or_warn(target, &values.mail_server, &message))) => {
+        _ = join_all(deliveries) => {
             // A closed queue means that the node has stopped.
             drop(inputs.send(Input::AlertNotified(notice)).await);
         }
@@ -99,10 +125,15 @@ async fn send(
 }
 
 /// Repeats the delivery until the destination confirms the notification.
-async fn deliver_or_warn(target: &AlertTarget, mail_server: &MailServer, message: &AlertMessage) {
+async fn deliver_or_warn(
+    requests: &RequestQueue,
+    target: &AlertTarget,
+    mail_server: &MailServer,
+    message: &AlertMessage,
+) {
     let mut pause = FIRST_PAUSE;
     for attempt in 1..=ATTEMPTS {
-        let Err(error) = deliver(target, mail_server, message).await else { return };
+        let Err(error) = deliver(requests, target, mail_server, message).await else { return };
         if attempt == ATTEMPTS {
             let to = target.redacted();
             tracing::warn!(to, %error, text = %message.text, "notification was not delivered");

@@ -79,7 +79,10 @@ let now = covey_os::clock::wall();
             // No server listens at this port.
             node.set(key, "http://127.0.0.1:1/hook").await;
             let outcomes = node.call("alert.test", json!({})).await.unwrap();
-            assert_eq!(outcomes[0]["target"], "http://127.0.0.1:1/hook");
+            let target = outcomes[0]["target"].as_str().unwrap();
+            assert!(target.starts_with("http://127.0.0.1:1/${alerts.notify/"), "{target}");
+            let settings = node.call("setting.list", json!({})).await.unwrap().to_string();
+            assert!(!settings.contains(":1/hook"), "{settings}");
             assert!(outcomes[0]["error"].is_string(), "{outcomes}");
             node.change(json!([{ "key": key, "value": null }])).await;
         }

@@ -1,0 +1,152 @@
+//! References from settings to the secrets that hold their credentials.
+//!
+//! Every member stores the settings, so a password or the address of a webhook is replaced by
+//! `${KEY/NAME}`. The scope of the secret is the key of the setting: a setting cannot send the
+//! secret of an agent to a server.
+
+use covey_types::{Name, secret::SecretName};
+
+use super::{AlertTarget, AlertTargets, MailServer};
+
+const TARGETS_KEY: &str = "alerts.notify";
+const MAIL_SERVER_KEY: &str = "alerts.smtp";
+
+/// Returns the value of the setting `key` with a reference in place of each credential.
+///
+/// `secret_for` returns the secret for a credential, whose scope has to be `key`. Other settings
+/// and invalid values are returned unchanged.
+///
+/// # Errors
+///
+/// Returns the first error of `secret_for`.
+pub fn conceal_credentials<E>(
+    key: &Name,
+    value: &str,
+    mut secret_for: impl FnMut(&str) -> Result<SecretName, E>,
+) -> Result<String, E> {
+    if key.as_str() == TARGETS_KEY
+        && let Ok(targets) = value.parse::<AlertTargets>()
+    {
+        let mut words = Vec::new();
+        for target in targets.as_slice() {
+            let url = target.url().filter(|url| has_credential(url) && target.secret().is_none());
+            words.push(match url {
+                Some(url) => target.redacted().replace('…', &reference(&secret_for(url)?)),
+                None => target.to_string(),
+            });
+        }
+        return Ok(words.join(" "));
+    }
+    if key.as_str() == MAIL_SERVER_KEY
+        && let Ok(server) = value.parse::<MailServer>()
+        && let Some(password) = server.password().filter(|_| server.secret().is_none())
+    {
+        return Ok(server.with_password(&reference(&secret_for(password)?)).to_string());
+    }
+    Ok(value.to_owned())
+}
+
+impl AlertTarget {
+    /// Returns the secret that holds the whole URL of this destination, if any.
+    #[must_use]
+    pub fn secret(&self) -> Option<SecretName> {
+        let (_, rest) = self.url()?.split_once("://")?;
+        referenced(rest.split_once('/')?.1, TARGETS_KEY)
+    }
+
+    /// Returns this destination with another URL; an email address stays as it is.
+    #[must_use]
+    pub fn with_url(&self, url: &str) -> Self {
+        match self {
+            Self::Webhook(_) => Self::Webhook(url.to_owned()),
+            Self::Ntfy(_) => Self::Ntfy(url.to_owned()),
+            Self::Mail(_) => self.clone(),
+        }
+    }
+
+    fn url(&self) -> Option<&str> {
+        match self {
+            Self::Webhook(url) | Self::Ntfy(url) => Some(url),
+            Self::Mail(_) => None,
+        }
+    }
+}
+
+impl MailServer {
+    /// Returns the secret that holds the password, if any.
+    #[must_use]
+    pub fn secret(&self) -> Option<SecretName> {
+        referenced(self.password()?, MAIL_SERVER_KEY)
+    }
+
+    fn password(&self) -> Option<&str> {
+        let (_, password) = self.url()?.login?;
+        (!password.is_empty()).then_some(password)
+    }
+}
+
+/// Returns `true` if a URL has more than a scheme, a host and a port.
+fn has_credential(url: &str) -> bool {
+    let (_, rest) = url.split_once("://").unwrap_or_default();
+    rest.trim_end_matches('/').contains(['/', '?', '#', '@'])
+}
+
+fn reference(secret: &SecretName) -> String {
+    format!("${{{secret}}}")
+}
+
+/// Parses a reference to a secret with the scope `key`.
+fn referenced(text: &str, key: &str) -> Option<SecretName> {
+    let name = text.strip_prefix("${")?.strip_suffix('}')?;
+    SecretName::new(name)
+        .ok()
+        .filter(|_| name.rsplit_once('/').is_some_and(|(scope, _)| scope == key))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the stored value, and the credentials that became secrets.
+    fn conceal(key: &str, value: &str) -> (String, Vec<String>) {
+        let mut credentials = Vec::new();
+        let stored = conceal_credentials(&Name::new(key).unwrap(), value, |credential| {
+            credentials.push(credential.to_owned());
+            SecretName::new(&format!("{key}/A"))
+        });
+        (stored.unwrap(), credentials)
+    }
+
+    #[test]
+    fn password_of_the_mail_server_is_replaced_once_and_can_be_put_back() {
+        let typed = "smtps://ann@a.example:p@ss:w@a.example:465?from=c@a.example";
+
+        let (stored, credentials) = conceal(MAIL_SERVER_KEY, typed);
+
+        assert_eq!(stored, "smtps://ann@a.example:${alerts.smtp/A}@a.example:465?from=c@a.example");
+        assert_eq!(credentials, ["p@ss:w"]);
+        assert!(conceal(MAIL_SERVER_KEY, &stored).1.is_empty());
+        let server: MailServer = stored.parse().unwrap();
+        assert_eq!(server.with_password("p@ss:w").to_string(), typed);
+    }
+
+    #[test]
+    fn addresses_with_a_path_or_a_login_are_replaced_once() {
+        let typed = "ntfy:https://ann:pw@a.example/topic http://b.example/ mailto:ann@a.example";
+
+        let (stored, credentials) = conceal(TARGETS_KEY, typed);
+
+        let expected =
+            "ntfy:https://a.example/${alerts.notify/A} http://b.example/ mailto:ann@a.example";
+        assert_eq!(stored, expected);
+        assert_eq!(credentials, ["https://ann:pw@a.example/topic"]);
+        assert!(conceal(TARGETS_KEY, &stored).1.is_empty());
+    }
+
+    #[test]
+    fn setting_cannot_refer_to_the_secret_of_an_agent() {
+        let server: MailServer = "smtps://ann:${API_TOKEN}@a.example".parse().unwrap();
+
+        assert_eq!(server.secret(), None);
+    }
+}
