@@ -10,11 +10,13 @@ use covey_core::{
     secrets::SecretView,
 };
 use covey_sim::World;
+use covey_state::balancer::NewTask;
 use covey_types::{
     Name,
     agent::{AgentSpec, Program, ProgramPolicy, Runtime},
     audience::Audience,
     certificate::Role,
+    job::JobSpec,
     secret::{SecretName, SecretValue},
 };
 
@@ -135,6 +137,25 @@ fn agent_is_placed_neither_on_nor_by_a_member_that_may_not_read_its_secret() {
         };
         assert!(reasons.iter().any(|text| text.contains(reason)), "{reasons:?}");
     }
+}
+
+#[test]
+fn job_with_a_secret_runs_only_on_its_readers_and_for_them() {
+    let mut world = cluster_with_secret_for_admins();
+    for index in 0..3 {
+        run(&mut world, index, Command::SetPrograms { programs: ProgramPolicy::Cluster });
+    }
+    let candidates = |world: &World, submitter: usize, secrets: Vec<SecretName>| {
+        let spec = JobSpec { command: vec!["true".to_owned()], secrets, ..JobSpec::default() };
+        let queue = NewTask::job(&spec, world.id(submitter)).unwrap().queue;
+        let candidates = world.node(0).unwrap().task_candidates(&queue);
+        let is_candidate = |index| candidates.iter().any(|entry| entry.node == world.id(index));
+        [0, 1, 2].map(is_candidate)
+    };
+    assert!(world.run_until(TIMEOUT, |world| candidates(world, 0, Vec::new()) == [true; 3]));
+
+    assert_eq!(candidates(&world, 0, vec![token()]), [true, false, true]);
+    assert_eq!(candidates(&world, 1, vec![token()]), [false; 3]);
 }
 
 #[test]
