@@ -27,6 +27,7 @@ mod input;
 mod invites;
 mod joining;
 mod limits;
+mod log_keeper;
 mod machine;
 mod monitor;
 mod names;

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 /// Encrypted value of a secret; every reader has a [`WrappedKey`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SealedSecret {
-    /// Node whose user set the value.
+    /// Node whose user chooses the readers.
     pub owner: NodeId,
     /// Time of the change.
     pub at: Wall,
@@ -22,15 +22,15 @@ pub struct SealedSecret {
 pub struct WrappedKey {
     /// [`SealedSecret::version`] of the value.
     pub version: u64,
-    /// Encrypted key; `None` after the removal of the member from the cluster.
+    /// Encrypted key; `None` after the member lost the right to read the secret.
     pub sealed: Option<SealedKey>,
 }
 
 /// Key that is encrypted for the holder of a node's identity.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SealedKey {
-    /// Public key of the ephemeral key pair.
-    pub ephemeral: [u8; 32],
+    /// Encapsulated key of HPKE: the public key of the ephemeral key pair.
+    pub encapsulated: Vec<u8>,
     /// Ciphertext and tag.
     pub sealed: Vec<u8>,
 }

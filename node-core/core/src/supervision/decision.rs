@@ -120,7 +120,11 @@ impl DecisionInputs<'_> {
                     && candidate.node != self.me
                     && placement::exclusions(desired.spec, &desired.intent, candidate).is_empty()
             });
-            if self.lacks_lease(desired) || self.is_barred_away(desired) || !self.may_run(desired) {
+            let role = self.view.roster.role(self.me);
+            let is_distrusted = desired.spec.keeps_state()
+                && !placement::is_keeper(desired.spec, &desired.intent, self.me, role);
+            let is_refused = is_distrusted || !self.may_run(desired);
+            if is_refused || self.lacks_lease(desired) || self.is_barred_away(desired) {
                 return Decision::Stop;
             }
             return Decision::Renew(

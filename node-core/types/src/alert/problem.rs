@@ -119,6 +119,8 @@ kinds! {
     InternalError "internal_error" Critical;
     /// This node cannot listen at the TCP port of an agent.
     PortBlocked "port_blocked" Warning;
+    /// A node that may no longer read a secret had its present value.
+    SecretExposed "secret_exposed" Warning;
 }
 
 impl ProblemKind {

@@ -6,6 +6,7 @@ import {
   confinementField,
 } from "$features/files/confinement";
 import type {
+  Audience,
   Builtin,
   PartitionClass,
   GroupStrategy,
@@ -79,6 +80,8 @@ export type Draft = {
   labels: string;
   near: string;
   apart: string;
+  /** Computers that may keep the data and copies of the log. */
+  keepers: Audience;
   strategy: PlacementStrategy;
   spreadBy: string;
   replicas: number;
@@ -181,6 +184,7 @@ export function emptyDraft(template: Template): Draft {
     labels: "",
     near: "",
     apart: "",
+    keepers: "operators",
     strategy: "rendezvous",
     spreadBy: "",
     replicas: 1,
@@ -239,6 +243,7 @@ export function toSpec(draft: Draft): SpecDraft {
       spread_by:
         canSpreadByLabel(draft) && draft.spreadBy.trim() !== "" ? draft.spreadBy.trim() : null,
       redistribute: handoff && draft.redistribute,
+      keepers: draft.keepers,
     },
     limits: {
       memory_mib: draft.memoryMib ?? UNLIMITED_MIB,

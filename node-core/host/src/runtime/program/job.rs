@@ -82,7 +82,7 @@ pub(crate) async fn run(
         .args(extra_arguments.filter_map(|word| word.strip_suffix(&[0])).map(OsStr::from_bytes))
         .envs(UNBUFFERED)
         .envs(&job.program.env)
-        .envs(secrets.iter().map(|(name, value)| (name.as_str(), value.reveal())))
+        .envs(secrets.iter().map(|(name, value)| (name.variable(), value.reveal())))
         .env(HostConfig::TOKEN_VARIABLE, token.reveal())
         .stdin(input?);
     let paths = RunPaths {

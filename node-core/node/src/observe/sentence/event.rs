@@ -257,6 +257,9 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             let caller = sentence![format!("Assistant {client} on "), origin];
             sentence![caller, " called ", tool.as_str(), server.unwrap_or_default(), outcome]
         }
+        EventKind::SecretShared { name } => {
+            sentence![origin, format!(" changed who can read the secret {name}")]
+        }
         EventKind::SecretRemoved { name } => {
             sentence![origin, format!(" removed the secret {name}")]
         }
