@@ -8,7 +8,7 @@ use covey_types::{
 use super::backup_nodes::may_have_state;
 use crate::{
     message::MigrationMessage,
-    supervision::{LocalView, desired_state, status_of, summary_of},
+    supervision::{LocalView, desired_state, placement::is_keeper, status_of, summary_of},
 };
 
 /// Returns `true` if the member `sender` may send `message` to the node `me`.
@@ -18,13 +18,16 @@ pub(super) fn is_authorised(
     message: &MigrationMessage,
     view: LocalView<'_>,
 ) -> bool {
-    let is_host = view.roster.role(sender) >= Some(Role::Worker);
+    let role = view.roster.role(sender);
+    let is_host = role >= Some(Role::Worker);
     let runs_on = |node: NodeId, name: &Name| status_of(view.gossip, node, name).is_some();
     // A node that has just started may lack the agent or the summary. A refusal for that reason
-    // could cost an agent its state.
+    // could cost an agent its state. The owner's choice of keepers needs no summary.
     let may_hold = |name: &Name| {
         let is_excluded = desired_state(view.gossip, name).is_some_and(|desired| {
-            summary_of(view.gossip, sender).is_some() && !may_have_state(&desired, sender, view)
+            !is_keeper(desired.spec, &desired.intent, sender, role)
+                || summary_of(view.gossip, sender).is_some()
+                    && !may_have_state(&desired, sender, view)
         });
         is_host && !is_excluded
     };
