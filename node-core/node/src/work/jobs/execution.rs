@@ -86,9 +86,9 @@ enum ExecutionError {
     /// The signature of the job permits no further start on this node.
     #[error("it has started on this computer before, or has waited too long: run it again")]
     Replayed,
-    /// The queue of the job states another isolation than its specification.
-    #[error("the job is not confined as its queue states")]
-    WrongIsolation,
+    /// The queue of the job states another isolation or other secrets than its specification.
+    #[error("the confinement or the secrets of the job differ from those of its queue")]
+    WrongQueue,
     /// The input files of the job could not be fetched.
     #[error("its files did not arrive: {0}")]
     Files(#[from] ContentFetchError),
@@ -375,12 +375,15 @@ impl JobExecution {
 }
 
 /// Returns the specification of a job. The submitter chose the queue, by which this node has accepted
-/// the job, so both must state the same isolation.
+/// the job, so both must state the same isolation and secrets.
 fn job_of(task: &Task) -> Result<&JobSpec, ExecutionError> {
     let spec = task.spec.payload.job().ok_or(ExecutionError::NoJob)?;
     let isolation = Isolation::from_confinement(spec.confinement.as_ref());
-    let is_as_stated = task.spec.queue.job().is_some_and(|queue| queue.isolation == isolation);
-    if is_as_stated { Ok(spec) } else { Err(ExecutionError::WrongIsolation) }
+    let secrets: BTreeSet<_> = spec.secrets.iter().cloned().collect();
+    let queue = task.spec.queue.job();
+    let is_as_stated =
+        queue.is_some_and(|queue| queue.isolation == isolation && queue.secrets == secrets);
+    if is_as_stated { Ok(spec) } else { Err(ExecutionError::WrongQueue) }
 }
 
 /// Returns the program of the job `id`, which runs on `node` in the folder `work`.
@@ -495,7 +498,7 @@ fn failure_end(error: &ExecutionError) -> AttemptEnd {
         ExecutionError::NotBegun(_) => AttemptEnd::NotStarted { reason },
         ExecutionError::CannotRun(_) => AttemptEnd::Unable { reason },
         ExecutionError::NoJob
-        | ExecutionError::WrongIsolation
+        | ExecutionError::WrongQueue
         | ExecutionError::Unsigned
         | ExecutionError::Replayed
         | ExecutionError::SameName(_) => AttemptEnd::Failed { reason },
