@@ -13,8 +13,8 @@ use covey_core::{
     problems::{ProblemView, Remedy},
 };
 use covey_node::control::{
-    GetStatus, LabelNode, ListNodes, ReadNodeLog, RenameNode, RevokeMember, SetHome, SetPortable,
-    SetPrograms, SetRole, StopNode, WakeNode, WhatIfLost, endpoint::Endpoint,
+    GetStatus, LabelNode, ListNodes, ReadNodeLog, RenameNode, ReplaceToken, RevokeMember, SetHome,
+    SetPortable, SetPrograms, SetRole, StopNode, WakeNode, WhatIfLost, endpoint::Endpoint,
 };
 use covey_os::clock;
 use covey_types::{agent::ProgramPolicy, certificate::Role};
@@ -59,6 +59,7 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: NodeArgs) -> C
             retirement::run(&selector.client()?, out, &node, plan).await
         }
         NodeVerb::Revoke { node, force } => revoke(&selector.client()?, out, &node, force).await,
+        NodeVerb::ReplaceToken => replace_token(&selector.client()?, out).await,
         NodeVerb::Allow { programs } => {
             set_program_policy(&selector.client()?, out, programs).await
         }
@@ -269,6 +270,13 @@ async fn revoke(client: &Client, out: &Out, text: &str, force: bool) -> CliResul
     // A running node hands its agents over first.
     client.request_within(&RevokeMember { node, force }, client::MAX_TIMEOUT).await?;
     out.done(&text);
+    Ok(())
+}
+
+async fn replace_token(client: &Client, out: &Out) -> CliResult<()> {
+    // The token is not printed, because output may end in a journal.
+    client.request(&ReplaceToken {}).await?;
+    out.done("replaced the access token; `covey open` opens the panel with the new one");
     Ok(())
 }
 

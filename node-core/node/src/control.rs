@@ -21,6 +21,7 @@ pub mod bindings;
 pub mod endpoint;
 pub mod http;
 
+mod access;
 mod agent;
 mod agent_api;
 mod agent_files;
@@ -88,6 +89,7 @@ pub use topic::Topic;
 pub use viewport::Viewport;
 
 // Arguments and replies of the commands.
+pub use access::TokenReplaced;
 pub use agent::*;
 pub use agent_files::*;
 pub use alert::*;

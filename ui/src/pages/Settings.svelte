@@ -7,6 +7,7 @@
   import AlertsIntro from "$features/alerts/AlertsIntro.svelte";
   import OwnRules from "$features/alerts/OwnRules.svelte";
   import Secrets from "$features/secrets/Secrets.svelte";
+  import AccessToken from "$features/settings/AccessToken.svelte";
   import AppSwitches from "$features/settings/AppSwitches.svelte";
   import Pending from "$features/settings/Pending.svelte";
   import SettingList from "$features/settings/SettingList.svelte";
@@ -140,6 +141,7 @@
           <dd>This window connects only to Covey on this computer.</dd>
         </Properties>
       </Section>
+      <Section title="Access token" card><AccessToken /></Section>
       <Section title="Report a problem" card><SupportReport /></Section>
     {:else if tab.value === "developer"}
       <DeveloperTools />

@@ -178,6 +178,10 @@ pub(crate) enum NodeVerb {
         #[arg(long)]
         force: bool,
     },
+    /// Replace the access token of this node; browsers and programs with the old one lose access
+    ///
+    /// Commands that wait, such as `covey run`, end. `covey open` opens the panel with the new token.
+    ReplaceToken,
     /// Set whose programs this node runs
     Allow {
         /// `own`: started by this node's user; `cluster`: started by any operator

@@ -307,6 +307,9 @@ commands! {
     "node.home" node::home: SetHome => (),
         Observer T1 "Mark this network as home" "Name the current network as a home of this \
         computer, or forget it." ["away", "trust", "router", "wifi"];
+    "token.replace" access::replace: ReplaceToken => TokenReplaced,
+        Observer T1 "Replace the access token" "Sign out all other browsers and programs that \
+        control this computer." ["rotate", "new", "password", "leak", "sign out"];
     "node.stop" node::stop: StopNode => (),
         Observer T1 "Stop Covey here" "Stop Covey on this computer gracefully; its agents move."
         ["quit", "shutdown", "exit"];

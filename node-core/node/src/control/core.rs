@@ -6,12 +6,13 @@ use covey_core::{Command, CommandOutcome};
 use covey_raft::Freshness;
 use covey_state::request_key::IdempotencyKey;
 use covey_types::certificate::Role;
+use parking_lot::Mutex;
 use serde_json::Value;
 use tokio::sync::watch;
 
 use super::{
-    ApiError, ApiResult, ErrorCode, Subscription, Topic, caller::Caller, commands,
-    data::DataOperations,
+    ApiError, ApiResult, ErrorCode, Subscription, Topic, access::CurrentToken, caller::Caller,
+    commands, data::DataOperations,
 };
 use crate::{NodeHandle, Views};
 
@@ -22,6 +23,8 @@ pub struct Control {
     /// User of the node, for the commands that agents may execute as well.
     pub(super) caller: Caller,
     pub(super) data: DataOperations,
+    /// Token of the HTTP endpoint; `None` until that is open.
+    pub(super) token: Arc<Mutex<Option<Arc<CurrentToken>>>>,
     stop: Arc<watch::Sender<bool>>,
 }
 
@@ -34,6 +37,7 @@ impl Control {
             node,
             caller,
             data: DataOperations::default(),
+            token: Arc::default(),
             stop: Arc::new(watch::Sender::new(false)),
         }
     }

@@ -3,6 +3,7 @@
 
 use std::{
     fs, io,
+    net::SocketAddr,
     path::{Path, PathBuf},
 };
 
@@ -40,15 +41,22 @@ impl Endpoint {
     /// File name in the data folder.
     pub const FILE: &str = "control.json";
 
+    pub(super) fn new(address: SocketAddr, token: Token) -> Self {
+        Self { url: format!("http://{address}"), token: token.reveal(), pid: std::process::id() }
+    }
+
+    pub(super) fn write(&self, data_dir: &Path) -> io::Result<()> {
+        volume::replace_private(&data_dir.join(Self::FILE), &serde_json::to_vec_pretty(self)?)
+    }
+
     /// Writes the file, readable by this user only, and replaces a file left by a crash.
     ///
     /// # Errors
     ///
     /// I/O errors.
     pub fn write_to(self, data_dir: &Path) -> io::Result<EndpointFile> {
-        let path = data_dir.join(Self::FILE);
-        volume::replace_private(&path, &serde_json::to_vec_pretty(&self)?)?;
-        Ok(EndpointFile { path, endpoint: self })
+        self.write(data_dir)?;
+        Ok(EndpointFile { path: data_dir.join(Self::FILE), endpoint: self })
     }
 
     /// Reads the file; returns `None` if the file does not exist.
@@ -92,7 +100,7 @@ impl PersistedEndpoint {
 }
 
 impl EndpointFile {
-    /// Returns the content of the file.
+    /// Returns the content of the file at the start of the node.
     #[must_use]
     pub fn endpoint(&self) -> &Endpoint {
         &self.endpoint
@@ -103,8 +111,10 @@ impl Drop for EndpointFile {
     fn drop(&mut self) {
         // Another node may have taken over the folder in the meantime.
         let data_dir = self.path.parent().unwrap_or(Path::new("."));
-        let is_own_file =
-            matches!(Endpoint::find(data_dir), Ok(Some(endpoint)) if endpoint == self.endpoint);
+        let is_own_file = matches!(
+            Endpoint::find(data_dir),
+            Ok(Some(found)) if found.pid == self.endpoint.pid && found.url == self.endpoint.url
+        );
         if is_own_file && let Err(error) = fs::remove_file(&self.path) {
             tracing::warn!(%error, "cannot remove the control file");
         }

@@ -41,6 +41,7 @@ use tokio::sync::watch;
 use self::{login::LoginCodes, loopback::LoopbackListener, mcp::OpenMcpCalls};
 use super::{
     ApiError, ApiResult, Control, ErrorCode, Token,
+    access::CurrentToken,
     endpoint::{EndpointFile, PersistedEndpoint},
 };
 use crate::serve::{
@@ -63,7 +64,7 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 #[derive(Debug)]
 pub struct HttpEndpoint {
     address: SocketAddr,
-    token: Token,
+    token: Arc<CurrentToken>,
     close: watch::Sender<bool>,
     task: Task,
 }
@@ -72,7 +73,7 @@ pub struct HttpEndpoint {
 struct HttpState {
     gateway: Gateway,
     control: Control,
-    token: Token,
+    token: Arc<CurrentToken>,
     address: SocketAddr,
     close: watch::Receiver<bool>,
     logins: LoginCodes,
@@ -83,6 +84,21 @@ struct HttpState {
 }
 
 type HttpContext = State<Arc<HttpState>>;
+
+impl HttpState {
+    /// Returns a future that completes when lasting responses have to end: the endpoint closes, or
+    /// the token that was valid at this call is replaced.
+    fn access_ended(&self) -> impl Future<Output = ()> + Send + use<> {
+        let mut close = self.close.clone();
+        let replaced = self.token.replaced();
+        async move {
+            tokio::select! {
+                () = replaced => {}
+                _ = close.wait_for(|close| *close) => {}
+            }
+        }
+    }
+}
 
 impl HttpEndpoint {
     /// Opens an endpoint for `control` at `address`, authenticated by `token`; port 0 selects a
@@ -104,10 +120,12 @@ impl HttpEndpoint {
         let listener = LoopbackListener::bind(address).await.map_err(to_listen_error)?;
         let address = listener.local_addr().map_err(to_listen_error)?;
         let (close, close_receiver) = watch::channel(false);
+        let token = Arc::new(CurrentToken::new(token, address));
+        *control.token.lock() = Some(Arc::clone(&token));
         let state = HttpState {
             gateway: control.node.parts.gateway.with_own_connections(),
             control,
-            token,
+            token: Arc::clone(&token),
             address,
             close: close_receiver,
             logins: LoginCodes::default(),
@@ -157,6 +175,7 @@ impl HttpEndpoint {
         };
         let open = |address| Self::open(control.clone(), address, token);
         let endpoint = first_available(address, &ports, open).await?;
+        endpoint.token.store_in(data_dir);
         let to_write_error = |source| HttpEndpointError::Write { source };
         let current = PersistedEndpoint::new(endpoint.address.port(), token);
         let write_result =
@@ -185,11 +204,7 @@ impl HttpEndpoint {
     /// Returns the content of the endpoint file, for the command line.
     #[must_use]
     pub fn endpoint(&self) -> super::endpoint::Endpoint {
-        super::endpoint::Endpoint {
-            url: self.url(),
-            token: self.token.reveal(),
-            pid: std::process::id(),
-        }
+        super::endpoint::Endpoint::new(self.address, self.token.get())
     }
 
     /// Stops accepting requests, ends subscriptions, and waits up to two seconds for pending
@@ -277,6 +292,7 @@ fn router(shared: Arc<HttpState>) -> Router {
         .route("/v1/{*rest}", any(models))
         .fallback(panel::serve)
         .layer(DefaultBodyLimit::max(MAX_BODY_LEN))
+        .layer(middleware::from_fn_with_state(Arc::clone(&shared), guard::until_replaced))
         .layer(middleware::from_fn_with_state(Arc::clone(&shared), guard::origin))
         .with_state(shared)
 }
@@ -354,7 +370,7 @@ async fn prometheus(State(shared): HttpContext) -> Response {
 async fn proof(State(shared): HttpContext, Path(nonce): Path<String>) -> ApiResult<String> {
     let invalid_nonce =
         || ErrorCode::BadArguments { reason: "a nonce has 64 hexadecimal digits".to_owned() };
-    Ok(shared.token.proof(&unhex(&nonce).ok_or_else(invalid_nonce)?, shared.address.port()))
+    Ok(shared.token.get().proof(&unhex(&nonce).ok_or_else(invalid_nonce)?, shared.address.port()))
 }
 
 async fn no_such_route() -> ApiError {

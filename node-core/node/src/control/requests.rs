@@ -91,6 +91,8 @@ requests_with! {
     ListSettings
     /// Reads the task queues, their strategies and the load of the agents.
     GetBalancer
+    /// Replaces the access token of this node, and ends all that the former token has open.
+    ReplaceToken
     /// Lists the newest traces.
     ListTraces
     /// Lists running workflows, and the latest ended ones.

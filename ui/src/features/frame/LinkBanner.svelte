@@ -37,7 +37,8 @@
   <div class="banner" role="alert">
     <p>
       <strong>Access token missing or invalid.</strong>
-      Open Covey again from its window or its tray icon, or by the address that it printed at its start.
+      It may have been replaced. Reload this page if another tab is still connected; otherwise open Covey
+      again on its computer.
     </p>
   </div>
 {/if}

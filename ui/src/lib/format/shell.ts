@@ -27,6 +27,7 @@ const LINES = {
   "node.drain": `covey node drain NODE`,
   "node.retire": `covey node retire NODE`,
   "node.stop": `covey node stop`,
+  "token.replace": `covey node replace-token`,
   "node.wake": `covey node wake NODE`,
   "placement.freeze": `covey node freeze`,
   "placement.resume": `covey node unfreeze`,

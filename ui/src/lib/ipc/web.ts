@@ -66,7 +66,8 @@ const LONG_COMMANDS: readonly CommandName[] = [
 export const timeoutOf = (name: CommandName): number =>
   LONG_COMMANDS.includes(name) ? LONG_COMMAND_TIMEOUT_MS : COMMAND_TIMEOUT_MS;
 
-export function webBackend(token: string): Backend {
+export function webBackend(initialToken: string): Backend {
+  let token = initialToken;
   const subscriptions = new Map<number, Reader>();
   const listeners = new Set<(state: LinkState) => void>();
   let state: LinkState = { kind: "connecting" };
@@ -77,7 +78,7 @@ export function webBackend(token: string): Backend {
   let lastFrameAt = 0;
   /** True while the page closes and sends its last requests. */
   let isPageClosing = false;
-  const checkResponder = createNodeCheck(token);
+  let checkResponder = createNodeCheck(token);
 
   const setState = (next: LinkState): void => {
     state = next;
@@ -95,13 +96,14 @@ export function webBackend(token: string): Backend {
 
   const verifyAndConnect = async (): Promise<void> => {
     clearTimeout(reconnectTimer);
+    const checkedToken = token;
     const responder = await checkResponder();
-    if (socket !== undefined) return;
+    if (socket !== undefined || checkedToken !== token) return;
     if (responder === "node") connect();
     else if (responder === "nobody") scheduleReconnect();
     else {
-      // Another program has taken the port. A reload would load that program's page, which could
-      // then read the stored token.
+      // The token was replaced, or another program has taken the port. A reload would load that
+      // program's page, which could then read the stored token.
       sessionStorage.removeItem(TOKEN_KEY);
       setState({ kind: "refused" });
     }
@@ -145,6 +147,17 @@ export function webBackend(token: string): Backend {
     reconnectTimer = setTimeout(() => void verifyAndConnect(), delayMs);
   };
 
+  /** Connects again with the token that replaced the present one. */
+  const adoptToken = (next: string): void => {
+    token = next;
+    checkResponder = createNodeCheck(token);
+    sessionStorage.setItem(TOKEN_KEY, token);
+    const formerSocket = socket;
+    socket = undefined;
+    formerSocket?.close();
+    void verifyAndConnect();
+  };
+
   const post = async (name: CommandName, args: unknown): Promise<Response> => {
     if (state.kind !== "live" && (await checkResponder()) !== "node") throw new Error("no node");
     return fetch(`/api/command/${name}`, {
@@ -161,7 +174,10 @@ export function webBackend(token: string): Backend {
   setInterval(() => {
     if (state.kind === "live" && Date.now() - lastFrameAt > SILENCE_MS) socket?.close();
   }, SILENCE_CHECK_INTERVAL_MS);
-  shareToken(token, () => state.kind === "live" || state.kind === "connecting");
+  shareToken(
+    () => token,
+    () => state.kind === "live" || state.kind === "connecting",
+  );
   if (token === "") setState({ kind: "refused" });
   else void verifyAndConnect();
 
@@ -188,6 +204,9 @@ export function webBackend(token: string): Backend {
         );
       }
       if (!response.ok) throw CommandFault.from(body ?? { code: "unreachable" });
+      if (name === "token.replace" && isRecord(body) && typeof body["token"] === "string") {
+        adoptToken(body["token"]);
+      }
       return body as Commands[typeof name]["reply"];
     },
     subscribe(topic, params, onFrame, onFault) {
@@ -220,16 +239,17 @@ export function webBackend(token: string): Backend {
  * Exchanges the token between tabs of this origin, because a tab opened from a link has no token.
  * Such a tab posts null, and tabs whose link to the node is up respond with the token.
  */
-function shareToken(token: string, isLinked: () => boolean): void {
+function shareToken(currentToken: () => string, isLinked: () => boolean): void {
   const channel = new BroadcastChannel(TOKEN_KEY);
   channel.onmessage = ({ data }: MessageEvent<string | null>) => {
+    const token = currentToken();
     if (token !== "" && data === null && isLinked()) channel.postMessage(token);
     if (token === "" && data !== null) {
       sessionStorage.setItem(TOKEN_KEY, data);
       location.reload();
     }
   };
-  if (token === "") channel.postMessage(null);
+  if (currentToken() === "") channel.postMessage(null);
 }
 
 /** Removes the token from the address bar, so that it is neither copied nor kept in the history. */

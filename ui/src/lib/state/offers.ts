@@ -54,6 +54,7 @@ export const OFFERS: readonly Offer[] = [
     query: { tab: "changes" },
     commands: ["setting.roll_back", "setting.reset"],
   },
+  { group: "Cluster", page: "settings", query: { tab: "about" }, commands: ["token.replace"] },
   { group: "Cluster", page: "settings", query: { tab: "notifications" }, commands: ["alert.test"] },
   {
     group: "Sessions",

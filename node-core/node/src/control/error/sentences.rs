@@ -14,7 +14,7 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
         ErrorCode::Unauthorized => (
             "The request was rejected.",
             "The access token is missing or wrong.".into(),
-            "Open the address that Covey printed at its start.",
+            "Open Covey again on its computer: the token may have been replaced.",
         ),
         ErrorCode::ForeignOrigin => (
             "The request was rejected.",

@@ -10,7 +10,7 @@ use axum::{
 };
 
 use super::{
-    super::{ApiResult, ErrorCode},
+    super::{ApiResult, CommandRequest as _, ErrorCode, ReplaceToken},
     HttpState,
 };
 use crate::serve::gateway::is_loopback;
@@ -37,6 +37,23 @@ pub(super) async fn origin(
         Err(ErrorCode::ForeignOrigin.into())
     } else {
         Ok((StatusCode::FORBIDDEN, access_help(shared.address)).into_response())
+    }
+}
+
+/// Aborts a pending request with the token of the node once that token is replaced, except for the
+/// request that replaces it.
+pub(super) async fn until_replaced(
+    State(shared): State<Arc<HttpState>>,
+    request: Request,
+    next: Next,
+) -> ApiResult<Response> {
+    let replaced = shared.token.replaced();
+    let has_token = bearer(request.headers()).is_some_and(|text| shared.token.is(text));
+    let command = request.uri().path().strip_prefix("/api/command/");
+    let can_end = has_token && command != Some(ReplaceToken::COMMAND);
+    tokio::select! {
+        response = next.run(request) => Ok(response),
+        () = replaced, if can_end => Err(ErrorCode::Unauthorized.into()),
     }
 }
 

@@ -61,12 +61,12 @@ pub(super) async fn open(
 
 async fn serve(shared: Arc<HttpState>, socket: WebSocket) {
     let (messages, queue) = mpsc::channel(FRAME_QUEUE_CAPACITY);
-    let mut close = shared.close.clone();
+    let access_ended = shared.access_ended();
     let open = BTreeSet::new();
     let mut jobs = ClientJobs { shared, open, batch: None, messages, tasks: JoinSet::new() };
     tokio::select! {
         () = jobs.run(socket, queue) => {}
-        _ = close.wait_for(|close| *close) => {}
+        () = access_ended => {}
     }
     jobs.cancel().await;
 }

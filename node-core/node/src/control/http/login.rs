@@ -12,7 +12,7 @@ use axum::{
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use super::HttpContext;
+use super::{super::Token, HttpContext};
 
 /// Codes of addresses that were not opened yet, with the time of their creation.
 #[derive(Debug, Default)]
@@ -42,16 +42,24 @@ impl LoginCodes {
     }
 }
 
+/// Returns a code as it is stored. A code that was added under a former token must not yield the
+/// present one.
+fn bound_to(token: Token, code: &str) -> String {
+    blake3::hash(format!("{} {code}", token.reveal()).as_bytes()).to_string()
+}
+
 /// Adds the code of an address, which the client has chosen at random.
 pub(super) async fn add(State(shared): HttpContext, Path(code): Path<String>) -> Json<()> {
-    shared.logins.add(code);
+    shared.logins.add(bound_to(shared.token.get(), &code));
     Json(())
 }
 
 /// Redirects a browser with a valid code to the panel, and passes the token in the fragment.
 pub(super) async fn open(State(shared): HttpContext, Path(code): Path<String>) -> Response {
+    let token = shared.token.get();
+    let code = bound_to(token, &code);
     if shared.logins.redeem(&code) {
-        return Redirect::to(&format!("/#token={}", shared.token.reveal())).into_response();
+        return Redirect::to(&format!("/#token={}", token.reveal())).into_response();
     }
     let text = "This address has opened the panel before, or is too old. For a new one, run \
                 `covey open`.\n";

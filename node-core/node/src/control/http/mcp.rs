@@ -82,7 +82,7 @@ pub(super) async fn serve(
     body: Result<Bytes, BytesRejection>,
 ) -> Response {
     let key = guard::bearer(&headers).unwrap_or_default();
-    let has_key_for = |access: &McpAccess| shared.token.mcp_key(*access).is(key);
+    let has_key_for = |access: &McpAccess| shared.token.get().mcp_key(*access).is(key);
     let Some(access) = [McpAccess::Read, McpAccess::Change].into_iter().find(has_key_for) else {
         return (StatusCode::UNAUTHORIZED, NO_KEY).into_response();
     };
@@ -200,10 +200,10 @@ pub(super) async fn open(State(shared): HttpContext, request: Request) -> ApiRes
     let options = McpOptions::read(agent, query, access).ok_or_else(reason)?;
     let server = ClusterServer::new(shared.control.clone(), options);
     let serve = |shared: Arc<HttpState>, socket| async move {
-        let mut close = shared.close.clone();
+        let access_ended = shared.access_ended();
         tokio::select! {
             () = serve_socket(server, socket) => {}
-            _ = close.wait_for(|close| *close) => {}
+            () = access_ended => {}
         }
     };
     socket::upgrade(shared, request, MAX_BODY_LEN, serve).await
@@ -292,17 +292,13 @@ fn events(
     messages: mpsc::Receiver<String>,
     tasks: JoinSet<()>,
 ) -> Response {
-    let mut close = shared.close.clone();
     let state = (first_message, messages, tasks);
     let events = stream::unfold(state, |(first_message, mut messages, tasks)| async move {
         let message = if first_message.is_some() { first_message } else { messages.recv().await };
         let event = Event::default().data(message?);
         Some((Ok::<_, Infallible>(event), (None, messages, tasks)))
     });
-    let closed = async move {
-        // An error means that the endpoint was dropped.
-        let _dropped = close.wait_for(|close| *close).await.is_err();
-    };
+    let closed = shared.access_ended();
     Sse::new(events.take_until(closed)).keep_alive(KeepAlive::default()).into_response()
 }
 

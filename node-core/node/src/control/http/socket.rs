@@ -10,6 +10,7 @@ use axum::{
     http::{HeaderMap, header},
     response::{IntoResponse as _, Response},
 };
+use futures::FutureExt as _;
 use serde::Deserialize;
 use tokio::{
     sync::mpsc,
@@ -71,13 +72,18 @@ pub(super) async fn upgrade<F: Future<Output = ()> + Send + 'static>(
     if !has_token(&shared, request.headers()) {
         return Err(ErrorCode::Unauthorized.into());
     }
+    let replaced = shared.token.replaced();
     let (mut parts, _) = request.into_parts();
     let upgrade = WebSocketUpgrade::from_request_parts(&mut parts, &()).await;
     Ok(match upgrade {
-        Ok(upgrade) => upgrade
-            .protocols(["covey"])
-            .max_message_size(max_message_len)
-            .on_upgrade(|socket| serve(shared, socket)),
+        Ok(upgrade) => upgrade.protocols(["covey"]).max_message_size(max_message_len).on_upgrade(
+            |socket| async move {
+                // A client can delay the upgrade until after a replacement of the token.
+                if replaced.now_or_never().is_none() {
+                    serve(shared, socket).await;
+                }
+            },
+        ),
         Err(rejection) => WebSocketUpgradeRejection::into_response(rejection),
     })
 }
@@ -94,10 +100,10 @@ fn has_token(shared: &HttpState, headers: &HeaderMap) -> bool {
 
 /// Serves a socket until either side closes. Dropping the subscriptions ends them.
 async fn serve_socket(shared: Arc<HttpState>, socket: WebSocket) {
-    let mut close = shared.close.clone();
+    let access_ended = shared.access_ended();
     tokio::select! {
         () = run_socket(shared, socket) => {}
-        _ = close.wait_for(|close| *close) => {}
+        () = access_ended => {}
     }
 }
 

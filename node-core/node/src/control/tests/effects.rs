@@ -65,6 +65,8 @@ async fn every_command_has_its_documented_effect() {
     otter.await_no_row("agent.list", "id", "adder").await;
     otter.run("node.stop", json!({})).await;
     otter.control.stop_requested().await;
+    otter.run("token.replace", json!({})).await;
+    assert_eq!(post(&otter.endpoint, "status.get", &json!({})).await.0, 401);
 
     let executed = executed.take();
     let names = COMMANDS.iter().map(|entry| entry.name);

@@ -23,7 +23,9 @@ use super::{
 };
 use crate::control::{
     COMMANDS, ConfirmationLevel, Control, Frame, FrameRows, Local, Subscription, Token,
-    endpoint::PersistedEndpoint, http::HttpEndpoint, to_json,
+    endpoint::{Endpoint, PersistedEndpoint},
+    http::HttpEndpoint,
+    to_json,
 };
 
 const TOKEN: [u8; 32] = [0xab; 32];
@@ -448,6 +450,52 @@ async fn panel_keeps_its_port_and_token_over_a_restart() {
         .unwrap();
     let (copy, _) = open(&other_folder).await;
     assert_ne!(copy.address(), endpoint.address());
+}
+
+#[tokio::test]
+async fn replaced_token_ends_its_requests_sockets_and_login_codes() {
+    let (_site, control, endpoint) = node_with_endpoint().await;
+    let head = |line: &str| {
+        let token = Token::new(TOKEN).reveal();
+        format!("{line} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {token}\r\n")
+    };
+    let mut socket = subscribe_socket(&endpoint, "status").await;
+    next_frame(&mut socket).await;
+    assert_eq!(exchange(&endpoint, &head("POST /api/login/code"), "").await.0, 200);
+    let question = json!({ "question": "Go on?" });
+    let replace_while_asked = async {
+        let questions = async || control.call("person.questions", json!({})).await.ok();
+        eventually(&control, async || questions().await.filter(|list| list[0].is_object())).await;
+        post(&endpoint, "token.replace", &json!({})).await
+    };
+
+    let (pending, (status, reply)) =
+        tokio::join!(post(&endpoint, "person.ask", &question), replace_while_asked);
+
+    assert_eq!((status, pending.0), (200, 401));
+    assert_eq!(reply["token"], endpoint.endpoint().token);
+    assert_eq!(post(&endpoint, "status.get", &json!({})).await.0, 401);
+    assert_eq!(exchange(&endpoint, &head("GET /login/code"), "").await.0, 410);
+    let end_of_socket = async { while let Some(Ok(_)) = socket.next().await {} };
+    timeout(super::TEST_TIMEOUT, end_of_socket).await.unwrap();
+}
+
+#[tokio::test]
+async fn new_token_reaches_the_command_line_and_the_next_start() {
+    let folder = tempfile::tempdir().unwrap();
+    let (_site, control, probe) = node_with_endpoint().await;
+    PersistedEndpoint::new(probe.address().port(), Token::new(TOKEN)).write(folder.path()).unwrap();
+    probe.close().await;
+    let (_endpoint, file) =
+        HttpEndpoint::open_in(control.clone(), local_address(), folder.path()).await.unwrap();
+
+    let reply = control.call("token.replace", json!({})).await.unwrap();
+
+    assert_ne!(reply["token"], Token::new(TOKEN).reveal());
+    assert_eq!(reply["token"], Endpoint::find(folder.path()).unwrap().unwrap().token);
+    assert_eq!(reply["token"], PersistedEndpoint::read(folder.path()).unwrap().1.reveal());
+    drop(file);
+    assert_eq!(Endpoint::find(folder.path()).unwrap(), None);
 }
 
 #[tokio::test]

@@ -1,0 +1,89 @@
+//! Current access token of the HTTP endpoint, and its replacement.
+
+use std::{
+    io,
+    net::SocketAddr,
+    path::{Path, PathBuf},
+};
+
+use covey_os::entropy;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use tokio::{sync::watch, task::spawn_blocking};
+use ts_rs::TS;
+
+use super::{
+    ApiResult, Control, ErrorCode, ReplaceToken, Token,
+    endpoint::{Endpoint, PersistedEndpoint},
+};
+
+/// Access token that replaced the former one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct TokenReplaced {
+    /// 64 hexadecimal digits.
+    pub token: String,
+}
+
+/// Access token that an HTTP endpoint accepts now.
+#[derive(Debug)]
+pub(super) struct CurrentToken {
+    token: watch::Sender<Token>,
+    address: SocketAddr,
+    /// Data folder that stores the token. The lock also keeps two replacements apart.
+    data_dir: Mutex<Option<PathBuf>>,
+}
+
+impl CurrentToken {
+    pub(super) fn new(token: Token, address: SocketAddr) -> Self {
+        Self { token: watch::Sender::new(token), address, data_dir: Mutex::new(None) }
+    }
+
+    /// Makes every replacement write the files of the endpoint in `data_dir`.
+    pub(super) fn store_in(&self, data_dir: &Path) {
+        *self.data_dir.lock() = Some(data_dir.to_owned());
+    }
+
+    pub(super) fn get(&self) -> Token {
+        *self.token.borrow()
+    }
+
+    /// Returns `true` if `text` is the current token.
+    pub(super) fn is(&self, text: &str) -> bool {
+        self.get().is(text)
+    }
+
+    /// Returns a future that completes at the first replacement after this call.
+    pub(super) fn replaced(&self) -> impl Future<Output = ()> + Send + use<> {
+        let mut token = self.token.subscribe();
+        async move {
+            // An error means that the endpoint was dropped, which ends its token as well.
+            let _dropped = token.changed().await.is_err();
+        }
+    }
+
+    /// Stores `token`, and then accepts no other. After an error the former token stays valid.
+    fn replace(&self, token: Token) -> io::Result<()> {
+        let data_dir = self.data_dir.lock();
+        if let Some(data_dir) = data_dir.as_deref() {
+            // This file comes first, so that a restart never brings a replaced token back.
+            PersistedEndpoint::new(self.address.port(), token).write(data_dir)?;
+            Endpoint::new(self.address, token).write(data_dir)?;
+        }
+        self.token.send_replace(token);
+        drop(data_dir);
+        Ok(())
+    }
+}
+
+pub(super) async fn replace(control: &Control, _: ReplaceToken) -> ApiResult<TokenReplaced> {
+    let unavailable = |reason: String| ErrorCode::Unavailable { reason };
+    let current = control.token.lock().clone();
+    let current = current.ok_or_else(|| unavailable("the panel is not open yet".to_owned()))?;
+    let token = Token::new(entropy::bytes().map_err(|error| unavailable(error.to_string()))?);
+    let result = spawn_blocking(move || current.replace(token)).await;
+    result
+        .map_err(|error| unavailable(error.to_string()))?
+        .map_err(|error| ErrorCode::ReadOnly { reason: error.to_string() })?;
+    tracing::info!("access token replaced");
+    Ok(TokenReplaced { token: token.reveal() })
+}
