@@ -75,6 +75,8 @@ mod sessions;
 #[cfg(test)]
 mod stories;
 #[cfg(test)]
+mod succession;
+#[cfg(test)]
 mod supervision;
 #[cfg(test)]
 mod takeover;

@@ -5,6 +5,7 @@ mod retirement;
 mod scheduling;
 mod sensors;
 pub(super) mod store;
+mod succession;
 
 use std::{path::Path, time::Duration};
 
@@ -59,6 +60,13 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: NodeArgs) -> C
             retirement::run(&selector.client()?, out, &node, plan).await
         }
         NodeVerb::Revoke { node, force } => revoke(&selector.client()?, out, &node, force).await,
+        NodeVerb::Successor { node: None, yes: _ } => {
+            succession::show(&selector.client()?, out).await
+        }
+        NodeVerb::Successor { node: Some(node), yes: true } => {
+            succession::accept(&selector.client()?, out, &node).await
+        }
+        NodeVerb::Successor { node: Some(node), yes: false } => Err(succession::unconfirmed(&node)),
         NodeVerb::ReplaceToken => replace_token(&selector.client()?, out).await,
         NodeVerb::Allow { programs } => {
             set_program_policy(&selector.client()?, out, programs).await

@@ -51,4 +51,5 @@ pub use loss::Loss;
 pub use machine::Membership;
 pub use peer::Peer;
 pub use roster::Roster;
+pub(crate) use roster::{limit_serial, successors_of};
 pub use suspicion::{CONFIRMATIONS, timeout};

@@ -34,6 +34,7 @@ mod queries;
 mod restore;
 mod secrets;
 mod settings;
+mod succession;
 mod takeovers;
 mod task_candidates;
 #[cfg(test)]
@@ -46,6 +47,7 @@ pub use command::Command;
 pub use input::Input;
 pub use machine::Node;
 pub use restore::{Machine, Restore, StoredState};
+pub use succession::{SuccessionError, SuccessionView};
 pub use view::{
     AgentHealth, AgentTraffic, AgentView, CandidateView, DataView, FailoverTargetView, FreezeView,
     GpuView, LinkView, NetworkView, NodeState, NodeView, PeerOpinionView, PlacementView,

@@ -412,5 +412,5 @@ fn is_cacheable(rows: usize) -> bool {
 
 /// Returns `true` if the recovery file contains the shared value.
 pub(super) fn is_in_recovery_file(key: &SharedKey) -> bool {
-    key.is_membership() || *key == SharedKey::Generation
+    key.is_membership() || matches!(key, SharedKey::Generation | SharedKey::Successors(_))
 }

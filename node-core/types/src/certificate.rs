@@ -3,6 +3,9 @@
 //! The cluster key signs the founder's link; an admin signs the links of the nodes it admits. The
 //! cluster id is enough to verify a certificate, without a directory, and any admin can admit a
 //! node while the founder is offline.
+//!
+//! A member that succeeds lost admins signs a link for itself. Any member can do that, so such a
+//! **succession** grants nothing until [`Revocations::accept_successions`] is called for it.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -38,7 +41,7 @@ pub struct Link {
     /// Subject of the link.
     pub node: NodeId,
     pub role: Role,
-    /// Serial number, unique per issuer.
+    /// Serial number, unique per issuer. In a succession, it identifies the limit that is lifted.
     pub serial: u64,
     /// Start of validity.
     pub issued: Wall,
@@ -107,6 +110,8 @@ pub struct Departure {
 pub struct Revocations {
     limits: BTreeMap<NodeId, Arc<Revocation>>,
     departures: BTreeMap<NodeId, Arc<Departure>>,
+    /// Accepted successions.
+    successions: BTreeMap<LinkId, Link>,
 }
 
 /// An Ed25519 signature.
@@ -165,6 +170,30 @@ impl Certificate {
         Self { cluster: self.cluster, links }
     }
 
+    /// Extends the chain by a succession, which the holder signs with `key`. The time of issue
+    /// stays, so that any later certificate from an admin replaces the result.
+    #[must_use]
+    pub fn with_succession(&self, key: &SigningKey, serial: u64) -> Self {
+        let node = NodeId(key.verifying_key().to_bytes());
+        self.issue(key, node, Role::Admin, serial, self.issued().unwrap_or_default(), None)
+    }
+
+    /// Returns the last link if it is a succession.
+    #[must_use]
+    pub fn succession(&self) -> Option<&Link> {
+        self.links.last().filter(|link| link.is_succession())
+    }
+
+    /// Returns the certificate that the holder had before its own successions.
+    #[must_use]
+    pub fn before_succession(&self) -> Self {
+        let mut certificate = self.clone();
+        while certificate.succession().is_some() {
+            certificate.links.pop();
+        }
+        certificate
+    }
+
     /// Returns the holder; `None` if the chain is empty.
     #[must_use]
     pub fn node(&self) -> Option<NodeId> {
@@ -201,7 +230,8 @@ impl Certificate {
         self.issuers().zip(self.links.iter().skip(1))
     }
 
-    /// Verifies the chain against `cluster` and returns the holder and its role.
+    /// Verifies the chain against `cluster` and returns the holder and the role that it claims.
+    /// [`Revocations::role`] returns the role that counts.
     ///
     /// # Errors
     ///
@@ -239,6 +269,7 @@ impl Certificate {
             }
             if let Some((node, role)) = holder
                 && role != Role::Admin
+                && !link.is_succession()
             {
                 return Err(CertificateError::IssuerNotAdmin(node));
             }
@@ -266,7 +297,9 @@ impl Revocations {
     #[must_use]
     pub fn role_before_departure(&self, certificate: &Certificate) -> Option<Role> {
         let is_link_valid = |(issuer, link): (NodeId, &Link)| {
-            self.valid_links(issuer).is_none_or(|ids| ids.contains(&link.id(certificate.cluster)))
+            let id = || link.id(certificate.cluster);
+            self.valid_links(issuer).is_none_or(|ids| ids.contains(&id()))
+                && (!link.is_succession() || self.is_accepted(issuer, &id()))
         };
         let holder_link =
             certificate.links.last().filter(|_| certificate.issued_links().all(is_link_valid))?;
@@ -274,6 +307,24 @@ impl Revocations {
             Some(revocation) => revocation.role.map(|max_role| max_role.min(holder_link.role)),
             None => Some(holder_link.role),
         }
+    }
+
+    /// Returns `true` if a succession was accepted here, or by an admin that limited the successor.
+    fn is_accepted(&self, successor: NodeId, id: &LinkId) -> bool {
+        self.successions.contains_key(id)
+            || self.limits.get(&successor).is_some_and(|limit| limit.valid_links.contains(id))
+    }
+
+    /// Accepts the successions in the chain of `certificate`.
+    pub fn accept_successions(&mut self, certificate: &Certificate) {
+        let successions = certificate.links.iter().filter(|link| link.is_succession());
+        self.successions
+            .extend(successions.map(|link| (link.id(certificate.cluster), link.clone())));
+    }
+
+    /// Returns the successions that were accepted here.
+    pub fn successions(&self) -> impl Iterator<Item = &Link> {
+        self.successions.values()
     }
 
     /// Returns the links of `issuer` that stay valid; `None` if all do.
@@ -330,6 +381,12 @@ impl Revocations {
 }
 
 impl Link {
+    /// Returns `true` if the subject signed this link itself, to become an admin.
+    #[must_use]
+    pub fn is_succession(&self) -> bool {
+        self.issuer == self.node.0 && self.role == Role::Admin
+    }
+
     fn id(&self, cluster: ClusterId) -> LinkId {
         let hash = blake3::Hasher::new()
             .update(&self.signed_bytes(cluster))
@@ -449,6 +506,34 @@ mod tests {
             forged.verify(cluster, Wall(40)),
             Err(CertificateError::IssuerNotAdmin(node(3)))
         );
+    }
+
+    #[test]
+    fn succession_grants_nothing_until_it_is_accepted() {
+        let (cluster, founder) = found_cluster();
+        let worker = founder.issue(&key(2), node(3), Role::Worker, 7, Wall(20), None);
+        let successor = worker.with_succession(&key(3), 0);
+        let admitted = successor.issue(&key(3), node(4), Role::Operator, 8, Wall(30), None);
+        let mut revocations = Revocations::default();
+        let roles = |revocations: &Revocations| {
+            [&successor, &admitted].map(|certificate| revocations.role(certificate))
+        };
+        assert_eq!(roles(&revocations), [None, None]);
+
+        revocations.accept_successions(&successor);
+
+        assert_eq!(roles(&revocations), [Some(Role::Admin), Some(Role::Operator)]);
+        assert_eq!(admitted.verify(cluster, Wall(40)), Ok((node(4), Role::Operator)));
+        assert_eq!(successor.before_succession(), worker);
+    }
+
+    #[test]
+    fn stranger_cannot_extend_the_chain_of_a_member_by_a_succession() {
+        let (cluster, founder) = found_cluster();
+
+        let forged = founder.with_succession(&key(9), 0);
+
+        assert_eq!(forged.verify(cluster, Wall(40)), Err(CertificateError::BrokenChain));
     }
 
     #[test]

@@ -214,6 +214,7 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
         | Command::Uninvite { .. }
         | Command::UseInvite { .. }
         | Command::Leave
+        | Command::AcceptSuccessor { .. }
         | Command::LeaveCluster
         | Command::Retire
         | Command::Rename { .. }

@@ -6,6 +6,7 @@
   import Invites from "$features/pairing/Invites.svelte";
   import ClusterArchives from "$features/pairing/ClusterArchives.svelte";
   import Members from "$features/pairing/Members.svelte";
+  import Succession from "$features/pairing/Succession.svelte";
   import { adminReason, operatorReason } from "$lib/state/actions";
   import { archives } from "$lib/state/archives.svelte";
   import { now } from "$lib/state/clock.svelte";
@@ -24,6 +25,7 @@
   });
 </script>
 
+<Succession />
 <Section title="Members" card>
   <Members
     nodes={cluster.nodes}

@@ -178,6 +178,17 @@ pub(crate) enum NodeVerb {
         #[arg(long)]
         force: bool,
     },
+    /// Accept a member as the successor of admins that are lost for good, or show who awaits that
+    ///
+    /// Name the same member on that member first, and then on every other one: it is an admin only
+    /// where it was accepted.
+    Successor {
+        /// Name, id or id prefix of the member
+        node: Option<String>,
+        /// Confirm that the member gets all rights over this node
+        #[arg(long, requires = "node")]
+        yes: bool,
+    },
     /// Replace the access token of this node; browsers and programs with the old one lose access
     ///
     /// Commands that wait, such as `covey run`, end. `covey open` opens the panel with the new token.

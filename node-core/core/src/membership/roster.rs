@@ -6,7 +6,7 @@ use std::{
 };
 
 use covey_types::{
-    certificate::{Certificate, Revocations, Role, VerifiedLinks},
+    certificate::{Certificate, Link, Revocation, Revocations, Role, VerifiedLinks},
     hlc::Stamp,
     ids::{ClusterId, NodeId},
     time::Wall,
@@ -52,9 +52,21 @@ impl Roster {
     ) -> Self {
         let cluster = own_certificate.cluster;
         let mut revoked = Revocations::default();
+        // A succession counts if the user of this node confirmed it, or joined under it.
+        let confirmed = own_certificate.node().map_or(&[][..], |me| successors_of(shared, me));
+        for certificate in confirmed.iter().chain([own_certificate]) {
+            revoked.accept_successions(certificate);
+        }
         for (key, value) in shared.iter() {
             if let (SharedKey::Revoked(node), SharedValue::Revoked(limit)) = (key, value) {
-                revoked.insert(*node, Arc::clone(limit));
+                let lifts_limit =
+                    |link: &Link| link.node == *node && link.serial == limit_serial(shared, *node);
+                let limit = if limit.role.is_some() && revoked.successions().any(lifts_limit) {
+                    Arc::new(Revocation { role: Some(Role::Admin), ..Revocation::clone(limit) })
+                } else {
+                    Arc::clone(limit)
+                };
+                revoked.insert(*node, limit);
             }
             // Departures sort after all revocations. A node that leaves remains a member in its own
             // view until it has founded its next cluster.
@@ -160,6 +172,24 @@ impl Roster {
     }
 }
 
+/// Returns the certificates of the successors that the user of `node` has confirmed, oldest first.
+pub(crate) fn successors_of(shared: &SharedValues, node: NodeId) -> &[Certificate] {
+    match shared.get(&SharedKey::Successors(node)) {
+        Some(SharedValue::Successors(certificates)) => certificates.as_slice(),
+        Some(_) | None => &[],
+    }
+}
+
+/// Returns the serial number of a succession that lifts the present limit on `node`, and no later
+/// one; 0 if there is no limit.
+pub(crate) fn limit_serial(shared: &SharedValues, node: NodeId) -> u64 {
+    let key = SharedKey::Revoked(node);
+    shared.stamp(&key).zip(shared.get(&key)).map_or(0, |(stamp, value)| {
+        let id = write_id(&key, stamp, value);
+        id.iter().take(8).fold(0, |serial, byte| (serial << 8) | u64::from(*byte))
+    })
+}
+
 /// Returns `false` for a value that its readers would recognize under a key that requires less.
 fn is_under_own_key(key: &SharedKey, value: &SharedValue) -> bool {
     if let SharedValue::Spec(spec) = value {
@@ -193,10 +223,16 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         | SharedKey::Assignment(_)
         | SharedKey::Alert(..)
         | SharedKey::WrappedKey(..) => Role::Worker,
-        SharedKey::NodeName(subject) | SharedKey::LanAddresses(subject) if *subject == node => {
+        SharedKey::NodeName(subject)
+        | SharedKey::LanAddresses(subject)
+        | SharedKey::Successors(subject)
+            if *subject == node =>
+        {
             Role::Observer
         }
-        SharedKey::NodeName(_) | SharedKey::LanAddresses(_) => return None,
+        SharedKey::NodeName(_) | SharedKey::LanAddresses(_) | SharedKey::Successors(_) => {
+            return None;
+        }
         // Unknown key: the nodes that support the key check the role.
         SharedKey::Later(_) => Role::Worker,
         SharedKey::Tally(_, writer) | SharedKey::Variable(_, writer) => {

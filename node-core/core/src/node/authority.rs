@@ -70,6 +70,7 @@ impl Command {
             | Self::Confirm
             | Self::UseInvite { .. }
             | Self::Leave
+            | Self::AcceptSuccessor { .. }
             | Self::LeaveCluster
             | Self::Retire
             | Self::Rename { .. }
@@ -205,6 +206,7 @@ impl Node {
             }
             Command::Revoke { node } => self.revoke(now, actor, node)?,
             Command::SetRole { node, role } => self.set_role(now, actor, node, role)?,
+            Command::AcceptSuccessor { node } => self.accept_successor(now, node)?,
             Command::LeaveCluster => {
                 return Ok(self.begin_leaving_cluster(now, ticket, OwnAgents::Transferred));
             }

@@ -83,6 +83,9 @@ pub enum Command {
     Revoke { node: NodeId },
     /// Changes the role of a member.
     SetRole { node: NodeId, role: Role },
+    /// Accepts a member as the successor of admins that are lost. If `node` is this node, it makes
+    /// itself an admin; each other member then needs this command as well.
+    AcceptSuccessor { node: NodeId },
     /// Leaves the cluster permanently and founds a new cluster of this node alone.
     LeaveCluster,
     /// Like [`Self::LeaveCluster`], but all agents and secrets stay in the former cluster.

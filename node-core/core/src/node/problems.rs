@@ -35,6 +35,7 @@ impl Node {
         }
         problems.extend(self.quorum_problem(nodes));
         problems.extend(self.member_problems(nodes));
+        problems.extend(self.succession_problems(nodes));
         problems.extend(self.network_problem());
         problems.extend(self.agent_problems());
         problems.extend(self.data_problems(nodes));

@@ -11,6 +11,7 @@ use covey_types::{
 
 use crate::{
     message::Refusal,
+    node::SuccessionError,
     outbox::{NameError, NameOwner},
 };
 
@@ -44,6 +45,9 @@ pub enum CommandError {
         /// Least role that permits the command.
         required_role: Role,
     },
+    /// No successor of the admins was accepted; the inner error states the remedy.
+    #[error(transparent)]
+    Succession(#[from] SuccessionError),
     /// Agent name in use: choose a different name, or permit the replacement.
     #[error("an agent named {name} already exists")]
     AgentExists { name: Name },

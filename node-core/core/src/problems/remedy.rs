@@ -109,6 +109,12 @@ impl Remedy {
         Self::open("Change roles", "node role NODE admin", "computers?view=membership")
     }
 
+    /// Shows the members that made themselves admins.
+    #[must_use]
+    pub fn view_succession() -> Self {
+        Self::open("Review", "node successor", "computers?view=membership")
+    }
+
     /// Leads to the switch that marks this network as a home.
     #[must_use]
     pub fn view_network() -> Self {

@@ -190,6 +190,8 @@ pub enum SharedKey {
     LanAddresses(NodeId),
     /// Departure of a node, with the [`Revocation::admission`] that it ends. Written only once.
     Left(NodeId, u32),
+    /// Successors of lost admins that the user of a node has confirmed.
+    Successors(NodeId),
     /// Key that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -262,6 +264,8 @@ pub enum SharedValue {
     LanAddresses(Vec<LanAddress>),
     /// Limit that a node set on itself when it left.
     Left(Arc<Departure>),
+    /// Certificates that end with a succession, oldest first. They count on the writer alone.
+    Successors(Arc<Vec<Certificate>>),
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),

@@ -8,7 +8,7 @@
 
 use covey_core::{
     migration::{PlanView, RebalancePreview},
-    node::{AgentView, FailoverTargetView, NodeView, PlacementView, StatusView},
+    node::{AgentView, FailoverTargetView, NodeView, PlacementView, StatusView, SuccessionView},
     pairing::PairingView,
     registry::{MemberView, NameCount, NamePage, NameQuery, NamespaceView},
     secrets::SecretView,
@@ -280,6 +280,12 @@ commands! {
     "member.role" node::set_role: SetRole => (),
         Admin T1 "Change the role of a member" "Change the permissions of a member."
         ["admin", "operator", "worker", "observer", "promote", "demote", "permission"];
+    "succession.get" node::succession: GetSuccession => SuccessionView,
+        Observer Read "Show the succession of admins" "List the computers that made themselves \
+        admins, and those that have not confirmed it." ["lost", "last admin"];
+    "succession.accept" node::accept_successor: AcceptSuccessor => (),
+        Observer T2 "Replace a lost admin" "Make this computer an admin after all admins are lost, \
+        or confirm another one." ["last admin", "take over", "recover", "successor", "stolen"];
     "node.get" node::get: GetNode => MemberDetails,
         Observer Read "Show a computer" "Show one member with its agents."
         ["member", "details", "inspect", "describe"];

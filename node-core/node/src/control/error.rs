@@ -138,6 +138,8 @@ pub enum ErrorCode {
     NoLeader,
     /// Forced recovery of the Raft group is not possible.
     RecoveryImpossible { reason: String },
+    /// No successor of lost admins was accepted.
+    SuccessionRejected { reason: String },
     /// A coordination command was rejected.
     CoordinationRejected { reason: Box<CoordinationError> },
     /// A rate limit, circuit breaker or bulkhead rejected the request.

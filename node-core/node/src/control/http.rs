@@ -433,6 +433,7 @@ fn http_status(cause: &ErrorCode) -> StatusCode {
         | ErrorCode::WorkflowRejected { .. }
         | ErrorCode::OwnNode
         | ErrorCode::RecoveryImpossible { .. }
+        | ErrorCode::SuccessionRejected { .. }
         | ErrorCode::NoActiveAlert
         | ErrorCode::NoActiveRebalance
         | ErrorCode::HandOverIncomplete { .. }

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use covey_core::{
     Command,
-    node::{AgentView, FailoverTargetView, NodeState, NodeView},
+    node::{AgentView, FailoverTargetView, NodeState, NodeView, SuccessionView},
     problems::Operation,
 };
 use covey_types::{NodeId, agent::ProgramPolicy, certificate::Role};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{ApiResult, Control, ErrorCode, data, departure, precondition};
+use super::{ApiResult, Control, ErrorCode, GetSuccession, data, departure, precondition};
 use crate::{observe::inspect::NodeLogQuery, serve::wake::WakeTarget};
 
 /// Revokes the membership of a node permanently.
@@ -23,6 +23,14 @@ pub struct RevokeMember {
     #[serde(default)]
     #[ts(as = "Option<bool>", optional)]
     pub force: bool,
+}
+
+/// Accepts a member as the successor of lost admins, on this node alone.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct AcceptSuccessor {
+    /// This node, or a member that has made itself an admin.
+    pub node: NodeId,
 }
 
 /// Stops this node.
@@ -149,6 +157,14 @@ pub(super) async fn revoke(control: &Control, request: RevokeMember) -> ApiResul
         }
     }
     control.execute(Command::Revoke { node: request.node }).await
+}
+
+pub(super) async fn succession(control: &Control, _: GetSuccession) -> ApiResult<SuccessionView> {
+    Ok(control.node.read(covey_core::Node::succession).await?)
+}
+
+pub(super) async fn accept_successor(control: &Control, request: AcceptSuccessor) -> ApiResult<()> {
+    control.execute(Command::AcceptSuccessor { node: request.node }).await
 }
 
 pub(super) async fn set_role(control: &Control, request: SetRole) -> ApiResult<()> {

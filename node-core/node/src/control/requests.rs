@@ -91,6 +91,8 @@ requests_with! {
     ListSettings
     /// Reads the task queues, their strategies and the load of the agents.
     GetBalancer
+    /// Reads whether a successor of lost admins can be accepted, and who awaits a confirmation.
+    GetSuccession
     /// Replaces the access token of this node, and ends all that the former token has open.
     ReplaceToken
     /// Lists the newest traces.

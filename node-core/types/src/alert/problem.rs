@@ -117,6 +117,8 @@ kinds! {
     SnapshotDamaged "snapshot_damaged" Warning;
     /// A background task of this node has panicked, and was restarted.
     InternalError "internal_error" Critical;
+    /// A member has made itself an admin, and the user of this node has not confirmed that.
+    AdminClaimed "admin_claimed" Warning;
 }
 
 impl ProblemKind {

@@ -47,6 +47,7 @@ const LINES = {
   "invite.create": `covey node invite`,
   "invite.revoke": `covey node uninvite ID`,
   "member.role": `covey node role NODE ROLE`,
+  "succession.accept": `covey node successor NODE --yes`,
   "member.revoke": `covey node revoke NODE`,
   "doctor.run": `covey doctor`,
   rebalance: `covey node rebalance start`,

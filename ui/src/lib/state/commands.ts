@@ -219,6 +219,9 @@ export function setRole(node: string, role: Role, name: string): Promise<boolean
     () => setRole(node, previous, name),
   );
 }
+export const readSuccession = () => tryCommand("succession.get", {});
+export const acceptSuccessor = (node: string, name: string) =>
+  runCommand(`${name} is an admin on this computer`, "succession.accept", { node });
 export const revokeMember = (node: string, name: string) =>
   runCommand(`${name} was removed from the cluster`, "member.revoke", { node });
 

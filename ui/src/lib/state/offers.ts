@@ -41,7 +41,13 @@ export const OFFERS: readonly Offer[] = [
     group: "Cluster",
     page: "computers",
     query: { view: "membership" },
-    commands: ["member.role", "invite.revoke", "cluster.leave", "archive.replay"],
+    commands: [
+      "member.role",
+      "invite.revoke",
+      "cluster.leave",
+      "archive.replay",
+      "succession.accept",
+    ],
   },
   {
     group: "Cluster",

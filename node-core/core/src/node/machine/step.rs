@@ -108,6 +108,7 @@ impl Node {
                 return self.events.append(now, *actor, kind.clone(), &mut self.out);
             }
             InternalEvent::SharedChanged(key) if key.is_membership() => self.on_roster(now),
+            InternalEvent::SharedChanged(SharedKey::Successors(_)) => self.on_roster(now),
             InternalEvent::SharedChanged(SharedKey::Secret(name)) => self.on_secret(name),
             InternalEvent::SharedChanged(SharedKey::WrappedKey(name, node)) if *node == self.me => {
                 self.on_secret(name);

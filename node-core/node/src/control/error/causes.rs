@@ -58,6 +58,9 @@ impl From<CommandError> for ApiError {
     fn from(error: CommandError) -> Self {
         match error {
             CommandError::Forbidden { required_role } => ErrorCode::Forbidden { required_role },
+            CommandError::Succession(error) => {
+                ErrorCode::SuccessionRejected { reason: error.to_string() }
+            }
             CommandError::AgentExists { name } => ErrorCode::AgentExists { name },
             CommandError::NoAgent { name } => ErrorCode::UnknownAgent { name },
             CommandError::CannotPlace { name, node, reasons } => {

@@ -193,6 +193,11 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
             "The computers are not ready to agree on a change yet.".into(),
             "Try again in a few seconds.",
         ),
+        ErrorCode::SuccessionRejected { reason } => (
+            "No computer became an admin.",
+            sentence(reason),
+            "Use this only if all admins are lost for good.",
+        ),
         ErrorCode::RecoveryImpossible { reason } => (
             "Nothing was changed.",
             format!("The cluster cannot be recovered here: {reason}."),

@@ -236,6 +236,9 @@ pub(super) async fn members([otter, heron, wren]: [&Person<'_>; 3]) {
     assert_eq!(otter.await_row("node.list", "name", "wren").await["role"], "operator");
     otter.run("member.role", json!({ "node": wren.id(), "role": "worker" })).await;
     wren.await_value(("status.get", json!({})), "/role", "worker").await;
+    assert_eq!(wren.run("succession.get", json!({})).await["claimants"], json!([]));
+    let refusal = otter.expect_error("succession.accept", node_arg(wren)).await;
+    assert!(matches!(refusal, ErrorCode::SuccessionRejected { .. }), "{refusal:?}");
     otter.run("member.revoke", node_arg(wren)).await;
     until(&otter.control, |views| {
         let wren = views.nodes.iter().find(|node| node.id == wren.control.node.id());

@@ -1,0 +1,47 @@
+//! Implements `covey node successor`.
+
+use covey_core::node::SuccessionView;
+use covey_node::control::{AcceptSuccessor, GetStatus, GetSuccession};
+
+use crate::{CliError, CliResult, client::Client, find, out::Out, text::NodeNameTable};
+
+/// Prints the successions that await a confirmation.
+pub(super) async fn show(client: &Client, out: &Out) -> CliResult<()> {
+    let view = client.request(&GetSuccession {}).await?;
+    let names = super::names_for(client, out).await?;
+    out.result(&view, || succession_text(&view, &names));
+    Ok(())
+}
+
+/// Accepts the member that `text` names as the successor of the admins.
+pub(super) async fn accept(client: &Client, out: &Out, text: &str) -> CliResult<()> {
+    let node = find::member(client, text).await?;
+    let next = if client.request(&GetStatus {}).await?.node == node {
+        "run this command on every other member too, then remove the lost admins"
+    } else {
+        "its changes as an admin arrive in a moment"
+    };
+    let text = format!("accepted {text} as an admin on this node; {next}");
+    client.change(out, &AcceptSuccessor { node }, &text).await
+}
+
+/// Returns the error for a command that lacks `--yes`.
+pub(super) fn unconfirmed(text: &str) -> CliError {
+    CliError::Failed(format!(
+        "{text} would get all rights over this node; if all admins are lost for good, confirm with \
+         --yes"
+    ))
+}
+
+fn succession_text(view: &SuccessionView, names: &NodeNameTable) -> String {
+    let state = if view.is_possible {
+        "no admin is reachable: `covey node successor NODE --yes` accepts a successor"
+    } else {
+        "the cluster has an admin"
+    };
+    let claims =
+        view.claimants.iter().map(|node| format!("{} has made itself an admin", names.of(*node)));
+    let pending = view.unconfirmed.iter();
+    let pending = pending.map(|node| format!("{} has not accepted this node yet", names.of(*node)));
+    [state.to_owned()].into_iter().chain(claims).chain(pending).collect::<Vec<_>>().join("\n")
+}

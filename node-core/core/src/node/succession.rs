@@ -1,0 +1,185 @@
+//! Succession: a member becomes an admin of a cluster whose admins are lost.
+//!
+//! No node can prove that an admin is lost, so a succession counts only on the nodes whose users
+//! confirm it. The cluster keeps its id, and with it all its state. The former admins stay admins
+//! until a person removes them, and end the succession if they change the role of the successor.
+
+use std::sync::Arc;
+
+use covey_types::{
+    alert::Subject,
+    certificate::{Certificate, Role},
+    event::EventKind,
+    ids::NodeId,
+    time::Now,
+};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use crate::{
+    membership::{limit_serial, successors_of},
+    node::{Node, NodeView},
+    outbox::StoreRecord,
+    problems::{ProblemKind, ProblemView, Remedy},
+    records::{SharedKey, SharedValue},
+};
+
+/// State of the succession of admins, as one node sees it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct SuccessionView {
+    /// `true` if no admin is reachable, so that this node can accept a successor.
+    pub is_possible: bool,
+    /// Members that made themselves admins, and that this node's user has not confirmed.
+    pub claimants: Vec<NodeId>,
+    /// Members, other than admins, whose users have not confirmed the succession of this node.
+    pub unconfirmed: Vec<NodeId>,
+}
+
+/// Refusal to accept a successor. Nothing changed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SuccessionError {
+    /// An admin is reachable, or may connect in a moment: change the role there.
+    #[error("computer {admin:?} is an admin and does not count as lost")]
+    AdminPresent { admin: NodeId },
+    /// Another reachable member has made itself an admin: accept that one, or switch it off.
+    #[error(
+        "computer {claimant:?} has already made itself an admin; confirm that, or switch it off"
+    )]
+    AlreadyClaimed { claimant: NodeId },
+    /// The member has no valid succession: begin it on that member.
+    #[error("computer {node:?} has not made itself an admin")]
+    NotClaimed { node: NodeId },
+    /// The certificate of this node is void, or too long for further links: use another member.
+    #[error("this computer cannot become an admin; choose another one")]
+    NotEligible,
+}
+
+impl Node {
+    /// Returns the state of the succession of admins.
+    #[must_use]
+    pub fn succession(&self) -> SuccessionView {
+        let shared = self.gossip.shared();
+        let own_link = self.profile.certificate.succession();
+        let lacks_own_link = |node: NodeId| {
+            let certificate = match shared.get(&SharedKey::Member(node)) {
+                Some(SharedValue::Member(certificate)) => Some(&**certificate),
+                Some(_) | None => None,
+            };
+            let mut accepted = successors_of(shared, node).iter().chain(certificate);
+            own_link.is_some_and(|link| accepted.all(|chain| !chain.links.contains(link)))
+        };
+        let others = self.roster.iter().filter(|(_, role)| *role < Role::Admin);
+        SuccessionView {
+            is_possible: self.present_admin().is_none(),
+            claimants: self.claimants().collect(),
+            unconfirmed: others
+                .map(|(node, _)| node)
+                .filter(|node| lacks_own_link(*node))
+                .collect(),
+        }
+    }
+
+    /// Accepts `node`, which may be this node, as the successor of the admins.
+    pub(super) fn accept_successor(
+        &mut self,
+        now: Now,
+        node: NodeId,
+    ) -> Result<(), SuccessionError> {
+        if let Some(admin) = self.present_admin() {
+            return Err(SuccessionError::AdminPresent { admin });
+        }
+        let certificate = if node == self.me {
+            self.claim(now)?
+        } else {
+            let is_valid = |claim: &&Certificate| claim.verify(self.cluster(), now.wall).is_ok();
+            let claim = self.claim_of(node).filter(is_valid);
+            claim.cloned().ok_or(SuccessionError::NotClaimed { node })?
+        };
+        let mut successors = successors_of(self.gossip.shared(), self.me).to_vec();
+        successors.push(certificate);
+        let value = SharedValue::Successors(Arc::new(successors));
+        self.gossip.share(now, SharedKey::Successors(self.me), value, &mut self.out);
+        self.out.event_by(self.me, EventKind::RoleChanged { node, role: Role::Admin });
+        self.on_roster(now);
+        if node == self.me {
+            self.limit_departed_successors(now);
+        }
+        Ok(())
+    }
+
+    /// Gives this node a certificate that ends with a succession, and returns it.
+    fn claim(&mut self, now: Now) -> Result<Certificate, SuccessionError> {
+        if let Some(claimant) = self.claimants().find(|node| self.membership.is_present(*node)) {
+            return Err(SuccessionError::AlreadyClaimed { claimant });
+        }
+        // The chain needs room for the succession, and for the link of a new member.
+        let has_room = self.profile.certificate.links.len() + 2 <= Certificate::MAX_LINKS;
+        if !has_room || self.roster.revoked().role(&self.profile.certificate).is_none() {
+            return Err(SuccessionError::NotEligible);
+        }
+        let serial = limit_serial(self.gossip.shared(), self.me);
+        let certificate = self.profile.certificate.with_succession(&self.key, serial);
+        self.profile.certificate = certificate.clone();
+        self.out.record(StoreRecord::Profile(self.profile.clone()));
+        let value = SharedValue::Member(Arc::new(certificate.clone()));
+        self.gossip.share(now, SharedKey::Member(self.me), value, &mut self.out);
+        Ok(certificate)
+    }
+
+    /// Writes a limit for each earlier successor that has left. The limit shows future members that
+    /// its succession was accepted, and so that the members it admitted are valid.
+    fn limit_departed_successors(&mut self, now: Now) {
+        let revoked = self.roster.revoked();
+        let successors = revoked.successions().map(|link| link.node);
+        let departed: Vec<NodeId> = successors
+            .filter(|node| revoked.has_left(*node) && !revoked.is_revoked(*node))
+            .collect();
+        for node in departed {
+            self.write_revocation(now, node, Some(Role::Observer));
+        }
+    }
+
+    /// Returns an admin that is reachable, which may be this node, or that still has time to
+    /// connect after the start of this node.
+    fn present_admin(&self) -> Option<NodeId> {
+        let admins = self.roster.iter().filter(|(_, role)| *role == Role::Admin);
+        admins.map(|(node, _)| node).find(|node| {
+            self.membership.is_present(*node) || self.membership.is_awaited(self.now, *node)
+        })
+    }
+
+    fn claimants(&self) -> impl Iterator<Item = NodeId> + '_ {
+        self.roster.iter().map(|(node, _)| node).filter(|node| self.claim_of(*node).is_some())
+    }
+
+    /// Returns the unconfirmed succession of a member. It lapses when an admin changes the role of
+    /// the member. Its signatures are not verified yet.
+    fn claim_of(&self, node: NodeId) -> Option<&Certificate> {
+        let shared = self.gossip.shared();
+        let certificate = successors_of(shared, node).last()?;
+        let link = certificate.succession()?;
+        let is_open = link.node == node
+            && self.roster.role(node).is_some_and(|role| role < Role::Admin)
+            && link.serial == limit_serial(shared, node)
+            && self.roster.revoked().successions().all(|accepted| accepted != link);
+        is_open.then_some(certificate)
+    }
+
+    /// Returns a problem for each succession that this node's user has not confirmed.
+    pub(super) fn succession_problems(&self, nodes: &[NodeView]) -> Vec<ProblemView> {
+        let claimants = nodes.iter().filter(|node| self.claim_of(node.id).is_some());
+        let problem = |node: &NodeView| {
+            let text = format!("{} has made itself an admin", node.name);
+            let detail = if self.present_admin().is_some() {
+                "That does not count here, because the cluster has an admin. On the admin, change \
+                 the role of that computer, or remove it."
+            } else {
+                "That counts here only if you confirm it. Do so only if all admins are lost."
+            };
+            ProblemView::new(ProblemKind::AdminClaimed, Subject::Node(node.id), text)
+                .detail(detail)
+                .remedy(Remedy::view_succession())
+        };
+        claimants.map(problem).collect()
+    }
+}
