@@ -265,7 +265,7 @@ describe("three real nodes", { concurrency: false }, () => {
         const { nearby } = await kitchen.call("pairing.get");
         return nearby.some(({ name }) => name === "studio");
       });
-      const commandOutput = kitchen.covey("node", "ask", "studio");
+      const output = await kitchen.covey("node", "ask", "studio");
       await page.getByText("kitchen wants to join").waitFor();
       const shownCode = await readCode(page);
       const request = await waitUntil("kitchen has the code", async () => {
@@ -275,8 +275,8 @@ describe("three real nodes", { concurrency: false }, () => {
       assert.equal(shownCode.digits, request.digits.replaceAll(/\D/g, ""));
       for (const word of request.words)
         assert.ok(shownCode.words.includes(word), word);
+      await kitchen.covey("accept", request.digits);
       await accept(kitchen);
-      const output = await commandOutput;
       for (const word of request.words)
         assert.ok(output.includes(word), output);
     },
@@ -292,6 +292,7 @@ describe("three real nodes", { concurrency: false }, () => {
       await page.getByText("attic wants to join").waitFor();
       await other.page.locator(".code").waitFor();
       assert.deepEqual(await readCode(page), await readCode(other.page));
+      await other.page.getByRole("button", { name: "Codes match" }).click();
       await accept(attic);
       await findCard(other.page, "kitchen").waitFor();
       assert.deepEqual(other.faults, []);

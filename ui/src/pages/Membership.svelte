@@ -47,6 +47,7 @@
           reason={adminReason()}
           oncreate={commands.createInvite}
           onrevoke={commands.revokeInvite}
+          onrevokeall={commands.revokeAllInvites}
         />
       </Section>
     </div>

@@ -7,6 +7,8 @@ use covey_types::{
 };
 use serde::{Deserialize, Serialize};
 
+use crate::records::InviteId;
+
 /// Description of a node, available to any node in the lobby.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hello {
@@ -24,13 +26,7 @@ pub struct Hello {
     pub version: String,
     /// `linux`, `macos`, `windows`.
     pub os: String,
-    /// Identifier of the configured join key, if any: a hash that does not reveal the key.
-    pub join_key: Option<SecretId>,
 }
-
-/// Identifier of a secret: the first 16 bytes of its hash.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct SecretId(pub [u8; 16]);
 
 /// Random bytes contributed by one side.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,13 +36,17 @@ pub struct Nonce(pub [u8; 32]);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Commitment(pub [u8; 32]);
 
-/// Keyed BLAKE3 hash over the transcript: proves knowledge of the secret, for this pairing only.
+/// Proof that a joiner knows the secret of an invite, for one pairing only.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Proof {
-    pub secret: SecretId,
-    /// Keyed hash.
-    pub mac: [u8; 32],
+pub struct JoinerProof {
+    pub invite: InviteId,
+    /// Both halves of an Ed25519 signature.
+    pub signature: [[u8; 32]; 2],
 }
+
+/// Keyed BLAKE3 hash that proves that a host knows the verifier of an invite, for one pairing only.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HostProof(pub [u8; 32]);
 
 /// Request to a node in the lobby.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -55,8 +55,8 @@ pub enum LobbyRequest {
     Hello(Hello),
     /// Requests to join, with a commitment to a nonce.
     Ask { hello: Hello, commitment: Commitment },
-    /// Reveals the nonce, with a proof if the joiner holds a secret.
-    Reveal { nonce: Nonce, proof: Option<Proof> },
+    /// Reveals the nonce.
+    Reveal { nonce: Nonce },
     /// Polls for the decision of a user.
     Wait,
     /// Withdraws the join request.
@@ -70,6 +70,11 @@ pub enum LobbyRequest {
     /// Invites a node that is alone in its cluster to join. A user on that node decides whether to
     /// send a join request.
     Offer,
+    /// Requests to join with the proof of an invite. The host decides at once, so the request
+    /// occupies no slot there. A repeated request has the same nonce.
+    Redeem { hello: Hello, nonce: Nonce, proof: JoinerProof },
+    /// Replaces `Wait` once the user of the joiner has confirmed the code.
+    Confirm,
 }
 
 /// Response to a [`LobbyRequest`].
@@ -79,9 +84,9 @@ pub enum LobbyAnswer {
     Hello(Hello),
     /// Response to `Ask`, with the nonce of the host.
     Asked { hello: Hello, nonce: Nonce },
-    /// Response to `Reveal` and `Wait`: no decision yet.
+    /// Response to `Reveal`, `Wait` and `Confirm`: no decision yet.
     Pending,
-    /// Response to `Reveal` and `Wait`: the joiner is admitted.
+    /// Response to `Reveal`, `Wait`, `Confirm` and `Redeem`: the joiner is admitted.
     Accepted {
         /// Proof of membership of the joiner.
         certificate: Certificate,
@@ -89,8 +94,8 @@ pub enum LobbyAnswer {
         host: Certificate,
         cluster_name: String,
         founded: Wall,
-        /// Proof of the same secret by the host, if the joiner proved a secret.
-        proof: Option<Proof>,
+        /// Proof of the host, if the joiner proved an invite.
+        proof: Option<HostProof>,
         /// Fabric addresses of the host.
         addresses: Vec<String>,
     },
@@ -104,7 +109,7 @@ pub enum LobbyAnswer {
     Refused(Refusal),
     /// Response to `Withdraw` and `Offer`.
     Done,
-    /// Response to `Ask`: this node may not admit members, but the listed members may.
+    /// Response to `Ask` and `Redeem`: this node may not admit members, but the listed members may.
     Referred(Vec<Referral>),
 }
 
@@ -144,8 +149,8 @@ pub enum Refusal {
     /// Nonce that differs from the commitment.
     #[error("the other computer changed its nonce")]
     BadReveal,
-    /// Unknown, used or expired secret.
-    #[error("the invite or join key is invalid")]
+    /// Unknown, used, revoked or expired invite.
+    #[error("the invite or join key is unknown, used, revoked or expired")]
     BadProof,
     /// Certificate that is invalid in this cluster.
     #[error("the certificate is invalid in this cluster")]
@@ -172,6 +177,12 @@ pub enum Refusal {
     /// request itself.
     #[error("the other computer is not in the chosen cluster")]
     ClusterChanged,
+    /// Request at a different admin, whose code the joiner's user has not confirmed yet.
+    #[error("the code is not confirmed on the joining computer yet")]
+    Unconfirmed,
+    /// Single-use invite of a different admin.
+    #[error("only the computer that created the invite accepts it")]
+    NotCreator,
 }
 
 /// Cause of a missing response from the lobby.

@@ -13,6 +13,7 @@ use crate::{
     message::Refusal,
     node::SuccessionError,
     outbox::{NameError, NameOwner},
+    records::InviteKey,
 };
 
 /// Result of a successful command; durable when reported.
@@ -22,7 +23,7 @@ pub enum CommandOutcome {
     Done,
     /// Invite, with a secret that is shown once.
     Invite {
-        secret: [u8; 16],
+        key: InviteKey,
         /// Identifier of the invite in lists.
         id: String,
     },

@@ -1,12 +1,12 @@
 //! Host side of pairing: answers to joining nodes and members, and decisions of users.
 
-use std::time::Duration;
+use std::{net::IpAddr, time::Duration};
 
 use covey_types::{
     certificate::{Certificate, Role},
     event::EventKind,
-    ids::{NodeId, Ticket},
-    node_summary::RequestView,
+    ids::{NodeId, Ticket, hex, unhex},
+    node_summary::{RequestProgress, RequestView},
     time::Now,
 };
 use rand_chacha::rand_core::Rng as _;
@@ -15,26 +15,27 @@ use super::{
     LocalIdentity, Pairing, PairingOutput, Transcript,
     invite::Invites,
     join_attempt::JoinAttempt,
-    join_requests::{IssuedCertificate, JoinRequest, RequestStage},
+    join_requests::{Approval, IssuedCertificate, JoinRequest, Redemption, RequestStage, later},
     machine::PendingRequestKind,
-    secret::{PairingSecret, ProofSide},
+    secret::{ProofContext, Verifier},
 };
 use crate::{
     message::{
-        Commitment, DiscoveryMethod, Hello, LobbyAnswer, LobbyFailure, LobbyRequest, Nonce, Proof,
-        Refusal,
+        Commitment, DiscoveryMethod, Hello, JoinerProof, LobbyAnswer, LobbyFailure, LobbyRequest,
+        Nonce, Refusal,
     },
     outbox::{CommandError, CommandOutcome},
+    records::{InviteId, InviteKey, InviteRecord},
 };
 
-/// Secret of this node that a joiner proved, and the granted role.
-struct ProvenSecret {
-    secret: PairingSecret,
-    role: Role,
-}
-
 impl Pairing {
-    pub(super) fn answer(&mut self, now: Now, from: NodeId, request: LobbyRequest) -> LobbyAnswer {
+    pub(super) fn answer(
+        &mut self,
+        now: Now,
+        from: NodeId,
+        source: IpAddr,
+        request: LobbyRequest,
+    ) -> LobbyAnswer {
         let Some(hello) = self.hello.clone() else { return LobbyAnswer::Refused(Refusal::Busy) };
         let result = match request {
             LobbyRequest::Hello(peer_hello) => {
@@ -42,10 +43,11 @@ impl Pairing {
                 Ok(LobbyAnswer::Hello(hello))
             }
             LobbyRequest::Ask { hello: peer_hello, commitment } => self
-                .answer_ask(now, from, peer_hello, commitment)
+                .answer_ask(now, from, source, peer_hello, commitment)
                 .map(|nonce| LobbyAnswer::Asked { hello, nonce }),
-            LobbyRequest::Reveal { nonce, proof } => self.answer_reveal(now, from, nonce, proof),
+            LobbyRequest::Reveal { nonce } => self.answer_reveal(now, from, nonce),
             LobbyRequest::Wait => self.answer_wait(from),
+            LobbyRequest::Confirm => self.answer_confirm(now, from),
             LobbyRequest::Withdraw => {
                 self.join_requests.close(from);
                 Ok(LobbyAnswer::Done)
@@ -54,6 +56,9 @@ impl Pairing {
                 self.answer_admit(now, from, certificate, addresses)
             }
             LobbyRequest::Offer => self.answer_offer(from),
+            LobbyRequest::Redeem { hello: peer_hello, nonce, proof } => {
+                self.answer_redeem(now, from, peer_hello, nonce, &proof)
+            }
         };
         result.unwrap_or_else(LobbyAnswer::Refused)
     }
@@ -62,21 +67,21 @@ impl Pairing {
         &mut self,
         now: Now,
         from: NodeId,
+        source: IpAddr,
         peer_hello: Hello,
         commitment: Commitment,
     ) -> Result<Nonce, Refusal> {
+        self.check_joiner(now, from, &peer_hello)?;
+        let nonce = self.nonce();
+        self.join_requests.open(now, from, source, peer_hello.sanitized(), commitment, nonce)?;
+        Ok(nonce)
+    }
+
+    /// Records the hello of a joiner, and checks that this node may admit the joiner now.
+    fn check_joiner(&mut self, now: Now, from: NodeId, peer_hello: &Hello) -> Result<(), Refusal> {
         self.record_hello(now, from, DiscoveryMethod::Inbound, peer_hello.clone());
         self.check_may_admit(now, from)?;
-        self.resolve_crossing_requests(now, from, &peer_hello)?;
-        let shares_key = peer_hello.join_key.is_some() && peer_hello.join_key == self.join_key_id();
-        // A lone node with the same join key admits no node until it has had time to discover the
-        // others, and none at all if a better host is nearby.
-        if shares_key && self.is_alone() && (!self.has_settled(now.at) || self.has_better_host()) {
-            return Err(Refusal::Busy);
-        }
-        let nonce = self.nonce();
-        self.join_requests.open(now, from, peer_hello.sanitized(), commitment, nonce)?;
-        Ok(nonce)
+        self.resolve_crossing_requests(now, from, peer_hello)
     }
 
     fn check_may_admit(&self, now: Now, node: NodeId) -> Result<&LocalIdentity, Refusal> {
@@ -122,7 +127,6 @@ impl Pairing {
         now: Now,
         from: NodeId,
         nonce: Nonce,
-        proof: Option<Proof>,
     ) -> Result<LobbyAnswer, Refusal> {
         let Some(request) = self.join_requests.request(from).cloned() else {
             return self.answer_wait(from);
@@ -146,39 +150,40 @@ impl Pairing {
             joiner_nonce: nonce,
             host_nonce: request.host_nonce,
         };
-        match proof {
-            Some(proof) => self.admit_with_proof(now, from, &request, &transcript, &proof),
-            None => Ok(self.show(now, from, &request, &transcript)),
-        }
+        Ok(self.show(now, from, &request, &transcript))
     }
 
-    fn admit_with_proof(
+    /// Admits a node that proves an invite. An invalid proof is refused without a back-off, because
+    /// the refusals of strangers would displace those that a user decided.
+    fn answer_redeem(
         &mut self,
         now: Now,
         from: NodeId,
-        request: &JoinRequest,
-        transcript: &Transcript,
-        proof: &Proof,
+        peer_hello: Hello,
+        nonce: Nonce,
+        proof: &JoinerProof,
     ) -> Result<LobbyAnswer, Refusal> {
-        let proven_secret = self.secret_of(proof).filter(|proven_secret| {
-            proven_secret.secret.confirms(ProofSide::Joiner, transcript, proof)
-        });
-        let Some(proven_secret) = proven_secret else {
-            self.join_requests.refuse(now.at, from, Refusal::BadProof);
-            return Err(Refusal::BadProof);
-        };
-        let counter_proof = proven_secret.secret.prove(ProofSide::Host, transcript);
-        self.issue(now, from, &request.hello.name, proven_secret.role, Some(counter_proof))?;
-        self.invites.remove(proof.secret);
-        self.answer_wait(from)
-    }
-
-    fn secret_of(&self, proof: &Proof) -> Option<ProvenSecret> {
-        if let Some((secret, role)) = self.invites.get(proof.secret) {
-            return Some(ProvenSecret { secret: secret.clone(), role });
+        let redemption = self.join_requests.issued(from).and_then(|issued| issued.redemption);
+        if redemption.is_some_and(|redemption| redemption.nonce == nonce) {
+            return self.answer_wait(from);
         }
-        let key = self.join_key.as_ref().filter(|key| key.id() == proof.secret)?;
-        Some(ProvenSecret { secret: key.clone(), role: self.identity.as_ref()?.default_role })
+        self.check_joiner(now, from, &peer_hello)?;
+        let context = ProofContext { joiner: from, host: self.me, nonce };
+        let invite = self.invites.get(proof.invite).ok_or(Refusal::BadProof)?;
+        let verifier = Verifier(invite.verifier);
+        if !verifier.confirms_joiner(&context, proof) {
+            return Err(Refusal::BadProof);
+        }
+        // Two admins that are apart could each admit a node.
+        if !invite.reusable && invite.creator != self.me {
+            return Err(Refusal::NotCreator);
+        }
+        let redemption = Redemption { nonce, proof: verifier.prove(&context) };
+        self.issue(now, from, &peer_hello.sanitized().name, invite.role, Some(redemption))?;
+        if !invite.reusable {
+            self.delete_invite(proof.invite);
+        }
+        self.answer_wait(from)
     }
 
     /// Shows the code of a request to users, and records the request as an event.
@@ -197,6 +202,21 @@ impl Pairing {
         }));
         self.join_requests.show(now, from, transcript.joiner_nonce, code);
         LobbyAnswer::Pending
+    }
+
+    /// Records that the joiner's user confirmed the code, and admits a joiner that is accepted.
+    fn answer_confirm(&mut self, now: Now, from: NodeId) -> Result<LobbyAnswer, Refusal> {
+        if let Ok(request) = self.displayed_request(from).cloned() {
+            match request.approval {
+                Approval::Accepted(role) => {
+                    self.issue(now, from, &request.hello.name, role, None)?
+                }
+                Approval::Open | Approval::Confirmed => {
+                    self.join_requests.approve(from, Approval::Confirmed);
+                }
+            }
+        }
+        self.answer_wait(from)
     }
 
     fn answer_wait(&self, from: NodeId) -> Result<LobbyAnswer, Refusal> {
@@ -247,13 +267,13 @@ impl Pairing {
         node: NodeId,
         name: &str,
         role: Role,
-        proof: Option<Proof>,
+        redemption: Option<Redemption>,
     ) -> Result<(), Refusal> {
         let serial = self.rng.next_u64();
         let identity = self.check_may_admit(now, node)?;
         let certificate =
             identity.certificate.issue(&identity.key, node, role, serial, now.wall, None);
-        self.join_requests.issue(now.at, node, certificate.clone(), proof);
+        self.join_requests.issue(now.at, node, certificate.clone(), redemption);
         self.push(PairingOutput::Admitted { node, name: name.to_owned(), certificate });
         Ok(())
     }
@@ -286,7 +306,8 @@ impl Pairing {
         self.reply(ticket, result);
     }
 
-    /// Admits a node whose code a user compared; replies once the certificate is issued.
+    /// Accepts a node whose code a user compared. The certificate is issued once the joiner's user
+    /// has confirmed the code too, so that a request that is abandoned leaves no member behind.
     pub fn accept(&mut self, now: Now, ticket: Ticket, node: NodeId, role: Role) {
         self.advance(now);
         let result = self.accept_request(now, node, role);
@@ -296,19 +317,22 @@ impl Pairing {
 
     fn accept_request(&mut self, now: Now, node: NodeId, role: Role) -> Result<(), Refusal> {
         let request = self.displayed_request(node)?.clone();
-        self.issue(now, node, &request.hello.name, role, None)
+        if request.approval == Approval::Confirmed {
+            return self.issue(now, node, &request.hello.name, role, None);
+        }
+        self.check_may_admit(now, node)?;
+        self.join_requests.approve(node, Approval::Accepted(role));
+        Ok(())
     }
 
-    /// Admits a node that sent its join request to a remote admin, after a user compared the code.
-    pub fn admit_forwarded(
-        &mut self,
-        now: Now,
-        ticket: Ticket,
-        node: NodeId,
-        name: &str,
-        role: Role,
-    ) {
-        let result = self.issue(now, node, name, role, None);
+    /// Admits a node that sent its join request to a remote admin, after the users of both nodes
+    /// compared the code.
+    pub fn admit_forwarded(&mut self, now: Now, ticket: Ticket, request: &RequestView, role: Role) {
+        let result = if request.progress == RequestProgress::Confirmed {
+            self.issue(now, request.node, &request.name, role, None)
+        } else {
+            Err(Refusal::Unconfirmed)
+        };
         self.reply(ticket, result.map(|()| CommandOutcome::Done).map_err(CommandError::Pairing));
         self.advance(now);
     }
@@ -344,11 +368,11 @@ impl Pairing {
         self.advance(now);
     }
 
-    /// Creates an invite that admits one node as `role` within `ttl`. Invites exist in memory only:
-    /// a restart of this node ends them.
-    pub fn invite(&mut self, now: Now, ticket: Ticket, role: Role, ttl: Duration) {
+    /// Creates an invite that admits one node as `role` within `ttl`, or any number of nodes if it is
+    /// `reusable`. Only the reply contains the secret.
+    pub fn invite(&mut self, now: Now, ticket: Ticket, role: Role, ttl: Duration, reusable: bool) {
         self.advance(now);
-        let result = self.add_invite(now, role, ttl);
+        let result = self.add_invite(now, role, ttl, reusable);
         self.reply(ticket, result);
         self.advance(now);
     }
@@ -358,8 +382,9 @@ impl Pairing {
         now: Now,
         role: Role,
         ttl: Duration,
+        reusable: bool,
     ) -> Result<CommandOutcome, CommandError> {
-        self.check_may_admit(now, self.me)?;
+        let cluster = self.check_may_admit(now, self.me)?.cluster();
         if ttl.is_zero() || ttl > Invites::MAX_TTL {
             return Err(CommandError::Invalid { field: "ttl", value: format!("{ttl:?}") });
         }
@@ -368,20 +393,33 @@ impl Pairing {
         }
         let mut secret = [0; 16];
         self.rng.fill_bytes(&mut secret);
-        let id = self.invites.add(now, secret, role, ttl);
+        let key = InviteKey { cluster, secret };
+        let id = key.id();
+        let expires = later(now.wall, ttl);
+        let invite =
+            InviteRecord { verifier: key.verifier().0, role, expires, reusable, creator: self.me };
+        self.invites.add(now, id, invite);
+        self.push(PairingOutput::ShareInvite { id, invite: Some(invite) });
         self.push(PairingOutput::Event(EventKind::InviteCreated { role }));
-        Ok(CommandOutcome::Invite { secret, id })
+        Ok(CommandOutcome::Invite { key, id: hex(&id.0) })
     }
 
     /// Revokes an invite.
     pub fn uninvite(&mut self, now: Now, ticket: Ticket, id: &str) {
         self.advance(now);
-        let result = if self.invites.remove_named(id) {
-            Ok(CommandOutcome::Done)
-        } else {
-            Err(CommandError::Invalid { field: "id", value: id.to_owned() })
+        let result = match unhex(id).map(InviteId).filter(|id| self.invites.get(*id).is_some()) {
+            Some(id) => {
+                self.delete_invite(id);
+                Ok(CommandOutcome::Done)
+            }
+            None => Err(CommandError::Invalid { field: "id", value: id.to_owned() }),
         };
         self.reply(ticket, result);
+    }
+
+    fn delete_invite(&mut self, id: InviteId) {
+        self.invites.remove(id);
+        self.push(PairingOutput::ShareInvite { id, invite: None });
     }
 }
 
@@ -391,7 +429,7 @@ fn accepted_response(identity: &LocalIdentity, issued: &IssuedCertificate) -> Lo
         host: identity.certificate.clone(),
         cluster_name: identity.cluster_name.clone(),
         founded: identity.founded,
-        proof: issued.proof,
+        proof: issued.redemption.map(|redemption| redemption.proof),
         addresses: identity.addresses.clone(),
     }
 }

@@ -36,24 +36,10 @@ pub struct NearbyView {
     /// Operating system.
     pub os: String,
     pub discovered_by: DiscoveryMethod,
-    /// Comparison of its join key with the join key of this node.
-    pub join_key: KeyMatch,
     /// Time of the latest hello.
     pub seen: Wall,
     /// `true` if a user there offers this node the membership.
     pub offers: bool,
-}
-
-/// Comparison of a nearby node's join key with the join key of this node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-#[serde(rename_all = "snake_case")]
-pub enum KeyMatch {
-    /// No join key on at least one side: a user decides about the admission.
-    None,
-    /// Equal join keys: the admission is automatic.
-    Same,
-    /// Different join keys: no automatic admission.
-    Other,
 }
 
 /// Join request of this node.
@@ -69,7 +55,7 @@ pub struct OwnRequestView {
     pub words: Vec<String>,
     /// Progress of the request.
     pub phase: OwnRequestPhase,
-    /// `true` if the host offered the membership: a user of this node must confirm the code.
+    /// `true` until a user of this node has confirmed the code; `false` with an invite.
     pub unconfirmed: bool,
 }
 
@@ -79,7 +65,7 @@ pub struct OwnRequestView {
 pub enum OwnRequestPhase {
     /// Sent to the host.
     Sent,
-    /// Both screens show the code; a user at the host must decide.
+    /// Both screens show the code; the users of both nodes must decide.
     Waiting,
     /// Refused by the host.
     Refused { reason: Refusal },
@@ -94,4 +80,6 @@ pub struct InviteView {
     pub id: String,
     pub role: Role,
     pub expires: Wall,
+    /// `true` for a join key, which admits any number of nodes.
+    pub reusable: bool,
 }

@@ -16,9 +16,9 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 
 use crate::records::{
-    Alert, AlertSilence, Breach, CounterEntry, DataRecord, Discarded, Freeze, MemberViews,
-    MigrationStatus, RebalancePlan, SealedSecret, SnapshotVersion, VariableEntry, WrappedKey,
-    WriterId,
+    Alert, AlertSilence, Breach, CounterEntry, DataRecord, Discarded, Freeze, InviteId,
+    InviteRecord, MemberViews, MigrationStatus, RebalancePlan, SealedSecret, SnapshotVersion,
+    VariableEntry, WrappedKey, WriterId,
 };
 
 /// Key of a node record.
@@ -190,6 +190,8 @@ pub enum SharedKey {
     LanAddresses(NodeId),
     /// Departure of a node, with the [`Revocation::admission`] that it ends. Written only once.
     Left(NodeId, u32),
+    /// Invite or join key.
+    Invite(InviteId),
     /// Successors of lost admins that the user of a node has confirmed.
     Successors(NodeId),
     /// Key that only a later protocol version understands. New variants go before this one.
@@ -264,6 +266,8 @@ pub enum SharedValue {
     LanAddresses(Vec<LanAddress>),
     /// Limit that a node set on itself when it left.
     Left(Arc<Departure>),
+    /// Invite or join key.
+    Invite(Arc<InviteRecord>),
     /// Certificates that end with a succession, oldest first. They count on the writer alone.
     Successors(Arc<Vec<Certificate>>),
     /// Value that only a later protocol version understands. New variants go before this one.

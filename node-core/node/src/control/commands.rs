@@ -233,8 +233,8 @@ commands! {
         Observer T0 "Cancel the join request" "Cancel the join request of this computer."
         ["cancel"];
     "pairing.confirm" pairing::confirm: ConfirmCode => (),
-        Observer T0 "Confirm the code" "Confirm that the computer that invites this one shows the \
-        same code." ["compare", "pair", "digits", "match"];
+        Observer T0 "Confirm the code" "Confirm that the computer that this one asked to join shows \
+        the same code." ["compare", "pair", "digits", "match"];
     "pairing.accept" pairing::accept: Accept => (),
         Admin T0 "Accept a computer" "Accept a join request; by default the second computer \
         becomes an admin, and others operators." ["admit", "pair", "allow"];
@@ -244,12 +244,13 @@ commands! {
         Observer T0 "Find a computer by its address" "Contact the computer at an address."
         ["connect", "ip", "address"];
     "invite.create" pairing::invite: Invite => InviteCreated,
-        Admin T0 "Create an invite" "Create a link that admits one computer, once, for a short \
-        time."
-        ["link", "share"];
+        Admin T0 "Create an invite" "Create a link that admits one computer, or a join key that \
+        admits any number, for a limited time."
+        ["link", "share", "join key", "unattended"];
     "invite.revoke" pairing::revoke_invite: RevokeInvite => (),
-        Admin T0 "Revoke an invite" "Revoke an invite link." ["cancel", "link"];
-    "cluster.join" pairing::join: Join => (),
+        Admin T0 "Revoke an invite" "Revoke an invite or a join key, or all of them."
+        ["cancel", "link", "join key"];
+    "cluster.join" pairing::join: Join => Dialled,
         Observer T1 "Join with an invite" "Join the cluster of an invite link."
         ["link", "paste", "pair"];
     "cluster.leave" pairing::leave: LeaveCluster => (),

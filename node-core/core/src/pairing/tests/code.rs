@@ -79,14 +79,14 @@ fn codes_differ_with_a_man_in_the_middle() {
     let mut world = World::new(2, 2, &PairingSettings::default());
     let host_nonce = open_request(&mut world, MALLORY, Nonce([8; 32])).unwrap();
     let cluster = world.nodes[0].identity.certificate.cluster;
-    world.attacker = Some(MaliciousHost::new(MALLORY, None).relaying(cluster, host_nonce));
+    world.attacker = Some(MaliciousHost::new(MALLORY).relaying(cluster, host_nonce));
     world.discover_attacker();
     world.run(SECOND);
 
     let ticket = world.ticket();
     world.with_pairing(1, |pairing, now| pairing.request_to_join(now, ticket, id(MALLORY)));
     world.run(SECOND);
-    let reveal = LobbyRequest::Reveal { nonce: Nonce([8; 32]), proof: None };
+    let reveal = LobbyRequest::Reveal { nonce: Nonce([8; 32]) };
     world.send_request(0, id(MALLORY), reveal);
 
     let at_host = world.nodes[0].pairing.view().requests.remove(0);
@@ -102,10 +102,10 @@ fn host_in_another_cluster_than_the_chosen_one_is_refused() {
     let mut world = World::new(6, 2, &PairingSettings::default());
     let cluster = world.nodes[0].identity.certificate.cluster;
     world.discover_all(SECOND);
-    world.attacker = Some(MaliciousHost::new(MALLORY, None).relaying(cluster, Nonce([1; 32])));
+    world.attacker = Some(MaliciousHost::new(MALLORY).relaying(cluster, Nonce([1; 32])));
     world.discover_attacker();
     world.run(2 * SECOND);
-    world.attacker = Some(MaliciousHost::new(MALLORY, None));
+    world.attacker = Some(MaliciousHost::new(MALLORY));
 
     let ticket = world.ticket();
     world.with_pairing(1, |pairing, now| pairing.request_to_join(now, ticket, id(MALLORY)));
@@ -120,12 +120,12 @@ fn committed_nonce_cannot_be_chosen_again() {
     let mut world = World::new(3, 1, &PairingSettings::default());
     open_request(&mut world, 50, Nonce([0; 32])).unwrap();
 
-    let wrong_reveal = LobbyRequest::Reveal { nonce: Nonce([1; 32]), proof: None };
+    let wrong_reveal = LobbyRequest::Reveal { nonce: Nonce([1; 32]) };
 
     let answer = world.send_request(0, id(50), wrong_reveal);
     assert_eq!(answer, LobbyAnswer::Refused(Refusal::BadReveal));
     for byte in 2..=255 {
-        let reveal = LobbyRequest::Reveal { nonce: Nonce([byte; 32]), proof: None };
+        let reveal = LobbyRequest::Reveal { nonce: Nonce([byte; 32]) };
         assert!(matches!(world.send_request(0, id(50), reveal), LobbyAnswer::Refused(_)));
     }
     assert!(world.nodes[0].pairing.view().requests.is_empty());
@@ -154,7 +154,7 @@ fn thousand_attempts_at_a_code_are_limited_to_sixteen() {
 fn shown_nonce_cannot_be_changed() {
     let mut world = World::new(5, 1, &PairingSettings::default());
     open_request(&mut world, 50, Nonce([1; 32])).unwrap();
-    let reveal = |byte| LobbyRequest::Reveal { nonce: Nonce([byte; 32]), proof: None };
+    let reveal = |byte| LobbyRequest::Reveal { nonce: Nonce([byte; 32]) };
     assert_eq!(world.send_request(0, id(50), reveal(1)), LobbyAnswer::Pending);
 
     let repeated_response = world.send_request(0, id(50), reveal(1));
@@ -166,8 +166,7 @@ fn shown_nonce_cannot_be_changed() {
 
 /// Sends a join request of `stranger` that commits to `nonce`, and returns the nonce of the host.
 fn open_request(world: &mut World, stranger: u8, nonce: Nonce) -> Result<Nonce, Refusal> {
-    let hello: Hello =
-        super::world::lone_identity(stranger, covey_types::time::Wall(1)).hello(None);
+    let hello: Hello = super::world::lone_identity(stranger, covey_types::time::Wall(1)).hello();
     let commitment = Commitment::seal(id(stranger), nonce);
     let answer = world.send_request(0, id(stranger), LobbyRequest::Ask { hello, commitment });
     if let LobbyAnswer::Refused(reason) = answer {
