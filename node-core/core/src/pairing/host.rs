@@ -384,7 +384,7 @@ impl Pairing {
         ttl: Duration,
         reusable: bool,
     ) -> Result<CommandOutcome, CommandError> {
-        let cluster = self.check_may_admit(now, self.me)?.cluster();
+        let certificate = self.check_may_admit(now, self.me)?.certificate.clone();
         if ttl.is_zero() || ttl > Invites::MAX_TTL {
             return Err(CommandError::Invalid { field: "ttl", value: format!("{ttl:?}") });
         }
@@ -393,7 +393,7 @@ impl Pairing {
         }
         let mut secret = [0; 16];
         self.rng.fill_bytes(&mut secret);
-        let key = InviteKey { cluster, secret };
+        let key = InviteKey { cluster: certificate.cluster, secret }.bound_to(&certificate);
         let id = key.id();
         let expires = later(now.wall, ttl);
         let invite =

@@ -152,7 +152,8 @@ impl JoinAttempt {
             JoinStep::Asking | JoinStep::Ended(_) => return Err(Refusal::NoRequest),
         };
         let is_own_valid = certificate.verify(cluster, wall).is_ok_and(|(node, _)| node == me);
-        let is_host_valid = host.verify(cluster, wall) == Ok((self.host, Role::Admin));
+        let is_host_valid = host.verify(cluster, wall) == Ok((self.host, Role::Admin))
+            && self.key.is_none_or(|key| key.bound_to(host) == key);
         if !(is_own_valid && is_host_valid) {
             return Err(Refusal::BadCertificate);
         }

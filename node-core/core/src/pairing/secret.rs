@@ -4,7 +4,7 @@
 //! store the public key, the verifier. The host proves in turn that it knows the verifier, which is
 //! never sent in the lobby: an admin that was removed before the invite existed cannot pose as a host.
 
-use covey_types::ids::NodeId;
+use covey_types::{certificate::Certificate, ids::NodeId};
 use ed25519_dalek::{Signature, Signer as _, SigningKey, VerifyingKey};
 
 use crate::{
@@ -37,6 +37,21 @@ impl InviteKey {
     #[must_use]
     pub fn id(&self) -> InviteId {
         self.verifier().id()
+    }
+
+    /// Returns the key with its last four bytes derived from the others and from the latest
+    /// succession in `certificate`; unchanged if there is no succession.
+    ///
+    /// Any member knows the verifier and can sign a succession for itself. A joiner therefore
+    /// accepts only the succession that the creator of the invite had.
+    pub(super) fn bound_to(mut self, certificate: &Certificate) -> Self {
+        if let Some(link) = certificate.links.iter().rfind(|link| link.is_succession()) {
+            let (random, tag) = self.secret.split_at_mut(12);
+            let material = [&*random, link.node.0.as_slice(), link.signature.0.as_slice()].concat();
+            let hash = blake3::derive_key("covey pairing 1 succession", &material);
+            tag.iter_mut().zip(hash).for_each(|(to, from)| *to = from);
+        }
+        self
     }
 
     pub(super) fn verifier(&self) -> Verifier {
@@ -83,5 +98,31 @@ impl Verifier {
     fn mac(&self, context: &ProofContext) -> blake3::Hash {
         let key = blake3::derive_key("covey pairing 1 host proof", &self.0);
         blake3::keyed_hash(&key, &context.bytes())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use covey_types::{certificate::Role, time::Wall};
+
+    use super::*;
+
+    #[test]
+    fn key_fits_only_the_succession_of_its_creator() {
+        let signing_key = |seed: u8| SigningKey::from_bytes(&[seed; 32]);
+        let node = |seed| NodeId(signing_key(seed).verifying_key().to_bytes());
+        let founder = Certificate::for_founder(&signing_key(1), node(2), Wall(1));
+        let [heir, thief] = [3, 4].map(|seed| {
+            let worker = founder.issue(&signing_key(2), node(seed), Role::Worker, 7, Wall(1), None);
+            worker.with_succession(&signing_key(seed), 0)
+        });
+        let later_admin = heir.issue(&signing_key(3), node(5), Role::Admin, 8, Wall(2), None);
+
+        let of_founder = InviteKey { cluster: founder.cluster, secret: [9; 16] }.bound_to(&founder);
+        let of_heir = of_founder.bound_to(&heir);
+
+        assert_eq!(of_heir.bound_to(&later_admin), of_heir);
+        assert_ne!(of_heir.bound_to(&thief), of_heir);
+        assert_ne!(of_founder.bound_to(&thief), of_founder);
     }
 }
