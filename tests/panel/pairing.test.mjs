@@ -286,3 +286,48 @@ test("command that would lose data states the loss, and the user may force it", 
     },
   );
 });
+
+test("removal of a stolen computer lists what it held, and leads to its secrets", async () => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    const { name, id } = node.row("nodes", nodeId(1));
+    const absent = node.row("nodes", nodeId(2));
+    let isRemoved = false;
+    node.stub("member.revoke", () => {
+      isRemoved = true;
+      return null;
+    });
+    node.stub("member.exposure", () => ({
+      held: {
+        name,
+        is_removed: isRemoved,
+        secrets: ["API_TOKEN"],
+        data: [{ agent: "notes", is_certain: true }],
+        logs: [{ agent: "wiki", is_certain: false }],
+        variables: [],
+        agents: [],
+        admitted: [],
+      },
+      schedules: [],
+      uninformed: isRemoved ? [absent.id] : [],
+    }));
+    await go("#/computers?view=membership");
+    await page
+      .getByRole("row", { name })
+      .getByRole("button", { name: "Remove…" })
+      .click();
+    await page.getByRole("button", { name: "Lost or stolen…" }).click();
+    const dialog = page.getByRole("dialog", { name: /is lost or stolen/ });
+    await dialog.getByText("Of notes.").waitFor();
+    await dialog.getByText("Possibly of wiki.").waitFor();
+
+    await dialog.getByLabel(`Type ${name} to confirm`).fill(name);
+    await dialog.getByRole("button", { name: `Remove ${name}` }).click();
+
+    await page.getByText(`Not heard yet: ${absent.name}.`).waitFor();
+    assert.deepEqual(node.requestsOf("member.revoke"), [
+      { node: id, lost: true },
+    ]);
+    await page.getByRole("button", { name: "Change API_TOKEN" }).click();
+    await page.getByRole("dialog", { name: /API_TOKEN/ }).waitFor();
+  });
+});

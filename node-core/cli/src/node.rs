@@ -1,5 +1,6 @@
 //! Implements `covey node` and `covey status`.
 
+mod exposure;
 mod headless;
 mod retirement;
 mod scheduling;
@@ -61,7 +62,13 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: NodeArgs) -> C
         NodeVerb::Retire { node, plan } => {
             retirement::run(&selector.client()?, out, &node, plan).await
         }
-        NodeVerb::Revoke { node, force } => revoke(&selector.client()?, out, &node, force).await,
+        NodeVerb::Revoke { node, force, lost: false } => {
+            revoke(&selector.client()?, out, &node, force).await
+        }
+        NodeVerb::Revoke { node, force, lost: true } => {
+            exposure::remove_lost(&selector.client()?, out, &node, force).await
+        }
+        NodeVerb::Exposure { node } => exposure::show(&selector.client()?, out, &node).await,
         NodeVerb::Successor { node: None, yes: _ } => {
             succession::show(&selector.client()?, out).await
         }
@@ -278,7 +285,7 @@ async fn revoke(client: &Client, out: &Out, text: &str, force: bool) -> CliResul
     let node = find::node(text, &find::named(&nodes))?;
     let text = format!("removed {text} ({}) from the cluster", node.short());
     // A running node hands its agents over first.
-    client.request_within(&RevokeMember { node, force }, client::MAX_TIMEOUT).await?;
+    client.request_within(&RevokeMember { node, force, lost: false }, client::MAX_TIMEOUT).await?;
     out.done(&text);
     Ok(())
 }

@@ -18,6 +18,7 @@ mod confirm;
 mod crdt;
 mod default_names;
 mod event_limit;
+mod exposure;
 mod graceful_leave;
 mod hand_over;
 mod headline;
@@ -45,6 +46,7 @@ mod view;
 mod writes;
 
 pub use command::Command;
+pub use exposure::{Exposure, HeldCopy};
 pub use input::Input;
 pub use machine::Node;
 pub use restore::{Machine, Restore, StoredState};

@@ -11,10 +11,20 @@
     effects: string[];
     small?: boolean;
     reason?: string | null | undefined;
+    alternative?: Snippet<[() => void]>;
     onconfirm: () => unknown;
     children: Snippet;
   };
-  const { action, name, effects, small = true, reason, onconfirm, children }: Props = $props();
+  const {
+    action,
+    name,
+    effects,
+    small = true,
+    reason,
+    alternative,
+    onconfirm,
+    children,
+  }: Props = $props();
 
   let opened = $state(false);
 </script>
@@ -24,5 +34,12 @@
 </Button>
 
 {#if opened}
-  <DangerDialog {action} {name} {effects} {onconfirm} onclose={() => (opened = false)} />
+  <DangerDialog
+    {action}
+    {name}
+    {effects}
+    {alternative}
+    {onconfirm}
+    onclose={() => (opened = false)}
+  />
 {/if}

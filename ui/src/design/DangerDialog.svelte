@@ -4,6 +4,8 @@
   hold the button.
 -->
 <script lang="ts">
+  import type { Snippet } from "svelte";
+
   import Button from "./Button.svelte";
   import Modal from "./Modal.svelte";
 
@@ -11,10 +13,12 @@
     action: string;
     name: string;
     effects: string[];
+    /** Offer of another way, below the effects. Gets the function that closes the dialog. */
+    alternative?: Snippet<[() => void]> | undefined;
     onconfirm: () => unknown;
     onclose: () => void;
   };
-  const { action, name, effects, onconfirm, onclose }: Props = $props();
+  const { action, name, effects, alternative, onconfirm, onclose }: Props = $props();
 
   let typedName = $state("");
   let holding = $state(false);
@@ -51,6 +55,7 @@
       <li>{effect}</li>
     {/each}
   </ul>
+  {#if alternative}<p>{@render alternative(onclose)}</p>{/if}
   <label>
     <span>Type <strong>{name}</strong> to confirm, or hold the button.</span>
     <input
@@ -85,6 +90,10 @@
     margin-bottom: var(--space-4);
     padding-left: var(--space-4);
     list-style: disc;
+  }
+
+  p {
+    margin-bottom: var(--space-4);
   }
 
   label {

@@ -5,8 +5,10 @@
   import Convergence from "$features/pairing/Convergence.svelte";
   import Invites from "$features/pairing/Invites.svelte";
   import ClusterArchives from "$features/pairing/ClusterArchives.svelte";
+  import LostComputer from "$features/pairing/LostComputer.svelte";
   import Members from "$features/pairing/Members.svelte";
   import Succession from "$features/pairing/Succession.svelte";
+  import SetSecret from "$features/secrets/SetSecret.svelte";
   import { adminReason, operatorReason } from "$lib/state/actions";
   import { archives } from "$lib/state/archives.svelte";
   import { now } from "$lib/state/clock.svelte";
@@ -14,8 +16,13 @@
   import * as commands from "$lib/state/commands";
   import { joining } from "$lib/state/joining.svelte";
   import { followLags, lagOf } from "$lib/state/replication.svelte";
+  import { route, setQuery } from "$lib/state/route.svelte";
+
+  /** Secret of a lost computer whose new value is being entered. */
+  let secret = $state<string>();
 
   const clusterId = $derived(cluster.status?.cluster);
+  const lost = $derived(route().query["lost"]);
   const nodeName = (id: string) => cluster.nodeName(id);
 
   $effect(followLags);
@@ -78,6 +85,15 @@
     {/if}
   </div>
 </div>
+
+{#if lost !== undefined}
+  {#key lost}<LostComputer
+      node={lost}
+      onsecret={(name) => (secret = name)}
+      onclose={() => setQuery({ lost: null })}
+    />{/key}
+{/if}
+{#if secret !== undefined}<SetSecret name={secret} onclose={() => (secret = undefined)} />{/if}
 
 <style>
   .columns {

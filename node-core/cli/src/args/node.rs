@@ -182,9 +182,18 @@ pub(crate) enum NodeVerb {
     Revoke {
         /// Name, id or id prefix of the node
         node: String,
+        /// The computer is lost or stolen: remove it at once, revoke all invites and join keys, and
+        /// list what it held
+        #[arg(long)]
+        lost: bool,
         /// Go on although data would be lost or stranded
         #[arg(long)]
         force: bool,
+    },
+    /// List the secrets, data, logs and admitted members that a thief of a node would get
+    Exposure {
+        /// Name, id or id prefix of a member, or the whole id of a removed one
+        node: String,
     },
     /// Accept a member as the successor of admins that are lost for good, or show who awaits that
     ///

@@ -271,7 +271,10 @@ commands! {
 
     "member.revoke" node::revoke: RevokeMember => (),
         Admin T2 "Remove a member" "Remove a computer from the cluster for good."
-        ["evict", "ban", "kick", "remove"];
+        ["evict", "ban", "kick", "remove", "lost", "stolen", "theft"];
+    "member.exposure" exposure::get: GetExposure => ExposureView,
+        Operator Read "Show what a lost computer held" "List the secrets, data, logs and admitted \
+        members of a computer, also after its removal." ["lost", "stolen", "theft"];
     "node.retirement" retirement::get: GetRetirement => RetirementView,
         Operator Read "Preview a retirement" "List the agents, snapshots and duties that still depend \
         on a computer." ["remove", "plan", "decommission"];

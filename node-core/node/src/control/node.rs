@@ -23,6 +23,11 @@ pub struct RevokeMember {
     #[serde(default)]
     #[ts(as = "Option<bool>", optional)]
     pub force: bool,
+    /// `true` for a computer that is lost or stolen: it is removed without a hand-over, and all
+    /// invites and join keys are revoked; default `false`.
+    #[serde(default)]
+    #[ts(as = "Option<bool>", optional)]
+    pub lost: bool,
 }
 
 /// Accepts a member as the successor of lost admins, on this node alone.
@@ -147,6 +152,11 @@ pub struct WakeNode {
 
 pub(super) async fn revoke(control: &Control, request: RevokeMember) -> ApiResult<()> {
     precondition::check(control, Operation::Retire(request.node), request.force).await?;
+    if request.lost {
+        // A thief must not be able to delay the removal, or to hand over forged data.
+        control.execute(Command::Revoke { node: request.node }).await?;
+        return control.execute(Command::UninviteAll).await;
+    }
     precondition::check_hand_over(departure::drain(control, request.node).await, request.force)?;
     let is_alive = |node: &NodeView| node.id == request.node && node.state == NodeState::Alive;
     let has_reachable_history = control.view_now().await?.nodes.iter().any(is_alive);

@@ -9,7 +9,7 @@ mod frames;
 mod messages;
 mod minority;
 mod panics;
-mod succession;
+mod recovery;
 mod views;
 
 use std::{net::Ipv4Addr, sync::Arc, time::Duration};

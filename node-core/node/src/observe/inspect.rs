@@ -45,6 +45,18 @@ pub(crate) struct StateQuery {
     pub(crate) agent: Name,
 }
 
+/// Query whether a member knows of the removal of `node`.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct RemovalQuery {
+    pub(crate) node: NodeId,
+}
+
+impl PeerQuery for RemovalQuery {
+    const NAME: &'static str = "removal";
+    const TIMEOUT: Duration = Duration::from_secs(2);
+    type Response = bool;
+}
+
 impl PeerQuery for LinksQuery {
     const NAME: &'static str = "links";
     const TIMEOUT: Duration = Duration::from_secs(1);
@@ -79,6 +91,11 @@ pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
     rpc.register(move |from, query: NodeLogQuery| {
         let is_permitted = may_inspect(requests.clone(), from);
         async move { is_permitted.await.then(|| logging::newest_lines(query.lines, &query.search)) }
+    });
+    let requests = base.requests.clone();
+    rpc.register(move |_, query: RemovalQuery| {
+        let requests = requests.clone();
+        async move { requests.read(move |node| node.is_removed(query.node)).await.ok() }
     });
     let host = base.host.clone();
     rpc.register(move |_, query: MethodsQuery| ready(Some(methods(&host, &query.agent))));
@@ -223,6 +240,11 @@ mod tests {
     #[test]
     fn links_query_keeps_its_encoding() {
         crate::rpc::check_corpus::<LinksQuery>();
+    }
+
+    #[test]
+    fn removal_query_keeps_its_encoding() {
+        crate::rpc::check_corpus::<RemovalQuery>();
     }
 
     #[test]

@@ -4,6 +4,7 @@
   one.
 -->
 <script lang="ts">
+  import Button from "$design/Button.svelte";
   import Danger from "$design/Danger.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import Table from "$design/Table.svelte";
@@ -12,7 +13,7 @@
   import { lastSeenAt, addressHost, nodeStatus, ROLE_ORDER, ROLES } from "$lib/format/node";
   import { pluralize } from "$lib/format/number";
   import { ago, formatDateTime } from "$lib/format/time";
-  import { nodeHref } from "$lib/state/route.svelte";
+  import { nodeHref, setQuery } from "$lib/state/route.svelte";
 
   type Props = {
     nodes: readonly NodeView[];
@@ -91,8 +92,19 @@
                   : `${pluralize(node.agents, "agent")} there ${node.agents === 1 ? "moves" : "move"} to other computers, or ${node.agents === 1 ? "waits" : "wait"}.`,
                 "Computers that it admitted stay members. Remove unknown ones.",
               ]}
-              onconfirm={() => onrevoke(node.id, node.name)}>Remove…</Danger
+              onconfirm={() => onrevoke(node.id, node.name)}
             >
+              Remove…
+              {#snippet alternative(close)}
+                <Button
+                  small
+                  onclick={() => {
+                    close();
+                    setQuery({ lost: node.id });
+                  }}>Lost or stolen…</Button
+                >
+              {/snippet}
+            </Danger>
           {/if}
         </td>
       </tr>

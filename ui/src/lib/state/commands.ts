@@ -224,6 +224,9 @@ export function setRole(node: string, role: Role, name: string): Promise<boolean
 export const readSuccession = () => tryCommand("succession.get", {});
 export const acceptSuccessor = (node: string, name: string) =>
   runCommand(`${name} is an admin on this computer`, "succession.accept", { node });
+export const readExposure = (node: string) => tryCommand("member.exposure", { node });
+export const removeLostMember = (node: string, name: string) =>
+  runCommand(`${name} was removed from the cluster`, "member.revoke", { node, lost: true });
 export const revokeMember = (node: string, name: string) =>
   runCommand(`${name} was removed from the cluster`, "member.revoke", { node });
 

@@ -179,7 +179,7 @@ export const VERBS: readonly Verb[] = [
   {
     id: "member.revoke",
     label: "Remove",
-    keywords: ["remove", "revoke", "evict"],
+    keywords: ["remove", "revoke", "evict", "lost", "stolen"],
     on: "node",
     act: () => ({ run: () => go({ page: "computers", query: { view: "membership" } }) }),
   },

@@ -243,6 +243,7 @@ pub(super) async fn members([otter, heron, wren]: [&Person<'_>; 3]) {
     assert_eq!(wren.run("succession.get", json!({})).await["claimants"], json!([]));
     let refusal = otter.expect_error("succession.accept", node_arg(wren)).await;
     assert!(matches!(refusal, ErrorCode::SuccessionRejected { .. }), "{refusal:?}");
+    assert_eq!(otter.run("member.exposure", node_arg(wren)).await["held"]["is_removed"], false);
     otter.run("member.revoke", node_arg(wren)).await;
     until(&otter.control, |views| {
         let wren = views.nodes.iter().find(|node| node.id == wren.control.node.id());

@@ -1,4 +1,4 @@
-//! A cluster whose only admin is lost.
+//! Recovery from the loss or theft of a computer, also of the only admin.
 
 use std::fs;
 
@@ -63,6 +63,39 @@ async fn successor_recovers_the_raft_group() {
     eventually(&heir, async || heir.call("coordination.recover", json!({})).await.ok()).await;
 
     eventually(&heir, &has_count).await;
+}
+
+#[tokio::test]
+async fn removal_of_a_stolen_computer_revokes_all_keys_and_reports_what_it_held() {
+    let site = Site::new();
+    let stolen = site.start("otter").await;
+    let admin = admit(&site, "heron", &stolen, "admin").await;
+    let absent = admit(&site, "wren", &stolen, "operator").await;
+    fill(&site, &stolen, &stolen).await;
+    await_state(&admin).await;
+    admin.call("invite.create", json!({ "reusable": true })).await.unwrap();
+    absent.node.kill().await;
+    let node = json!({ "node": stolen.node.id() });
+    let exposure = async || admin.call("member.exposure", node.clone()).await.unwrap();
+    let has_secret = |report: &Value| report["held"]["secrets"] == json!(["API_TOKEN"]);
+    let before = eventually(&admin, async || Some(exposure().await).filter(has_secret)).await;
+    assert_eq!(before["held"]["data"], json!([{ "agent": "notes", "is_certain": true }]));
+
+    let removal = json!({ "node": stolen.node.id(), "lost": true, "force": true });
+    admin.call("member.revoke", removal).await.unwrap();
+
+    until(&admin, |views| views.pairing.invites.is_empty()).await;
+    let after = exposure().await;
+    assert!(has_secret(&after), "{after}");
+    assert_eq!(after["held"]["name"], "otter");
+    assert_eq!(after["held"]["data"][0]["agent"], "notes");
+    assert_eq!(after["held"]["logs"][0]["agent"], "greeter");
+    assert_eq!(after["held"]["agents"], json!(["greeter", "notes"]));
+    assert_eq!(after["held"]["admitted"], json!([absent.node.id()]));
+    assert_eq!(after["schedules"], json!(["yearly"]));
+    assert_eq!(after["uninformed"], json!([absent.node.id()]));
+    admin.call("secret.set", json!({ "name": "API_TOKEN", "value": "zebra" })).await.unwrap();
+    assert_eq!(exposure().await["held"]["secrets"], json!([]));
 }
 
 /// Starts a node, and joins it to the cluster of `host`.

@@ -1,0 +1,70 @@
+//! Implements `covey node exposure` and `covey node revoke --lost`.
+
+use covey_core::node::HeldCopy;
+use covey_node::control::{ExposureView, GetExposure, RevokeMember};
+use covey_types::NodeId;
+
+use crate::{
+    CliResult,
+    client::{self, Client},
+    find,
+    out::Out,
+    text::NodeNameTable,
+};
+
+/// Prints what the present or former member that `text` names has held.
+pub(super) async fn show(client: &Client, out: &Out, text: &str) -> CliResult<()> {
+    print_report(client, out, find::member(client, text).await?).await
+}
+
+/// Removes the lost member that `text` names, and prints what it has held.
+pub(super) async fn remove_lost(
+    client: &Client,
+    out: &Out,
+    text: &str,
+    force: bool,
+) -> CliResult<()> {
+    let node = find::member(client, text).await?;
+    client.request_within(&RevokeMember { node, force, lost: true }, client::MAX_TIMEOUT).await?;
+    out.note(&format!("removed {text}, and revoked all invites and join keys"));
+    out.note(&format!("to see this report again: covey node exposure {node}"));
+    print_report(client, out, node).await
+}
+
+async fn print_report(client: &Client, out: &Out, node: NodeId) -> CliResult<()> {
+    let view = client.request(&GetExposure { node }).await?;
+    let names = super::names_for(client, out).await?;
+    out.result(&view, || report_text(&view, &names));
+    Ok(())
+}
+
+fn report_text(view: &ExposureView, names: &NodeNameTable) -> String {
+    let ExposureView { held, schedules, uninformed } = view;
+    let members = |nodes: &[NodeId]| list(nodes.iter().map(|node| names.of(*node)));
+    let copies = |copies: &[HeldCopy]| {
+        let qualifier = |copy: &HeldCopy| if copy.is_certain { "" } else { " (possibly)" };
+        list(copies.iter().map(|copy| format!("{}{}", copy.agent, qualifier(copy))))
+    };
+    let mut lines = vec![
+        format!("secrets              {}", list(&held.secrets)),
+        format!("data folders         {}", copies(&held.data)),
+        format!("logs                 {}", copies(&held.logs)),
+        format!("plain variables of   {}", list(&held.variables)),
+        format!("agents it started    {}", list(&held.agents)),
+        format!("schedules it added   {}", list(schedules)),
+        format!("members it admitted  {}", members(&held.admitted)),
+        "also                 settings with their notification addresses, jobs, events".to_owned(),
+    ];
+    if held.is_removed {
+        lines.push(format!("not heard yet        {}", members(uninformed)));
+        lines.extend(held.secrets.iter().map(|secret| {
+            format!("replace {secret} at its provider, then: covey secret set {secret}")
+        }));
+    }
+    lines.join("\n")
+}
+
+fn list(items: impl IntoIterator<Item = impl ToString>) -> String {
+    let items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
+    if items.is_empty() { "-".to_owned() } else { items.join(", ") }
+}

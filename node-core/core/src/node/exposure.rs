@@ -1,0 +1,127 @@
+//! Exposure: what the finder or thief of a member's disk gets.
+//!
+//! No node records all copies that a member ever stored, and the records of a member vanish with it.
+//! The lists therefore name all that the member may hold, and mark what it is known to hold.
+
+use covey_types::{
+    agent::Runtime,
+    ids::{Name, NodeId},
+    secret::SecretName,
+};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use crate::{
+    data::DataStatus,
+    node::Node,
+    records::{SharedKey, SharedValue},
+    secrets::SecretView,
+    supervision::name_of,
+};
+
+/// Contents of a member's disk, and results of its rights, as far as this node can tell.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct Exposure {
+    /// Name of the member.
+    pub name: String,
+    /// `true` if the member has been removed.
+    pub is_removed: bool,
+    /// Secrets whose present value the member could read.
+    pub secrets: Vec<SecretName>,
+    /// Agents, also removed ones, of whose data folder the member may have a copy.
+    pub data: Vec<HeldCopy>,
+    /// Agents of whose log the member may have a copy.
+    pub logs: Vec<HeldCopy>,
+    /// Agents whose specifications contain environment variables, which are not encrypted.
+    pub variables: Vec<Name>,
+    /// Agents whose specifications the member wrote. They stay after its removal.
+    pub agents: Vec<Name>,
+    /// Other members whose role the member granted, itself or through admins that it made.
+    pub admitted: Vec<NodeId>,
+}
+
+/// Copy of an agent's data or log that a member may have.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct HeldCopy {
+    pub agent: Name,
+    /// `true` if the member is known to have the copy.
+    pub is_certain: bool,
+}
+
+impl Node {
+    /// Returns `true` if this node knows that an admin has removed `node`.
+    #[must_use]
+    pub fn is_removed(&self, node: NodeId) -> bool {
+        self.roster.revoked().is_revoked(node)
+    }
+
+    /// Returns the exposure of a present or former member; `None` if `node` never was one.
+    #[must_use]
+    pub fn exposure(&self, node: NodeId) -> Option<Exposure> {
+        self.gossip.shared().stamp(&SharedKey::Member(node))?;
+        let name = name_of(&self.gossip, node).map_or_else(|| node.short(), str::to_owned);
+        let was_readable = |secret: &SecretView| {
+            secret.readers.contains(&node) || secret.exposed_to.contains(&name)
+        };
+        let secrets = self.secrets().into_iter().filter(was_readable);
+        let secrets = secrets.map(|secret| secret.name).collect();
+        let mut exposure = Exposure {
+            name,
+            is_removed: self.is_removed(node),
+            secrets,
+            data: Vec::new(),
+            logs: Vec::new(),
+            variables: Vec::new(),
+            agents: Vec::new(),
+            admitted: Vec::new(),
+        };
+        for (key, stamp, value) in self.gossip.shared().entries() {
+            match (key, value) {
+                (SharedKey::Spec(agent), SharedValue::Spec(spec)) => {
+                    exposure.variables.extend(has_variables(&spec.runtime).then(|| agent.clone()));
+                    exposure.agents.extend((stamp.node == node).then(|| agent.clone()));
+                }
+                (SharedKey::Member(member), SharedValue::Member(certificate))
+                    if ![node, self.me].contains(member)
+                        && self.roster.role(*member).is_some()
+                        && certificate.issuers().any(|issuer| issuer == node) =>
+                {
+                    exposure.admitted.push(*member);
+                }
+                _ => {}
+            }
+        }
+        self.add_copies(node, &mut exposure);
+        Some(exposure)
+    }
+
+    fn add_copies(&self, node: NodeId, exposure: &mut Exposure) {
+        let mut names = self.data_names();
+        for agent in self.agents() {
+            if self.spec(&agent.id).is_some_and(|spec| spec.data.is_some()) {
+                names.push(agent.id.clone());
+            }
+            exposure.logs.push(HeldCopy { is_certain: agent.node == Some(node), agent: agent.id });
+        }
+        names.sort_unstable();
+        names.dedup();
+        for agent in names {
+            let is_certain = self.data_status(&agent).is_some_and(|status| holds(&status, node));
+            exposure.data.push(HeldCopy { agent, is_certain });
+        }
+    }
+}
+
+/// Returns `true` if `node` used the folder last, or took or stores a known snapshot.
+fn holds(status: &DataStatus, node: NodeId) -> bool {
+    let stored = status.newest.iter().chain(&status.earlier);
+    let conflicts = status.conflicts.iter().map(|conflict| (&conflict.snapshot, &conflict.nodes));
+    let mut snapshots = stored.map(|stored| (&stored.snapshot, &stored.nodes)).chain(conflicts);
+    status.holder == Some(node)
+        || snapshots.any(|(snapshot, nodes)| snapshot.node == node || nodes.contains(&node))
+}
+
+fn has_variables(runtime: &Runtime) -> bool {
+    matches!(runtime, Runtime::Program(program) if !program.env.is_empty())
+        || matches!(runtime, Runtime::Container(container) if !container.env.is_empty())
+}

@@ -1,0 +1,51 @@
+//! Report on a member that was lost or stolen, before and after its removal.
+
+use covey_core::node::Exposure;
+use covey_state::cluster_state::ClusterState;
+use covey_types::{Name, NodeId};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use super::{ApiResult, Control, ErrorCode};
+use crate::observe::inspect::RemovalQuery;
+
+/// Lists what a present or former member held, and the members that have not heard of its removal.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct GetExposure {
+    pub node: NodeId,
+}
+
+/// Consequences of the loss of a member's disk.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ExposureView {
+    pub held: Exposure,
+    /// Schedules that the member added. They stay after its removal.
+    pub schedules: Vec<Name>,
+    /// Members that did not confirm just now that they know of the removal, and may still accept
+    /// the member. Empty before the removal.
+    pub uninformed: Vec<NodeId>,
+}
+
+pub(super) async fn get(control: &Control, request: GetExposure) -> ApiResult<ExposureView> {
+    let id = request.node;
+    let held = control.node.read(move |node| node.exposure(id)).await?;
+    let held = held.ok_or(ErrorCode::UnknownNode { node: id })?;
+    let own_schedules = |state: &ClusterState| {
+        let schedules = state.schedules().iter().filter(|(_, schedule)| schedule.owner == id);
+        schedules.map(|(name, _)| name.clone()).collect::<Vec<Name>>()
+    };
+    // The report must not wait for the Raft group, whose majority may be lost with the member.
+    let group = control.node.parts.consensus.group();
+    let schedules = group.map(|group| group.read_tasks(own_schedules)).unwrap_or_default();
+    let uninformed = if held.is_removed { uninformed(control, id).await? } else { Vec::new() };
+    Ok(ExposureView { held, schedules, uninformed })
+}
+
+async fn uninformed(control: &Control, removed: NodeId) -> ApiResult<Vec<NodeId>> {
+    let members: Vec<NodeId> = control.view_now().await?.nodes.iter().map(|node| node.id).collect();
+    let query = RemovalQuery { node: removed };
+    let responses = control.node.parts.rpc.query_all(&members, &query).await;
+    let silent = responses.into_iter().filter(|(_, knows)| *knows != Some(true));
+    Ok(silent.map(|(member, _)| member).collect())
+}
