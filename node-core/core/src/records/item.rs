@@ -5,6 +5,7 @@ use std::{sync::Arc, time::Duration};
 use covey_types::{
     agent::{AgentSpec, AgentStatus, Intent},
     alert::{AlertRule, Subject},
+    audience::Audience,
     certificate::{Certificate, Departure, Revocation},
     ids::{Incarnation, Name, NodeId},
     name_claim::{NameBackend, NameClaimRecord},
@@ -192,6 +193,8 @@ pub enum SharedKey {
     Left(NodeId, u32),
     /// Invite or join key.
     Invite(InviteId),
+    /// Readers of a secret; in effect while the node owns the secret.
+    SecretReaders(SecretName, NodeId),
     /// Successors of lost admins that the user of a node has confirmed.
     Successors(NodeId),
     /// Key that only a later protocol version understands. New variants go before this one.
@@ -268,6 +271,8 @@ pub enum SharedValue {
     Left(Arc<Departure>),
     /// Invite or join key.
     Invite(Arc<InviteRecord>),
+    /// Readers of a secret.
+    SecretReaders(Arc<Audience>),
     /// Certificates that end with a succession, oldest first. They count on the writer alone.
     Successors(Arc<Vec<Certificate>>),
     /// Value that only a later protocol version understands. New variants go before this one.
