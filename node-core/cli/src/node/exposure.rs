@@ -53,7 +53,7 @@ fn report_text(view: &ExposureView, names: &NodeNameTable) -> String {
         format!("agents it started    {}", list(&held.agents)),
         format!("schedules it added   {}", list(schedules)),
         format!("members it admitted  {}", members(&held.admitted)),
-        "also                 settings with their notification addresses, jobs, events".to_owned(),
+        "also                 all settings, jobs and events".to_owned(),
     ];
     if held.is_removed {
         lines.push(format!("not heard yet        {}", members(uninformed)));

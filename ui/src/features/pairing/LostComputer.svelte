@@ -10,7 +10,6 @@
   import { cluster } from "$lib/state/cluster.svelte";
   import { readExposure, removeLostMember } from "$lib/state/commands";
   import { repeat } from "$lib/state/repeat";
-  import { pageHref } from "$lib/state/route.svelte";
 
   type Props = { node: string; onsecret: (name: string) => void; onclose: () => void };
   const { node, onsecret, onclose }: Props = $props();
@@ -105,9 +104,10 @@
       <section>
         <h3>Settings, jobs and events</h3>
         <p class="quiet">
-          All of them. Change passwords and private topics in the
-          <a href={pageHref("settings", { tab: "notifications" })}>addresses of notifications</a
-          >{held.variables.length > 0 ? `, and in the variables of ${list(held.variables)}` : ""}.
+          All of them.
+          {#if held.variables.length > 0}
+            Change passwords in the variables of {list(held.variables)}.
+          {/if}
         </p>
       </section>
       {#if held.admitted.length > 0}
@@ -162,10 +162,6 @@
     align-items: center;
     justify-content: space-between;
     gap: var(--space-2);
-  }
-
-  a {
-    text-decoration: underline;
   }
 
   .fault {
