@@ -4,8 +4,7 @@ use std::time::Duration;
 
 use covey_core::{
     Command,
-    node::SuccessionError,
-    outbox::{CommandError, CommandOutcome},
+    outbox::{CommandError, CommandOutcome, SuccessionError},
 };
 use covey_sim::{World, invariant::converged};
 use covey_types::certificate::Role;

@@ -51,7 +51,7 @@ pub use exposure::{Exposure, HeldCopy};
 pub use input::Input;
 pub use machine::Node;
 pub use restore::{Machine, Restore, StoredState};
-pub use succession::{SuccessionError, SuccessionView};
+pub use succession::SuccessionView;
 pub use view::{
     AgentHealth, AgentTraffic, AgentView, CandidateView, DataView, FailoverTargetView, FreezeView,
     GpuView, LinkView, NetworkView, NodeState, NodeView, PeerOpinionView, PlacementView,

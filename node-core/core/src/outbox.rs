@@ -11,7 +11,9 @@ pub use data_error::DataError;
 pub use effect::{DialFailure, Effect, Expiry, StoreRecord};
 pub use exported_state::ExportedState;
 pub use name_error::{NameError, QueryError};
-pub use outcome::{CommandError, CommandOutcome, CrdtOutcome, NameOutcome, Receipt};
+pub use outcome::{
+    CommandError, CommandOutcome, CrdtOutcome, NameOutcome, Receipt, SuccessionError,
+};
 pub use route::Route;
 
 use std::{collections::VecDeque, sync::Arc};

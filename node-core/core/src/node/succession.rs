@@ -19,7 +19,7 @@ use ts_rs::TS;
 use crate::{
     membership::{limit_serial, successors_of},
     node::{Node, NodeView},
-    outbox::StoreRecord,
+    outbox::{StoreRecord, SuccessionError},
     problems::{ProblemKind, ProblemView, Remedy},
     records::{SharedKey, SharedValue},
 };
@@ -33,25 +33,6 @@ pub struct SuccessionView {
     pub claimants: Vec<NodeId>,
     /// Members, other than admins, whose users have not confirmed the succession of this node.
     pub unconfirmed: Vec<NodeId>,
-}
-
-/// Refusal to accept a successor. Nothing changed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum SuccessionError {
-    /// An admin is reachable, or may connect in a moment: change the role there.
-    #[error("computer {admin:?} is an admin and does not count as lost")]
-    AdminPresent { admin: NodeId },
-    /// Another reachable member has made itself an admin: accept that one, or switch it off.
-    #[error(
-        "computer {claimant:?} has already made itself an admin; confirm that, or switch it off"
-    )]
-    AlreadyClaimed { claimant: NodeId },
-    /// The member has no valid succession: begin it on that member.
-    #[error("computer {node:?} has not made itself an admin")]
-    NotClaimed { node: NodeId },
-    /// The certificate of this node is void, or too long for further links: use another member.
-    #[error("this computer cannot become an admin; choose another one")]
-    NotEligible,
 }
 
 impl Node {

@@ -11,7 +11,6 @@ use covey_types::{
 
 use crate::{
     message::Refusal,
-    node::SuccessionError,
     outbox::{NameError, NameOwner},
     records::InviteKey,
 };
@@ -154,6 +153,25 @@ pub enum NameOutcome {
     Count(u32),
     /// Owner of the name.
     Owner(NameOwner),
+}
+
+/// Refusal to accept a successor. Nothing changed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SuccessionError {
+    /// An admin is reachable, or may connect in a moment: change the role there.
+    #[error("computer {admin:?} is an admin and does not count as lost")]
+    AdminPresent { admin: NodeId },
+    /// Another reachable member has made itself an admin: accept that one, or switch it off.
+    #[error(
+        "computer {claimant:?} has already made itself an admin; confirm that, or switch it off"
+    )]
+    AlreadyClaimed { claimant: NodeId },
+    /// The member has no valid succession: begin it on that member.
+    #[error("computer {node:?} has not made itself an admin")]
+    NotClaimed { node: NodeId },
+    /// The certificate of this node is void, or too long for further links: use another member.
+    #[error("this computer cannot become an admin; choose another one")]
+    NotEligible,
 }
 
 /// Result of a change of a CRDT counter or variable, returned once the change is on the disk of
