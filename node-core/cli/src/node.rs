@@ -69,13 +69,7 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: NodeArgs) -> C
             exposure::remove_lost(&selector.client()?, out, &node, force).await
         }
         NodeVerb::Exposure { node } => exposure::show(&selector.client()?, out, &node).await,
-        NodeVerb::Successor { node: None, yes: _ } => {
-            succession::show(&selector.client()?, out).await
-        }
-        NodeVerb::Successor { node: Some(node), yes: true } => {
-            succession::accept(&selector.client()?, out, &node).await
-        }
-        NodeVerb::Successor { node: Some(node), yes: false } => Err(succession::unconfirmed(&node)),
+        NodeVerb::Successor { node, yes } => succession::run(selector, out, node, yes).await,
         NodeVerb::ReplaceToken => replace_token(&selector.client()?, out).await,
         NodeVerb::Allow { programs } => {
             set_program_policy(&selector.client()?, out, programs).await

@@ -3,10 +3,26 @@
 use covey_core::node::SuccessionView;
 use covey_node::control::{AcceptSuccessor, GetStatus, GetSuccession};
 
-use crate::{CliError, CliResult, client::Client, find, out::Out, text::NodeNameTable};
+use crate::{
+    CliError, CliResult, args::NodeSelector, client::Client, find, out::Out, text::NodeNameTable,
+};
+
+/// Accepts the member that `node` names, or prints the state without one.
+pub(super) async fn run(
+    selector: &NodeSelector,
+    out: &Out,
+    node: Option<String>,
+    yes: bool,
+) -> CliResult<()> {
+    match node {
+        None => show(&selector.client()?, out).await,
+        Some(node) if yes => accept(&selector.client()?, out, &node).await,
+        Some(node) => Err(unconfirmed(&node)),
+    }
+}
 
 /// Prints the successions that await a confirmation.
-pub(super) async fn show(client: &Client, out: &Out) -> CliResult<()> {
+async fn show(client: &Client, out: &Out) -> CliResult<()> {
     let view = client.request(&GetSuccession {}).await?;
     let names = super::names_for(client, out).await?;
     out.result(&view, || succession_text(&view, &names));
@@ -14,7 +30,7 @@ pub(super) async fn show(client: &Client, out: &Out) -> CliResult<()> {
 }
 
 /// Accepts the member that `text` names as the successor of the admins.
-pub(super) async fn accept(client: &Client, out: &Out, text: &str) -> CliResult<()> {
+async fn accept(client: &Client, out: &Out, text: &str) -> CliResult<()> {
     let node = find::member(client, text).await?;
     let next = if client.request(&GetStatus {}).await?.node == node {
         "run this command on every other member too, then remove the lost admins"
@@ -26,7 +42,7 @@ pub(super) async fn accept(client: &Client, out: &Out, text: &str) -> CliResult<
 }
 
 /// Returns the error for a command that lacks `--yes`.
-pub(super) fn unconfirmed(text: &str) -> CliError {
+fn unconfirmed(text: &str) -> CliError {
     CliError::Failed(format!(
         "{text} would get all rights over this node; if all admins are lost for good, confirm with \
          --yes"
