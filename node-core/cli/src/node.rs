@@ -1,10 +1,12 @@
 //! Implements `covey node` and `covey status`.
 
+mod exposure;
 mod headless;
 mod retirement;
 mod scheduling;
 mod sensors;
 pub(super) mod store;
+mod succession;
 
 use std::{path::Path, time::Duration};
 
@@ -13,8 +15,8 @@ use covey_core::{
     problems::{ProblemView, Remedy},
 };
 use covey_node::control::{
-    GetStatus, LabelNode, ListNodes, ReadNodeLog, RenameNode, RevokeMember, SetHome, SetPortable,
-    SetPrograms, SetRole, StopNode, WakeNode, WhatIfLost, endpoint::Endpoint,
+    GetStatus, LabelNode, ListNodes, ReadNodeLog, RenameNode, ReplaceToken, RevokeMember, SetHome,
+    SetPortable, SetPrograms, SetRole, StopNode, WakeNode, WhatIfLost, endpoint::Endpoint,
 };
 use covey_os::clock;
 use covey_types::{agent::ProgramPolicy, certificate::Role};
@@ -60,7 +62,15 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: NodeArgs) -> C
         NodeVerb::Retire { node, plan } => {
             retirement::run(&selector.client()?, out, &node, plan).await
         }
-        NodeVerb::Revoke { node, force } => revoke(&selector.client()?, out, &node, force).await,
+        NodeVerb::Revoke { node, force, lost: false } => {
+            revoke(&selector.client()?, out, &node, force).await
+        }
+        NodeVerb::Revoke { node, force, lost: true } => {
+            exposure::remove_lost(&selector.client()?, out, &node, force).await
+        }
+        NodeVerb::Exposure { node } => exposure::show(&selector.client()?, out, &node).await,
+        NodeVerb::Successor { node, yes } => succession::run(selector, out, node, yes).await,
+        NodeVerb::ReplaceToken => replace_token(&selector.client()?, out).await,
         NodeVerb::Allow { programs } => {
             set_program_policy(&selector.client()?, out, programs).await
         }
@@ -272,8 +282,15 @@ async fn revoke(client: &Client, out: &Out, text: &str, force: bool) -> CliResul
     let node = find::node(text, &find::named(&nodes))?;
     let text = format!("removed {text} ({}) from the cluster", node.short());
     // A running node hands its agents over first.
-    client.request_within(&RevokeMember { node, force }, client::MAX_TIMEOUT).await?;
+    client.request_within(&RevokeMember { node, force, lost: false }, client::MAX_TIMEOUT).await?;
     out.done(&text);
+    Ok(())
+}
+
+async fn replace_token(client: &Client, out: &Out) -> CliResult<()> {
+    // The token is not printed, because output may end in a journal.
+    client.request(&ReplaceToken {}).await?;
+    out.done("replaced the access token; `covey open` opens the panel with the new one");
     Ok(())
 }
 

@@ -18,6 +18,7 @@ mod confirm;
 mod crdt;
 mod default_names;
 mod event_limit;
+mod exposure;
 mod graceful_leave;
 mod hand_over;
 mod headline;
@@ -36,6 +37,7 @@ mod queries;
 mod restore;
 mod secrets;
 mod settings;
+mod succession;
 mod takeovers;
 mod task_candidates;
 #[cfg(test)]
@@ -45,9 +47,11 @@ mod view;
 mod writes;
 
 pub use command::Command;
+pub use exposure::{Exposure, HeldCopy};
 pub use input::Input;
 pub use machine::Node;
 pub use restore::{Machine, Restore, StoredState};
+pub use succession::SuccessionView;
 pub use view::{
     AgentHealth, AgentTraffic, AgentView, CandidateView, DataView, FailoverTargetView, FreezeView,
     GpuView, LinkView, NetworkView, NodeState, NodeView, PeerOpinionView, PlacementView,

@@ -21,6 +21,7 @@ pub mod bindings;
 pub mod endpoint;
 pub mod http;
 
+mod access;
 mod agent;
 mod agent_api;
 mod agent_files;
@@ -37,6 +38,7 @@ mod data;
 mod departure;
 mod error;
 mod event;
+mod exposure;
 mod frame;
 mod group;
 mod guard;
@@ -88,6 +90,7 @@ pub use topic::Topic;
 pub use viewport::Viewport;
 
 // Arguments and replies of the commands.
+pub use access::TokenReplaced;
 pub use agent::*;
 pub use agent_files::*;
 pub use alert::*;
@@ -97,6 +100,7 @@ pub use batch::*;
 pub use coordination::*;
 pub use data::*;
 pub use event::*;
+pub use exposure::*;
 pub use group::*;
 pub use guard::*;
 pub use import::*;

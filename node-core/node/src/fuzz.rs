@@ -12,7 +12,7 @@ use crate::{
     content::ContentRequest,
     control::StartWorkflow,
     observe::{
-        inspect::{LinksQuery, MethodsQuery, NodeLogQuery, StateQuery},
+        inspect::{LinksQuery, MethodsQuery, NodeLogQuery, RemovalQuery, StateQuery},
         monitor::MetricQuery,
         traces::{SpansQuery, TracesQuery},
         traffic::TrafficReport,
@@ -44,6 +44,7 @@ pub const PARSERS: &[Parser] = &[
     query::<MethodsQuery>(),
     query::<MetricQuery>(),
     query::<NodeLogQuery>(),
+    query::<RemovalQuery>(),
     query::<SpansQuery>(),
     query::<StateQuery>(),
     query::<TracesQuery>(),

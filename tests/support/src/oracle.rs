@@ -217,6 +217,7 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
         | Command::UninviteAll
         | Command::UseInvite { .. }
         | Command::Leave
+        | Command::AcceptSuccessor { .. }
         | Command::LeaveCluster
         | Command::Retire
         | Command::Rename { .. }

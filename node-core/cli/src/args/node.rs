@@ -182,10 +182,34 @@ pub(crate) enum NodeVerb {
     Revoke {
         /// Name, id or id prefix of the node
         node: String,
+        /// The computer is lost or stolen: remove it at once, revoke all invites and join keys, and
+        /// list what it held
+        #[arg(long)]
+        lost: bool,
         /// Go on although data would be lost or stranded
         #[arg(long)]
         force: bool,
     },
+    /// List the secrets, data, logs and admitted members that a thief of a node would get
+    Exposure {
+        /// Name, id or id prefix of a member, or the whole id of a removed one
+        node: String,
+    },
+    /// Accept a member as the successor of admins that are lost for good, or show who awaits that
+    ///
+    /// Name the same member on that member first, and then on every other one: it is an admin only
+    /// where it was accepted.
+    Successor {
+        /// Name, id or id prefix of the member
+        node: Option<String>,
+        /// Confirm that the member gets all rights over this node
+        #[arg(long, requires = "node")]
+        yes: bool,
+    },
+    /// Replace the access token of this node; browsers and programs with the old one lose access
+    ///
+    /// Commands that wait, such as `covey run`, end. `covey open` opens the panel with the new token.
+    ReplaceToken,
     /// Set whose programs this node runs
     Allow {
         /// `own`: started by this node's user; `cluster`: started by any operator

@@ -195,6 +195,8 @@ pub enum SharedKey {
     Invite(InviteId),
     /// Readers of a secret; in effect while the node owns the secret.
     SecretReaders(SecretName, NodeId),
+    /// Successors of lost admins that the user of a node has confirmed.
+    Successors(NodeId),
     /// Key that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -271,6 +273,8 @@ pub enum SharedValue {
     Invite(Arc<InviteRecord>),
     /// Readers of a secret.
     SecretReaders(Arc<Audience>),
+    /// Certificates that end with a succession, oldest first. They count on the writer alone.
+    Successors(Arc<Vec<Certificate>>),
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),

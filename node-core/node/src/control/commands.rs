@@ -9,7 +9,7 @@
 
 use covey_core::{
     migration::{PlanView, RebalancePreview},
-    node::{AgentView, FailoverTargetView, NodeView, PlacementView, StatusView},
+    node::{AgentView, FailoverTargetView, NodeView, PlacementView, StatusView, SuccessionView},
     pairing::PairingView,
     registry::{MemberView, NameCount, NamePage, NameQuery, NamespaceView},
     secrets::SecretView,
@@ -275,7 +275,10 @@ commands! {
 
     "member.revoke" node::revoke: RevokeMember => (),
         Admin T2 "Remove a member" "Remove a computer from the cluster for good."
-        ["evict", "ban", "kick", "remove"];
+        ["evict", "ban", "kick", "remove", "lost", "stolen", "theft"];
+    "member.exposure" exposure::get: GetExposure => ExposureView,
+        Operator Read "Show what a lost computer held" "List the secrets, data, logs and admitted \
+        members of a computer, also after its removal." ["lost", "stolen", "theft"];
     "node.retirement" retirement::get: GetRetirement => RetirementView,
         Operator Read "Preview a retirement" "List the agents, snapshots and duties that still depend \
         on a computer." ["remove", "plan", "decommission"];
@@ -285,6 +288,12 @@ commands! {
     "member.role" node::set_role: SetRole => (),
         Admin T1 "Change the role of a member" "Change the permissions of a member."
         ["admin", "operator", "worker", "observer", "promote", "demote", "permission"];
+    "succession.get" node::succession: GetSuccession => SuccessionView,
+        Observer Read "Show the succession of admins" "List the computers that made themselves \
+        admins, and those that have not confirmed it." ["lost", "last admin"];
+    "succession.accept" node::accept_successor: AcceptSuccessor => (),
+        Observer T2 "Replace a lost admin" "Make this computer an admin after all admins are lost, \
+        or confirm another one." ["last admin", "take over", "recover", "successor", "stolen"];
     "node.get" node::get: GetNode => MemberDetails,
         Observer Read "Show a computer" "Show one member with its agents."
         ["member", "details", "inspect", "describe"];
@@ -312,6 +321,9 @@ commands! {
     "node.home" node::home: SetHome => (),
         Observer T1 "Mark this network as home" "Name the current network as a home of this \
         computer, or forget it." ["away", "trust", "router", "wifi"];
+    "token.replace" access::replace: ReplaceToken => TokenReplaced,
+        Observer T1 "Replace the access token" "Sign out all other browsers and programs that \
+        control this computer." ["rotate", "new", "password", "leak", "sign out"];
     "node.stop" node::stop: StopNode => (),
         Observer T1 "Stop Covey here" "Stop Covey on this computer gracefully; its agents move."
         ["quit", "shutdown", "exit"];

@@ -10,6 +10,7 @@ mod frames;
 mod messages;
 mod minority;
 mod panics;
+mod recovery;
 mod views;
 
 use std::{net::Ipv4Addr, sync::Arc, time::Duration};

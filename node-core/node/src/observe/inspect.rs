@@ -44,6 +44,19 @@ pub(crate) struct StateQuery {
     pub(crate) agent: Name,
 }
 
+/// Query whether a member knows of the removal of `node`.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct RemovalQuery {
+    pub(crate) node: NodeId,
+}
+
+impl PeerQuery for RemovalQuery {
+    const NAME: &'static str = "removal";
+    const ROLE: Role = Role::Operator;
+    const TIMEOUT: Duration = Duration::from_secs(2);
+    type Response = bool;
+}
+
 impl PeerQuery for LinksQuery {
     const NAME: &'static str = "links";
     const ROLE: Role = Role::Observer;
@@ -80,6 +93,11 @@ pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
     rpc.register(move |_, LinksQuery| links(requests.clone()));
     rpc.register(|_, query: NodeLogQuery| {
         ready(Some(logging::newest_lines(query.lines, &query.search)))
+    });
+    let requests = base.requests.clone();
+    rpc.register(move |_, query: RemovalQuery| {
+        let requests = requests.clone();
+        async move { requests.read(move |node| node.is_removed(query.node)).await.ok() }
     });
     let host = base.host.clone();
     rpc.register(move |_, query: MethodsQuery| ready(Some(methods(&host, &query.agent))));
@@ -212,6 +230,11 @@ mod tests {
     #[test]
     fn links_query_keeps_its_encoding() {
         crate::rpc::check_corpus::<LinksQuery>();
+    }
+
+    #[test]
+    fn removal_query_keeps_its_encoding() {
+        crate::rpc::check_corpus::<RemovalQuery>();
     }
 
     #[test]

@@ -121,6 +121,8 @@ kinds! {
     PortBlocked "port_blocked" Warning;
     /// A node that may no longer read a secret had its present value.
     SecretExposed "secret_exposed" Warning;
+    /// A member has made itself an admin, and the user of this node has not confirmed that.
+    AdminClaimed "admin_claimed" Warning;
 }
 
 impl ProblemKind {

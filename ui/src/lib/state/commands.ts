@@ -221,6 +221,12 @@ export function setRole(node: string, role: Role, name: string): Promise<boolean
     () => setRole(node, previous, name),
   );
 }
+export const readSuccession = () => tryCommand("succession.get", {});
+export const acceptSuccessor = (node: string, name: string) =>
+  runCommand(`${name} is an admin on this computer`, "succession.accept", { node });
+export const readExposure = (node: string) => tryCommand("member.exposure", { node });
+export const removeLostMember = (node: string, name: string) =>
+  runCommand(`${name} was removed from the cluster`, "member.revoke", { node, lost: true });
 export const revokeMember = (node: string, name: string) =>
   runCommand(`${name} was removed from the cluster`, "member.revoke", { node });
 
@@ -237,6 +243,7 @@ export const cordonNode = (node: string, on: boolean, name: string): Promise<boo
   );
 export const drainNode = (node: string, deadline_ms: number, name: string) =>
   runCommand(`Moving the agents off ${name}…`, "node.drain", { node, deadline_ms });
+export const replaceToken = () => runCommand("Access token replaced", "token.replace", {});
 export const stopNode = () => runCommand("Covey stops on this computer…", "node.stop", {});
 export const readRetirement = (node: string) => tryCommand("node.retirement", { node });
 export const retireNode = (node: string) => tryCommand("node.retire", { node });

@@ -41,7 +41,13 @@ export const OFFERS: readonly Offer[] = [
     group: "Cluster",
     page: "computers",
     query: { view: "membership" },
-    commands: ["member.role", "invite.revoke", "cluster.leave", "archive.replay"],
+    commands: [
+      "member.role",
+      "invite.revoke",
+      "cluster.leave",
+      "archive.replay",
+      "succession.accept",
+    ],
   },
   {
     group: "Cluster",
@@ -54,6 +60,7 @@ export const OFFERS: readonly Offer[] = [
     query: { tab: "changes" },
     commands: ["setting.roll_back", "setting.reset"],
   },
+  { group: "Cluster", page: "settings", query: { tab: "about" }, commands: ["token.replace"] },
   { group: "Cluster", page: "settings", query: { tab: "notifications" }, commands: ["alert.test"] },
   {
     group: "Sessions",

@@ -108,6 +108,7 @@ impl Node {
                 return self.events.append(now, *actor, kind.clone(), &mut self.out);
             }
             InternalEvent::SharedChanged(key) if key.is_membership() => self.on_roster(now),
+            InternalEvent::SharedChanged(SharedKey::Successors(_)) => self.on_roster(now),
             InternalEvent::SharedChanged(SharedKey::Invite(_)) => self.update_invites(now),
             InternalEvent::SharedChanged(
                 SharedKey::Secret(name) | SharedKey::SecretReaders(name, _),

@@ -14,7 +14,7 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
         ErrorCode::Unauthorized => (
             "The request was rejected.",
             "The access token is missing or wrong.".into(),
-            "Open the address that Covey printed at its start.",
+            "Open Covey again on its computer: the token may have been replaced.",
         ),
         ErrorCode::ForeignOrigin => (
             "The request was rejected.",
@@ -197,6 +197,11 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
             "Nothing was changed.",
             "The computers are not ready to agree on a change yet.".into(),
             "Try again in a few seconds.",
+        ),
+        ErrorCode::SuccessionRejected { reason } => (
+            "No computer became an admin.",
+            sentence(reason),
+            "Use this only if all admins are lost for good.",
         ),
         ErrorCode::RecoveryImpossible { reason } => (
             "Nothing was changed.",

@@ -65,12 +65,15 @@ pub(super) async fn open(
 
 async fn serve(shared: Arc<HttpState>, control: Control, socket: WebSocket) {
     let (messages, queue) = mpsc::channel(FRAME_QUEUE_CAPACITY);
-    let mut close = shared.close.clone();
+    let access_ended = shared.access_ended();
+    // A program has its own token, which outlasts a replacement of the node's.
+    let has_node_token = control.caller.program.is_none();
     let open = BTreeSet::new();
     let mut jobs = ClientJobs { control, open, batch: None, messages, tasks: JoinSet::new() };
     tokio::select! {
         () = jobs.run(socket, queue) => {}
-        _ = close.wait_for(|close| *close) => {}
+        () = access_ended, if has_node_token => {}
+        () = shared.closed() => {}
     }
     jobs.cancel().await;
 }

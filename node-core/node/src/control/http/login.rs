@@ -14,7 +14,7 @@ use covey_os::sockets;
 use parking_lot::Mutex;
 use tokio::{task::spawn_blocking, time::Instant};
 
-use super::HttpContext;
+use super::{super::Token, HttpContext};
 
 /// Codes of addresses that were not opened yet, with the time of their creation.
 #[derive(Debug, Default)]
@@ -64,9 +64,15 @@ impl LoginCodes {
     }
 }
 
+/// Returns a code as it is stored. A code that was added under a former token must not yield the
+/// present one.
+fn bound_to(token: Token, code: &str) -> String {
+    blake3::hash(format!("{} {code}", token.reveal()).as_bytes()).to_string()
+}
+
 /// Adds the code of an address, which the client has chosen at random.
 pub(super) async fn add(State(shared): HttpContext, Path(code): Path<String>) -> Json<()> {
-    shared.logins.add(code);
+    shared.logins.add(bound_to(shared.token.get(), &code));
     Json(())
 }
 
@@ -76,6 +82,8 @@ pub(super) async fn open(
     Extension(client): Extension<ClientSocket>,
     Path(code): Path<String>,
 ) -> Response {
+    let token = shared.token.get();
+    let code = bound_to(token, &code);
     let is_known = shared.logins.contains(&code);
     // The user is checked before the code is consumed, so that another user cannot use it up.
     if is_known && !client.is_own(shared.address.port()).await {
@@ -84,7 +92,7 @@ pub(super) async fn open(
         return (StatusCode::FORBIDDEN, text).into_response();
     }
     if is_known && shared.logins.redeem(&code) {
-        return Redirect::to(&format!("/#token={}", shared.token.reveal())).into_response();
+        return Redirect::to(&format!("/#token={}", token.reveal())).into_response();
     }
     let text = "This address has opened the panel before, or is too old. For a new one, run \
                 `covey open`.\n";

@@ -191,10 +191,10 @@ pub(super) async fn open(State(shared): HttpContext, request: Request) -> ApiRes
     let client = Name::new(client).map_err(|_| ErrorCode::bad_value("client", client))?;
     let server = ClusterServer::new(shared.control.clone(), client, scope);
     let serve = |shared: Arc<HttpState>, socket| async move {
-        let mut close = shared.close.clone();
+        let access_ended = shared.access_ended();
         tokio::select! {
             () = serve_socket(server, socket) => {}
-            _ = close.wait_for(|close| *close) => {}
+            () = access_ended => {}
         }
     };
     socket::upgrade(shared, request, MAX_BODY_LEN, serve).await
@@ -284,7 +284,6 @@ fn events(
     messages: mpsc::Receiver<String>,
     tasks: JoinSet<()>,
 ) -> Response {
-    let mut close = shared.close.clone();
     let state = (first_message, messages, tasks);
     let events = stream::unfold(state, |(first_message, mut messages, tasks)| async move {
         let message = if first_message.is_some() { first_message } else { messages.recv().await };
@@ -292,10 +291,11 @@ fn events(
         Some((Ok::<_, Infallible>(event), (None, messages, tasks)))
     });
     let revocation = shared.control.node.parts.mcp_keys.clone().wait_for_revocation(key);
+    let endpoint_closed = shared.closed();
     let closed = async move {
         tokio::select! {
             () = revocation => {}
-            _ = close.wait_for(|close| *close) => {}
+            () = endpoint_closed => {}
         }
     };
     Sse::new(events.take_until(closed)).keep_alive(KeepAlive::default()).into_response()

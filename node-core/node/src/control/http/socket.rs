@@ -10,6 +10,7 @@ use axum::{
     http::{HeaderMap, header},
     response::{IntoResponse as _, Response},
 };
+use futures::FutureExt as _;
 use serde::Deserialize;
 use tokio::{
     sync::mpsc,
@@ -79,13 +80,18 @@ pub(super) async fn accept<F: Future<Output = ()> + Send + 'static>(
     max_message_len: usize,
     serve: impl FnOnce(Arc<HttpState>, WebSocket) -> F + Send + 'static,
 ) -> ApiResult<Response> {
+    let replaced = shared.token.replaced();
     let (mut parts, _) = request.into_parts();
     let upgrade = WebSocketUpgrade::from_request_parts(&mut parts, &()).await;
     Ok(match upgrade {
-        Ok(upgrade) => upgrade
-            .protocols(["covey"])
-            .max_message_size(max_message_len)
-            .on_upgrade(|socket| serve(shared, socket)),
+        Ok(upgrade) => upgrade.protocols(["covey"]).max_message_size(max_message_len).on_upgrade(
+            |socket| async move {
+                // A client can delay the upgrade until after a replacement of the token.
+                if replaced.now_or_never().is_none() {
+                    serve(shared, socket).await;
+                }
+            },
+        ),
         Err(rejection) => WebSocketUpgradeRejection::into_response(rejection),
     })
 }
@@ -106,10 +112,10 @@ pub(super) fn authenticate(shared: &HttpState, headers: &HeaderMap) -> ApiResult
 
 /// Serves a socket until either side closes. Dropping the subscriptions ends them.
 async fn serve_socket(shared: Arc<HttpState>, socket: WebSocket) {
-    let mut close = shared.close.clone();
+    let access_ended = shared.access_ended();
     tokio::select! {
         () = run_socket(shared, socket) => {}
-        _ = close.wait_for(|close| *close) => {}
+        () = access_ended => {}
     }
 }
 
