@@ -131,6 +131,8 @@ mod slow;
 #[cfg(test)]
 mod tasks;
 #[cfg(test)]
+mod threat_model;
+#[cfg(test)]
 mod tls;
 #[cfg(test)]
 mod traces;

@@ -384,7 +384,7 @@ const TIMING_SENSITIVE_MODULES: [&str; 12] = [
 
 /// Cluster tests that take half a minute or more. They start first, so that the run does not end
 /// with a single long test.
-const LONG_MODULES: [&str; 9] = [
+const LONG_MODULES: [&str; 10] = [
     "burst",
     "data",
     "http2",
@@ -394,6 +394,7 @@ const LONG_MODULES: [&str; 9] = [
     "panel",
     "sessions",
     "network_status",
+    "threat_model",
 ];
 
 /// Runs the cluster tests; each builds its own hosts, switches and processes.
