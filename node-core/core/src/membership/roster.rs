@@ -205,6 +205,11 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         // Certificates and departures are their own proof: see `Roster::permits`.
         SharedKey::Member(_) | SharedKey::Left(..) => return None,
         SharedKey::Revoked(subject) if *subject == node => return None,
+        // An invite in the name of another admin would outlast the role of its writer.
+        SharedKey::Invite(_) if matches!(value, SharedValue::Invite(invite) if invite.creator != node) =>
+        {
+            return None;
+        }
         SharedKey::Revoked(_) | SharedKey::Generation | SharedKey::Invite(_) => Role::Admin,
         SharedKey::Intent(_) if *value == SharedValue::Deleted => Role::Operator,
         // Only an admin writes a secret, or chooses its readers, in the name of another owner.

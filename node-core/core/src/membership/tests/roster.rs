@@ -11,7 +11,7 @@ use super::watcher::{ME, Watcher, peer};
 use crate::{
     gossip::shared::SharedValues,
     membership::Roster,
-    records::{SharedKey, SharedValue},
+    records::{InviteId, InviteRecord, SharedKey, SharedValue},
 };
 
 #[test]
@@ -29,6 +29,26 @@ fn setting_the_same_members_twice_has_no_effect() {
     assert_eq!(after, before);
     assert!(watcher.take_events().is_empty());
     assert!(watcher.out.poll_effect().is_none());
+}
+
+#[test]
+fn admin_writes_invites_only_in_its_own_name() {
+    let mut roster = roster_of(1);
+    let key = SharedKey::Invite(InviteId([1; 16]));
+    let stamp = Stamp { wall: Wall(4), counter: 0, node: ME };
+    let invite_of = |creator| {
+        SharedValue::Invite(std::sync::Arc::new(InviteRecord {
+            verifier: [1; 32],
+            role: Role::Admin,
+            expires: Wall(9),
+            reusable: true,
+            creator,
+        }))
+    };
+
+    assert!(roster.permits(&key, stamp, &invite_of(ME)));
+    assert!(!roster.permits(&key, stamp, &invite_of(peer(1))));
+    assert!(roster.permits(&key, stamp, &SharedValue::Deleted));
 }
 
 fn roster_of(peers: u8) -> Roster {
