@@ -309,6 +309,14 @@ impl Revocations {
         }
     }
 
+    /// Returns the certificate by which the holder is a member here; `None` if there is none. A
+    /// successor stays the member that it was until its succession is accepted.
+    #[must_use]
+    pub fn valid_part(&self, certificate: &Certificate) -> Option<Certificate> {
+        let parts = [certificate.clone(), certificate.before_succession()];
+        parts.into_iter().find(|part| self.role(part).is_some())
+    }
+
     /// Returns `true` if a succession was accepted here, or by an admin that limited the successor.
     fn is_accepted(&self, successor: NodeId, id: &LinkId) -> bool {
         self.successions.contains_key(id)
@@ -525,6 +533,21 @@ mod tests {
         assert_eq!(roles(&revocations), [Some(Role::Admin), Some(Role::Operator)]);
         assert_eq!(admitted.verify(cluster, Wall(40)), Ok((node(4), Role::Operator)));
         assert_eq!(successor.before_succession(), worker);
+    }
+
+    #[test]
+    fn successor_is_a_member_by_its_former_certificate_until_it_is_accepted() {
+        let (_, founder) = found_cluster();
+        let worker = founder.issue(&key(2), node(3), Role::Worker, 7, Wall(20), None);
+        let successor = worker.with_succession(&key(3), 0);
+        let admitted = successor.issue(&key(3), node(4), Role::Operator, 8, Wall(30), None);
+        let mut revocations = Revocations::default();
+        assert_eq!(revocations.valid_part(&successor), Some(worker));
+        assert_eq!(revocations.valid_part(&admitted), None);
+
+        revocations.accept_successions(&successor);
+
+        assert_eq!(revocations.valid_part(&successor), Some(successor));
     }
 
     #[test]

@@ -334,7 +334,7 @@ impl Node {
                         OwnAgents::Transferred,
                     );
                     self.reset_homes();
-                    self.add_member(now, host_id, host, addresses);
+                    self.add_member(now, host_id, &host, addresses);
                 }
                 PairingOutput::Admitted { node, name, certificate } => {
                     // The current network becomes a home only if the joiner contacted this node. A
@@ -354,7 +354,7 @@ impl Node {
                     self.out.event_by(self.me, kind);
                 }
                 PairingOutput::MemberMet { node, certificate, addresses } => {
-                    self.add_member(now, node, certificate, addresses);
+                    self.add_member(now, node, &certificate, addresses);
                 }
                 PairingOutput::ShareInvite { id, invite } => self.share_invite(now, id, invite),
                 PairingOutput::Event(kind) => {
@@ -376,11 +376,13 @@ impl Node {
         &mut self,
         now: Now,
         node: NodeId,
-        certificate: Certificate,
+        certificate: &Certificate,
         addresses: Vec<String>,
     ) {
         let key = SharedKey::Member(node);
-        if self.gossip.shared().stamp(&key).is_none() {
+        if self.gossip.shared().stamp(&key).is_none()
+            && let Some(certificate) = self.roster.revoked().valid_part(certificate)
+        {
             let value = SharedValue::Member(Arc::new(certificate));
             self.gossip.adopt(now, key, Stamp::oldest(self.me), value, &mut self.out);
             self.refresh_members(now);

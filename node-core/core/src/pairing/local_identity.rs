@@ -73,10 +73,7 @@ impl LocalIdentity {
         if !certificate.verify(self.cluster(), wall).is_ok_and(|(subject, _)| subject == node) {
             return Err(Refusal::BadCertificate);
         }
-        // A successor stays the member that it was until the user of this node confirms it.
-        let is_member = self.revoked.role(certificate).is_some()
-            || self.revoked.role(&certificate.before_succession()).is_some();
-        if is_member { Ok(()) } else { Err(Refusal::Revoked) }
+        if self.revoked.valid_part(certificate).is_some() { Ok(()) } else { Err(Refusal::Revoked) }
     }
 }
 
