@@ -34,6 +34,14 @@ impl Stamp {
         Self { wall: Wall(0), counter: 0, node }
     }
 
+    /// Returns a stamp of `node` that replaces no regular write, and none that this function
+    /// returned for an earlier second than that of `now`.
+    #[must_use]
+    pub fn yielding(node: NodeId, now: Wall) -> Self {
+        let seconds = u32::try_from(now.0 / 1_000).unwrap_or(u32::MAX);
+        Self { counter: u32::MAX - seconds, ..Self::oldest(node) }
+    }
+
     /// Returns the stamp of `node` that directly follows this one.
     #[must_use]
     pub fn successor(self, node: NodeId) -> Self {
@@ -179,6 +187,15 @@ mod tests {
     /// Time `ms` after the start, by a clock that is `offset` ahead.
     fn at(ms: u64, offset: u64) -> Now {
         Now { at: Instant(ms * 1_000), wall: Wall(TODAY + ms + offset) }
+    }
+
+    #[test]
+    fn yielding_stamp_loses_to_earlier_and_to_regular_ones() {
+        let earlier = Stamp::yielding(NODE, Wall(TODAY));
+
+        assert!(Stamp::yielding(NODE, Wall(TODAY + HOUR)) < earlier);
+        assert!(Stamp::yielding(OTHER, Wall(TODAY + HOUR)) < earlier);
+        assert!(earlier < Stamp { wall: Wall(1), counter: 0, node: NODE });
     }
 
     #[test]

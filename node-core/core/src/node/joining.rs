@@ -142,14 +142,14 @@ impl Node {
         self.registry.apply_all_backends(&self.gossip, &mut self.out);
     }
 
-    /// Writes the transferred agents to the new cluster with the oldest possible stamp, so that
-    /// existing agents of the same name win.
+    /// Writes the transferred agents to the new cluster with a stamp by which existing agents of
+    /// the same name win, also those that this node transferred when it joined before.
     fn import_agents(&mut self, now: Now) {
-        let oldest_stamp = Stamp::oldest(self.me);
+        let stamp = Stamp::yielding(self.me, now.wall);
         for (key, value) in
             self.imported.iter().flat_map(|(name, agent)| shared_entries(name, agent))
         {
-            self.gossip.adopt(now, key, oldest_stamp, value, &mut self.out);
+            self.gossip.adopt(now, key, stamp, value, &mut self.out);
         }
     }
 
