@@ -11,7 +11,8 @@ use covey_core::{
     message::{GossipDelta, Message, Publication, ShardDelta, SyncMessage},
     outbox::StoreRecord,
     records::{
-        NodeRecord, NodeRecordKey, RecordKind, Scheduling, SharedKey, SharedValue, SharedWrite,
+        Amendment, NodeRecord, NodeRecordKey, RecordKind, Scheduling, SharedKey, SharedValue,
+        SharedWrite,
     },
 };
 use covey_sim::{World, workload};
@@ -63,6 +64,56 @@ fn intent_does_not_make_a_node_the_owner_of_a_foreign_program() {
     assert!(world.run_until(TIMEOUT, |world| !world.instances(&agent).is_empty()));
     assert_eq!(starts_on(&world, &agent, 0), 0);
     assert_eq!(node(&world, 0).agent_owner(&agent), Some(world.id(1)));
+}
+
+#[test]
+fn worker_does_not_start_a_stopped_agent() {
+    let mut world = World::cluster(setup(1, 3));
+    let worker = world.id(2);
+    run(&mut world, 0, Command::SetRole { node: worker, role: Role::Worker });
+    let agent = name("backup");
+    let spec = Box::new(program(&agent, "overwrite"));
+    run(&mut world, 0, Command::CreateAgent { spec, pin: None });
+    assert!(world.run_until(TIMEOUT, |world| agree(world, [0, 1, 2])));
+    let [_, (intent_key, intent)] = pinned_program(&agent, worker);
+    let of = node(&world, 0).shared().stamp(&intent_key).unwrap();
+    let amendment = Amendment { of, finished: false, moves: 1, pin: Some(worker) };
+    let amendment_key = SharedKey::Amendment(agent.clone());
+    let stamp = fresh_stamp(&world, 2);
+    let writes = [
+        (intent_key.clone(), intent),
+        (amendment_key.clone(), SharedValue::Amendment(Arc::new(amendment))),
+    ]
+    .map(|(key, value)| signed(&world, 2, SharedWrite::new(key, stamp, value)));
+
+    send(&mut world, 2, 0, GossipDelta::Shared(writes.to_vec()));
+    world.run_for(Duration::from_secs(10));
+
+    assert_eq!(node(&world, 0).shared().stamp(&intent_key), Some(of));
+    assert_eq!(node(&world, 0).shared().stamp(&amendment_key), Some(stamp));
+    assert!((0..3).all(|index| starts_on(&world, &agent, index) == 0));
+}
+
+#[test]
+fn amendment_by_a_worker_lapses_with_the_next_command() {
+    let mut world = World::cluster(setup(1, 3));
+    let worker = world.id(2);
+    run(&mut world, 0, Command::SetRole { node: worker, role: Role::Worker });
+    let agent = name("notes");
+    start_program(&mut world, 0, program(&agent, "serve"), Some(0));
+    assert!(world.run_until(TIMEOUT, |world| starts_on(world, &agent, 0) == 1));
+    let of = node(&world, 0).shared().stamp(&SharedKey::Intent(agent.clone())).unwrap();
+    let amendment = Amendment { of, finished: true, moves: u32::MAX, pin: Some(worker) };
+    let key = SharedKey::Amendment(agent.clone());
+    let value = SharedValue::Amendment(Arc::new(amendment));
+    let write = signed(&world, 2, SharedWrite::new(key, fresh_stamp(&world, 2), value));
+    send(&mut world, 2, 0, GossipDelta::Shared(vec![write]));
+    assert!(world.run_until(TIMEOUT, |world| world.instances(&agent).is_empty()));
+
+    run(&mut world, 0, Command::RestartAgent { name: agent.clone() });
+
+    assert!(world.run_until(TIMEOUT, |world| starts_on(world, &agent, 0) == 2));
+    assert_eq!(starts_on(&world, &agent, 2), 0);
 }
 
 #[test]

@@ -3,6 +3,7 @@
 //! The records contain no decisions: `gossip` replicates them, and each service interprets its own.
 
 mod alert;
+mod amendment;
 mod clock;
 mod data;
 mod invite;
@@ -17,6 +18,7 @@ mod write;
 mod writer;
 
 pub use alert::{Acknowledged, Alert, AlertChange, AlertSilence, Breach, Muted};
+pub use amendment::Amendment;
 pub use clock::{Causality, VectorClock};
 pub use data::{DataRecord, Discarded};
 pub use invite::{InviteId, InviteKey, InviteRecord};

@@ -59,7 +59,7 @@ pub struct Intent {
     pub moves: u64,
     /// Preferred node, chosen by a user; used while that node is up.
     pub pin: Option<NodeId>,
-    /// Node whose user started the agent. Any worker can write an intent, so readers replace the
+    /// Node whose user started the agent. Any operator can write an intent, so readers replace the
     /// stored value with the signer of the specification.
     pub owner: NodeId,
     /// Data set of the agent; zero until the agent has a data folder.

@@ -117,7 +117,7 @@ impl Liar {
         let tally_key = SharedKey::Tally(name("hits"), WriterId::starting_at(Stamp::oldest(admin)));
         let mut attempts = vec![
             (spec_key, spec.clone(), Some(Role::Operator)),
-            (intent_key, intent, Some(Role::Worker)),
+            (intent_key, intent, Some(Role::Operator)),
             (SharedKey::Assignment(name("intruder")), spec, None),
             (SharedKey::Spec(name("steady")), SharedValue::Deleted, Some(Role::Operator)),
             (SharedKey::Intent(name("steady")), SharedValue::Deleted, Some(Role::Operator)),

@@ -116,9 +116,9 @@ impl DataService {
                 self.touch(view.now, name);
             }
             InternalEvent::RecordChanged(_, NodeRecordKey::Agent(name))
-            | InternalEvent::SharedChanged(SharedKey::Intent(name) | SharedKey::Discarded(name))
-                if self.agents.contains_key(name) =>
-            {
+            | InternalEvent::SharedChanged(
+                SharedKey::Intent(name) | SharedKey::Amendment(name) | SharedKey::Discarded(name),
+            ) if self.agents.contains_key(name) => {
                 self.dirty.insert(name.clone());
             }
             InternalEvent::AgentAwaitsData(name, epoch) => {

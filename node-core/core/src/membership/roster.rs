@@ -211,13 +211,13 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
             return None;
         }
         SharedKey::Revoked(_) | SharedKey::Generation | SharedKey::Invite(_) => Role::Admin,
-        SharedKey::Intent(_) if *value == SharedValue::Deleted => Role::Operator,
         // Only an admin writes a secret, or chooses its readers, in the name of another owner.
         SharedKey::Secret(_) if matches!(value, SharedValue::Secret(secret) if secret.owner != node) => {
             Role::Admin
         }
         SharedKey::SecretReaders(_, owner) if *owner != node => Role::Admin,
         SharedKey::Spec(_)
+        | SharedKey::Intent(_)
         | SharedKey::Scheduling(_)
         | SharedKey::Namespace(_)
         | SharedKey::Cleanup(_)
@@ -228,9 +228,9 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         | SharedKey::Freeze
         | SharedKey::Discarded(_)
         | SharedKey::Rebalance => Role::Operator,
-        // Workers write these keys in normal operation. The host of an agent updates its intent at
-        // its end and in a drain, and stewards write assignments and alerts.
-        SharedKey::Intent(_) | SharedKey::Assignment(_) | SharedKey::Alert(..) => Role::Worker,
+        // Workers write these keys in normal operation. The host of an agent amends its intent at
+        // its end and in a planned move, and stewards write assignments and alerts.
+        SharedKey::Amendment(_) | SharedKey::Assignment(_) | SharedKey::Alert(..) => Role::Worker,
         SharedKey::NodeName(subject)
         | SharedKey::LanAddresses(subject)
         | SharedKey::Successors(subject)

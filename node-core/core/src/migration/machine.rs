@@ -162,7 +162,7 @@ impl Migration {
             InternalEvent::LivenessChanged(node, Liveness::Absent) => {
                 self.on_node_down(*node, view, out);
             }
-            InternalEvent::SharedChanged(SharedKey::Intent(name)) => {
+            InternalEvent::SharedChanged(SharedKey::Intent(name) | SharedKey::Amendment(name)) => {
                 self.on_intent(name, view, out);
             }
             InternalEvent::SharedChanged(SharedKey::Freeze) => self.on_freeze(now, view),

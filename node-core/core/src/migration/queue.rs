@@ -219,9 +219,12 @@ impl PlannedMoves {
         context: MigrationContext<'_>,
         out: &mut Outbox,
     ) -> Result<(), String> {
-        let result = context.supervision.pin(name.clone(), Some(to), context.view, out);
-        result.map_err(|error| error.to_string())?;
         let desired = desired_state(context.view.gossip, name);
+        if desired.as_ref().is_some_and(|desired| desired.intent.pin.is_some()) {
+            return Err("a computer was chosen for the agent meanwhile".to_owned());
+        }
+        let result = context.supervision.pin_as_host(name, Some(to), context.view, out);
+        result.map_err(|error| error.to_string())?;
         let grace = desired.map(|desired| desired.spec.stop_grace()).unwrap_or_default();
         let until = now.at + grace + Self::RESTART_TIMEOUT;
         self.restarting.insert(name.clone(), PlannedRestart { to, runs: false, until });
@@ -255,7 +258,7 @@ impl PlannedMoves {
             if pin != Some(to) {
                 continue;
             }
-            let result = context.supervision.pin(name.clone(), None, view, out);
+            let result = context.supervision.pin_as_host(&name, None, view, out);
             if let Err(error) = result {
                 self.on_failed(name, error.to_string());
             } else if !runs(&name, to) {

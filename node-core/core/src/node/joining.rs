@@ -19,7 +19,7 @@ use crate::{
     node::Node,
     outbox::{CommandOutcome, Effect, ExportedState, InternalEvent, StoreRecord},
     records::{SharedKey, SharedValue},
-    supervision::owner_of,
+    supervision::{intent_of, owner_of},
 };
 
 /// Agents transferred from the previous cluster, with intent and specification; kept until this
@@ -187,13 +187,12 @@ impl Node {
     fn split_agents(&self) -> (ImportedAgents, Vec<Name>) {
         let mut own_agents = ImportedAgents::new();
         let mut foreign_agents = Vec::new();
-        for (key, value) in self.gossip.shared().iter() {
-            let (SharedKey::Intent(name), SharedValue::Intent(intent)) = (key, value) else {
-                continue;
-            };
+        for (key, _) in self.gossip.shared().iter() {
+            let SharedKey::Intent(name) = key else { continue };
+            let Some(intent) = intent_of(&self.gossip, name) else { continue };
             match spec_of(&self.gossip, name) {
                 Some(spec) if owner_of(&self.gossip, name) == Some(self.me) => {
-                    own_agents.insert(name.clone(), (Arc::clone(intent), spec));
+                    own_agents.insert(name.clone(), (Arc::new(intent), spec));
                 }
                 Some(_) | None => foreign_agents.push(name.clone()),
             }

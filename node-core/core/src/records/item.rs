@@ -17,7 +17,7 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 
 use crate::records::{
-    Alert, AlertSilence, Breach, CounterEntry, DataRecord, Discarded, Freeze, InviteId,
+    Alert, AlertSilence, Amendment, Breach, CounterEntry, DataRecord, Discarded, Freeze, InviteId,
     InviteRecord, MemberViews, MigrationStatus, RebalancePlan, SealedSecret, SnapshotVersion,
     VariableEntry, WrappedKey, WriterId,
 };
@@ -197,6 +197,8 @@ pub enum SharedKey {
     SecretReaders(SecretName, NodeId),
     /// Successors of lost admins that the user of a node has confirmed.
     Successors(NodeId),
+    /// Amendment of the intent of an agent or a replica.
+    Amendment(Name),
     /// Key that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -275,6 +277,8 @@ pub enum SharedValue {
     SecretReaders(Arc<Audience>),
     /// Certificates that end with a succession, oldest first. They count on the writer alone.
     Successors(Arc<Vec<Certificate>>),
+    /// Amendment of the intent of an agent or a replica.
+    Amendment(Arc<Amendment>),
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),

@@ -15,9 +15,11 @@ use covey_types::{
 use crate::{
     gossip::GossipState,
     outbox::{CommandError, Outbox},
-    records::{SharedKey, SharedValue},
+    records::{Amendment, SharedKey, SharedValue},
     supervision::{
-        LocalView, Supervision, desired_state, intent_of, placement,
+        LocalView, Supervision,
+        desired::{amend, chosen_pin},
+        desired_state, intent_of, placement,
         relations::cycle,
         stored_agent,
         tcp_ports::{choose_numbers, moves_by_hand_off},
@@ -39,7 +41,7 @@ pub struct AgentOrder {
 /// Agent, replicated agent or replica behind a requested name.
 struct NamedTarget {
     spec: Arc<AgentSpec>,
-    /// Intent stored under exactly this name.
+    /// Intent under exactly this name, without the pin of a planned move.
     intent: Intent,
     /// Effective intent. For a replica, its generation includes that of the replicated agent.
     effective: Intent,
@@ -204,11 +206,7 @@ impl Supervision {
 
     /// Pins an agent to `to`, or removes its pin. Without a hand-off, a new pin restarts the agent,
     /// and the removal of a pin leaves it on its node.
-    ///
-    /// # Errors
-    ///
-    /// Same as [`Self::move_agent`].
-    pub(crate) fn pin(
+    fn pin(
         &self,
         name: Name,
         to: Option<NodeId>,
@@ -227,6 +225,29 @@ impl Supervision {
         self.check_pin(&target.spec, &name, &Intent { pin: to, ..target.effective }, view)?;
         delete_replica_intents(&target.replicas_with_intent, out);
         write_intent(name, intent, out);
+        Ok(())
+    }
+
+    /// Pins an agent of this node to `to` for a planned move, which restarts it there; `None` ends
+    /// the move.
+    ///
+    /// # Errors
+    ///
+    /// Same as [`Self::move_agent`].
+    pub(crate) fn pin_as_host(
+        &self,
+        name: &Name,
+        to: Option<NodeId>,
+        view: LocalView<'_>,
+        out: &mut Outbox,
+    ) -> Result<(), CommandError> {
+        let target = resolve_target(name, view.gossip)?;
+        self.check_pin(&target.spec, name, &Intent { pin: to, ..target.effective }, view)?;
+        let change = |amendment: &mut Amendment| {
+            amendment.pin = to;
+            amendment.moves = amendment.moves.saturating_add(u32::from(to.is_some()));
+        };
+        amend(view.gossip, name, change, out);
         Ok(())
     }
 
@@ -286,6 +307,7 @@ impl Supervision {
 
 /// Resolves `name` to an agent, a replicated agent or a replica.
 fn resolve_target(name: &Name, gossip: &GossipState) -> Result<NamedTarget, CommandError> {
+    let pin = chosen_pin(gossip, name);
     if let Some((spec, intent)) = stored_agent(gossip, name) {
         let generation_of = |copy: &Name| intent_of(gossip, copy).map(|intent| intent.generation);
         let copies = spec.instances().filter(|copy| copy != name);
@@ -296,7 +318,7 @@ fn resolve_target(name: &Name, gossip: &GossipState) -> Result<NamedTarget, Comm
         // generation decreases when the separate intents are deleted.
         let max_generation =
             generations.iter().map(|(_, generation)| *generation).max().unwrap_or(0);
-        let intent = Intent { generation: intent.generation + max_generation, ..**intent };
+        let intent = Intent { generation: intent.generation + max_generation, pin, ..intent };
         let replicas = generations.into_iter().map(|(copy, _)| copy).collect();
         return Ok(NamedTarget {
             spec: Arc::clone(spec),
@@ -309,7 +331,7 @@ fn resolve_target(name: &Name, gossip: &GossipState) -> Result<NamedTarget, Comm
     let desired = desired_state(gossip, name).ok_or_else(no_agent)?;
     let effective = desired.intent;
     let intent = match intent_of(gossip, name) {
-        Some(stored_intent) => **stored_intent,
+        Some(replica_intent) => Intent { pin, ..replica_intent },
         None => Intent { generation: 0, ..effective },
     };
     Ok(NamedTarget {

@@ -3,7 +3,7 @@
 use std::{ops::RangeInclusive, sync::Arc};
 
 use covey_types::{
-    agent::{AgentPhase, AgentSpec, Intent, replica::base_of},
+    agent::{AgentPhase, AgentSpec, replica::base_of},
     certificate::Role,
     event::PlacementReason,
     ids::{Name, NodeId},
@@ -16,7 +16,6 @@ use crate::{
         decision_inputs::DecisionInputs,
         gate::HostedDecision,
         hosted_agent::{HostedAgent, MigrationStage},
-        intent_of,
         placement::{self, MemberReachability, PlacementCandidate},
         spec_of, summary_of,
     },
@@ -36,7 +35,7 @@ pub(super) enum Decision {
     /// generation of the new instance on this node; with `None`, a different node starts it.
     Renew(Option<(Arc<AgentSpec>, u64)>),
     /// Marks the agent as complete and no longer wanted.
-    Finish(Intent),
+    Finish,
     /// Starts the agent on this node.
     Start {
         spec: Arc<AgentSpec>,
@@ -132,7 +131,7 @@ impl DecisionInputs<'_> {
             );
         }
         if hosted.status.phase == AgentPhase::Finished {
-            return Decision::Finish(self.finished_intent(desired));
+            return Decision::Finish;
         }
         match self.check_running_conditions(hosted, desired) {
             HostedDecision::Keep => Decision::Nothing,
@@ -172,14 +171,6 @@ impl DecisionInputs<'_> {
                 )
         });
         if was_lost { PlacementReason::NodeDown } else { PlacementReason::Unplaced }
-    }
-
-    /// Returns the intent that marks the agent as complete, stored under its own name.
-    fn finished_intent(&self, desired: &DesiredState<'_>) -> Intent {
-        match intent_of(self.view.gossip, &desired.name) {
-            Some(intent) => Intent { run: false, ..**intent },
-            None => Intent { run: false, generation: 0, ..desired.intent },
-        }
     }
 
     /// Returns `true` if this node, as steward, has to delete the assignment of a removed agent.

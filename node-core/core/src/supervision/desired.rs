@@ -7,12 +7,15 @@ use covey_types::{
         AgentSpec, Intent,
         replica::{base_of, number_of},
     },
+    hlc::Stamp,
     ids::{Name, NodeId},
+    wire::OpenEnum as _,
 };
 
 use crate::{
     gossip::GossipState,
-    records::{SharedKey, SharedValue},
+    outbox::Outbox,
+    records::{Amendment, SharedKey, SharedValue},
     supervision::{LocalView, placement, summary_of},
 };
 
@@ -55,7 +58,7 @@ impl DesiredState<'_> {
 pub fn stored_agent<'a>(
     gossip: &'a GossipState,
     name: &Name,
-) -> Option<(&'a Arc<AgentSpec>, &'a Arc<Intent>)> {
+) -> Option<(&'a Arc<AgentSpec>, Intent)> {
     Some((spec_of(gossip, name)?, intent_of(gossip, name)?))
 }
 
@@ -67,7 +70,7 @@ pub fn stored_agent<'a>(
 #[must_use]
 pub fn desired_state<'a>(gossip: &'a GossipState, name: &Name) -> Option<DesiredState<'a>> {
     if let Some(spec) = spec_of(gossip, name) {
-        let intent = Intent { owner: owner_of(gossip, name)?, ..**intent_of(gossip, name)? };
+        let intent = Intent { owner: owner_of(gossip, name)?, ..intent_of(gossip, name)? };
         return (spec.replica_count() == 1).then(|| DesiredState {
             name: name.clone(),
             spec,
@@ -83,9 +86,9 @@ pub fn desired_state<'a>(gossip: &'a GossipState, name: &Name) -> Option<Desired
     let intent = match intent_of(gossip, name) {
         Some(replica_intent) => Intent {
             generation: common_intent.generation + replica_intent.generation,
-            ..*replica_intent.as_ref()
+            ..replica_intent
         },
-        None => *common_intent.as_ref(),
+        None => common_intent,
     };
     let intent = Intent { owner: owner_of(gossip, &base)?, ..intent };
     Some(DesiredState { name: name.clone(), spec, intent })
@@ -104,9 +107,61 @@ pub fn spec_of<'a>(gossip: &'a GossipState, name: &Name) -> Option<&'a Arc<Agent
     if let SharedValue::Spec(spec) = value { Some(spec) } else { None }
 }
 
-/// Returns the intent stored under exactly this name.
+/// Returns the intent under exactly this name, with its amendment. A replica has one only if a user
+/// or its host has changed the common intent for it.
 #[must_use]
-pub fn intent_of<'a>(gossip: &'a GossipState, name: &Name) -> Option<&'a Arc<Intent>> {
-    let value = gossip.shared().get(&SharedKey::Intent(name.clone()))?;
-    if let SharedValue::Intent(intent) = value { Some(intent) } else { None }
+pub fn intent_of(gossip: &GossipState, name: &Name) -> Option<Intent> {
+    match amendment_of(gossip, name) {
+        Some(amendment) => Some(amendment.apply(requested_intent(gossip, name)?.1)),
+        None => stored_intent(gossip, name).map(|(_, intent)| intent),
+    }
+}
+
+/// Returns the stamp of the last change of [`intent_of`], by a user or a host.
+pub(super) fn intent_stamp(gossip: &GossipState, name: &Name) -> Option<Stamp> {
+    let is_amended = amendment_of(gossip, name).is_some();
+    let key = if is_amended { SharedKey::Amendment } else { SharedKey::Intent };
+    gossip.shared().stamp(&key(name.clone()))
+}
+
+/// Returns the pin that a user chose for an agent or a replica.
+pub(super) fn chosen_pin(gossip: &GossipState, name: &Name) -> Option<NodeId> {
+    requested_intent(gossip, name)?.1.pin
+}
+
+/// Amends the intent of an agent or a replica, as its host.
+pub(super) fn amend(
+    gossip: &GossipState,
+    name: &Name,
+    change: impl FnOnce(&mut Amendment),
+    out: &mut Outbox,
+) {
+    let Some((of, _)) = requested_intent(gossip, name) else { return };
+    let unchanged = Amendment { of, finished: false, moves: 0, pin: None };
+    let mut amendment = amendment_of(gossip, name).unwrap_or(unchanged);
+    change(&mut amendment);
+    let value = SharedValue::Amendment(Arc::new(amendment));
+    out.write_shared(SharedKey::Amendment(name.clone()), value);
+}
+
+/// Returns the amendment under `name`, unless it has lapsed.
+fn amendment_of(gossip: &GossipState, name: &Name) -> Option<Amendment> {
+    let value = gossip.shared().get(&SharedKey::Amendment(name.clone()))?;
+    let SharedValue::Amendment(amendment) = value else { return None };
+    (requested_intent(gossip, name)?.0 == amendment.of).then_some(**amendment)
+}
+
+/// Returns the intent of a user that applies to `name`, with its stamp. For a replica without a
+/// separate intent, that is the common one, with the generation 0.
+fn requested_intent(gossip: &GossipState, name: &Name) -> Option<(Stamp, Intent)> {
+    stored_intent(gossip, name).or_else(|| {
+        let base = base_of(name).filter(|_| spec_of(gossip, name).is_none())?;
+        let (stamp, common_intent) = stored_intent(gossip, &base)?;
+        Some((stamp, Intent { generation: 0, ..common_intent }))
+    })
+}
+
+fn stored_intent(gossip: &GossipState, name: &Name) -> Option<(Stamp, Intent)> {
+    let (stamp, value) = gossip.shared().entry(&SharedKey::Intent(name.clone()))?;
+    if let SharedValue::Intent(intent) = value.known() { Some((stamp, **intent)) } else { None }
 }

@@ -16,7 +16,7 @@ use crate::{
     records::{Freeze, SharedKey, SharedValue},
     supervision::{
         DecisionInputs, DesiredState, HoldReason, LocalView, Supervision, TargetChoice,
-        exclusions_of,
+        desired::intent_stamp, exclusions_of,
     },
 };
 
@@ -45,9 +45,7 @@ impl DecisionInputs<'_> {
     pub(super) fn frozen_target(&self, desired: &DesiredState<'_>) -> Option<TargetChoice> {
         let gossip = self.view.gossip;
         let (freeze_stamp, freeze) = freeze_of(gossip)?;
-        let is_newer = |name: &Name| {
-            gossip.shared().stamp(&SharedKey::Intent(name.clone())) > Some(freeze_stamp)
-        };
+        let is_newer = |name: &Name| intent_stamp(gossip, name) > Some(freeze_stamp);
         // A replica follows the intent of the replicated agent, unless a user gave it a separate one.
         if is_newer(&desired.name) || is_newer(&desired.spec.name) {
             return None;

@@ -29,6 +29,7 @@ use crate::{
         AgentLeases, DecisionInputs, HostedAgent, PartitionTracker, PendingAssignments, Relations,
         ReportingNodes,
         decision::Decision,
+        desired::amend,
         is_leaving,
         moves::MoveTracker,
         placement::{MemberReachability, PlacementCandidate, SecretRights},
@@ -253,7 +254,7 @@ impl Supervision {
                 self.schedule_evaluation(name, view.gossip);
                 self.record_majority(now, view, true);
             }
-            InternalEvent::SharedChanged(SharedKey::Intent(name)) => {
+            InternalEvent::SharedChanged(SharedKey::Intent(name) | SharedKey::Amendment(name)) => {
                 self.schedule_evaluation(name, view.gossip);
             }
             InternalEvent::SharedChanged(SharedKey::Assignment(name)) => {
@@ -347,7 +348,7 @@ impl Supervision {
         for name in std::mem::take(&mut self.dirty) {
             let inputs = self.decision_inputs(view, &candidates);
             let decision = inputs.decide(&name, self.hosted.get(&name), may_place);
-            self.execute(now, &name, decision, out);
+            self.execute(now, &name, decision, view.gossip, out);
             if self.agent_leases.was_granted(&name) && !self.hosted.contains_key(&name) {
                 self.release(&name, out);
             }
@@ -359,7 +360,14 @@ impl Supervision {
         self.tcp_ports.update(self.me, &self.hosted, &self.holders, view, out);
     }
 
-    fn execute(&mut self, now: Now, name: &Name, decision: Decision, out: &mut Outbox) {
+    fn execute(
+        &mut self,
+        now: Now,
+        name: &Name,
+        decision: Decision,
+        gossip: &GossipState,
+        out: &mut Outbox,
+    ) {
         match decision {
             Decision::Nothing => self.assignments.remove(name),
             Decision::Wait => {
@@ -374,10 +382,7 @@ impl Supervision {
                 self.end_instance(now, name, Some(PlacementReason::Relation), grace, out);
             }
             Decision::Renew(replacement) => self.stop(now, name, replacement, out),
-            Decision::Finish(intent) => {
-                let finished_intent = SharedValue::Intent(Arc::new(intent));
-                out.write_shared(SharedKey::Intent(name.clone()), finished_intent);
-            }
+            Decision::Finish => amend(gossip, name, |amendment| amendment.finished = true, out),
             Decision::Start { spec, generations, reason } => {
                 self.start(now, spec, generations, reason, out);
             }

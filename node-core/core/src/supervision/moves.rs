@@ -15,7 +15,10 @@ use crate::{
     membership::Loss,
     outbox::Outbox,
     records::{NodeRecord, NodeRecordKey, PeerState, SharedKey, SharedValue},
-    supervision::{DesiredState, LocalView, ReportingNodes, desired_state, status_of, summary_of},
+    supervision::{
+        DesiredState, LocalView, ReportingNodes, desired::intent_stamp, desired_state, status_of,
+        summary_of,
+    },
 };
 
 /// Follows where agents run, and records the moves that end on this node.
@@ -158,7 +161,7 @@ fn pin_cause(
     view: LocalView<'_>,
 ) -> MoveCause {
     let shared = view.gossip.shared();
-    let author = shared.stamp(&SharedKey::Intent(desired.name.clone())).map(|stamp| stamp.node);
+    let author = intent_stamp(view.gossip, &desired.name).map(|stamp| stamp.node);
     let is_planned = match shared.get(&SharedKey::Rebalance) {
         Some(SharedValue::Rebalance(plan)) if plan.started >= last.since => {
             let mut moves = plan.moves.iter();

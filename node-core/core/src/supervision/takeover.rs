@@ -10,8 +10,8 @@ use covey_types::{
 
 use crate::{
     membership::{Loss, Membership},
-    records::{NodeRecord, NodeRecordKey, PeerState, SharedKey},
-    supervision::{DecisionInputs, DesiredState, HoldReason, summary_of},
+    records::{NodeRecord, NodeRecordKey, PeerState},
+    supervision::{DecisionInputs, DesiredState, HoldReason, desired::intent_stamp, summary_of},
 };
 
 impl DecisionInputs<'_> {
@@ -73,9 +73,8 @@ impl DecisionInputs<'_> {
 
     /// Returns `true` if a user asked for the agent after the start of this node.
     fn is_recent_request(&self, desired: &DesiredState<'_>) -> bool {
-        let shared = self.view.gossip.shared();
         let names = [&desired.name, &desired.spec.name].into_iter();
-        let stamps = names.filter_map(|name| shared.stamp(&SharedKey::Intent(name.clone())));
+        let stamps = names.filter_map(|name| intent_stamp(self.view.gossip, name));
         stamps.map(|stamp| stamp.wall).max() >= self.start_time_of(self.me)
     }
 

@@ -1,0 +1,32 @@
+//! Amendment of an intent by the host of its agent.
+
+use covey_types::{agent::Intent, hlc::Stamp, ids::NodeId};
+use serde::{Deserialize, Serialize};
+
+/// Changes that hosts make to an intent without a user. A host may be a worker, which writes no
+/// intents.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Amendment {
+    /// Stamp of the amended intent. The amendment lapses with the next command of a user.
+    pub of: Stamp,
+    /// `true` if the agent has completed its work.
+    pub finished: bool,
+    /// Number of planned moves that restarted the agent.
+    pub moves: u32,
+    /// Target of the planned move in progress.
+    pub pin: Option<NodeId>,
+}
+
+impl Amendment {
+    /// Returns the amended intent. It runs only if its user asked for that, and keeps the user's pin.
+    #[must_use]
+    pub fn apply(&self, intent: Intent) -> Intent {
+        Intent {
+            run: intent.run && !self.finished,
+            generation: intent.generation.saturating_add(self.moves.into()),
+            moves: intent.moves.saturating_add(self.moves.into()),
+            pin: intent.pin.or(self.pin),
+            ..intent
+        }
+    }
+}
