@@ -19,7 +19,7 @@ use crate::{
     node::Node,
     outbox::{CommandOutcome, Effect, ExportedState, InternalEvent, StoreRecord},
     records::{SharedKey, SharedValue},
-    supervision::owner_of,
+    supervision::{intent_of, owner_of},
 };
 
 /// Agents transferred from the previous cluster, with intent and specification; kept until this
@@ -142,14 +142,14 @@ impl Node {
         self.registry.apply_all_backends(&self.gossip, &mut self.out);
     }
 
-    /// Writes the transferred agents to the new cluster with the oldest possible stamp, so that
-    /// existing agents of the same name win.
+    /// Writes the transferred agents to the new cluster with a stamp by which existing agents of
+    /// the same name win, also those that this node transferred when it joined before.
     fn import_agents(&mut self, now: Now) {
-        let oldest_stamp = Stamp::oldest(self.me);
+        let stamp = Stamp::yielding(self.me, now.wall);
         for (key, value) in
             self.imported.iter().flat_map(|(name, agent)| shared_entries(name, agent))
         {
-            self.gossip.adopt(now, key, oldest_stamp, value, &mut self.out);
+            self.gossip.adopt(now, key, stamp, value, &mut self.out);
         }
     }
 
@@ -187,13 +187,12 @@ impl Node {
     fn split_agents(&self) -> (ImportedAgents, Vec<Name>) {
         let mut own_agents = ImportedAgents::new();
         let mut foreign_agents = Vec::new();
-        for (key, value) in self.gossip.shared().iter() {
-            let (SharedKey::Intent(name), SharedValue::Intent(intent)) = (key, value) else {
-                continue;
-            };
+        for (key, _) in self.gossip.shared().iter() {
+            let SharedKey::Intent(name) = key else { continue };
+            let Some(intent) = intent_of(&self.gossip, name) else { continue };
             match spec_of(&self.gossip, name) {
                 Some(spec) if owner_of(&self.gossip, name) == Some(self.me) => {
-                    own_agents.insert(name.clone(), (Arc::clone(intent), spec));
+                    own_agents.insert(name.clone(), (Arc::new(intent), spec));
                 }
                 Some(_) | None => foreign_agents.push(name.clone()),
             }
