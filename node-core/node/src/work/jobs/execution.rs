@@ -244,9 +244,9 @@ impl JobExecution {
         }
         let program = job_program(&spec, id, self.jobs.node(), &work);
         let scratch = folder.join("tmp");
-        let stdin = spec.stdin.map(|_| input.join("stdin"));
+        let stdin = spec.stdin.map(|_| input_file(&input, "stdin")).transpose()?;
         let arguments = match spec.arguments {
-            Some(_) => tokio::fs::read(input.join(JobSpec::ARGUMENTS_FILE)).await?,
+            Some(_) => tokio::fs::read(input_file(&input, JobSpec::ARGUMENTS_FILE)?).await?,
             None => Vec::new(),
         };
         let name = task.spec.session.clone().or_else(|| program_name(&spec.command));
@@ -384,6 +384,18 @@ fn job_of(task: &Task) -> Result<&JobSpec, ExecutionError> {
     let is_as_stated =
         queue.is_some_and(|queue| queue.isolation == isolation && queue.secrets == secrets);
     if is_as_stated { Ok(spec) } else { Err(ExecutionError::WrongQueue) }
+}
+
+/// Returns the path of a file in the folder `input`, whose entries the submitter chose.
+///
+/// The node opens that path with its own rights, and grants it to a confined program. A link would
+/// therefore open any file or folder of the computer.
+fn input_file(input: &Path, name: &str) -> io::Result<PathBuf> {
+    let path = input.join(name);
+    if path.symlink_metadata()?.is_file() {
+        return Ok(path);
+    }
+    Err(io::Error::new(ErrorKind::InvalidInput, format!("its input {name} is no regular file")))
 }
 
 /// Returns the program of the job `id`, which runs on `node` in the folder `work`.
@@ -644,6 +656,20 @@ mod tests {
         assert!(move_matching(&from, &["./o/*".to_owned()], &to).unwrap());
 
         assert!(to.join(name).exists());
+    }
+
+    #[cfg(unix)]
+    #[test]
+    fn job_whose_input_is_a_link_fails() {
+        let root = tempfile::tempdir().unwrap();
+        let file = root.path().join("file");
+        fs::write(&file, "").unwrap();
+        std::os::unix::fs::symlink(&file, root.path().join("stdin")).unwrap();
+
+        let end = failure_end(&input_file(root.path(), "stdin").unwrap_err().into());
+
+        assert!(matches!(end, AttemptEnd::Failed { .. }), "{end:?}");
+        assert_eq!(input_file(root.path(), "file").unwrap(), file);
     }
 
     #[test]
