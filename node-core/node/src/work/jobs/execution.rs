@@ -12,6 +12,7 @@ use std::{
     time::Duration,
 };
 
+use cap_std::{ambient_authority, fs::Dir};
 use covey_content::ContentError;
 use covey_host::{Host, JobError, JobIdentity, JobProgram, JobSpool, JobStream};
 use covey_os::folder;
@@ -560,22 +561,42 @@ fn move_matching(from: &Path, patterns: &[String], to: &Path) -> io::Result<bool
         glob::Pattern::new(&pattern).map_err(|error| invalid(error.msg))
     };
     let patterns = patterns.iter().map(parse).collect::<io::Result<Vec<_>>>()?;
-    // Walks the tree by hand, because `glob` skips names that are not UTF-8, and follows links out
-    // of the folder.
-    let mut folders = vec![PathBuf::new()];
+    let from = match Dir::open_ambient_dir(from, ambient_authority()) {
+        Err(error) if error.kind() == ErrorKind::PermissionDenied => return Ok(false),
+        from => from?,
+    };
+    fs::create_dir_all(to)?;
+    let to = Dir::open_ambient_dir(to, ambient_authority())?;
+    move_below(&from, PathBuf::new(), &patterns, &to)
+}
+
+/// Moves the matching entries below the subfolder `start` of `from`; returns `false` if there are
+/// none.
+///
+/// A process that has outlived its job can replace a subfolder by a link at any moment, so paths are
+/// resolved below the open folders. The walk is by hand, because `glob` also skips names that are not
+/// UTF-8.
+fn move_below(
+    from: &Dir,
+    start: PathBuf,
+    patterns: &[glob::Pattern],
+    to: &Dir,
+) -> io::Result<bool> {
+    let mut folders = vec![start];
     let mut has_moved = false;
     while let Some(folder) = folders.pop() {
-        let entries = match fs::read_dir(from.join(&folder)) {
+        let entries = match from.read_dir(Path::new(".").join(&folder)) {
+            // This is also the error for a link that leads outside.
             Err(error) if error.kind() == ErrorKind::PermissionDenied => continue,
             entries => entries?.collect::<io::Result<Vec<_>>>()?,
         };
         for entry in entries {
             let path = folder.join(entry.file_name());
-            if matches_fetch(&patterns, &path) {
-                fs::create_dir_all(to.join(&folder))?;
-                fs::rename(entry.path(), to.join(&path))?;
+            if matches_fetch(patterns, &path) {
+                to.create_dir_all(&folder)?;
+                from.rename(&path, to, &path)?;
                 has_moved = true;
-            } else if entry.file_type()?.is_dir() {
+            } else if entry.metadata().is_ok_and(|metadata| metadata.is_dir()) {
                 folders.push(path);
             }
         }
@@ -641,6 +662,21 @@ mod tests {
         }
         assert!(to.join("one.png").exists());
         assert!(!move_matching(&from, &["none*".to_owned()], &to).unwrap());
+    }
+
+    #[cfg(unix)]
+    #[test]
+    fn subfolder_that_became_a_link_yields_no_file() {
+        let [work, fetched, private] = [(); 3].map(|()| tempfile::tempdir().unwrap());
+        fs::write(private.path().join("identity"), "").unwrap();
+        std::os::unix::fs::symlink(private.path(), work.path().join("out")).unwrap();
+        let open = |path: &Path| Dir::open_ambient_dir(path, ambient_authority()).unwrap();
+        let patterns = [glob::Pattern::new("out/*").unwrap()];
+
+        let result = move_below(&open(work.path()), "out".into(), &patterns, &open(fetched.path()));
+
+        assert!(!result.unwrap());
+        assert!(private.path().join("identity").exists());
     }
 
     #[cfg(target_os = "linux")]
