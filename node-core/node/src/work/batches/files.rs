@@ -10,9 +10,13 @@ use std::{
     thread,
 };
 
+use cap_std::{
+    ambient_authority,
+    fs::{Dir, FileType},
+};
 use covey_content::{ContentError, ContentStore};
 use covey_types::ContentId;
-use tar::{Builder, Header};
+use tar::{Builder, EntryType, Header};
 
 use super::JobSetupError;
 
@@ -73,51 +77,100 @@ pub(super) fn store_files(
 /// Adds a file, or a folder with everything in it. Links in the folder are not followed, because
 /// they may be dangling or form a cycle.
 fn add(archive: &mut Builder<impl io::Write>, path: &Path) -> io::Result<()> {
-    archive.follow_symlinks(false);
-    add_entry(archive, path, &fs::metadata(path)?, &sent_name(path))
+    let name = sent_name(path);
+    let metadata = fs::metadata(path)?;
+    if metadata.is_dir() {
+        let folder = Dir::open_ambient_dir(path, ambient_authority());
+        add_folder(archive, &folder.map_err(with_path(path))?, path, &name)
+    } else if metadata.is_file() {
+        let file = File::open(path).map_err(with_path(path))?;
+        add_file(archive, file, &metadata, &name).map_err(with_path(path))
+    } else {
+        Ok(())
+    }
 }
 
-/// Adds a file, folder or link under the path `name`. Sockets, pipes and devices are left out, and so are
-/// files in a folder that vanish meanwhile.
-fn add_entry(
+/// Adds an open folder under the path `name`; `path` appears in errors. Files that vanish meanwhile
+/// are left out.
+fn add_folder(
     archive: &mut Builder<impl io::Write>,
+    folder: &Dir,
     path: &Path,
-    metadata: &Metadata,
     name: &Path,
 ) -> io::Result<()> {
-    let with_path =
-        |error: io::Error| io::Error::new(error.kind(), format!("{}: {error}", path.display()));
-    if metadata.is_symlink() {
-        archive.append_path_with_name(path, name)?;
-    } else if metadata.is_file() {
-        let mut file = File::open(path).map_err(with_path)?;
+    if name != Path::new("") {
         let mut header = Header::new_gnu();
-        header.set_metadata(metadata);
-        // Read exactly the length that the header states: the file may grow meanwhile, like a log.
-        archive
-            .append_data(&mut header, name, file.by_ref().take(metadata.len()))
-            .map_err(with_path)?;
-        if file.stream_position()? < metadata.len() {
-            return Err(with_path(io::Error::other("the file became shorter while it was read")));
-        }
-    } else if metadata.is_dir() {
-        if name != Path::new("") {
-            archive.append_dir(name, path)?;
-        }
-        for entry in fs::read_dir(path).map_err(with_path)? {
-            let entry = entry.map_err(with_path)?;
-            let path = entry.path();
-            let name = name.join(entry.file_name());
-            let entry_metadata = entry.metadata();
-            match entry_metadata
-                .and_then(|entry_metadata| add_entry(archive, &path, &entry_metadata, &name))
-            {
-                Err(error) if error.kind() == ErrorKind::NotFound => {}
-                result => result?,
-            }
+        header.set_metadata(&folder.try_clone()?.into_std_file().metadata()?);
+        archive.append_data(&mut header, name, io::empty())?;
+    }
+    for entry in folder.entries().map_err(with_path(path))? {
+        let entry = entry.map_err(with_path(path))?;
+        let path = path.join(entry.file_name());
+        let name = name.join(entry.file_name());
+        let result = entry
+            .metadata()
+            .and_then(|metadata| add_entry(archive, folder, metadata.file_type(), &path, &name));
+        match result {
+            Err(error) if error.kind() == ErrorKind::NotFound => {}
+            result => result?,
         }
     }
     Ok(())
+}
+
+/// Adds the entry of `parent` at `path`, which was listed as `kind`. Sockets, pipes and devices are
+/// left out.
+///
+/// A container or a confined program may replace the entry by a link meanwhile, so the entry is
+/// opened through `parent`, which no path can leave.
+fn add_entry(
+    archive: &mut Builder<impl io::Write>,
+    parent: &Dir,
+    kind: FileType,
+    path: &Path,
+    name: &Path,
+) -> io::Result<()> {
+    let entry = path.file_name().unwrap_or_default();
+    if kind.is_symlink() {
+        let target = parent.read_link_contents(entry).map_err(with_path(path))?;
+        let mut header = Header::new_gnu();
+        header.set_entry_type(EntryType::Symlink);
+        header.set_mode(0o777);
+        header.set_uid(0);
+        header.set_gid(0);
+        header.set_size(0);
+        archive.append_link(&mut header, name, target)
+    } else if kind.is_file() {
+        let file = parent.open(entry).map_err(with_path(path))?.into_std();
+        let metadata = file.metadata()?;
+        add_file(archive, file, &metadata, name).map_err(with_path(path))
+    } else if kind.is_dir() {
+        add_folder(archive, &parent.open_dir(entry).map_err(with_path(path))?, path, name)
+    } else {
+        Ok(())
+    }
+}
+
+/// Adds an open file under the path `name`.
+fn add_file(
+    archive: &mut Builder<impl io::Write>,
+    mut file: File,
+    metadata: &Metadata,
+    name: &Path,
+) -> io::Result<()> {
+    let mut header = Header::new_gnu();
+    header.set_metadata(metadata);
+    // Read exactly the length that the header states: the file may grow meanwhile, like a log.
+    archive.append_data(&mut header, name, file.by_ref().take(metadata.len()))?;
+    if file.stream_position()? < metadata.len() {
+        return Err(io::Error::other("the file became shorter while it was read"));
+    }
+    Ok(())
+}
+
+/// Returns a function that adds `path` to the text of an error.
+fn with_path(path: &Path) -> impl Fn(io::Error) -> io::Error {
+    move |error| io::Error::new(error.kind(), format!("{}: {error}", path.display()))
 }
 
 /// Returns the path of a sent file in the folder of its job. A path within the current folder stays
@@ -170,11 +223,11 @@ mod tests {
             let entry = entry.unwrap();
             entry_types.insert(entry.path().unwrap().into_owned(), entry.header().entry_type());
         }
-        let file = tar::EntryType::Regular;
-        let link = tar::EntryType::Symlink;
+        let file = EntryType::Regular;
+        let link = EntryType::Symlink;
         let expected = [
             ("file", file),
-            ("sent", tar::EntryType::Directory),
+            ("sent", EntryType::Directory),
             ("sent/file", file),
             ("sent/itself", link),
             ("sent/nowhere", link),
@@ -196,6 +249,29 @@ mod tests {
         assert_eq!(tar::Archive::new(&archive[..]).entries().unwrap().count(), 1);
     }
 
+    #[cfg(unix)]
+    #[test]
+    fn entry_that_became_a_link_is_not_followed() {
+        let [sent, private] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let key = private.path().join("key");
+        fs::write(&key, "").unwrap();
+        let parent = Dir::open_ambient_dir(sent.path(), ambient_authority()).unwrap();
+        let cases = [
+            ("file", FileType::file(), key.as_path()),
+            ("folder", FileType::dir(), private.path()),
+        ];
+
+        for (name, kind, target) in cases {
+            let path = sent.path().join(name);
+            std::os::unix::fs::symlink(target, &path).unwrap();
+            let mut archive = Builder::new(Vec::new());
+
+            let result = add_entry(&mut archive, &parent, kind, &path, Path::new(name));
+
+            assert_eq!(result.unwrap_err().kind(), ErrorKind::PermissionDenied, "{name}");
+        }
+    }
+
     #[test]
     fn file_that_changes_meanwhile_does_not_damage_the_archive() {
         let folder = tempfile::tempdir().unwrap();
@@ -205,7 +281,7 @@ mod tests {
         let mut archive = Builder::new(Vec::new());
         let mut add = |length: usize, name: &str| {
             fs::write(&path, vec![7; length]).unwrap();
-            add_entry(&mut archive, &path, &metadata, Path::new(name))
+            add_file(&mut archive, File::open(&path).unwrap(), &metadata, Path::new(name))
         };
 
         add(5_000, "longer").unwrap();
