@@ -24,8 +24,8 @@ pub(super) enum Opening {
     Refused,
 }
 
-/// Reads the first bytes of a client, and returns them with their meaning. Meanwhile the client gets
-/// all that the agent sends, because in some protocols the server begins.
+/// Reads the first bytes of a client, and returns the bytes for the agent with their meaning.
+/// Meanwhile the client gets all that the agent sends, because in some protocols the server begins.
 pub(super) async fn read_opening(
     client: &mut (impl AsyncRead + AsyncWrite + Unpin),
     agent: &mut (impl AsyncRead + Unpin),
@@ -40,7 +40,7 @@ pub(super) async fn read_opening(
                 let has_ended = length? == 0;
                 let opening = classify(&head).or_else(|| has_ended.then_some(Opening::Refused));
                 if let Some(opening) = opening {
-                    return Ok((head, opening));
+                    return Ok((without_keep_alive(head), opening));
                 }
             }
             length = agent.read_buf(&mut greeting), if is_agent_open => {
@@ -54,6 +54,26 @@ pub(super) async fn read_opening(
             }
         }
     }
+}
+
+/// Makes the request of a browser the last of its connection, and returns other bytes unchanged.
+///
+/// Only the first request is checked. A foreign page could otherwise open a link, which passes, and
+/// then send a form on the same connection. Pages cannot change the header `Connection`.
+fn without_keep_alive(mut bytes: Vec<u8>) -> Vec<u8> {
+    const KEEP_ALIVE: &[u8] = b"\r\nConnection: keep-alive\r\n";
+    const CLOSE: &[u8] = b"\r\nConnection: close\r\n";
+    let find =
+        |text: &[u8]| bytes.windows(text.len()).position(|part| part.eq_ignore_ascii_case(text));
+    let head_len = find(b"\r\n\r\n").unwrap_or(0);
+    let find_in_head = |text: &[u8]| find(text).filter(|start| *start < head_len);
+    let is_from_browser = find_in_head(b" HTTP/1.1\r\n").is_some()
+        && find_in_head(b"\r\nUser-Agent: Mozilla/").is_some();
+    let start = find_in_head(KEEP_ALIVE).filter(|_| is_from_browser);
+    if let Some(start) = start {
+        drop(bytes.splice(start..start + KEEP_ALIVE.len(), CLOSE.iter().copied()));
+    }
+    bytes
 }
 
 /// Returns the meaning of the first bytes; `None` while they are the incomplete head of a request.
@@ -125,6 +145,29 @@ mod tests {
         assert_eq!(post("Host: localhost:80\r\nOrigin: http://localhost:80"), "passes");
         assert_eq!(post("Host: localhost:80\r\nOrigin: http://example.org"), "foreign");
         assert_eq!(post("Host: example.org:80\r\nAccept-Language: en"), "refused");
+    }
+
+    #[tokio::test]
+    async fn browser_gets_one_request_per_connection() {
+        for (user_agent, connection, expected) in [
+            ("Mozilla/5.0", "keep-alive", "close"),
+            ("Mozilla/5.0", "keep-alive, Upgrade", "keep-alive, Upgrade"),
+            ("node", "keep-alive", "keep-alive"),
+        ] {
+            let request = |connection: &str| {
+                format!(
+                    "POST / HTTP/1.1\r\nHost: localhost\r\nUser-Agent: {user_agent}\r\n\
+                     Connection: {connection}\r\n\r\nbody\r\nConnection: keep-alive\r\n"
+                )
+            };
+            let (mut client, mut client_end) = duplex(READ_LEN);
+            let (_agent, mut agent_end) = duplex(READ_LEN);
+            client.write_all(request(connection).as_bytes()).await.unwrap();
+
+            let (bytes, _) = read_opening(&mut client_end, &mut agent_end).await.unwrap();
+
+            assert_eq!(String::from_utf8(bytes).unwrap(), request(expected));
+        }
     }
 
     #[tokio::test]
