@@ -4,7 +4,7 @@
 //! escapes, doubled slashes or capitals is in no list, however a server would read that path.
 
 /// Paths of OpenAI's API, and of its common extensions, at which a POST request runs a model.
-pub const INFERENCE_PATHS: [&str; 17] = [
+pub const INFERENCE_PATHS: [&str; 19] = [
     "/v1/chat/completions",
     "/v1/completions",
     "/v1/responses",
@@ -15,7 +15,9 @@ pub const INFERENCE_PATHS: [&str; 17] = [
     "/v1/audio/translations",
     "/v1/images/generations",
     "/v1/images/edits",
+    "/v1/responses/compact",
     "/v1/responses/input_tokens",
+    "/v1/chat/completions/input_tokens",
     "/v1/messages",
     "/v1/messages/count_tokens",
     "/v1/fim/completions",
@@ -25,7 +27,7 @@ pub const INFERENCE_PATHS: [&str; 17] = [
 ];
 
 /// Further paths at which a POST request runs or describes a model, in the APIs of single servers.
-const NATIVE_POST_PATHS: [&str; 26] = [
+const NATIVE_POST_PATHS: [&str; 29] = [
     // Ollama.
     "/api/chat",
     "/api/generate",
@@ -41,6 +43,9 @@ const NATIVE_POST_PATHS: [&str; 26] = [
     "/completion",
     "/completions",
     "/responses",
+    "/chat/completions/input_tokens",
+    "/responses/input_tokens",
+    "/audio/transcriptions",
     "/embedding",
     "/embeddings",
     "/infill",
@@ -83,6 +88,10 @@ const GET_PATHS: [&str; 19] = [
     "/api/v1/model",
 ];
 
+/// Starts of further paths for GET requests: single models, and the files of the chat page of
+/// llama.cpp, whose names contain hashes.
+const GET_PREFIXES: [&str; 2] = ["/v1/models/", "/_app/"];
+
 /// Headers with which some servers and proxies let a client replace the method or the path.
 pub const OVERRIDE_HEADERS: [&str; 5] = [
     "x-http-method-override",
@@ -97,8 +106,8 @@ pub const OVERRIDE_HEADERS: [&str; 5] = [
 #[must_use]
 pub fn is_use(method: &str, path: &str) -> bool {
     let is_post_path = || INFERENCE_PATHS.contains(&path) || NATIVE_POST_PATHS.contains(&path);
-    let is_get_path =
-        || GET_PATHS.contains(&path) || path.strip_prefix("/v1/models/").is_some_and(is_model_id);
+    let is_below = |prefix: &str| path.strip_prefix(prefix).is_some_and(is_plain_path);
+    let is_get_path = || GET_PATHS.contains(&path) || GET_PREFIXES.into_iter().any(is_below);
     match method {
         "POST" => is_post_path(),
         "GET" | "HEAD" => is_get_path(),
@@ -107,9 +116,9 @@ pub fn is_use(method: &str, path: &str) -> bool {
     }
 }
 
-/// Returns `true` for an id such as `library/qwen2.5:7b`, which cannot lead to a different path.
-fn is_model_id(id: &str) -> bool {
-    id.split('/').all(|segment| {
+/// Returns `true` for a relative path such as `library/qwen2.5:7b`, which cannot lead elsewhere.
+fn is_plain_path(path: &str) -> bool {
+    path.split('/').all(|segment| {
         segment.starts_with(|c: char| c.is_ascii_alphanumeric())
             && segment.chars().all(|c| c.is_ascii_alphanumeric() || "._-:@".contains(c))
     })
@@ -125,6 +134,10 @@ mod tests {
             ("POST", "/v1/chat/completions"),
             ("POST", "/api/chat"),
             ("OPTIONS", "/api/chat"),
+            ("POST", "/v1/responses/compact"),
+            ("POST", "/v1/chat/completions/input_tokens"),
+            ("POST", "/audio/transcriptions"),
+            ("GET", "/_app/immutable/assets/bundle.HCjcCZFH.css"),
             ("HEAD", "/"),
             ("GET", "/api/tags"),
             ("GET", "/v1/models/library/qwen2.5:7b"),
@@ -163,6 +176,7 @@ mod tests {
             "/v1/models/a%2F..%2F..%2F..%2Fslots",
             "/v1/models/a\\..\\..\\..\\slots",
             "/v1/models//slots",
+            "/_app/../slots",
         ] {
             assert!(!is_use("GET", path) && !is_use("POST", path), "{path}");
         }
