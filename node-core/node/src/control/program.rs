@@ -2,7 +2,7 @@
 
 use covey_host::{JobIdentity, ProgramIdentity};
 use covey_types::{
-    agent::Confinement,
+    agent::{Confinement, Isolation, ProgramPolicy},
     certificate::Role,
     event::{EventClass, EventType},
     job::JobSpec,
@@ -55,16 +55,22 @@ impl Caller {
         Err(refusal(format!("The program has not started job {id}")))
     }
 
-    /// Checks that the submitter of the calling job may still run jobs. This node submits the
-    /// children of a job, so the cluster checks only the role of this node.
+    /// Checks that the submitter of the calling job may still run jobs, and that this node still
+    /// accepts that job. This node submits the children of a job, so they count as its own.
     pub(super) async fn check_submitter(&self) -> ApiResult<()> {
         let Some(job) = self.job() else { return Ok(()) };
         let views = self.view_now().await?;
         let submitter = views.nodes.iter().find(|node| node.id == job.submitter);
-        if submitter.is_some_and(|node| node.role >= Role::Operator) {
+        let Some(submitter) = submitter.filter(|node| node.role >= Role::Operator) else {
+            return Err(refusal(
+                "The computer that started this job may no longer run jobs".to_owned(),
+            ));
+        };
+        let this_node = views.nodes.iter().find(|node| node.this);
+        if submitter.this || this_node.is_some_and(|node| accepts_foreign(node.programs, job)) {
             return Ok(());
         }
-        Err(refusal("The computer that started this job may no longer run jobs".to_owned()))
+        Err(refusal("This computer no longer accepts such jobs of other computers".to_owned()))
     }
 
     /// Returns a job that the caller submits, with no more rights than the caller.
@@ -93,6 +99,17 @@ pub(super) fn refusal(reason: String) -> ApiError {
     ErrorCode::ForbiddenToProgram { reason }.into()
 }
 
+/// Returns `true` if a node with `policy` runs `job` for another node.
+fn accepts_foreign(policy: ProgramPolicy, job: &JobIdentity) -> bool {
+    match policy {
+        ProgramPolicy::Own => false,
+        ProgramPolicy::Confined => {
+            Isolation::from_confinement(job.confinement.as_ref()) == Isolation::Full
+        }
+        ProgramPolicy::Cluster => true,
+    }
+}
+
 /// Returns the job that `parent` submits as `spec`; the error names a right that `parent` lacks.
 fn child_of(parent: &JobIdentity, spec: JobSpec) -> Result<JobSpec, String> {
     if let Some(secret) = spec.secrets.iter().find(|secret| !parent.secrets.contains(secret)) {
@@ -104,4 +121,26 @@ fn child_of(parent: &JobIdentity, spec: JobSpec) -> Result<JobSpec, String> {
         return Err(format!("A confined job passes on only its own paths, and lacks {path}"));
     }
     Ok(JobSpec { confinement: Some(confinement), ..spec })
+}
+
+#[cfg(test)]
+mod tests {
+    use covey_types::NodeId;
+
+    use super::*;
+
+    #[test]
+    fn foreign_job_starts_jobs_only_while_the_policy_accepts_it() {
+        let policies = [ProgramPolicy::Own, ProgramPolicy::Confined, ProgramPolicy::Cluster];
+        let verdicts = |confinement: Option<Confinement>| {
+            let spec = JobSpec { confinement, ..JobSpec::default() };
+            let job = JobIdentity::new(17, NodeId([1; 32]), &spec);
+            policies.map(|policy| accepts_foreign(policy, &job))
+        };
+        let with_path = Confinement { read: vec!["/srv".to_owned()], write: Vec::new() };
+
+        assert_eq!(verdicts(None), [false, false, true]);
+        assert_eq!(verdicts(Some(with_path)), [false, false, true]);
+        assert_eq!(verdicts(Some(Confinement::default())), [false, true, true]);
+    }
 }
