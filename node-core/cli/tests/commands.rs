@@ -487,6 +487,9 @@ fn open_passes_the_panel_to_the_browser_without_the_token() {
     assert_eq!(without_browser.stdout, with_browser.stdout);
     let note = String::from_utf8(without_browser.stderr).unwrap();
     assert!(note.starts_with("no browser was opened"), "{note}");
+    let json = covey(&node.folder).args(["--json", "open"]).env("PATH", folder.path()).output();
+    let json = String::from_utf8(json.unwrap().stdout).unwrap();
+    assert!(json.contains(panel) && !json.contains(token), "{json}");
 }
 
 /// A person's messages have no sending agent, even if a session name is given for the rate limits.

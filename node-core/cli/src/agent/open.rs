@@ -24,7 +24,7 @@ pub(super) async fn run(client: &Client, out: &Out, name: Option<&Name>) -> CliR
         Some((address, _token)) if !io::stdout().is_terminal() => address,
         Some(_) | None => url.as_str(),
     };
-    out.result(&serde_json::json!({ "url": url }), || shown_url.to_owned());
+    out.result(&serde_json::json!({ "url": shown_url }), || shown_url.to_owned());
     if let Err(error) = desktop::open(&browser_url) {
         out.note(&format!("no browser was opened: {error}; open the address on this computer"));
     }
