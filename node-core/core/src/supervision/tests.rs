@@ -162,10 +162,12 @@ fn node_that_demands_confinement_opens_no_path_to_others() {
     let nodes = candidates(&summaries);
     let intent = Intent { owner: nodes[0].node, ..intent() };
     let program = |confinement: Option<Confinement>, folder: Option<String>| {
-        Runtime::Program(Program { folder, confinement, ..Program::default() })
+        let command = vec!["/bin/serve".to_owned()];
+        Runtime::Program(Program { command, folder, confinement, ..Program::default() })
     };
     let container = |volume: &str| {
-        Runtime::Container(Container { volumes: vec![volume.to_owned()], ..Container::default() })
+        let (image, volumes) = ("notes:1".to_owned(), vec![volume.to_owned()]);
+        Runtime::Container(Container { image, volumes, ..Container::default() })
     };
     let reads_home = Confinement { read: vec!["/home".to_owned()], write: Vec::new() };
 
@@ -176,6 +178,7 @@ fn node_that_demands_confinement_opens_no_path_to_others() {
         (program(Some(reads_home), None), false),
         (program(Some(Confinement::default()), Some("/home".to_owned())), false),
         (container("/:/host"), false),
+        (container("../..:/host"), false),
         (Runtime::Endpoint { port: 22, url: None }, false),
     ] {
         let spec = AgentSpec { runtime, ..spec("a") };

@@ -200,7 +200,11 @@ pub fn is_permitted(
     let is_foreign = spec.runtime.kind() != RuntimeKind::Builtin && intent.owner != node;
     match summary.programs {
         ProgramPolicy::Own => !is_foreign,
-        ProgramPolicy::Confined => !is_foreign || spec.runtime.isolation() == Isolation::Full,
+        // The isolation holds only for a valid specification, and an altered node signs any: with
+        // files that are written through the links of a stored tree, or with a relative volume.
+        ProgramPolicy::Confined => {
+            !is_foreign || spec.runtime.isolation() == Isolation::Full && spec.check().is_ok()
+        }
         ProgramPolicy::Cluster => true,
     }
 }
