@@ -12,6 +12,7 @@
   import ExportedState from "$features/agents/ExportedState.svelte";
   import Logs from "$features/agents/Logs.svelte";
   import MoreMenu from "$features/agents/MoreMenu.svelte";
+  import PortConsent from "$features/agents/PortConsent.svelte";
   import { type AgentGroup, commonPin, groupsOf, isReplicaSet } from "$features/agents/rows";
   import SharedComputer from "$features/agents/SharedComputer.svelte";
   import Specification from "$features/agents/Specification.svelte";
@@ -176,6 +177,7 @@
         {/if}
       {/snippet}
     </AgentHead>
+    {#if cluster.self}<PortConsent {agent} computer={cluster.self} />{/if}
     {#if hasReplicas}
       <SharedComputer
         copies={group.agents}
