@@ -12,6 +12,7 @@ use std::{
     time::Duration,
 };
 
+use cap_std::{ambient_authority, fs::Dir};
 use covey_content::ContentError;
 use covey_host::{Host, JobError, JobIdentity, JobProgram, JobSpool, JobStream};
 use covey_os::folder;
@@ -244,9 +245,9 @@ impl JobExecution {
         }
         let program = job_program(&spec, id, self.jobs.node(), &work);
         let scratch = folder.join("tmp");
-        let stdin = spec.stdin.map(|_| input.join("stdin"));
+        let stdin = spec.stdin.map(|_| input_file(&input, "stdin")).transpose()?;
         let arguments = match spec.arguments {
-            Some(_) => tokio::fs::read(input.join(JobSpec::ARGUMENTS_FILE)).await?,
+            Some(_) => tokio::fs::read(input_file(&input, JobSpec::ARGUMENTS_FILE)?).await?,
             None => Vec::new(),
         };
         let name = task.spec.session.clone().or_else(|| program_name(&spec.command));
@@ -384,6 +385,18 @@ fn job_of(task: &Task) -> Result<&JobSpec, ExecutionError> {
     let is_as_stated =
         queue.is_some_and(|queue| queue.isolation == isolation && queue.secrets == secrets);
     if is_as_stated { Ok(spec) } else { Err(ExecutionError::WrongQueue) }
+}
+
+/// Returns the path of a file in the folder `input`, whose entries the submitter chose.
+///
+/// The node opens that path with its own rights, and grants it to a confined program. A link would
+/// therefore open any file or folder of the computer.
+fn input_file(input: &Path, name: &str) -> io::Result<PathBuf> {
+    let path = input.join(name);
+    if path.symlink_metadata()?.is_file() {
+        return Ok(path);
+    }
+    Err(io::Error::new(ErrorKind::InvalidInput, format!("its input {name} is no regular file")))
 }
 
 /// Returns the program of the job `id`, which runs on `node` in the folder `work`.
@@ -548,22 +561,42 @@ fn move_matching(from: &Path, patterns: &[String], to: &Path) -> io::Result<bool
         glob::Pattern::new(&pattern).map_err(|error| invalid(error.msg))
     };
     let patterns = patterns.iter().map(parse).collect::<io::Result<Vec<_>>>()?;
-    // Walks the tree by hand, because `glob` skips names that are not UTF-8, and follows links out
-    // of the folder.
-    let mut folders = vec![PathBuf::new()];
+    let from = match Dir::open_ambient_dir(from, ambient_authority()) {
+        Err(error) if error.kind() == ErrorKind::PermissionDenied => return Ok(false),
+        from => from?,
+    };
+    fs::create_dir_all(to)?;
+    let to = Dir::open_ambient_dir(to, ambient_authority())?;
+    move_below(&from, PathBuf::new(), &patterns, &to)
+}
+
+/// Moves the matching entries below the subfolder `start` of `from`; returns `false` if there are
+/// none.
+///
+/// A process that has outlived its job can replace a subfolder by a link at any moment, so paths are
+/// resolved below the open folders. The walk is by hand, because `glob` also skips names that are not
+/// UTF-8.
+fn move_below(
+    from: &Dir,
+    start: PathBuf,
+    patterns: &[glob::Pattern],
+    to: &Dir,
+) -> io::Result<bool> {
+    let mut folders = vec![start];
     let mut has_moved = false;
     while let Some(folder) = folders.pop() {
-        let entries = match fs::read_dir(from.join(&folder)) {
+        let entries = match from.read_dir(Path::new(".").join(&folder)) {
+            // This is also the error for a link that leads outside.
             Err(error) if error.kind() == ErrorKind::PermissionDenied => continue,
             entries => entries?.collect::<io::Result<Vec<_>>>()?,
         };
         for entry in entries {
             let path = folder.join(entry.file_name());
-            if matches_fetch(&patterns, &path) {
-                fs::create_dir_all(to.join(&folder))?;
-                fs::rename(entry.path(), to.join(&path))?;
+            if matches_fetch(patterns, &path) {
+                to.create_dir_all(&folder)?;
+                from.rename(&path, to, &path)?;
                 has_moved = true;
-            } else if entry.file_type()?.is_dir() {
+            } else if entry.metadata().is_ok_and(|metadata| metadata.is_dir()) {
                 folders.push(path);
             }
         }
@@ -631,6 +664,21 @@ mod tests {
         assert!(!move_matching(&from, &["none*".to_owned()], &to).unwrap());
     }
 
+    #[cfg(unix)]
+    #[test]
+    fn subfolder_that_became_a_link_yields_no_file() {
+        let [work, fetched, private] = [(); 3].map(|()| tempfile::tempdir().unwrap());
+        fs::write(private.path().join("identity"), "").unwrap();
+        std::os::unix::fs::symlink(private.path(), work.path().join("out")).unwrap();
+        let open = |path: &Path| Dir::open_ambient_dir(path, ambient_authority()).unwrap();
+        let patterns = [glob::Pattern::new("out/*").unwrap()];
+
+        let result = move_below(&open(work.path()), "out".into(), &patterns, &open(fetched.path()));
+
+        assert!(!result.unwrap());
+        assert!(private.path().join("identity").exists());
+    }
+
     #[cfg(target_os = "linux")]
     #[test]
     fn file_whose_name_is_no_utf8_matches() {
@@ -644,6 +692,20 @@ mod tests {
         assert!(move_matching(&from, &["./o/*".to_owned()], &to).unwrap());
 
         assert!(to.join(name).exists());
+    }
+
+    #[cfg(unix)]
+    #[test]
+    fn job_whose_input_is_a_link_fails() {
+        let root = tempfile::tempdir().unwrap();
+        let file = root.path().join("file");
+        fs::write(&file, "").unwrap();
+        std::os::unix::fs::symlink(&file, root.path().join("stdin")).unwrap();
+
+        let end = failure_end(&input_file(root.path(), "stdin").unwrap_err().into());
+
+        assert!(matches!(end, AttemptEnd::Failed { .. }), "{end:?}");
+        assert_eq!(input_file(root.path(), "file").unwrap(), file);
     }
 
     #[test]
