@@ -6,14 +6,19 @@ import { defineConfig, type Plugin } from "vitest/config";
 const source = (path: string): string => fileURLToPath(new URL(`./src/${path}`, import.meta.url));
 
 /**
- * Removes the named export `toString` of cronstrue, which the panel does not use. The desktop window
- * freezes `Object.prototype`, so the assignment would throw while the panel loads.
+ * Removes the named export `toString` of cronstrue. The desktop window freezes `Object.prototype`, so
+ * the assignment would throw while the panel loads. The bundler takes `module.exports` as the default
+ * import, so the module exports its class instead, which has the same method.
  */
 const withoutToStringExport: Plugin = {
   name: "cronstrue-without-to-string-export",
   apply: "build",
   transform: (code, id) =>
-    id.endsWith("/cronstrue.js") ? code.replaceAll(/^exports\.toString = .*$/gmu, "") : null,
+    id.endsWith("/cronstrue.js")
+      ? code
+          .replaceAll(/^exports\.toString = .*$/gmu, "")
+          .replace("return __webpack_exports__;", "return __webpack_exports__.default;")
+      : null,
 };
 
 export default defineConfig({

@@ -25,9 +25,9 @@ const STYLES = [
   { size: "phone", theme: "light" },
   { size: "tablet", theme: "dark" },
 ];
-/** Terms of the engine, backticks, multiaddresses and long ids, which belong to Developer tools. */
+/** Terms of the engine, backticks, unformatted objects, multiaddresses and long ids. */
 const JARGON =
-  /\b(nodes?|voters?|quorum|majority|mailbox(es)?|peers?|rtt|(un)?cordon\w*|drain(s|ed|ing)?|capabilit(y|ies)|lobby|fabric|all 2|[0-9a-f]{16,})\b|`|\/(ip[46]|dns[46]?|p2p)\//i;
+  /\b(nodes?|voters?|quorum|majority|mailbox(es)?|peers?|rtt|(un)?cordon\w*|drain(s|ed|ing)?|capabilit(y|ies)|lobby|fabric|all 2|[0-9a-f]{16,})\b|`|\[object |\/(ip[46]|dns[46]?|p2p)\//i;
 
 /** Returns the boxes of the page that scroll sideways. */
 function findSidewaysScrolling(page) {
@@ -58,6 +58,13 @@ async function findJargon(page) {
     .filter((text) => JARGON.test(text))
     .map((text) => `jargon: ${text.trim()}`);
 }
+
+test("built panel describes an uncommon schedule in words", async () => {
+  await replay("trouble", {}, async ({ page, go }) => {
+    await go("#/jobs");
+    await page.getByText(/^Runs at 02:00, on day 29 .* February/).waitFor();
+  });
+});
 
 for (const [sceneIndex, [scene, hashes]] of Object.entries(VIEWS).entries()) {
   test(`pages pass axe, fit the screen and show no jargon, ${scene}`, async () => {
