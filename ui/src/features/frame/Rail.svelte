@@ -122,6 +122,19 @@
     padding: var(--space-2) var(--space-1) var(--space-4);
   }
 
+  /* The default name of a cluster needs two lines. */
+  @media (width >= 1100px) {
+    .top :global(strong) {
+      display: -webkit-box;
+      -webkit-box-orient: vertical;
+      -webkit-line-clamp: 2;
+      line-clamp: 2;
+      line-height: var(--line-tight);
+      overflow-wrap: anywhere;
+      white-space: normal;
+    }
+  }
+
   .more {
     display: none;
   }
