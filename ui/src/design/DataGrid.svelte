@@ -258,6 +258,13 @@
     font-variant-numeric: tabular-nums;
   }
 
+  /* Separates a right-aligned column from a left-aligned one after it. */
+  @media (width >= 480px) {
+    .scroller :global(.end + :not(.end)) {
+      padding-left: var(--space-3);
+    }
+  }
+
   .pill {
     position: absolute;
     bottom: var(--space-3);

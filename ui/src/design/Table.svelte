@@ -62,6 +62,13 @@
     text-align: right;
   }
 
+  /* Separates a right-aligned column from a left-aligned one after it. */
+  @container (width >= 600px) {
+    table :global(:is(th, td).number + :not(.number, :has(button))) {
+      padding-left: var(--space-3);
+    }
+  }
+
   table :global(tr[aria-selected="true"]) {
     background: var(--color-selected);
   }

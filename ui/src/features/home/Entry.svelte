@@ -17,7 +17,7 @@
 
 <li>
   <Icon aria-hidden="true" />
-  <p><a {href}>{name}</a> <span>{text}</span></p>
+  <p><a {href}>{name}</a> <span class="quiet">{text}</span></p>
   <span class="aside quiet number">{aside}</span>
   {#if children}<div>{@render children()}</div>{/if}
 </li>
@@ -39,7 +39,7 @@
   p {
     display: flex;
     flex-wrap: wrap;
-    column-gap: var(--space-1);
+    column-gap: var(--space-2);
     overflow-wrap: anywhere;
   }
 
