@@ -73,7 +73,7 @@ test("table of the load names an unreachable computer, and is exported", async (
     await page.keyboard.type("export load by computer");
     await page.keyboard.press("Enter");
     const fileText = await readFile(await (await download).path(), "utf8");
-    assert.match(fileText, /^Computer,Busy with,CPU,/);
+    assert.match(fileText, /^Computer,CPU,.*,Busy with\r?\n/);
   });
 });
 

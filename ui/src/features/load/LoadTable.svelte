@@ -31,17 +31,16 @@
       <thead>
         <tr>
           <th scope="col">Computer</th>
-          <th scope="col">Busy with</th>
           {#each metrics as metric (metric)}
             <th scope="col" class="number wrap">{METRICS[metric].label}</th>
           {/each}
+          <th scope="col">Busy with</th>
         </tr>
       </thead>
       <tbody>
         {#each computers as computer (computer.node)}
           <tr>
             <th scope="row">{computer.name}</th>
-            <td class="wrap">{busyWith(computer)}</td>
             {#each metrics as metric (metric)}
               {@const summary = summarise(seriesOf(computer, metric))}
               {@const { unit } = METRICS[metric]}
@@ -52,6 +51,7 @@
                 {:else}–{/if}
               </td>
             {/each}
+            <td class="wrap">{busyWith(computer)}</td>
           </tr>
         {/each}
       </tbody>

@@ -24,7 +24,7 @@
     {
       key: "purpose",
       title: "For",
-      width: "minmax(110px, 1fr)",
+      width: "minmax(72px, 1fr)",
       order: (a, b) => byName(purposeOf(a), purposeOf(b)),
       text: purposeOf,
       look: "strong",
@@ -39,7 +39,7 @@
     {
       key: "paid",
       title: "Paid",
-      width: "72px",
+      width: "64px",
       align: "end",
       order: (a, b) => a.paid - b.paid,
       text: ({ paid }) => count(paid),
@@ -47,7 +47,7 @@
     {
       key: "received",
       title: "Received",
-      width: "84px",
+      width: "76px",
       align: "end",
       order: (a, b) => a.received - b.received,
       text: ({ received }) => count(received),

@@ -38,7 +38,7 @@
       <thead>
         <tr>
           <th scope="col">Request</th>
-          <th scope="col">Service</th>
+          <th scope="col" class="spare">Service</th>
           <th scope="col" class="number slim">Began</th>
           <th scope="col" class="number slim">Duration</th>
           <th scope="col" class="number slim roomy">Steps</th>
@@ -55,7 +55,7 @@
                 onclick={() => traces.choose(trace.trace)}>{trace.name}</button
               >
             </th>
-            <td title={trace.agent}>{trace.agent ?? "–"}</td>
+            <td class="spare" title={trace.agent}>{trace.agent ?? "–"}</td>
             <td class="number">{ago(trace.start_us / 1_000, now())}</td>
             <td class="number">{formatMicros(trace.duration_us)}</td>
             <td class="number roomy">{count(trace.spans)}</td>
@@ -106,6 +106,12 @@
 <style>
   .slim {
     width: 12%;
+  }
+
+  @container (width < 600px) {
+    .slim {
+      width: calc(var(--size-label) / 2 + var(--space-2));
+    }
   }
 
   .wide {
