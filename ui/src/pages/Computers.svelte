@@ -14,7 +14,7 @@
   import Resilience from "$features/nodes/Resilience.svelte";
   import JoinForm from "$features/pairing/JoinForm.svelte";
   import Rebalance from "$features/rebalance/Rebalance.svelte";
-  import { pluralize } from "$lib/format/number";
+  import { count } from "$lib/format/number";
   import { adminReason, operatorReason, perform } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
@@ -71,7 +71,7 @@
     {#snippet main()}
       <header>
         <h1>Computers</h1>
-        <p class="quiet">{pluralize(cluster.nodes.length, "computer")}</p>
+        <p class="number quiet">{count(cluster.nodes.length)}</p>
         <Segments
           label="View"
           options={VIEWS}
@@ -109,7 +109,7 @@
                   <JoinForm onlink={(link) => joining.begin(() => join(link))} onaddress={dial} />
                 </div>
               {/if}
-              <p class="apart">
+              <p class="apart invite">
                 Not in this network, or without a screen?
                 <Button small reason={adminReason()} onclick={() => perform("invite.create")}>
                   Invite a computer
@@ -150,6 +150,7 @@
     align-items: center;
     gap: var(--space-2) var(--space-3);
     padding: var(--space-3) var(--space-4);
+    background: var(--color-ground);
   }
 
   .tools {
@@ -167,6 +168,7 @@
     min-height: 0;
     padding: 0 var(--space-4) var(--space-4);
     overflow: hidden auto;
+    background: var(--color-ground);
   }
 
   .parts > :global(*) {
@@ -179,6 +181,13 @@
     border-top: var(--border-thin) solid var(--color-line);
   }
 
+  .invite {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: center;
+    gap: var(--space-2) var(--space-3);
+  }
+
   /* All rows with their head, or as many as fit on a screen. */
   .members {
     display: flex;
@@ -188,6 +197,7 @@
     overflow: hidden;
     border: var(--border-thin) solid var(--color-line);
     border-radius: var(--radius-card);
+    background: var(--color-surface);
   }
 
   @media (width < 480px) {
