@@ -72,7 +72,7 @@
     <p class="quiet">
       {cluster.alone
         ? "With a second computer, agents keep running when this one is off."
-        : "With two computers, settings, sessions and auctions can pause while one is off. A third keeps them going."}
+        : "While one of two computers is off, sessions, auctions and changes of settings can pause. A third keeps them going."}
     </p>
     <div class="nearby">
       <Discovered />

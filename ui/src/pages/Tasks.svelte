@@ -84,7 +84,7 @@
 {/if}
 
 {#if balance}
-  <Section title="Strategy" card>
+  <Section title="How tasks are shared out" card>
     <Strategy
       {balance}
       reason={operatorReason()}

@@ -159,10 +159,10 @@
       <StatusMark {...nodeStatus(node)} />
       {#if node.seen_by.length > 0}
         <span
-          class="otherwise"
+          class="otherwise clip"
           title="{pluralize(node.seen_by.length, 'other member')} {node.seen_by.length === 1
             ? 'reports'
-            : 'report'} another state">≠{node.seen_by.length}</span
+            : 'report'} another state">disputed</span
         >
       {/if}
     {:else if key === "agents"}
@@ -222,8 +222,8 @@
   }
 
   .otherwise {
-    flex: none;
-    margin-left: var(--space-1);
+    flex: 1;
+    margin-left: var(--space-2);
     color: var(--color-text-soft);
     font-size: var(--text-tiny);
   }

@@ -29,7 +29,7 @@
       <li>
         <div class="head">
           <span>
-            <span class="number">{version}</span>
+            <strong>Version {version}</strong> ·
             {describeChangeKind(kind)} by {nodeName(by)}
             <time class="quiet" title={formatDateTime(at)}>{ago(at, now)}</time>
           </span>
@@ -76,6 +76,14 @@
     justify-content: space-between;
     gap: var(--space-3);
     min-height: var(--size-control-small);
+  }
+
+  strong {
+    font-weight: var(--weight-strong);
+  }
+
+  time {
+    white-space: nowrap;
   }
 
   .edit {
