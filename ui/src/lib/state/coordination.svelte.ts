@@ -18,6 +18,7 @@ import {
 import { expiring } from "./expiry";
 import { link } from "./link.svelte";
 import { notify } from "./notices.svelte";
+import { pollWhileVisible } from "./repeat";
 
 const POLL_MS = 1_000;
 
@@ -36,10 +37,7 @@ class Coordination {
       $effect(() => {
         if (!this.#isLive) return;
         untrack(() => void this.#read());
-        const timer = setInterval(() => void this.#read(), POLL_MS);
-        return () => {
-          clearInterval(timer);
-        };
+        return pollWhileVisible(POLL_MS, () => this.#read());
       });
     });
     return stop;

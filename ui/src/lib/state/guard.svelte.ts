@@ -8,6 +8,7 @@ import { tryCommand, notifyError } from "./commands";
 import { expiring } from "./expiry";
 import { link } from "./link.svelte";
 import { notify } from "./notices.svelte";
+import { pollWhileVisible } from "./repeat";
 
 const POLL_MS = 1_000;
 
@@ -26,10 +27,7 @@ class Guard {
       $effect(() => {
         if (!this.#isLive) return;
         untrack(() => void this.#read());
-        const timer = setInterval(() => void this.#read(), POLL_MS);
-        return () => {
-          clearInterval(timer);
-        };
+        return pollWhileVisible(POLL_MS, () => this.#read());
       });
     });
   }

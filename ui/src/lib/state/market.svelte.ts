@@ -18,7 +18,7 @@ import { expiring } from "./expiry";
 import { link } from "./link.svelte";
 import { freeAgentName } from "./names";
 import { notify } from "./notices.svelte";
-import { repeat } from "./repeat";
+import { pollWhileVisible, repeat } from "./repeat";
 import { seal } from "./sealing";
 
 /** Polling interval, short enough to follow bids and a falling price. */
@@ -51,10 +51,7 @@ class Market {
         if (!this.#isLive) return;
         const { auction, account } = getSelection();
         untrack(() => void this.read(auction, account));
-        const timer = setInterval(() => void this.read(auction, account), POLL_MS);
-        return () => {
-          clearInterval(timer);
-        };
+        return pollWhileVisible(POLL_MS, () => this.read(auction, account));
       });
     });
   }

@@ -18,16 +18,27 @@ export function repeat<T>(
     requestInFlight = false;
     if (isActive) onResponse(response);
   };
+  void poll();
+  const stop = pollWhileVisible(intervalMs, poll);
+  return () => {
+    isActive = false;
+    stop();
+  };
+}
+
+/**
+ * Calls `poll` every `intervalMs` milliseconds while the window is visible, and when the window
+ * reappears. Returns a function that stops polling.
+ */
+export function pollWhileVisible(intervalMs: number, poll: () => Promise<void>): () => void {
   // Unit tests run without a document.
   const page = globalThis.document as Document | undefined;
   const pollIfVisible = () => {
     if (!page?.hidden) void poll();
   };
-  void poll();
   const timer = setInterval(pollIfVisible, intervalMs);
   page?.addEventListener("visibilitychange", pollIfVisible);
   return () => {
-    isActive = false;
     clearInterval(timer);
     page?.removeEventListener("visibilitychange", pollIfVisible);
   };

@@ -15,7 +15,7 @@ import { expiring } from "./expiry";
 import { link } from "./link.svelte";
 import { freeAgentName } from "./names";
 import { notify } from "./notices.svelte";
-import { repeat } from "./repeat";
+import { pollWhileVisible, repeat } from "./repeat";
 
 /** Polling interval, short enough to follow a running session. */
 const POLL_MS = 500;
@@ -48,10 +48,7 @@ class Sessions {
         if (!this.#isLive) return;
         const session = getSelection();
         untrack(() => void this.read(session));
-        const timer = setInterval(() => void this.read(session), POLL_MS);
-        return () => {
-          clearInterval(timer);
-        };
+        return pollWhileVisible(POLL_MS, () => this.read(session));
       });
     });
   }

@@ -8,6 +8,7 @@ import { changeFor, describeValue, type Target } from "$lib/format/setting";
 import { tryCommand, type Result, notifyError } from "./commands";
 import { link } from "./link.svelte";
 import { notify } from "./notices.svelte";
+import { pollWhileVisible } from "./repeat";
 
 const POLL_MS = 1_000;
 
@@ -31,10 +32,7 @@ class Settings {
         if (!this.#isLive) return;
         this.#historyVersion = -1;
         untrack(() => void this.#refresh());
-        const timer = setInterval(() => void this.#refresh(), POLL_MS);
-        return () => {
-          clearInterval(timer);
-        };
+        return pollWhileVisible(POLL_MS, () => this.#refresh());
       });
     });
   }

@@ -8,6 +8,7 @@ import { pluralize } from "$lib/format/number";
 import { tryCommand, runCommand } from "./commands";
 import { expiring } from "./expiry";
 import { link } from "./link.svelte";
+import { pollWhileVisible } from "./repeat";
 
 const POLL_MS = 1_000;
 /** Maximum number of tasks shown. */
@@ -30,9 +31,9 @@ class Tasks {
       $effect(() => {
         if (!this.#isLive) return;
         untrack(() => void this.#read());
-        const timer = setInterval(() => void this.#read(), POLL_MS);
+        const stop = pollWhileVisible(POLL_MS, () => this.#read());
         return () => {
-          clearInterval(timer);
+          stop();
           this.page = undefined;
           this.balance = undefined;
         };
