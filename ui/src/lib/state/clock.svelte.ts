@@ -1,4 +1,5 @@
-// Reactive clock that ticks about once a second, for all displayed ages.
+// Reactive clock that ticks about once a second, for all displayed ages. In a hidden window it ticks
+// only with the frames that are drawn.
 
 /**
  * Maximum time between two ticks. It exceeds a second, so that the node's frames usually trigger
@@ -9,11 +10,18 @@ const MAX_TICK_INTERVAL_MS = 1_100;
 const MIN_TICK_INTERVAL_MS = 700;
 
 let currentTime = $state(Date.now());
-let timer = setTimeout(tick, MAX_TICK_INTERVAL_MS);
+let timer = setTimeout(onTimeout, MAX_TICK_INTERVAL_MS);
+
+function onTimeout(): void {
+  // Unit tests run without a document.
+  const page = globalThis.document as Document | undefined;
+  if (page?.hidden) timer = setTimeout(onTimeout, MAX_TICK_INTERVAL_MS);
+  else tick();
+}
 
 function tick(): void {
   clearTimeout(timer);
-  timer = setTimeout(tick, MAX_TICK_INTERVAL_MS);
+  timer = setTimeout(onTimeout, MAX_TICK_INTERVAL_MS);
   currentTime = Date.now();
 }
 

@@ -41,3 +41,26 @@ export function applyFrame<Row extends { id: string }>(
   }
   return { kind: "applied", table: { seq: frame.seq, rows } };
 }
+
+/** Returns `true` if `frame` is a patch that changes nothing but numbers of the existing `rows`. */
+export function changesOnlyNumbers<Row extends { id: string }>(
+  rows: ReadonlyMap<string, Row>,
+  frame: Frame<Row>,
+): boolean {
+  if (frame.kind === "snapshot" || frame.removed.length > 0) return false;
+  return frame.rows.every((changes) => {
+    const row = rows.get(changes.id);
+    return row !== undefined && fieldsAgree(row, changes);
+  });
+}
+
+/** Returns `true` if each field of `changes` equals that of `old`, apart from numbers. */
+function fieldsAgree(old: object, changes: object): boolean {
+  return Object.entries(changes).every(([key, value]) => valuesAgree(Reflect.get(old, key), value));
+}
+
+function valuesAgree(a: unknown, b: unknown): boolean {
+  if (typeof a === "number" && typeof b === "number") return true;
+  if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return a === b;
+  return Object.keys(a).length === Object.keys(b).length && fieldsAgree(a, b);
+}

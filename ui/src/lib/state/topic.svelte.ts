@@ -7,7 +7,7 @@ import type { Frame, TopicName, Topics } from "$lib/ipc/protocol";
 
 import { refreshClock } from "./clock.svelte";
 import { Expiry } from "./expiry";
-import { emptyTable, applyFrame, type Table } from "./frames";
+import { emptyTable, applyFrame, changesOnlyNumbers, type Table } from "./frames";
 
 type Row<Name extends TopicName> = Topics[Name]["row"];
 type Order<Row> = (a: Row, b: Row) => number;
@@ -22,7 +22,7 @@ type Options<Row> = {
 
 export class Topic<Name extends TopicName> {
   #table = $state.raw<Table<Row<Name>>>(emptyTable());
-  /** Rows in order of arrival. Each frame replaces the array. */
+  /** Rows in order of arrival. Each frame that is drawn replaces the array. */
   readonly rows = $derived<readonly Row<Name>[]>([...this.#table.rows.values()]);
   /** True once a snapshot has arrived. */
   loaded = $state(false);
@@ -77,11 +77,14 @@ export class Topic<Name extends TopicName> {
     if (!this.#hidden) this.#subscription?.see(rows);
   }
 
-  /** Sets whether the whole page is hidden. */
+  /** Sets whether the whole page is hidden. Changed numbers are drawn only when it reappears. */
   setHidden(hidden: boolean): void {
     if (hidden === this.#hidden) return;
     this.#hidden = hidden;
     this.#subscription?.see(hidden ? [] : this.#visibleRows);
+    if (hidden) return;
+    this.#table = { ...this.#table };
+    refreshClock();
   }
 
   #subscribe(): void {
@@ -93,6 +96,7 @@ export class Topic<Name extends TopicName> {
     };
     const onFrame = (frame: Frame<Row<Name>>): void => {
       if (frame.kind === "snapshot" && this.#order) frame.rows.sort(this.#order);
+      const canWait = this.#hidden && changesOnlyNumbers(this.#table.rows, frame);
       const outcome = applyFrame(this.#table, frame, this.#updatesInPlace);
       if (outcome.kind === "gap") {
         // Known rows stay on screen until the snapshot arrives.
@@ -101,10 +105,15 @@ export class Topic<Name extends TopicName> {
         return;
       }
       if (outcome.kind === "known") return;
-      this.#table = this.#trim(outcome.table);
       this.at = frame.at;
       this.loaded = true;
       this.fault = undefined;
+      if (canWait) {
+        // The patch is in the rows. Svelte redraws nothing as long as the table is the same object.
+        this.#table.seq = outcome.table.seq;
+        return;
+      }
+      this.#table = this.#trim(outcome.table);
       refreshClock();
     };
     this.#subscription = backend().subscribe(this.#name, this.#params, onFrame, onFault);

@@ -1,3 +1,4 @@
+// @vitest-environment happy-dom
 import { beforeEach, expect, test } from "vitest";
 
 import { CommandFault } from "$lib/ipc/backend";
@@ -61,6 +62,24 @@ test("visible rows are sent, again after a gap, and none while the page is hidde
   topic.setHidden(false);
 
   expect(fake.visibleRowUpdates).toEqual([["1"], ["1"], [], ["2"]]);
+});
+
+test("hidden page keeps changed numbers until it reappears, and draws other changes at once", () => {
+  const topic = logsTopic();
+  topic.start();
+  fake.push(frame(1, "snapshot", [line(1)]));
+  topic.setHidden(true);
+  const drawnRows = topic.rows;
+
+  fake.push(frame(2, "patch", [{ id: "1", at: 2 }]));
+  expect(topic.rows).toBe(drawnRows);
+
+  fake.push(frame(3, "patch", [{ id: "1", text: "new" }]));
+  expect(topic.rows).toMatchObject([{ at: 2, text: "new" }]);
+
+  fake.push(frame(4, "patch", [{ id: "1", at: 4 }]));
+  topic.setHidden(false);
+  expect(topic.rows).toMatchObject([{ at: 4, text: "new" }]);
 });
 
 test("append-only topic keeps only its newest rows", () => {
