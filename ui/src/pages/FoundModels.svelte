@@ -5,9 +5,15 @@
   import { operatorReason } from "$lib/state/actions";
   import { models } from "$lib/state/models.svelte";
 
+  type Props = {
+    /** Polling interval of the models, if it may be longer than on the page Models. */
+    pollMs?: number;
+  };
+  const { pollMs }: Props = $props();
+
   const offers = $derived(models.catalog?.offers ?? []);
 
-  $effect(() => models.start());
+  $effect(() => models.start(pollMs));
 </script>
 
 {#if offers.length > 0}

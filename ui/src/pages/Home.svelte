@@ -40,6 +40,8 @@
   const DISCOVERY_TIMEOUT_MS = 10_000;
   /** Number of computers that fill a row of cards. With fewer, a card offers to add a computer. */
   const FULL_ROW = 3;
+  /** Polling interval of the model servers on this computer, which seldom change. */
+  const MODELS_POLL_MS = 5_900;
 
   const nodeName = (id: string) => cluster.nodeName(id);
   const recentFolds = $derived(foldNotable(cluster.recent, MAX_RECENT_LINES));
@@ -103,7 +105,7 @@
   >
     {#snippet icon(kind)}<KindIcon {kind} size={16} />{/snippet}
   </Picture>
-  <FoundModels />
+  <FoundModels pollMs={MODELS_POLL_MS} />
 
   <div class="below">
     <Section title="Under way" card><UnderWay /></Section>

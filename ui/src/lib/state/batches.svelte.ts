@@ -1,4 +1,4 @@
-// Maps and single jobs of the cluster, polled once a second while a page shows them.
+// Maps and single jobs of the cluster, polled once a second while they run or are listed.
 
 import type { BatchView } from "$lib/ipc/bindings";
 import type { Args } from "$lib/ipc/protocol";
@@ -7,6 +7,11 @@ import { type Result, runCommand, tryCommand } from "./commands";
 import { repeat } from "./repeat";
 
 export const POLL_MS = 1_000;
+/** Polling interval while no batch is under way and no page lists the batches. */
+const IDLE_POLL_MS = 3_400;
+
+export const isUnderWay = ({ queued, running }: BatchView): boolean =>
+  queued > 0 || Object.values(running).some(Boolean);
 
 class Batches {
   /** Open batches first, then the newest. Empty while the node does not answer. */
@@ -18,22 +23,20 @@ class Batches {
   /** Id of the batch whose jobs are shown. */
   selected = $state<number | null>(null);
 
-  #readers = 0;
+  /** Number of readers that show all batches, and that show only those under way. */
+  readonly #readers = { all: 0, underWay: 0 };
+  #isAnyUnderWay = false;
+  #intervalMs: number | undefined;
   #stopPolling: (() => void) | undefined;
 
   /** Polls until each caller has called the returned function. All callers share one poll. */
-  start(): () => void {
-    this.#readers += 1;
-    this.#stopPolling ??= repeat(
-      POLL_MS,
-      () => tryCommand("batch.list", {}),
-      (result) => this.#show(result),
-    );
+  start(interest: "all" | "underWay" = "all"): () => void {
+    this.#readers[interest] += 1;
+    this.#adjustPolling();
     return () => {
-      this.#readers -= 1;
-      if (this.#readers > 0) return;
-      this.#stopPolling?.();
-      this.#stopPolling = undefined;
+      this.#readers[interest] -= 1;
+      this.#adjustPolling();
+      if (this.#intervalMs !== undefined) return;
       this.rows = [];
       this.loaded = false;
     };
@@ -61,6 +64,25 @@ class Batches {
     this.rows = result.ok ? result.value : [];
     this.loaded = result.ok;
     this.fault = result.ok ? null : result.text;
+    // A failed poll keeps the interval, because each change of the interval polls at once.
+    if (result.ok) this.#isAnyUnderWay = result.value.some(isUnderWay);
+    this.#adjustPolling();
+  }
+
+  #adjustPolling(): void {
+    const { all, underWay } = this.#readers;
+    const neededMs = all > 0 || this.#isAnyUnderWay ? POLL_MS : IDLE_POLL_MS;
+    const intervalMs = all + underWay > 0 ? neededMs : undefined;
+    if (intervalMs === this.#intervalMs) return;
+    this.#intervalMs = intervalMs;
+    this.#stopPolling?.();
+    this.#stopPolling = undefined;
+    if (intervalMs === undefined) return;
+    this.#stopPolling = repeat(
+      intervalMs,
+      () => tryCommand("batch.list", {}),
+      (result) => this.#show(result),
+    );
   }
 }
 

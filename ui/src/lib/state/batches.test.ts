@@ -1,14 +1,18 @@
 // @vitest-environment happy-dom
-import { expect, test } from "vitest";
+import { afterEach, expect, test, vi } from "vitest";
 
 import { useBackend } from "$lib/ipc/client";
 import { FakeBackend } from "$lib/ipc/fake";
 
 import { batches } from "./batches.svelte";
 
+afterEach(() => {
+  vi.useRealTimers();
+});
+
 test("rows stay until the last reader has left", async () => {
   const fake = new FakeBackend();
-  fake.answer = () => [{ name: "film" }];
+  fake.answer = () => [{ name: "film", queued: 0, running: {} }];
   useBackend(fake);
   const [stopRail, stopPage] = [batches.start(), batches.start()];
   await expect.poll(() => batches.loaded).toBe(true);
@@ -18,4 +22,23 @@ test("rows stay until the last reader has left", async () => {
 
   stopRail();
   expect(batches.rows).toEqual([]);
+});
+
+test("polling is slow until a batch is under way", async () => {
+  vi.useFakeTimers();
+  const fake = new FakeBackend();
+  const answer = vi.fn(() => [{ queued: 0, running: {} }]);
+  fake.answer = answer;
+  useBackend(fake);
+  const stop = batches.start("underWay");
+  await vi.advanceTimersByTimeAsync(3_000);
+  expect(answer).toHaveBeenCalledTimes(1);
+
+  answer.mockReturnValue([{ queued: 1, running: {} }]);
+  await vi.advanceTimersByTimeAsync(1_000);
+  answer.mockClear();
+  await vi.advanceTimersByTimeAsync(3_000);
+  expect(answer).toHaveBeenCalledTimes(3);
+
+  stop();
 });

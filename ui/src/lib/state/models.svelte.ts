@@ -1,4 +1,4 @@
-// Models, polled every two seconds while a page shows them.
+// Models, polled while a page shows them.
 
 import { type ApiAddress, isLoopback } from "$lib/format/model";
 import type { ModelCatalog, ModelOffer, Port, SpecDraft, ToolView } from "$lib/ipc/bindings";
@@ -22,9 +22,9 @@ class Models {
   fault = $state<string | null>(null);
 
   /** Starts polling. Returns a function that stops it. */
-  start(): () => void {
+  start(intervalMs = POLL_MS): () => void {
     return repeat(
-      POLL_MS,
+      intervalMs,
       () => tryCommand("model.list", {}),
       (result) => {
         if (result.ok) this.catalog = result.value;

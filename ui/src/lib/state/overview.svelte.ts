@@ -4,7 +4,7 @@ import { untrack } from "svelte";
 
 import type { AuctionView, ScheduleView, SessionRow, WorkflowRow } from "$lib/ipc/bindings";
 
-import { batches } from "./batches.svelte";
+import { batches, isUnderWay } from "./batches.svelte";
 import { cluster } from "./cluster.svelte";
 import { type Result, tryCommand } from "./commands";
 import { link } from "./link.svelte";
@@ -30,11 +30,7 @@ class Overview {
   /** Number of distinct models. */
   models = $state(0);
 
-  batches = $derived(
-    batches.rows.filter(
-      ({ queued, running }) => queued > 0 || Object.values(running).some(Boolean),
-    ),
-  );
+  batches = $derived(batches.rows.filter(isUnderWay));
   sessions = $derived(this.#sessions?.filter(({ state }) => state === "running") ?? []);
   auctions = $derived(this.#auctions?.filter(({ remaining_ms }) => remaining_ms !== null) ?? []);
   workflows = $derived(
@@ -49,7 +45,7 @@ class Overview {
   follow(): (() => void) | undefined {
     if (!this.#isLive) return undefined;
     const stops = untrack(() => [
-      batches.start(),
+      batches.start("underWay"),
       repeat(
         POLL_MS.sessions,
         () => tryCommand("session.list", {}),
