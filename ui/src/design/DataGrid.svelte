@@ -25,6 +25,8 @@
     /** Draws the cells of columns without a text. */
     cell?: Snippet<[Row, string]>;
     sort?: Sort;
+    /** Draws the table as a card that ends with its last row. */
+    card?: boolean;
     /** Receives the ids of the visible rows after each change; null once the table is gone. */
     onvisible?: ((rows: readonly string[] | null) => void) | undefined;
     /** Toggles the mark of the focused row when the user presses M. */
@@ -39,6 +41,7 @@
     onselect,
     cell,
     sort: initialSort,
+    card = false,
     onvisible,
     onmark,
   }: Props = $props();
@@ -171,7 +174,7 @@
     bind:this={scroller}
     bind:clientWidth={width}
     bind:clientHeight={height}
-    class="scroller"
+    class={["scroller", { "list-card": card }]}
     role="grid"
     tabindex="-1"
     aria-label={label}
@@ -226,6 +229,11 @@
     overflow: auto;
     overscroll-behavior: contain;
     outline: none;
+  }
+
+  .list-card {
+    height: calc(var(--local-height) + var(--size-row) + 2 * var(--border-thin));
+    max-height: calc(100% - var(--space-3));
   }
 
   .space {

@@ -36,7 +36,7 @@
     grid-template-columns: minmax(0, 1fr) var(--size-search);
     align-items: start;
     gap: var(--space-4) var(--space-5);
-    padding: var(--space-4) var(--space-6) var(--space-6);
+    padding: var(--space-4) var(--space-page) var(--space-6);
   }
 
   header {
@@ -78,7 +78,7 @@
     .dossier {
       grid-template-columns: minmax(0, 1fr);
       gap: var(--space-3);
-      padding: var(--space-3);
+      padding: var(--space-3) var(--space-page);
     }
   }
 </style>

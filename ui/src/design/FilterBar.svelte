@@ -50,7 +50,7 @@
     grid-template-columns: auto auto 1fr;
     align-items: baseline;
     gap: var(--space-2) var(--space-3);
-    padding: var(--space-3) var(--space-4);
+    padding: var(--space-3) var(--space-page);
   }
 
   .tools {
@@ -89,7 +89,7 @@
     height: var(--size-control);
     border: var(--border-thin) solid var(--color-line-control);
     border-radius: var(--radius-control);
-    background: var(--color-sunken);
+    background: var(--color-surface);
   }
 
   input {

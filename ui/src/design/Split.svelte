@@ -24,6 +24,5 @@
     flex-direction: column;
     min-width: 0;
     min-height: 0;
-    background: var(--color-surface);
   }
 </style>

@@ -126,7 +126,7 @@
       />
     {:else}
       <div class="parts">
-        <div class="placements">
+        <div class="placements list-card">
           <Placements text={filter.text} node={filter.node}>
             {#snippet overview(from, until)}
               <EventHistogram events={visibleEvents} {from} {until} {knownSince} />
@@ -229,8 +229,7 @@
   /* The lanes take the height that they need, and scroll only in a large cluster. */
   .parts > .placements {
     max-height: 75%;
-    margin-bottom: var(--space-2);
-    border-bottom: var(--border-thin) solid var(--color-line);
+    padding: var(--space-2) 0 var(--space-1);
   }
 
   .parts > .events {

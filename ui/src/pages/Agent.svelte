@@ -272,7 +272,7 @@
     display: grid;
     grid-template-columns: minmax(0, 1fr);
     gap: var(--space-3);
-    padding: var(--space-3) var(--space-4) var(--space-6);
+    padding: var(--space-3) var(--space-page) var(--space-6);
   }
 
   /* The log may fill the screen. */
@@ -286,11 +286,5 @@
     border: var(--border-thin) solid var(--color-line-control);
     border-radius: var(--radius-control);
     background: var(--color-sunken);
-  }
-
-  @media (width < 480px) {
-    .page {
-      padding: var(--space-2);
-    }
   }
 </style>

@@ -191,6 +191,7 @@
       <Tree agents={matchingGroups.flatMap(({ agents }) => agents)} {nodeName} />
     {:else}
       <AgentsTable
+        card
         groups={matchingGroups}
         selected={lastOpenedId}
         now={now()}
@@ -217,7 +218,6 @@
     flex-direction: column;
     height: 100%;
     min-height: 0;
-    background: var(--color-surface);
   }
 
   .phone {

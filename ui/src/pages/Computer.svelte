@@ -188,7 +188,7 @@
   }
 
   .page {
-    padding: var(--space-3) var(--space-4) var(--space-6);
+    padding: var(--space-3) var(--space-page) var(--space-6);
   }
 
   header,

@@ -149,8 +149,7 @@
     flex-wrap: wrap;
     align-items: center;
     gap: var(--space-2) var(--space-3);
-    padding: var(--space-3) var(--space-4);
-    background: var(--color-ground);
+    padding: var(--space-3) var(--space-page);
   }
 
   .tools {
@@ -166,9 +165,8 @@
     flex-direction: column;
     gap: var(--space-3);
     min-height: 0;
-    padding: 0 var(--space-4) var(--space-4);
+    padding: 0 var(--space-page) var(--space-4);
     overflow: hidden auto;
-    background: var(--color-ground);
   }
 
   .parts > :global(*) {
@@ -198,11 +196,5 @@
     border: var(--border-thin) solid var(--color-line);
     border-radius: var(--radius-card);
     background: var(--color-surface);
-  }
-
-  @media (width < 480px) {
-    .parts {
-      padding: 0 var(--space-2) var(--space-2);
-    }
   }
 </style>

@@ -126,7 +126,7 @@
     flex-direction: column;
     gap: var(--space-4);
     min-height: 100%;
-    padding: var(--space-2) var(--space-6) var(--space-5);
+    padding: var(--space-2) var(--space-page) var(--space-5);
   }
 
   .card {
@@ -199,7 +199,7 @@
 
   @media (width < 640px) {
     .home {
-      padding: 0 var(--space-3) var(--space-3);
+      padding: 0 var(--space-page) var(--space-3);
     }
   }
 </style>

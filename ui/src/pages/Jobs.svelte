@@ -86,7 +86,7 @@
   }
 
   .page {
-    padding: var(--space-3) var(--space-4) var(--space-6);
+    padding: var(--space-3) var(--space-page) var(--space-6);
   }
 
   header {
@@ -103,12 +103,6 @@
 
     .column {
       align-content: start;
-    }
-  }
-
-  @media (width < 480px) {
-    .page {
-      padding: var(--space-2);
     }
   }
 </style>

@@ -96,7 +96,7 @@
   .page {
     display: grid;
     gap: var(--space-3);
-    padding: var(--space-3) var(--space-4) var(--space-6);
+    padding: var(--space-3) var(--space-page) var(--space-6);
   }
 
   header {
@@ -104,11 +104,5 @@
     flex-wrap: wrap;
     align-items: center;
     gap: var(--space-2) var(--space-4);
-  }
-
-  @media (width < 480px) {
-    .page {
-      padding: var(--space-2);
-    }
   }
 </style>

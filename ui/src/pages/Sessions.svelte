@@ -234,7 +234,6 @@
     flex-direction: column;
     height: 100%;
     overflow: hidden auto;
-    background: var(--color-surface);
   }
 
   .list > :global(.empty) {
@@ -258,5 +257,6 @@
     padding: var(--space-3);
     border: var(--border-thin) solid var(--color-line);
     border-radius: var(--radius-card);
+    background: var(--color-surface);
   }
 </style>

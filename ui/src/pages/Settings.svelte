@@ -173,7 +173,7 @@
     grid-template-columns: var(--size-facets) minmax(0, 1fr);
     align-items: start;
     gap: var(--space-3) var(--space-6);
-    padding: var(--space-4) var(--space-4) var(--space-6);
+    padding: var(--space-4) var(--space-page) var(--space-6);
   }
 
   .side {

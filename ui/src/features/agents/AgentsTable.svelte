@@ -29,6 +29,8 @@
     /** Shows the marks on a phone, too. */
     marking?: boolean;
     onmark?: (id: string) => void;
+    /** Draws the table as a card. */
+    card?: boolean;
   };
   const {
     label = "Agents",
@@ -41,6 +43,7 @@
     marked,
     marking = false,
     onmark,
+    card = false,
   }: Props = $props();
 
   const ranks = Object.keys(STATUSES);
@@ -112,7 +115,7 @@
     {
       key: "address",
       title: "Address",
-      width: "minmax(150px, 1.4fr)",
+      width: "minmax(136px, 1.4fr)",
       from: 980,
       plain: ({ agents: [first] }) => addressOf(first)?.url ?? "",
     },
@@ -120,7 +123,7 @@
       key: "runtime",
       title: "Command",
       width: "minmax(80px, 0.8fr)",
-      from: 1_220,
+      from: 1_200,
       order: (a, b) => byName(command(a), command(b)),
       text: command,
       look: "quiet",
@@ -139,7 +142,7 @@
       title: "Age",
       width: "56px",
       align: "end",
-      from: 1_060,
+      from: 1_020,
       order: (a, b) => (sinceOf(b) ?? 0) - (sinceOf(a) ?? 0),
       text: (group) => {
         const since = sinceOf(group);
@@ -169,6 +172,7 @@
 </script>
 
 <DataGrid
+  {card}
   {label}
   rows={groups}
   {columns}

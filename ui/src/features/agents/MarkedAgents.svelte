@@ -94,7 +94,7 @@
     flex-wrap: wrap;
     align-items: center;
     gap: var(--space-2);
-    padding: var(--space-2) var(--space-4);
+    padding: var(--space-2) var(--space-page);
     border-top: var(--border-thin) solid var(--color-line);
   }
 

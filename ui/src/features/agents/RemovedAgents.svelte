@@ -27,7 +27,7 @@
 <style>
   p {
     flex: none;
-    padding: var(--space-2) var(--space-4);
+    padding: var(--space-2) var(--space-page);
     border-top: var(--border-thin) solid var(--color-line);
     color: var(--color-text-soft);
     font-size: var(--text-small);

@@ -24,7 +24,7 @@
   );
 </script>
 
-<div class="tree">
+<div class="tree list-card">
   {#each branches as { group, strategy, agents } (group)}
     {@const restarts = agents.reduce((sum, agent) => sum + agent.restarts, 0)}
     <details open>
@@ -76,7 +76,7 @@
     display: grid;
     align-content: start;
     gap: var(--space-4);
-    padding: 0 var(--space-4) var(--space-4);
+    padding: var(--space-3) var(--space-4);
     overflow: auto;
   }
 

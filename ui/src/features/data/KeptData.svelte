@@ -62,7 +62,7 @@
     align-items: center;
     justify-content: space-between;
     gap: var(--space-2);
-    padding: var(--space-2) var(--space-4);
+    padding: var(--space-2) var(--space-page);
     border-top: var(--border-thin) solid var(--color-line);
     color: var(--color-text-soft);
     font-size: var(--text-small);

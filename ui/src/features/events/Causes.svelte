@@ -76,7 +76,7 @@
 <style>
   figure {
     margin: 0;
-    padding: 0 var(--space-4) var(--space-2);
+    padding: 0 var(--space-page) var(--space-2);
   }
 
   .scroll {

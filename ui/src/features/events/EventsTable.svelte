@@ -68,7 +68,7 @@
   }
 </script>
 
-<DataGrid label="Events" {rows} {columns} id={({ key }) => key} {selected} onselect={choose}>
+<DataGrid card label="Events" {rows} {columns} id={({ key }) => key} {selected} onselect={choose}>
   {#snippet cell(fold, key)}
     {@const [event] = fold.events}
     {#if key === "tone"}

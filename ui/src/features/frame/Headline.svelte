@@ -41,7 +41,7 @@
     align-items: center;
     gap: var(--space-4);
     min-width: 0;
-    padding-left: var(--space-4);
+    padding-left: var(--space-page);
     font-size: var(--text-small);
   }
 
@@ -49,7 +49,7 @@
     display: grid;
     align-content: center;
     gap: var(--space-half);
-    padding: var(--space-4) var(--space-4) var(--space-3) var(--space-6);
+    padding: var(--space-4) var(--space-4) var(--space-3) var(--space-page);
     font-size: var(--text-body);
   }
 

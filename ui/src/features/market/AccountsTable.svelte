@@ -68,6 +68,7 @@
 </script>
 
 <DataGrid
+  card
   label="Accounts"
   rows={accounts}
   {columns}

@@ -16,7 +16,7 @@
   const { auctions, nodeName, onchoose }: Props = $props();
 </script>
 
-<div class="scroll">
+<div class="scroll list-card">
   <Table label="Auctions">
     <thead>
       <tr>
@@ -56,7 +56,7 @@
 <style>
   .scroll {
     overflow: auto;
-    padding: 0 var(--space-4) var(--space-4);
+    padding: 0 var(--space-4);
   }
 
   .slim {

@@ -57,6 +57,7 @@
 
 {#if costs.length > 0}
   <DataGrid
+    card
     label="Costs"
     rows={costs}
     {columns}

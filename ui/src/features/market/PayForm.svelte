@@ -102,7 +102,7 @@
     flex-wrap: wrap;
     gap: var(--space-2);
     align-items: start;
-    padding: 0 var(--space-4) var(--space-3);
+    padding: 0 var(--space-page) var(--space-3);
   }
 
   /* Aligns the button with the fields, below their labels. */

@@ -31,7 +31,7 @@
   section {
     display: grid;
     gap: var(--space-2);
-    margin: var(--space-3) var(--space-4);
+    margin: var(--space-3) var(--space-page);
     padding: var(--space-4);
     border: var(--border-thin) solid var(--color-accent);
     border-radius: var(--radius-panel);

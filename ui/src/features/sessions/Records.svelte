@@ -70,6 +70,7 @@
 
 {#if records.length > 0}
   <DataGrid
+    card
     label="Participants"
     rows={records}
     {columns}

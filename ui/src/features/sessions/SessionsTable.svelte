@@ -90,6 +90,6 @@
   ];
 </script>
 
-<DataGrid label="Sessions" {rows} {columns} id={({ id }) => String(id)} {onselect}>
+<DataGrid card label="Sessions" {rows} {columns} id={({ id }) => String(id)} {onselect}>
   {#snippet cell(row)}<StatusMark {...stateMark(row)} />{/snippet}
 </DataGrid>
