@@ -155,7 +155,7 @@ step(
     await go(page, "#/load");
     await busyWith("attic").getByRole("row", job).waitFor();
     // A day is read by the minute, as last night is.
-    await page.getByText("24 hours", { exact: true }).click();
+    await page.getByText("24 h", { exact: true }).click();
     await page.locator('main [aria-busy="false"]').waitFor();
 
     await busyWith("attic").getByRole("row", job).waitFor();

@@ -62,4 +62,10 @@
     outline: var(--border-focus) solid var(--color-focus);
     outline-offset: var(--space-half);
   }
+
+  @media (width < 480px) {
+    label {
+      padding: 0 var(--space-2);
+    }
+  }
 </style>

@@ -237,6 +237,12 @@
     min-height: var(--size-editor);
   }
 
+  @media (width < 640px) {
+    .parts > .events {
+      min-height: 85%;
+    }
+  }
+
   footer {
     display: flex;
     align-items: center;

@@ -68,38 +68,66 @@
   }
 </script>
 
-<DataGrid card label="Events" {rows} {columns} id={({ key }) => key} {selected} onselect={choose}>
-  {#snippet cell(fold, key)}
-    {@const [event] = fold.events}
-    {#if key === "tone"}
-      {@const { tone, label } = lineOf(fold)}
-      <StatusMark {tone} {label} bare />
-    {:else if key === "time"}
-      <time class="quiet" title={formatDateTime(event.stamp.wall)}>
-        {absolute ? formatTime(event.stamp.wall, now) : ago(event.stamp.wall, now)}
-      </time>
-    {:else if key === "text"}
-      <span class="clip"><Sentence parts={lineOf(fold).parts} {nodeName} plain /></span>
-      {#if fold.events.length > 1}
-        <span class="more">
-          {expandedKeys.has(fold.key) ? "Hide" : "Show"}
-          {count(fold.events.length)} events
-        </span>
+<div class="events">
+  <DataGrid card label="Events" {rows} {columns} id={({ key }) => key} {selected} onselect={choose}>
+    {#snippet cell(fold, key)}
+      {@const [event] = fold.events}
+      {#if key === "tone"}
+        {@const { tone, label } = lineOf(fold)}
+        <StatusMark {tone} {label} bare />
+      {:else if key === "time"}
+        <time class="quiet" title={formatDateTime(event.stamp.wall)}>
+          {absolute ? formatTime(event.stamp.wall, now) : ago(event.stamp.wall, now)}
+        </time>
+      {:else if key === "text"}
+        <span class="clip sentence"><Sentence parts={lineOf(fold).parts} {nodeName} plain /></span>
+        {#if fold.events.length > 1}
+          <span class="more">
+            {expandedKeys.has(fold.key) ? "Hide" : "Show"}
+            {count(fold.events.length)} events
+          </span>
+        {/if}
+      {:else if key === "severity"}
+        <span class="quiet">{severity(fold)}</span>
+      {:else if key === "group"}
+        <span class="quiet">{group(fold)}</span>
+      {:else}
+        <span class="clip quiet">{source(fold)}</span>
       {/if}
-    {:else if key === "severity"}
-      <span class="quiet">{severity(fold)}</span>
-    {:else if key === "group"}
-      <span class="quiet">{group(fold)}</span>
-    {:else}
-      <span class="clip quiet">{source(fold)}</span>
-    {/if}
-  {/snippet}
-</DataGrid>
+    {/snippet}
+  </DataGrid>
+</div>
 
 <style>
+  .events {
+    display: contents;
+  }
+
   .more {
     flex: none;
     margin-left: var(--space-3);
     color: var(--color-link);
+  }
+
+  /* A phone gives each sentence three lines. */
+  @media (width < 640px) {
+    .events {
+      --size-row: calc(3 * var(--line-tight) + var(--space-2));
+    }
+
+    .sentence {
+      display: -webkit-box;
+      -webkit-box-orient: vertical;
+      -webkit-line-clamp: 3;
+      line-clamp: 3;
+      line-height: var(--line-tight);
+      white-space: normal;
+    }
+
+    .more {
+      flex-basis: min-content;
+      line-height: var(--line-tight);
+      white-space: normal;
+    }
   }
 </style>

@@ -6,9 +6,9 @@ const DAY_MS = 24 * HOUR_MS;
 
 export const RANGES = [
   { value: "15m", label: "15 min", ms: 15 * MINUTE_MS },
-  { value: "1h", label: "1 hour", ms: HOUR_MS },
+  { value: "1h", label: "1 h", ms: HOUR_MS },
   { value: "night", label: "Last night", hint: "From 22:00 to 07:00", ms: null },
-  { value: "24h", label: "24 hours", ms: DAY_MS },
+  { value: "24h", label: "24 h", ms: DAY_MS },
   { value: "7d", label: "7 days", ms: 7 * DAY_MS },
   { value: "30d", label: "30 days", ms: 30 * DAY_MS },
 ] as const;
