@@ -23,6 +23,7 @@
 
   const ROW_HEIGHT = 24;
   let canvas = $state<HTMLCanvasElement>();
+  let legend = $state<HTMLElement>();
   let width = $state(0);
   /** Cell under the pointer or with the focus. */
   let pointedCell = $state<Cell | null>(null);
@@ -62,13 +63,20 @@
     void theme;
     void schemeChanges;
     const context = canvas?.getContext("2d");
-    if (!canvas || !context || width === 0) return;
+    if (!canvas || !legend || !context || width === 0) return;
     const pixelRatio = window.devicePixelRatio;
     canvas.width = Math.round(width * pixelRatio);
     canvas.height = Math.round(height * pixelRatio);
     context.setTransform(pixelRatio, 0, 0, pixelRatio, 0, 0);
     const { rows, steps } = heat;
-    paint(context, colorsOf(canvas), { rows, steps, top, width, rowHeight: ROW_HEIGHT, cell });
+    paint(context, colorsOf(canvas, legend), {
+      rows,
+      steps,
+      top,
+      width,
+      rowHeight: ROW_HEIGHT,
+      cell,
+    });
   });
 
   function cellUnderPointer(event: PointerEvent): Cell {
@@ -134,7 +142,7 @@
     <span class="legend quiet">
       <span class="swatch none"></span> No data
       <span class="number">{formatMetric(unit, 0)}</span>
-      <span class="ramp" aria-hidden="true">
+      <span bind:this={legend} class="ramp" aria-hidden="true">
         {#each stops as stop (stop)}<span style:background="var(--color-heat-{stop})"></span>{/each}
       </span>
       <span class="number">{formatMetric(unit, top)}</span>
@@ -228,6 +236,7 @@
 
   .ramp {
     display: inline-flex;
+    forced-color-adjust: none;
   }
 
   .ramp span,

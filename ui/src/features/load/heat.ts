@@ -20,12 +20,11 @@ const GAP = 2;
 /** Spacing of the hatch lines, in pixels. */
 const HATCH_SPACING = 5;
 
-/** Reads the colours of the current theme. */
-export function colorsOf(element: Element): Colors {
+/** Reads the colours of the current theme. The ramp is that of the swatches in `legend`. */
+export function colorsOf(element: Element, legend: Element): Colors {
   const style = getComputedStyle(element);
-  const role = (name: string) => style.getPropertyValue(`--color-${name}`).trim();
   return {
-    ramp: Array.from({ length: HEAT_STOPS }, (_, stop) => role(`heat-${stop}`)),
+    ramp: Array.from(legend.children, (swatch) => getComputedStyle(swatch).backgroundColor),
     hatch: style.color,
     ground: style.backgroundColor,
     frame: style.outlineColor,
