@@ -34,68 +34,44 @@
     onrevoke={commands.revokeMember}
   />
 </Section>
-<div class="columns">
-  <div class="column">
-    <div data-do="invite">
-      <Section title="Invites" card>
-        <Invites
-          invites={cluster.pairing.invites}
-          newcomer={cluster.status?.default_role ?? "operator"}
-          now={now()}
-          reason={adminReason()}
-          oncreate={commands.createInvite}
-          onrevoke={commands.revokeInvite}
-        />
-      </Section>
-    </div>
-  </div>
-  <div class="column">
-    <Section title="Sync" card>
-      <Convergence nodes={cluster.nodes} {nodeName} {lagOf} />
-    </Section>
-    {#if !cluster.alone}
-      <Section title="Leave cluster" card>
-        <p class="quiet">
-          This computer becomes a separate cluster. Shows first what moves along and what stays. To
-          give up this computer and keep its agents in the cluster, retire it on its own page.
-        </p>
-        <Button onclick={() => joining.begin(commands.leaveCluster)}>Leave cluster…</Button>
-      </Section>
-    {/if}
-    {#if archives.rows.length > 0}
-      <Section title="Archives" card>
-        <ClusterArchives
-          archives={archives.rows}
-          now={now()}
-          reason={operatorReason()}
-          onread={commands.readArchive}
-          onreplay={commands.replayArchive}
-        />
-      </Section>
-    {/if}
-  </div>
+<div data-do="invite">
+  <Section title="Invites" card>
+    <Invites
+      invites={cluster.pairing.invites}
+      newcomer={cluster.status?.default_role ?? "operator"}
+      now={now()}
+      reason={adminReason()}
+      oncreate={commands.createInvite}
+      onrevoke={commands.revokeInvite}
+    />
+  </Section>
 </div>
+<Section title="Sync" card>
+  <Convergence nodes={cluster.nodes} {nodeName} {lagOf} />
+</Section>
+{#if !cluster.alone}
+  <Section title="Leave cluster" card>
+    <p class="quiet">
+      This computer becomes a separate cluster. Shows first what moves along and what stays. To give
+      up this computer and keep its agents in the cluster, retire it on its own page.
+    </p>
+    <Button onclick={() => joining.begin(commands.leaveCluster)}>Leave cluster…</Button>
+  </Section>
+{/if}
+{#if archives.rows.length > 0}
+  <Section title="Archives" card>
+    <ClusterArchives
+      archives={archives.rows}
+      now={now()}
+      reason={operatorReason()}
+      onread={commands.readArchive}
+      onreplay={commands.replayArchive}
+    />
+  </Section>
+{/if}
 
 <style>
-  .columns {
-    display: grid;
-    grid-template-columns: repeat(2, minmax(0, 1fr));
-    gap: var(--space-3);
-    align-items: start;
-  }
-
-  .column {
-    display: grid;
-    gap: var(--space-3);
-  }
-
   p {
     margin-bottom: var(--space-3);
-  }
-
-  @media (width < 900px) {
-    .columns {
-      grid-template-columns: minmax(0, 1fr);
-    }
   }
 </style>
