@@ -417,7 +417,7 @@ test("events of a correlation are one click away, and can be exported", async ()
     await page.getByRole("status").getByText(/^2 of/).waitFor();
 
     const download = page.waitForEvent("download");
-    await page.getByRole("button", { name: "Export NDJSON" }).click();
+    await page.getByRole("button", { name: "Export JSON lines" }).click();
 
     const fileText = await readFile(await (await download).path(), "utf8");
     const types = fileText

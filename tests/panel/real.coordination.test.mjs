@@ -161,12 +161,14 @@ test("without a quorum, settings are queued, and the panel forces a recovery", a
 async function queueAndWithdraw(page) {
   await go(page, "#/settings?q=locks.lease");
   const row = page.locator('[data-key="locks.lease"]');
+  const title = await row.locator("label").first().textContent();
   await row.getByRole("spinbutton").fill("2");
   await row.getByLabel("Unit of").selectOption("minutes");
   await row.getByRole("button", { name: "Save", exact: true }).click();
   await row.getByRole("button", { name: "Queue change" }).click();
-  await page.getByText("locks.lease=2m", { exact: true }).waitFor();
-  await page.getByRole("button", { name: "Cancel locks.lease=2m" }).click();
+  const change = `${title}: 2 min`;
+  await page.getByText(change, { exact: true }).waitFor();
+  await page.getByRole("button", { name: `Cancel ${change}` }).click();
   await page.getByText("Pending changes").waitFor({ state: "detached" });
 }
 

@@ -111,7 +111,7 @@ export const SCENES = {
         if (edit.key === "voters.probation") edit.key = "locks.lease";
     node.replyTo("setting.list").pending.push({
       id: "pending",
-      change: "invites.max_age=2h",
+      change: "locks.lease=2m",
       requested: Date.now() - MINUTE_MS,
       expires: Date.now() + 59 * MINUTE_MS,
     });

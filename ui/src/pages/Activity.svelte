@@ -108,7 +108,8 @@
         {#each EXPORT_FORMATS as format (format)}
           <Button
             reason={visibleEvents.length === 0 ? "No events to export." : null}
-            onclick={() => exportEvents(format)}>Export {format.toUpperCase()}</Button
+            onclick={() => exportEvents(format)}
+            >Export {format === "csv" ? "CSV" : "JSON lines"}</Button
           >
         {/each}
         <Button

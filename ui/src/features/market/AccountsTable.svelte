@@ -57,7 +57,7 @@
     },
     {
       key: "lasts",
-      title: "Lasts",
+      title: "Enough for",
       width: "84px",
       align: "end",
       from: 420,

@@ -48,7 +48,7 @@
         <th scope="col">Member</th>
         <th scope="col" title="Members, names, agents and their places">Cluster data</th>
         <th scope="col" class="spare" title="Settings, locks, tasks, sessions and auctions"
-          >Consensus log</th
+          >Decisions</th
         >
         <th scope="col" class="spare" title="Events of this computer">Events</th>
         <th scope="col" class="number">Last seen</th>

@@ -1,6 +1,6 @@
 <!--
   @component
-  Members with role, last contact, version, address, key and admission, and the action to remove
+  Members with role, last contact, version, address and admission, and the action to remove
   one.
 -->
 <script lang="ts">
@@ -8,7 +8,7 @@
   import StatusMark from "$design/StatusMark.svelte";
   import Table from "$design/Table.svelte";
   import type { NodeView, Role } from "$lib/ipc/bindings";
-  import { fingerprint, shortId } from "$lib/format/id";
+  import { fingerprint } from "$lib/format/id";
   import { lastSeenAt, addressHost, nodeStatus, ROLE_ORDER, ROLES } from "$lib/format/node";
   import { pluralize } from "$lib/format/number";
   import { ago, formatDateTime } from "$lib/format/time";
@@ -33,7 +33,6 @@
       <th scope="col" class="spare seen">Last seen</th>
       <th scope="col" class="roomy version">Version</th>
       <th scope="col" class="roomy address">Address</th>
-      <th scope="col" class="roomy key">Key</th>
       <th scope="col" class="roomy">Role granted</th>
       <th scope="col" class="act"><span class="unseen">Actions</span></th>
     </tr>
@@ -45,7 +44,9 @@
         <th scope="row">
           <span class="name">
             <StatusMark {...nodeStatus(node)} bare />
-            <a class="clip" href={nodeHref(node.id)}>{node.name}</a>
+            <a class="clip" href={nodeHref(node.id)} title="Fingerprint {fingerprint(node.id)}"
+              >{node.name}</a
+            >
           </span>
         </th>
         <td>
@@ -68,7 +69,6 @@
         </td>
         <td class="roomy">{node.version || "–"}</td>
         <td class="roomy" title={node.addresses.join("\n")}>{addressHost(node.addresses)}</td>
-        <td class="roomy" title={fingerprint(node.id)}><code>{shortId(node.id)}</code></td>
         <td
           class="roomy"
           title={node.certified === null ? undefined : formatDateTime(node.certified)}
@@ -107,8 +107,7 @@
   }
 
   .seen,
-  .version,
-  .key {
+  .version {
     width: 10%;
   }
 

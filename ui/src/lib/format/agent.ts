@@ -182,7 +182,7 @@ export const restartEffect = (subject: string): string =>
 const EXITS = {
   stopped: () => "stopped",
   exited: ({ code }) => `exited with code ${code}`,
-  killed: ({ signal }) => `killed by ${SIGNALS[signal] ?? `signal ${signal}`}`,
+  killed: ({ signal }) => `${SIGNALS[signal] ?? "killed"} (signal ${signal})`,
   cannot_run: ({ error }) => `cannot run: ${error}`,
   not_started: ({ error }) => `failed to start: ${error}`,
   unhealthy: ({ port, error }) => `failed the health check of port ${port}: ${error}`,
@@ -192,12 +192,13 @@ const EXITS = {
   stop_timeout: ({ after_ms }) => `killed after ${span(after_ms)}: it did not stop in time`,
 } satisfies { [K in ExitReason["kind"]]: (reason: Extract<ExitReason, { kind: K }>) => string };
 
+/** Meanings of the common signals: SIGINT, SIGABRT, SIGKILL, SIGSEGV and SIGTERM. */
 const SIGNALS: Record<number, string> = {
-  2: "SIGINT",
-  6: "SIGABRT",
-  9: "SIGKILL",
-  11: "SIGSEGV",
-  15: "SIGTERM",
+  2: "interrupted",
+  6: "aborted",
+  9: "ended by force",
+  11: "crashed with a memory error",
+  15: "told to stop",
 };
 
 export function exitSentence(reason: ExitReason): string {

@@ -1,10 +1,5 @@
 // Formatting and ordering of ids and names.
 
-/** Returns the first eight digits of an id, as Covey's logs show them. */
-export function shortId(id: string): string {
-  return id.slice(0, 8);
-}
-
 /** Formats a whole key in groups of four, for comparison by eye. */
 export function fingerprint(id: string): string {
   return id.match(/.{1,4}/g)?.join(" ") ?? id;
