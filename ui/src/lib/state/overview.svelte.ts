@@ -40,10 +40,12 @@ class Overview {
   isComplete = $derived([this.#sessions, this.#auctions, this.#workflows].every(Boolean));
 
   readonly #isLive = $derived(link().kind === "live" && cluster.loaded);
+  readonly #clusterId = $derived(cluster.status?.cluster);
 
   /** Polls while the node responds. Must run in an effect; returns a function that stops polling. */
   follow(): (() => void) | undefined {
-    if (!this.#isLive) return undefined;
+    // Reading the id restarts the polls when this computer joins or leaves a cluster.
+    if (!this.#isLive || this.#clusterId === undefined) return undefined;
     const stops = untrack(() => [
       batches.start("underWay"),
       repeat(
