@@ -108,7 +108,8 @@
         {#each EXPORT_FORMATS as format (format)}
           <Button
             reason={visibleEvents.length === 0 ? "No events to export." : null}
-            onclick={() => exportEvents(format)}>Export {format.toUpperCase()}</Button
+            onclick={() => exportEvents(format)}
+            >Export {format === "csv" ? "CSV" : "JSON lines"}</Button
           >
         {/each}
         <Button
@@ -126,7 +127,7 @@
       />
     {:else}
       <div class="parts">
-        <div class="placements">
+        <div class="placements list-card">
           <Placements text={filter.text} node={filter.node}>
             {#snippet overview(from, until)}
               <EventHistogram events={visibleEvents} {from} {until} {knownSince} />
@@ -229,13 +230,18 @@
   /* The lanes take the height that they need, and scroll only in a large cluster. */
   .parts > .placements {
     max-height: 75%;
-    margin-bottom: var(--space-2);
-    border-bottom: var(--border-thin) solid var(--color-line);
+    padding: var(--space-2) 0 var(--space-1);
   }
 
   .parts > .events {
     flex: 1 0 0;
     min-height: var(--size-editor);
+  }
+
+  @media (width < 640px) {
+    .parts > .events {
+      min-height: 85%;
+    }
   }
 
   footer {

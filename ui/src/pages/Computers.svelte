@@ -14,7 +14,7 @@
   import Resilience from "$features/nodes/Resilience.svelte";
   import JoinForm from "$features/pairing/JoinForm.svelte";
   import Rebalance from "$features/rebalance/Rebalance.svelte";
-  import { pluralize } from "$lib/format/number";
+  import { count } from "$lib/format/number";
   import { adminReason, operatorReason, perform } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
@@ -71,7 +71,7 @@
     {#snippet main()}
       <header>
         <h1>Computers</h1>
-        <p class="quiet">{pluralize(cluster.nodes.length, "computer")}</p>
+        <p class="number quiet">{count(cluster.nodes.length)}</p>
         <Segments
           label="View"
           options={VIEWS}
@@ -109,7 +109,7 @@
                   <JoinForm onlink={(link) => joining.begin(() => join(link))} onaddress={dial} />
                 </div>
               {/if}
-              <p class="apart">
+              <p class="apart invite">
                 Not in this network, or without a screen?
                 <Button small reason={adminReason()} onclick={() => perform("invite.create")}>
                   Invite a computer
@@ -149,7 +149,7 @@
     flex-wrap: wrap;
     align-items: center;
     gap: var(--space-2) var(--space-3);
-    padding: var(--space-3) var(--space-4);
+    padding: var(--space-3) var(--space-page);
   }
 
   .tools {
@@ -165,7 +165,7 @@
     flex-direction: column;
     gap: var(--space-3);
     min-height: 0;
-    padding: 0 var(--space-4) var(--space-4);
+    padding: 0 var(--space-page) var(--space-4);
     overflow: hidden auto;
   }
 
@@ -179,6 +179,13 @@
     border-top: var(--border-thin) solid var(--color-line);
   }
 
+  .invite {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: center;
+    gap: var(--space-2) var(--space-3);
+  }
+
   /* All rows with their head, or as many as fit on a screen. */
   .members {
     display: flex;
@@ -188,11 +195,6 @@
     overflow: hidden;
     border: var(--border-thin) solid var(--color-line);
     border-radius: var(--radius-card);
-  }
-
-  @media (width < 480px) {
-    .parts {
-      padding: 0 var(--space-2) var(--space-2);
-    }
+    background: var(--color-surface);
   }
 </style>

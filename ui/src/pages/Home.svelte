@@ -40,6 +40,8 @@
   const DISCOVERY_TIMEOUT_MS = 10_000;
   /** Number of computers that fill a row of cards. With fewer, a card offers to add a computer. */
   const FULL_ROW = 3;
+  /** Polling interval of the model servers on this computer, which seldom change. */
+  const MODELS_POLL_MS = 5_900;
 
   const nodeName = (id: string) => cluster.nodeName(id);
   const recentFolds = $derived(foldNotable(cluster.recent, MAX_RECENT_LINES));
@@ -72,7 +74,7 @@
     <p class="quiet">
       {cluster.alone
         ? "With a second computer, agents keep running when this one is off."
-        : "With two computers, settings, sessions and auctions can pause while one is off. A third keeps them going."}
+        : "While one of two computers is off, sessions, auctions and changes of settings can pause. A third keeps them going."}
     </p>
     <div class="nearby">
       <Discovered />
@@ -103,7 +105,7 @@
   >
     {#snippet icon(kind)}<KindIcon {kind} size={16} />{/snippet}
   </Picture>
-  <FoundModels />
+  <FoundModels pollMs={MODELS_POLL_MS} />
 
   <div class="below">
     <Section title="Under way" card><UnderWay /></Section>
@@ -124,7 +126,7 @@
     flex-direction: column;
     gap: var(--space-4);
     min-height: 100%;
-    padding: var(--space-2) var(--space-6) var(--space-5);
+    padding: var(--space-2) var(--space-page) var(--space-5);
   }
 
   .card {
@@ -197,7 +199,7 @@
 
   @media (width < 640px) {
     .home {
-      padding: 0 var(--space-3) var(--space-3);
+      padding: 0 var(--space-page) var(--space-3);
     }
   }
 </style>

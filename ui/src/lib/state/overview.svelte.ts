@@ -4,7 +4,7 @@ import { untrack } from "svelte";
 
 import type { AuctionView, ScheduleView, SessionRow, WorkflowRow } from "$lib/ipc/bindings";
 
-import { batches } from "./batches.svelte";
+import { batches, isUnderWay } from "./batches.svelte";
 import { cluster } from "./cluster.svelte";
 import { type Result, tryCommand } from "./commands";
 import { link } from "./link.svelte";
@@ -30,11 +30,7 @@ class Overview {
   /** Number of distinct models. */
   models = $state(0);
 
-  batches = $derived(
-    batches.rows.filter(
-      ({ queued, running }) => queued > 0 || Object.values(running).some(Boolean),
-    ),
-  );
+  batches = $derived(batches.rows.filter(isUnderWay));
   sessions = $derived(this.#sessions?.filter(({ state }) => state === "running") ?? []);
   auctions = $derived(this.#auctions?.filter(({ remaining_ms }) => remaining_ms !== null) ?? []);
   workflows = $derived(
@@ -44,12 +40,14 @@ class Overview {
   isComplete = $derived([this.#sessions, this.#auctions, this.#workflows].every(Boolean));
 
   readonly #isLive = $derived(link().kind === "live" && cluster.loaded);
+  readonly #clusterId = $derived(cluster.status?.cluster);
 
   /** Polls while the node responds. Must run in an effect; returns a function that stops polling. */
   follow(): (() => void) | undefined {
-    if (!this.#isLive) return undefined;
+    // Reading the id restarts the polls when this computer joins or leaves a cluster.
+    if (!this.#isLive || this.#clusterId === undefined) return undefined;
     const stops = untrack(() => [
-      batches.start(),
+      batches.start("underWay"),
       repeat(
         POLL_MS.sessions,
         () => tryCommand("session.list", {}),
