@@ -125,9 +125,7 @@ fn agent_is_placed_neither_on_nor_by_a_member_that_may_not_read_its_secret() {
     for (host, reason) in
         [(1, "may not read the secret API_TOKEN"), (0, "started the agent may not")]
     {
-        let program = Program { command: vec!["true".to_owned()], ..Program::default() };
-        let spec = AgentSpec::new(Name::new("bot").unwrap(), Runtime::Program(program));
-        let spec = Box::new(AgentSpec { secrets: vec![token()], ..spec });
+        let spec = bot_spec(vec![token()]);
         let pin = Some(world.id(host));
 
         let result = world.ask(1, Command::StartAgent { spec, pin, replace: false });
@@ -137,6 +135,34 @@ fn agent_is_placed_neither_on_nor_by_a_member_that_may_not_read_its_secret() {
         };
         assert!(reasons.iter().any(|text| text.contains(reason)), "{reasons:?}");
     }
+}
+
+#[test]
+fn operator_that_is_no_reader_gets_no_secret_by_replacing_a_running_agent() {
+    let mut world = cluster_with_secret_for_admins();
+    let bot = run_bot_of_operator(&mut world, Vec::new());
+
+    run(
+        &mut world,
+        1,
+        Command::StartAgent { spec: bot_spec(vec![token()]), pin: None, replace: true },
+    );
+
+    assert!(world.run_until(TIMEOUT, |world| world.instances(&bot).is_empty()));
+    world.run_for(Duration::from_secs(5));
+    assert_eq!(world.starts.iter().filter(|start| start.name == bot).count(), 1);
+}
+
+#[test]
+fn agent_stops_when_its_operator_is_no_reader_any_more() {
+    let mut world = World::cluster(setup(1, 3));
+    run(&mut world, 0, set("first"));
+    assert!(world.run_until(TIMEOUT, |world| can_read(world, 1, "first")));
+    let bot = run_bot_of_operator(&mut world, vec![token()]);
+
+    run(&mut world, 0, share(Audience::Only([].into())));
+
+    assert!(world.run_until(TIMEOUT, |world| world.instances(&bot).is_empty()));
 }
 
 #[test]
@@ -186,6 +212,25 @@ fn cluster_with_secret_for_admins() -> World {
     assert!(world.run_until(TIMEOUT, has_arrived));
     world.run_for(Duration::from_secs(2));
     world
+}
+
+/// Starts a program from the operator 1 on the admin 0, and returns its name once it runs.
+fn run_bot_of_operator(world: &mut World, secrets: Vec<SecretName>) -> Name {
+    run(world, 0, Command::SetPrograms { programs: ProgramPolicy::Cluster });
+    assert!(world.run_until(TIMEOUT, |world| {
+        world.node_view(1, 0).is_some_and(|view| view.programs == ProgramPolicy::Cluster)
+    }));
+    let (spec, pin) = (bot_spec(secrets), Some(world.id(0)));
+    let bot = spec.name.clone();
+    run(world, 1, Command::StartAgent { spec, pin, replace: false });
+    assert!(world.run_until(TIMEOUT, |world| !world.instances(&bot).is_empty()));
+    bot
+}
+
+fn bot_spec(secrets: Vec<SecretName>) -> Box<AgentSpec> {
+    let program = Program { command: vec!["true".to_owned()], ..Program::default() };
+    let spec = AgentSpec::new(Name::new("bot").unwrap(), Runtime::Program(program));
+    Box::new(AgentSpec { secrets, ..spec })
 }
 
 fn set_role(world: &mut World, admin: usize, index: usize, role: Role) {

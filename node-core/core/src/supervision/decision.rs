@@ -134,6 +134,10 @@ impl DecisionInputs<'_> {
         if hosted.status.phase == AgentPhase::Finished {
             return Decision::Finish(self.finished_intent(desired));
         }
+        // A restart after an exit would give the program the newest value of the secret.
+        if !self.may_use_secrets(&hosted.spec, desired.intent.owner) {
+            return Decision::Stop;
+        }
         match self.check_running_conditions(hosted, desired) {
             HostedDecision::Keep => Decision::Nothing,
             HostedDecision::Stop => Decision::Stop,
@@ -141,13 +145,19 @@ impl DecisionInputs<'_> {
         }
     }
 
-    /// Returns `true` if the role and the owner of this node allow the program of an agent. No pin,
-    /// assignment, freeze or data folder overrides that.
+    /// Returns `true` if the role and the owner of this node allow the program of an agent, and the
+    /// owner of the agent may use its secrets. No pin, assignment, freeze or data folder overrides
+    /// that.
     fn may_run(&self, desired: &DesiredState<'_>) -> bool {
         self.view.roster.role(self.me) != Some(Role::Observer)
             && summary_of(self.view.gossip, self.me).is_some_and(|summary| {
                 placement::is_permitted(desired.spec, &desired.intent, self.me, summary)
             })
+            && self.may_use_secrets(desired.spec, desired.intent.owner)
+    }
+
+    fn may_use_secrets(&self, spec: &AgentSpec, owner: NodeId) -> bool {
+        !spec.secrets.iter().any(|name| self.view.secret_rights().denies_use(name, owner))
     }
 
     /// Returns `false` if a remote instance takes precedence: a parked instance yields to a running

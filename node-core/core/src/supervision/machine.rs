@@ -236,15 +236,16 @@ impl Supervision {
         )]
         match event {
             InternalEvent::RecordChanged(origin, key) => self.on_record(*origin, key, view, out),
-            InternalEvent::SharedChanged(
-                SharedKey::Scheduling(_)
-                | SharedKey::Freeze
-                | SharedKey::Secret(_)
-                | SharedKey::SecretReaders(..),
-            ) => {
+            InternalEvent::SharedChanged(SharedKey::Scheduling(_) | SharedKey::Freeze) => {
                 self.dirty.append(&mut self.waiting);
             }
-            InternalEvent::MembersChanged => self.on_partition_change(now, view),
+            InternalEvent::SharedChanged(SharedKey::Secret(_) | SharedKey::SecretReaders(..)) => {
+                self.on_readers_change();
+            }
+            InternalEvent::MembersChanged => {
+                self.on_partition_change(now, view);
+                self.on_readers_change();
+            }
             InternalEvent::SharedChanged(SharedKey::Spec(name)) => {
                 let spec = spec_of(view.gossip, name);
                 self.relations.record_spec(name, spec.map(|spec| &**spec));
@@ -298,6 +299,13 @@ impl Supervision {
             InternalEvent::AgentReleased(name) => self.stop(now, name, None, out),
             _ => {}
         }
+    }
+
+    /// Marks the agents for evaluation whose right to a secret may have changed.
+    fn on_readers_change(&mut self) {
+        self.dirty.append(&mut self.waiting);
+        let users = self.hosted.iter().filter(|(_, hosted)| !hosted.spec.secrets.is_empty());
+        self.dirty.extend(users.map(|(name, _)| name.clone()));
     }
 
     /// Evaluates changed agents, and restarts agents whose back-off has ended.
