@@ -2,6 +2,7 @@
 
 mod limits;
 mod random;
+mod secrets;
 
 use std::{sync::Arc, time::Duration};
 

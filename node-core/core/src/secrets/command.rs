@@ -14,7 +14,7 @@ use covey_types::{
 use super::{
     cipher,
     machine::readers,
-    read::{secrets, wrapped_keys},
+    read::{reader_lists, secrets, wrapped_keys},
 };
 use crate::{
     outbox::{CommandError, Outbox},
@@ -28,7 +28,8 @@ pub const MAX_SECRETS: usize = 1_000;
 /// Sets or changes a secret. Without `audience`, a new secret gets the default audience, and an
 /// existing one keeps its readers.
 ///
-/// The user of `actor` owns a new secret, and one whose owner is no operator any more.
+/// The user of `actor` owns a new secret, one whose owner is no operator any more, and a disputed
+/// one. Without `audience`, a disputed secret gets only the readers that all its lists permit.
 ///
 /// # Errors
 ///
@@ -43,16 +44,18 @@ pub fn set(
     out: &mut Outbox,
 ) -> Result<(), CommandError> {
     let rights = view.secret_rights();
+    let common_readers = readers_if_disputed(actor, &name, view);
     let owner = if rights.secret(&name).is_some() {
         let owner = checked_owner(actor, &name, view)?;
-        if view.roster.role(owner) >= Some(Role::Operator) { owner } else { actor }
+        let stays = view.roster.role(owner) >= Some(Role::Operator) && common_readers.is_none();
+        if stays { owner } else { actor }
     } else if secrets(view.gossip).count() < MAX_SECRETS {
         actor
     } else {
         return Err(CommandError::TooManySecrets { max: MAX_SECRETS });
     };
     let stored = rights.audience(&name);
-    let audience = match (audience, stored) {
+    let audience = match (audience.or(common_readers), stored) {
         (Some(audience), _) => checked_audience(audience, view)?,
         (None, Some((_, audience))) => audience.clone(),
         // The owner's choice has not arrived, and may be narrower than the default.
@@ -62,6 +65,12 @@ pub fn set(
     // Writing an unchanged audience could undo a concurrent change of it.
     if stored != Some((owner, &audience)) {
         write_audience(&name, owner, audience.clone(), out);
+    }
+    // The choice of an admin ends a dispute.
+    if view.roster.role(actor) == Some(Role::Admin) {
+        for (other, _) in reader_lists(&name, view.gossip).filter(|(other, _)| *other != owner) {
+            out.write_shared(SharedKey::SecretReaders(name.clone(), other), SharedValue::Deleted);
+        }
     }
     let readers = readers(owner, &audience, view);
     for (key, value) in seal(owner, view.now.wall, &name, value, readers, out) {
@@ -112,6 +121,23 @@ pub fn remove(
     }
     out.event_by(actor, EventKind::SecretRemoved { name });
     Ok(())
+}
+
+/// Returns the members that all lists of readers include, if a secret is disputed: another node than
+/// its owner has restricted the readers under this name. `None` for the owner itself.
+///
+/// Any operator can delete a secret, or replace it by its own, but not the list of the former owner.
+fn readers_if_disputed(actor: NodeId, name: &SecretName, view: LocalView<'_>) -> Option<Audience> {
+    let owner = view.secret_rights().secret(name).map(|secret| secret.owner);
+    let lists = || reader_lists(name, view.gossip);
+    let is_disputed = owner != Some(actor)
+        && lists().any(|(author, list)| Some(author) != owner && *list != Audience::Operators);
+    is_disputed.then(|| {
+        let common_readers = view.roster.iter().filter(|(node, role)| {
+            lists().all(|(author, list)| list.includes(author, *node, Some(*role)))
+        });
+        Audience::Only(common_readers.map(|(node, _)| node).collect())
+    })
 }
 
 /// Returns the owner of a secret that `actor` may change.

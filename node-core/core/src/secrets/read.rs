@@ -140,6 +140,21 @@ pub(super) fn wrapped_keys<'a>(
     })
 }
 
+/// Returns the lists of readers under a name, each with the owner for which it was written.
+pub(super) fn reader_lists<'a>(
+    name: &SecretName,
+    gossip: &'a GossipState,
+) -> impl Iterator<Item = (NodeId, &'a Audience)> + use<'a> {
+    let [first, last] =
+        [0, u8::MAX].map(|byte| SharedKey::SecretReaders(name.clone(), NodeId([byte; 32])));
+    gossip.shared().range(first..=last).filter_map(|(key, value)| match (key, value) {
+        (SharedKey::SecretReaders(_, owner), SharedValue::SecretReaders(audience)) => {
+            Some((*owner, &**audience))
+        }
+        _ => None,
+    })
+}
+
 fn node_name(node: NodeId, gossip: &GossipState) -> String {
     match gossip.shared().get(&SharedKey::NodeName(node)) {
         Some(SharedValue::NodeName(name)) => name.clone(),
