@@ -3,7 +3,7 @@
 //! Messages are preceded by their length in two bytes, big-endian. The bytes after them depend on
 //! the purpose. Each feature defines its [`TunnelRequest`], and registers a handler in [`Tunnels`].
 
-use std::{io, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, io, sync::Arc, time::Duration};
 
 use covey_net::{Net, Tunnel};
 use covey_types::{NodeId, certificate::Role, wire};
@@ -11,6 +11,7 @@ use futures::{FutureExt as _, future::BoxFuture};
 use serde::{Serialize, de::DeserializeOwned};
 use tokio::{
     io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _},
+    sync::watch,
     time::timeout,
 };
 
@@ -48,14 +49,28 @@ impl Tunnels {
     }
 
     /// Serves a tunnel that the member `from` opened, until either side closes it. Closes the
-    /// tunnel at once if `role`, the role of that member, does not permit its request.
-    pub(crate) async fn accept(self, from: NodeId, role: Role, mut tunnel: Tunnel) {
+    /// tunnel as soon as the role of that member in `roles` does not permit its request.
+    pub(crate) async fn accept(
+        self,
+        from: NodeId,
+        mut roles: watch::Receiver<BTreeMap<NodeId, Role>>,
+        mut tunnel: Tunnel,
+    ) {
         let Ok(Ok(request)) = timeout(REQUEST_TIMEOUT, read_bytes(&mut tunnel)).await else {
             return;
         };
+        let Some(role) = roles.borrow().get(&from).copied() else { return };
         let Some((handler, fields)) = self.0.find(&request, role) else { return };
-        if let Some(future) = handler(from, fields, tunnel) {
-            future.await;
+        let Some(service) = handler(from, fields, tunnel) else { return };
+        // A removal is left to the fabric, which closes the whole connection: a handler that ends a
+        // membership has to complete its work.
+        let is_demoted = |roles: &BTreeMap<NodeId, Role>| {
+            roles.get(&from).is_some_and(|role| self.0.find(&request, *role).is_none())
+        };
+        let demotion = async { roles.wait_for(is_demoted).await.is_ok() };
+        tokio::select! {
+            () = service => {}
+            true = demotion => {}
         }
     }
 }
@@ -98,4 +113,41 @@ async fn read_bytes(reader: &mut (impl AsyncRead + Unpin)) -> io::Result<Vec<u8>
     let mut bytes = vec![0; reader.read_u16().await?.into()];
     reader.read_exact(&mut bytes).await?;
     Ok(bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{future::pending, pin::pin};
+
+    use serde::Deserialize;
+    use tokio::io::duplex;
+
+    use super::*;
+
+    #[derive(Serialize, Deserialize)]
+    struct WorkerRequest;
+
+    impl TunnelRequest for WorkerRequest {
+        const NAME: &'static str = "worker";
+        const ROLE: Role = Role::Worker;
+    }
+
+    #[tokio::test]
+    async fn open_tunnel_closes_when_the_role_no_longer_permits_it() {
+        let member = NodeId([1; 32]);
+        let tunnels = Tunnels::default();
+        tunnels.register(|_, WorkerRequest, _| pending::<()>());
+        let (roles, receiver) = watch::channel(BTreeMap::from([(member, Role::Admin)]));
+        let (mut near_end, far_end) = duplex(64);
+        let request = handlers::encode(WorkerRequest::NAME, &WorkerRequest).unwrap();
+        write_bytes(&mut near_end, &request).await.unwrap();
+        let mut service = pin!(tunnels.accept(member, receiver, Box::new(far_end)));
+
+        let has_ended = [Role::Admin, Role::Worker, Role::Observer].map(|role| {
+            roles.send_replace([(member, role)].into());
+            service.as_mut().now_or_never().is_some()
+        });
+
+        assert_eq!(has_ended, [false, false, true]);
+    }
 }

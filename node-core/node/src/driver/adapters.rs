@@ -51,8 +51,8 @@ impl FrameSink for FabricSink {
     }
 
     fn accept(&self, from: NodeId, tunnel: Tunnel) {
-        if let Some(role) = self.rpc.role_of(from) {
-            self.tasks.spawn(self.tunnels.clone().accept(from, role, tunnel));
+        if self.rpc.role_of(from).is_some() {
+            self.tasks.spawn(self.tunnels.clone().accept(from, self.rpc.roles(), tunnel));
         }
     }
 }

@@ -22,7 +22,7 @@ use ed25519_dalek::SigningKey;
 use parking_lot::RwLock;
 use tokio::{
     runtime::Handle,
-    sync::{mpsc, oneshot},
+    sync::{mpsc, oneshot, watch},
     task::coop::consume_budget,
     time::{Instant, timeout_at},
 };
@@ -62,7 +62,7 @@ pub(super) struct RpcShared<A, W> {
     /// Guard that outgoing calls pass.
     pub(super) guard: Guard,
     /// Roles of this node and of the members admitted to the fabric.
-    roles: RwLock<BTreeMap<NodeId, Role>>,
+    roles: watch::Sender<BTreeMap<NodeId, Role>>,
     route_requests: mpsc::Sender<RouteRequest>,
     pub(super) queries: Handlers<QueryHandler>,
     runtime: Handle,
@@ -108,7 +108,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             routes,
             links: RwLock::default(),
             guard,
-            roles: RwLock::default(),
+            roles: watch::Sender::new(BTreeMap::new()),
             route_requests,
             queries: Handlers::default(),
             tasks: TaskSet::default(),
@@ -369,7 +369,12 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
 
     /// Returns the role of a node; `None` unless it is a member.
     pub(crate) fn role_of(&self, node: NodeId) -> Option<Role> {
-        self.shared.roles.read().get(&node).copied()
+        self.shared.roles.borrow().get(&node).copied()
+    }
+
+    /// Returns the roles of the members, with their later changes.
+    pub(crate) fn roles(&self) -> watch::Receiver<BTreeMap<NodeId, Role>> {
+        self.shared.roles.subscribe()
     }
 
     /// Returns the routing table.
@@ -398,7 +403,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
 
     /// Sets the roles of the members, this node included. All other nodes get no response.
     pub(crate) fn set_roles(&self, roles: BTreeMap<NodeId, Role>) {
-        if *self.shared.roles.read() == roles {
+        if *self.shared.roles.borrow() == roles {
             return;
         }
         let callers = || roles.iter().filter(|(_, role)| **role >= Role::Worker);
@@ -408,7 +413,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             links.entry(*peer).or_default();
         }
         drop(links);
-        *self.shared.roles.write() = roles;
+        self.shared.roles.send_replace(roles);
     }
 
     /// Returns the message counts per peer since the node started.
