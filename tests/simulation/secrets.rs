@@ -185,6 +185,26 @@ fn job_with_a_secret_runs_only_on_its_readers_and_for_them() {
 }
 
 #[test]
+fn worker_reads_a_log_unless_the_owner_names_other_keepers() {
+    let mut world = World::cluster(setup(1, 3));
+    set_role(&mut world, 0, 1, Role::Worker);
+    let (bot, worker, admin) = (Name::new("bot").unwrap(), world.id(1), world.id(2));
+
+    for (keepers, expected) in [
+        (Audience::Operators, true),
+        (Audience::Only([].into()), false),
+        (Audience::Only([worker].into()), true),
+    ] {
+        let mut spec = bot_spec(Vec::new());
+        spec.placement.keepers = keepers;
+        run(&mut world, 0, Command::StartAgent { spec, pin: None, replace: true });
+
+        let may_read = |member| world.node(0).unwrap().may_read_log(&bot, member);
+        assert_eq!([worker, admin].map(may_read), [expected, true]);
+    }
+}
+
+#[test]
 fn secrets_of_a_user_join_another_cluster_with_the_node() {
     let mut world = World::new(setup(1, 2));
     world.boot_all();

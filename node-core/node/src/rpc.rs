@@ -55,7 +55,8 @@ pub(crate) use error::RpcFault;
 pub use link::{MAX_AWAITED_CALLS, MAX_SERVED_CALLS, MAX_SERVED_LEN};
 pub(crate) use machine::{MessageCounts, Rpc};
 pub(crate) use ports::{
-    AgentMessage, Agents, FrameTransport, PreviousAttempt, RouteError, RouteRequest, UnsentReason,
+    AgentMessage, Agents, FrameTransport, HostedAgents, PreviousAttempt, RouteError, RouteRequest,
+    UnsentReason,
 };
 #[cfg(test)]
 pub(crate) use queries::check_corpus;
@@ -69,4 +70,4 @@ pub const MAX_BODY_LEN: usize = 1 << 20;
 pub const MAX_LOG_LINES: u32 = 1_000;
 
 /// Agent messages between this node's agents and the fabric.
-pub(crate) type NodeRpc = Rpc<covey_host::Host, covey_net::Net>;
+pub(crate) type NodeRpc = Rpc<HostedAgents, covey_net::Net>;

@@ -35,7 +35,7 @@ use crate::{
     },
     guard::{self, Guard, Rules},
     observe::{change_events, doctor::DoctorConfig, inspect, log_copies, monitor, traces},
-    rpc::{NodeRpc, Routes, Rpc},
+    rpc::{HostedAgents, NodeRpc, Routes, Rpc},
     serve::{gateway, mcp, models, wake::WakeOnLan},
     settings::{self, NodeSettings, SettingsFile},
     work::{balancer, batches, catalogs, jobs, messages::Messages, power, retirement, schedules},
@@ -92,7 +92,8 @@ pub async fn start(mut options: StartOptions) -> Result<NodeHandle, StartError> 
     let (host, from_host) =
         Host::start(host_config(&options, id, &content, guard_program, Arc::clone(&agent_api)));
     let (route_sender, route_requests) = mpsc::channel(QUEUE_CAPACITY);
-    let rpc = Rpc::new(id, key.clone(), host.clone(), net.clone(), routes, route_sender, guard);
+    let agents = HostedAgents { host: host.clone(), requests: requests.clone() };
+    let rpc = Rpc::new(id, key.clone(), agents, net.clone(), routes, route_sender, guard);
 
     let (sampler, machine) = Sampler::new()?;
     let machine = Machine { battery: !options.is_local() && power::has_battery(), ..machine };

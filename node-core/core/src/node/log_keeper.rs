@@ -1,6 +1,10 @@
-//! Choice of the member that stores the copy of an agent's log.
+//! Members that store the copy of an agent's log, and those that may read the log.
 
-use covey_types::ids::{Name, NodeId};
+use covey_types::{
+    audience::Audience,
+    certificate::Role,
+    ids::{Name, NodeId},
+};
 
 use crate::{
     node::Node,
@@ -20,5 +24,17 @@ impl Node {
                 && placement::is_keeper(desired.spec, &desired.intent, *node, Some(*role))
         });
         placement::steward(agent.as_str(), keepers.map(|(node, _)| node))
+    }
+
+    /// Returns `true` if a member may read the log of an agent. Once the owner has named keepers, or
+    /// the agent is gone, workers and observers may only as such keepers.
+    #[must_use]
+    pub fn may_read_log(&self, agent: &Name, member: NodeId) -> bool {
+        let role = self.roster.role(member);
+        role >= Some(Role::Operator)
+            || desired_state(&self.gossip, agent).is_some_and(|desired| {
+                role.is_some() && desired.spec.placement.keepers == Audience::Operators
+                    || placement::is_keeper(desired.spec, &desired.intent, member, role)
+            })
     }
 }

@@ -11,6 +11,7 @@ use covey_raft::{AgentLeaseView, Freshness};
 use covey_types::{
     Name, NodeId,
     agent::{AgentSpec, LogFilter, LogLine, LogPosition, PartitionClass},
+    certificate::Role,
 };
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep_until};
@@ -25,7 +26,7 @@ use super::{
 };
 use crate::{
     observe::inspect::{AgentStateText, MethodProfile, MethodsQuery, StateQuery},
-    rpc::{MAX_LOG_LINES, PeerQuery},
+    rpc::{AgentCallError, MAX_LOG_LINES, PeerQuery},
 };
 
 /// Starts an agent.
@@ -207,8 +208,18 @@ pub(super) async fn relocate(control: &Control, request: MoveAgent) -> ApiResult
 pub(super) async fn logs(control: &Control, request: AgentLogs) -> ApiResult<LogPage> {
     let AgentLogs { name, lines, search, before } = request;
     let lines = up_to("lines", lines.unwrap_or(AgentLogs::DEFAULT_LINES), MAX_LOG_LINES)?;
-    let (lines, silent) = control.node.logs(&name, lines, &LogFilter { search, before }).await?;
+    let result = control.node.logs(&name, lines, &LogFilter { search, before }).await;
+    let (lines, silent) = result.map_err(log_error)?;
     Ok(LogPage { lines, silent })
+}
+
+/// Converts the error of reading a log, which unlike a call may be refused to a worker.
+pub(super) fn log_error(error: AgentCallError) -> ApiError {
+    if error == AgentCallError::Refused {
+        ErrorCode::Forbidden { required_role: Role::Operator }.into()
+    } else {
+        error.into()
+    }
 }
 
 pub(super) async fn explain(control: &Control, request: ExplainAgent) -> ApiResult<PlacementView> {

@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use covey_core::Input;
-use covey_host::{Host, HostEvent, LocalCallError};
+use covey_host::{HostEvent, LocalCallError};
 use covey_net::{FrameSink, Net, SendError, TrafficClass, Tunnel};
 use covey_os::task::TaskSet;
 use covey_raft::{ConsensusHandle, ProposeError, RaftTransport};
@@ -23,7 +23,9 @@ use tokio::time::Instant;
 use crate::{
     base::{Base, requests::RequestQueue, tunnel::Tunnels},
     guard::TokenSource,
-    rpc::{AgentMessage, Agents, FrameTransport, NodeRpc, Routes, RpcFault, UnsentReason},
+    rpc::{
+        AgentMessage, Agents, FrameTransport, HostedAgents, NodeRpc, Routes, RpcFault, UnsentReason,
+    },
 };
 
 /// Receiver of the frames and tunnels of members.
@@ -136,7 +138,7 @@ pub(crate) fn from_store(book: &[covey_store::StoredAddresses]) -> Vec<covey_net
     book.iter().map(to_addresses).collect()
 }
 
-impl Agents for Host {
+impl Agents for HostedAgents {
     async fn call(
         &self,
         (name, epoch): (&Name, Epoch),
@@ -162,7 +164,7 @@ impl Agents for Host {
             expects_response,
             trace,
         };
-        Self::call(self, name, epoch, call).await.map_err(|error| match error {
+        self.host.call(name, epoch, call).await.map_err(|error| match error {
             LocalCallError::Unknown | LocalCallError::StaleEpoch | LocalCallError::Stopping => {
                 RpcFault::NotHere
             }
@@ -178,13 +180,18 @@ impl Agents for Host {
     }
 
     fn logs(&self, name: &Name, lines: usize, stored_filter: Option<&LogFilter>) -> Vec<LogLine> {
-        let logs = Self::logs(self);
+        let logs = self.host.logs();
         stored_filter
             .map_or_else(|| logs.recent(name, lines), |filter| logs.find(name, lines, filter))
     }
 
+    async fn may_read_log(&self, name: &Name, member: NodeId) -> bool {
+        let name = name.clone();
+        self.requests.read(move |node| node.may_read_log(&name, member)).await.unwrap_or(false)
+    }
+
     fn store_log_copies(&self, from: NodeId, name: &Name, lines: Vec<LogLine>) {
-        Self::logs(self).store_copies(from, name, lines);
+        self.host.logs().store_copies(from, name, lines);
     }
 }
 

@@ -42,7 +42,8 @@ impl NodeHandle {
     ///
     /// # Errors
     ///
-    /// [`AgentCallError::Unknown`] if there is neither a line nor an agent of this name.
+    /// [`AgentCallError::Unknown`] if there is neither a line nor an agent of this name, and
+    /// [`AgentCallError::Refused`] if the owner of the agent keeps its lines from this node.
     pub async fn logs(
         &self,
         name: &Name,
@@ -54,6 +55,8 @@ impl NodeHandle {
             self.parts.rpc.logs(*node, name, lines, Some(filter), Self::COLLECT_TIMEOUT)
         };
         let responses = join_all(nodes.iter().map(read)).await;
+        let is_refused =
+            responses.iter().any(|response| matches!(response, Err(AgentCallError::Refused)));
         let silent = nodes.iter().zip(&responses).filter(|(_, response)| response.is_err());
         let silent = silent.map(|(node, _)| *node).collect();
         let max_lines = usize::try_from(lines.min(MAX_LOG_LINES)).unwrap_or_default();
@@ -61,6 +64,9 @@ impl NodeHandle {
         // Fails if the agent is unknown, which tells an unknown agent from an empty log.
         if newest_lines.is_empty() {
             self.last_node_of(name).await?;
+            if is_refused {
+                return Err(AgentCallError::Refused);
+            }
         }
         Ok((newest_lines, silent))
     }

@@ -84,6 +84,9 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         let Some(permit) = link.admit(0) else { return self.refuse(from, id, RpcFault::Busy) };
         let rpc = self.clone();
         self.spawn(async move {
+            if !rpc.shared.agents.may_read_log(&name, from).await {
+                return rpc.refuse(from, id, RpcFault::Refused);
+            }
             let lines = newest_lines(rpc.read_logs(name, lines, stored).await, MAX_BODY_LEN);
             let body = wire::to_bytes(&lines).ok();
             let frame = body.and_then(|body| frame::encode(&FrameHead::Lines { id }, &body));

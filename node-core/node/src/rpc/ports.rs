@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use covey_core::outbox::Route;
+use covey_host::Host;
 use covey_types::{
     Epoch, Name, NodeId,
     agent::{LogFilter, LogLine, TaskPriority},
@@ -15,6 +16,7 @@ use tokio::{
 };
 
 use super::RpcFault;
+use crate::base::requests::RequestQueue;
 
 /// Message to an agent.
 #[derive(Clone, Debug)]
@@ -52,8 +54,18 @@ pub(crate) trait Agents: Clone + Send + Sync + 'static {
     /// all that this node has stored.
     fn logs(&self, name: &Name, lines: usize, stored: Option<&LogFilter>) -> Vec<LogLine>;
 
+    /// Returns `true` if another member may read the log of an agent.
+    fn may_read_log(&self, name: &Name, member: NodeId) -> impl Future<Output = bool> + Send;
+
     /// Stores replicated log lines that an agent wrote on the node `from`.
     fn store_log_copies(&self, from: NodeId, name: &Name, lines: Vec<LogLine>);
+}
+
+/// Agents of the host, with the node that knows the choices of their owners.
+#[derive(Clone, Debug)]
+pub(crate) struct HostedAgents {
+    pub(crate) host: Host,
+    pub(crate) requests: RequestQueue,
 }
 
 /// Transport of frames to other nodes, batched and ordered per peer.

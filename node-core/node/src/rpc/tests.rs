@@ -284,6 +284,15 @@ async fn logs_come_from_the_node_that_has_them() {
 }
 
 #[tokio::test]
+async fn log_is_refused_to_a_member_that_may_not_read_it() {
+    let pair = Pair::new();
+
+    let result = pair.a.rpc.logs(B, &name("private"), 2, None, Duration::from_secs(60)).await;
+
+    assert_eq!(result.unwrap_err(), AgentCallError::Refused);
+}
+
+#[tokio::test]
 async fn log_replicas_are_stored_for_their_sender_unless_it_runs_no_agents() {
     let pair = Pair::new();
     let agent = name("echo");
@@ -645,6 +654,10 @@ impl Agents for FakeAgents {
             node: None,
         };
         [(1, "one"), (2, "two")].into_iter().map(line).take(lines).collect()
+    }
+
+    fn may_read_log(&self, name: &Name, _: NodeId) -> impl Future<Output = bool> + Send {
+        std::future::ready(name.as_str() != "private")
     }
 
     fn store_log_copies(&self, from: NodeId, name: &Name, lines: Vec<LogLine>) {

@@ -76,7 +76,7 @@ impl Messages {
 
     /// Returns the agents on this node.
     pub(crate) fn host(&self) -> &Host {
-        self.rpc.agents()
+        &self.rpc.agents().host
     }
 
     /// Returns the event feeds of the agents on this node.

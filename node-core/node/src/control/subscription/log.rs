@@ -16,6 +16,7 @@ use crate::{
     NodeHandle,
     control::{
         ApiError, ApiResult, Frame,
+        agent::log_error,
         rows::{self, RowChanges},
     },
     rpc::AgentCallError,
@@ -59,7 +60,7 @@ impl LogFeed {
             sleep_until(self.next_read_at).await;
             let lines = self.read(node).await;
             self.next_read_at = Instant::now() + Self::LOG_INTERVAL;
-            if let Some(frame) = self.frame(lines.map_err(ApiError::from)) {
+            if let Some(frame) = self.frame(lines.map_err(log_error)) {
                 return frame;
             }
         }
