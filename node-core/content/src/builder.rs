@@ -4,12 +4,13 @@
 //! nearby pages, and all others keep their ids. This is a probabilistic B-tree, as in Noms and
 //! Dolt.
 
-use std::{io, mem};
+use std::{collections::BTreeSet, io, mem};
 
 use covey_types::{ContentId, Name, content::ObjectId};
 
 use crate::{
     ContentError, ContentStore, StoredFolder,
+    file::MAX_REPEATED_PARTS,
     index::Class,
     page::{Attributes, Child, Entry, EntryKind, FileContent, Page, Part, PartList, Root},
     record::{RecordedLeaf, Totals},
@@ -125,6 +126,11 @@ impl ContentStore {
         mut parts: Vec<Part>,
         class: Class,
     ) -> Result<FileContent, ContentError> {
+        // Such a file could be stored, but not read again.
+        let distinct_parts = || parts.iter().map(|part| part.id).collect::<BTreeSet<_>>().len();
+        if parts.len() > MAX_REPEATED_PARTS && parts.len() - distinct_parts() > MAX_REPEATED_PARTS {
+            return Err(io::Error::other("it has too many zeros or repeated parts").into());
+        }
         let mut depth = 0;
         while parts.len() > MAX_DIRECT_ITEMS {
             let put_section = |parts: Vec<Part>| {

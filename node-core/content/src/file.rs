@@ -1,6 +1,7 @@
 //! Contents of files: cut into chunks, read from the store, and written to the disk.
 
 use std::{
+    collections::BTreeMap,
     fs::File,
     io::{self, Cursor, Read, Seek as _, SeekFrom, Write as _},
     path::Path,
@@ -25,6 +26,9 @@ pub(crate) const CHUNK_SIZE: (usize, usize, usize) =
 /// Maximum size of a file that is stored inside its leaf, in bytes. A separate object would cost a
 /// disk block, a sync and a request.
 pub(crate) const MAX_INLINE: usize = 4 << 10;
+/// Maximum number of parts of a file that repeat earlier ones: a tebibyte of zeros. Repeated pages
+/// multiply on each level, so without a limit a few of them could fill the memory.
+pub(crate) const MAX_REPEATED_PARTS: usize = 1 << 22;
 /// One file system block of zeros. A block is the smallest possible hole.
 const ZEROS: [u8; 4 << 10] = [0; 4 << 10];
 
@@ -100,14 +104,22 @@ impl ContentStore {
     pub(crate) fn chunks(&self, list: &PartList) -> Result<Vec<PlacedChunk>, ContentError> {
         let mut parts = list.parts.clone();
         for _ in 0..list.depth {
-            let mut next_level = Vec::new();
-            for part in parts {
-                let Some(Page::Parts(section)) = self.page(&part.id)? else {
+            let mut sections = BTreeMap::<ObjectId, Vec<Part>>::new();
+            let mut repeated_parts = 0;
+            for part in &parts {
+                if let Some(section) = sections.get(&part.id) {
+                    repeated_parts += section.len();
+                    if repeated_parts > MAX_REPEATED_PARTS {
+                        return Err(ContentError::Corrupt(part.id));
+                    }
+                } else if let Some(Page::Parts(section)) = self.page(&part.id)? {
+                    sections.insert(part.id, section.parts);
+                } else {
                     return Err(ContentError::Corrupt(part.id));
-                };
-                next_level.extend(section.parts);
+                }
             }
-            parts = next_level;
+            parts =
+                parts.iter().filter_map(|part| sections.get(&part.id)).flatten().copied().collect();
         }
         let mut end = 0_u64;
         let assign_offset = |Part { id, length }| {

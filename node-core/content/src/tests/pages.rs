@@ -4,7 +4,7 @@ use super::*;
 use crate::{
     builder::TreeBuilder,
     index::Class,
-    page::{Child, Entry, EntryKind, FileContent, Page, Part, Root},
+    page::{Child, Entry, EntryKind, FileContent, Page, Part, PartList, Root},
     path::{Bytes, TreePath},
 };
 
@@ -51,6 +51,20 @@ fn tree_that_repeats_a_branch_is_refused() {
     let leaves = store.leaves(&Root { depth: 1, children: vec![branch; 2], ..root });
 
     assert!(matches!(leaves, Err(ContentError::Corrupt(object)) if object == id));
+}
+
+#[test]
+fn file_whose_pages_multiply_beyond_the_limit_is_refused() {
+    let (_folder, store) = store(AMPLE_QUOTA);
+    let nested = |width: usize| {
+        let parts = |id| vec![Part { id, length: 1 }; width];
+        let section = PartList { depth: 0, parts: parts(store::hash(b"a")) };
+        let id = store.put(&Page::Parts(section).encode(), Class::Data).unwrap();
+        store.chunks(&PartList { depth: 1, parts: parts(id) }).map(|chunks| chunks.len())
+    };
+
+    assert_eq!(nested(100).unwrap(), 10_000);
+    assert!(matches!(nested(4_000), Err(ContentError::Corrupt(_))));
 }
 
 #[test]
