@@ -26,6 +26,9 @@ const XATTR_PREFIX: &str = "SCHILY.xattr.";
 /// Bytes of small files that are buffered in memory until the archive is read to its end. The rest
 /// is buffered in a temporary file.
 const SPOOL_LEN: usize = 8 << 20;
+/// Maximum size of the holes in all sparse files of an archive, in bytes. Holes take no room in the
+/// archive, but are read like other bytes.
+const MAX_HOLES_SIZE: u64 = 1 << 40;
 
 /// Entry of an archive that was read.
 #[derive(Clone, Debug)]
@@ -59,6 +62,7 @@ impl ContentStore {
         // Maps the number of each file with hard links to its first path in sorted order, once that
         // is known.
         let mut first_paths = BTreeMap::new();
+        let mut holes_size = 0_u64;
         for (number, member) in archive.entries()?.enumerate() {
             let mut member = member?;
             let kind = member.header().entry_type();
@@ -66,6 +70,13 @@ impl ContentStore {
                 continue;
             }
             let path = TreePath::from_path(&member.path()?)?;
+            if kind.is_gnu_sparse() {
+                holes_size = holes_size.saturating_add(holes_of(&member)?);
+                if holes_size > MAX_HOLES_SIZE {
+                    let error = io::Error::other("the sparse files have more than 1 TiB of holes");
+                    return Err(ContentError::from(error).at(&path.to_path()));
+                }
+            }
             let member = if kind.is_hard_link() {
                 let target = TreePath::from_path(&member.link_name()?.unwrap_or_default())?;
                 let first = members.get(&target).ok_or_else(|| target.to_error())?;
@@ -227,6 +238,11 @@ impl MemberKind {
             }
         }
     }
+}
+
+/// Returns the size of the holes in a sparse file, in bytes.
+fn holes_of(member: &tar::Entry<'_, impl Read>) -> io::Result<u64> {
+    Ok(member.size().saturating_sub(member.header().entry_size()?))
 }
 
 /// Returns the attributes of an archive entry. The owner is omitted, because restored files belong

@@ -128,6 +128,28 @@ fn pipe_in_an_archive_is_refused() {
 }
 
 #[test]
+fn sparse_file_in_an_archive_is_stored_unless_it_is_huge() {
+    let (_folder, store) = store(AMPLE_QUOTA);
+    let put_hole = |size: u64| {
+        let mut header = tar::Header::new_gnu();
+        header.set_entry_type(tar::EntryType::GNUSparse);
+        header.set_mode(0o600);
+        header.set_size(0);
+        let gnu = header.as_gnu_mut().unwrap();
+        gnu.set_real_size(size);
+        gnu.sparse[0].set_offset(size);
+        gnu.sparse[0].set_length(0);
+        let mut archive = tar::Builder::new(Vec::new());
+        archive.append_data(&mut header, "disk", io::empty()).unwrap();
+        store.put_archive(&*archive.into_inner().unwrap())
+    };
+
+    assert_eq!(store.summary(put_hole(100_000).unwrap()).unwrap().size, 100_000);
+    let error = put_hole(1 << 60).unwrap_err().to_string();
+    assert!(error.contains("1 TiB of holes"), "{error}");
+}
+
+#[test]
 fn digest_covers_content_and_no_attributes() {
     let (_folder, store) = store(AMPLE_QUOTA);
     let source = varied_folder();
