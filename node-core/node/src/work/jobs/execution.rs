@@ -15,7 +15,7 @@ use std::{
 use covey_content::ContentError;
 use covey_host::{Host, JobError, JobIdentity, JobProgram, JobSpool, JobStream};
 use covey_os::folder;
-use covey_state::balancer::{AttemptEnd, JobTerms, Queue, Task, TaskValue};
+use covey_state::balancer::{AttemptEnd, JobTerms, NewTask, Queue, Task, TaskValue};
 use covey_types::{
     ContentId, DurationExt as _, Name, NodeId,
     agent::{DataFolder, Isolation, Program},
@@ -226,7 +226,7 @@ impl JobExecution {
             return Err(ExecutionError::NotBegun("all processors of the computer are busy"));
         };
         let (terms, has_alternative) = self.authorise(task).await?;
-        let spec = job_of(task)?.clone();
+        let spec = job_of(&task.spec)?.clone();
         let work = folder.join("work");
         let input = folder.join("input");
         // `io::Error::other` hides the kind of the error. A full disk then does not fail the job:
@@ -376,11 +376,11 @@ impl JobExecution {
 
 /// Returns the specification of a job. The submitter chose the queue, by which this node has accepted
 /// the job, so both must state the same isolation and secrets.
-fn job_of(task: &Task) -> Result<&JobSpec, ExecutionError> {
-    let spec = task.spec.payload.job().ok_or(ExecutionError::NoJob)?;
+fn job_of(task: &NewTask) -> Result<&JobSpec, ExecutionError> {
+    let spec = task.payload.job().ok_or(ExecutionError::NoJob)?;
     let isolation = Isolation::from_confinement(spec.confinement.as_ref());
     let secrets: BTreeSet<_> = spec.secrets.iter().cloned().collect();
-    let queue = task.spec.queue.job();
+    let queue = task.queue.job();
     let is_as_stated =
         queue.is_some_and(|queue| queue.isolation == isolation && queue.secrets == secrets);
     if is_as_stated { Ok(spec) } else { Err(ExecutionError::WrongQueue) }
@@ -660,6 +660,18 @@ mod tests {
         let error = store.restore(files, &work).unwrap_err();
 
         assert_eq!(duplicate_file_name(&error.into(), &work).as_deref(), Some("pages/index.html"));
+    }
+
+    #[test]
+    fn job_with_a_secret_that_its_queue_omits_is_refused() {
+        let task = |spec: &JobSpec| NewTask::job(spec, NodeId([1; 32])).unwrap();
+        let secrets = vec!["API_TOKEN".parse().unwrap()];
+        let honest = task(&JobSpec { secrets, ..JobSpec::default() });
+
+        let concealed = NewTask { queue: task(&JobSpec::default()).queue, ..honest.clone() };
+
+        assert_eq!(job_of(&honest).unwrap().secrets.len(), 1);
+        assert!(matches!(job_of(&concealed), Err(ExecutionError::WrongQueue)));
     }
 
     #[test]
