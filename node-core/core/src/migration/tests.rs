@@ -3,7 +3,8 @@
 use std::{iter, sync::Arc, time::Duration};
 
 use covey_types::{
-    agent::{AgentPhase, AgentStatus},
+    agent::{AgentPhase, AgentSpec, AgentStatus, DataSetId, Intent, Program, Runtime},
+    audience::Audience,
     certificate::{Certificate, Role},
     hlc::{Clock, Stamp},
     ids::{Epoch, Incarnation, Name, NodeId},
@@ -85,6 +86,36 @@ fn only_hosts_read_and_write_the_state_of_an_agent() {
         let senders = [worker, observer, NodeId([9; 32])];
         let verdicts = senders.map(|sender| is_authorised(sender, ME, &message, view));
         assert_eq!(verdicts, [true, false, false], "{message:?}");
+    }
+}
+
+#[test]
+fn only_keepers_read_and_write_the_state_of_an_agent() {
+    let name = Name::new("counter").unwrap();
+    let mut out = Outbox::new(Clock::new(ME, Wall(0)), [1; 32]);
+    let mut gossip = gossip_with_snapshots(&name, &mut out);
+    let [keeper, _] = HOLDERS;
+    let mut spec = AgentSpec::new(name.clone(), Runtime::Program(Program::default()));
+    spec.placement.keepers = Audience::Only([keeper].into());
+    let data_set = DataSetId::default();
+    let intent = Intent { run: true, generation: 1, moves: 0, pin: None, owner: ME, data_set };
+    gossip.share(NOW, SharedKey::Spec(name.clone()), SharedValue::Spec(Arc::new(spec)), &mut out);
+    let intent = SharedValue::Intent(Arc::new(intent));
+    gossip.share(NOW, SharedKey::Intent(name.clone()), intent, &mut out);
+    let roster = roster();
+    let membership = Membership::new(NOW, ME, Incarnation(1));
+    let view = LocalView { now: NOW, gossip: &gossip, roster: &roster, membership: &membership };
+    let (id, epoch) = (TransferId(1), Epoch(1));
+    let version = SnapshotVersion { generation: 1, epoch, seq: 2 };
+
+    for message in [
+        MigrationMessage::Fetch { id, name: name.clone() },
+        MigrationMessage::StoreSnapshot { id, name: name.clone(), version },
+        MigrationMessage::Merge { id, name: name.clone(), epoch },
+        MigrationMessage::Offer { id, name, epoch, generation: 1, cause: None },
+    ] {
+        let verdicts = HOLDERS.map(|sender| is_authorised(sender, ME, &message, view));
+        assert_eq!(verdicts, [true, false], "{message:?}");
     }
 }
 
