@@ -3,6 +3,7 @@
 mod assistants;
 mod bindings;
 mod commands;
+mod content;
 mod effects;
 mod endpoints;
 mod errors;
