@@ -25,7 +25,7 @@ use crate::{
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum Role {
-    /// Sees everything, changes nothing, hosts nothing.
+    /// Sees the state of the cluster; changes nothing, hosts nothing.
     Observer,
     /// Hosts agents and calls them; changes nothing.
     Worker,

@@ -20,7 +20,7 @@ where
 }
 
 pub(crate) const ROLES: Choices = &[
-    ("observer", "Reads everything, changes nothing, hosts nothing"),
+    ("observer", "Sees computers, agents and events; changes and hosts nothing"),
     ("worker", "Hosts agents and calls them"),
     ("operator", "Starts, stops and moves agents"),
     ("admin", "Admits and revokes members"),
