@@ -7,7 +7,7 @@ use covey_types::{
     certificate::{Certificate, Role},
     event::EventKind,
     hlc::Stamp,
-    ids::{Name, NodeId, Ticket},
+    ids::{Name, Ticket},
     time::{Now, Wall},
 };
 use ed25519_dalek::SigningKey;

@@ -209,7 +209,7 @@ impl Pairing {
         if let Ok(request) = self.displayed_request(from).cloned() {
             match request.approval {
                 Approval::Accepted(role) => {
-                    self.issue(now, from, &request.hello.name, role, None)?
+                    self.issue(now, from, &request.hello.name, role, None)?;
                 }
                 Approval::Open | Approval::Confirmed => {
                     self.join_requests.approve(from, Approval::Confirmed);

@@ -138,11 +138,7 @@ async fn start(
     let token = grant_rights(programs, context, program, &prepared_program, &mut command).await?;
     let mut child = programs.spawner()?.spawn(command, lease_end).await?;
     let group = group_of(&child)?;
-    programs.watch(group.as_raw_pid(), context.instance);
-    let group_id = group.as_raw_pid().unsigned_abs();
-    if let Some(lease_end) = programs.set_process_group(context.instance, Some(group_id)) {
-        programs.spawner()?.extend_lease(group_id, lease_end).await;
-    }
+    register_group(programs, context, group).await?;
     let stdout = child.stdout.take().ok_or_else(|| missing("output"))?;
     let stderr = child.stderr.take().ok_or_else(|| missing("error output"))?;
     let (signal_sender, signals) = mpsc::channel(SIGNAL_CAPACITY);
@@ -194,6 +190,20 @@ async fn start(
         _input: input,
         _token: token,
     })
+}
+
+/// Records the process group of an instance, and passes the current end of its lease to the guard.
+async fn register_group(
+    programs: &Programs,
+    context: ProgramParts<'_>,
+    group: Pid,
+) -> Result<(), ProgramStartError> {
+    programs.watch(group.as_raw_pid(), context.instance);
+    let group_id = group.as_raw_pid().unsigned_abs();
+    if let Some(lease_end) = programs.set_process_group(context.instance, Some(group_id)) {
+        programs.spawner()?.extend_lease(group_id, lease_end).await;
+    }
+    Ok(())
 }
 
 /// Gives the finished `command` of an agent its access token and its confinement.

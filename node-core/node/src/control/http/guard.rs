@@ -83,9 +83,9 @@ pub(super) async fn token(
 
 /// Returns the control interface with the rights of the first valid token: that of the node, or that
 /// of a running program.
-pub(super) fn authenticate<'a>(
+pub(super) fn authenticate(
     shared: &HttpState,
-    tokens: impl IntoIterator<Item = &'a str>,
+    tokens: impl IntoIterator<Item = impl AsRef<str>>,
 ) -> ApiResult<Control> {
     let control_for = |text: &str| {
         if shared.token.is(text) {
@@ -94,7 +94,8 @@ pub(super) fn authenticate<'a>(
             shared.control.for_token(text)
         }
     };
-    tokens.into_iter().find_map(control_for).ok_or_else(|| ErrorCode::Unauthorized.into())
+    let control = tokens.into_iter().find_map(|token| control_for(token.as_ref()));
+    control.ok_or_else(|| ErrorCode::Unauthorized.into())
 }
 
 /// Rejects programs.
