@@ -3,6 +3,7 @@
 use std::{
     collections::{BTreeMap, VecDeque},
     error::Error as _,
+    fs,
     io::{self, Write as _},
     path::Path,
     thread,
@@ -503,7 +504,7 @@ fn set_mode(folder: &Dir, path: &Path, mode: u32) -> io::Result<()> {
 
 #[cfg(all(test, unix))]
 mod tests {
-    use std::{fs, os::unix::fs::PermissionsExt as _};
+    use std::os::unix::fs::PermissionsExt as _;
 
     use tar::{EntryType, Header};
 

@@ -3,7 +3,7 @@
 //! Paths are compared with lists byte by byte, before any decoding. A path with dot segments,
 //! escapes, doubled slashes or capitals is in no list, however a server would read that path.
 
-/// Paths of the OpenAI API, and of its common extensions, at which a POST request runs a model.
+/// Paths of the OpenAI-compatible API and its common extensions at which a POST runs a model.
 pub const INFERENCE_PATHS: [&str; 19] = [
     "/v1/chat/completions",
     "/v1/completions",

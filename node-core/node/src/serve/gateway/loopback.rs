@@ -30,7 +30,7 @@ impl LoopbackListener {
         loop {
             match Self::bind_once(address) {
                 Err(error) if error.kind() == io::ErrorKind::AddrInUse && retries > 0 => {
-                    retries -= 1
+                    retries -= 1;
                 }
                 result => return result,
             }
