@@ -39,9 +39,11 @@ test("member is listed with role, last contact, version, address, key, and who a
   const actions = { onrole: () => undefined, onrevoke: () => undefined };
   const props = { nodes: [member], now: NOW, nodeName: () => "studio", reason: null, ...actions };
 
-  const text = render(Members, { props }).body.replaceAll(/<[^>]*>|\s+/g, " ");
+  const { body } = render(Members, { props });
 
+  const text = body.replaceAll(/<[^>]*>|\s+/g, " ");
+  expect(body).toContain('title="Fingerprint bbbb');
   expect(text.replaceAll(/ +/g, " ")).toMatch(
-    /attic.*Operator.*5 min ago.*0\.2\.0.*192\.168\.1\.7.*bbbbbbbb.*3 h ago by studio.*Remove/,
+    /attic.*Operator.*5 min ago.*0\.2\.0.*192\.168\.1\.7.*3 h ago by studio.*Remove/,
   );
 });
