@@ -142,7 +142,15 @@ async function runBackup(fails) {
 
 async function loseComputer() {
   const victim = others[random(others.length)];
-  await moveAgent(studio, "hello", victim);
+  if ((await findAgent(studio, "hello")).node !== victim.id)
+    await moveAgent(studio, "hello", victim);
+  // A loss in the middle of a move has another story, so the move must be over on every node.
+  for (const observer of cluster.nodes)
+    await waitUntil(`${observer.name} knows the host of hello`, async () => {
+      const { node, phase } = await findAgent(observer, "hello");
+      return node === victim.id && phase === "running";
+    });
+  await compareAll("hello moved");
   const predicted = await waitUntil("hello has a takeover", async () => {
     const { node, takeover } = await findAgent(studio, "hello");
     return node === victim.id && takeover?.node;
@@ -407,6 +415,7 @@ test(`screens state the truth under random faults, with seed ${SEED}`, async (t)
     }
   } catch (error) {
     t.diagnostic(cluster.logs());
+    t.diagnostic(await home.locator("main").innerText());
     throw error;
   }
   const sorted = delays.map(Math.round).toSorted((a, b) => a - b);
