@@ -57,12 +57,20 @@ fn without_full_stop(error: &CronError) -> String {
     error.to_string().trim_end_matches('.').to_owned()
 }
 
+/// Returns `true` if a day must match the day of the month and the day of the week. As in Vixie
+/// cron, either is enough unless one of the two fields begins with `*`, as `*/2` does.
+fn needs_both_days(line: &str) -> bool {
+    let fields = line.split_whitespace().rev();
+    fields.step_by(2).take(2).any(|field| field.starts_with('*'))
+}
+
 impl Calendar {
     /// Parses a cron line and the name of a time zone.
     pub(crate) fn new(line: &str, zone: &str) -> Result<Self, CalendarError> {
         let parsed_zone: Option<Tz> = zone.parse().ok();
         let zone = parsed_zone.ok_or_else(|| CalendarError::Zone(zone.to_owned()))?;
-        let parser = CronParser::builder().year(Year::Disallowed);
+        let parser =
+            CronParser::builder().year(Year::Disallowed).dom_and_dow(needs_both_days(line));
         let parser = parser.fixed_time_rule(FixedTimeRule::NoWildcard).build();
         let cron = parser.parse(line).map_err(CalendarError::Line)?;
         Ok(Self { cron, zone })

@@ -60,6 +60,20 @@ fn interval_follows_the_clock() {
 }
 
 #[test]
+fn both_day_fields_must_match_if_one_begins_with_a_star() {
+    let first_day = |line| {
+        let next = Calendar::new(line, "UTC").unwrap().next(Wall(YEAR_START_MS)).unwrap();
+        1 + (next.0 - YEAR_START_MS) / DAY_MS
+    };
+
+    // The Mondays of January 2026 are the 5th, 12th, 19th and 26th.
+    assert_eq!(first_day("0 0 */2 * 1"), 5);
+    assert_eq!(first_day("0 0 0 */2 * 1"), 5);
+    assert_eq!(first_day("0 0 15 * */3"), 31 + 15, "the 15th of February is a Sunday");
+    assert_eq!(first_day("0 0 3 * 1"), 3);
+}
+
+#[test]
 fn missed_runs_lead_to_one_run_or_none() {
     let nightly = Calendar::new("0 2 * * *", "UTC").unwrap();
     let night = |day: u64| Wall(YEAR_START_MS + day * DAY_MS + 2 * HOUR_MS);
