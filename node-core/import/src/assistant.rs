@@ -7,7 +7,7 @@ use covey_types::{
     agent::{AgentLimits, AgentSpec, PlacementStrategy, Program, Runtime, Stdio},
     secret::SecretName,
 };
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer, de::DeserializeOwned};
 use serde_json::Value;
 
 use crate::{
@@ -34,10 +34,13 @@ struct ConfiguredServer {
     command: String,
     #[serde(default)]
     args: Vec<String>,
-    #[serde(default)]
+    #[serde(default, deserialize_with = "texts_by_name")]
     env: BTreeMap<String, String>,
     cwd: Option<String>,
+    #[serde(alias = "serverUrl", alias = "httpUrl")]
     url: Option<String>,
+    #[serde(default)]
+    disabled: bool,
     #[serde(flatten)]
     others: BTreeMap<String, Value>,
 }
@@ -47,13 +50,45 @@ const SETTINGS_FOLDERS: [&str; 2] = [".vscode", ".cursor"];
 /// Prefix of a placeholder for a value that the assistant asks its user for.
 const INPUT_PREFIX: &str = "${input:";
 
+/// Parses JSON as editors do, with comments and trailing commas.
+pub(crate) fn read_json<T: DeserializeOwned>(text: &str) -> Result<T, String> {
+    let mut text = text.trim_start_matches('\u{feff}').to_owned();
+    json_strip_comments::strip(&mut text).map_err(|error| format!("invalid comment: {error}"))?;
+    serde_json::from_str(&text).map_err(|error| error.to_string())
+}
+
+/// Deserializes variables whose values may also be numbers and switches; `null` unsets a variable.
+fn texts_by_name<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<BTreeMap<String, String>, D::Error> {
+    let values = BTreeMap::<String, Value>::deserialize(deserializer)?;
+    let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+    let values = values.into_iter().filter(|(_, value)| !value.is_null());
+    Ok(values.map(|(name, value)| (name, text(&value))).collect())
+}
+
+/// Returns the reason why a server becomes no agent.
+fn omission(server: &ConfiguredServer) -> Option<String> {
+    if server.disabled {
+        return Some("it is disabled in the configuration".to_owned());
+    }
+    if let Some(url) = &server.url {
+        return Some(format!("it runs at {url} already; keep its entry in the configuration"));
+    }
+    if server.command.is_empty() {
+        return Some("it has no command".to_owned());
+    }
+    let reason = "state `${input:…}` as the whole value of a variable in `env`, which becomes a secret";
+    has_partial_input(server).then(|| reason.to_owned())
+}
+
 /// Returns the plan for the configuration of an assistant.
 pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
     if !source.options.profiles.is_empty() {
         return Err("a configuration has no profiles; leave out `--with-profile`".to_owned());
     }
     let AssistantConfiguration { servers } =
-        serde_json::from_str(&source.text).map_err(|error| error.to_string())?;
+        read_json(&source.text)?;
     if servers.is_empty() {
         return Err("the file has neither `mcpServers` nor `servers`".to_owned());
     }
@@ -69,15 +104,8 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
     let mut agents = Vec::new();
     let mut notes = ImportNotes::default();
     for (name, mut server) in servers {
-        if let Some(url) = &server.url {
-            let note = format!("it runs at {url} already; keep its entry in the configuration");
-            notes.add(ImportNoteKind::LeftOut, Some(&name), note);
-            continue;
-        }
-        if has_partial_input(&server) {
-            let note = "state `${input:…}` as the whole value of a variable in `env`, which becomes a \
-                        secret";
-            notes.add(ImportNoteKind::LeftOut, Some(&name), note.to_owned());
+        if let Some(reason) = omission(&server) {
+            notes.add(ImportNoteKind::LeftOut, Some(&name), reason);
             continue;
         }
         for text in server.args.iter_mut().chain([&mut server.command]).chain(&mut server.cwd) {

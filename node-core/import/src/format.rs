@@ -32,7 +32,7 @@ impl FileFormat {
     pub fn of(name: &Path, text: &str) -> Option<Self> {
         let format = Self::by_name(name)?;
         let yaml = || Yaml::read(text, |text| Ok(text.to_owned())).ok();
-        let json = || serde_json::from_str::<Value>(text).ok();
+        let json = || assistant::read_json::<Value>(text).ok();
         // A file with a syntax error keeps the format of its name, so that its plan shows the error.
         let (is_workflow, is_format) = match format {
             Self::Compose => yaml().map_or((false, true), |root| {

@@ -31,7 +31,8 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
     notes.add(ImportNoteKind::Changed, None, note);
     let mut agents = Vec::new();
     for (line, number) in source.text.lines().zip(1..) {
-        if line.trim().is_empty() || line.starts_with('#') {
+        let line = line.trim_start_matches('\u{feff}').trim();
+        if line.is_empty() || line.starts_with('#') {
             continue;
         }
         let entry = line.split_once(':').filter(|(_, command)| !command.trim().is_empty());
@@ -44,13 +45,14 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
             notes.add(ImportNoteKind::Changed, Some(name), note.to_owned());
         }
         let sources = env.keys().map(|name| (name.clone(), ".env".to_owned())).collect();
+        let number_of_port = stated_port(command);
         let command = ["sh", "-c", command.trim()].map(str::to_owned).to_vec();
         let program = Program { command, env, folder: Some(folder.clone()), ..Program::default() };
         let agent = agent_name(source.options.prefix.as_ref(), name)?;
         let mut spec = AgentSpec::new(agent, Runtime::Program(program));
         spec.limits.memory_mib = AgentLimits::MAX_MEMORY_MIB;
         if name == WEB {
-            spec.ports.push(Port::default());
+            spec.ports.push(Port { number: number_of_port, ..Port::default() });
             spec.limits.start_ms = SERVER_START_MS;
         }
         if name == RELEASE {
@@ -69,4 +71,23 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
         agent.after.extend(release.clone());
     }
     ImportPlan::new(agents, notes)
+}
+
+/// Returns the port that a command sets for itself, as in `PORT=3000 puma` and `env PORT=3000 puma`.
+fn stated_port(command: &str) -> Option<u16> {
+    let words = command.split_whitespace().skip_while(|word| *word == "env");
+    let mut assignments = words.take_while(|word| word.contains('='));
+    assignments.find_map(|word| word.strip_prefix("PORT=")?.parse().ok())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn command_may_set_its_own_port() {
+        let commands = [" env A=1 PORT=3000 puma", "PORT=4000 node", "PORT=$PORT x", "echo PORT=1"];
+
+        assert_eq!(commands.map(stated_port), [Some(3000), Some(4000), None, None]);
+    }
 }

@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, path::Path};
 use covey_types::{Name, agent::Runtime};
 
 use crate::{
-    FileFormat, ImportAccess, ImportError, ImportNeed, ImportOptions, ImportPlan, Yaml, plan_text,
+    FileFormat, ImportAccess, ImportError, ImportNeed, ImportNoteKind, ImportOptions, ImportPlan, Yaml, plan_text,
     variables::Variables,
 };
 
@@ -36,6 +36,7 @@ fn references_follow_the_rules_of_compose() {
         ("$SET-${SET}$$SET", "a-a$SET"),
         ("${QUOTED}", "x a\n$"),
         ("$RAW", "$SET"),
+        ("$2y$10 ^a$|b secret$", "$2y$10 ^a$|b secret$"),
         ("${EMPTY:-d}${EMPTY-d}${UNSET-d}", "dd"),
         ("${UNSET:-${SET}/x}", "a/x"),
         ("${SET:+yes}${EMPTY:+no}${EMPTY+yes}", "yesyes"),
@@ -45,9 +46,39 @@ fn references_follow_the_rules_of_compose() {
     assert_eq!(variables.unset().count(), 0);
     assert_eq!(variables.expand("<$UNSET>").as_deref(), Ok("<>"));
     assert_eq!(variables.unset().collect::<Vec<_>>(), ["UNSET"]);
-    for text in ["$5", "${SET", "${SET!}", "${EMPTY:?gone}"] {
+    for text in ["${5}", "${SET", "${SET!}", "${EMPTY:?gone}"] {
         assert!(variables.expand(text).is_err(), "{text}");
     }
+}
+
+#[test]
+fn environment_files_are_read_as_compose_reads_them() {
+    let file = "\u{feff}A=1\r\nB: 2\nC='it\\'s\\n'\nD=0\nD=3\nE=$D # c\nF=\"a\" G=b\nH=x#y\n";
+
+    let variables = Variables::new(BTreeMap::new(), file).unwrap();
+
+    let values = ["A", "B", "C", "D", "E", "F", "G", "H"].map(|name| variables.get(name).unwrap());
+    assert_eq!(values, ["1", "2", "it's\\n", "3", "3", "a", "b", "x#y"]);
+}
+
+#[test]
+fn configuration_of_an_assistant_is_read_as_editors_read_it() {
+    let text = r#"{ // Servers
+        "mcpServers": {
+            "hub": { "command": "hub", "env": { "RETRIES": 3 }, "disabled": false, },
+            /* Not in use. */ "old": { "command": "old", "disabled": true },
+            "far": { "serverUrl": "https://example.org/mcp" },
+        },
+    }"#;
+    let name = Path::new("mcp.json");
+
+    let plan = plan_text(name, text.to_owned(), &ImportOptions::default()).unwrap();
+
+    assert_eq!(FileFormat::of(name, text), Some(FileFormat::Assistant));
+    assert_eq!(plan.agents.len(), 1);
+    assert_eq!(plan.agents[0].secrets[0].value.reveal(), "3");
+    let left_out = plan.notes.0.iter().filter(|note| note.kind == ImportNoteKind::LeftOut);
+    assert_eq!(left_out.flat_map(|note| note.services.clone()).collect::<Vec<_>>(), ["far", "old"]);
 }
 
 #[test]

@@ -50,6 +50,18 @@ impl Variables {
         pairs
     }
 
+    /// Runs `read` with the variables of an environment file in addition, which are gone afterwards.
+    pub(crate) fn with_file<T>(
+        &mut self,
+        text: &str,
+        read: impl FnOnce(&mut Self) -> Result<T, String>,
+    ) -> Result<T, String> {
+        let values = self.values.clone();
+        let result = self.read_lines(text).and_then(|_| read(self));
+        self.values = values;
+        result
+    }
+
     /// Replaces the references in `text`: `$NAME`, `${NAME}`, and with an operator
     /// `${NAME:-default}`, `${NAME:?error}` or `${NAME:+replacement}`. Without the colon, an empty
     /// variable counts as set.
@@ -68,8 +80,13 @@ impl Variables {
                 out.push_str(&self.value(reference)?);
                 rest = after.strip_prefix('}').unwrap_or(after);
             } else {
+                // A `$` before no name stands for itself, as at the end of a regular expression.
                 let (name, after) = split_name(after);
-                out.push_str(&self.value(name)?);
+                if name.is_empty() {
+                    out.push('$');
+                } else {
+                    out.push_str(&self.value(name)?);
+                }
                 rest = after;
             }
             if out.len() > Self::MAX_LEN {
@@ -84,7 +101,7 @@ impl Variables {
     fn value(&mut self, reference: &str) -> Result<String, String> {
         let (name, operation) = split_name(reference);
         if name.is_empty() {
-            return Err("a `$` precedes no variable; write `$$` for the character".to_owned());
+            return Err(format!("`${{{reference}}}` names no variable; write `$$` for a `$`"));
         }
         let value = self.values.get(name).cloned();
         self.used.extend(value.clone().map(|value| (name.to_owned(), value)));
@@ -110,24 +127,28 @@ impl Variables {
         }
     }
 
-    /// Reads lines of `NAME=value`; a line with only a name takes the existing value of that
-    /// variable. Later lines can reference the variables of earlier ones.
+    /// Reads lines of `NAME=value` or `NAME: value`; a line with only a name takes the existing
+    /// value of that variable. Later lines can reference and replace the variables of earlier ones.
     fn read_lines(&mut self, text: &str) -> Result<Vec<(String, String)>, String> {
+        let given: BTreeSet<String> = self.values.keys().cloned().collect();
+        let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
         let mut pairs = Vec::new();
         let mut rest = text.trim_start();
         while !rest.is_empty() {
             let (line, next_lines) = rest.split_once('\n').unwrap_or((rest, ""));
-            let (entry, has_value) =
-                line.split_once('=').map_or((line, false), |(name, _)| (name, true));
+            let entry = line.split(['=', ':']).next().unwrap_or(line);
             let name = entry.strip_prefix("export ").unwrap_or(entry).trim();
             if line.starts_with('#') {
                 rest = next_lines;
-            } else if has_value {
-                let (_, value) = rest.split_once('=').unwrap_or_default();
-                let (value, next_lines) = self.read_value(value)?;
-                self.values.entry(name.to_owned()).or_insert_with(|| value.clone());
+            } else if entry.len() < line.len() {
+                let (_, value) = rest.split_once(['=', ':']).unwrap_or_default();
+                let (value, after) =
+                    self.read_value(value).map_err(|error| format!("{name}: {error}"))?;
+                if !given.contains(name) {
+                    self.values.insert(name.to_owned(), value.clone());
+                }
                 pairs.push((name.to_owned(), value));
-                rest = next_lines;
+                rest = after;
             } else {
                 pairs.extend(self.get(name).map(|value| (name.to_owned(), value.to_owned())));
                 rest = next_lines;
@@ -137,18 +158,17 @@ impl Variables {
         Ok(pairs)
     }
 
-    /// Parses the value at the start of `text`, and returns it with the remaining lines. A quoted
-    /// value may span several lines. References are expanded, except within single quotes.
+    /// Parses the value at the start of `text`, and returns it with the rest. A quoted value may
+    /// span several lines. References are expanded, except within single quotes.
     fn read_value<'t>(&mut self, text: &'t str) -> Result<(String, &'t str), String> {
-        let value = text.trim_start_matches([' ', '\t']);
-        let unclosed_quote = || "a value has a quote at its beginning alone".to_owned();
-        if let Some(inner) = value.strip_prefix('\'') {
-            let (value, after) = inner.split_once('\'').ok_or_else(unclosed_quote)?;
-            return Ok((value.to_owned(), after.split_once('\n').unwrap_or_default().1));
+        let text = text.trim_start_matches([' ', '\t']);
+        let unclosed_quote = || "the value has a quote at its beginning alone".to_owned();
+        if let Some(inner) = text.strip_prefix('\'') {
+            return unescape(inner, '\'').ok_or_else(unclosed_quote);
         }
-        if let Some(inner) = value.strip_prefix('"') {
-            let (value, after) = unescape(inner).ok_or_else(unclosed_quote)?;
-            return Ok((self.expand(&value)?, after.split_once('\n').unwrap_or_default().1));
+        if let Some(inner) = text.strip_prefix('"') {
+            let (value, after) = unescape(inner, '"').ok_or_else(unclosed_quote)?;
+            return Ok((self.expand(&value)?, after));
         }
         let (line, next_lines) = text.split_once('\n').unwrap_or((text, ""));
         let value = line.split_once(" #").map_or(line, |(value, _)| value);
@@ -179,20 +199,27 @@ fn closing_brace(text: &str) -> Option<usize> {
     None
 }
 
-/// Unescapes `text` up to its closing double quote, and returns it with the rest. `\$` becomes
-/// `$$`, so that `expand` does not treat it as a reference.
-fn unescape(text: &str) -> Option<(String, &str)> {
+/// Unescapes `text` up to its closing `quote`, and returns it with the rest. Within single quotes,
+/// only the quote has an escape. `\$` becomes `$$`, so that `expand` does not treat it as a
+/// reference.
+fn unescape(text: &str, quote: char) -> Option<(String, &str)> {
     let mut value = String::new();
     let mut chars = text.chars();
     loop {
         match chars.next()? {
-            '"' => return Some((value, chars.as_str())),
+            c if c == quote => return Some((value, chars.as_str())),
             '\\' => match chars.next()? {
+                c if c == quote => value.push(c),
+                c if quote == '\'' => value.extend(['\\', c]),
+                'a' => value.push('\u{7}'),
+                'b' => value.push('\u{8}'),
+                'f' => value.push('\u{c}'),
                 'n' => value.push('\n'),
                 'r' => value.push('\r'),
                 't' => value.push('\t'),
+                'v' => value.push('\u{b}'),
                 '$' => value.push_str("$$"),
-                c @ ('"' | '\\') => value.push(c),
+                '\\' => value.push('\\'),
                 c => value.extend(['\\', c]),
             },
             c => value.push(c),

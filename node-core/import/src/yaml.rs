@@ -25,9 +25,41 @@ pub enum Yaml {
     List(Rc<[Self]>),
     /// Keys and values, in the order of the file.
     Map(Rc<[(String, Self)]>),
+    /// Value with the tag `!override` of Compose, which replaces that of an earlier file. The tag
+    /// `!reset` overrides with [`Self::Null`].
+    Override(Rc<Self>),
+}
+
+/// Rules by which a document is read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Dialect {
+    /// Scalars keep their text, and tags have no meaning.
+    Plain,
+    /// Numbers and switches get the text that Compose gives them, and `!override` and `!reset` count.
+    Compose,
 }
 
 impl Yaml {
+    /// Creates a mapping.
+    pub(crate) fn map(pairs: impl IntoIterator<Item = (String, Self)>) -> Self {
+        Self::Map(pairs.into_iter().collect())
+    }
+
+    /// Returns the text of the scalar under `key`.
+    pub(crate) fn text_of(&self, key: &str) -> Option<&str> {
+        self.get(key)?.text()
+    }
+
+    /// Returns the elements of the list under `key`; a single value counts as a list of one.
+    pub(crate) fn items_of(&self, key: &str) -> &[Self] {
+        self.get(key).map(Self::items).unwrap_or_default()
+    }
+
+    /// Returns the keys and values of the mapping under `key`.
+    pub(crate) fn pairs_of(&self, key: &str) -> &[(String, Self)] {
+        self.get(key).map(Self::pairs).unwrap_or_default()
+    }
+
     /// Reads the only document of `text`; `expand` replaces the variables in a value.
     ///
     /// # Errors
@@ -37,8 +69,18 @@ impl Yaml {
         text: &str,
         expand: impl FnMut(&str) -> Result<String, String>,
     ) -> Result<Self, String> {
-        let parser = Parser::new_from_str(text);
-        let mut reader = YamlReader { parser, anchors: BTreeMap::new(), repeated_bytes: 0, expand };
+        Self::read_as(Dialect::Plain, text, expand)
+    }
+
+    /// Reads a document like [`Self::read`], by the rules of `dialect`.
+    pub(crate) fn read_as(
+        dialect: Dialect,
+        text: &str,
+        expand: impl FnMut(&str) -> Result<String, String>,
+    ) -> Result<Self, String> {
+        let parser = Parser::new_from_str(text.trim_start_matches('\u{feff}'));
+        let anchors = BTreeMap::new();
+        let mut reader = YamlReader { parser, dialect, anchors, repeated_bytes: 0, expand };
         let mut root = None;
         loop {
             let (event, line) = reader.next_event()?;
@@ -86,6 +128,7 @@ impl Yaml {
         match self {
             Self::Null => &[],
             Self::List(items) => items,
+            Self::Override(value) => value.items(),
             Self::Scalar(_) | Self::Quoted(_) | Self::Map(_) => std::slice::from_ref(self),
         }
     }
@@ -101,12 +144,35 @@ impl Yaml {
                 parsed_value.filter(is_scalar).unwrap_or_else(|| text.as_str().into())
             }
             Self::Quoted(text) => text.as_str().into(),
+            Self::Override(value) => value.to_json(),
             Self::List(items) => items.iter().map(Self::to_json).collect(),
             Self::Map(pairs) => {
                 pairs.iter().map(|(key, item)| (key.clone(), item.to_json())).collect()
             }
         }
     }
+}
+
+/// Returns the text that Compose makes of a number or a switch without quotes: `022` is `18`, `1.50`
+/// is `1.5`, and `True` is `true`. Returns `None` for any other text.
+fn typed_text(text: &str) -> Option<String> {
+    if matches!(text, "True" | "TRUE" | "False" | "FALSE") {
+        return Some(text.to_ascii_lowercase());
+    }
+    let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text);
+    if !unsigned.starts_with(|c: char| c.is_ascii_digit() || c == '.') {
+        return None;
+    }
+    let sign = if text.starts_with('-') { "-" } else { "" };
+    let number = unsigned.replace('_', "");
+    let prefixes = [("0x", 16), ("0o", 8), ("0b", 2), ("0", 8), ("", 10)];
+    let integer = prefixes.into_iter().find_map(|(prefix, radix)| {
+        let digits = number.strip_prefix(prefix).filter(|digits| !digits.starts_with('+'))?;
+        u64::from_str_radix(digits, radix).ok()
+    });
+    let fraction = || number.parse::<f64>().ok().filter(|value| value.is_finite());
+    let value = integer.map(|value| value.to_string());
+    value.or_else(|| fraction().map(|value| value.to_string())).map(|value| format!("{sign}{value}"))
 }
 
 fn check_depth(depth: usize, line: usize) -> Result<(), String> {
@@ -118,6 +184,7 @@ fn check_depth(depth: usize, line: usize) -> Result<(), String> {
 
 struct YamlReader<'t, F> {
     parser: Parser<'t, StrInput<'t>>,
+    dialect: Dialect,
     /// Finished values by the number of their anchor.
     anchors: BTreeMap<usize, Yaml>,
     /// Size of the values that aliases have repeated so far.
@@ -137,26 +204,29 @@ impl<'t, F: FnMut(&str) -> Result<String, String>> YamlReader<'t, F> {
 
     fn value(&mut self, event: Event<'t>, line: usize, depth: usize) -> Result<Yaml, String> {
         check_depth(depth, line)?;
-        let (anchor, value) = match event {
+        let (anchor, tag, value) = match event {
             Event::Alias(anchor) => {
                 let value = self.anchors.get(&anchor).cloned();
                 let value = value.ok_or_else(|| format!("line {line}: a value contains itself"))?;
                 self.count_repeated(&value, line, depth)?;
                 return Ok(value);
             }
-            Event::Scalar(text, style, anchor, _) => {
-                let is_null = style == ScalarStyle::Plain && matches!(&*text, "" | "~" | "null");
-                let expanded =
-                    (self.expand)(&text).map_err(|error| format!("line {line}: {error}"));
+            Event::Scalar(text, style, anchor, tag) => {
+                let is_plain = style == ScalarStyle::Plain
+                    && tag.as_ref().is_none_or(|tag| tag.suffix != "str");
+                let is_null = is_plain && matches!(&*text, "" | "~" | "null" | "Null" | "NULL");
+                let typed = typed_text(&text).filter(|_| is_plain && self.dialect == Dialect::Compose);
+                let expanded = (self.expand)(typed.as_deref().unwrap_or(&text))
+                    .map_err(|error| format!("line {line}: {error}"));
                 let value = match expanded? {
                     _ if is_null => Yaml::Null,
-                    text if style == ScalarStyle::Plain => Yaml::Scalar(text),
+                    text if is_plain => Yaml::Scalar(text),
                     text => Yaml::Quoted(text),
                 };
-                (anchor, value)
+                (anchor, tag, value)
             }
-            Event::SequenceStart(anchor, _) => (anchor, self.list(depth)?),
-            Event::MappingStart(anchor, _) => (anchor, self.map(depth)?),
+            Event::SequenceStart(anchor, tag) => (anchor, tag, self.list(depth)?),
+            Event::MappingStart(anchor, tag) => (anchor, tag, self.map(depth)?),
             Event::Nothing
             | Event::StreamStart
             | Event::StreamEnd
@@ -164,6 +234,12 @@ impl<'t, F: FnMut(&str) -> Result<String, String>> YamlReader<'t, F> {
             | Event::DocumentEnd
             | Event::SequenceEnd
             | Event::MappingEnd => return Err(format!("line {line}: expected a value")),
+        };
+        let tag = tag.filter(|_| self.dialect == Dialect::Compose);
+        let value = match tag.as_ref().map(|tag| tag.suffix.as_str()) {
+            Some("override") => Yaml::Override(Rc::new(value)),
+            Some("reset") => Yaml::Override(Rc::new(Yaml::Null)),
+            Some(_) | None => value,
         };
         // The parser reports 0 for a value without an anchor.
         if anchor > 0 {
@@ -181,6 +257,7 @@ impl<'t, F: FnMut(&str) -> Result<String, String>> YamlReader<'t, F> {
         }
         match value {
             Yaml::Null | Yaml::Scalar(_) | Yaml::Quoted(_) => Ok(()),
+            Yaml::Override(value) => self.count_repeated(value, line, depth + 1),
             Yaml::List(items) => {
                 items.iter().try_for_each(|item| self.count_repeated(item, line, depth + 1))
             }
