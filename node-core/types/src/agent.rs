@@ -1,5 +1,6 @@
 //! Agents: specification, desired state, and status of their instances.
 
+pub mod address;
 pub(crate) mod blob;
 mod catalog;
 mod confinement;

@@ -92,6 +92,12 @@ pub enum SettingProblem {
     /// Not the address of a mail server.
     #[error("{}", super::MailServerError)]
     NotMailServer,
+    /// Not a list of subnets.
+    #[error("expected IPv4 subnets or addresses, like 10.8.0.0/24, 192.168.1.5")]
+    NotSubnets,
+    /// Not a list of origins.
+    #[error("expected names of agents or origins, like chat, app://obsidian.md")]
+    NotOrigins,
 }
 
 impl SettingProblem {

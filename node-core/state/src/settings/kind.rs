@@ -8,8 +8,8 @@ use ts_rs::TS;
 use crate::{
     guard::RateRules,
     settings::{
-        AlertTargets, MailServer, MetricRules, Names, ServerAddress, SettingProblem, parse_span,
-        write_span,
+        AlertTargets, MailServer, MetricRules, Names, Origins, ServerAddress, SettingProblem,
+        Subnets, parse_span, write_span,
     },
 };
 
@@ -75,6 +75,16 @@ pub enum SettingKind {
         /// Default value.
         default: MailServer,
     },
+    /// List of subnets.
+    Subnets {
+        /// Default value.
+        default: Subnets,
+    },
+    /// List of origins.
+    Origins {
+        /// Default value.
+        default: Origins,
+    },
     /// Line of text.
     Text {
         /// Default value.
@@ -107,6 +117,10 @@ pub enum SettingValue {
     AlertTargets(AlertTargets),
     /// Address of an SMTP server.
     MailServer(MailServer),
+    /// List of subnets.
+    Subnets(Subnets),
+    /// List of origins.
+    Origins(Origins),
     /// Line of text.
     Text(String),
 }
@@ -159,6 +173,8 @@ impl SettingKind {
             Self::AlertRules { default } => SettingValue::AlertRules(default.clone()),
             Self::AlertTargets { default } => SettingValue::AlertTargets(default.clone()),
             Self::MailServer { default } => SettingValue::MailServer(default.clone()),
+            Self::Subnets { default } => SettingValue::Subnets(default.clone()),
+            Self::Origins { default } => SettingValue::Origins(default.clone()),
             Self::Text { default, .. } => SettingValue::Text(default.clone()),
         }
     }
@@ -217,6 +233,8 @@ impl SettingKind {
                 .parse()
                 .map(SettingValue::MailServer)
                 .map_err(|_cause| SettingProblem::NotMailServer),
+            Self::Subnets { .. } => text.parse().map(SettingValue::Subnets),
+            Self::Origins { .. } => text.parse().map(SettingValue::Origins),
             Self::Text { max, .. } => {
                 if text.chars().count() <= *max && !text.contains(char::is_control) {
                     return Ok(SettingValue::Text(text.to_owned()));
@@ -242,6 +260,8 @@ impl fmt::Display for SettingValue {
             Self::AlertRules(rules) => rules.fmt(f),
             Self::AlertTargets(targets) => targets.fmt(f),
             Self::MailServer(server) => server.fmt(f),
+            Self::Subnets(subnets) => subnets.fmt(f),
+            Self::Origins(origins) => origins.fmt(f),
             Self::Text(text) => f.write_str(text),
         }
     }

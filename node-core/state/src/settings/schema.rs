@@ -7,8 +7,8 @@ use covey_types::{ids::Name, node_summary::NodeSummary};
 use crate::{
     guard::RateRules,
     settings::{
-        AlertTargets, Level, MailServer, MetricRules, Names, ServerAddress, SettingKind,
-        SettingValue,
+        AlertTargets, Level, MailServer, MetricRules, Names, Origins, ServerAddress, SettingKind,
+        SettingValue, Subnets,
     },
 };
 
@@ -204,6 +204,18 @@ schema! {
         Count { min: 1, max: u32::MAX, unit: "MiB" }
         Data "Space for activity"
         "Most space for events on a computer; the oldest are deleted first.";
+    allowed_subnets: Subnets = Subnets::NONE, "gateway.allow" Node
+        Subnets {}
+        Network "Further networks"
+        "Devices in these subnets, such as a VPN at `10.8.0.0/24`, reach the agents that are open to your network.";
+    model_origins: Origins = Origins::NONE, "gateway.model_origins" Node
+        Origins {}
+        Network "Pages that may use models"
+        "Agents and origins whose pages may use the models: `chat, app://obsidian.md`.";
+    trusted_proxies: Subnets = Subnets::NONE, "gateway.proxies" Node
+        Subnets {}
+        Network "Trusted reverse proxies"
+        "Addresses of proxies, such as `127.0.0.1`, that may tell agents the address of a client.";
     invite_age: Duration = Duration::from_mins(10), "invites.age" Node
         Duration { min: Duration::from_mins(1), max: Duration::from_hours(24) }
         Network "Invites are valid for"

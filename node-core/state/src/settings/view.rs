@@ -72,6 +72,10 @@ pub enum SettingKindView {
     AlertTargets,
     /// Address of an SMTP server, such as `smtps://ann:password@mail.example.org`; empty: none.
     MailServer,
+    /// List of subnets.
+    Subnets,
+    /// List of origins.
+    Origins,
     /// Line of text.
     Text {
         /// Maximum number of characters.
@@ -202,6 +206,8 @@ impl From<&SettingKind> for SettingKindView {
             SettingKind::AlertRules { .. } => Self::AlertRules,
             SettingKind::AlertTargets { .. } => Self::AlertTargets,
             SettingKind::MailServer { .. } => Self::MailServer,
+            SettingKind::Subnets { .. } => Self::Subnets,
+            SettingKind::Origins { .. } => Self::Origins,
             SettingKind::Text { max, .. } => Self::Text { max: *max },
             SettingKind::Level { .. } => {
                 Self::Choice { choices: Level::ALL.map(|level| level.word().to_owned()).to_vec() }

@@ -5,8 +5,6 @@ use std::ops::RangeInclusive;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::{agent::SpecError, ids::Name};
-
 /// Port at which the program of an agent listens on loopback. Every member of the cluster reaches
 /// an HTTP port under the name of the agent, and a TCP port under its number.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -22,9 +20,20 @@ pub struct Port {
     #[ts(as = "Option<PortReach>", optional)]
     pub reach: PortReach,
     /// Further pages that may send requests to the port from a browser, at most 16: the name of an
-    /// agent, or an origin such as `http://localhost:3000` (RFC 6454).
+    /// agent, or an origin such as `http://localhost:3000` or `moz-extension://*` (RFC 6454).
     #[ts(as = "Option<Vec<String>>", optional)]
     pub origins: Vec<String>,
+    /// Further host names of the first HTTP port, at most 16, in lower case: `photos.example.org`,
+    /// or `*.example.org` for all names below. No other agent of the cluster has the same one.
+    #[ts(as = "Option<Vec<String>>", optional)]
+    pub hosts: Vec<String>,
+    /// `true` if a client address keeps its replica while that replica runs (session affinity).
+    #[ts(as = "Option<bool>", optional)]
+    pub affinity: bool,
+    /// Port number at which every member also serves the first HTTP port without the agent's name:
+    /// at `localhost`, and with the reach `lan` at its address in the local network.
+    #[ts(optional = nullable)]
+    pub published: Option<u16>,
 }
 
 impl Default for Port {
@@ -36,6 +45,9 @@ impl Default for Port {
             health: HealthCheck::default(),
             reach: PortReach::default(),
             origins: Vec::new(),
+            hosts: Vec::new(),
+            affinity: false,
+            published: None,
         }
     }
 }
@@ -48,10 +60,6 @@ impl Port {
     pub(super) const RESERVED_FOR_NODES: RangeInclusive<u16> = 4_700..=4_799;
     /// Maximum length of a name, in bytes.
     const MAX_NAME_LEN: usize = 32;
-    /// Maximum number of further origins, which exceeds the pages that use one service.
-    const MAX_ORIGINS: usize = 16;
-    /// Maximum length of the host and port of an origin, in bytes: the limit of DNS, and a port.
-    const MAX_HOST_LEN: usize = 259;
 
     /// Returns the environment variable with the number of the port.
     #[must_use]
@@ -66,6 +74,18 @@ impl Port {
         self.number.filter(|_| self.protocol == PortProtocol::Tcp && !self.belongs_to_nodes())
     }
 
+    /// Returns the published number, unless it is reserved for the nodes.
+    #[must_use]
+    pub fn published_number(&self) -> Option<u16> {
+        self.published.filter(|number| !Self::RESERVED_FOR_NODES.contains(number))
+    }
+
+    /// Returns the port to which the name of an agent leads: the first one that speaks HTTP.
+    #[must_use]
+    pub fn first_http(ports: &[Self]) -> Option<&Self> {
+        ports.iter().find(|port| port.protocol.is_http())
+    }
+
     /// Returns `true` if the local network reaches one of the ports.
     #[must_use]
     pub fn is_any_on_lan(ports: &[Self]) -> bool {
@@ -75,31 +95,6 @@ impl Port {
     /// Returns `true` if the port number is reserved for the nodes themselves.
     pub(super) fn belongs_to_nodes(&self) -> bool {
         self.number.is_some_and(|number| Self::RESERVED_FOR_NODES.contains(&number))
-    }
-
-    /// Validates the origins. Of the HTTP ports, browsers reach only the first through the gateway.
-    pub(super) fn check_origins(&self, is_first_http_port: bool) -> Result<(), SpecError> {
-        let is_reached = is_first_http_port || self.protocol == PortProtocol::Tcp;
-        if self.origins.is_empty() || is_reached && self.has_valid_origins() {
-            return Ok(());
-        }
-        let needs = "up to 16 names of agents or origins like http://localhost:3000, at a TCP port \
-                     or the first port that speaks HTTP";
-        Err(SpecError::Needs { field: "ports.origins", needs })
-    }
-
-    /// Returns `true` if each origin is the name of an agent, or a scheme and a host without a path.
-    fn has_valid_origins(&self) -> bool {
-        let is_valid = |origin: &String| match origin.split_once("://") {
-            Some((scheme, host)) => {
-                let allowed = |c: char| c.is_ascii_alphanumeric() || "-._:[]".contains(c);
-                matches!(scheme, "http" | "https")
-                    && (1..=Self::MAX_HOST_LEN).contains(&host.len())
-                    && host.chars().all(allowed)
-            }
-            None => Name::new(origin).is_ok() && !origin.contains(['/', ':']),
-        };
-        self.origins.len() <= Self::MAX_ORIGINS && self.origins.iter().all(is_valid)
     }
 
     /// Returns `true` if the name is valid.
@@ -139,8 +134,8 @@ pub enum PortReach {
     /// Programs on the computers of the cluster.
     #[default]
     Cluster,
-    /// Also all devices on the network of the computer that runs the agent, at
-    /// `http://NAME.local:4703`. Only the first HTTP port can have this reach.
+    /// Also all devices on the home network and in the allowed subnets: the first HTTP port at
+    /// `http://NAME.local:4703`, a TCP port at its number. Further HTTP ports have no address.
     Lan,
 }
 
@@ -173,10 +168,13 @@ impl Default for HealthCheck {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::agent::{AgentSpec, Program, Runtime};
+    use crate::{
+        agent::{AgentSpec, Program, Runtime},
+        ids::Name,
+    };
 
     #[test]
-    fn only_the_first_http_port_can_be_open_to_the_lan() {
+    fn only_ports_with_an_address_can_be_open_to_the_lan() {
         let port = |name: &str, protocol, reach| Port {
             name: name.to_owned(),
             protocol,
@@ -194,7 +192,7 @@ mod tests {
 
         assert!(is_valid(vec![tcp, web(PortReach::Lan), admin(PortReach::Cluster)]));
         assert!(!is_valid(vec![web(PortReach::Lan), admin(PortReach::Lan)]));
-        assert!(!is_valid(vec![port("tcp", PortProtocol::Tcp, PortReach::Lan)]));
+        assert!(is_valid(vec![port("tcp", PortProtocol::Tcp, PortReach::Lan)]));
     }
 
     #[test]
@@ -207,20 +205,5 @@ mod tests {
         assert_eq!(tcp_number(PortProtocol::Tcp, 5_432), Some(5_432));
         assert_eq!(tcp_number(PortProtocol::Http, 5_432), None);
         assert_eq!(tcp_number(PortProtocol::Tcp, 4_702), None);
-    }
-
-    #[test]
-    fn origin_is_an_agent_or_a_scheme_with_a_host() {
-        let is_valid = |origin: &str| {
-            Port { origins: vec![origin.to_owned()], ..Port::default() }.has_valid_origins()
-        };
-
-        for origin in ["shop", "http://localhost:3000", "https://example.org"] {
-            assert!(is_valid(origin), "{origin}");
-        }
-        for origin in ["", "*", "localhost:3000", "http://", "http://a/", "file://a", "http://*.a"]
-        {
-            assert!(!is_valid(origin), "{origin}");
-        }
     }
 }

@@ -8,8 +8,8 @@ use ts_rs::TS;
 use crate::{
     agent::{
         Confinement, Container, DataFolder, Dependency, Handoff, PartitionClass, Placement,
-        PlacementStrategy, Port, PortProtocol, PortReach, Program, RestartPolicy, RestartRule,
-        Runtime, RuntimeKind, Stdio, SupervisionGroup, relative_program,
+        PlacementStrategy, Port, PortProtocol, Program, RestartPolicy, RestartRule, Runtime,
+        RuntimeKind, Stdio, SupervisionGroup, relative_program,
     },
     ids::Name,
     metadata::{self, Metadata, MetadataError},
@@ -182,6 +182,9 @@ pub enum SpecError {
     /// Volume of a container in an unsupported form.
     #[error("the volume {volume:?} is neither NAME:/PATH nor /FOLDER:/PATH, with or without :ro")]
     Volume { volume: String },
+    /// Host name of another agent: remove it there first.
+    #[error("the host name {host} belongs to the agent {owner}")]
+    HostTaken { host: String, owner: Name },
 }
 
 impl AgentSpec {
@@ -371,11 +374,7 @@ impl AgentSpec {
             }
             let is_first_http_port =
                 speaks_http(port) && !self.ports.iter().take(index).any(speaks_http);
-            if port.reach == PortReach::Lan && !is_first_http_port {
-                let needs = "the first port that speaks HTTP: the address leads there";
-                return Err(SpecError::Needs { field: "ports.reach", needs });
-            }
-            port.check_origins(is_first_http_port)?;
+            port.check_addresses(self, is_first_http_port)?;
             if port.protocol == PortProtocol::Openai && !is_first_http_port {
                 let needs = "the models at the first port that speaks HTTP";
                 return Err(SpecError::Needs { field: "ports.protocol", needs });
