@@ -192,7 +192,10 @@ async fn addresses(client: &Client, name: &Name) -> CliResult<Vec<String>> {
                 "{name} has no address of its own; programs use its models at \
                  http://localhost:4702/v1"
             ),
-            Runtime::Builtin { .. } | Runtime::Program(_) | Runtime::Container(_) => {
+            Runtime::Builtin { .. }
+            | Runtime::Program(_)
+            | Runtime::Container(_)
+            | Runtime::Project(_) => {
                 format!("{name} has no port; start it with `--port` or `--tcp`, and `--replace`")
             }
         }));

@@ -168,12 +168,13 @@ impl Host {
                 InstanceRuntime::Endpoint(EndpointServer::Api(Arc::new(api)))
             }
             #[cfg(unix)]
-            Runtime::Program(_) | Runtime::Container(_) => {
+            Runtime::Program(_) | Runtime::Container(_) | Runtime::Project(_) => {
                 InstanceRuntime::Process(program::mailbox::Mailbox::new(&spec.limits))
             }
             #[cfg(not(unix))]
             Runtime::Program(_)
             | Runtime::Container(_)
+            | Runtime::Project(_)
             | Runtime::Endpoint { url: Some(_), .. } => {
                 let error = format!("programs do not run on {}", std::env::consts::OS);
                 return self.report_failed_start(&spec, epoch, ExitReason::CannotRun { error });

@@ -181,6 +181,10 @@ fn runtime_access(runtime: &Runtime) -> Vec<ImportAccess> {
     };
     match runtime {
         Runtime::Container(container) => container.volumes.iter().map(volume_access).collect(),
+        Runtime::Project(project) => {
+            let services = project.services.values();
+            services.flat_map(|service| &service.volumes).map(volume_access).collect()
+        }
         Runtime::Program(_) => vec![ImportAccess::UserFiles],
         Runtime::Builtin { .. } | Runtime::Endpoint { .. } => Vec::new(),
     }
@@ -193,7 +197,7 @@ fn command_line(runtime: &Runtime) -> Option<String> {
             container.entrypoint.iter().chain(&container.command).collect()
         }
         Runtime::Program(program) => program.command.iter().collect(),
-        Runtime::Builtin { .. } | Runtime::Endpoint { .. } => Vec::new(),
+        Runtime::Builtin { .. } | Runtime::Endpoint { .. } | Runtime::Project(_) => Vec::new(),
     };
     let quoted = |word: &&String| {
         let is_bare = !word.is_empty() && !word.contains(char::is_whitespace);

@@ -11,6 +11,7 @@ mod lineage;
 mod log;
 mod placement;
 mod port;
+mod project;
 mod protocol;
 mod queue;
 mod relation;
@@ -35,6 +36,10 @@ pub use lineage::{
 pub use log::{LogFilter, LogLine, LogPosition, LogStream};
 pub use placement::{Placement, PlacementStrategy, ProgramPolicy};
 pub use port::{HealthCheck, Port, PortProtocol, PortReach};
+pub use project::{
+    Project, ProjectService, PublishedPort, ServiceCheck, ServiceCondition, ServiceGpus,
+    ServiceNetwork, ServicePrivileges, ServiceUlimit, UdpPort,
+};
 pub use protocol::{is_callers_mistake, is_reserved};
 pub use queue::{MessageQueue, MessageRank, TaskPriority};
 pub use relation::{Dependency, GroupStrategy, Handoff, OnLoss, PartitionClass, SupervisionGroup};

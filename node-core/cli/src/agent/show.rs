@@ -76,6 +76,12 @@ fn specification_text(runtime: &Runtime, addresses: &[String]) -> String {
             ("volumes", shell_join(&container.volumes)),
             ("variables", container.env.keys().cloned().collect::<Vec<_>>().join(" ")),
         ],
+        Runtime::Project(project) => {
+            let services = project.services.iter();
+            services
+                .map(|(name, service)| ("service", format!("{name}: {}", service.image)))
+                .collect()
+        }
         Runtime::Endpoint { port, url } => {
             vec![("server", url.clone().unwrap_or_else(|| format!("localhost:{port}")))]
         }

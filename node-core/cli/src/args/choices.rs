@@ -84,6 +84,7 @@ pub(crate) const RUNTIMES: Choices = &[
     ("program", "Program on the node"),
     ("container", "Container on the node"),
     ("endpoint", "Server that runs on the node already"),
+    ("project", "Containers on the node that form a unit"),
 ];
 pub(crate) const NAME_STATES: Choices = &[
     ("registered", "Held by a node, for itself or for an agent"),

@@ -49,6 +49,9 @@ fn row(agent: &ImportedAgent) -> Vec<String> {
             command => command.join(" "),
         },
         Runtime::Container(container) => container.image.clone(),
+        Runtime::Project(project) => {
+            project.services.keys().cloned().collect::<Vec<_>>().join(", ")
+        }
         Runtime::Builtin { .. } => "-".to_owned(),
         Runtime::Endpoint { port, .. } => format!("port {port}"),
     };

@@ -612,9 +612,10 @@ fn displayed_state(state: PeerState) -> NodeState {
 /// Returns a runtime for display, without the contents of its files.
 fn without_contents(runtime: &Runtime) -> Runtime {
     match runtime {
-        Runtime::Builtin { .. } | Runtime::Container(_) | Runtime::Endpoint { .. } => {
-            runtime.clone()
-        }
+        Runtime::Builtin { .. }
+        | Runtime::Container(_)
+        | Runtime::Endpoint { .. }
+        | Runtime::Project(_) => runtime.clone(),
         Runtime::Program(program) => {
             let strip = |spec_file: &SpecFile| SpecFile {
                 path: spec_file.path.clone(),

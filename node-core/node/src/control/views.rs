@@ -4,7 +4,7 @@ use covey_core::{
     node::{AgentView, NodeView, StatusView},
     pairing::PairingView,
 };
-use covey_types::agent::{Container, Program, Runtime};
+use covey_types::agent::{Container, Program, ProjectService, Runtime};
 
 use super::{
     ApiResult, Control, GetPairing, GetStatus, ListAgents, ListNodes, RunDoctor, caller::Caller,
@@ -40,6 +40,12 @@ fn remove_private(agent: &mut AgentView) {
             command.clear();
             entrypoint.clear();
             env.clear();
+        }
+        Runtime::Project(project) => {
+            for service in project.services.values_mut() {
+                *service =
+                    ProjectService { image: service.image.clone(), ..ProjectService::default() };
+            }
         }
         Runtime::Builtin { .. } | Runtime::Endpoint { .. } => {}
     }

@@ -96,6 +96,7 @@ impl Runtime {
                 Isolation::SharedPaths
             }
             Self::Builtin { .. } | Self::Container(_) => Isolation::Full,
+            Self::Project(project) => project.isolation(),
             Self::Endpoint { .. } => Isolation::Unconfined,
         }
     }

@@ -57,10 +57,7 @@ impl Container {
             let needs = "a program: a container engine may end a container later than its lease";
             return Err(SpecError::Needs { field: "class exclusive", needs });
         }
-        let is_image_char = |c: char| c.is_ascii_alphanumeric() || "._-/:@".contains(c);
-        if !self.image.starts_with(|c: char| c.is_ascii_alphanumeric())
-            || !self.image.chars().all(is_image_char)
-        {
+        if !is_image(&self.image) {
             let needs = "the name of an image, such as postgres:16";
             return Err(SpecError::Needs { field: "runtime.image", needs });
         }
@@ -89,7 +86,12 @@ impl Container {
     }
 }
 
-fn is_volume(text: &str) -> bool {
+pub(super) fn is_image(text: &str) -> bool {
+    text.starts_with(|c: char| c.is_ascii_alphanumeric())
+        && text.chars().all(|c| c.is_ascii_alphanumeric() || "._-/:@".contains(c))
+}
+
+pub(super) fn is_volume(text: &str) -> bool {
     let parts: Vec<&str> = text.split(':').collect();
     let (source, target, options) = match *parts {
         [source, target] => (source, target, "rw"),

@@ -17,7 +17,7 @@ pub enum AgentKind {
     Model,
     /// Server of the Model Context Protocol.
     Mcp,
-    /// Container without ports.
+    /// Container or project without ports.
     Container,
     /// Program without ports.
     #[default]
@@ -55,7 +55,7 @@ impl AgentSpec {
         } else {
             match self.runtime {
                 Runtime::Builtin { .. } => AgentKind::Builtin,
-                Runtime::Container(_) => AgentKind::Container,
+                Runtime::Container(_) | Runtime::Project(_) => AgentKind::Container,
                 Runtime::Program(_) | Runtime::Endpoint { .. } => AgentKind::Program,
             }
         }

@@ -7,7 +7,7 @@ use ts_rs::TS;
 
 use crate::{
     ContentId,
-    agent::{Confinement, Container, Port, PortProtocol, blob},
+    agent::{Confinement, Container, Port, PortProtocol, Project, blob},
 };
 
 /// Runtime of an agent.
@@ -30,6 +30,8 @@ pub enum Runtime {
         #[ts(optional)]
         url: Option<String>,
     },
+    /// Containers on the node that form a unit, as the services of a compose file do.
+    Project(Project),
 }
 
 /// Program that runs as an agent: its command, environment, files and use of the standard streams.
@@ -89,6 +91,8 @@ pub enum RuntimeKind {
     Container,
     /// Server that runs on the node already.
     Endpoint,
+    /// Containers on the node that form a unit.
+    Project,
 }
 
 impl Runtime {
@@ -100,6 +104,7 @@ impl Runtime {
             Self::Program(_) => RuntimeKind::Program,
             Self::Container(_) => RuntimeKind::Container,
             Self::Endpoint { .. } => RuntimeKind::Endpoint,
+            Self::Project(_) => RuntimeKind::Project,
         }
     }
 

@@ -182,6 +182,9 @@ pub enum SpecError {
     /// Volume of a container in an unsupported form.
     #[error("the volume {volume:?} is neither NAME:/PATH nor /FOLDER:/PATH, with or without :ro")]
     Volume { volume: String },
+    /// Invalid service of a project.
+    #[error("the service {service} needs {needs}")]
+    Service { service: String, needs: &'static str },
 }
 
 impl AgentSpec {
@@ -300,6 +303,9 @@ impl AgentSpec {
         if let Runtime::Container(container) = &self.runtime {
             return container.check(self.class);
         }
+        if let Runtime::Project(project) = &self.runtime {
+            return project.check(self);
+        }
         if let Runtime::Endpoint { port, url } = &self.runtime {
             return self.check_endpoint(*port, url.as_deref());
         }
@@ -414,10 +420,11 @@ impl AgentSpec {
     fn check_secrets(&self) -> Result<(), SpecError> {
         let needs_error = |needs| Err(SpecError::Needs { field: "secrets", needs });
         let variables: BTreeSet<&str> = self.secrets.iter().map(SecretName::variable).collect();
-        if variables.len() < self.secrets.iter().collect::<BTreeSet<_>>().len() {
-            return needs_error("a different variable for each secret");
-        }
         match &self.runtime {
+            Runtime::Project(_) => Ok(()),
+            _ if variables.len() < self.secrets.iter().collect::<BTreeSet<_>>().len() => {
+                needs_error("a different variable for each secret")
+            }
             Runtime::Builtin { .. } | Runtime::Endpoint { url: None, .. }
                 if !self.secrets.is_empty() =>
             {
@@ -493,7 +500,7 @@ impl AgentSpec {
             Runtime::Builtin { .. } => false,
             Runtime::Program(Program { stdio, .. })
             | Runtime::Container(Container { stdio, .. }) => *stdio != Stdio::JsonRpc,
-            Runtime::Endpoint { .. } => true,
+            Runtime::Endpoint { .. } | Runtime::Project(_) => true,
         }
     }
 
@@ -506,12 +513,7 @@ impl AgentSpec {
     /// Returns the concurrency limit; `None` if unlimited.
     #[must_use]
     pub fn concurrency_limit(&self) -> Option<u32> {
-        match self.runtime.kind() {
-            RuntimeKind::Builtin => None,
-            RuntimeKind::Program | RuntimeKind::Container | RuntimeKind::Endpoint => {
-                Some(self.limits.concurrency)
-            }
-        }
+        (self.runtime.kind() != RuntimeKind::Builtin).then_some(self.limits.concurrency)
     }
 
     /// Returns the number of replicas, clamped to the range that this version of Covey supports.
@@ -555,6 +557,7 @@ impl AgentSpec {
             Runtime::Builtin { .. } | Runtime::Endpoint { .. } => false,
             Runtime::Program(program) => program.folder.is_some(),
             Runtime::Container(container) => container.node_paths().next().is_some(),
+            Runtime::Project(project) => project.uses_computer(),
         };
         self.accepts_no_messages()
             && !self.ports.is_empty()

@@ -1,0 +1,151 @@
+//! Projects: containers that run on one computer, in a network of their own, as one agent.
+//!
+//! The model is that of the Compose specification. All values are final: the host expands no
+//! variables in them.
+
+mod check;
+mod service;
+#[cfg(test)]
+mod tests;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+pub use service::{
+    ProjectService, PublishedPort, ServiceCheck, ServiceCondition, ServiceGpus, ServiceNetwork,
+    ServicePrivileges, ServiceUlimit, UdpPort,
+};
+
+use crate::{
+    DurationExt as _,
+    agent::{AgentLimits, AgentSpec, DataFolder, Isolation, Port, RestartPolicy, Runtime},
+    ids::Name,
+    secret::SecretName,
+};
+
+/// Containers that start, stop and move together. Their names and ports are private to the project.
+///
+/// The rest of the specification applies as follows; [`Project::into_spec`] fills it in:
+/// - `ports` are the published ports. Each leads to one service: [`ProjectService::ports`]. The
+///   engine publishes it on loopback, at its `number` or else at a free one.
+/// - `secrets` are those of all services; a service gets only its own.
+/// - `data` holds the named volumes.
+/// - `limits.memory_mib` applies to each service without a limit of its own. `limits.start_ms` and
+///   `limits.stop_ms` bound the start and the stop of the whole project.
+/// - `restart` also limits the restarts of a single service. Beyond it, the project fails.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct Project {
+    /// Services by name: letters, digits, `.`, `_` and `-`.
+    pub services: BTreeMap<String, ProjectService>,
+    /// Names of volumes that exist in the engine already, and stay on their computer. All other
+    /// named volumes are in the data folder.
+    #[serde(default)]
+    pub external_volumes: BTreeSet<String>,
+}
+
+impl Project {
+    /// Folder within the data folder that contains one folder for each named volume.
+    pub const VOLUMES_FOLDER: &str = "volumes";
+    /// Default start timeout, in milliseconds. A first start creates and migrates databases, which
+    /// takes minutes on a small computer.
+    const START_TIMEOUT_MS: u64 = 600_000;
+    /// Time for the engine to end and remove the containers of one stage of a stop.
+    const STOP_MARGIN: Duration = Duration::from_secs(5);
+
+    /// Returns the specification of the project with its published `ports`. It has the secrets of
+    /// all services, a data folder if there are named volumes, no common memory limit, and timeouts
+    /// that fit the services.
+    #[must_use]
+    pub fn into_spec(self, name: Name, ports: Vec<Port>) -> AgentSpec {
+        let secrets = self.secrets().into_iter().cloned().collect();
+        let data = (!self.data_volumes().is_empty()).then(DataFolder::default);
+        let stage_time = |stage: &Vec<&str>| {
+            let services = stage.iter().filter_map(|name| self.services.get(*name));
+            let longest = services.map(ProjectService::stop_grace).max().unwrap_or_default();
+            longest.saturating_add(Self::STOP_MARGIN)
+        };
+        let stop_time =
+            self.stages().iter().map(stage_time).fold(Duration::ZERO, Duration::saturating_add);
+        let limits = AgentLimits {
+            memory_mib: AgentLimits::MAX_MEMORY_MIB,
+            start_ms: Self::START_TIMEOUT_MS,
+            stop_ms: Some(stop_time.saturating_millis()),
+            ..AgentLimits::default()
+        };
+        let ends = self.services.values().all(|s| s.restart != RestartPolicy::Permanent);
+        let mut spec = AgentSpec::new(name, Runtime::Project(self));
+        spec.restart.policy =
+            if ends { RestartPolicy::Transient } else { RestartPolicy::Permanent };
+        AgentSpec { limits, ports, secrets, data, ..spec }
+    }
+
+    /// Returns the secrets of all services.
+    #[must_use]
+    pub fn secrets(&self) -> BTreeSet<&SecretName> {
+        self.services.values().flat_map(|service| &service.secrets).collect()
+    }
+
+    /// Returns the names of the volumes in the data folder.
+    #[must_use]
+    pub fn data_volumes(&self) -> BTreeSet<&str> {
+        let sources = self.services.values().flat_map(ProjectService::volume_sources);
+        sources.filter(|name| self.is_data_volume(name)).collect()
+    }
+
+    /// Returns `true` if the source of a volume is in the data folder.
+    #[must_use]
+    pub fn is_data_volume(&self, source: &str) -> bool {
+        !source.starts_with('/') && !self.external_volumes.contains(source)
+    }
+
+    /// Returns the folders, files and devices of the node that the services use.
+    pub fn node_paths(&self) -> impl Iterator<Item = &str> {
+        self.services.values().flat_map(ProjectService::node_paths)
+    }
+
+    /// Returns the service to which the agent's port `name` leads, and the port in that service.
+    #[must_use]
+    pub fn target_of(&self, name: &str) -> Option<(&str, u16)> {
+        self.services.iter().find_map(|(service_name, service)| {
+            let port = service.ports.iter().find(|port| port.name == name)?;
+            Some((service_name.as_str(), port.target))
+        })
+    }
+
+    /// Returns the services in the order of their start: each waits only for services of earlier
+    /// stages. Services that wait for each other, or for an unknown one, are in no stage.
+    #[must_use]
+    pub fn stages(&self) -> Vec<Vec<&str>> {
+        let mut placed = BTreeSet::<&str>::new();
+        let mut stages = Vec::new();
+        loop {
+            let is_next = |(name, service): &(&String, &ProjectService)| {
+                !placed.contains(name.as_str())
+                    && service.prerequisites().all(|(other, _)| placed.contains(other))
+            };
+            let next = self.services.iter().filter(is_next);
+            let stage: Vec<&str> = next.map(|(name, _)| name.as_str()).collect();
+            if stage.is_empty() {
+                return stages;
+            }
+            placed.extend(stage.iter().copied());
+            stages.push(stage);
+        }
+    }
+
+    /// Returns `true` if the project uses something of its computer that two instances cannot share.
+    #[must_use]
+    pub fn uses_computer(&self) -> bool {
+        !self.external_volumes.is_empty() || self.isolation() != Isolation::Full
+    }
+
+    /// Returns the isolation of the least isolated service.
+    pub(super) fn isolation(&self) -> Isolation {
+        self.services.values().map(ProjectService::isolation).min().unwrap_or(Isolation::Full)
+    }
+}

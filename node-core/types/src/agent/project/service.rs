@@ -1,0 +1,243 @@
+//! Services of a project.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use crate::{
+    agent::{Isolation, PortReach, RestartPolicy},
+    secret::SecretName,
+};
+
+/// Service of a project: one container. An empty value leaves the default of the image or engine.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(default)]
+pub struct ProjectService {
+    /// Name of the image, such as `postgres:16`; an engine without the image pulls it.
+    pub image: String,
+    /// Digest that fixes the image on all computers, as `sha256:` and 64 hexadecimal digits.
+    pub digest: Option<String>,
+    /// Program and first arguments that replace the entry point of the image.
+    pub entrypoint: Vec<String>,
+    /// Arguments that replace the default arguments of the image.
+    pub command: Vec<String>,
+    /// Environment variables in addition to those of the image.
+    pub env: BTreeMap<String, String>,
+    /// Secrets that this service gets as environment variables; each is also in the `secrets` of
+    /// the specification.
+    pub secrets: Vec<SecretName>,
+    /// User that runs the program, as in `1000:1000`.
+    pub user: Option<String>,
+    /// Absolute path of the working folder in the container.
+    pub folder: Option<String>,
+    /// Named volumes (`NAME:/PATH`) and folders of the node (`/FOLDER:/PATH`), with `:ro` if they
+    /// are read-only.
+    pub volumes: Vec<String>,
+    /// Folders in memory, as `/PATH` or with options of the mount, as `/PATH:size=64m`.
+    pub tmpfs: Vec<String>,
+    /// `true` if the files of the image are read-only.
+    pub read_only: bool,
+    pub network: ServiceNetwork,
+    /// Names of the service in the network of the project, in addition to its own.
+    pub aliases: Vec<String>,
+    /// Host name that the container sees as its own.
+    pub hostname: Option<String>,
+    /// Further host names, as `NAME:ADDRESS`; the address `host-gateway` stands for the computer.
+    pub extra_hosts: Vec<String>,
+    /// Addresses of name servers.
+    pub dns: Vec<String>,
+    /// Ports of the agent that lead to this service.
+    pub ports: Vec<PublishedPort>,
+    pub udp_ports: Vec<UdpPort>,
+    /// Services that must meet a condition before this one starts, and that stop after it.
+    pub depends_on: BTreeMap<String, ServiceCondition>,
+    pub health: ServiceCheck,
+    /// Exits after which the service starts again, while the other services keep running.
+    pub restart: RestartPolicy,
+    /// Signal that requests a stop, such as `SIGINT`.
+    pub stop_signal: Option<String>,
+    /// Time from that signal until the service is killed, in milliseconds; `None`: ten seconds.
+    pub stop_ms: Option<u64>,
+    /// `true` if the first process is an init of the engine, which forwards signals.
+    pub init: bool,
+    /// Memory limit in MiB; `None`: `limits.memory_mib` of the agent.
+    pub memory_mib: Option<u32>,
+    /// CPU limit in thousandths of a core.
+    pub cpu_millis: Option<u32>,
+    /// Size of `/dev/shm` in MiB.
+    pub shm_mib: Option<u32>,
+    /// Resource limits by their name in `ulimit`, such as `nofile`.
+    pub ulimits: BTreeMap<String, ServiceUlimit>,
+    /// Labels of the container; names that begin with `covey.` are reserved.
+    pub labels: BTreeMap<String, String>,
+    pub privileges: ServicePrivileges,
+}
+
+/// Network of a service.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum ServiceNetwork {
+    /// Private network of the project.
+    #[default]
+    Project,
+    /// Network of the computer. A published port then has the number of its target.
+    Host,
+    /// Loopback only.
+    None,
+    /// Network interfaces of the service with this name, which also has the published ports.
+    Service(String),
+}
+
+/// Link from a port of the agent to a TCP port of a service.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct PublishedPort {
+    /// Name of the port in the specification.
+    pub name: String,
+    /// Number at which the service listens.
+    pub target: u16,
+}
+
+/// UDP port, which the engine publishes only on the computer that runs the project.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct UdpPort {
+    /// Number on the computer.
+    pub number: u16,
+    /// Number at which the service listens.
+    pub target: u16,
+    /// `lan`: all addresses of the computer; `cluster`: its loopback.
+    #[serde(default)]
+    pub reach: PortReach,
+}
+
+/// Condition that a service meets before the services that depend on it start.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum ServiceCondition {
+    /// Its container has started.
+    #[default]
+    Started,
+    /// It has passed its health check; without a check, it has started.
+    Healthy,
+    /// It has exited with code 0.
+    Completed,
+}
+
+/// Health check of a service: a command in its container that exits with 0. Absent values are those
+/// of the image, or else the defaults of Docker.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(default)]
+pub struct ServiceCheck {
+    /// `["CMD", PROGRAM, ARGUMENT…]`, `["CMD-SHELL", LINE]`, or `["NONE"]` for no check.
+    pub test: Vec<String>,
+    /// Interval of the checks, in milliseconds; default: 30 seconds.
+    pub every_ms: Option<u64>,
+    /// Timeout of one check, in milliseconds; default: 30 seconds.
+    pub timeout_ms: Option<u64>,
+    /// Failed checks in a row until the service is unhealthy; default: 3.
+    pub failures: Option<u32>,
+    /// Time after the start in which failed checks do not count, in milliseconds; default: 0.
+    pub start_period_ms: Option<u64>,
+}
+
+/// Soft and hard value of a resource limit; -1 is unlimited.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ServiceUlimit {
+    pub soft: i64,
+    pub hard: i64,
+}
+
+/// Access of a service to its computer, beyond that of an ordinary container.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(default)]
+pub struct ServicePrivileges {
+    /// `true` for all capabilities and devices.
+    pub privileged: bool,
+    /// `true` if the service sees the processes of the computer.
+    pub host_pid: bool,
+    /// Linux capabilities to add, such as `NET_ADMIN`.
+    pub cap_add: Vec<String>,
+    /// Linux capabilities to remove, or `ALL`.
+    pub cap_drop: Vec<String>,
+    /// Options of the engine's security modules, such as `no-new-privileges:true`.
+    pub security_opt: Vec<String>,
+    /// Further groups of the user, by name or number.
+    pub group_add: Vec<String>,
+    /// Kernel parameters of the container's namespaces.
+    pub sysctls: BTreeMap<String, String>,
+    /// Devices, as `/DEVICE[:/PATH][:rwm]`, or by their name in the Container Device Interface,
+    /// such as `nvidia.com/gpu=all`.
+    pub devices: Vec<String>,
+    pub gpus: Option<ServiceGpus>,
+}
+
+/// NVIDIA GPUs of a service. GPUs of other makers are devices, such as `/dev/dri`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum ServiceGpus {
+    /// All GPUs of the computer.
+    All,
+    /// This number of GPUs.
+    Count(u8),
+    /// GPUs with these indexes or UUIDs.
+    Ids(Vec<String>),
+}
+
+impl ProjectService {
+    /// Default stop timeout, as in Compose.
+    const STOP_TIMEOUT: Duration = Duration::from_secs(10);
+
+    /// Returns the time from the request to stop until the service is killed.
+    #[must_use]
+    pub fn stop_grace(&self) -> Duration {
+        self.stop_ms.map_or(Self::STOP_TIMEOUT, Duration::from_millis)
+    }
+
+    /// Iterates over the services that this one waits for, including the one whose network it uses.
+    pub fn prerequisites(&self) -> impl Iterator<Item = (&str, ServiceCondition)> {
+        let network = self.network.owner().map(|name| (name, ServiceCondition::Started));
+        self.depends_on.iter().map(|(name, condition)| (name.as_str(), *condition)).chain(network)
+    }
+
+    /// Iterates over the sources of the volumes: names and absolute paths.
+    pub fn volume_sources(&self) -> impl Iterator<Item = &str> {
+        self.volumes.iter().filter_map(|volume| volume.split(':').next())
+    }
+
+    /// Iterates over the folders, files and devices of the node that the service uses.
+    pub fn node_paths(&self) -> impl Iterator<Item = &str> {
+        let devices = self.privileges.devices.iter().filter_map(|device| device.split(':').next());
+        self.volume_sources().chain(devices).filter(|source| source.starts_with('/'))
+    }
+
+    /// Returns the isolation. The network of the computer leads to every local server, and a device
+    /// or a capability may lead to all files.
+    pub(super) fn isolation(&self) -> Isolation {
+        let privileges = &self.privileges;
+        let is_restriction = |option: &String| option.starts_with("no-new-privileges");
+        if privileges.privileged
+            || privileges.host_pid
+            || !privileges.cap_add.is_empty()
+            || !privileges.devices.is_empty()
+            || !privileges.security_opt.iter().all(is_restriction)
+            || self.network == ServiceNetwork::Host
+        {
+            Isolation::Unconfined
+        } else if self.node_paths().next().is_some()
+            || privileges.gpus.is_some()
+            || !self.udp_ports.is_empty()
+        {
+            Isolation::SharedPaths
+        } else {
+            Isolation::Full
+        }
+    }
+}
+
+impl ServiceNetwork {
+    /// Returns the name of the service whose network is shared.
+    #[must_use]
+    pub fn owner(&self) -> Option<&str> {
+        if let Self::Service(name) = self { Some(name) } else { None }
+    }
+}
