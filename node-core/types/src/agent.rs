@@ -5,6 +5,7 @@ mod catalog;
 mod confinement;
 mod container;
 mod data;
+pub mod difference;
 mod endpoint;
 mod kind;
 mod lineage;

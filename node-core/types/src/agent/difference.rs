@@ -1,0 +1,176 @@
+//! Differences between two specifications, field by field.
+//!
+//! The comparison reads the JSON form, so it covers every field without naming one.
+
+use std::{collections::BTreeSet, fmt};
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+use ts_rs::TS;
+
+use crate::agent::{AgentSpec, blob};
+
+/// Field that differs between two specifications.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct FieldChange {
+    /// Path of the field, such as `runtime.env.MODE`. An entry of a list appears under its name or
+    /// path, as in `ports.web.number`.
+    pub field: String,
+    /// Earlier value as text; `None` if the field was absent or empty.
+    pub before: Option<String>,
+    /// New value as text; `None` if the field is absent or empty.
+    pub after: Option<String>,
+}
+
+impl fmt::Display for FieldChange {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let [before, after] = [&self.before, &self.after].map(|text| text.as_deref());
+        write!(f, "{}: {} → {}", self.field, before.unwrap_or("–"), after.unwrap_or("–"))
+    }
+}
+
+/// Keys that identify an entry of a list: of a port, a file and a dependency.
+const ENTRY_KEYS: [&str; 3] = ["name", "path", "on"];
+
+/// Returns the fields that differ, sorted by path; empty if the specifications are equal.
+#[must_use]
+pub fn between(before: &AgentSpec, after: &AgentSpec) -> Vec<FieldChange> {
+    // Cannot fail: all fields can be serialized as JSON.
+    let [before, after] =
+        [before, after].map(|spec| serde_json::to_value(spec).unwrap_or_default());
+    let mut changes = Vec::new();
+    compare("", &before, &after, &mut changes);
+    changes
+}
+
+fn compare(field: &str, before: &Value, after: &Value, changes: &mut Vec<FieldChange>) {
+    if before == after {
+        return;
+    }
+    let (Some(old), Some(new)) = (children(before), children(after)) else {
+        changes.push(change(field, text(field, before), text(field, after)));
+        return;
+    };
+    let count = changes.len();
+    for key in old.keys().chain(new.keys()).collect::<BTreeSet<_>>() {
+        let path = if field.is_empty() { key.clone() } else { format!("{field}.{key}") };
+        let [old, new] = [&old, &new].map(|entries| entries.get(key).unwrap_or(&Value::Null));
+        compare(&path, old, new, changes);
+    }
+    // Only the order differs, which matters: the first port is the address.
+    if changes.len() == count {
+        changes.push(change(field, order(before), order(after)));
+    }
+}
+
+fn change(field: &str, before: Option<String>, after: Option<String>) -> FieldChange {
+    FieldChange { field: field.to_owned(), before, after }
+}
+
+/// Returns the parts of a value by key; `None` for a value that is compared as a whole.
+fn children(value: &Value) -> Option<Map<String, Value>> {
+    match value {
+        Value::Null => Some(Map::new()),
+        Value::Object(fields) => Some(fields.clone()),
+        Value::Array(entries) => {
+            let keyed =
+                entries.iter().map(|entry| Some((key_of(entry)?.to_owned(), entry.clone())));
+            keyed.collect::<Option<Map<_, _>>>().filter(|keyed| keyed.len() == entries.len())
+        }
+        Value::Bool(_) | Value::Number(_) | Value::String(_) => None,
+    }
+}
+
+fn key_of(entry: &Value) -> Option<&str> {
+    ENTRY_KEYS.iter().find_map(|key| entry.get(key)?.as_str())
+}
+
+/// Returns the keys of a list's entries, in their order.
+fn order(value: &Value) -> Option<String> {
+    Some(value.as_array()?.iter().filter_map(key_of).collect::<Vec<_>>().join(" "))
+}
+
+fn text(field: &str, value: &Value) -> Option<String> {
+    match value {
+        Value::Null => None,
+        Value::Array(entries) if entries.is_empty() => None,
+        Value::Array(entries) => Some(entries.iter().map(word).collect::<Vec<_>>().join(" ")),
+        Value::String(contents) if field.contains(".files.") && field.ends_with(".contents") => {
+            let bytes = blob::decode(contents).unwrap_or_default();
+            let hash: String = blake3::hash(&bytes).to_hex().chars().take(8).collect();
+            Some(format!("{} bytes ({hash})", bytes.len()))
+        }
+        Value::String(text) if !text.is_empty() => Some(text.clone()),
+        Value::String(_) | Value::Bool(_) | Value::Number(_) | Value::Object(_) => {
+            Some(value.to_string())
+        }
+    }
+}
+
+/// Returns an entry of a list, in quotes unless it is one word.
+fn word(value: &Value) -> String {
+    let is_word = |text: &&str| !text.is_empty() && !text.contains(char::is_whitespace);
+    value.as_str().filter(is_word).map_or_else(|| value.to_string(), str::to_owned)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        agent::{Port, Program, Runtime, SpecFile},
+        ids::Name,
+    };
+
+    #[test]
+    fn each_changed_field_is_listed_with_both_values() {
+        let command = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect();
+        let old = Program { command: command(&["serve"]), ..Program::default() };
+        let env = [("MODE".to_owned(), "fast".to_owned())].into();
+        let new = Program { command: command(&["serve", "a b"]), env, ..Program::default() };
+
+        assert_eq!(lines(&spec(old.clone()), &spec(old.clone())), [""; 0]);
+        assert_eq!(
+            lines(&spec(old), &AgentSpec { replicas: 3, ..spec(new) }),
+            [
+                "replicas: 1 → 3",
+                "runtime.command: serve → serve \"a b\"",
+                "runtime.env.MODE: – → fast"
+            ]
+        );
+    }
+
+    #[test]
+    fn ports_are_compared_by_name_and_by_order() {
+        let port = |name: &str, number| Port { name: name.to_owned(), number, ..Port::default() };
+        let with = |ports| AgentSpec { ports, ..spec(Program::default()) };
+        let old = with(vec![port("a", None), port("b", None)]);
+
+        let numbered = with(vec![port("a", None), port("b", Some(80))]);
+        assert_eq!(lines(&old, &numbered), ["ports.b.number: – → 80"]);
+        let swapped = with(vec![port("b", None), port("a", None)]);
+        assert_eq!(lines(&old, &swapped), ["ports: a b → b a"]);
+    }
+
+    #[test]
+    fn file_is_shown_by_size_and_hash() {
+        let with = |contents: &[u8]| {
+            let path = "app.py".to_owned();
+            let file = SpecFile { path, contents: contents.into(), executable: false };
+            spec(Program { files: vec![file], ..Program::default() })
+        };
+
+        let [change] = between(&with(b"one"), &with(b"two")).try_into().unwrap();
+
+        assert_eq!(change.field, "runtime.files.app.py.contents");
+        assert!(change.after.as_ref().unwrap().starts_with("3 bytes ("));
+        assert_ne!(change.before, change.after);
+    }
+
+    fn spec(program: Program) -> AgentSpec {
+        AgentSpec::new(Name::new("a").unwrap(), Runtime::Program(program))
+    }
+
+    fn lines(before: &AgentSpec, after: &AgentSpec) -> Vec<String> {
+        between(before, after).iter().map(ToString::to_string).collect()
+    }
+}
