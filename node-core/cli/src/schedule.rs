@@ -1,6 +1,10 @@
 //! Implements `covey schedule`.
 
-use std::time::Duration;
+use std::{
+    env,
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
 use covey_node::control::{
     AddSchedule, ListSchedules, NewTaskRequest, RemoveSchedule, RunSchedule, ScheduleView,
@@ -8,7 +12,12 @@ use covey_node::control::{
 };
 use covey_os::clock;
 use covey_state::schedules::{AloneRule, RunState, ScheduledRun};
-use covey_types::{Wall, agent::TaskPriority, event::Excerpt, job::JobSpec};
+use covey_types::{
+    Wall,
+    agent::{TaskPriority, relative_program},
+    event::Excerpt,
+    job::JobSpec,
+};
 
 use super::{
     CliError, CliResult,
@@ -49,15 +58,22 @@ async fn add(client: &Client, out: &Out, args: ScheduleArgs) -> CliResult<()> {
     let ScheduleArgs { name, cron, tz, missed, overlap, alone, replace, send, job, cap, command } =
         args;
     let work = if cap.is_empty() {
-        let send = files::send(client, send).await?;
+        if let [word] = command.as_slice()
+            && word.contains(char::is_whitespace)
+        {
+            out.note("the command is one word, and no shell divides it; for a line of a crontab, use `-- sh -c LINE`");
+        }
+        let program = local_program(&command, &send);
+        let send = files::send(client, send.into_iter().chain(program).collect()).await?;
         let job = JobSpec { command, send, ..job::spec(client, job).await? };
         ScheduledWork::Job(job)
     } else {
         let timeout_ms = job.timeout.map(text::millis);
         ScheduledWork::Task(NewTaskRequest { timeout_ms, ..task(cap, &command)? })
     };
+    let zone = tz.or_else(|| env::var("TZ").ok().filter(|zone| is_zone_name(zone)));
     let request =
-        AddSchedule { name: name.clone(), cron, zone: tz, missed, overlap, alone, work, replace };
+        AddSchedule { name: name.clone(), cron, zone, missed, overlap, alone, work, replace };
     let response = client.request(&request).await?;
     out.result(&response, || {
         format!(
@@ -67,6 +83,19 @@ async fn add(client: &Client, out: &Out, args: ScheduleArgs) -> CliResult<()> {
         )
     });
     Ok(())
+}
+
+/// Returns the program of a command such as `./backup.sh`, unless it is missing here or sent already.
+fn local_program(command: &[String], sent: &[PathBuf]) -> Option<PathBuf> {
+    let program = Path::new(relative_program(command.first()?)?);
+    let is_sent = |path: &PathBuf| program.starts_with(path.strip_prefix(".").unwrap_or(path));
+    (program.is_file() && !sent.iter().any(is_sent)).then(|| program.to_owned())
+}
+
+/// Returns `true` for a value of `TZ` such as `Europe/Berlin`, which is neither a file nor a rule.
+fn is_zone_name(text: &str) -> bool {
+    let is_name = text.starts_with(char::is_uppercase) && text.contains('/') && !text.contains(',');
+    is_name || text == "UTC"
 }
 
 /// Returns the task for a method and its parameters.

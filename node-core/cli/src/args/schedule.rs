@@ -45,7 +45,7 @@ pub(crate) struct ScheduleArgs {
     /// Cron line: minute, hour, day of the month, month, day of the week; `@hourly`, `@daily`,
     /// `@weekly` and `@monthly` work, too
     pub(crate) cron: String,
-    /// Time zone, such as Europe/Berlin; default: that of this computer
+    /// Time zone, such as Europe/Berlin; default: the one in `TZ`, or that of this computer
     #[arg(long, value_name = "ZONE")]
     pub(crate) tz: Option<String>,
     /// Rule for runs that no computer could start at their time
