@@ -57,6 +57,8 @@ echo "$as_postgres $bin/postgres"
 
 /// Compose file whose web server and worker read from a database.
 const COMPOSE: &str = r#"
+name: web
+
 x-app: &app
   image: localhost/busybox:latest
   depends_on: [db]
@@ -67,7 +69,7 @@ services:
     <<: *app
     ports: ["8080:80"]
     healthcheck:
-      test: ["CMD", "wget", "-q", "http://localhost/"]
+      test: ["CMD", "/busybox", "wget", "-q", "http://localhost/"]
 
   worker:
     <<: *app
@@ -91,20 +93,18 @@ const PROJECTS: [&str; 5] = [
 ];
 
 #[test]
-fn services_of_compose_files_answer_and_reach_their_database_wherever_it_runs() {
+fn services_of_compose_files_answer_and_reach_their_database_wherever_they_run() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
     let engines = [0, 1].map(|index| Podman::beside(&cluster.nodes[index]));
     check_services_reach_database(&cluster);
-    for agent in ["web", "worker", "db"] {
-        cluster.nodes[0].cli_ok(&["agent", "rm", agent]);
-    }
+    cluster.nodes[0].cli_ok(&["agent", "rm", "web"]);
     for project in PROJECTS {
         check_imported_project(&cluster, &engines, project);
     }
 }
 
-/// Imports a copy of the compose file, after creating the secrets, folders and images that its plan
-/// requires. Checks that every service with a port responds on the second node.
+/// Applies a copy of the compose file with stand-ins for its images. Checks that the project responds
+/// on the second node, and that a second apply changes nothing.
 fn check_imported_project(cluster: &Cluster, engines: &[Podman], project: &str) {
     let first = &cluster.nodes[0];
     let files = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../node-core/cli/src/import/tests");
@@ -114,45 +114,41 @@ fn check_imported_project(cluster: &Cluster, engines: &[Podman], project: &str) 
     assert!(copy_status.unwrap().success(), "{name}");
     let folder = copy.path().join(name);
     let path = folder.join(file);
-    let import = ["import", path.to_str().unwrap()];
-    let plan = first.cli_ok(&[&import[..], &["--plan"]].concat());
-    let agents = plan["agents"].as_array().unwrap();
-    for note in plan["notes"].as_array().unwrap() {
-        let command = note["text"].as_str().and_then(|text| text.split('`').nth(1));
-        if let Some(command) = command.filter(|command| command.starts_with("covey secret ")) {
-            let (is_success, output) = first.shell(&folder, &format!("exec 2>&1\n{command}"));
-            assert!(is_success, "{command}: {output}");
-        }
-    }
-    let containers = agents.iter().map(|agent| &agent["spec"]["runtime"]);
-    let volumes = containers.clone().flat_map(|container| container["volumes"].as_array().unwrap());
-    let sources = volumes.filter_map(|volume| volume.as_str()?.split(':').next());
-    for source in sources.filter(|source| source.starts_with('/')) {
-        fs::create_dir_all(source).unwrap();
-    }
+    let plan = first.cli_ok(&["apply", path.to_str().unwrap(), "--plan"]);
+    let spec = &plan["agents"][0]["spec"];
+    let agent = spec["name"].as_str().unwrap();
+    let services = spec["runtime"]["services"].as_object().unwrap();
     let images: Vec<&str> =
-        containers.filter_map(|container| container["image"].as_str()).collect();
+        services.values().filter_map(|service| service["image"].as_str()).collect();
     for engine in engines {
         engine.provide(&images);
     }
+    let overrides = folder.join("stand-ins.yaml");
+    let entries = services.iter().map(|(name, service)| stand_in_override(name, service));
+    fs::write(&overrides, format!("services:\n{}", entries.collect::<String>())).unwrap();
+    let apply = ["apply", path.to_str().unwrap(), overrides.to_str().unwrap(), "--yes"];
 
-    first.cli_ok(&[&import[..], &["--yes"]].concat());
+    first.cli_ok(&apply);
 
-    let name = |agent: &Value| agent["spec"]["name"].as_str().unwrap().to_owned();
-    let is_server =
-        |agent: &&Value| agent["spec"]["ports"].as_array().is_some_and(|ports| !ports.is_empty());
-    for agent in agents.iter().filter(is_server).map(name) {
-        let get = format!("GET / HTTP/1.1\r\nHost: {agent}.localhost\r\nConnection: close\r\n\r\n");
-        eventually(&format!("{agent} of {project} answers"), TIMEOUT, || {
-            match send_request(&cluster.nodes[1], &agent, get.as_str(), Podman::PAGE) {
-                Ok(response) if response.contains(Podman::PAGE) => Ok(()),
-                response => Err(format!("{response:?}")),
-            }
-        });
-    }
-    for agent in agents.iter().map(name) {
-        first.cli_ok(&["agent", "rm", &agent]);
-    }
+    let get = format!("GET / HTTP/1.1\r\nHost: {agent}.localhost\r\nConnection: close\r\n\r\n");
+    eventually(&format!("{project} answers"), TIMEOUT, || {
+        match send_request(&cluster.nodes[1], agent, get.as_str(), Podman::PAGE) {
+            Ok(response) if response.contains(Podman::PAGE) => Ok(()),
+            response => Err(format!("{response:?}")),
+        }
+    });
+    assert_eq!(first.cli_ok(&apply)["outcomes"], json!([]), "{project}");
+    first.cli_ok(&["agent", "rm", agent, "--force"]);
+}
+
+/// Returns the entry of an override file that tells a stand-in its ports, and removes all that
+/// needs the real image or real hardware.
+fn stand_in_override(name: &str, service: &Value) -> String {
+    let targets = service["ports"].as_array().unwrap().iter().map(|port| &port["target"]);
+    let variables: Vec<String> = targets.map(|port| format!("PORT_{port}={port}")).collect();
+    let keys = ["deploy", "devices", "group_add", "healthcheck", "init", "mem_limit", "ulimits"];
+    let resets = keys.map(|key| format!("    {key}: !reset null\n")).concat();
+    format!("  {name}:\n    environment: {}\n{resets}", json!(variables))
 }
 
 fn check_services_reach_database(cluster: &Cluster) {
@@ -164,16 +160,16 @@ fn check_services_reach_database(cluster: &Cluster) {
     first.cli_ok(&["import", file.to_str().unwrap(), "--yes"]);
 
     for home in &cluster.nodes {
-        first.cli_ok(&["agent", "move", "db", home.name()]);
-        eventually("the database runs there", TIMEOUT, || {
-            let row = first.agent("db");
+        first.cli_ok(&["agent", "move", "web", home.name()]);
+        eventually("the project runs there", TIMEOUT, || {
+            let row = first.agent("web");
             let runs = row["phase"] == "running" && row["node"] == home.id();
             if runs { Ok(()) } else { Err(row.to_string()) }
         });
         runs_in_container(first, "nc+db+5432", "row 7");
     }
     eventually("the worker reads, too", TIMEOUT, || {
-        let log = first.get("agent.logs", &json!({ "name": "worker" })).to_string();
+        let log = first.get("agent.logs", &json!({ "name": "web" })).to_string();
         if log.contains("row 7") { Ok(()) } else { Err(log) }
     });
 }

@@ -346,10 +346,10 @@ test("dropped compose file shows its plan, and a Procfile starts from its plan",
     const compose = await readFile(`${EXAMPLES}compose.yaml`, "utf8");
     await dropText(page, "compose.yaml", compose.replace(":-changeme", ":?"));
     await dialog.getByLabel("DB_PASSWORD").fill("changed");
-    await dialog.getByText("Covey starts 2 agents, in this order.").waitFor();
-    const database = dialog.getByRole("listitem", { name: "db", exact: true });
-    await database.getByText("localhost:5432").waitFor();
-    await database.getByText("in the volume library-data").waitFor();
+    await dialog.getByText("Covey starts 1 agent.").waitFor();
+    const project = dialog.getByRole("listitem", { name: "library" });
+    await project.getByText("localhost:8080").waitFor();
+    await project.getByText("in the volume data").waitFor();
     assert.deepEqual(await findSeriousFaults(page), []);
 
     await node.call("agent.start", {
@@ -365,6 +365,11 @@ test("dropped compose file shows its plan, and a Procfile starts from its plan",
       .getByRole("listitem", { name: "lab-web" })
       .getByText("Running on")
       .waitFor();
+
+    await dialog.getByRole("button", { name: "Done" }).click();
+    await page.evaluate(dropScript(`${EXAMPLES}Procfile`));
+    await dialog.getByLabel("Prefix for the new names").fill("lab");
+    await dialog.getByText("The cluster has all of it already.").waitFor();
   });
 });
 

@@ -37,7 +37,7 @@
     {#if step.kind === "choice"}
       <Choices onclose={closeSheet} />
     {:else if step.kind === "import"}
-      <Import first={step.file} {known} onback={back} onclose={closeSheet} />
+      <Import first={step.file} onback={back} onclose={closeSheet} />
     {:else}
       <CreateAgent
         first={step}

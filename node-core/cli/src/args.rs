@@ -159,8 +159,14 @@ impl NodeSelector {
 pub(super) enum Verb {
     #[command(flatten)]
     Everyday(EverydayVerb),
-    /// Start the services of a compose file, Procfile or MCP configuration
-    Import(ImportArgs),
+    /// Import a compose file, Procfile or MCP configuration, or apply its changes
+    #[command(alias = "import")]
+    Apply(ImportArgs),
+    /// Print all agents and schedules as a file for `covey apply`
+    #[command(
+        after_help = "The file has no data and no values of secrets: see `covey data export`."
+    )]
+    Export,
     /// Show the cluster and its open problems, or one agent
     #[command(
         after_help = "The exit code is 5 while a problem is open, or the agent does not run."

@@ -8,7 +8,10 @@ use super::args::Covey;
 const SECTIONS: &[(&str, &[&str])] = &[
     (
         "Agents",
-        &["start", "stop", "restart", "rm", "ls", "show", "logs", "move", "open", "url", "import"],
+        &[
+            "start", "stop", "restart", "rm", "ls", "show", "logs", "move", "open", "url", "apply",
+            "export",
+        ],
     ),
     ("Cluster", &["status", "nodes", "top", "doctor", "join", "accept", "node"]),
     ("Jobs", &["run", "map", "job", "schedule", "workflow"]),

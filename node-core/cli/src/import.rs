@@ -1,8 +1,7 @@
-//! Implements `covey import`: turns compose files, Procfiles, the MCP servers of assistants and running
-//! model servers into agents.
+//! Implements `covey apply`, which makes the cluster equal a compose file, a Procfile, the MCP servers
+//! of an assistant or the running model servers, and `covey export`.
 
 mod running;
-mod start;
 #[cfg(test)]
 mod tests;
 mod text;
@@ -11,66 +10,145 @@ use std::{
     collections::BTreeMap,
     env,
     io::{self, IsTerminal as _},
-    path::Path,
+    path::PathBuf,
 };
 
-use covey_import::{ImportOptions, ImportPlan};
+use covey_import::{DEFAULT_FILES, ImportAction, ImportComparison, ImportOptions, ImportPlan};
+use covey_node::control::{CompareImport, ExportCluster, StartImport, to_json};
+use covey_types::{Name, secret::SecretName};
+use serde_json::json;
 
 use super::{
     CliError, CliResult,
     args::{ImportArgs, NodeSelector},
+    client::{Client, MAX_TIMEOUT},
     out::Out,
 };
 
 /// Error message for a file from which no agent can be made.
 const NO_SERVICE_MESSAGE: &str = "the file has no service that can be an agent";
 
-/// Shows the plan, and starts the agents after consent.
+/// Shows the plan with its differences from the cluster, and applies it after consent.
 pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -> CliResult<()> {
     let environment = env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
         .collect();
-    let plan = match &args.file {
-        Some(file) => plan_from_file(file, args, environment).map_err(CliError::Usage)?,
-        None => running::plan(&selector.client()?).await?,
+    let plan = if args.running {
+        running::plan(&selector.client()?).await?
+    } else {
+        plan_from_files(args, environment).map_err(CliError::Usage)?
     };
+    let client = match selector.client() {
+        Err(CliError::NoNode { .. }) if args.consent.plan => {
+            out.result(&plan.without_secrets(), || text::describe(&plan));
+            out.note("no node runs, so the plan is not compared with a cluster");
+            return Ok(());
+        }
+        client => client?,
+    };
+    let comparison = client.request(&CompareImport { plan: plan.clone() }).await?;
+    let description = text::describe_comparison(&plan, &comparison, args.permissions.prune);
     if args.consent.plan {
-        out.result(&plan.without_secrets(), || text::describe(&plan));
+        let mut json = to_json(&plan.without_secrets());
+        if let Some(fields) = json.as_object_mut() {
+            fields.insert("comparison".to_owned(), to_json(&comparison));
+        }
+        out.result(&json, || description);
         return Ok(());
     }
-    let client = selector.client()?;
     if !out.json {
-        out.line(&text::describe(&plan));
+        out.line(&description);
     }
-    if plan.agents.is_empty() {
-        let reason = if args.running { running::NO_SERVER_MESSAGE } else { NO_SERVICE_MESSAGE };
-        return Err(CliError::Failed(reason.to_owned()));
-    }
-    start::check(&client, &plan, args.replace).await?;
-    if !args.consent.yes {
+    check(&comparison, args)?;
+    let remove =
+        if args.permissions.prune { comparison.names(ImportAction::Remove) } else { Vec::new() };
+    let actions = [ImportAction::Add, ImportAction::Change, ImportAction::Replace];
+    let count =
+        remove.len() + actions.map(|action| comparison.names(action).len()).iter().sum::<usize>();
+    if count > 0 && !args.consent.yes {
         if out.json || !io::stdin().is_terminal() {
-            let text = "add `--yes` to start the agents, or `--plan` to see the plan alone";
+            let text = "add `--yes` to apply the plan, or `--plan` to see the plan alone";
             return Err(CliError::Usage(text.to_owned()));
         }
-        if !out.confirm(&format!("Start {} agents?", plan.agents.len())) {
-            out.note("nothing was started");
+        if !out.confirm("Apply this plan?") {
+            out.note("nothing was changed");
             return Ok(());
         }
     }
-    start::start(&client, out, &plan, args.replace).await
+    let request =
+        StartImport { plan, replace: Some(args.permissions.replace), remove: Some(remove) };
+    apply(&client, out, &request, count).await
 }
 
-/// Reads the file, and returns its plan.
-fn plan_from_file(
-    file: &Path,
+/// Checks that nothing prevents the plan.
+fn check(comparison: &ImportComparison, args: &ImportArgs) -> CliResult<()> {
+    let taken_names = comparison.names(ImportAction::Replace);
+    let reason = if comparison.steps.is_empty() {
+        let reason = if args.running { running::NO_SERVER_MESSAGE } else { NO_SERVICE_MESSAGE };
+        reason.to_owned()
+    } else if !taken_names.is_empty() && !args.permissions.replace {
+        format!(
+            "agents of these names exist: {}; replace them with `--replace`, or choose other names \
+             with `--prefix`",
+            taken_names.iter().map(Name::as_str).collect::<Vec<_>>().join(", ")
+        )
+    } else if !comparison.missing_secrets.is_empty() {
+        let names: Vec<&str> = comparison.missing_secrets.iter().map(SecretName::as_str).collect();
+        format!("these secrets are not set: {}; see `covey secret set`", names.join(", "))
+    } else if comparison.obstacles.is_empty() {
+        return Ok(());
+    } else {
+        comparison.obstacles.join("; ")
+    };
+    Err(CliError::Failed(reason))
+}
+
+/// Lets the node take the `count` steps of a plan, and reports their outcomes.
+async fn apply(client: &Client, out: &Out, request: &StartImport, count: usize) -> CliResult<()> {
+    let mut outcomes = Vec::new();
+    if count > 0 {
+        out.note("applying; the node continues if this command is ended ...");
+        outcomes = client.request_within(request, MAX_TIMEOUT).await?;
+    }
+    let json = json!({ "plan": request.plan.without_secrets(), "outcomes": outcomes });
+    out.result(&json, || text::describe_outcomes(&outcomes));
+    let failure =
+        outcomes.iter().find_map(|outcome| Some((&outcome.name, outcome.error.as_ref()?)));
+    let Some((name, error)) = failure else { return Ok(()) };
+    let rest = if outcomes.len() < count { " The later steps were not taken." } else { "" };
+    Err(CliError::Failed(format!("{name}: {error}{rest}")))
+}
+
+/// Reads the files, and returns their plan.
+fn plan_from_files(
     args: &ImportArgs,
     environment: BTreeMap<String, String>,
 ) -> Result<ImportPlan, String> {
+    let default_file = || DEFAULT_FILES.into_iter().map(PathBuf::from).find(|path| path.exists());
+    let file = args.files.first().cloned().or_else(default_file);
+    let file = file.ok_or("this folder has no compose file; name the file to apply")?;
     let options = ImportOptions {
         environment,
         prefix: args.prefix.clone(),
         profiles: args.with_profile.clone(),
         plain: args.plain.clone(),
+        overrides: args.files.iter().skip(1).cloned().collect(),
     };
-    covey_import::plan_file(file, &options).map_err(|error| error.message)
+    covey_import::plan_file(&file, &options).map_err(|error| error.message)
+}
+
+/// Prints the file that describes the cluster, and notes all that the file lacks.
+pub(super) async fn export(client: &Client, out: &Out) -> CliResult<()> {
+    let file = client.request(&ExportCluster {}).await?;
+    if out.json {
+        out.result(&file, String::new);
+    } else {
+        out.text(file.text.trim_end());
+    }
+    if !io::stdout().is_terminal() {
+        for sentence in &file.omissions {
+            out.note(sentence);
+        }
+    }
+    Ok(())
 }

@@ -121,7 +121,8 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
             Err(CliError::Usage(NOTHING_TO_STOP.to_owned()))
         }
         Verb::Everyday(verb) => agent::everyday(&selector.client()?, out, verb).await,
-        Verb::Import(args) => import::run(&selector, out, &args).await,
+        Verb::Apply(args) => import::run(&selector, out, &args).await,
+        Verb::Export => import::export(&selector.client()?, out).await,
         Verb::Status { name: None } => node::status(&selector.client()?, out).await,
         Verb::Status { name: Some(name) } => agent::status(&selector.client()?, out, &name).await,
         Verb::Doctor => doctor::doctor(&selector.client()?, out).await,

@@ -69,8 +69,8 @@ const TIPS: &[(&str, &[&str], &str)] = &[
     ),
     (
         "",
-        &["up", "compose", "apply", "stack"],
-        "`covey import compose.yaml` starts the services of a compose file",
+        &["up", "compose", "stack"],
+        "`covey apply compose.yaml` starts the services of a compose file",
     ),
     (
         "",

@@ -628,3 +628,41 @@ fn eventually(what: &str, mut condition: impl FnMut() -> bool) {
         thread::sleep(Duration::from_millis(5));
     }
 }
+
+#[test]
+fn apply_changes_only_what_differs_and_an_export_gives_the_same_cluster() {
+    let [first, second] = [(); 2].map(|()| Node::start("UTC"));
+    let file = r#"
+name: lab
+x-covey:
+  agents:
+    greeter:
+      runtime:
+        kind: program
+        command: [sh, -c, 'echo "$${WORD}" | tr a-z A-Z; exec sleep 900']
+        env: { WORD: "${WORD}", COUNT: 3 }
+    spare: { runtime: { kind: builtin, agent: echo }, stopped: true }
+  schedules:
+    yearly: { cron: "0 0 1 1 *", job: { command: ["true"], timeout_ms: 60000 } }
+"#;
+    let apply = |word: &str| {
+        let output = first.shell(&format!(
+            "cat > compose.yaml <<'END'{file}END\necho WORD={word} > .env; covey apply --yes"
+        ));
+        assert!(!output.contains(word), "a secret is shown: {output}");
+        output
+    };
+
+    assert!(apply("horse").contains("greeter: added\nspare: added\nschedule lab/yearly: added"));
+    assert!(apply("horse").contains("nothing to change"));
+    assert!(apply("battery").trim_end().ends_with("\ngreeter: changed"));
+
+    let export = first.shell("covey export");
+    let exported_again = second.shell(&format!(
+        "cat > all.yaml <<'END'\n{}\nEND\necho staple | covey secret set greeter/WORD >&2
+        covey apply all.yaml --yes >&2; covey export",
+        export.trim_end()
+    ));
+    assert!(export.contains("stopped: true") && !export.contains("battery"), "{export}");
+    assert_eq!(exported_again, export);
+}

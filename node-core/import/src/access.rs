@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use covey_types::{
-    agent::{Container, Port, Program, Runtime},
+    agent::{Container, PortReach, Program, ProjectService, Runtime, ServiceNetwork},
     secret::{SecretName, SecretValue},
 };
 
@@ -82,7 +82,7 @@ impl VariableOrigins<'_> {
     }
 
     /// Returns the source of a variable; `None` if the file itself states the value.
-    fn source(&self, name: &str, value: &str) -> Option<String> {
+    pub(crate) fn source(&self, name: &str, value: &str) -> Option<String> {
         self.sources.get(name).cloned().or_else(|| {
             let names = self.references_in(value);
             (!names.is_empty()).then(|| format!("${}", names.join(", $")))
@@ -102,35 +102,53 @@ pub(crate) fn derive(
 ) -> Result<(), String> {
     let spec = &agent.spec;
     let mut access = runtime_access(&spec.runtime);
-    if let Some(line) = command_line(&spec.runtime) {
+    for line in command_lines(&spec.runtime) {
         for name in origins.references_in(&line) {
             let text = format!("the command has the value of {name}, which every member can read");
             notes.add(ImportNoteKind::Changed, Some(&agent.service), text);
         }
         access.push(ImportAccess::Command { line });
     }
-    let has_http = spec.ports.iter().any(|port| port.protocol.is_http());
-    let tcp = spec.ports.iter().filter_map(Port::tcp_number);
-    let tcp = tcp.map(|number| format!("localhost:{number}"));
-    let addresses = has_http.then(|| http_address(&spec.name)).into_iter().chain(tcp);
-    access.extend(addresses.map(|address| ImportAccess::Port { address }));
-    access.extend(spec.secrets.iter().map(|name| ImportAccess::Secret { name: name.clone() }));
-    agent.access = access;
-    take_secrets(agent, origins);
+    for port in &spec.ports {
+        let name = port.protocol.is_http().then(|| http_address(&spec.name));
+        let number =
+            port.published.or(port.tcp_number()).map(|number| format!("localhost:{number}"));
+        let addresses = name.into_iter().chain(number).collect::<Vec<_>>();
+        let unnumbered = addresses.is_empty().then(|| format!("a free port for {}", port.name));
+        let is_on_lan = port.reach == PortReach::Lan;
+        let addresses = addresses.into_iter().chain(unnumbered);
+        access.extend(addresses.map(|address| ImportAccess::Port { address, is_on_lan }));
+    }
+    let stored = spec.secrets.iter().filter(|name| !agent.supplies(name));
+    access.extend(stored.map(|name| ImportAccess::Secret { name: name.clone() }));
+    let ImportedAgent { spec, secrets, .. } = &mut *agent;
+    if let Runtime::Program(Program { env, .. }) | Runtime::Container(Container { env, .. }) =
+        &mut spec.runtime
+    {
+        let (variables, concealed) = conceal(spec.name.as_str(), env, origins);
+        access.extend(variables);
+        spec.secrets.extend(concealed.iter().map(|secret| secret.name.clone()));
+        secrets.extend(concealed);
+    }
+    for entry in access {
+        if !agent.access.contains(&entry) {
+            agent.access.push(entry);
+        }
+    }
     agent.spec.check().map_err(|error| format!("{}: {error}", agent.service))
 }
 
-/// Moves the credentials from the variables of `agent` to its secrets.
+/// Removes the credentials from `env`. Returns the variables that a plan lists, and the secrets.
 ///
-/// The scope of each secret is the agent's name, so that a file cannot overwrite the secret of
-/// another agent.
-fn take_secrets(agent: &mut ImportedAgent, origins: &VariableOrigins<'_>) {
-    let ImportedAgent { spec, access, secrets, .. } = agent;
-    let (Runtime::Program(Program { env, .. }) | Runtime::Container(Container { env, .. })) =
-        &mut spec.runtime
-    else {
-        return;
-    };
+/// The `scope` of the secrets begins with the agent's name, so that a file cannot overwrite the
+/// secret of another agent.
+pub(crate) fn conceal(
+    scope: &str,
+    env: &mut BTreeMap<String, String>,
+    origins: &VariableOrigins<'_>,
+) -> (Vec<ImportAccess>, Vec<ImportedSecret>) {
+    let mut access = Vec::new();
+    let mut secrets = Vec::new();
     for (name, value) in env.clone() {
         let source = origins.source(&name, &value);
         if value.is_empty() || source.is_none() && !is_credential(&name, &value) {
@@ -140,17 +158,17 @@ fn take_secrets(agent: &mut ImportedAgent, origins: &VariableOrigins<'_>) {
         let stays_plain = PUBLIC_VARIABLES.contains(&name.as_str())
             || origins.plain.contains(&name)
             || value.contains("${PORT");
-        let secret_name = SecretName::new(&format!("{}/{name}", spec.name)).ok();
+        let secret_name = SecretName::new(&format!("{scope}/{name}")).ok();
         let secret_name = secret_name.filter(|secret| !stays_plain && secret.variable() == name);
         let secret = secret_name.zip(SecretValue::new(value).ok());
         let is_secret = secret.is_some();
         if let Some((secret_name, value)) = secret {
             env.remove(&name);
-            spec.secrets.push(secret_name.clone());
             secrets.push(ImportedSecret { name: secret_name, value });
         }
         access.push(ImportAccess::Variable { name, source, is_secret });
     }
+    (access, secrets)
 }
 
 /// Returns `true` if the name or the value of a variable suggests a credential.
@@ -167,7 +185,7 @@ fn is_credential(name: &str, value: &str) -> bool {
         || CREDENTIAL_PREFIXES.iter().any(|prefix| value.starts_with(prefix))
 }
 
-/// Returns the files of the computer that a runtime can use.
+/// Returns the files and the privileges of the computer that a runtime can use.
 fn runtime_access(runtime: &Runtime) -> Vec<ImportAccess> {
     let volume_access = |volume: &String| {
         let mut parts = volume.split(':');
@@ -182,26 +200,55 @@ fn runtime_access(runtime: &Runtime) -> Vec<ImportAccess> {
     match runtime {
         Runtime::Container(container) => container.volumes.iter().map(volume_access).collect(),
         Runtime::Project(project) => {
-            let services = project.services.values();
-            services.flat_map(|service| &service.volumes).map(volume_access).collect()
+            let volumes = project.services.values().flat_map(|service| &service.volumes);
+            let is_own = |volume: &&String| {
+                project.is_data_volume(volume.split(':').next().unwrap_or_default())
+            };
+            let names = project.services.values().flat_map(privileges);
+            let volumes = volumes.filter(|volume| !is_own(volume)).map(volume_access);
+            volumes.chain(names.map(|name| ImportAccess::Privilege { name })).collect()
         }
         Runtime::Program(_) => vec![ImportAccess::UserFiles],
         Runtime::Builtin { .. } | Runtime::Endpoint { .. } => Vec::new(),
     }
 }
 
-/// Returns the command that the file states, for display; `None` for that of an image.
-fn command_line(runtime: &Runtime) -> Option<String> {
-    let words: Vec<&String> = match runtime {
+/// Names the rights of a service beyond those of an ordinary container.
+fn privileges(service: &ProjectService) -> Vec<String> {
+    let rights = &service.privileges;
+    let switches = [
+        (rights.privileged, "all devices and capabilities of its computer"),
+        (rights.host_pid, "the processes of its computer"),
+        (service.network == ServiceNetwork::Host, "the network of its computer"),
+        (rights.gpus.is_some(), "the GPUs of its computer"),
+    ];
+    let switches =
+        switches.into_iter().filter(|(is_on, _)| *is_on).map(|(_, name)| name.to_owned());
+    switches
+        .chain(rights.devices.iter().map(|name| format!("the device {name}")))
+        .chain(rights.cap_add.iter().map(|name| format!("the capability {name}")))
+        .chain(rights.security_opt.iter().map(|name| format!("the security option {name}")))
+        .chain(service.udp_ports.iter().map(|port| format!("UDP port {}", port.number)))
+        .collect()
+}
+
+/// Returns the commands that the file states, for display; those of images are absent.
+fn command_lines(runtime: &Runtime) -> Vec<String> {
+    let commands = match runtime {
         Runtime::Container(container) => {
-            container.entrypoint.iter().chain(&container.command).collect()
+            vec![[&*container.entrypoint, &*container.command].concat()]
         }
-        Runtime::Program(program) => program.command.iter().collect(),
-        Runtime::Builtin { .. } | Runtime::Endpoint { .. } | Runtime::Project(_) => Vec::new(),
+        Runtime::Project(project) => {
+            let services = project.services.values();
+            services.map(|service| [&*service.entrypoint, &*service.command].concat()).collect()
+        }
+        Runtime::Program(program) => vec![program.command.clone()],
+        Runtime::Builtin { .. } | Runtime::Endpoint { .. } => Vec::new(),
     };
-    let quoted = |word: &&String| {
+    let quoted = |word: &String| {
         let is_bare = !word.is_empty() && !word.contains(char::is_whitespace);
-        if is_bare { (*word).clone() } else { format!("'{word}'") }
+        if is_bare { word.clone() } else { format!("'{word}'") }
     };
-    (!words.is_empty()).then(|| words.iter().map(quoted).collect::<Vec<_>>().join(" "))
+    let commands = commands.iter().filter(|words| !words.is_empty());
+    commands.map(|words| words.iter().map(quoted).collect::<Vec<_>>().join(" ")).collect()
 }

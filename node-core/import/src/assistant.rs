@@ -13,8 +13,8 @@ use serde_json::Value;
 use crate::{
     access::{self, VariableOrigins},
     plan::{
-        ImportNeed, ImportNoteKind, ImportNotes, ImportPlan, ImportedAgent, SERVER_START_MS,
-        agent_name,
+        ImportNeed, ImportNoteKind, ImportNotes, ImportPlan, ImportScope, ImportedAgent,
+        SERVER_START_MS, agent_name,
     },
     source::{ImportSource, needs_folder},
     variables::Variables,
@@ -78,7 +78,8 @@ fn omission(server: &ConfiguredServer) -> Option<String> {
     if server.command.is_empty() {
         return Some("it has no command".to_owned());
     }
-    let reason = "state `${input:…}` as the whole value of a variable in `env`, which becomes a secret";
+    let reason =
+        "state `${input:…}` as the whole value of a variable in `env`, which becomes a secret";
     has_partial_input(server).then(|| reason.to_owned())
 }
 
@@ -87,8 +88,7 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
     if !source.options.profiles.is_empty() {
         return Err("a configuration has no profiles; leave out `--with-profile`".to_owned());
     }
-    let AssistantConfiguration { servers } =
-        read_json(&source.text)?;
+    let AssistantConfiguration { servers } = read_json(&source.text)?;
     if servers.is_empty() {
         return Err("the file has neither `mcpServers` nor `servers`".to_owned());
     }
@@ -137,7 +137,8 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
     notes.add_unset(variables.unset());
     let note = "assistants reach the servers by `covey mcp NAME`, in place of their entries";
     notes.add(ImportNoteKind::Changed, None, note.to_owned());
-    ImportPlan::new(agents, notes)
+    let scope = ImportScope::File { origin: source.origin(), namespace: None };
+    ImportPlan::new(agents, notes)?.within(scope)
 }
 
 /// Replaces references such as `${HOME}`, `${PORT:-8000}` and `${env:HOME}`. A `$` without a brace

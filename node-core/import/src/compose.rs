@@ -1,25 +1,41 @@
-//! Compose files: each service becomes an agent.
+//! Compose files: the services become one project, and `x-covey` adds agents and schedules.
 
-mod agents;
 mod environment;
 mod health;
-mod hosts;
 mod keys;
+mod load;
+mod merge;
+mod network;
 mod ports;
+mod resources;
 mod service;
+#[cfg(test)]
+mod tests;
 mod values;
 mod volumes;
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
+
+use covey_types::{
+    Name,
+    agent::{PlacementStrategy, Project},
+};
 
 use crate::{
     access::{self, VariableOrigins},
-    plan::{ImportNeed, ImportNoteKind, ImportNotes, ImportPlan},
+    extension::Extension,
+    plan::{
+        ImportNeed, ImportNoteKind, ImportNotes, ImportPlan, ImportScope, ImportedAgent, agent_name,
+    },
     source::{ImportError, ImportSource},
     variables::Variables,
     yaml::Yaml,
 };
-use service::ServiceReader;
+pub use load::DEFAULT_FILES;
+use service::{ProjectParts, ServiceReader};
+
+/// Files that every computer has, so that their use ties a project to no computer.
+const COMMON_FILES: [&str; 2] = ["/etc/localtime", "/etc/timezone"];
 
 /// Returns the plan for a compose file.
 pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, ImportError> {
@@ -32,96 +48,143 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, ImportError>
 }
 
 fn read(source: &ImportSource<'_>, variables: &mut Variables) -> Result<ImportPlan, String> {
-    let root = Yaml::read(&source.text, |text| variables.expand(text))?;
+    let load::Document { root, overrides } = load::load(source, variables)?;
+    if root.get("services").or(root.get(Extension::KEY)).is_none() {
+        return Err("the file has no `services`".to_owned());
+    }
     let mut notes = ImportNotes::default();
-    note_unsupported_keys(&root, &mut notes);
-    let declared_name = root.get("name").and_then(Yaml::text);
-    let project =
-        declared_name.or_else(|| variables.get("COMPOSE_PROJECT_NAME")).map(str::to_owned);
-    let project = project.unwrap_or_else(|| default_project_name(source, &root));
-    let profiles = variables.get("COMPOSE_PROFILES").unwrap_or_default().to_owned();
-    let profiles: Vec<&str> =
-        source.options.profiles.iter().map(String::as_str).chain(profiles.split(',')).collect();
+    for path in overrides {
+        let note = format!("{} is merged into the file, as by Compose", path.display());
+        notes.add(ImportNoteKind::Changed, None, note);
+    }
+    for (key, _) in root.pairs().iter().filter(|(key, _)| !keys::is_top_level(key)) {
+        notes.add(ImportNoteKind::NotTakenOver, None, format!("{key}: {}", keys::reason(key)));
+    }
+    let compose_name = project_name(source, &root, variables);
+    let name = agent_name(source.options.prefix.as_ref(), &compose_name)?;
+    let extension = Extension::read(&root)?;
+    let services = active_services(source, &root, variables, &mut notes);
     let mut reader = ServiceReader {
-        folder: source.folder.as_deref(),
-        project: &project,
-        prefix: source.options.prefix.as_ref(),
+        source,
+        compose_name: &compose_name,
+        agent: &name,
         root: &root,
         variables: &mut *variables,
         notes: &mut notes,
-        sources: BTreeMap::new(),
+        parts: ProjectParts::default(),
     };
-    let mut services = Vec::new();
-    for (name, value) in root.get("services").ok_or("the file has no `services`")?.pairs() {
-        let service_profiles =
-            value.get("profiles").into_iter().flat_map(Yaml::items).filter_map(Yaml::text);
-        let service_profiles: Vec<&str> = service_profiles.collect();
-        if let [first_profile, ..] = *service_profiles
-            && !service_profiles
-                .iter()
-                .any(|profile| profiles.contains(profile) || profiles.contains(&"*"))
-        {
-            let note = format!("belongs to a profile; add `--with-profile {first_profile}`");
-            let need = ImportNeed::Profile { name: first_profile.to_owned() };
-            reader.notes.add_need(ImportNoteKind::LeftOut, Some(name), note, need);
-            continue;
-        }
-        services.extend(reader.service(name, value)?);
+    for (service, value) in services {
+        reader.service(service, value).map_err(|error| format!("{service}: {error}"))?;
     }
-    let mut sources = reader.sources;
+    let parts = reader.parts;
+    let plain = &source.options.plain;
+    let origins = VariableOrigins { references: variables, sources: [].into(), plain };
+    let mut agents = Vec::new();
+    if !parts.project.services.is_empty() {
+        agents.push(project_agent(name.clone(), parts, &extension, &origins, &mut notes)?);
+    } else if extension.has_project() && root.pairs_of("services").is_empty() {
+        return Err("x-covey: `project` needs `services`".to_owned());
+    }
+    let scope = extension.scope(&name, source.options.prefix.as_ref())?;
+    agents.extend(extension.agents(
+        source.options.prefix.as_ref(),
+        variables,
+        plain,
+        &mut notes,
+    )?);
+    let schedules = extension.schedules((scope != ImportScope::Cluster).then_some(&name))?;
     notes.add_unset(variables.unset());
-    let mut agents = agents::from_services(services, &mut notes);
-    for agent in &mut agents {
-        let origins = VariableOrigins {
-            references: &*variables,
-            sources: sources.remove(&agent.service).unwrap_or_default(),
-            plain: &source.options.plain,
-        };
-        access::derive(agent, &origins, &mut notes)?;
-    }
-    ImportPlan::new(agents, notes)
+    Ok(ImportPlan { schedules, ..ImportPlan::new(agents, notes)?.within(scope)? })
 }
 
-/// Adds a note for each top-level key and volume option that agents do not support.
-fn note_unsupported_keys(root: &Yaml, notes: &mut ImportNotes) {
-    let mut note = |kind, text: String| notes.add(kind, None, text);
-    for (key, _) in root.pairs() {
-        match key.as_str() {
-            "services" | "name" | "secrets" | "volumes" => {}
-            "include" => {
-                let text = "the services of included files; import the output of `docker compose \
-                            config`, which contains them";
-                note(ImportNoteKind::LeftOut, text.to_owned());
-            }
-            // Extension fields only hold YAML anchors for use elsewhere in the file.
-            key if key.starts_with("x-") => {}
-            key => note(ImportNoteKind::NotTakenOver, format!("{key}: {}", keys::reason(key))),
+/// Returns the services without a profile, and those of the chosen profiles.
+fn active_services<'r>(
+    source: &ImportSource<'_>,
+    root: &'r Yaml,
+    variables: &Variables,
+    notes: &mut ImportNotes,
+) -> Vec<&'r (String, Yaml)> {
+    let from_variable = variables.get("COMPOSE_PROFILES").unwrap_or_default().split(',');
+    let chosen: BTreeSet<&str> =
+        source.options.profiles.iter().map(String::as_str).chain(from_variable).collect();
+    let mut services = Vec::new();
+    for service @ (name, value) in root.pairs_of("services") {
+        let profiles: Vec<&str> =
+            value.items_of("profiles").iter().filter_map(Yaml::text).collect();
+        let replicas = value.get("deploy").and_then(|deploy| deploy.text_of("replicas"));
+        if let [first, ..] = *profiles
+            && !profiles.iter().chain(&["*"]).any(|profile| chosen.contains(profile))
+        {
+            let note = format!("belongs to a profile; add `--with-profile {first}`");
+            let need = ImportNeed::Profile { name: first.to_owned() };
+            notes.add_need(ImportNoteKind::LeftOut, Some(name), note, need);
+        } else if value.text_of("scale").or(replicas) == Some("0") {
+            notes.add(ImportNoteKind::LeftOut, Some(name), "it has 0 replicas".to_owned());
+        } else {
+            services.push(service);
         }
     }
-    for (name, volume) in root.get("volumes").into_iter().flat_map(Yaml::pairs) {
-        for (key, value) in volume.pairs() {
-            let is_default = key == "driver" && value.text() == Some("local");
-            if !is_default && !["name", "external"].contains(&key.as_str()) {
-                let text = format!("volumes.{name}.{key}: volumes have the defaults of the engine");
-                note(ImportNoteKind::NotTakenOver, text);
-            }
-        }
-    }
+    services
 }
 
-/// Returns the default project name of Compose, which is derived from the name of the file's
-/// folder. Without a folder, the first service gives the name, so that the volumes of different
-/// files stay apart.
-fn default_project_name(source: &ImportSource<'_>, root: &Yaml) -> String {
-    let name = match &source.folder {
-        Some(folder) => folder.file_name().unwrap_or_default().to_string_lossy().to_lowercase(),
-        None => {
-            let first_service = root.get("services").and_then(|services| services.pairs().first());
-            first_service.map(|(name, _)| name.to_lowercase()).unwrap_or_default()
+/// Returns the agent that runs the services.
+fn project_agent(
+    name: Name,
+    parts: ProjectParts,
+    extension: &Extension,
+    origins: &VariableOrigins<'_>,
+    notes: &mut ImportNotes,
+) -> Result<ImportedAgent, String> {
+    let ProjectParts { mut project, ports, placement, variables, secrets, taken_over } = parts;
+    let names: BTreeSet<String> = project.services.keys().cloned().collect();
+    for (service, value) in &mut project.services {
+        for (on, _) in value.depends_on.extract_if(.., |on, _| !names.contains(on)) {
+            let note = format!("depends_on: {on} is left out");
+            notes.add(ImportNoteKind::NotTakenOver, Some(service), note);
         }
-    };
-    let name: String =
-        name.chars().filter(|c| c.is_ascii_alphanumeric() || "_-".contains(*c)).collect();
+    }
+    let ties = ties_to_computer(&project);
+    let mut spec = project.into_spec(name.clone(), ports);
+    spec.placement = placement;
+    if !ties.is_empty() {
+        spec.placement.strategy = PlacementStrategy::Pinned;
+    }
+    let mut agent = ImportedAgent { secrets, taken_over, ..extension.project(&spec)? };
+    if !ties.is_empty() {
+        let place =
+            if agent.is_pinned() { "stays on one computer" } else { "needs on each computer" };
+        notes.add(ImportNoteKind::Changed, None, format!("{name} {place}: {}", ties.join(", ")));
+    }
+    access::derive(&mut agent, origins, notes)?;
+    for variable in variables {
+        if !agent.access.contains(&variable) {
+            agent.access.push(variable);
+        }
+    }
+    Ok(agent)
+}
+
+/// Returns the folders, devices and volumes that tie a project to a computer.
+fn ties_to_computer(project: &Project) -> Vec<String> {
+    let paths = project.node_paths().filter(|path| !COMMON_FILES.contains(path));
+    let volumes = project.external_volumes.iter().map(|name| format!("the volume {name}"));
+    let privileges = || project.services.values().map(|service| &service.privileges);
+    let devices = privileges().flat_map(|privileges| &privileges.devices);
+    let named_devices = devices.filter(|device| !device.starts_with('/')).cloned();
+    let gpu = privileges().any(|privileges| privileges.gpus.is_some()).then(|| "a GPU".to_owned());
+    let ties = paths.map(str::to_owned).chain(volumes).chain(named_devices).chain(gpu);
+    ties.collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+/// Returns the name of the project in Compose: the stated one, or that of the file's folder. Without
+/// a folder, the first service gives the name.
+fn project_name(source: &ImportSource<'_>, root: &Yaml, variables: &Variables) -> String {
+    let stated = variables.get("COMPOSE_PROJECT_NAME").filter(|name| !name.is_empty());
+    let folder = source.folder.as_ref().and_then(|folder| folder.file_name()?.to_str());
+    let first_service = root.pairs_of("services").first().map(|(name, _)| name.as_str());
+    let name = stated.or(root.text_of("name")).or(folder).or(first_service).unwrap_or_default();
+    let mut name = name.to_lowercase();
+    name.retain(|c| c.is_ascii_alphanumeric() || "_-".contains(c));
     let name = name.trim_start_matches(['_', '-']);
     if name.is_empty() { "compose".to_owned() } else { name.to_owned() }
 }

@@ -1,6 +1,6 @@
 //! Formats of files, and the choice of their reader.
 
-use std::{ffi::OsStr, fmt::Display, fs, io::ErrorKind, path::Path};
+use std::{ffi::OsStr, fmt::Display, path::Path};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -8,9 +8,10 @@ use ts_rs::TS;
 
 use crate::{
     assistant, compose,
+    extension::Extension,
     plan::ImportPlan,
     procfile,
-    source::{ImportError, ImportOptions, ImportSource},
+    source::{ImportError, ImportOptions, ImportSource, read_text, read_text_if_present},
     yaml::Yaml,
 };
 
@@ -36,7 +37,8 @@ impl FileFormat {
         // A file with a syntax error keeps the format of its name, so that its plan shows the error.
         let (is_workflow, is_format) = match format {
             Self::Compose => yaml().map_or((false, true), |root| {
-                (root.get("steps").is_some(), root.get("services").is_some())
+                let keys = ["services", "include", Extension::KEY];
+                (root.get("steps").is_some(), keys.iter().any(|key| root.get(key).is_some()))
             }),
             Self::Assistant => json().map_or((false, true), |root| {
                 let servers = root.get("mcpServers").or_else(|| root.get("servers"));
@@ -61,17 +63,14 @@ impl FileFormat {
 ///
 /// # Errors
 ///
-/// A file is unreadable or invalid; the message begins with its path.
+/// A file is unreadable or invalid; the message names its path.
 pub fn plan_file(file: &Path, options: &ImportOptions) -> Result<ImportPlan, ImportError> {
     let with_file_name = |error: &dyn Display| format!("{}: {error}", file.display());
-    let text = fs::read_to_string(file).map_err(|error| with_file_name(&error))?;
+    let text = read_text(file)?;
     let path = file.canonicalize().map_err(|error| with_file_name(&error))?;
     let folder = path.parent().unwrap_or(Path::new("/")).to_owned();
-    let dot_env = match fs::read_to_string(folder.join(".env")) {
-        Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
-        result => result.map_err(|error| format!("{}: {error}", folder.join(".env").display()))?,
-    };
-    plan(&path, &ImportSource { text, folder: Some(folder), dot_env, options })
+    let dot_env = read_text_if_present(&folder.join(".env"))?;
+    plan(&ImportSource { name: file_name(&path), text, folder: Some(folder), dot_env, options })
         .map_err(|error| ImportError { message: with_file_name(&error.message), ..error })
 }
 
@@ -85,11 +84,20 @@ pub fn plan_text(
     text: String,
     options: &ImportOptions,
 ) -> Result<ImportPlan, ImportError> {
-    plan(name, &ImportSource { text, folder: None, dot_env: String::new(), options })
+    let name = file_name(name);
+    plan(&ImportSource { name, text, folder: None, dot_env: String::new(), options })
 }
 
-fn plan(name: &Path, source: &ImportSource<'_>) -> Result<ImportPlan, ImportError> {
-    match FileFormat::by_name(name) {
+fn file_name(path: &Path) -> String {
+    path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+}
+
+fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, ImportError> {
+    let format = FileFormat::by_name(Path::new(&source.name));
+    if format != Some(FileFormat::Compose) && !source.options.overrides.is_empty() {
+        return Err("only compose files can be merged; apply each file alone".to_owned().into());
+    }
+    match format {
         Some(FileFormat::Procfile) => Ok(procfile::plan(source)?),
         Some(FileFormat::Compose) => compose::plan(source),
         Some(FileFormat::Assistant) => Ok(assistant::plan(source)?),

@@ -1,7 +1,8 @@
 //! Import: turns compose files, Procfiles and the MCP servers of assistants into plans of agents.
 //!
 //! A plan lists the agents in start order, their access, and every difference between them and
-//! the file.
+//! the file. Its comparison with a cluster gives the steps that apply the file, and an export is the
+//! file whose comparison has none.
 //!
 //! # Not here
 //!
@@ -9,22 +10,32 @@
 
 mod access;
 mod assistant;
+mod compare;
 mod compose;
+mod export;
+mod extension;
 mod format;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 mod plan;
 mod procfile;
+mod schedule;
 mod source;
 #[cfg(test)]
 mod tests;
 mod variables;
 mod yaml;
 
+pub use compare::{
+    ClusterContents, ExistingAgent, ImportAction, ImportComparison, ImportStep, ImportSubject,
+};
+pub use compose::DEFAULT_FILES;
+pub use export::ClusterFile;
 pub use format::{FileFormat, plan_file, plan_text};
 pub use plan::{
-    ImportAccess, ImportNeed, ImportNote, ImportNoteKind, ImportNotes, ImportPlan, ImportedAgent,
-    ImportedSecret, SERVER_START_MS, http_address,
+    ImportAccess, ImportNeed, ImportNote, ImportNoteKind, ImportNotes, ImportPlan, ImportScope,
+    ImportedAgent, ImportedSecret, SERVER_START_MS, http_address,
 };
+pub use schedule::{ImportedSchedule, ImportedTask};
 pub use source::{ImportError, ImportOptions};
 pub use yaml::Yaml;

@@ -10,23 +10,46 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
+use crate::schedule::ImportedSchedule;
+
 /// Timeout for the start of a program with a port, in milliseconds: servers load data first.
 pub const SERVER_START_MS: u64 = 60_000;
+
+/// Field of an agent's metadata with the origin of the file that describes the agent.
+pub(crate) const ORIGIN_FIELD: &str = "file";
 
 /// Agents that an import starts, and their differences from the file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct ImportPlan {
     /// Agents in start order: each comes after the agents that it waits for.
     pub agents: Vec<ImportedAgent>,
+    pub schedules: Vec<ImportedSchedule>,
+    pub scope: ImportScope,
     pub notes: ImportNotes,
 }
 
-/// Service of a file as an agent.
+/// Agents and schedules of a cluster that belong to a file, which may change and remove them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case", tag = "kind")]
+pub enum ImportScope {
+    /// None: the plan comes from no file.
+    Listed,
+    /// Agents with `origin` in the field `file` of their metadata, and the schedules in `namespace`.
+    File { origin: String, namespace: Option<Name> },
+    /// All of them, as for an export.
+    Cluster,
+}
+
+/// Agent that a file describes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct ImportedAgent {
     /// Name in the file.
     pub service: String,
     pub spec: AgentSpec,
+    /// Name of the preferred computer; `None` leaves the present choice.
+    pub on: Option<String>,
+    /// `true` if the agent must not run.
+    pub is_stopped: bool,
     /// Agents that start earlier, in addition to the dependencies.
     pub after: Vec<Name>,
     /// `true` if the following agents start only after this agent has exited successfully.
@@ -60,7 +83,9 @@ pub enum ImportAccess {
     /// Command that the file states.
     Command { line: String },
     /// Address of a port, which is open on every computer of the cluster.
-    Port { address: String },
+    Port { address: String, is_on_lan: bool },
+    /// Right on the computer beyond those of an ordinary container, such as `the device /dev/dri`.
+    Privilege { name: String },
     /// Secret of the cluster whose value the file does not supply.
     Secret { name: SecretName },
     /// Variable whose value comes from outside the file, or looks like a credential.
@@ -133,6 +158,8 @@ impl ImportedAgent {
         Self {
             service,
             spec,
+            on: None,
+            is_stopped: false,
             after: Vec::new(),
             ends_first: false,
             taken_over: BTreeSet::new(),
@@ -147,7 +174,7 @@ impl ImportedAgent {
         self.secrets.iter().any(|secret| secret.name == *name)
     }
 
-    /// Returns `true` if the agent stays on the importing computer.
+    /// Returns `true` if the agent stays on one computer: by default the importing one.
     #[must_use]
     pub fn is_pinned(&self) -> bool {
         self.spec.placement.strategy == PlacementStrategy::Pinned
@@ -189,14 +216,41 @@ impl ImportPlan {
             };
             agents.push(unsorted.remove(next));
         }
-        Ok(Self { agents, notes })
+        Ok(Self { agents, schedules: Vec::new(), scope: ImportScope::Listed, notes })
+    }
+
+    /// Returns the plan with its scope, and marks the agents that belong to a file.
+    pub(crate) fn within(mut self, scope: ImportScope) -> Result<Self, String> {
+        let mut names = BTreeSet::new();
+        for ImportedAgent { spec, .. } in &mut self.agents {
+            if !names.insert(spec.name.clone()) {
+                return Err(format!("two agents have the name {}", spec.name));
+            }
+            if let ImportScope::File { origin, .. } = &scope {
+                spec.metadata.insert(ORIGIN_FIELD.to_owned(), origin.as_str().into());
+            }
+        }
+        Ok(Self { scope, ..self })
+    }
+
+    /// Returns the folders of volumes that do not exist.
+    #[must_use]
+    pub fn missing_folders(&self) -> Vec<String> {
+        let path = |note: &ImportNote| {
+            if let Some(ImportNeed::Folder { path }) = &note.need {
+                Some(path.clone())
+            } else {
+                None
+            }
+        };
+        self.notes.0.iter().filter_map(path).collect()
     }
 
     /// Returns the plan without the values of its secrets, for output.
     #[must_use]
     pub fn without_secrets(&self) -> Self {
         let agent = |agent: &ImportedAgent| ImportedAgent { secrets: Vec::new(), ..agent.clone() };
-        Self { agents: self.agents.iter().map(agent).collect(), notes: self.notes.clone() }
+        Self { agents: self.agents.iter().map(agent).collect(), ..self.clone() }
     }
 }
 

@@ -6,7 +6,10 @@ use covey_types::agent::{AgentLimits, AgentSpec, Port, Program, RestartPolicy, R
 
 use crate::{
     access::{self, VariableOrigins},
-    plan::{ImportNoteKind, ImportNotes, ImportPlan, ImportedAgent, SERVER_START_MS, agent_name},
+    plan::{
+        ImportNoteKind, ImportNotes, ImportPlan, ImportScope, ImportedAgent, SERVER_START_MS,
+        agent_name,
+    },
     source::{ImportSource, needs_folder},
     variables::Variables,
 };
@@ -70,7 +73,8 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
     for agent in agents.iter_mut().filter(|agent| !agent.ends_first) {
         agent.after.extend(release.clone());
     }
-    ImportPlan::new(agents, notes)
+    let scope = ImportScope::File { origin: source.origin(), namespace: None };
+    ImportPlan::new(agents, notes)?.within(scope)
 }
 
 /// Returns the port that a command sets for itself, as in `PORT=3000 puma` and `env PORT=3000 puma`.

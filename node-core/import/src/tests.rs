@@ -3,10 +3,14 @@
 
 use std::{collections::BTreeMap, path::Path};
 
-use covey_types::{Name, agent::Runtime};
+use covey_types::{
+    Name,
+    agent::{AgentSpec, Program, Runtime},
+};
 
 use crate::{
-    FileFormat, ImportAccess, ImportError, ImportNeed, ImportNoteKind, ImportOptions, ImportPlan, Yaml, plan_text,
+    ClusterContents, ExistingAgent, FileFormat, ImportAccess, ImportComparison, ImportError,
+    ImportNeed, ImportNoteKind, ImportOptions, ImportPlan, ImportedAgent, Yaml, plan_text,
     variables::Variables,
 };
 
@@ -146,16 +150,109 @@ fn missing_variables_are_named_with_a_plan_and_with_an_error() {
 }
 
 #[test]
-fn import_under_a_prefix_has_separate_volumes() {
+fn each_prefix_gives_a_project_of_its_own() {
     let text = "services: { db: { image: x, volumes: ['data:/data'] } }";
-    for (prefix, volume) in [(None, "db-data:/data"), (Some("new"), "new-db-data:/data")] {
-        let prefix = prefix.map(|prefix| Name::new(prefix).unwrap());
+    let prefix = Some(Name::new("new").unwrap());
+    let first = compose(text, &ImportOptions::default()).unwrap();
 
-        let plan = compose(text, &ImportOptions { prefix, ..ImportOptions::default() }).unwrap();
+    let second = compose(text, &ImportOptions { prefix, ..ImportOptions::default() }).unwrap();
 
-        let Runtime::Container(container) = &plan.agents[0].spec.runtime else { panic!() };
-        assert_eq!(container.volumes, [volume]);
+    let comparison = cluster_of(&first).compare(&second);
+    assert_eq!(summary(&comparison), ["Add new-db"]);
+    assert!(comparison.obstacles.is_empty());
+    assert!(second.agents[0].spec.data.is_some() && !second.agents[0].is_pinned());
+}
+
+#[test]
+fn second_apply_changes_nothing_whatever_the_cluster_has_chosen() {
+    let text = "services: { db: { image: x, ports: ['5432'], environment: { DB_PASSWORD: a } } }";
+    let plan = compose(text, &ImportOptions::default()).unwrap();
+    let mut cluster = cluster_of(&plan);
+    let ExistingAgent { spec, on, .. } = &mut cluster.agents[0];
+    spec.ports[0].number = Some(20_001);
+    spec.runtime.fill_digests(&[("x".to_owned(), format!("sha256:{}", "0".repeat(64)))].into());
+    *on = Some("desk".to_owned());
+
+    assert_eq!(summary(&cluster.compare(&plan)), ["Keep db"]);
+
+    let text = text.replace("PASSWORD: a", "PASSWORD: horse");
+    let comparison = cluster.compare(&compose(&text, &ImportOptions::default()).unwrap());
+    assert_eq!(summary(&comparison), ["Change db"]);
+    assert_eq!(comparison.steps[0].changes[0].field, "secret db/db/DB_PASSWORD");
+    assert!(!format!("{comparison:?}").contains("horse"));
+}
+
+#[test]
+fn file_changes_and_removes_only_its_own_agents_and_schedules() {
+    let plan = |name: &str, agent: &str| {
+        let text = format!(
+            "name: {name}\nx-covey:\n  agents:\n    {agent}: {{ runtime: {{ kind: builtin, agent: echo }} }}\n  \
+             schedules:\n    {agent}: {{ cron: '@daily', job: {{ command: [date] }} }}"
+        );
+        compose(&text, &ImportOptions::default()).unwrap()
+    };
+    let cluster = cluster_of(&plan("lab", "a"));
+
+    let renamed = summary(&cluster.compare(&plan("lab", "b")));
+    assert_eq!(renamed, ["Add b", "Add lab/b", "Remove lab/a", "Remove a"]);
+    assert_eq!(summary(&cluster.compare(&plan("la", "b"))), ["Add b", "Add la/b"]);
+    assert_eq!(summary(&cluster.compare(&plan("other", "a"))), ["Replace a", "Add other/a"]);
+}
+
+#[test]
+fn comparison_names_taken_ports_unknown_computers_and_missing_secrets() {
+    let services = "services: { web: { image: x, ports: ['8080:80'] } }";
+    let first = compose(&format!("name: a\n{services}"), &ImportOptions::default()).unwrap();
+    let text = format!(
+        "name: b\n{services}\nx-covey:\n  project: {{ on: attic }}\n  schedules:\n    \
+         s: {{ cron: '@daily', job: {{ command: [date], secrets: [KEY] }} }}"
+    );
+
+    let comparison =
+        cluster_of(&first).compare(&compose(&text, &ImportOptions::default()).unwrap());
+
+    assert_eq!(
+        comparison.obstacles,
+        [
+            "b: the cluster has no computer attic",
+            "b: port 8080 belongs to a; publish a different one"
+        ]
+    );
+    assert_eq!(comparison.missing_secrets[0].as_str(), "KEY");
+}
+
+#[test]
+fn misspelled_field_of_the_extension_is_refused() {
+    for (extension, field) in [
+        ("agent: {}", "agent"),
+        ("project: { placment: {} }", "placment"),
+        ("agents: { a: { runtime: { kind: program, command: [a], foldr: /a } } }", "foldr"),
+        ("schedules: { a: { cron: '@daily', job: { comand: [a] } } }", "comand"),
+    ] {
+        let text = format!("services: {{ web: {{ image: x }} }}\nx-covey: {{ {extension} }}");
+
+        let message = compose(&text, &ImportOptions::default()).unwrap_err().message;
+
+        assert!(message.contains(field), "{message}");
     }
+}
+
+#[test]
+fn export_keeps_texts_that_yaml_or_compose_would_change() {
+    let texts =
+        ["", "${PORT}", "$$", "a: b # c", "null", "On", "022", "1e3", "a\n\t\"\\\u{85}é", "- x"];
+    let command: Vec<String> = ["echo"].into_iter().chain(texts).map(str::to_owned).collect();
+    let env = [("API_TOKEN".to_owned(), "true".to_owned()), ("a/~ b".to_owned(), "1".to_owned())];
+    let program = Program { command, env: env.into(), ..Program::default() };
+    let spec = AgentSpec::new(Name::new("2048").unwrap(), Runtime::Program(program));
+    let agents = vec![ExistingAgent { spec, on: Some("no".to_owned()), is_stopped: true }];
+    let cluster = ClusterContents { agents, ..ClusterContents::default() };
+
+    let text = cluster.export().text;
+
+    let plan = compose(&text, &ImportOptions::default()).unwrap();
+    assert_eq!(cluster_of(&plan).agents, cluster.agents, "{text}");
+    assert!(!text.contains("limits"), "defaults are left out: {text}");
 }
 
 #[test]
@@ -173,13 +270,18 @@ fn credentials_become_secrets_of_their_agent() {
     let secrets = secrets.map(|secret| format!("{}={}", secret.name, secret.value.reveal()));
     assert_eq!(
         secrets.collect::<Vec<_>>(),
-        ["db/A=at battery", "db/DB_PASSWORD=horse", "db/PASSED=staple", "db/URL=pg://ann:horse@pg"]
+        [
+            "db/db/A=at battery",
+            "db/db/DB_PASSWORD=horse",
+            "db/db/PASSED=staple",
+            "db/db/URL=pg://ann:horse@pg"
+        ]
     );
     assert!(
         agent.spec.secrets.len() == 4 && agent.spec.secrets.iter().all(|name| agent.supplies(name))
     );
-    let Runtime::Container(container) = &agent.spec.runtime else { panic!() };
-    assert_eq!(container.env.keys().collect::<Vec<_>>(), ["B", "KEPT_KEY"]);
+    let Runtime::Project(project) = &agent.spec.runtime else { panic!() };
+    assert_eq!(project.services["db"].env.keys().collect::<Vec<_>>(), ["B", "KEPT_KEY"]);
 }
 
 #[test]
@@ -197,4 +299,25 @@ fn variables_of_an_assistant_become_secrets() {
 
 fn compose(text: &str, options: &ImportOptions) -> Result<ImportPlan, ImportError> {
     plan_text(Path::new("compose.yaml"), text.to_owned(), options)
+}
+
+/// Returns an empty cluster after `plan` was applied.
+pub(crate) fn cluster_of(plan: &ImportPlan) -> ClusterContents {
+    let existing = |agent: &ImportedAgent| ExistingAgent {
+        spec: agent.spec.clone(),
+        on: agent.on.clone(),
+        is_stopped: agent.is_stopped,
+    };
+    let secrets = plan.agents.iter().flat_map(|agent| agent.secrets.clone());
+    ClusterContents {
+        agents: plan.agents.iter().map(existing).collect(),
+        schedules: plan.schedules.clone(),
+        computers: Vec::new(),
+        secrets: secrets.map(|secret| (secret.name, Some(secret.value))).collect(),
+    }
+}
+
+/// Returns action and name of each step.
+pub(crate) fn summary(comparison: &ImportComparison) -> Vec<String> {
+    comparison.steps.iter().map(|step| format!("{:?} {}", step.action, step.name)).collect()
 }

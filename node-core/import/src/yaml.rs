@@ -172,7 +172,9 @@ fn typed_text(text: &str) -> Option<String> {
     });
     let fraction = || number.parse::<f64>().ok().filter(|value| value.is_finite());
     let value = integer.map(|value| value.to_string());
-    value.or_else(|| fraction().map(|value| value.to_string())).map(|value| format!("{sign}{value}"))
+    value
+        .or_else(|| fraction().map(|value| value.to_string()))
+        .map(|value| format!("{sign}{value}"))
 }
 
 fn check_depth(depth: usize, line: usize) -> Result<(), String> {
@@ -215,7 +217,8 @@ impl<'t, F: FnMut(&str) -> Result<String, String>> YamlReader<'t, F> {
                 let is_plain = style == ScalarStyle::Plain
                     && tag.as_ref().is_none_or(|tag| tag.suffix != "str");
                 let is_null = is_plain && matches!(&*text, "" | "~" | "null" | "Null" | "NULL");
-                let typed = typed_text(&text).filter(|_| is_plain && self.dialect == Dialect::Compose);
+                let typed =
+                    typed_text(&text).filter(|_| is_plain && self.dialect == Dialect::Compose);
                 let expanded = (self.expand)(typed.as_deref().unwrap_or(&text))
                     .map_err(|error| format!("line {line}: {error}"));
                 let value = match expanded? {

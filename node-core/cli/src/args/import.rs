@@ -1,4 +1,4 @@
-//! Arguments of `covey import`.
+//! Arguments of `covey apply`.
 
 use std::path::PathBuf;
 
@@ -6,25 +6,28 @@ use clap::Args;
 use covey_types::Name;
 
 #[derive(Debug, Args)]
-#[command(after_help = "Examples:
-  covey import compose.yaml --plan          the agents, and what they leave out; starts nothing
-  covey import compose.yaml --prefix shop   starts shop-web, shop-db and so on
+#[command(after_help = "`covey import` is the same command.
+
+Examples:
+  covey apply compose.yaml --plan           shows what would change, and changes nothing
+  covey apply --prune                       also removes what the file of this folder no longer has
+  covey apply compose.yaml --prefix test    starts a second project, with its own volumes
   covey import Procfile --yes
   covey import .mcp.json                    starts the MCP servers of an assistant
   covey import --running                    shares the model servers of this computer")]
 pub(crate) struct ImportArgs {
-    /// Compose file, Procfile, or configuration of an assistant with MCP servers, such as `.mcp.json`
-    #[arg(required_unless_present = "running")]
-    pub(crate) file: Option<PathBuf>,
+    /// Compose file, Procfile, or configuration of an assistant with MCP servers, such as `.mcp.json`;
+    /// further compose files are merged into the first. Default: the compose file of this folder
+    #[arg(value_name = "FILE")]
+    pub(crate) files: Vec<PathBuf>,
     /// Share the model servers that run on this computer, such as Ollama and LM Studio, with the
     /// cluster
-    #[arg(long, conflicts_with_all = ["file", "prefix", "with_profile", "replace", "plain"])]
+    #[arg(long, conflicts_with_all = ["files", "prune", "prefix", "with_profile", "replace", "plain"])]
     pub(crate) running: bool,
     #[command(flatten)]
     pub(crate) consent: ImportConsent,
-    /// Replace existing agents of the same names
-    #[arg(long)]
-    pub(crate) replace: bool,
+    #[command(flatten)]
+    pub(crate) permissions: ImportPermissions,
     /// Put `NAME-` before the name of each agent
     #[arg(long, value_name = "NAME")]
     pub(crate) prefix: Option<Name>,
@@ -36,14 +39,25 @@ pub(crate) struct ImportArgs {
     pub(crate) plain: Vec<String>,
 }
 
-/// Consent to the start of the agents; without either option, the command asks.
+/// Steps that need more than the consent to the plan.
+#[derive(Debug, Args)]
+pub(crate) struct ImportPermissions {
+    /// Replace agents of the same names that do not belong to the file
+    #[arg(long)]
+    pub(crate) replace: bool,
+    /// Remove the agents and schedules that the file no longer has
+    #[arg(long)]
+    pub(crate) prune: bool,
+}
+
+/// Consent to the plan; without either option, the command asks.
 #[derive(Debug, Args)]
 #[group(multiple = false)]
 pub(crate) struct ImportConsent {
-    /// Show the plan and start nothing
-    #[arg(long, conflicts_with = "replace")]
+    /// Show the plan and change nothing
+    #[arg(long)]
     pub(crate) plan: bool,
-    /// Start the agents without a question
+    /// Apply the plan without a question
     #[arg(long)]
     pub(crate) yes: bool,
 }

@@ -3,11 +3,10 @@
 use std::{collections::BTreeMap, env, fs, path::Path};
 
 use clap::Parser as _;
-use covey_import::{ImportPlan, Yaml};
-use covey_types::agent::{AgentLimits, Runtime};
-use serde_json::json;
+use covey_import::ImportPlan;
+use covey_types::agent::Runtime;
 
-use super::{plan_from_file, text::describe};
+use super::{plan_from_files, text::describe};
 use crate::args::{Covey, Verb};
 
 /// Test cases as `(folder, file to import, further arguments)`. Each folder holds the expected plan
@@ -37,34 +36,12 @@ fn plan_states_every_difference_from_the_file() {
 
         let plan = plan(&format!("{folder}/{file}"), options).unwrap();
 
-        if file.ends_with("ml") {
-            assert_complete(&plan, &format!("{folder}/{file}"));
-        }
         let text = describe(&plan).replace(folder, "FOLDER") + "\n";
         let expected = format!("{folder}/plan.txt");
         if env::var_os("COVEY_WRITE_PLANS").is_some() {
             fs::write(&expected, &text).unwrap();
         }
         assert_eq!(text, fs::read_to_string(&expected).unwrap(), "{name}");
-    }
-}
-
-/// Checks that every key of every service is either supported or mentioned in a note.
-fn assert_complete(plan: &ImportPlan, file: &str) {
-    let text = fs::read_to_string(file).unwrap();
-    let root = Yaml::read(&text, |text| Ok(text.to_owned())).unwrap();
-    let notes = serde_json::to_value(&plan.notes).unwrap();
-    for agent in &plan.agents {
-        let service =
-            root.get("services").and_then(|services| services.get(&agent.service)).unwrap();
-        for (key, _) in service.pairs() {
-            let is_named = notes.as_array().unwrap().iter().any(|note| {
-                let services = note["services"].as_array().unwrap();
-                services.contains(&json!(agent.service))
-                    && note["text"].as_str().unwrap().contains(key.as_str())
-            });
-            assert!(is_named || agent.taken_over.contains(key), "{file}: {}: {key}", agent.service);
-        }
     }
 }
 
@@ -80,7 +57,7 @@ fn invalid_file_is_refused_with_the_position_of_the_error() {
         ("volumes: {}\n", "the file has no `services`"),
         (
             "services:\n  a: { image: x, depends_on: [b] }\n  b: { image: x, depends_on: [a] }\n",
-            "circular dependency among a, b",
+            "do not depend on each other in a circle",
         ),
     ] {
         let file = folder.path().join("compose.yaml");
@@ -100,17 +77,16 @@ fn unsupported_options_are_listed_in_the_plan() {
 services:
   web:
     image: nginx:1
-    env_file: [{ path: web.env, format: raw }]
+    logging: { driver: none }
     ports: ["10.0.0.1:8080:80", "127.0.0.1:8081:81"]
 "#;
     fs::write(&file, text).unwrap();
-    fs::write(folder.path().join("web.env"), "TZ=UTC\n").unwrap();
 
     let plan = describe(&plan(file.to_str().unwrap(), &[]).unwrap());
 
-    assert!(plan.contains("ports at 10.0.0.1: "), "{plan}");
-    assert!(plan.contains("env_file.format: "), "{plan}");
-    assert!(!plan.contains("at 127.0.0.1:"), "{plan}");
+    assert!(plan.contains("ports at 10.0.0.1 open to the computers"), "{plan}");
+    assert!(plan.contains("logging: "), "{plan}");
+    assert!(!plan.contains("at 127.0.0.1"), "{plan}");
 }
 
 #[test]
@@ -139,13 +115,14 @@ volumes:
 
     let plan = plan(file.to_str().unwrap(), &[]).unwrap();
 
-    let spec = &plan.agents[0].spec;
-    assert_eq!(spec.limits.memory_mib, AgentLimits::MAX_MEMORY_MIB, "no limit");
-    let Runtime::Container(container) = &spec.runtime else { panic!("{spec:?}") };
-    assert_eq!(container.volumes, ["library:/data"]);
-    assert_eq!(container.user.as_deref(), Some("1000"));
-    assert_eq!(container.folder.as_deref(), Some("/srv"));
-    assert_eq!(plan.agents.len(), 2, "empty texts are those of the image");
+    let Runtime::Project(project) = &plan.agents[0].spec.runtime else { panic!("{plan:?}") };
+    let web = &project.services["web"];
+    assert_eq!(web.memory_mib, None, "no limit");
+    assert_eq!(web.volumes, ["library:/data"]);
+    assert!(project.external_volumes.contains("library") && plan.agents[0].is_pinned());
+    assert_eq!(web.user.as_deref(), Some("1000"));
+    assert_eq!(web.folder.as_deref(), Some("/srv"));
+    assert_eq!(project.services["db"].folder, None, "empty texts are those of the image");
 }
 
 #[test]
@@ -154,6 +131,7 @@ fn plan_names_paths_command_variables_and_ports_but_no_value() {
     let folder = folder.path().canonicalize().unwrap();
     let file = folder.join("compose.yaml");
     let text = r#"
+name: wiki
 services:
   wiki:
     image: nginx:1
@@ -162,7 +140,7 @@ services:
     env_file: creds
     environment:
       GREETING: ${MY_TOKEN}
-    expose: ["6333"]
+    ports: ["6333:6333"]
 "#;
     fs::write(&file, text).unwrap();
     fs::write(folder.join("creds"), "LOGIN=horse\n").unwrap();
@@ -174,7 +152,7 @@ services:
     let expected = "Gets access to:
   wiki: reads /etc
   wiki: runs cat /host/passwd
-  wiki: opens localhost:6333 on every computer
+  wiki: opens localhost:6333 on every computer, and to the local network
   wiki: GREETING from $MY_TOKEN, as a secret
   wiki: LOGIN from FOLDER/creds, as a secret
 ";
@@ -189,6 +167,7 @@ fn file_content_cannot_inject_commands_or_lines_into_the_plan() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("compose.yaml");
     let text = r#"
+name: shop
 services:
   db:
     image: postgres:16
@@ -204,13 +183,13 @@ secrets:
 
     let plan = describe(&plan(file.to_str().unwrap(), &[]).unwrap());
 
-    assert!(plan.contains("`covey secret set KEY < 'a; reboot'`"), "{plan}");
+    assert!(plan.contains("`covey secret set shop/db/KEY < 'a; reboot'`"), "{plan}");
     assert!(!plan.contains("\nTaken over: unknown key"), "{plan}");
 }
 
 /// Returns the plan for a file, with an empty environment.
 fn plan(file: &str, options: &[&str]) -> Result<ImportPlan, String> {
     let line = ["covey", "import", file].into_iter().chain(options.iter().copied());
-    let Verb::Import(args) = Covey::parse_from(line).verb else { panic!("no import") };
-    plan_from_file(args.file.as_ref().unwrap(), &args, BTreeMap::new())
+    let Verb::Apply(args) = Covey::parse_from(line).verb else { panic!("no import") };
+    plan_from_files(&args, BTreeMap::new())
 }

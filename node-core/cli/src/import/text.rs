@@ -3,18 +3,93 @@
 use std::collections::BTreeSet;
 
 use covey_import::{
-    ImportAccess, ImportNote, ImportNoteKind, ImportPlan, ImportedAgent, http_address,
+    ImportAccess, ImportAction, ImportComparison, ImportNote, ImportNoteKind, ImportPlan,
+    ImportStep, ImportSubject, ImportedAgent, http_address,
 };
-use covey_types::agent::{AgentSpec, Port, Runtime, RuntimeKind};
+use covey_node::control::ImportOutcome;
+use covey_types::{
+    Name,
+    agent::{AgentSpec, Port, Runtime},
+};
 
 use crate::out::{clean, table};
 
+/// Describes a plan, followed by the steps that apply it. Removals happen only with `prune`.
+pub(super) fn describe_comparison(
+    plan: &ImportPlan,
+    comparison: &ImportComparison,
+    prune: bool,
+) -> String {
+    let mut parts = vec![describe(plan)];
+    let steps: Vec<String> =
+        comparison.steps.iter().flat_map(|step| step_lines(step, prune)).collect();
+    if !steps.is_empty() {
+        parts.push(format!("In the cluster:\n{}", steps.join("\n")));
+    }
+    let secrets =
+        comparison.missing_secrets.iter().map(|name| format!("the secret {name} is not set"));
+    let obstacles = comparison.obstacles.iter().cloned().chain(secrets);
+    let obstacles: Vec<String> = obstacles.map(|text| format!("  {}", clean(&text))).collect();
+    if !obstacles.is_empty() {
+        parts.push(format!("Cannot be applied:\n{}", obstacles.join("\n")));
+    }
+    parts.join("\n\n")
+}
+
+fn step_lines(step: &ImportStep, prune: bool) -> Vec<String> {
+    let action = match step.action {
+        ImportAction::Add => "new",
+        ImportAction::Change => "changes",
+        ImportAction::Replace if step.has_data => {
+            "replaces an agent that is not of this file, and gets its data"
+        }
+        ImportAction::Replace => "replaces an agent that is not of this file",
+        ImportAction::Keep => "unchanged",
+        ImportAction::Remove if !prune => "no longer in the file; `--prune` removes it",
+        ImportAction::Remove if step.has_data => "is removed, with its data folder",
+        ImportAction::Remove => "is removed",
+    };
+    let changes = step.changes.iter().map(|change| format!("    {}", clean(&change.to_string())));
+    [format!("  {}: {action}", label(step.subject, &step.name))]
+        .into_iter()
+        .chain(changes)
+        .collect()
+}
+
+/// Describes the steps that were taken.
+pub(super) fn describe_outcomes(outcomes: &[ImportOutcome]) -> String {
+    let line = |outcome: &ImportOutcome| {
+        let result = match outcome.action {
+            _ if outcome.error.is_some() => "failed",
+            ImportAction::Add => "added",
+            ImportAction::Change | ImportAction::Replace => "changed",
+            ImportAction::Keep => "unchanged",
+            ImportAction::Remove => "removed",
+        };
+        format!("{}: {result}", label(outcome.subject, &outcome.name))
+    };
+    let lines: Vec<String> = outcomes.iter().map(line).collect();
+    if lines.is_empty() { "nothing to change".to_owned() } else { lines.join("\n") }
+}
+
+fn label(subject: ImportSubject, name: &Name) -> String {
+    match subject {
+        ImportSubject::Agent => name.to_string(),
+        ImportSubject::Schedule => format!("schedule {name}"),
+    }
+}
+
 /// Describes a plan for people.
 pub(super) fn describe(plan: &ImportPlan) -> String {
-    let rows: Vec<_> = plan.agents.iter().map(row).collect();
+    let rows: Vec<_> = plan.agents.iter().flat_map(agent_rows).collect();
     let mut parts = vec![table(&["SERVICE", "AGENT", "RUNS", "ADDRESS"], &rows)];
-    if let Some(address) = service_address(plan) {
-        parts.push(format!("The services reach each other by name, such as {address}."));
+    let schedules = plan.schedules.iter().map(|schedule| {
+        let command = schedule.job.as_ref().map(|job| job.command.join(" "));
+        let work = command.or_else(|| Some(schedule.task.as_ref()?.method.clone()));
+        vec![schedule.name.to_string(), schedule.cron.clone(), work.unwrap_or_default()]
+    });
+    if !plan.schedules.is_empty() {
+        parts.push(table(&["SCHEDULE", "CRON", "RUNS"], &schedules.collect::<Vec<_>>()));
     }
     let access: Vec<String> = plan.agents.iter().flat_map(access_lines).collect();
     if !access.is_empty() {
@@ -41,34 +116,35 @@ pub(super) fn describe(plan: &ImportPlan) -> String {
     parts.join("\n\n")
 }
 
-fn row(agent: &ImportedAgent) -> Vec<String> {
+/// Returns the row of an agent, or a row for each service of a project.
+fn agent_rows(agent: &ImportedAgent) -> Vec<Vec<String>> {
     let spec = &agent.spec;
+    let replicas = if spec.replicas > 1 { format!(" ({})", spec.replicas) } else { String::new() };
+    let row = |service: &str, workload: String, ports: Vec<&Port>| {
+        vec![
+            service.to_owned(),
+            format!("{}{replicas}", spec.name),
+            workload,
+            addresses(spec, &ports),
+        ]
+    };
     let workload = match &spec.runtime {
         Runtime::Program(program) => match &*program.command {
             [shell, option, line] if shell == "sh" && option == "-c" => line.clone(),
             command => command.join(" "),
         },
         Runtime::Container(container) => container.image.clone(),
-        Runtime::Project(project) => {
-            project.services.keys().cloned().collect::<Vec<_>>().join(", ")
-        }
         Runtime::Builtin { .. } => "-".to_owned(),
         Runtime::Endpoint { port, .. } => format!("port {port}"),
+        Runtime::Project(project) => {
+            let rows = project.services.iter().map(|(name, service)| {
+                let is_own = |port: &&Port| service.ports.iter().any(|link| link.name == port.name);
+                row(name, service.image.clone(), spec.ports.iter().filter(is_own).collect())
+            });
+            return rows.collect();
+        }
     };
-    let replica_count =
-        if spec.replicas > 1 { format!(" ({})", spec.replicas) } else { String::new() };
-    vec![agent.service.clone(), format!("{}{replica_count}", spec.name), workload, addresses(spec)]
-}
-
-/// Returns an example of an address at which the containers reach each other. Returns `None` for a
-/// single agent, or if no container has a TCP port.
-fn service_address(plan: &ImportPlan) -> Option<String> {
-    let address = |agent: &ImportedAgent| {
-        let is_container = agent.spec.runtime.kind() == RuntimeKind::Container;
-        let number = agent.spec.ports.iter().find_map(Port::tcp_number);
-        Some(format!("{}:{}", clean(&agent.service), number.filter(|_| is_container)?))
-    };
-    plan.agents.iter().find_map(address).filter(|_| plan.agents.len() > 1)
+    vec![row(&agent.service, workload, spec.ports.iter().collect())]
 }
 
 fn access_lines(agent: &ImportedAgent) -> Vec<String> {
@@ -85,7 +161,11 @@ fn access_text(access: &ImportAccess) -> String {
             format!("{} the volume {name}", mode(*is_writable))
         }
         ImportAccess::Command { line } => format!("runs {line}"),
-        ImportAccess::Port { address } => format!("opens {address} on every computer"),
+        ImportAccess::Port { address, is_on_lan } => {
+            let lan = if *is_on_lan { ", and to the local network" } else { "" };
+            format!("opens {address} on every computer{lan}")
+        }
+        ImportAccess::Privilege { name } => name.clone(),
         ImportAccess::Secret { name } => format!("the secret {name}"),
         ImportAccess::Variable { name, source, is_secret } => {
             let source = source.as_ref().map(|source| format!(" from {source}"));
@@ -105,12 +185,11 @@ fn note_line(note: &ImportNote) -> String {
     }
 }
 
-/// Returns the addresses of an agent, as every computer of the cluster reaches them.
-fn addresses(spec: &AgentSpec) -> String {
-    let http = spec.ports.iter().any(|port| port.protocol.is_http());
-    let http = http.then(|| http_address(&spec.name));
-    let tcp = spec.ports.iter().filter_map(Port::tcp_number);
+/// Returns the addresses of an agent's `ports`, as every computer of the cluster reaches them.
+fn addresses(spec: &AgentSpec, ports: &[&Port]) -> String {
+    let http = ports.iter().any(|port| port.protocol.is_http()).then(|| http_address(&spec.name));
+    let numbers = ports.iter().filter_map(|port| port.published.or(port.tcp_number()));
     let address_list: Vec<String> =
-        http.into_iter().chain(tcp.map(|number| format!("localhost:{number}"))).collect();
+        http.into_iter().chain(numbers.map(|number| format!("localhost:{number}"))).collect();
     if address_list.is_empty() { "-".to_owned() } else { address_list.join(", ") }
 }

@@ -1,15 +1,22 @@
-//! Environment variables and secrets of services.
+//! Environment variables, secrets and configuration files of services.
 
-use std::{collections::BTreeMap, fs, io::ErrorKind};
+use std::collections::BTreeMap;
 
-use covey_types::secret::SecretName;
+use covey_types::{
+    Name,
+    agent::ProjectService,
+    secret::{SecretName, SecretValue},
+};
 
 use super::{
-    service::{ComposeService, ServiceReader},
-    values::{quoted, text},
+    merge::normalize,
+    service::ServiceReader,
+    values::{is_true, quoted, text},
 };
 use crate::{
-    plan::{ImportNeed, ImportNoteKind},
+    access::{self, VariableOrigins},
+    plan::{ImportAccess, ImportNeed, ImportNoteKind, ImportedSecret, agent_name},
+    source::{read_text, read_text_if_present},
     yaml::Yaml,
 };
 
@@ -19,104 +26,168 @@ const SECRETS: &str = "/run/secrets";
 const FILE_SUFFIX: &str = "_FILE";
 
 impl ServiceReader<'_> {
-    /// Reads `env_file` and `environment`, which takes precedence.
+    /// Reads the variables, secrets and configuration files of a service.
     pub(super) fn environment(
         &mut self,
-        service: &str,
-        value: &Yaml,
-    ) -> Result<BTreeMap<String, String>, String> {
-        let mut variables = BTreeMap::new();
-        let mut sources = BTreeMap::new();
-        for file in value.get("env_file").into_iter().flat_map(Yaml::items) {
-            let path = self.resolve(text(file.get("path").unwrap_or(file))?)?;
-            if file.get("format").is_some() {
-                let reason = "the file is read like `.env`, with its variables replaced";
-                self.note_unsupported(service, "env_file.format", reason);
-            }
-            let is_optional = file.get("required").and_then(Yaml::text) == Some("false");
-            match fs::read_to_string(&path) {
-                Ok(text) => {
-                    for (name, value) in self.variables.read_file(&text)? {
-                        sources.insert(name.clone(), path.display().to_string());
-                        variables.insert(name, value);
-                    }
-                }
-                Err(error) if is_optional && error.kind() == ErrorKind::NotFound => {}
-                Err(error) => return Err(format!("cannot read {}: {error}", path.display())),
-            }
-        }
-        let sources = self.sources.entry(service.to_owned()).or_insert(sources);
-        let Some(environment_value) = value.get("environment") else { return Ok(variables) };
-        let mut pairs: Vec<(&str, Option<&str>)> = environment_value
-            .pairs()
-            .iter()
-            .map(|(name, value)| (name.as_str(), value.text()))
-            .collect();
-        if let Yaml::List(entries) = environment_value {
-            for entry in entries.iter() {
-                let entry = text(entry)?;
-                let pair = entry.split_once('=').map(|(name, value)| (name, Some(value)));
-                pairs.push(pair.unwrap_or((entry, None)));
-            }
-        }
-        for (name, value) in pairs {
-            // An entry without a value takes the value from the importing environment.
-            match value.or_else(|| self.variables.get(name)) {
-                Some(text) => {
-                    sources.remove(name);
-                    sources.extend(value.is_none().then(|| (name.to_owned(), format!("${name}"))));
-                    variables.insert(name.to_owned(), text.to_owned());
-                }
-                None => {
-                    let note = format!("environment {name}: it has no value");
-                    let need = ImportNeed::Variable { name: name.to_owned() };
-                    self.notes.add_need(ImportNoteKind::NotTakenOver, Some(service), note, need);
-                }
-            }
-        }
-        Ok(variables)
-    }
-
-    /// Reads `secrets`. Agents get secrets as environment variables, so a variable `X_FILE` that
-    /// holds the path of a secret is replaced by a secret `X`.
-    pub(super) fn secrets(
-        &mut self,
-        service: &mut ComposeService,
+        name: &str,
+        service: &mut ProjectService,
         value: &Yaml,
     ) -> Result<(), String> {
-        for entry in value.get("secrets").into_iter().flat_map(Yaml::items) {
-            let source = text(entry.get("source").unwrap_or(entry))?;
-            let target = entry.get("target").and_then(Yaml::text).unwrap_or(source);
-            let path = if target.starts_with('/') {
-                target.to_owned()
+        let sources = self.read_variables(name, &mut service.env, value)?;
+        let own_name = Name::new(name).or_else(|_| agent_name(None, name))?;
+        let scope = format!("{}/{own_name}", self.agent);
+        for entry in value.items_of("secrets") {
+            self.secret(name, &scope, service, entry)?;
+        }
+        for entry in value.items_of("configs") {
+            let (source, target) = mount_of(entry, "")?;
+            self.mount_file(name, service, ("configs", source), &target)?;
+        }
+        let plain = &self.source.options.plain;
+        let origins = VariableOrigins { references: self.variables, sources, plain };
+        let (variables, secrets) = access::conceal(&scope, &mut service.env, &origins);
+        service.secrets.extend(secrets.iter().map(|secret| secret.name.clone()));
+        self.parts.variables.extend(variables);
+        self.parts.secrets.extend(secrets);
+        Ok(())
+    }
+
+    /// Reads `env_file` and `environment`, which takes precedence. Returns the source of each
+    /// variable whose value is not in the file.
+    fn read_variables(
+        &mut self,
+        name: &str,
+        env: &mut BTreeMap<String, String>,
+        value: &Yaml,
+    ) -> Result<BTreeMap<String, String>, String> {
+        let mut sources = BTreeMap::new();
+        for file in value.items_of("env_file") {
+            let path = self.resolve(text(file.get("path").unwrap_or(file))?)?;
+            let is_required = file.get("required").is_none_or(is_true);
+            let text = if is_required { read_text(&path)? } else { read_text_if_present(&path)? };
+            let pairs = if file.text_of("format") == Some("raw") {
+                let lines = text.lines().map(str::trim_start).filter(|line| !line.starts_with('#'));
+                let pairs = lines.filter_map(|line| line.split_once('='));
+                pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
             } else {
-                format!("{SECRETS}/{target}")
+                let pairs = self.variables.read_file(&text);
+                pairs.map_err(|error| format!("{}: {error}", path.display()))?
             };
-            let env = &mut service.container.env;
-            let file_variables = env.iter().filter(|(_, value)| **value == path);
-            let variables = file_variables.filter_map(|(name, _)| name.strip_suffix(FILE_SUFFIX));
-            let variables: Vec<String> = variables.map(str::to_owned).collect();
-            if variables.is_empty() {
-                let reason = "agents get secrets as environment variables, not as files";
-                self.note_unsupported(&service.name, &format!("secret {source}"), reason);
+            for (variable, value) in pairs {
+                sources.insert(variable.clone(), path.display().to_string());
+                env.insert(variable, value);
             }
-            let definition = self.root.get("secrets").and_then(|secrets| secrets.get(source));
-            let file = definition.and_then(|secret| secret.get("file")).and_then(Yaml::text);
-            let redirection = file.map(|file| format!(" < {}", quoted(file))).unwrap_or_default();
-            for variable in variables {
-                let secret =
-                    SecretName::new(&variable).map_err(|error| format!("{variable}: {error}"))?;
-                let replaced = format!("{variable}{FILE_SUFFIX}");
-                env.remove(&replaced);
-                let note = format!(
-                    "`covey secret set {secret}{redirection}`: the secret replaces {replaced}"
-                );
+        }
+        let stated = normalize("environment", value.get("environment").unwrap_or(&Yaml::Null));
+        if !matches!(stated, Yaml::Null | Yaml::Map(_)) {
+            return Err("environment: expected a mapping, or a list of `NAME=value`".to_owned());
+        }
+        for (variable, value) in stated.pairs() {
+            sources.remove(variable);
+            // An entry without a value takes the value from the importing environment.
+            if let Some(text) = value.text() {
+                env.insert(variable.clone(), text.to_owned());
+            } else if let Some(text) = self.variables.get(variable) {
+                sources.insert(variable.clone(), format!("${variable}"));
+                env.insert(variable.clone(), text.to_owned());
+            } else {
+                env.remove(variable);
+                let note = format!("environment {variable}: it has no value");
+                let need = ImportNeed::Variable { name: variable.clone() };
+                self.notes.add_need(ImportNoteKind::NotTakenOver, Some(name), note, need);
+            }
+        }
+        Ok(sources)
+    }
+
+    /// Reads an entry of `secrets`. If only variables such as `X_FILE` name its path, a secret `X`
+    /// replaces each, and ties the project to no computer. Otherwise the file is mounted.
+    fn secret(
+        &mut self,
+        name: &str,
+        scope: &str,
+        service: &mut ProjectService,
+        entry: &Yaml,
+    ) -> Result<(), String> {
+        let (source, path) = mount_of(entry, SECRETS)?;
+        let is_reference = |variable: &str, value: &str| {
+            let stem = variable.strip_suffix(FILE_SUFFIX);
+            value == path && stem.is_some_and(|stem| !stem.ends_with('_'))
+        };
+        let others = service.env.iter().filter(|(variable, value)| !is_reference(variable, value));
+        let words = service.entrypoint.iter().chain(&service.command).chain(&service.health.test);
+        let mut texts = others.map(|(_, value)| value).chain(words);
+        let is_read = texts.any(|text| text.contains(&path));
+        if is_read || !service.env.values().any(|value| *value == path) {
+            return self.mount_file(name, service, ("secrets", source), &path);
+        }
+        let definition = self.root.get("secrets").and_then(|secrets| secrets.get(source));
+        let file = definition.and_then(|secret| secret.text_of("file"));
+        let from_variable = definition.and_then(|secret| secret.text_of("environment"));
+        let content = match file {
+            Some(file) => self.resolve(file).and_then(|path| read_text(&path)).ok(),
+            None => from_variable.and_then(|name| self.variables.get(name)).map(str::to_owned),
+        };
+        // Images drop the line ends after the value.
+        let value =
+            content.and_then(|text| SecretValue::new(text.trim_end_matches('\n').to_owned()).ok());
+        for (replaced, _) in service.env.extract_if(.., |_, value| *value == path) {
+            let variable = replaced.strip_suffix(FILE_SUFFIX).unwrap_or(&replaced).to_owned();
+            let secret = SecretName::new(&format!("{scope}/{variable}"));
+            let secret = secret.map_err(|error| format!("{variable}: {error}"))?;
+            self.note_changed(
+                name,
+                &format!("secrets: the variable {variable} replaces {replaced}"),
+            );
+            if let Some(value) = value.clone() {
+                self.parts.secrets.push(ImportedSecret { name: secret.clone(), value });
+                let source = file.or(from_variable).map(str::to_owned);
+                let access = ImportAccess::Variable { name: variable, source, is_secret: true };
+                self.parts.variables.push(access);
+            } else {
+                let input = file.map(|file| format!(" < {}", quoted(file))).unwrap_or_default();
+                let note = format!("`covey secret set {secret}{input}`");
                 let need =
                     ImportNeed::Secret { name: secret.clone(), file: file.map(str::to_owned) };
-                self.notes.add_need(ImportNoteKind::ToDo, Some(&service.name), note, need);
-                service.spec.secrets.push(secret);
+                self.notes.add_need(ImportNoteKind::ToDo, Some(name), note, need);
+            }
+            service.secrets.push(secret);
+        }
+        Ok(())
+    }
+
+    /// Mounts the file of the entry `source` of a top-level `section` at `target`.
+    fn mount_file(
+        &mut self,
+        name: &str,
+        service: &mut ProjectService,
+        (section, source): (&str, &str),
+        target: &str,
+    ) -> Result<(), String> {
+        let definition = self.root.get(section).and_then(|entries| entries.get(source));
+        match definition.and_then(|entry| entry.text_of("file")) {
+            Some(file) => {
+                let path = self.resolve(file)?;
+                if !path.exists() {
+                    let note = format!("create the file {}", path.display());
+                    self.notes.add(ImportNoteKind::ToDo, Some(name), note);
+                }
+                service.volumes.push(format!("{}:{target}:ro", path.display()));
+            }
+            None => {
+                let key = format!("{section}.{source}");
+                self.note_unsupported(name, &key, "only files are mounted; state `file`");
             }
         }
         Ok(())
     }
+}
+
+/// Returns the source of an entry of `secrets` or `configs`, and its path in the container.
+fn mount_of<'e>(entry: &'e Yaml, folder: &str) -> Result<(&'e str, String), String> {
+    let source = text(entry.get("source").unwrap_or(entry))?;
+    let target = entry.text_of("target").unwrap_or(source);
+    let path =
+        if target.starts_with('/') { target.to_owned() } else { format!("{folder}/{target}") };
+    Ok((source, path))
 }

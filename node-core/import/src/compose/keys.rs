@@ -1,34 +1,33 @@
-//! Keys of compose services that agents do not support, with the reason for each.
+//! Keys of compose files that projects do not support, with the reason for each.
 
-/// Keys that set up a container in a way that agents do not offer.
+/// Keys that set up a container in a way that projects do not offer.
 const ENGINE_KEYS: &str = "\
-    blkio_config cap_add cap_drop cgroup cgroup_parent cpu_count cpu_percent cpu_period \
-    cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset credential_spec \
-    device_cgroup_rules devices dns dns_opt dns_search extra_hosts gpus group_add init ipc \
-    isolation mac_address mem_swappiness memswap_limit oom_kill_disable oom_score_adj pid \
-    pids_limit privileged read_only runtime security_opt shm_size storage_opt sysctls tmpfs \
-    ulimits use_api_socket userns_mode uts";
+    blkio_config cgroup cgroup_parent cpu_count cpu_percent cpu_period cpu_quota cpu_rt_period \
+    cpu_rt_runtime cpu_shares cpuset credential_spec device_cgroup_rules dns_opt dns_search \
+    domainname ipc isolation mac_address mem_swappiness memswap_limit oom_kill_disable \
+    oom_score_adj pid pids_limit runtime storage_opt use_api_socket userns_mode uts";
 
-/// Returns the reason why agents do not support `key`.
+/// Returns `true` for a top-level key that is read, or that Compose ignores too.
+pub(super) fn is_top_level(key: &str) -> bool {
+    let keys = ["configs", "name", "networks", "secrets", "services", "version", "volumes"];
+    keys.contains(&key) || key.starts_with("x-")
+}
+
+/// Returns the reason why projects do not support `key`.
 pub(super) fn reason(key: &str) -> &'static str {
     match key {
-        "container_name" | "domainname" | "external_links" | "hostname" | "networks" => {
-            "agents reach each other by the names of their services"
-        }
-        "network_mode" => "each container has its own network",
-        "annotations" | "label_file" | "labels" => "no part of Covey reads them",
+        "external_links" => "the network of a project is private",
+        "annotations" | "label_file" => "containers have labels alone",
         "logging" => "the log of the agent has the output",
-        "attach" | "stdin_open" | "tty" => "agents have no terminal",
-        "pull_policy" => "only missing images are pulled",
-        "stop_signal" => "a stop is the signal of the image",
-        "configs" => "mount the file as a volume",
+        "attach" | "stdin_open" | "tty" => "services have no terminal",
+        "pull_policy" | "pull_refresh_after" => "an image is updated on request",
         "volumes_from" => "state the volumes",
         "develop" => "agents do not follow changes of the source",
-        "post_start" | "pre_stop" => "agents run a single command",
-        "models" | "provider" => "agents run images alone",
-        "version" => "Compose ignores it, too",
+        "post_start" | "pre_stop" => "a service runs a single command",
+        "models" | "provider" => "projects run images alone",
+        "x-covey" => "it belongs to the top of the file, or to a port",
         key if ENGINE_KEYS.split(' ').any(|engine_key| engine_key == key) => {
-            "agents have the defaults of the engine and of the image"
+            "services have the default of the engine"
         }
         _ => "unknown key",
     }

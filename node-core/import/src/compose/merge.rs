@@ -56,7 +56,8 @@ fn merge_value(key: &str, base: &Yaml, layer: &Yaml) -> Yaml {
 /// Returns the value of a key that has two forms in the form that can be merged.
 pub(super) fn normalize(key: &str, value: &Yaml) -> Yaml {
     let entries = value.items().iter().filter_map(Yaml::text);
-    let is_list = matches!(value, Yaml::List(_));
+    let is_list =
+        matches!(value, Yaml::List(items) if items.iter().all(|item| item.text().is_some()));
     if is_list && NAMED_VALUES.contains(&key) {
         let pair = |entry: &str| {
             let host = || entry.split_once(':').filter(|_| key == "extra_hosts");
@@ -78,9 +79,10 @@ pub(super) fn normalize(key: &str, value: &Yaml) -> Yaml {
 /// Returns the text by which two entries of a list count as the same entry.
 fn identity(key: &str, entry: &Yaml) -> String {
     let target = match key {
-        "volumes" | "devices" => {
-            entry.text().map(|text| text.split(':').nth(1).unwrap_or(text)).or(entry.text_of("target"))
-        }
+        "volumes" | "devices" => entry
+            .text()
+            .map(|text| text.split(':').nth(1).unwrap_or(text))
+            .or(entry.text_of("target")),
         "secrets" | "configs" => entry.text_of("target").or(entry.text_of("source")),
         _ => None,
     };
@@ -94,8 +96,7 @@ pub(super) fn without_tags(value: &Yaml) -> Yaml {
         Yaml::Override(value) => without_tags(value),
         Yaml::List(items) => Yaml::List(items.iter().map(without_tags).collect()),
         Yaml::Map(pairs) => {
-            let is_reset =
-                |value: &Yaml| matches!(value, Yaml::Override(inner) if matches!(**inner, Yaml::Null));
+            let is_reset = |value: &Yaml| matches!(value, Yaml::Override(inner) if matches!(**inner, Yaml::Null));
             let pairs = pairs.iter().filter(|(_, value)| !is_reset(value));
             Yaml::map(pairs.map(|(key, value)| (key.clone(), without_tags(value))))
         }

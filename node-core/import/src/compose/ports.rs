@@ -1,100 +1,184 @@
-//! Ports of services.
+//! Published ports of services.
 
 use std::ops::RangeInclusive;
 
-use super::values::{parse_value, text};
-use crate::yaml::Yaml;
+use covey_types::agent::{
+    Port, PortProtocol, PortReach, ProjectService, PublishedPort, ServiceNetwork, UdpPort,
+};
 
-/// Port of a service.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct ServicePort {
-    /// Number in the container.
-    pub(super) number: u16,
-    /// Number on the computer that runs Compose.
-    pub(super) published: Option<u16>,
-    pub(super) speaks_http: bool,
-    /// `true` if other services connect to the port.
-    pub(super) is_shared: bool,
-}
+use super::{service::ServiceReader, values::text};
+use crate::{
+    extension::{Extension, overlay},
+    yaml::Yaml,
+};
 
-/// Ports that speak HTTP unless the file states otherwise: those of common web servers.
-const HTTP_PORTS: [RangeInclusive<u16>; 7] =
-    [80..=80, 3000..=3001, 4000..=4000, 5000..=5001, 8000..=8099, 8888..=8888, 9090..=9093];
-
-/// Default ports of well-known images, for services that declare no port. The key is a prefix of
-/// the image name after its last `/`.
-const IMAGE_PORTS: [(&str, u16); 10] = [
-    ("postg", 5432),
-    ("pgvector", 5432),
-    ("mysql", 3306),
-    ("mariadb", 3306),
-    ("redis", 6379),
-    ("valkey", 6379),
-    ("mongo", 27017),
-    ("rabbitmq", 5672),
-    ("memcached", 11211),
-    ("elasticsearch", 9200),
+/// Ports in a container that speak HTTP unless the file states otherwise: those of common web
+/// servers, and of Immich, Ghost, n8n, Jellyfin, Home Assistant and Ollama.
+const HTTP_PORTS: [RangeInclusive<u16>; 12] = [
+    80..=80,
+    2283..=2283,
+    2368..=2368,
+    3000..=3001,
+    4000..=4000,
+    5000..=5001,
+    5678..=5678,
+    8000..=8099,
+    8123..=8123,
+    8888..=8888,
+    9090..=9093,
+    11434..=11434,
 ];
+/// First port number that programs may use without the rights of root.
+const FIRST_UNPRIVILEGED_PORT: u16 = 1_024;
+/// Maximum number of ports of an agent.
+const MAX_PORTS: usize = 16;
+/// Maximum number of UDP ports of a service; the engine starts a process for each.
+const MAX_UDP_PORTS: usize = 1_024;
 
-impl ServicePort {
-    fn new(number: u16, published: Option<u16>) -> Self {
-        let speaks_http = HTTP_PORTS.iter().any(|range| range.contains(&number));
-        Self { number, published, speaks_http, is_shared: false }
-    }
-
-    /// Returns a port that only other services use.
-    pub(super) fn shared(number: u16) -> Self {
-        Self { is_shared: true, ..Self::new(number, None) }
-    }
+/// Port that Compose publishes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct PortMapping {
+    /// Number in the container.
+    target: u16,
+    /// Number on the computer; `None` for any free one.
+    published: Option<u16>,
+    is_udp: bool,
+    reach: PortReach,
 }
 
-/// Returns the port at which the programs of an image usually listen.
-pub(super) fn default_port(image: &str) -> Option<u16> {
-    let name = image.rsplit('/').next()?;
-    IMAGE_PORTS.iter().find(|(prefix, _)| name.starts_with(*prefix)).map(|(_, port)| *port)
-}
-
-/// Reads an entry of `ports` or `expose`; a range has several ports. `None` for UDP.
-pub(super) fn read(value: &Yaml) -> Result<Option<Vec<ServicePort>>, String> {
-    let protocol = value.get("protocol").and_then(Yaml::text);
-    if let Some(target) = value.get("target") {
-        let published = value.get("published").and_then(Yaml::text).filter(|text| !text.is_empty());
-        // Given a range, Compose publishes any free port of it; assume the first.
-        let first_port = |text| {
-            parse_range(text).map(|ports| *ports.start()).ok_or_else(|| invalid_port_error(text))
-        };
-        let mut port =
-            ServicePort::new(parse_value(target)?, published.map(first_port).transpose()?);
-        if let Some(app_protocol) = value.get("app_protocol").and_then(Yaml::text) {
-            port.speaks_http = app_protocol == "http";
+impl ServiceReader<'_> {
+    /// Reads `ports`. The first port of the project that speaks HTTP gets its name as an address.
+    pub(super) fn ports(
+        &mut self,
+        name: &str,
+        service: &mut ProjectService,
+        value: &Yaml,
+    ) -> Result<(), String> {
+        // A file may publish a port once for IPv4, and once for IPv6.
+        let mut known = Vec::new();
+        for entry in value.items_of("ports") {
+            for mapping in self.mappings(name, entry)? {
+                if known.contains(&mapping) {
+                    continue;
+                }
+                if let Some(reason) = self.obstacle(service, mapping) {
+                    self.note_unsupported(name, "ports", reason);
+                    break;
+                }
+                known.push(mapping);
+                let PortMapping { target, published, is_udp, reach } = mapping;
+                if let Some(number) = published.filter(|number| *number < FIRST_UNPRIVILEGED_PORT) {
+                    let note =
+                        format!("port {number} opens only where Covey may use ports below 1024");
+                    self.note_changed(name, &note);
+                }
+                if is_udp {
+                    self.note_changed(name, "ports for UDP open only on the computer that runs it");
+                    let number = published.unwrap_or(target);
+                    service.udp_ports.push(UdpPort { number, target, reach });
+                } else {
+                    let port = self.tcp_port(service, mapping, entry)?;
+                    service.ports.push(PublishedPort { name: port.name.clone(), target });
+                    self.parts.ports.push(port);
+                }
+            }
         }
-        return Ok((protocol != Some("udp")).then(|| vec![port]));
+        Ok(())
     }
-    let text = text(value)?;
-    let (address, protocol) = text.split_once('/').unwrap_or((text, "tcp"));
-    let (host, number) = address.rsplit_once(':').unwrap_or(("", address));
-    // The short syntax is `[address:]published:number`; skip the address.
-    let published = host.rsplit_once(':').map_or(host, |(_, port)| port);
-    let published: Vec<u16> = parse_range(published).into_iter().flatten().collect();
-    let numbers = parse_range(number).ok_or_else(|| invalid_port_error(text))?;
-    let ports = numbers
-        .zip(0..)
-        .map(|(number, index)| ServicePort::new(number, published.get(index).copied()));
-    Ok((protocol != "udp").then(|| ports.collect()))
+
+    /// Returns the reason why a service cannot have a further port.
+    fn obstacle(&self, service: &ProjectService, mapping: PortMapping) -> Option<&'static str> {
+        let is_on_host = service.network == ServiceNetwork::Host && !mapping.is_udp;
+        if service.network != ServiceNetwork::Project && !is_on_host {
+            Some("a service outside the network of the project publishes none, as in Compose")
+        } else if mapping.is_udp {
+            let is_full = service.udp_ports.len() >= MAX_UDP_PORTS;
+            is_full.then_some("those after the first 1024 for UDP are left out")
+        } else {
+            let is_full = self.parts.ports.len() >= MAX_PORTS;
+            is_full.then_some("those after the first 16 of the project are left out")
+        }
+    }
+
+    /// Returns the port of the agent for a mapping, with the fields that `x-covey` states.
+    fn tcp_port(
+        &self,
+        service: &ProjectService,
+        PortMapping { target, published, reach, .. }: PortMapping,
+        entry: &Yaml,
+    ) -> Result<Port, String> {
+        let ports = &self.parts.ports;
+        let is_usual = HTTP_PORTS.iter().any(|range| range.contains(&target));
+        let is_stated = |port: &Yaml| port.text_of("app_protocol") == Some("http");
+        let mut services = self.root.pairs_of("services").iter();
+        let has_stated =
+            services.any(|(_, service)| service.items_of("ports").iter().any(is_stated));
+        let is_guessed = is_usual && !has_stated && entry.get("app_protocol").is_none();
+        let mut port = if (is_stated(entry) || is_guessed) && Port::first_http(ports).is_none() {
+            Port { published, reach, ..Port::default() }
+        } else {
+            let mut name = format!("tcp-{}", published.unwrap_or(target));
+            if ports.iter().any(|port| port.name == name) {
+                name = format!("{name}-{}", ports.len());
+            }
+            Port { name, protocol: PortProtocol::Tcp, number: published, reach, ..Port::default() }
+        };
+        if service.network == ServiceNetwork::Host {
+            // The service itself holds the number on all addresses of its computer.
+            port =
+                Port { number: Some(target), published: None, reach: PortReach::Cluster, ..port };
+        }
+        match entry.get(Extension::KEY) {
+            Some(fields) => overlay(&port, &fields.to_json()),
+            None => Ok(port),
+        }
+    }
+
+    /// Reads an entry of `ports`; a range has several mappings.
+    fn mappings(&mut self, name: &str, entry: &Yaml) -> Result<Vec<PortMapping>, String> {
+        let [address, published, targets, protocol] = match entry.text_of("target") {
+            Some(target) => {
+                let field = |key: &str| entry.text_of(key).unwrap_or_default();
+                [field("host_ip"), field("published"), target, field("protocol")]
+            }
+            None => split_short_form(text(entry)?),
+        };
+        let reach = match address.trim_matches(['[', ']']) {
+            "" | "0.0.0.0" | "::" => PortReach::Lan,
+            address if address == "::1" || address.starts_with("127.") => PortReach::Cluster,
+            address => {
+                let note = format!(
+                    "ports at {address} open to the computers of the cluster; without the address, \
+                     to the local network"
+                );
+                self.note_changed(name, &note);
+                PortReach::Cluster
+            }
+        };
+        let is_udp = protocol.eq_ignore_ascii_case("udp");
+        if !is_udp && !protocol.is_empty() && !protocol.eq_ignore_ascii_case("tcp") {
+            self.note_unsupported(name, &format!("ports for {protocol}"), "ports speak TCP or UDP");
+            return Ok(Vec::new());
+        }
+        // Given a range for one port, Compose publishes any free number of it; take the first.
+        let numbers = Some(published).filter(|text| !matches!(*text, "" | "0")).map(parse_range);
+        let mut numbers = numbers.transpose()?.into_iter().flatten();
+        let mapping = |target| PortMapping { target, published: numbers.next(), is_udp, reach };
+        Ok(parse_range(targets)?.map(mapping).collect())
+    }
 }
 
-/// Returns the address at which Compose publishes a port, if the file states one.
-pub(super) fn address(value: &Yaml) -> Option<&str> {
-    let from_short_syntax =
-        || value.text()?.rsplit_once(':')?.0.rsplit_once(':').map(|(address, _)| address);
-    value.get("host_ip").and_then(Yaml::text).or_else(from_short_syntax)
+/// Splits `[[ADDRESS:]PUBLISHED:]TARGET[/PROTOCOL]`; absent parts are empty.
+fn split_short_form(text: &str) -> [&str; 4] {
+    let (rest, protocol) = text.split_once('/').unwrap_or((text, ""));
+    let (rest, target) = rest.rsplit_once(':').unwrap_or(("", rest));
+    let (address, published) = rest.rsplit_once(':').unwrap_or(("", rest));
+    [address, published, target, protocol]
 }
 
-fn invalid_port_error(text: &str) -> String {
-    format!("{text:?} is no port such as 8080:80")
-}
-
-fn parse_range(text: &str) -> Option<RangeInclusive<u16>> {
+fn parse_range(text: &str) -> Result<RangeInclusive<u16>, String> {
     let (first, last) = text.split_once('-').unwrap_or((text, text));
-    Some(first.parse().ok()?..=last.parse().ok()?)
+    let numbers = first.parse::<u16>().ok().zip(last.parse::<u16>().ok());
+    let range = numbers.map(|(first, last)| first..=last).filter(|range| !range.is_empty());
+    range.ok_or_else(|| format!("{text:?} is no port such as 8080:80"))
 }

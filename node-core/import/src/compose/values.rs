@@ -1,9 +1,8 @@
 //! Values of compose files: commands, durations, and sizes of memory.
 
-use std::borrow::Cow;
+use std::{borrow::Cow, collections::BTreeMap};
 
-use covey_state::settings::parse_span;
-
+use super::merge::normalize;
 use crate::yaml::Yaml;
 
 /// Returns the text of a value.
@@ -16,12 +15,70 @@ pub(super) fn texts(value: &Yaml) -> Result<Vec<String>, String> {
     value.items().iter().map(|item| text(item).map(str::to_owned)).collect()
 }
 
-/// Returns the words of a command: a list, or a text that is divided as in a shell.
+/// Returns the text of a value, or `None` if it is empty, as from an unset variable. The default of
+/// the image then applies.
+pub(super) fn non_empty_text(value: &Yaml) -> Result<Option<String>, String> {
+    Ok(Some(text(value)?.to_owned()).filter(|text| !text.is_empty()))
+}
+
+/// Returns the entries of `key`, whose value is a mapping or a list of `NAME=value`.
+pub(super) fn named_texts(key: &str, value: &Yaml) -> BTreeMap<String, String> {
+    let entry = |(name, value): &(String, Yaml)| {
+        (name.clone(), value.text().unwrap_or_default().to_owned())
+    };
+    normalize(key, value).pairs().iter().map(entry).collect()
+}
+
+/// Returns `true` for a switch that is on.
+pub(super) fn is_true(value: &Yaml) -> bool {
+    let text = value.text().unwrap_or_default();
+    ["true", "yes", "on", "y"].iter().any(|word| text.eq_ignore_ascii_case(word))
+}
+
+/// Returns the words of a command: a list, or a text that is divided as Compose divides it.
 pub(super) fn words(value: &Yaml) -> Result<Vec<String>, String> {
     match value.text() {
-        Some(line) => shlex::split(line).ok_or_else(|| format!("{line:?} has an open quote")),
+        Some(line) => split_command(line).ok_or_else(|| format!("{line:?} has an open quote")),
         None => texts(value),
     }
+}
+
+/// Divides a command into words. Unlike a shell, Compose knows no comments, reads `\n` and `\t` as
+/// a line end and a tab, and ends the command at the first operator.
+fn split_command(line: &str) -> Option<Vec<String>> {
+    let mut words = Vec::new();
+    let mut word: Option<String> = None;
+    let mut quote = None;
+    let mut chars = line.chars();
+    while let Some(c) = chars.next() {
+        match (quote, c) {
+            (None | Some('"' | '`'), '\\') => {
+                word.get_or_insert_default().push(match chars.next()? {
+                    'n' => '\n',
+                    't' => '\t',
+                    escaped => escaped,
+                })
+            }
+            (None | Some('`'), '`') => {
+                quote = quote.xor(Some(c));
+                word.get_or_insert_default().push(c);
+            }
+            (None, '"' | '\'') => {
+                quote = Some(c);
+                word.get_or_insert_default();
+            }
+            (Some(open), _) if open == c => quote = None,
+            (None, ' ' | '\t' | '\r' | '\n') => words.extend(word.take()),
+            (None, ';' | '&' | '|' | '<' | '>') => {
+                // The number of a stream, as in `2>`, belongs to the operator.
+                word.take_if(|word| c == '>' && word.starts_with(|c: char| c.is_ascii_digit()));
+                break;
+            }
+            _ => word.get_or_insert_default().push(c),
+        }
+    }
+    words.extend(word);
+    quote.is_none().then_some(words)
 }
 
 /// Quotes `text` as one shell word, for a command line that the user copies from the plan.
@@ -36,22 +93,41 @@ pub(super) fn parse_value<T: std::str::FromStr>(value: &Yaml) -> Result<T, Strin
     text.parse().map_err(|_| format!("{text:?} is not valid here"))
 }
 
-/// Returns a duration such as `1m30s`, in milliseconds.
+/// Returns a duration such as `1m30s` or `1.5s`, in milliseconds, rounded up.
 pub(super) fn milliseconds(value: &Yaml) -> Result<u64, String> {
     let text = text(value)?;
-    let mut total = 0_u64;
-    let mut rest = text;
-    while !rest.is_empty() {
-        // Split off the first number with its unit, such as `1m`.
-        let after_digits = rest.trim_start_matches(|c: char| c.is_ascii_digit());
-        let after_unit = after_digits.trim_start_matches(|c: char| c.is_ascii_alphabetic());
-        let span = rest.strip_suffix(after_unit).filter(|_| after_unit.len() < after_digits.len());
-        let span = span.and_then(parse_span).and_then(|span| u64::try_from(span.as_millis()).ok());
-        let span = span.ok_or_else(|| format!("{text:?} is no duration such as 1m30s"))?;
-        total = total.saturating_add(span);
-        rest = after_unit;
+    let nanoseconds = if text == "0" { Some(0) } else { parse_duration(text) };
+    let nanoseconds =
+        nanoseconds.ok_or_else(|| format!("{text:?} is no duration such as 1m30s"))?;
+    Ok(nanoseconds.div_ceil(1_000_000))
+}
+
+fn parse_duration(mut text: &str) -> Option<u64> {
+    let mut nanoseconds = 0_u64;
+    while !text.is_empty() {
+        let (number, rest) = text.split_at(text.find(char::is_alphabetic)?);
+        let (unit, rest) =
+            rest.split_at(rest.find(|c: char| !c.is_alphabetic()).unwrap_or(rest.len()));
+        let factor = match unit {
+            "ns" => 1,
+            "us" => 1_000,
+            "ms" => 1_000_000,
+            "s" => 1_000_000_000,
+            "m" => 60_000_000_000,
+            "h" => 3_600_000_000_000,
+            _ => return None,
+        };
+        nanoseconds = nanoseconds.checked_add(scale(number, factor)?)?;
+        text = rest;
     }
-    Ok(total)
+    Some(nanoseconds)
+}
+
+/// Returns a number of cores such as `0.5`, in thousandths.
+pub(super) fn cpu_millis(value: &Yaml) -> Result<u32, String> {
+    let text = text(value)?;
+    let millis = scale(text, 1_000).and_then(|millis| u32::try_from(millis).ok());
+    millis.ok_or_else(|| format!("{text:?} is no number of cores such as 0.5"))
 }
 
 /// Returns a size of memory such as `1.5g`, in MiB, rounded up.
@@ -70,9 +146,13 @@ fn parse_size(text: &str) -> Option<u32> {
         Some('g') => 30,
         Some(_) => return None,
     };
+    u32::try_from(scale(number.trim_end(), 1 << shift)?.div_ceil(1 << 20)).ok()
+}
+
+/// Multiplies a decimal number such as `1.5` by `factor`.
+fn scale(number: &str, factor: u64) -> Option<u64> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let digits: u64 = format!("{whole}{fraction}").parse().ok()?;
     let divisor = 10_u64.checked_pow(u32::try_from(fraction.len()).ok()?)?;
-    let bytes = digits.checked_mul(1 << shift)? / divisor;
-    u32::try_from(bytes.div_ceil(1 << 20)).ok()
+    Some(digits.checked_mul(factor)? / divisor)
 }

@@ -1,128 +1,145 @@
 //! Volumes of services.
 
-use std::path::{Component, Path, PathBuf};
+use covey_types::agent::ProjectService;
 
-use super::{service::ServiceReader, values::text};
+use super::{
+    service::ServiceReader,
+    values::{is_true, mebibytes, text},
+};
 use crate::{
     plan::{ImportNeed, ImportNoteKind},
     yaml::Yaml,
 };
 
-/// Options that agents support.
+/// Options that projects support.
 const OPTIONS: [&str; 4] = ["ro", "rw", "z", "Z"];
 
 impl ServiceReader<'_> {
-    /// Reads an entry of `volumes`; `None` for a volume that an agent cannot have.
-    pub(super) fn volume(&mut self, service: &str, value: &Yaml) -> Result<Option<String>, String> {
-        let (source, target, options) = split_volume(value)?;
-        if source.is_empty() {
-            let note = format!("the volume {target} has no name, and would end with the container");
-            self.notes.add(ImportNoteKind::NotTakenOver, Some(service), note);
-            return Ok(None);
-        }
-        let (supported_options, mut unsupported_options): (Vec<&str>, Vec<&str>) = options
-            .split(',')
-            .filter(|option| !option.is_empty())
-            .partition(|option| OPTIONS.contains(option));
-        let details = ["bind", "volume"].into_iter().filter_map(|part| value.get(part));
-        let details = details.flat_map(Yaml::pairs).map(|(key, _)| key.as_str());
-        unsupported_options.extend(details.filter(|key| *key != "create_host_path"));
-        if !unsupported_options.is_empty() {
-            let note = format!("option {} of the volume {target}", unsupported_options.join(", "));
-            self.notes.add(ImportNoteKind::NotTakenOver, Some(service), note);
-        }
-        let is_bind_mount = value.get("type").and_then(Yaml::text) == Some("bind");
-        let is_path = is_bind_mount || source.starts_with(['.', '/', '~']);
-        let (source, is_shared) = if is_path {
-            (self.absolute(source)?, !supported_options.contains(&"ro"))
-        } else {
-            self.named_volume(service, source)
-        };
-        if is_path && !Path::new(&source).exists() {
-            let note = format!("create {source}: Compose would make an empty folder there");
-            let need = ImportNeed::Folder { path: source.clone() };
-            self.notes.add_need(ImportNoteKind::ToDo, Some(service), note, need);
-        } else if is_shared {
-            // If the containers of Compose still run, two databases may write the same files and
-            // corrupt them.
-            let note = "`docker compose down`: the agent uses the same files as Compose";
-            let need = ImportNeed::ComposeDown;
-            self.notes.add_need(ImportNoteKind::ToDo, Some(service), note.to_owned(), need);
-        }
-        let options = if supported_options.is_empty() {
-            String::new()
-        } else {
-            format!(":{}", supported_options.join(","))
-        };
-        Ok(Some(format!("{source}:{target}{options}")))
-    }
-
-    /// Returns the absolute path of a folder that is stated relative to the file.
-    fn absolute(&self, source: &str) -> Result<String, String> {
-        let path = match source.strip_prefix('~') {
-            Some(rest) => {
-                let home = self.variables.get("HOME").ok_or("HOME is not set")?;
-                PathBuf::from(format!("{home}{rest}"))
+    /// Reads an entry of `volumes` into `service`.
+    pub(super) fn volume(
+        &mut self,
+        name: &str,
+        service: &mut ProjectService,
+        entry: &Yaml,
+    ) -> Result<(), String> {
+        let (source, target, options) = split_volume(entry)?;
+        let source = match entry.text_of("type") {
+            Some("tmpfs") => {
+                let size = entry.get("tmpfs").and_then(|tmpfs| tmpfs.get("size"));
+                let size = size.map(mebibytes).transpose()?.map(|mib| format!(":size={mib}m"));
+                service.tmpfs.push(format!("{target}{}", size.unwrap_or_default()));
+                None
             }
-            None => self.resolve(source)?,
+            Some("bind") => Some(self.folder(name, source, &options)?),
+            None if source.starts_with(['.', '/', '~']) => {
+                Some(self.folder(name, source, &options)?)
+            }
+            None | Some("volume") if source.is_empty() => {
+                let volume = format!("{name}{target}");
+                let volume = volume.replace(|c: char| !c.is_ascii_alphanumeric(), "-");
+                self.note_changed(name, &format!("the volume at {target} gets the name {volume}"));
+                Some(volume)
+            }
+            None | Some("volume") => Some(self.named_volume(name, source, &options)?),
+            Some(kind) => {
+                self.note_unsupported(name, &format!("volumes of type {kind}"), "mount a folder");
+                None
+            }
         };
-        Ok(normalize_path(&path).display().to_string())
+        let (supported, others): (Vec<&str>, Vec<&str>) =
+            options.into_iter().partition(|option| OPTIONS.contains(option));
+        if !others.is_empty() {
+            let note = format!("option {} of the volume {target}", others.join(", "));
+            self.notes.add(ImportNoteKind::NotTakenOver, Some(name), note);
+        }
+        let separator = if supported.is_empty() { "" } else { ":" };
+        let options = supported.join(",");
+        service
+            .volumes
+            .extend(source.map(|source| format!("{source}:{target}{separator}{options}")));
+        Ok(())
     }
 
-    /// Maps the volume name `source` of the compose file to a volume of the engine. Returns its
-    /// name, and `true` if Compose uses the same volume.
-    fn named_volume(&mut self, service: &str, source: &str) -> (String, bool) {
-        let project = self.project;
-        let compose_name = format!("{project}_{source}");
-        let definition = self.root.get("volumes").and_then(|volumes| volumes.get(source));
-        let external = definition.and_then(|volume| volume.get("external"));
-        let declared_name = definition.and_then(|volume| volume.get("name")).and_then(Yaml::text);
-        if let Some(external) = external.filter(|external| external.text() != Some("false")) {
-            // Older versions of the file format put the name under `external`.
-            let name = declared_name.or_else(|| external.get("name").and_then(Yaml::text));
-            return (name.unwrap_or(source).to_owned(), true);
+    /// Returns the absolute path of a folder or file of the computer.
+    fn folder(&mut self, name: &str, source: &str, options: &[&str]) -> Result<String, String> {
+        let path = self.resolve(source)?;
+        let text = path.display().to_string();
+        if !path.exists() {
+            let note = format!("{text} does not exist, and is created as an empty folder");
+            let need = ImportNeed::Folder { path: text.clone() };
+            self.notes.add_need(ImportNoteKind::Changed, Some(name), note, need);
+        } else if path.is_dir() && !options.contains(&"ro") {
+            self.note_shared_files(name);
         }
-        // `docker compose config` also writes out the default names, which do not count as
-        // declared.
-        if let Some(name) = declared_name.filter(|name| *name != compose_name) {
-            return (name.to_owned(), true);
+        Ok(text)
+    }
+
+    /// Notes that Compose must end first: two databases would damage the files that both write.
+    fn note_shared_files(&mut self, name: &str) {
+        let note = "`docker compose down`: the project uses the same files as Compose";
+        self.notes.add_need(
+            ImportNoteKind::ToDo,
+            Some(name),
+            note.to_owned(),
+            ImportNeed::ComposeDown,
+        );
+    }
+
+    /// Returns the source for the volume `key` of the file: a volume in the data folder, one of the
+    /// engine, or the folder that the volume stands for.
+    fn named_volume(&mut self, name: &str, key: &str, options: &[&str]) -> Result<String, String> {
+        let definition = self.root.get("volumes").and_then(|volumes| volumes.get(key));
+        let definition = definition.unwrap_or(&Yaml::Null);
+        // Older versions of the file format put the name under `external`.
+        let external = definition.get("external").filter(|value| value.text() != Some("false"));
+        let stated_name = definition.text_of("name").or_else(|| external?.text_of("name"));
+        let settings = definition.get("driver_opts").filter(|value| !value.pairs().is_empty());
+        let is_bind = |settings: &&Yaml| settings.text_of("o") == Some("bind");
+        if let Some(folder) = settings.filter(is_bind).and_then(|value| value.text_of("device")) {
+            return self.folder(name, folder, options);
         }
-        // A second import of a file under a prefix must not write to the volumes of the first.
-        let prefix = self.prefix.map(|prefix| format!("{prefix}-")).unwrap_or_default();
-        let volume = format!("{prefix}{project}-{source}");
-        let note =
-            format!("{volume} is a new volume; no data is copied from {compose_name} of Compose");
-        self.notes.add(ImportNoteKind::Changed, Some(service), note);
-        (volume, false)
+        let default_name = if external.is_some() {
+            key.to_owned()
+        } else {
+            format!("{}_{key}", self.compose_name)
+        };
+        let engine_name = stated_name.map_or(default_name, str::to_owned);
+        let has_driver = definition.text_of("driver").is_some_and(|driver| driver != "local");
+        if external.is_none() && settings.is_none() && !has_driver {
+            let note = format!(
+                "the volume {key} follows the project; no data is copied from {engine_name} of Compose"
+            );
+            self.note_changed(name, &note);
+            return Ok(key.to_owned());
+        }
+        if external.is_none() {
+            let note = format!("create the volume {engine_name} in the engine, with its driver");
+            self.notes.add(ImportNoteKind::ToDo, Some(name), note);
+        }
+        self.note_shared_files(name);
+        self.parts.project.external_volumes.insert(engine_name.clone());
+        Ok(engine_name)
     }
 }
 
 /// Returns source, target and options; an unnamed volume has an empty source.
-fn split_volume(value: &Yaml) -> Result<(&str, &str, &str), String> {
-    if let Some(target) = value.get("target") {
-        let source = value.get("source").and_then(Yaml::text).unwrap_or_default();
-        let is_read_only = value.get("read_only").and_then(Yaml::text) == Some("true");
-        return Ok((source, text(target)?, if is_read_only { "ro" } else { "" }));
+fn split_volume(entry: &Yaml) -> Result<(&str, &str, Vec<&str>), String> {
+    if let Some(target) = entry.text_of("target") {
+        let details = ["bind", "volume", "tmpfs"].into_iter().flat_map(|part| entry.pairs_of(part));
+        let details = details.filter_map(|(key, value)| match key.as_str() {
+            "create_host_path" | "size" => None,
+            "selinux" => value.text(),
+            key => Some(key),
+        });
+        let access = entry.get("read_only").is_some_and(is_true).then_some("ro");
+        let source = entry.text_of("source").unwrap_or_default();
+        return Ok((source, target, access.into_iter().chain(details).collect()));
     }
-    let text = text(value)?;
-    let Some((source, rest)) = text.split_once(':') else { return Ok(("", text, "")) };
+    let text = text(entry)?;
+    let Some((source, rest)) = text.split_once(':') else { return Ok(("", text, Vec::new())) };
+    if source.is_empty() {
+        return Err(format!("{text:?} has no source"));
+    }
     let (target, options) = rest.split_once(':').unwrap_or((rest, ""));
-    Ok((source, target, options))
-}
-
-/// Removes `.` and `..` from a path without reading the file system.
-fn normalize_path(path: &Path) -> PathBuf {
-    let mut normalized = PathBuf::new();
-    for part in path.components() {
-        match part {
-            Component::CurDir => {}
-            Component::ParentDir => {
-                normalized.pop();
-            }
-            Component::Prefix(_) | Component::RootDir | Component::Normal(_) => {
-                normalized.push(part);
-            }
-        }
-    }
-    normalized
+    Ok((source, target, options.split(',').filter(|option| !option.is_empty()).collect()))
 }

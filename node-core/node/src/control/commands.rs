@@ -14,6 +14,7 @@ use covey_core::{
     registry::{MemberView, NameCount, NamePage, NameQuery, NamespaceView},
     secrets::SecretView,
 };
+use covey_import::{ClusterFile, ImportComparison};
 use covey_raft::{AgentLeaseView, CoordinationView, RecoveryPreview};
 use covey_state::{
     balancer::{BalancerView, JobView, PreviewView, TaskPage, TaskView, TasksWaited},
@@ -63,9 +64,15 @@ commands! {
     "import.plan" import::plan: PlanImport => ImportPreview,
         Operator Read "Preview an import" "List the agents of a compose file, a Procfile or an MCP \
         configuration, and all that differs." ["docker", "compose", "procfile", "mcp"];
+    "import.compare" import::compare: CompareImport => ImportComparison,
+        Operator Read "Compare a file with the cluster" "List the agents and schedules that a plan \
+        would add, change and remove." ["diff", "dry run", "apply"];
     "import.start" import::start: StartImport => Vec<ImportOutcome>,
-        Operator T1 "Import a file" "Start the agents of a compose file, a Procfile or an MCP \
-        configuration in order." ["docker", "compose", "procfile", "mcp", "yaml"];
+        Operator T1 "Import a file" "Add and change the agents and schedules of a compose file, a \
+        Procfile or an MCP configuration." ["apply", "docker", "compose", "procfile", "mcp", "yaml"];
+    "cluster.export" import::export: ExportCluster => ClusterFile,
+        Observer Read "Export agents and schedules" "Describe all agents and schedules as a compose \
+        file." ["save", "git", "yaml", "apply"];
     "agent.stop" agent::stop: StopAgent => (),
         Operator T1 "Stop an agent" "Stop an agent and keep its specification."
         ["halt", "end", "pause", "suspend"];

@@ -1,35 +1,30 @@
-//! Commands that import compose files, Procfiles and the MCP servers of assistants.
+//! Commands that apply compose files, Procfiles and the MCP servers of assistants, and the export of
+//! a cluster as such a file.
+
+mod contents;
+mod steps;
 
 use std::{
     collections::BTreeMap,
     env, fs, io,
     path::{Path, PathBuf},
-    time::Duration,
 };
 
-use covey_core::node::{AgentHealth, AgentView};
 use covey_import::{
-    FileFormat, ImportError, ImportOptions, ImportPlan, ImportedAgent, ImportedSecret,
+    ClusterFile, FileFormat, ImportAction, ImportComparison, ImportError, ImportOptions,
+    ImportPlan, ImportSubject,
 };
-use covey_types::{Name, agent::AgentPhase};
+use covey_types::Name;
 use serde::{Deserialize, Serialize};
-use tokio::{
-    task::spawn_blocking,
-    time::{Instant, sleep},
-};
+use tokio::task::spawn_blocking;
 use ts_rs::TS;
 
-use super::{
-    ApiError, ApiResult, Control, ErrorCode, SetSecret, StartAgent, agent, data::local_folder,
-    secret,
-};
+use super::{ApiError, ApiResult, Control, ErrorCode, data::local_folder, requests::requests_with};
 
-/// Maximum size of a file to import, in bytes; large compose files have 50 kB.
-const MAX_FILE_LEN: u64 = 1 << 20;
+/// Maximum size of a file whose kind is recognized, in bytes: that of a file to import.
+const MAX_FILE_LEN: u64 = 2 << 20;
 /// Maximum number of listed names of a folder; the top of a project has a few dozen.
 const MAX_NAMES: usize = 1_000;
-/// Interval between two checks of a starting agent; short beside the start of a container.
-const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Recognizes a file or a folder.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -76,27 +71,44 @@ pub struct PlanImport {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct ImportPreview {
     pub plan: Option<ImportPlan>,
+    /// Comparison of the plan with the cluster.
+    pub comparison: Option<ImportComparison>,
     pub error: Option<ImportError>,
 }
 
-/// Sets the secrets of a plan, and starts its agents in order, also if the client disconnects. Stops
-/// at the first failure.
+/// Compares a plan with the cluster, and changes nothing.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct CompareImport {
+    pub plan: ImportPlan,
+}
+
+/// Takes the steps of a plan's comparison in order, also if the client disconnects. Stops at the
+/// first failure.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
 pub struct StartImport {
-    pub agents: Vec<ImportedAgent>,
-    /// Folders of this computer to create first.
-    pub folders: Option<Vec<String>>,
-    /// Replaces agents of the same names; default `false`.
+    pub plan: ImportPlan,
+    /// Replaces agents of the same names that do not belong to the file; default `false`.
     pub replace: Option<bool>,
+    /// Agents and schedules to remove, of those that the file no longer has; default: none.
+    pub remove: Option<Vec<Name>>,
 }
 
-/// Outcome of the start of one agent. The agents after a failure have no outcome.
+requests_with! {
+    {}
+    /// Describes all agents and schedules as a compose file.
+    ExportCluster
+}
+
+/// Outcome of one step that changes something. The steps after a failure have no outcome.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct ImportOutcome {
     pub name: Name,
-    /// Cause of the failure; `None` if the agent runs or has done its work.
+    pub subject: ImportSubject,
+    pub action: ImportAction,
+    /// Cause of the failure; `None` if the step has succeeded.
     pub error: Option<String>,
 }
 
@@ -128,27 +140,39 @@ fn identify_text(name: &Path, text: &str) -> FileIdentity {
     FileIdentity { format: FileFormat::of(name, text), names: None, uses_port }
 }
 
-pub(super) async fn plan(_: &Control, request: PlanImport) -> ApiResult<ImportPreview> {
+pub(super) async fn plan(control: &Control, request: PlanImport) -> ApiResult<ImportPreview> {
     let PlanImport { path, text, variables, prefix, profiles, plain } = request;
     let home = env::home_dir().map(|home| ("HOME".to_owned(), home.display().to_string()));
     let environment = home.into_iter().chain(variables.unwrap_or_default()).collect();
     let [profiles, plain] = [profiles, plain].map(Option::unwrap_or_default);
-    let options = ImportOptions { environment, prefix, profiles, plain };
-    blocking(move || {
-        let result = match text {
+    let options = ImportOptions { environment, prefix, profiles, plain, overrides: Vec::new() };
+    let read = move || {
+        Ok(match text {
             Some(text) => covey_import::plan_text(Path::new(&path), text, &options),
-            None => {
-                let path = local_folder(&path)?;
-                check_file(&path).map_err(|error| path_error(&path, &error))?;
-                covey_import::plan_file(&path, &options)
-            }
-        };
-        Ok(match result {
-            Ok(plan) => ImportPreview { plan: Some(plan), error: None },
-            Err(error) => ImportPreview { plan: None, error: Some(error) },
+            None => covey_import::plan_file(&local_folder(&path)?, &options),
         })
+    };
+    Ok(match blocking(read).await? {
+        Ok(plan) => {
+            let (_, comparison) = contents::compare(control, &plan).await?;
+            ImportPreview { plan: Some(plan), comparison: Some(comparison), error: None }
+        }
+        Err(error) => ImportPreview { plan: None, comparison: None, error: Some(error) },
     })
-    .await
+}
+
+pub(super) async fn compare(
+    control: &Control,
+    request: CompareImport,
+) -> ApiResult<ImportComparison> {
+    let (_, comparison) = contents::compare(control, &request.plan).await?;
+    Ok(comparison)
+}
+
+pub(super) async fn export(control: &Control, _: ExportCluster) -> ApiResult<ClusterFile> {
+    let mut contents = contents::read(control, Vec::new()).await?;
+    contents.schedules = contents::schedules(control).await?;
+    blocking(move || Ok(contents.export())).await
 }
 
 /// Checks that `path` is a small regular file: reading a pipe or a device might never end.
@@ -157,7 +181,7 @@ fn check_file(path: &Path) -> io::Result<()> {
     if metadata.is_file() && metadata.len() <= MAX_FILE_LEN {
         Ok(())
     } else {
-        Err(io::Error::other("expected a file of at most 1 MiB"))
+        Err(io::Error::other("expected a file of at most 2 MiB"))
     }
 }
 
@@ -165,119 +189,49 @@ pub(super) async fn start(
     control: &Control,
     request: StartImport,
 ) -> ApiResult<Vec<ImportOutcome>> {
-    let StartImport { agents, folders, replace } = request;
-    let replace = replace.unwrap_or(false);
-    for imported in &agents {
-        check(control, imported, replace).await?;
-    }
-    let folders = folders.unwrap_or_default();
-    let folders: Vec<PathBuf> =
-        folders.iter().map(|folder| local_folder(folder)).collect::<Result<_, _>>()?;
+    let StartImport { plan, replace, remove } = request;
+    let (contents, comparison) = contents::compare(control, &plan).await?;
+    check(&comparison, replace.unwrap_or(false))?;
+    let folders: Vec<PathBuf> = plan
+        .missing_folders()
+        .iter()
+        .map(|folder| local_folder(folder))
+        .collect::<Result<_, _>>()?;
     blocking(move || {
         folders
             .iter()
             .try_for_each(|path| fs::create_dir_all(path).map_err(|error| path_error(path, &error)))
     })
     .await?;
-    let secrets: Vec<ImportedSecret> =
-        agents.iter().flat_map(|imported| imported.secrets.clone()).collect();
-    for ImportedSecret { name, value } in secrets {
-        secret::set(control, SetSecret { name, value, audience: None }).await?;
-    }
-    let names: Vec<Name> = agents.iter().map(|imported| imported.spec.name.clone()).collect();
+    let remove = remove.unwrap_or_default();
+    let mut steps = comparison.steps;
+    steps.retain(|step| match step.action {
+        ImportAction::Add | ImportAction::Change | ImportAction::Replace => true,
+        ImportAction::Keep => false,
+        ImportAction::Remove => remove.contains(&step.name),
+    });
+    let agents = steps.iter().filter(|step| step.subject == ImportSubject::Agent);
+    let names: Vec<Name> = agents.map(|step| step.name.clone()).collect();
     let owned_control = control.clone();
-    let work = async move {
-        let mut outcomes = Vec::new();
-        for imported in agents {
-            let error = start_agent(&owned_control, &imported, replace).await.err();
-            let has_failed = error.is_some();
-            outcomes.push(ImportOutcome { name: imported.spec.name, error });
-            if has_failed {
-                break;
-            }
-        }
-        Ok(outcomes)
-    };
+    let work = async move { Ok(steps::take(&owned_control, &plan, &contents, steps).await) };
     control.data.run(names, Box::pin(work)).await
 }
 
-/// Checks that an agent is valid, that its name is free or may be taken, and that its secrets are
-/// set or supplied.
-async fn check(control: &Control, imported: &ImportedAgent, replace: bool) -> ApiResult<()> {
-    let spec = &imported.spec;
-    spec.check()?;
-    let name = spec.name.clone();
-    let (exists, secrets) =
-        control.node.read(move |node| (node.spec(&name).is_some(), node.secrets())).await?;
-    if exists && !replace {
-        return Err(ErrorCode::AgentExists { name: spec.name.clone() }.into());
+/// Checks that nothing prevents the steps.
+fn check(comparison: &ImportComparison, replace: bool) -> ApiResult<()> {
+    if let Some(name) = comparison.names(ImportAction::Replace).into_iter().next()
+        && !replace
+    {
+        return Err(ErrorCode::AgentExists { name }.into());
     }
-    let missing_secret = spec.secrets.iter().find(|name| {
-        !imported.supplies(name) && secrets.iter().all(|secret| secret.name != **name)
-    });
-    match missing_secret {
-        Some(name) => Err(ErrorCode::UnknownSecret { name: name.clone() }.into()),
-        None => Ok(()),
+    if let Some(name) = comparison.missing_secrets.first() {
+        return Err(ErrorCode::UnknownSecret { name: name.clone() }.into());
     }
-}
-
-/// Starts an agent, and waits until each of its instances runs or has done its work.
-async fn start_agent(
-    control: &Control,
-    imported: &ImportedAgent,
-    replace: bool,
-) -> Result<(), String> {
-    let cause = |error: ApiError| error.why.into_string();
-    let before = control.view_now().await.map_err(cause)?;
-    let request = StartAgent {
-        spec: imported.spec.clone(),
-        pin: imported.is_pinned().then(|| control.node.id()),
-        replace: Some(replace),
-        wait_for_quorum_ms: None,
-    };
-    agent::start(control, request).await.map_err(cause)?;
-    let deadline = Instant::now() + ImportedAgent::START_TIMEOUT;
-    let names: Vec<Name> = imported.spec.instances().collect();
-    for name in names {
-        let previous = before.agents.iter().find(|view| view.id == name);
-        loop {
-            let views = control.view_now().await.map_err(cause)?;
-            let view = views.agents.iter().find(|view| view.id == name);
-            if is_ready(imported, previous, view)? {
-                break;
-            }
-            if Instant::now() >= deadline {
-                let minutes = ImportedAgent::START_TIMEOUT.as_secs() / 60;
-                return Err(format!("It did not start within {minutes} minutes."));
-            }
-            sleep(CHECK_INTERVAL).await;
-        }
+    if comparison.obstacles.is_empty() {
+        Ok(())
+    } else {
+        Err(ErrorCode::BadArguments { reason: comparison.obstacles.join("; ") }.into())
     }
-    Ok(())
-}
-
-/// Returns `true` once an instance after `previous` has started, and an error if none will.
-fn is_ready(
-    imported: &ImportedAgent,
-    previous: Option<&AgentView>,
-    view: Option<&AgentView>,
-) -> Result<bool, String> {
-    let view = view.ok_or("It was removed.")?;
-    let is_new = previous.is_none_or(|old| (old.node, old.since) != (view.node, view.since));
-    if is_new && imported.has_started(view.phase, view.last_exit.as_ref()) {
-        return Ok(true);
-    }
-    if is_new && matches!(view.phase, Some(AgentPhase::Failed | AgentPhase::Finished)) {
-        let reason = view.last_exit.as_ref().map(|exit| format!(": {}", exit.reason));
-        return Err(format!("It ended{}.", reason.unwrap_or_default()));
-    }
-    if is_new && view.health == AgentHealth::Unhealthy {
-        let reason =
-            view.last_exit.as_ref().map(|exit| format!(" Its last exit: {}.", exit.reason));
-        let note = view.health_note.as_deref().unwrap_or("is unhealthy");
-        return Err(format!("It {note}.{}", reason.unwrap_or_default()));
-    }
-    if view.should_run { Ok(false) } else { Err("It was stopped.".to_owned()) }
 }
 
 /// Runs `work` on a thread that may block.

@@ -6,7 +6,7 @@
   import Field from "$design/Field.svelte";
   import Modal from "$design/Modal.svelte";
   import PathField from "$features/files/PathField.svelte";
-  import type { ImportFile } from "$lib/state/import";
+  import { exportCluster, type ImportFile } from "$lib/state/import";
 
   import { pastedName } from "./plan";
   import Plan from "./Plan.svelte";
@@ -14,12 +14,10 @@
   type Props = {
     /** File whose plan is shown at once. */
     first: ImportFile | undefined;
-    /** Returns `true` for the name of an agent or a replicated service. */
-    known: (name: string) => boolean;
     onback: () => void;
     onclose: () => void;
   };
-  const { first, known, onback, onclose }: Props = $props();
+  const { first, onback, onclose }: Props = $props();
 
   let file = $state.raw(untrack(() => first));
   let path = $state("");
@@ -42,14 +40,14 @@
 </script>
 
 {#if file}
-  <Plan {file} {known} onback={() => (file = undefined)} {onclose} />
+  <Plan {file} onback={() => (file = undefined)} {onclose} />
 {:else}
   <Modal title="Import a file" wide {onclose}>
     <form id="import-file" novalidate onsubmit={submit}>
       <PathField
         label="File"
         kind="file"
-        hint="A compose file, a Procfile, or the MCP file of an assistant. You can also drop it here."
+        hint="A compose file, a Procfile, or the MCP file of an assistant. You can also drop it here. A file that you import again changes only what differs."
         error={tried ? fault : undefined}
         bind:value={path}
       />
@@ -63,6 +61,9 @@
             spellcheck="false"></textarea>
         {/snippet}
       </Field>
+      <div>
+        <Button small onclick={exportCluster}>Export this cluster as a file</Button>
+      </div>
     </form>
     {#snippet footer()}
       <span class="back"><Button look="ghost" onclick={onback}>Back</Button></span>

@@ -10,19 +10,18 @@
   import { secrets } from "$lib/state/secrets.svelte";
 
   import { ImportDraft } from "./draft.svelte";
-  import { sentencesOf } from "./plan";
+  import { isFirstStart, sentencesOf, summaryOf } from "./plan";
   import PlanAccess from "./PlanAccess.svelte";
   import PlanFields from "./PlanFields.svelte";
   import PlannedAgent from "./PlannedAgent.svelte";
+  import PlanSteps from "./PlanSteps.svelte";
 
   type Props = {
     file: ImportFile;
-    /** Returns `true` for the name of an agent or a replicated service. */
-    known: (name: string) => boolean;
     onback: () => void;
     onclose: () => void;
   };
-  const { file, known, onback, onclose }: Props = $props();
+  const { file, onback, onclose }: Props = $props();
 
   const NOTES = [
     { kind: "to_do", title: "Before you start", open: true },
@@ -35,25 +34,27 @@
 
   const agents = $derived(draft.plan?.agents ?? []);
   const hasStarted = $derived(draft.before !== undefined);
-  const conflicts = $derived(agents.map(({ spec }) => spec.name).filter(known));
+  const steps = $derived(draft.comparison?.steps ?? []);
+  const conflicts = $derived(draft.namesOf("replace"));
   const reason = $derived.by(() => {
     if (!draft.isCurrent) return "The plan is being read.";
-    if (agents.length === 0) return "There is nothing to start.";
+    if (draft.changes.length === 0) return "There is nothing to change.";
     if (conflicts.length > 0 && !draft.replace) return "Some names are taken.";
     const secret = draft.missingSecrets.find(({ name }) => !draft.secretValues[name]);
-    return secret ? `Enter the secret ${secret.name}.` : (draft.prefixFault ?? operatorReason());
+    if (secret) return `Enter the secret ${secret.name}.`;
+    return draft.comparison?.obstacles[0] ?? draft.prefixFault ?? operatorReason();
   });
-  const summary = $derived.by(() => {
-    const total = pluralize(agents.length, "agent");
-    if (!hasStarted) {
-      if (agents.length === 0) return "The file has no service that can be started.";
-      return agents.length === 1
-        ? "Covey starts 1 agent."
-        : `Covey starts ${total}, in this order.`;
-    }
-    if (draft.outcomes === undefined) return "Starting. This continues if you close the dialog.";
-    const started = draft.outcomes.filter(({ error }) => error === null).length;
-    return started === agents.length ? `${total} started.` : `${started} of ${total} started.`;
+  const summary = $derived(
+    hasStarted && draft.outcomes === undefined
+      ? "Working. This continues if you close the dialog."
+      : summaryOf(steps, draft.changes, draft.outcomes),
+  );
+  const label = $derived.by(() => {
+    const count = draft.changes.length;
+    if (count === 0) return "Apply";
+    return isFirstStart(draft.changes)
+      ? `Start ${pluralize(count, "agent")}`
+      : `Apply ${pluralize(count, "change")}`;
   });
 
   $effect(() => draft.refresh());
@@ -73,6 +74,7 @@
       <ol>
         {#each agents as agent, index (index)}<PlannedAgent {agent} {draft} {onclose} />{/each}
       </ol>
+      <PlanSteps bind:draft />
     {:else if draft.error === undefined}
       <p class="quiet">Reading the file…</p>
     {/if}
@@ -107,7 +109,7 @@
       <span class="back"><Button look="ghost" onclick={onback}>Back</Button></span>
       <Button onclick={onclose}>Cancel</Button>
       <Button look="primary" type="submit" form="import-plan" {reason}>
-        {agents.length === 0 ? "Start" : `Start ${pluralize(agents.length, "agent")}`}
+        {label}
       </Button>
     {/if}
   {/snippet}

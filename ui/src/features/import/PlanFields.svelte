@@ -11,7 +11,7 @@
 
   type Props = {
     draft: ImportDraft;
-    /** Names in the plan that agents have already. */
+    /** Names in the plan that belong to agents of no file, or of another one. */
     conflicts: readonly string[];
   };
   let { draft = $bindable(), conflicts }: Props = $props();
@@ -38,7 +38,7 @@
       {#if conflicts.length > 0}
         <CheckField
           label="Replace {taken}"
-          hint="What runs under these names now is stopped."
+          hint="What runs under these names now is replaced. Its data stays."
           bind:checked={draft.replace}
         />
       {/if}

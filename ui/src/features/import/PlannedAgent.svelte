@@ -9,6 +9,7 @@
   import { agentHref } from "$lib/state/route.svelte";
 
   import type { ImportDraft } from "./draft.svelte";
+  import FieldChanges from "./FieldChanges.svelte";
   import { addressesOf, dataOf, workloadOf } from "./plan";
 
   type Props = { agent: ImportedAgent; draft: ImportDraft; onclose: () => void };
@@ -20,7 +21,14 @@
   let obstacle = $state<string>();
 
   const spec = $derived(agent.spec);
-  const pin = $derived(spec.placement.strategy === "pinned" ? (cluster.self?.id ?? null) : null);
+  const step = $derived(
+    draft.comparison?.steps.find(({ name, subject }) => subject === "agent" && name === spec.name),
+  );
+  const isNew = $derived(step === undefined || step.action === "add");
+  const pin = $derived.by(() => {
+    if (agent.on !== null) return cluster.nodes.find(({ name }) => name === agent.on)?.id ?? null;
+    return spec.placement.strategy === "pinned" ? (cluster.self?.id ?? null) : null;
+  });
   /** Instance that the import has started; an earlier agent of the same name does not count. */
   const view = $derived(
     [cluster.agent(spec.name), ...replicasOf(cluster.agents, spec.name)].find(
@@ -28,13 +36,19 @@
     ),
   );
   const progress = $derived.by((): Progress | undefined => {
+    if (step?.action === "keep") return { tone: "idle", label: "Unchanged" };
     if (draft.before === undefined) return undefined;
-    const outcome = draft.outcomes?.find(({ name }) => name === spec.name);
+    const outcome = draft.outcomes?.find(
+      ({ name, subject }) => subject === "agent" && name === spec.name,
+    );
     if (outcome?.error) {
       const detail = [outcome.error, view?.last_exit?.tail.at(-1)].filter(Boolean).join(" ");
       return { tone: "bad", label: "Failed", detail };
     }
-    if (draft.outcomes && outcome === undefined) return { tone: "idle", label: "Not started" };
+    if (draft.outcomes && outcome === undefined)
+      return { tone: "idle", label: isNew ? "Not started" : "Not changed" };
+    if (outcome && !isNew) return { tone: "ok", label: "Changed" };
+    if (outcome && agent.is_stopped) return { tone: "idle", label: "Stopped" };
     if (view === undefined) return { tone: "idle", label: "Waiting" };
     const status = statusOf(view);
     const { tone, label } = STATUSES[status];
@@ -47,6 +61,7 @@
   });
 
   $effect(() => {
+    if (!isNew) return undefined;
     let isCurrent = true;
     void previewAgent(spec, pin).then((result) => {
       if (!isCurrent) return;
@@ -69,6 +84,8 @@
     <code class="quiet">{workloadOf(spec)}</code>
     {#if progress}<StatusMark tone={progress.tone} label={progress.label} />{/if}
   </header>
+  <FieldChanges changes={step?.changes ?? []} />
+  {#if agent.on !== null}<p>Runs on {agent.on}.</p>{/if}
   {#if spec.replicas > 1}<p>Runs as {spec.replicas} copies.</p>{/if}
   {#if agent.ends_first}<p>Runs once, before the next one starts.</p>{/if}
   {#each progress === undefined || progress.tone === "ok" ? addressesOf(spec) : [] as { host, url } (host)}
@@ -80,7 +97,9 @@
   {/each}
   {#if progress === undefined}
     {#each dataOf(spec, draft.folders) as sentence, index (index)}<p>{sentence}</p>{/each}
-    {#if obstacle !== undefined}<p class="bad">No computer can run it yet: {obstacle}</p>{/if}
+    {#if isNew && obstacle !== undefined}<p class="bad">
+        No computer can run it yet: {obstacle}
+      </p>{/if}
   {:else if progress.detail}
     <p class={{ bad: progress.tone === "bad" }}>{progress.detail}</p>
   {/if}

@@ -1,7 +1,7 @@
 // State of an import: the entries of the user, the plan for them, and the start.
 
 import { nameFault } from "$lib/format/id";
-import type { ImportOutcome, ImportPlan } from "$lib/ipc/bindings";
+import type { ImportComparison, ImportOutcome, ImportPlan, ImportStep } from "$lib/ipc/bindings";
 import { cluster } from "$lib/state/cluster.svelte";
 import { type ImportFile, planImport, startImport } from "$lib/state/import";
 import { notify } from "$lib/state/notices.svelte";
@@ -21,8 +21,11 @@ export class ImportDraft {
   plain = $state<Record<string, boolean>>({});
   prefix = $state("");
   replace = $state(false);
+  /** True removes the agents and schedules that the file no longer has. */
+  prune = $state(false);
 
   plan = $state.raw<ImportPlan | null>(null);
+  comparison = $state.raw<ImportComparison | null>(null);
   /** Reason why there is no plan, or why the start was refused. */
   error = $state<string>();
   /** Start time of each agent before the import; undefined until the start. */
@@ -36,10 +39,29 @@ export class ImportDraft {
 
   prefixFault = $derived(this.prefix.trim() === "" ? undefined : nameFault(this.prefix.trim()));
   folders = $derived(needsOf(this.plan, "folder").map(({ path }) => path));
-  missingSecrets = $derived(needsOf(this.plan, "secret").filter(({ name }) => !secrets.find(name)));
+  missingSecrets = $derived(
+    (this.comparison?.missing_secrets ?? [])
+      .filter((name) => !secrets.find(name))
+      .map((name) => ({
+        name,
+        file: needsOf(this.plan, "secret").find((need) => need.name === name)?.file ?? null,
+      })),
+  );
+  /** Steps that the start takes. */
+  changes = $derived(
+    (this.comparison?.steps ?? []).filter(
+      ({ action }) => action !== "keep" && (action !== "remove" || this.prune),
+    ),
+  );
 
   constructor(file: ImportFile) {
     this.#file = file;
+  }
+
+  /** Returns the names in the steps with this action. */
+  namesOf(action: ImportStep["action"]): string[] {
+    const steps = this.comparison?.steps ?? [];
+    return steps.filter((step) => step.action === action).map(({ name }) => name);
   }
 
   /** Name of the file's folder, if it is known and valid as a prefix. */
@@ -73,14 +95,15 @@ export class ImportDraft {
     const read = async () => {
       const result = await planImport(request);
       if (!isWanted) return;
-      const { plan, error } = result.ok
+      const { plan, comparison, error } = result.ok
         ? result.value
-        : { plan: null, error: { message: result.text, variables: [] } };
+        : { plan: null, comparison: null, error: { message: result.text, variables: [] } };
       const unset = error?.variables ?? needsOf(plan, "variable").map(({ name }) => name);
       for (const name of unset) this.variables[name] ??= "";
       for (const { name } of needsOf(plan, "profile")) this.profiles[name] ??= false;
-      for (const { name } of needsOf(plan, "secret")) this.secretValues[name] ??= "";
+      for (const name of comparison?.missing_secrets ?? []) this.secretValues[name] ??= "";
       this.plan = plan;
+      this.comparison = comparison;
       this.error = error?.message.replaceAll("`", "");
       this.#plannedRequest = JSON.stringify(request);
     };
@@ -94,16 +117,17 @@ export class ImportDraft {
     };
   }
 
-  /** Sets the missing secrets, and starts the agents. The node continues if the dialog is closed. */
+  /** Sets the missing secrets, and applies the plan. The node continues if the dialog is closed. */
   async start(): Promise<void> {
-    const { plan, folders, replace } = this;
+    const { plan, replace } = this;
+    const remove = this.prune ? this.namesOf("remove") : [];
     if (plan === null || this.before !== undefined) return;
     this.before = new Map(cluster.agents.map(({ id, since }) => [id, since]));
     this.error = await secrets.set(
       this.missingSecrets.map(({ name }) => ({ name, value: this.secretValues[name] ?? "" })),
     );
     if (this.error === undefined) {
-      const result = await startImport({ agents: plan.agents, folders, replace });
+      const result = await startImport({ plan, replace, remove });
       if (result.ok) this.outcomes = result.value;
       else this.error = result.text;
     }

@@ -1,12 +1,14 @@
 import { expect, test } from "vitest";
 
-import type { AgentSpec, ImportPlan } from "$lib/ipc/bindings";
+import type { AgentSpec, ImportPlan, ImportStep } from "$lib/ipc/bindings";
 
-import { accessText, dataOf, needsOf, sentencesOf } from "./plan";
+import { accessText, dataOf, needsOf, sentencesOf, summaryOf } from "./plan";
 
 const secret = { kind: "secret", name: "KEY", file: null } as const;
 const plan: ImportPlan = {
   agents: [],
+  schedules: [],
+  scope: { kind: "listed" },
   notes: [
     { kind: "to_do", services: ["db"], text: "`covey secret set KEY`", need: secret },
     { kind: "to_do", services: ["web"], text: "`covey secret set KEY < key`", need: secret },
@@ -43,4 +45,30 @@ test("access names the path, and the source and the readers of a variable", () =
   expect(accessText({ kind: "path", path: "/etc", is_writable: false })).toBe("reads /etc");
   expect(accessText({ ...variable, is_secret: true })).toBe("KEY from .env, as a secret");
   expect(accessText({ ...variable, is_secret: false })).toMatch(/every computer can read$/);
+});
+
+test("named volumes of a project move with it, and external ones do not", () => {
+  const services = { db: { volumes: ["data:/data", "nas:/media"] } };
+  const runtime: unknown = { kind: "project", services, external_volumes: ["nas"] };
+
+  expect(dataOf({ runtime } as AgentSpec, [])).toEqual([
+    "Keeps /data in the volume data, which moves with it.",
+    "Keeps /media in the volume nas, on this computer only.",
+  ]);
+});
+
+test("summary tells a first start from a change and from no change", () => {
+  const step = (action: ImportStep["action"]): ImportStep => ({
+    name: "web",
+    subject: "agent",
+    action,
+    changes: [],
+    has_data: false,
+  });
+  const changes = [step("change"), step("remove")];
+  const outcomes = [{ ...step("change"), error: "It ended." }];
+
+  expect(summaryOf([step("add")], [step("add")], undefined)).toBe("Covey starts 1 agent.");
+  expect(summaryOf([step("keep")], [], undefined)).toBe("The cluster has all of it already.");
+  expect(summaryOf(changes, changes, outcomes)).toBe("0 of 2 changes applied.");
 });

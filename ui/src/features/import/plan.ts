@@ -1,13 +1,16 @@
 // Plan of an import in plain words.
 
 import { addressOf, type AgentAddress } from "$lib/format/agent";
+import { pluralize } from "$lib/format/number";
 import { joinList } from "$lib/format/text";
 import type {
   AgentSpec,
   ImportAccess,
   ImportNeed,
   ImportNote,
+  ImportOutcome,
   ImportPlan,
+  ImportStep,
 } from "$lib/ipc/bindings";
 
 type Need<Kind> = Extract<ImportNeed, { kind: Kind }>;
@@ -37,10 +40,7 @@ export function sentencesOf(plan: ImportPlan, kind: ImportNote["kind"]): string[
 function noteText({ need, text }: ImportNote): string | undefined {
   switch (need?.kind) {
     case undefined:
-      // The note assumes the default port; the agent's card has the real address.
-      return text
-        .replaceAll("`", "")
-        .replace(/ is now http:\/\/\S+\.localhost:\d+$/u, " is replaced by the address above");
+      return text.replaceAll("`", "");
     case "profile":
       return `belongs to the profile ${need.name}`;
     case "image":
@@ -57,6 +57,10 @@ function noteText({ need, text }: ImportNote): string | undefined {
 /** Returns the image or the command of an agent. */
 export function workloadOf({ runtime }: AgentSpec): string {
   if (runtime.kind === "container") return runtime.image;
+  if (runtime.kind === "project")
+    return Object.values(runtime.services)
+      .map(({ image }) => image)
+      .join(", ");
   if (runtime.kind !== "program") return "";
   const [shell, option, line] = runtime.command;
   return shell === "sh" && option === "-c" ? (line ?? "") : runtime.command.join(" ");
@@ -64,23 +68,34 @@ export function workloadOf({ runtime }: AgentSpec): string {
 
 /** Returns the addresses at which every computer reaches an agent. */
 export function addressesOf({ name, ports }: AgentSpec): AgentAddress[] {
-  const addresses = ports.flatMap(
-    (port) => addressOf({ id: name, replica_of: null, ports: [port] }) ?? [],
-  );
+  const addresses = ports
+    .flatMap((port) =>
+      port.published
+        ? [port, { ...port, protocol: "tcp" as const, number: port.published }]
+        : [port],
+    )
+    .filter(({ protocol, number }) => protocol !== "tcp" || number !== null)
+    .flatMap((port) => addressOf({ id: name, replica_of: null, ports: [port] }) ?? []);
   return [...new Map(addresses.map((address) => [address.host, address])).values()];
 }
 
-/** Describes where a container keeps its data. `newFolders` are created at the start. */
+/** Describes where containers keep their data. `newFolders` are created at the start. */
 export function dataOf({ runtime }: AgentSpec, newFolders: readonly string[]): string[] {
-  if (runtime.kind !== "container") return [];
-  if (runtime.volumes.length === 0) return ["Keeps no data: its files end with the container."];
-  return runtime.volumes.map((volume) => {
+  if (runtime.kind !== "container" && runtime.kind !== "project") return [];
+  const containers = runtime.kind === "project" ? Object.values(runtime.services) : [runtime];
+  const volumes = [...new Set(containers.flatMap(({ volumes }) => volumes))];
+  if (volumes.length === 0) return ["Keeps no data: its files end with the container."];
+  const follows = (source: string) =>
+    runtime.kind === "project" &&
+    !source.startsWith("/") &&
+    !runtime.external_volumes.includes(source);
+  return volumes.map((volume) => {
     const [source = "", target = "", options = ""] = volume.split(":");
     const folder = newFolders.includes(source) ? `the new, empty folder ${source}` : source;
     const place = source.startsWith("/") ? folder : `the volume ${source}`;
     return options.split(",").includes("ro")
       ? `Reads ${target} from ${place}.`
-      : `Keeps ${target} in ${place}, on this computer only.`;
+      : `Keeps ${target} in ${place}, ${follows(source) ? "which moves with it" : "on this computer only"}.`;
   });
 }
 
@@ -96,11 +111,13 @@ export function accessText(access: ImportAccess): string {
       return `${mode} the volume ${access.name}`;
     case "command":
       return `runs ${access.line}`;
-    case "port":
+    case "port": {
       // The address assumes the default port; the agent's card has the real one.
-      return access.address.startsWith("http:")
-        ? "opens its web address on every computer"
-        : `opens ${access.address} on every computer`;
+      const address = access.address.startsWith("http:") ? "its web address" : access.address;
+      return `opens ${address} on every computer${access.is_on_lan ? ", and to the local network" : ""}`;
+    }
+    case "privilege":
+      return access.name;
     case "secret":
       return `the secret ${access.name}`;
     case "variable": {
@@ -109,6 +126,48 @@ export function accessText(access: ImportAccess): string {
       return `${access.name}${source}, ${storage}`;
     }
   }
+}
+
+/** Returns `true` if the steps only add agents. */
+export const isFirstStart = (changes: readonly ImportStep[]): boolean =>
+  changes.every(({ subject, action }) => subject === "agent" && action === "add");
+
+/** Sums up the `changes` among all `steps`, or their outcomes. */
+export function summaryOf(
+  steps: readonly ImportStep[],
+  changes: readonly ImportStep[],
+  outcomes: readonly ImportOutcome[] | undefined,
+): string {
+  if (steps.length === 0) return "The file has no service that can be started.";
+  if (changes.length === 0) return "The cluster has all of it already.";
+  const isFirst = isFirstStart(changes);
+  const total = pluralize(changes.length, isFirst ? "agent" : "change");
+  if (outcomes === undefined) {
+    if (!isFirst) return `Covey applies ${total}. Nothing else restarts.`;
+    return `Covey starts ${total}${changes.length === 1 ? "" : ", in this order"}.`;
+  }
+  const done = outcomes.filter(({ error }) => error === null).length;
+  const part = done === changes.length ? total : `${done} of ${total}`;
+  return `${part} ${isFirst ? "started" : "applied"}.`;
+}
+
+/** Texts of each action, before and after it was taken. */
+const ACTIONS = {
+  add: ["new", "added"],
+  change: ["changes", "changed"],
+  replace: ["changes", "changed"],
+  keep: ["unchanged", "unchanged"],
+  remove: ["is removed", "removed"],
+} as const satisfies Record<ImportStep["action"], readonly [string, string]>;
+
+/** Describes a step. Its `outcome` is undefined before the end, and null if it was not taken. */
+export function stepText(
+  { action }: ImportStep,
+  outcome: ImportOutcome | null | undefined,
+): string {
+  const [planned, taken] = ACTIONS[action];
+  if (outcome === undefined) return planned;
+  return outcome === null ? "unchanged" : (outcome.error ?? taken);
 }
 
 /** Returns a file name for a pasted text, by which the node chooses the format. */

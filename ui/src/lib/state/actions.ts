@@ -5,6 +5,7 @@ import { hasRole, ROLES } from "$lib/format/node";
 
 import { appearance, setAppearance, toggleTheme } from "./appearance.svelte";
 import { cluster } from "./cluster.svelte";
+import { exportCluster } from "./import";
 import { type Binding } from "./keys";
 import { freezePlacement, isFrozen } from "./modes";
 import { type Group, OFFERS } from "./offers";
@@ -167,6 +168,7 @@ export const ACTIONS: readonly Action[] = [
   },
   commandAction("agent.start", { group: "Agents", keys: "n", run: () => openSheet("create") }),
   commandAction("import.start", { group: "Agents", run: () => openAdd({ kind: "import" }) }),
+  commandAction("cluster.export", { group: "Agents", run: () => void exportCluster() }),
   {
     id: "form.import",
     title: "Import a compose, Procfile or MCP file",

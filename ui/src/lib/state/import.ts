@@ -1,9 +1,11 @@
-// Recognition of dropped files, and the import of compose files, Procfiles and MCP files.
+// Recognition of dropped files, and the import of compose files, Procfiles and MCP files, and the export of the cluster.
 
 import type { Args } from "$lib/ipc/protocol";
 
 import { tryCommand } from "./commands";
 import type { Dropped } from "./files.svelte";
+import { notify } from "./notices.svelte";
+import { saveFile } from "./save";
 
 /** Path of a file on this computer, or the name and text of a file whose folder is unknown. */
 export type ImportFile = { path: string; text?: string };
@@ -17,6 +19,17 @@ export const UNREADABLE_DROP =
 export const identifyFile = (file: ImportFile) => tryCommand("import.identify", file);
 export const planImport = (args: Args<"import.plan">) => tryCommand("import.plan", args);
 export const startImport = (args: Args<"import.start">) => tryCommand("import.start", args);
+
+/** Saves all agents and schedules as a compose file, and names what the file lacks. */
+export async function exportCluster(): Promise<void> {
+  const result = await tryCommand("cluster.export", {});
+  if (!result.ok) {
+    notify("bad", result.text);
+    return;
+  }
+  saveFile("cluster.yaml", result.value.text, "application/yaml");
+  if (result.value.omissions.length > 0) notify("ok", result.value.omissions.join(" "));
+}
 
 /** Returns a dropped item as the node takes it; undefined for a folder in a browser. */
 export async function importFileOf(item: Dropped): Promise<ImportFile | undefined> {

@@ -9,8 +9,7 @@ x-logging: &logging
 
 services:
   server:
-    <<: *restart
-    <<: *logging
+    <<: [*restart, *logging]
     build:
       context: .
       dockerfile: docker/Dockerfile

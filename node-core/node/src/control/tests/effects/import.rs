@@ -2,35 +2,50 @@
 
 use std::fs;
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::Person;
 use crate::control::ErrorCode;
 
-/// Imports a Procfile with a new folder; a second import is refused.
+/// Applies a file with agents and schedules, then the same, a changed and a shorter one.
 pub(super) async fn import(person: &Person<'_>) {
     let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("Procfile");
-    fs::write(&path, "clock: exec sleep 900\n").unwrap();
-    fs::write(folder.path().join(".env"), "LOGIN=horse\n").unwrap();
-
-    let identity = person.run("import.identify", json!({ "path": path })).await;
-    assert_eq!(identity["format"], "procfile");
-    let preview = person.run("import.plan", json!({ "path": path, "prefix": "lab" })).await;
-    let mut agents = preview["plan"]["agents"].clone();
+    let path = folder.path().join("compose.yaml");
+    let apply = async |parts: &[&str], remove: &[&str]| {
+        fs::write(&path, format!("name: lab\nx-covey:\n  {}\n", parts.join("\n  "))).unwrap();
+        let plan = person.run("import.plan", json!({ "path": path })).await["plan"].clone();
+        let outcomes = person.run("import.start", json!({ "plan": plan, "remove": remove })).await;
+        let line = |outcome: &Value| {
+            assert_eq!(outcome["error"], Value::Null, "{outcome}");
+            format!("{} {}", outcome["action"], outcome["name"]).replace('"', "")
+        };
+        outcomes.as_array().unwrap().iter().map(line).collect::<Vec<_>>()
+    };
     // A node inside a test binary cannot start programs.
-    agents[0]["spec"]["runtime"] = json!({ "kind": "builtin", "agent": "echo" });
-    agents[0]["spec"]["secrets"] = json!([]);
-    let request = json!({ "agents": agents, "folders": [folder.path().join("uploads")] });
-    let outcomes = person.run("import.start", request.clone()).await;
-    assert_eq!(outcomes, json!([{ "name": "lab-clock", "error": null }]));
-    assert!(folder.path().join("uploads").is_dir());
-    person.await_row("secret.list", "name", "lab-clock/LOGIN").await;
-    person.run("secret.remove", json!({ "name": "lab-clock/LOGIN" })).await;
+    let agents = "agents: { lab-clock: { runtime: { kind: builtin, agent: echo } } }";
+    let schedules =
+        "schedules: { tick: { cron: '0 0 1 1 *', task: { capabilities: [b, a], method: get } } }";
 
-    let refusal = person.expect_error("import.start", request).await;
+    assert_eq!(apply(&[agents, schedules], &[]).await, ["add lab-clock", "add lab/tick"]);
+    assert_eq!(person.run("import.identify", json!({ "path": path })).await["format"], "compose");
+    assert_eq!(apply(&[agents, schedules], &[]).await, [""; 0]);
+    let monthly = schedules.replace("1 1 *", "1 * *");
+    assert_eq!(apply(&[agents, monthly.as_str()], &[]).await, ["change lab/tick"]);
+
+    let text = person.run("cluster.export", json!({})).await["text"].clone();
+    let preview = person.run("import.plan", json!({ "path": "all.yaml", "text": text })).await;
+    let comparison = person.run("import.compare", json!({ "plan": preview["plan"] })).await;
+    let steps = comparison["steps"].as_array().unwrap();
+    assert!(steps.len() >= 2 && steps.iter().all(|step| step["action"] == "keep"), "{comparison}");
+
+    let text = format!("name: other\nx-covey: {{ {agents} }}");
+    let preview = person.run("import.plan", json!({ "path": "other.yaml", "text": text })).await;
+    let refusal = person.expect_error("import.start", json!({ "plan": preview["plan"] })).await;
     assert!(matches!(refusal, ErrorCode::AgentExists { .. }), "{refusal:?}");
-    person.run("agent.remove", json!({ "name": "lab-clock" })).await;
+
+    assert_eq!(apply(&["agents: {}"], &[]).await, [""; 0]);
+    let removed = apply(&["agents: {}"], &["adder", "lab-clock", "lab/tick"]).await;
+    assert_eq!(removed, ["remove lab/tick", "remove lab-clock"]);
     person.await_no_row("agent.list", "id", "lab-clock").await;
 }
 

@@ -1,0 +1,173 @@
+//! Limits of services, and their privileges on the computer.
+
+use covey_types::agent::{ProjectService, ServiceGpus, ServiceUlimit};
+
+use super::{
+    service::ServiceReader,
+    values::{cpu_millis, is_true, mebibytes, named_texts, parse_value, text, texts},
+};
+use crate::yaml::Yaml;
+
+impl ServiceReader<'_> {
+    /// Reads a limit or a privilege into `service`; returns `false` for any other key.
+    pub(super) fn read_resource(
+        &mut self,
+        name: &str,
+        service: &mut ProjectService,
+        key: &str,
+        value: &Yaml,
+    ) -> Result<bool, String> {
+        let privileges = &mut service.privileges;
+        match key {
+            "privileged" => privileges.privileged = is_true(value),
+            "pid" if value.text() == Some("host") => privileges.host_pid = true,
+            "cap_add" => privileges.cap_add = texts(value)?,
+            "cap_drop" => privileges.cap_drop = texts(value)?,
+            "security_opt" => privileges.security_opt = texts(value)?,
+            "group_add" => privileges.group_add = texts(value)?,
+            "sysctls" => privileges.sysctls = named_texts(key, value),
+            "devices" => {
+                for entry in value.items() {
+                    privileges.devices.push(device(entry)?);
+                }
+            }
+            "gpus" => privileges.gpus = value.items().first().map(gpus).transpose()?,
+            "runtime" if value.text() == Some("nvidia") => {
+                privileges.gpus.get_or_insert(ServiceGpus::All);
+            }
+            "mem_limit" => service.memory_mib = limit(mebibytes(value)?),
+            "mem_reservation" => self.reserve_memory(value)?,
+            "cpus" => service.cpu_millis = limit(cpu_millis(value)?),
+            "shm_size" => service.shm_mib = limit(mebibytes(value)?),
+            "ulimits" => {
+                for (resource, limits) in value.pairs() {
+                    let part = |part: &str| parse_value(limits.get(part).unwrap_or(limits));
+                    let limit = ServiceUlimit { soft: part("soft")?, hard: part("hard")? };
+                    service.ulimits.insert(resource.clone(), limit);
+                }
+            }
+            "platform" => self.read_platform(text(value)?),
+            "scale" => self.read_replicas(name, key, value)?,
+            "deploy" => self.read_deploy(name, service, value)?,
+            _ => return Ok(false),
+        }
+        Ok(true)
+    }
+
+    fn read_deploy(
+        &mut self,
+        name: &str,
+        service: &mut ProjectService,
+        value: &Yaml,
+    ) -> Result<(), String> {
+        for (key, value) in value.pairs() {
+            match key.as_str() {
+                "replicas" => self.read_replicas(name, "deploy.replicas", value)?,
+                "restart_policy" | "resources" => {}
+                key => {
+                    self.note_unsupported(name, &format!("deploy.{key}"), "it is for Docker Swarm");
+                }
+            }
+        }
+        for (key, value) in value.pairs_of("restart_policy") {
+            if key == "condition" {
+                service.restart = self.restart_policy(name, text(value)?)?;
+            } else {
+                let reason = "services restart after a growing delay";
+                self.note_unsupported(name, &format!("deploy.restart_policy.{key}"), reason);
+            }
+        }
+        for (part, values) in value.pairs_of("resources") {
+            for (key, value) in values.pairs() {
+                match (part.as_str(), key.as_str()) {
+                    ("limits", "memory") => service.memory_mib = limit(mebibytes(value)?),
+                    ("limits", "cpus") => service.cpu_millis = limit(cpu_millis(value)?),
+                    ("reservations", "memory") => self.reserve_memory(value)?,
+                    ("reservations", "devices") => {
+                        for request in value.items() {
+                            self.reserve_device(name, service, request)?;
+                        }
+                    }
+                    _ => {
+                        let key = format!("deploy.resources.{part}.{key}");
+                        self.note_unsupported(name, &key, "services have limits of memory and CPU");
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn read_replicas(&mut self, name: &str, key: &str, value: &Yaml) -> Result<(), String> {
+        if parse_value::<u32>(value)? > 1 {
+            self.note_unsupported(name, key, "a service of a project is one container");
+        }
+        Ok(())
+    }
+
+    /// Adds to the free memory that the computer of the project needs.
+    fn reserve_memory(&mut self, value: &Yaml) -> Result<(), String> {
+        let total = &mut self.parts.placement.free_memory_mib;
+        *total = total.saturating_add(mebibytes(value)?);
+        Ok(())
+    }
+
+    fn reserve_device(
+        &mut self,
+        name: &str,
+        service: &mut ProjectService,
+        request: &Yaml,
+    ) -> Result<(), String> {
+        let privileges = &mut service.privileges;
+        match request.text_of("driver") {
+            Some("cdi") => privileges.devices.extend(device_ids(request)),
+            None | Some("nvidia") => privileges.gpus = Some(gpus(request)?),
+            Some(driver) => {
+                let reason =
+                    format!("the driver {driver} is unknown; state the files in `devices`");
+                self.note_unsupported(name, "deploy.resources.reservations.devices", &reason);
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads the platform of an image, such as `linux/arm64`.
+    fn read_platform(&mut self, text: &str) {
+        let mut parts = text.split('/').filter(|part| !part.is_empty());
+        let placement = &mut self.parts.placement;
+        if let Some(os) = parts.next() {
+            placement.os = vec![os.to_owned()];
+        }
+        if let Some(arch) = parts.next() {
+            placement.arch = vec![arch.replace("amd64", "x86_64").replace("arm64", "aarch64")];
+        }
+    }
+}
+
+/// Returns `None` for zero, which means no limit.
+fn limit(value: u32) -> Option<u32> {
+    (value > 0).then_some(value)
+}
+
+/// Reads an entry of `devices`.
+fn device(entry: &Yaml) -> Result<String, String> {
+    let Some(source) = entry.text_of("source") else { return Ok(text(entry)?.to_owned()) };
+    // A name of the Container Device Interface has no path in the container.
+    let details = ["target", "permissions"].into_iter().filter(|_| source.starts_with('/'));
+    let parts = [source].into_iter().chain(details.filter_map(|key| entry.text_of(key)));
+    Ok(parts.collect::<Vec<_>>().join(":"))
+}
+
+fn device_ids(request: &Yaml) -> Vec<String> {
+    request.items_of("device_ids").iter().filter_map(Yaml::text).map(str::to_owned).collect()
+}
+
+/// Reads a request for GPUs; without a number, it asks for all.
+fn gpus(request: &Yaml) -> Result<ServiceGpus, String> {
+    let ids = device_ids(request);
+    match request.get("count").filter(|count| !matches!(count.text(), Some("all" | "-1"))) {
+        Some(count) => Ok(ServiceGpus::Count(parse_value(count)?)),
+        None if ids.is_empty() => Ok(ServiceGpus::All),
+        None => Ok(ServiceGpus::Ids(ids)),
+    }
+}

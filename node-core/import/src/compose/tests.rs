@@ -1,0 +1,205 @@
+//! Compares the reading of compose files with the recorded output of `docker compose config`.
+//!
+//! Each line of `corpus.jsonl` has the files of a folder, and the output of Compose 5.5.1 for them
+//! in JSON, with `FOLDER` for that folder and `/home/ann` as `HOME`. The first 39 projects
+//! are from <https://github.com/docker/awesome-compose> (CC0 1.0).
+
+use std::{collections::BTreeMap, fs, path::Path};
+
+use covey_types::agent::{PortProtocol, PortReach, ProjectService, Runtime, ServiceNetwork};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::{
+    ImportOptions, ImportPlan, plan_file, plan_text,
+    tests::{cluster_of, summary},
+};
+
+#[derive(Deserialize)]
+struct Case {
+    name: String,
+    /// File that Compose finds in the folder.
+    file: String,
+    files: BTreeMap<String, String>,
+    config: Value,
+}
+
+#[test]
+fn reading_equals_that_of_compose_or_the_plan_names_the_difference() {
+    let cases = cases();
+    assert!(cases.len() >= 50);
+    for (name, plan, config) in cases {
+        let Runtime::Project(project) = &plan.agents[0].spec.runtime else { panic!("{name}") };
+        let services = config["services"].as_object().unwrap();
+        assert_eq!(project.services.len(), services.len(), "{name}");
+        for (service, expected) in services {
+            let actual = as_config(&plan, &project.services[service]);
+            let notes = plan.notes.0.iter().filter(|note| note.services.contains(service));
+            let notes: Vec<&str> = notes.map(|note| note.text.as_str()).collect();
+            for (key, value) in expected.as_object().unwrap() {
+                let is_named = notes.iter().any(|note| note.contains(key.as_str()));
+                let context = format!("{name}: {service}: {key}: {notes:?}");
+                match actual.get(key) {
+                    Some(actual) if key == "environment" => {
+                        // The plan names each variable that takes the place of a secret's file.
+                        let [actual, expected] =
+                            [actual.clone(), simplify(key, value)].map(|env| {
+                                let mut env = env.as_object().unwrap().clone();
+                                env.retain(|name, _| {
+                                    let name = name.trim_end_matches("_FILE");
+                                    !notes.iter().any(|note| {
+                                        note.ends_with(&format!("replaces {name}_FILE"))
+                                    })
+                                });
+                                env
+                            });
+                        assert_eq!(actual, expected, "{context}");
+                    }
+                    Some(actual) => assert_eq!(*actual, simplify(key, value), "{context}"),
+                    None if key == "networks" => {}
+                    None => {
+                        assert!(is_named || plan.agents[0].taken_over.contains(key), "{context}")
+                    }
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn export_of_each_project_gives_the_same_cluster_and_a_second_apply_changes_nothing() {
+    for (name, plan, _) in cases() {
+        let cluster = cluster_of(&plan);
+
+        let exported =
+            plan_text(Path::new("all.yaml"), cluster.export().text, &ImportOptions::default());
+
+        let exported = exported.unwrap();
+        assert_eq!(cluster_of(&exported).agents, cluster.agents, "{name}");
+        let unchanged = [format!("Keep {}", plan.agents[0].spec.name)];
+        assert_eq!(summary(&cluster.compare(&plan)), unchanged, "{name}");
+        assert_eq!(summary(&cluster.compare(&exported)), unchanged, "{name}");
+    }
+}
+
+#[test]
+fn first_web_port_gets_the_name_and_each_published_port_keeps_its_number_and_reach() {
+    let text = "services:
+  db: { image: x, expose: [5432], ports: ['127.0.0.1:5433:5432'] }
+  web:
+    image: x
+    ports:
+      - { target: 80, published: 8910, x-covey: { hosts: [a.example.org] } }
+      - 8443:443";
+
+    let plan = plan_text(Path::new("compose.yaml"), text.to_owned(), &ImportOptions::default());
+
+    let ports = plan.unwrap().agents.remove(0).spec.ports;
+    let fields = ports.iter().map(|port| (port.protocol, port.number, port.published, port.reach));
+    assert_eq!(
+        fields.collect::<Vec<_>>(),
+        [
+            (PortProtocol::Tcp, Some(5433), None, PortReach::Cluster),
+            (PortProtocol::Http, None, Some(8910), PortReach::Lan),
+            (PortProtocol::Tcp, Some(8443), None, PortReach::Lan),
+        ]
+    );
+    assert_eq!(ports[1].hosts, ["a.example.org"]);
+}
+
+/// Returns the name of each case, its plan, and the output of Compose.
+fn cases() -> Vec<(String, ImportPlan, Value)> {
+    let read = |line: &str| {
+        let Case { name, file, files, config } = serde_json::from_str(line).unwrap();
+        let parent = tempfile::tempdir().unwrap();
+        let folder = parent.path().canonicalize().unwrap().join(&name);
+        for (path, text) in files {
+            let path = folder.join(path);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, text).unwrap();
+        }
+        let environment = [("HOME".to_owned(), "/home/ann".to_owned())].into();
+        let options = ImportOptions { environment, ..ImportOptions::default() };
+        let plan = plan_file(&folder.join(file), &options).unwrap();
+        // Compose escapes each `$` in its output.
+        let config =
+            config.to_string().replace("FOLDER", folder.to_str().unwrap()).replace("$$", "$");
+        (name, plan, serde_json::from_str::<Value>(&config).unwrap())
+    };
+    include_str!("corpus.jsonl").lines().map(read).collect()
+}
+
+/// Returns the values of a service under the keys of Compose, in the form of [`simplify`].
+fn as_config(plan: &ImportPlan, service: &ProjectService) -> Value {
+    let agent = &plan.agents[0];
+    let mut environment = service.env.clone();
+    for secret in agent.secrets.iter().filter(|secret| service.secrets.contains(&secret.name)) {
+        environment.insert(secret.name.variable().to_owned(), secret.value.reveal().to_owned());
+    }
+    let tcp = service.ports.iter().map(|link| {
+        let port = agent.spec.ports.iter().find(|port| port.name == link.name).unwrap();
+        json!([link.target, port.published.or(port.number), "tcp", port.reach == PortReach::Lan])
+    });
+    let udp = service.udp_ports.iter();
+    let udp =
+        udp.map(|port| json!([port.target, port.number, "udp", port.reach == PortReach::Lan]));
+    let volumes = service.volumes.iter().filter(|volume| !volume.contains(":/run/secrets/"));
+    let volumes = volumes.map(|volume| {
+        let parts: Vec<&str> = volume.split(':').collect();
+        let is_read_only = parts.get(2).is_some_and(|options| options.contains("ro"));
+        let source = Some(parts[0]).filter(|source| source.starts_with('/'));
+        json!([source, parts[1].trim_end_matches('/'), is_read_only])
+    });
+    let mut config = json!({
+        "image": service.image,
+        "command": service.command,
+        "entrypoint": service.entrypoint,
+        "environment": environment,
+        "user": service.user,
+        "working_dir": service.folder,
+        "hostname": service.hostname,
+        "labels": service.labels,
+        "dns": service.dns,
+        "cap_add": service.privileges.cap_add,
+        "sysctls": service.privileges.sysctls,
+        "healthcheck": service.health.test,
+        "depends_on": service.depends_on.keys().collect::<Vec<_>>(),
+        "volumes": volumes.collect::<Vec<_>>(),
+    });
+    if service.network == ServiceNetwork::Project {
+        config["ports"] = tcp.chain(udp).collect();
+    }
+    config
+}
+
+/// Returns the part of a value of Compose that a project has in the same form.
+fn simplify(key: &str, value: &Value) -> Value {
+    let entries = || value.as_array().unwrap().iter();
+    let port = |port: &Value| {
+        let first = port["published"].as_str().and_then(|range| range.split('-').next());
+        let published = first.map(|number| number.parse::<u16>().unwrap());
+        json!([port["target"], published, port["protocol"], port["host_ip"].is_null()])
+    };
+    let volume = |volume: &Value| {
+        let source = Some(&volume["source"]).filter(|_| volume["type"] == "bind");
+        let source = source.map(|path| path.as_str().unwrap().trim_end_matches('/'));
+        let target = volume["target"].as_str().unwrap().trim_end_matches('/');
+        json!([source, target, volume["read_only"] == true])
+    };
+    match key {
+        "command" | "entrypoint" if value.is_null() => json!([]),
+        "healthcheck" => Some(value["test"].clone()).filter(Value::is_array).unwrap_or(json!([])),
+        "depends_on" => value.as_object().unwrap().keys().cloned().collect(),
+        "environment" => {
+            let variables = value.as_object().unwrap().clone().into_iter();
+            variables.filter(|(_, value)| !value.is_null()).collect()
+        }
+        "ports" => {
+            let of =
+                |protocol: &'static str| entries().filter(move |port| port["protocol"] == protocol);
+            of("tcp").chain(of("udp")).map(port).collect()
+        }
+        "volumes" => entries().filter(|entry| entry["type"] != "tmpfs").map(volume).collect(),
+        _ => value.clone(),
+    }
+}

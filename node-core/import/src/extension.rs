@@ -1,0 +1,233 @@
+//! The key `x-covey` of a compose file: all that Compose has no key for.
+//!
+//! Agents have the fields of their specification, so this module names none of them.
+
+use covey_types::{
+    Name,
+    agent::{AgentSpec, Container, Program, Runtime},
+};
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use serde_json::{Map, Value};
+
+use crate::{
+    access::{self, VariableOrigins},
+    plan::{ImportNotes, ImportScope, ImportedAgent},
+    schedule::ImportedSchedule,
+    variables::Variables,
+    yaml::Yaml,
+};
+
+/// Fields whose entries are texts, also where YAML would read a number or a switch.
+const TEXT_FIELDS: [&str; 6] = ["command", "entrypoint", "env", "labels", "metadata", "needs"];
+
+/// Contents of `x-covey` at the top of a file.
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub(crate) struct Extension {
+    /// `cluster` for a file that describes all agents and schedules.
+    scope: Option<String>,
+    /// Fields of the agent that runs the services.
+    project: Map<String, Value>,
+    agents: Map<String, Value>,
+    schedules: Map<String, Value>,
+}
+
+impl Extension {
+    /// Key in a compose file.
+    pub(crate) const KEY: &str = "x-covey";
+
+    /// Reads the extension of a document; it is empty without the key.
+    pub(crate) fn read(root: &Yaml) -> Result<Self, String> {
+        let Some(value) = root.get(Self::KEY) else { return Ok(Self::default()) };
+        let mut value = value.to_json();
+        restore_texts(&mut value);
+        serde_json::from_value(value).map_err(|error| format!("x-covey: {error}"))
+    }
+
+    /// Returns `true` if the extension states fields of the project.
+    pub(crate) fn has_project(&self) -> bool {
+        !self.project.is_empty()
+    }
+
+    /// Returns the scope of the file whose project has the name `project`.
+    pub(crate) fn scope(
+        &self,
+        project: &Name,
+        prefix: Option<&Name>,
+    ) -> Result<ImportScope, String> {
+        match (self.scope.as_deref(), prefix) {
+            (None, _) => Ok(ImportScope::File {
+                origin: project.to_string(),
+                namespace: Some(project.clone()),
+            }),
+            (Some("cluster"), None) => Ok(ImportScope::Cluster),
+            (Some("cluster"), Some(_)) => {
+                Err("a file for the whole cluster takes no prefix".to_owned())
+            }
+            (Some(scope), _) => Err(format!("x-covey: the scope is `cluster`, not {scope:?}")),
+        }
+    }
+
+    /// Returns the agent for the specification of the project, with the stated fields.
+    pub(crate) fn project(&self, spec: &AgentSpec) -> Result<ImportedAgent, String> {
+        let derived = ["name", "ports", "runtime", "secrets"];
+        if let Some(key) = derived.iter().find(|key| self.project.contains_key(**key)) {
+            return Err(format!("x-covey: project: `{key}` follows from the rest of the file"));
+        }
+        let name = spec.name.to_string();
+        agent(name, self.project.clone(), |fields| overlay(spec, &fields))
+            .map_err(|error| format!("x-covey: project: {error}"))
+    }
+
+    /// Returns the further agents. Of their variables, those with values from outside the file
+    /// become secrets.
+    pub(crate) fn agents(
+        &self,
+        prefix: Option<&Name>,
+        references: &Variables,
+        plain: &[String],
+        notes: &mut ImportNotes,
+    ) -> Result<Vec<ImportedAgent>, String> {
+        let mut agents = Vec::new();
+        for (name, fields) in &self.agents {
+            let with_name = |error: String| format!("x-covey: agents: {name}: {error}");
+            let fields = named(name, fields).map_err(with_name)?;
+            let mut agent =
+                agent(name.clone(), fields, |fields| parse(&fields)).map_err(with_name)?;
+            if let Some(prefix) = prefix {
+                self.add_prefix(prefix, &mut agent.spec).map_err(with_name)?;
+            }
+            let origins = VariableOrigins { references, sources: [].into(), plain };
+            let mut plain = plain.to_vec();
+            if let Runtime::Program(Program { env, .. })
+            | Runtime::Container(Container { env, .. }) = &agent.spec.runtime
+            {
+                let stated =
+                    env.iter().filter(|(name, value)| origins.source(name, value).is_none());
+                plain.extend(stated.map(|(name, _)| name.clone()));
+            }
+            access::derive(&mut agent, &VariableOrigins { plain: &plain, ..origins }, notes)?;
+            agents.push(agent);
+        }
+        Ok(agents)
+    }
+
+    /// Puts `prefix` before the name of an agent, and before those of the file's agents that it names.
+    fn add_prefix(&self, prefix: &Name, spec: &mut AgentSpec) -> Result<(), String> {
+        let dependencies = spec.depends_on.iter_mut().map(|dependency| &mut dependency.on);
+        let related = dependencies.chain(&mut spec.placement.near).chain(&mut spec.placement.apart);
+        for name in related.chain([&mut spec.name]) {
+            if self.agents.contains_key(name.as_str()) {
+                *name =
+                    Name::new(&format!("{prefix}-{name}")).map_err(|error| error.to_string())?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the schedules, with their names in `namespace`.
+    pub(crate) fn schedules(
+        &self,
+        namespace: Option<&Name>,
+    ) -> Result<Vec<ImportedSchedule>, String> {
+        let read = |name: &str, fields: &Value| -> Result<ImportedSchedule, String> {
+            let name = namespace.map_or_else(|| name.to_owned(), |space| format!("{space}/{name}"));
+            let mut schedule: ImportedSchedule = parse(&Value::Object(named(&name, fields)?))?;
+            schedule.check()?;
+            if let Some(task) = &mut schedule.task {
+                task.capabilities.sort_unstable();
+                task.capabilities.dedup();
+            }
+            Ok(schedule)
+        };
+        let schedule = |(name, fields): (&String, &Value)| {
+            read(name, fields).map_err(|error| format!("x-covey: schedules: {name}: {error}"))
+        };
+        self.schedules.iter().map(schedule).collect()
+    }
+}
+
+/// Returns the fields of an entry, together with its name.
+fn named(name: &str, fields: &Value) -> Result<Map<String, Value>, String> {
+    let mut fields = fields.as_object().cloned().ok_or("expected a mapping")?;
+    match fields.insert("name".to_owned(), name.into()) {
+        Some(_) => Err("the key of the entry is its name; remove `name`".to_owned()),
+        None => Ok(fields),
+    }
+}
+
+/// Returns an agent with `on` and `stopped` of `fields`; `to_spec` reads the other fields.
+fn agent(
+    name: String,
+    mut fields: Map<String, Value>,
+    to_spec: impl FnOnce(Value) -> Result<AgentSpec, String>,
+) -> Result<ImportedAgent, String> {
+    let on = fields.remove("on").unwrap_or_default();
+    let on: Option<String> = parse(&on).map_err(|error| format!("on: {error}"))?;
+    let is_stopped = fields.remove("stopped").unwrap_or(Value::Bool(false));
+    let is_stopped: bool = parse(&is_stopped).map_err(|error| format!("stopped: {error}"))?;
+    let spec = to_spec(Value::Object(fields))?;
+    Ok(ImportedAgent { on, is_stopped, ..ImportedAgent::new(name, spec) })
+}
+
+/// Returns `base` with the stated `fields`; mappings are merged, and other values replaced.
+pub(crate) fn overlay<T: Serialize + DeserializeOwned>(
+    base: &T,
+    fields: &Value,
+) -> Result<T, String> {
+    let mut value = serde_json::to_value(base).map_err(|error| error.to_string())?;
+    merge_fields(&mut value, fields);
+    parse(&value)
+}
+
+fn merge_fields(base: &mut Value, fields: &Value) {
+    if let (Value::Object(base), Value::Object(fields)) = (&mut *base, fields) {
+        for (key, value) in fields {
+            merge_fields(base.entry(key.clone()).or_insert(Value::Null), value);
+        }
+    } else {
+        base.clone_from(fields);
+    }
+}
+
+/// Parses a value, and refuses the keys that its type would ignore.
+fn parse<T: Serialize + DeserializeOwned>(value: &Value) -> Result<T, String> {
+    let parsed: T = serde_json::from_value(value.clone()).map_err(|error| error.to_string())?;
+    let known = serde_json::to_value(&parsed).map_err(|error| error.to_string())?;
+    match ignored_key(value, &known) {
+        Some(key) => Err(format!("unknown field `{key}`")),
+        None => Ok(parsed),
+    }
+}
+
+/// Returns a key of `stated` that `known` lacks. Empty values do not count: types omit their defaults.
+fn ignored_key(stated: &Value, known: &Value) -> Option<String> {
+    let is_empty = |value: &Value| {
+        matches!(value, Value::Null | Value::Bool(false))
+            || value.as_array().is_some_and(Vec::is_empty)
+    };
+    stated.as_object()?.iter().find_map(|(key, value)| match known.get(key) {
+        Some(known) => ignored_key(value, known).map(|inner| format!("{key}.{inner}")),
+        None => (!is_empty(value)).then(|| key.clone()),
+    })
+}
+
+/// Turns the numbers and switches in [`TEXT_FIELDS`] into texts.
+fn restore_texts(value: &mut Value) {
+    let restore = |entry: &mut Value| {
+        if entry.is_number() || entry.is_boolean() {
+            *entry = Value::String(entry.to_string());
+        }
+    };
+    let Value::Object(fields) = value else { return };
+    // The parameters of a task and their schema are the user's own JSON.
+    for (key, value) in
+        fields.iter_mut().filter(|(key, _)| !matches!(key.as_str(), "params" | "check"))
+    {
+        if TEXT_FIELDS.contains(&key.as_str()) {
+            value.as_array_mut().into_iter().flatten().for_each(restore);
+            value.as_object_mut().into_iter().flat_map(Map::values_mut).for_each(restore);
+        }
+        restore_texts(value);
+    }
+}

@@ -1,0 +1,80 @@
+//! Schedules as a file states them.
+
+use covey_state::{
+    balancer::NewTask,
+    schedules::{AloneRule, MissedRule, OverlapRule},
+};
+use covey_types::{Name, agent::TaskPriority, job::JobSpec};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use ts_rs::TS;
+
+/// Schedule of a file. Its work is either a job or a task.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct ImportedSchedule {
+    pub name: Name,
+    /// Cron line: minute, hour, day of the month, month, day of the week; optionally seconds first.
+    pub cron: String,
+    /// Name of the time zone; `None`: the present one, or that of the applying computer.
+    pub zone: Option<String>,
+    #[serde(default)]
+    pub missed: MissedRule,
+    #[serde(default)]
+    pub overlap: OverlapRule,
+    #[serde(default)]
+    pub alone: AloneRule,
+    /// Name of the computer that runs the job; `None`: the least busy one.
+    pub on: Option<String>,
+    /// Command of each run, without the id of a computer.
+    pub job: Option<JobSpec>,
+    pub task: Option<ImportedTask>,
+}
+
+/// Task that a schedule submits to an agent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields, default)]
+pub struct ImportedTask {
+    /// Capabilities that the agent must have, sorted.
+    pub capabilities: Vec<String>,
+    pub method: String,
+    #[ts(type = "unknown")]
+    pub params: Value,
+    pub priority: TaskPriority,
+    /// Time until an unfinished task expires, in milliseconds; `None`: never.
+    pub ttl_ms: Option<u64>,
+    /// Timeout of one attempt, in milliseconds.
+    pub timeout_ms: u64,
+    pub attempts: u32,
+    /// JSON Schema for the response.
+    #[ts(type = "unknown")]
+    pub check: Option<Value>,
+}
+
+impl Default for ImportedTask {
+    fn default() -> Self {
+        Self {
+            capabilities: Vec::new(),
+            method: String::new(),
+            params: Value::Null,
+            priority: TaskPriority::default(),
+            ttl_ms: None,
+            timeout_ms: NewTask::TIMEOUT_MS,
+            attempts: NewTask::ATTEMPTS,
+            check: None,
+        }
+    }
+}
+
+impl ImportedSchedule {
+    /// Checks that the schedule has one kind of work.
+    pub(crate) fn check(&self) -> Result<(), &'static str> {
+        match (&self.job, &self.task) {
+            (Some(job), None) if job.command.is_empty() => Err("the job needs a `command`"),
+            (Some(job), None) if job.node.is_some() => Err("name the computer with `on`"),
+            (None, Some(_)) if self.on.is_some() => Err("`on` needs a `job`"),
+            (Some(_), None) | (None, Some(_)) => Ok(()),
+            (Some(_), Some(_)) | (None, None) => Err("expected either `job` or `task`"),
+        }
+    }
+}

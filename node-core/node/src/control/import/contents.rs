@@ -1,0 +1,129 @@
+//! Contents of the cluster, as a plan is compared with them and an export describes them.
+
+use std::collections::BTreeMap;
+
+use covey_core::{Node, node::AgentView};
+use covey_import::{
+    ClusterContents, ExistingAgent, ImportComparison, ImportPlan, ImportScope, ImportedSchedule,
+    ImportedTask,
+};
+use covey_os::clock;
+use covey_state::{
+    balancer::{NewTask, Queue, TaskPayload},
+    cluster_state::ClusterState,
+    schedules::SchedulePlan,
+};
+use covey_types::{Name, NodeId, agent::AgentSpec, job::JobSpec, secret::SecretName};
+
+use crate::{
+    Views,
+    control::{ApiResult, Control},
+    work::schedules::Calendar,
+};
+
+/// Returns the contents of the cluster, and their comparison with `plan`.
+pub(super) async fn compare(
+    control: &Control,
+    plan: &ImportPlan,
+) -> ApiResult<(ClusterContents, ImportComparison)> {
+    for agent in &plan.agents {
+        agent.spec.check()?;
+    }
+    let supplied = plan.agents.iter().flat_map(|agent| &agent.secrets);
+    let supplied: Vec<SecretName> = supplied.map(|secret| secret.name.clone()).collect();
+    let mut contents = read(control, supplied).await?;
+    if !matches!(plan.scope, ImportScope::Listed | ImportScope::File { namespace: None, .. }) {
+        contents.schedules = schedules(control).await?;
+    }
+    let mut comparison = contents.compare(plan);
+    for ImportedSchedule { name, cron, zone, .. } in &plan.schedules {
+        let calendar = Calendar::new(cron, zone.as_deref().unwrap_or("UTC"));
+        let error = calendar.and_then(|calendar| calendar.next(clock::wall())).err();
+        comparison.obstacles.extend(error.map(|error| format!("{name}: {error}")));
+    }
+    Ok((contents, comparison))
+}
+
+/// Reads all but the schedules, with the values of the secrets `opened`.
+pub(super) async fn read(control: &Control, opened: Vec<SecretName>) -> ApiResult<ClusterContents> {
+    let read_node = move |node: &Node| {
+        let specs: Vec<AgentSpec> = node.specs().map(|spec| AgentSpec::clone(spec)).collect();
+        let mut secrets: BTreeMap<_, _> =
+            node.secrets().into_iter().map(|secret| (secret.name, None)).collect();
+        let values =
+            opened.into_iter().flat_map(|name| node.open_secrets(&[name]).unwrap_or_default());
+        secrets.extend(values.map(|(name, value)| (name, Some(value))));
+        (specs, secrets)
+    };
+    let (specs, secrets) = control.node.read(read_node).await?;
+    let views = control.view_now().await?;
+    let mut instances: BTreeMap<&Name, Vec<&AgentView>> = BTreeMap::new();
+    for view in &views.agents {
+        instances.entry(view.replica_of.as_ref().unwrap_or(&view.id)).or_default().push(view);
+    }
+    let agent = |spec: AgentSpec| {
+        let instances = instances.get(&spec.name).map(Vec::as_slice).unwrap_or_default();
+        let pin = instances.first().and_then(|view| view.pin);
+        let pin = pin.filter(|_| instances.iter().all(|view| view.pin == pin));
+        let is_stopped = !instances.is_empty() && instances.iter().all(|view| !view.should_run);
+        ExistingAgent { spec, on: pin.map(|node| computer_name(&views, node)), is_stopped }
+    };
+    Ok(ClusterContents {
+        agents: specs.into_iter().map(agent).collect(),
+        schedules: Vec::new(),
+        computers: views.nodes.iter().map(|node| node.name.clone()).collect(),
+        secrets,
+    })
+}
+
+/// Reads the schedules.
+pub(super) async fn schedules(control: &Control) -> ApiResult<Vec<ImportedSchedule>> {
+    let group = control.node.primitives().wait_for_group().await?;
+    let views = control.view_now().await?;
+    let read_state = |state: &ClusterState| -> Vec<ImportedSchedule> {
+        state.schedules().iter().map(|(name, entry)| schedule(name, &entry.plan, &views)).collect()
+    };
+    Ok(group.read_tasks(read_state))
+}
+
+fn schedule(name: &Name, plan: &SchedulePlan, views: &Views) -> ImportedSchedule {
+    let SchedulePlan { cron, zone, missed, overlap, task, alone } = plan;
+    let job = task.payload.job();
+    let timeout_ms = task.stated_timeout_ms();
+    ImportedSchedule {
+        name: name.clone(),
+        cron: cron.clone(),
+        zone: Some(zone.clone()),
+        missed: *missed,
+        overlap: *overlap,
+        alone: *alone,
+        on: job.and_then(|job| job.node).map(|node| computer_name(views, node)),
+        job: job.map(|job| JobSpec { node: None, timeout_ms, ..job.clone() }),
+        task: call(task),
+    }
+}
+
+/// Returns the call of an agent that a task stands for; `None` for a job.
+fn call(task: &NewTask) -> Option<ImportedTask> {
+    let (Queue::Agents(capabilities), TaskPayload::Call { method, params }) =
+        (&task.queue, &task.payload)
+    else {
+        return None;
+    };
+    Some(ImportedTask {
+        capabilities: capabilities.names().map(str::to_owned).collect(),
+        method: method.clone(),
+        params: serde_json::from_str(params).unwrap_or_default(),
+        priority: task.priority,
+        ttl_ms: task.ttl_ms,
+        timeout_ms: task.timeout_ms,
+        attempts: task.attempts,
+        check: task.check.as_deref().and_then(|check| serde_json::from_str(check).ok()),
+    })
+}
+
+/// Returns the name of a computer, or the id of a former member.
+fn computer_name(views: &Views, id: NodeId) -> String {
+    let node = views.nodes.iter().find(|node| node.id == id);
+    node.map_or_else(|| id.to_string(), |node| node.name.clone())
+}
