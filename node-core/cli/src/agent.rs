@@ -1,10 +1,12 @@
 //! Implements `covey agent`, and the commands for one agent.
 
+mod fields;
 mod log;
 pub(super) mod message;
 mod open;
 mod show;
 mod traffic;
+mod update;
 
 use std::{
     ops::ControlFlow,
@@ -46,6 +48,7 @@ const TRIAL_TIME: Duration = Duration::from_secs(1);
 pub(super) async fn run(client: &Client, out: &Out, verb: AgentVerb) -> CliResult<()> {
     match verb {
         AgentVerb::Everyday(verb) => everyday(client, out, verb).await,
+        AgentVerb::Update(verb) => update::run(client, out, verb).await,
         AgentVerb::Call(args) => message::call(client, out, args).await,
         AgentVerb::Broadcast(args) => message::broadcast(client, out, args).await,
         AgentVerb::Result { handle, wait } => message::result(client, out, handle, wait).await,
@@ -261,9 +264,9 @@ async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
         return Ok(());
     }
     let agents = client.request(&ListAgents {}).await?;
-    // An instance that already runs under one of these names does not satisfy the wait.
     let names: Vec<Name> = spec.instances().collect();
     let previous = |name: &Name| agents.iter().find(|agent| agent.id == *name);
+    let old_version = update::version_to_replace(client, args, &agent_name).await;
     let stop_ms = names.iter().filter_map(previous).map(|agent| agent.stop_ms).max();
     let stop_time = Duration::from_millis(stop_ms.unwrap_or(0));
     let wait = args.wait.unwrap_or(START_MARGIN + start_time + stop_time);
@@ -279,32 +282,45 @@ async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
         out.done(&format!("starting {agent_name}"));
         return Ok(());
     }
+    update::follow(client, out, &agent_name, old_version, args.wait).await?;
     let deadline = Instant::now() + wait;
     for name in &names {
         let remaining = deadline.saturating_duration_since(Instant::now());
-        let is_started = |agent: &AgentView| agent.phase == Some(AgentPhase::Running);
-        let agent = wait_for(client, out, name, previous(name), remaining, is_started).await?;
+        let outdated = previous(name).filter(|agent| update::needs_new_instance(agent, pin));
+        let agent = wait_for(client, out, name, outdated, remaining, is_running).await?;
         // Only the first replica gets a trial, since all replicas run the same program.
         if lacks_readiness_check && names.first() == Some(name) {
             check_trial(client, &agent).await?;
         }
-        let node = agent.node.unwrap_or(agent.owner);
-        let node_names = node::names(client).await?;
-        let addresses = addresses_at(client, &agent_name, &agent.ports)?;
-        let reply = serde_json::json!({
-            "name": agent.id, "node": node, "url": addresses.first(), "addresses": addresses,
-        });
-        if names.len() > 1 && out.json {
-            out.json_line(&reply);
-        } else {
-            let colon = if addresses.is_empty() { "" } else { ": " };
-            let node_name = node_names.of(node);
-            let addresses = addresses.join(", ");
-            out.result(&reply, || format!("{} runs on {node_name}{colon}{addresses}", agent.id));
-        }
+        print_started(client, out, &agent, names.len()).await?;
     }
     if is_on_lan {
         out.note(&format!("everybody on the network of its computer can open {agent_name}"));
+    }
+    Ok(())
+}
+
+/// Prints the node and the addresses of an instance that runs.
+async fn print_started(
+    client: &Client,
+    out: &Out,
+    agent: &AgentView,
+    instance_count: usize,
+) -> CliResult<()> {
+    let node = agent.node.unwrap_or(agent.owner);
+    let node_names = node::names(client).await?;
+    let addresses =
+        addresses_at(client, agent.replica_of.as_ref().unwrap_or(&agent.id), &agent.ports)?;
+    let reply = serde_json::json!({
+        "name": agent.id, "node": node, "url": addresses.first(), "addresses": addresses,
+    });
+    if instance_count > 1 && out.json {
+        out.json_line(&reply);
+    } else {
+        let colon = if addresses.is_empty() { "" } else { ": " };
+        let node_name = node_names.of(node);
+        let addresses = addresses.join(", ");
+        out.result(&reply, || format!("{} runs on {node_name}{colon}{addresses}", agent.id));
     }
     Ok(())
 }

@@ -38,7 +38,8 @@ mod task;
 mod trace;
 mod workflow;
 pub(super) use agent::{
-    AgentVerb, BroadcastArgs, CallArgs, EverydayVerb, LogsArgs, MoveArgs, StartArgs, TopicVerb,
+    AgentVerb, BroadcastArgs, CallArgs, EverydayVerb, LogsArgs, MoveArgs, SetAgentArgs, StartArgs,
+    TopicVerb, UpdateTarget, UpdateVerb,
 };
 pub(super) use alert::{AlertArgs, AlertVerb};
 pub(super) use auction::{AccountArg, AuctionVerb, CreateArgs, LedgerFormat, LedgerVerb};

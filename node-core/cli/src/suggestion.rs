@@ -40,12 +40,12 @@ const TIPS: &[(&str, &[&str], &str)] = &[
     (
         "",
         &["scale", "replicas"],
-        "start the agent again with the new number: `covey start NAME --replace --replicas COUNT -- PROGRAM`",
+        "`covey agent set AGENT --replicas COUNT` changes the number of replicas",
     ),
     (
         "",
         &["update", "edit", "upgrade", "rollout", "replace"],
-        "`covey start NAME --replace -- PROGRAM` replaces an agent; `covey show AGENT` prints its command",
+        "`covey agent set AGENT --env NAME=VALUE` changes one value, and `covey agent pull AGENT` updates the images",
     ),
     (
         "",

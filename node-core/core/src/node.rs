@@ -43,6 +43,7 @@ mod task_candidates;
 #[cfg(test)]
 mod tests;
 mod uplink;
+mod versions;
 mod view;
 mod writes;
 
@@ -52,6 +53,7 @@ pub use input::Input;
 pub use machine::Node;
 pub use restore::{Machine, Restore, StoredState};
 pub use succession::SuccessionView;
+pub use versions::{SpecVersionState, SpecVersionView};
 pub use view::{
     AgentHealth, AgentTraffic, AgentView, CandidateView, DataView, FailoverTargetView, FreezeView,
     GpuView, LinkView, NetworkView, NodeState, NodeView, PeerOpinionView, PlacementView,

@@ -79,7 +79,7 @@ pub enum InternalEvent {
     /// An agent instance with state hand-off started and waits for its state.
     AgentAwaitsState(Name, Epoch),
     /// An agent instance with a data folder started and waits for its data.
-    AgentAwaitsData(Name, Epoch),
+    AgentAwaitsData(Arc<AgentSpec>, Epoch),
     /// Progress of the hand-off of an agent instance from this node to a remote node.
     HandOff(Name, Epoch, HandOffStep),
     /// This node is to start an instance that receives the state of an instance on a remote node.

@@ -37,6 +37,9 @@
 //!   announced or seen. After any other loss, its node has a minute to return.
 //! - **S11 Away.** A portable computer that is away runs no agent of another owner, except those
 //!   that travel with it, and takes over none from members that it left at home.
+//! - **S12 Trial first.** A running replica is updated only after those with lower numbers have
+//!   passed their trials. One failed trial puts the previous version into effect on every node, with
+//!   the data from before the trial, and in the name of the user who wrote that version.
 //!
 //! # Not here
 //!
@@ -60,23 +63,26 @@ mod majority;
 mod moves;
 pub mod placement;
 mod relations;
+mod rollout;
 mod start_failure;
 mod steward;
 mod takeover;
 mod tcp_ports;
 #[cfg(test)]
 mod tests;
+mod update;
+mod versions;
 
 pub use agent_leases::AgentLeases;
 pub use command::AgentOrder;
 pub use decision_inputs::DecisionInputs;
-pub use desired::{DesiredState, desired_state, intent_of, owner_of, spec_of, stored_agent};
+pub use desired::{DesiredState, desired_state, intent_of, owner_of, spec_of, specs, stored_agent};
 pub use explain::{Explanation, FailoverTarget};
 pub(crate) use freeze::freeze_of;
 pub use gate::HoldReason;
 pub(crate) use holders::is_leaving;
 pub use holders::{ReportingNodes, status_of};
-pub use hosted_agent::{HostedAgent, MigrationStage};
+pub use hosted_agent::{HostedAgent, MigrationStage, Successor, SuccessorStage};
 pub(crate) use lineage::discarded;
 pub use lineage::{DataGate, Lineage, data_record};
 pub use machine::{LocalView, Supervision, name_of, summary_of};
@@ -85,5 +91,8 @@ pub use relations::Relations;
 pub use start_failure::exclusions_of;
 pub use steward::{NodeRating, PendingAssignments, TargetChoice};
 pub(crate) use tcp_ports::moves_by_hand_off;
+pub use update::TRIAL_TIME;
+pub(crate) use update::{Update, is_data_final, needs_restart};
+pub(crate) use versions::{KnownVersion, versions_of};
 
 pub use crate::membership::Loss;

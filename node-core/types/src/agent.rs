@@ -7,6 +7,7 @@ mod container;
 mod data;
 pub mod difference;
 mod endpoint;
+pub mod image;
 mod kind;
 mod lineage;
 mod log;
@@ -31,8 +32,8 @@ pub use container::Container;
 pub use data::{DataFolder, DataOperation, DataOutcome, DataReport, DataStart};
 pub use kind::AgentKind;
 pub use lineage::{
-    Change, DataSetId, DataSnapshot, Holder, HolderState, SnapshotCause, SnapshotFiles, SnapshotId,
-    Version,
+    Change, DataSetId, DataSnapshot, DataTrial, Holder, HolderState, SnapshotCause, SnapshotFiles,
+    SnapshotId, Version,
 };
 pub use log::{LogFilter, LogLine, LogPosition, LogStream};
 pub use placement::{Placement, PlacementStrategy, ProgramPolicy};

@@ -283,6 +283,12 @@ pub enum EventKind {
     /// A call of the assistant `client` on the reporting node ended. `agent` is `None` for a tool
     /// of Covey, and for a refused call. For a prompt or a resource, `tool` is the method of MCP.
     AssistantCalled { client: Name, agent: Option<Name>, tool: Excerpt, outcome: AssistantOutcome },
+    /// A user wrote a new version of the specification of an agent, which takes effect by an update.
+    AgentUpdateRequested { name: Name },
+    /// The new version of an agent or a replica has passed its trial on the reporting node.
+    AgentUpdated { name: Name },
+    /// The new version of an agent or a replica has failed its trial, which ends the update.
+    AgentUpdateFailed { name: Name, reason: Excerpt },
     /// Event with a kind or fields that this version does not know, or with repeats. New variants
     /// go before this one.
     #[serde(skip)]
@@ -395,6 +401,8 @@ pub enum PlacementReason {
     Requested,
     /// An agent of the same supervision group, or a dependency, exited.
     Relation,
+    /// Another version of the specification took effect.
+    Update,
 }
 
 /// Reason why an agent left its node, as far as the next node knows it.

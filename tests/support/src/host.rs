@@ -2,7 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use covey_types::{Epoch, Name, agent::AgentState};
+use covey_types::{
+    Epoch, Name,
+    agent::{AgentSpec, AgentState},
+};
 
 /// Actual state of an agent instance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,6 +28,8 @@ struct Agent {
     state: InstanceState,
     /// `true` if the instance needs a restored state before it handles messages.
     needs_state: bool,
+    /// `true` if the instance of a new version may run beside this one.
+    may_overlap: bool,
     /// State to restore at the end of the start; `Some(None)` is an empty state.
     pending_state: Option<Option<AgentState>>,
     /// Handled messages, including those of earlier instances in the restored state.
@@ -58,9 +63,12 @@ impl Host {
     ///
     /// # Panics
     ///
-    /// If an earlier instance of the agent is still on this host, or had this epoch or a later one.
-    pub(crate) fn start(&mut self, name: &Name, epoch: Epoch, needs_state: bool) {
-        let existing = self.instances.keys().find(|(instance_name, _)| instance_name == name);
+    /// If an earlier instance of the agent had this epoch or a later one, or is still on this host
+    /// and may not overlap with another.
+    pub(crate) fn start(&mut self, spec: &AgentSpec, epoch: Epoch) {
+        let name = &spec.name;
+        let mut exclusive = self.instances.iter().filter(|(_, agent)| !agent.may_overlap);
+        let existing = exclusive.find(|((instance_name, _), _)| instance_name == name);
         assert!(
             existing.is_none(),
             "host: {name} starts as {epoch:?} while {existing:?} has not ended"
@@ -70,7 +78,8 @@ impl Host {
         let state = InstanceState::Starting;
         let agent = Agent {
             state,
-            needs_state,
+            needs_state: spec.keeps_state(),
+            may_overlap: spec.may_overlap(),
             pending_state: None,
             count: 0,
             snapshot_count: 0,

@@ -173,6 +173,7 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
         Command::StartAgent { spec, .. } | Command::CreateAgent { spec, .. } => {
             vec![SharedKey::Spec(spec.name.clone()), SharedKey::Intent(spec.name.clone())]
         }
+        Command::UpdateAgent { spec } => vec![SharedKey::Spec(spec.name.clone())],
         Command::StopAgent { name }
         | Command::RestartAgent { name }
         | Command::ResumeAgent { name }
@@ -204,6 +205,7 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
         }
         Command::DiscardSnapshot { name, .. } => vec![SharedKey::Discarded(name.clone())],
         Command::AcceptDataLoss { .. }
+        | Command::FixImages { .. }
         | Command::Report { .. }
         | Command::Register { .. }
         | Command::Deregister { .. }

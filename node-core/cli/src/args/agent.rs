@@ -3,6 +3,7 @@
 mod data;
 mod message;
 mod place;
+mod update;
 
 use std::{path::PathBuf, time::Duration};
 
@@ -24,6 +25,7 @@ use data::DataArgs;
 use place::PlaceArgs;
 
 pub(crate) use message::{BroadcastArgs, CallArgs, TopicVerb};
+pub(crate) use update::{SetAgentArgs, UpdateTarget, UpdateVerb};
 
 /// Group of the arguments of `covey start` that state what to run.
 const RUNTIME: &str = "runtime";
@@ -90,6 +92,8 @@ pub(crate) enum EverydayVerb {
 pub(crate) enum AgentVerb {
     #[command(flatten)]
     Everyday(EverydayVerb),
+    #[command(flatten)]
+    Update(UpdateVerb),
     /// Send an agent a message and print its response
     Call(CallArgs),
     /// Send one message to many agents at once and print each outcome; exit code 1 if any failed
@@ -226,7 +230,7 @@ pub(crate) struct StartArgs {
     /// 5s for the classes exclusive and majority-only, whose takeover waits for this time
     #[arg(long, value_name = "SPAN", value_parser = parse_span, conflicts_with = "builtin")]
     pub(crate) stop_timeout: Option<Duration>,
-    /// Replace an existing agent of this name
+    /// Update an existing agent of this name; its previous version returns if the new one fails
     #[arg(long)]
     pub(crate) replace: bool,
     /// For exclusive agents: time to wait for a majority of the voters if none is reachable

@@ -41,7 +41,7 @@ fn error_for_an_unknown_word_suggests_the_intended_command() {
         ("kill web", "`covey stop AGENT`"),
         ("agent kill web", "`covey stop AGENT`"),
         ("--json --profile second exec web sh", "`covey run --on NODE -- COMMAND`"),
-        ("scale web=3", "--replace --replicas COUNT"),
+        ("scale web=3", "`covey agent set AGENT --replicas COUNT`"),
         ("cp web:/a .", "`covey data get AGENT FOLDER`"),
         ("ps -a", "`covey ls` lists all"),
         ("rm -f web", "also removes a running agent"),

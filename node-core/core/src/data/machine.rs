@@ -8,7 +8,8 @@ use std::{
 
 use covey_types::{
     agent::{
-        AgentPhase, AgentState, Catalog, DataFolder, DataOperation, DataReport, Holder, HolderState,
+        AgentPhase, AgentSpec, AgentState, Catalog, DataFolder, DataOperation, DataReport, Holder,
+        HolderState,
     },
     event::EventKind,
     ids::{Epoch, Name, NodeId},
@@ -27,8 +28,8 @@ use crate::{
     outbox::{Effect, InternalEvent, Liveness, Outbox},
     records::{NodeRecord, NodeRecordKey, SharedKey},
     supervision::{
-        DataGate, DesiredState, Lineage, LocalView, Supervision, data_record, desired_state,
-        placement::PlacementCandidate, status_of,
+        DataGate, DesiredState, Lineage, LocalView, Supervision, Update, data_record,
+        desired_state, is_data_final, needs_restart, placement::PlacementCandidate, status_of,
     },
 };
 
@@ -121,8 +122,8 @@ impl DataService {
             ) if self.agents.contains_key(name) => {
                 self.dirty.insert(name.clone());
             }
-            InternalEvent::AgentAwaitsData(name, epoch) => {
-                self.provide_data(name, *epoch, view, out);
+            InternalEvent::AgentAwaitsData(spec, epoch) => {
+                self.provide_data(spec, *epoch, view, out);
             }
             InternalEvent::Synced(node) => drop(self.synced.insert(*node)),
             InternalEvent::LivenessChanged(node, liveness) => {
@@ -142,12 +143,26 @@ impl DataService {
     /// Passes the agent's data to an instance that starts here.
     ///
     /// A restart does not go through placement again, so this node may no longer be allowed to
-    /// start the agent. In that case the instance is released.
-    fn provide_data(&self, name: &Name, epoch: Epoch, view: LocalView<'_>, out: &mut Outbox) {
+    /// start the agent, or another version may be in effect. In that case the instance is released.
+    fn provide_data(&self, spec: &AgentSpec, epoch: Epoch, view: LocalView<'_>, out: &mut Outbox) {
+        let name = &spec.name;
+        let released = InternalEvent::AgentReleased(name.clone());
         let lineage = Lineage::of(name, view);
-        let Some(start) = lineage.start_on(self.me) else {
-            return out.internal_event(InternalEvent::AgentReleased(name.clone()));
+        let desired =
+            desired_state(view.gossip, name).filter(|desired| !needs_restart(spec, desired.spec));
+        let Some((mut start, desired)) = lineage.start_on(self.me).zip(desired) else {
+            return out.internal_event(released);
         };
+        if let Some(update) = Update::of(view.gossip, &desired.spec.name) {
+            update.prepare_data(name, &mut start);
+            // The folder has changes that are in no snapshot, so a trial could not be undone.
+            if start.trial.is_some() && lineage.gate() != DataGate::Open {
+                update
+                    .verdict(name, "not started, because snapshots of its data fail")
+                    .publish(out);
+                return out.internal_event(released);
+            }
+        }
         let is_lost = |holder: &Holder| {
             matches!(holder.state, HolderState::Open | HolderState::Lost(_))
                 && !view.membership.is_present(holder.node)
@@ -388,6 +403,7 @@ impl Evaluation<'_> {
         {
             operations.push(DataOperation::Close(folder.holder.clone()));
         }
+        operations.extend(self.end_of_trial(&catalog));
         let keeps_head = self.fetch_as_keeper(local, out);
         if supervision.is_settled() {
             let spare = spare_folder(self.me, &catalog, &self.lineage).filter(|_| !is_in_use);
@@ -458,6 +474,13 @@ impl Evaluation<'_> {
             }
         }
         keeps_head
+    }
+
+    /// Returns the operation that ends a passed trial, after which its first files may be deleted.
+    fn end_of_trial(&self, catalog: &Catalog) -> Option<DataOperation> {
+        let (trial, desired) = catalog.trial.zip(self.desired.as_ref())?;
+        is_data_final(self.view.gossip, &desired.spec.name, self.name, trial.update)
+            .then_some(DataOperation::EndTrial(trial.update))
     }
 
     fn phase(&self) -> Option<AgentPhase> {

@@ -195,6 +195,9 @@ fn is_under_own_key(key: &SharedKey, value: &SharedValue) -> bool {
     if let SharedValue::Spec(spec) = value {
         return matches!(key, SharedKey::Spec(name) if *name == spec.name);
     }
+    if let SharedValue::SpecVersion(version) = value {
+        return matches!(key, SharedKey::SpecVersion(name, _) if *name == version.spec.name);
+    }
     !matches!(value, SharedValue::Member(_) | SharedValue::Left(_))
 }
 
@@ -217,6 +220,8 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         }
         SharedKey::SecretReaders(_, owner) if *owner != node => Role::Admin,
         SharedKey::Spec(_)
+        | SharedKey::SpecVersion(..)
+        | SharedKey::Update(_)
         | SharedKey::Intent(_)
         | SharedKey::Scheduling(_)
         | SharedKey::Namespace(_)
@@ -231,6 +236,8 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         // Workers write these keys in normal operation. The host of an agent amends its intent at
         // its end and in a planned move, and stewards write assignments and alerts.
         SharedKey::Amendment(_) | SharedKey::Assignment(_) | SharedKey::Alert(..) => Role::Worker,
+        // The host of an instance judges its trial.
+        SharedKey::UpdatePass(_) | SharedKey::UpdateFailure(_) => Role::Worker,
         SharedKey::NodeName(subject)
         | SharedKey::LanAddresses(subject)
         | SharedKey::Successors(subject)

@@ -22,7 +22,7 @@ use crate::{
     },
     outbox::{Effect, InternalEvent, Outbox},
     records::RecordVersion,
-    supervision::{desired_state, exclusions_of, status_of},
+    supervision::{Update, desired_state, exclusions_of, status_of},
 };
 
 /// Offer of another node to hand an agent over.
@@ -116,6 +116,11 @@ impl IncomingHandOffs {
         let is_movable = desired.spec.hands_over_state() || desired.spec.may_overlap();
         if !intent.run || intent.generation > generation || !is_movable {
             return Some("a newer request replaced the move".to_owned());
+        }
+        // A hand-off would give the data to the new version without a way back.
+        let update = Update::of(view.gossip, &desired.spec.name);
+        if desired.spec.data.is_some() && update.is_some_and(|update| update.is_on_trial(name)) {
+            return Some("the agent is being updated".to_owned());
         }
         if self.hand_offs.len() >= Self::CAPACITY {
             return Some("too many agents are moving to the computer".to_owned());

@@ -37,6 +37,8 @@ impl Command {
         match self {
             Self::StartAgent { .. }
             | Self::CreateAgent { .. }
+            | Self::UpdateAgent { .. }
+            | Self::FixImages { .. }
             | Self::StopAgent { .. }
             | Self::RestartAgent { .. }
             | Self::ResumeAgent { .. }
@@ -166,6 +168,13 @@ impl Node {
                     actor,
                     AgentOrder { spec: *spec, pin, replace: false, run: false },
                 )?;
+            }
+            Command::UpdateAgent { spec } => {
+                let order = AgentOrder::update(*spec, &self.gossip)?;
+                self.start_agent(actor, order)?;
+            }
+            Command::FixImages { name, digests } => {
+                self.supervision.fix_images(actor, &name, &digests, &self.gossip, &mut self.out);
             }
             Command::StopAgent { name } => {
                 self.run_supervision(actor, name, Supervision::stop_agent)?;

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use covey_types::{
-    agent::{AgentSpec, ProgramPolicy, SnapshotId},
+    agent::{AgentSpec, ProgramPolicy, SnapshotId, image::ImageDigests},
     alert::{AlertRule, Subject},
     audience::Audience,
     certificate::Role,
@@ -44,6 +44,11 @@ pub enum Command {
     RestartAgent { name: Name },
     /// Starts a stopped agent again, with its state.
     ResumeAgent { name: Name },
+    /// Replaces the specification of an agent, and keeps its pin. A stopped agent stays stopped.
+    UpdateAgent { spec: Box<AgentSpec> },
+    /// Adds the digests of the images that an agent of the actor runs, without a restart. Does
+    /// nothing during an update.
+    FixImages { name: Name, digests: ImageDigests },
     /// Moves an agent to a node; `None` leaves the choice to the placement strategy.
     MoveAgent { name: Name, to: Option<NodeId> },
     /// Stops an agent and deletes its specification.

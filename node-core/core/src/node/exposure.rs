@@ -16,7 +16,7 @@ use crate::{
     node::Node,
     records::{SharedKey, SharedValue},
     secrets::SecretView,
-    supervision::name_of,
+    supervision::{name_of, owner_of},
 };
 
 /// Contents of a member's disk, and results of its rights, as far as this node can tell.
@@ -79,7 +79,9 @@ impl Node {
             match (key, value) {
                 (SharedKey::Spec(agent), SharedValue::Spec(spec)) => {
                     exposure.variables.extend(has_variables(&spec.runtime).then(|| agent.clone()));
-                    exposure.agents.extend((stamp.node == node).then(|| agent.clone()));
+                    // After a failed update, the author of the previous version is the owner.
+                    let is_own = stamp.node == node || owner_of(&self.gossip, agent) == Some(node);
+                    exposure.agents.extend(is_own.then(|| agent.clone()));
                 }
                 (SharedKey::Member(member), SharedValue::Member(certificate))
                     if ![node, self.me].contains(member)

@@ -15,11 +15,10 @@ use ed25519_dalek::SigningKey;
 use super::default_names;
 use crate::{
     crdt::CrdtScope,
-    gossip::GossipState,
     node::Node,
     outbox::{CommandOutcome, Effect, ExportedState, InternalEvent, StoreRecord},
     records::{SharedKey, SharedValue},
-    supervision::{intent_of, owner_of},
+    supervision::{intent_of, owner_of, spec_of},
 };
 
 /// Agents transferred from the previous cluster, with intent and specification; kept until this
@@ -192,19 +191,12 @@ impl Node {
             let Some(intent) = intent_of(&self.gossip, name) else { continue };
             match spec_of(&self.gossip, name) {
                 Some(spec) if owner_of(&self.gossip, name) == Some(self.me) => {
-                    own_agents.insert(name.clone(), (Arc::new(intent), spec));
+                    own_agents.insert(name.clone(), (Arc::new(intent), Arc::clone(spec)));
                 }
                 Some(_) | None => foreign_agents.push(name.clone()),
             }
         }
         (own_agents, foreign_agents)
-    }
-}
-
-fn spec_of(gossip: &GossipState, name: &Name) -> Option<Arc<AgentSpec>> {
-    match gossip.shared().get(&SharedKey::Spec(name.clone())) {
-        Some(SharedValue::Spec(spec)) => Some(Arc::clone(spec)),
-        Some(_) | None => None,
     }
 }
 

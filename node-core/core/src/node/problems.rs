@@ -38,6 +38,7 @@ impl Node {
         problems.extend(self.succession_problems(nodes));
         problems.extend(self.network_problem());
         problems.extend(self.agent_problems());
+        problems.extend(self.update_problems());
         problems.extend(self.secret_problem());
         problems.extend(self.data_problems(nodes));
         self.add_alerts(&mut problems, nodes);

@@ -335,10 +335,7 @@ impl Node {
     pub fn agents(&self) -> Vec<AgentView> {
         let candidates = self.supervision.candidates(self.local_view());
         let inputs = self.supervision.decision_inputs(self.local_view(), &candidates);
-        let specs = self.gossip.shared().iter().filter_map(|(_, value)| {
-            if let SharedValue::Spec(spec) = value { Some(spec) } else { None }
-        });
-        specs
+        self.specs()
             .flat_map(|spec| spec.instances())
             .filter_map(|name| Some(self.agent_view(&desired_state(&self.gossip, &name)?, inputs)))
             .collect()
@@ -412,6 +409,7 @@ impl Node {
                 .and_then(|_| self.data_view(name, holder.map(|(node, _)| node))),
             group: spec.group.clone(),
             depends_on: spec.depends_on.iter().map(|dependency| dependency.on.clone()).collect(),
+            updated: self.update_time(&spec.name),
         }
     }
 

@@ -314,6 +314,10 @@ pub struct AgentView {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[ts(optional, as = "Option<Vec<String>>")]
     pub depends_on: Vec<Name>,
+    /// Time at which the version in effect was written; `None` if it came without an update.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub updated: Option<Wall>,
 }
 
 /// Recent traffic of a service. Figures that do not apply to its kind are absent.

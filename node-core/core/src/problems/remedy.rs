@@ -139,6 +139,13 @@ impl Remedy {
         Self::open("View agent", &format!("agent why {agent}"), &format!("agents/{agent}"))
     }
 
+    /// Shows the versions of an agent's specification.
+    #[must_use]
+    pub fn view_versions(agent: &Name) -> Self {
+        let place = format!("agents/{agent}?tab=versions");
+        Self::open("View versions", &format!("agent history {agent}"), &place)
+    }
+
     /// Opens the form that sets a secret.
     #[must_use]
     pub fn set_secret(secret: &SecretName) -> Self {

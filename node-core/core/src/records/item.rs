@@ -7,6 +7,7 @@ use covey_types::{
     alert::{AlertRule, Subject},
     audience::Audience,
     certificate::{Certificate, Departure, Revocation},
+    hlc::Stamp,
     ids::{Incarnation, Name, NodeId},
     name_claim::{NameBackend, NameClaimRecord},
     node_summary::{LanAddress, NodeSummary},
@@ -19,7 +20,7 @@ use serde::{Deserialize, Serialize};
 use crate::records::{
     Alert, AlertSilence, Amendment, Breach, CounterEntry, DataRecord, Discarded, Freeze, InviteId,
     InviteRecord, MemberViews, MigrationStatus, RebalancePlan, SealedSecret, SnapshotVersion,
-    VariableEntry, WrappedKey, WriterId,
+    SpecVersion, UpdateFailure, UpdateRecord, VariableEntry, WrappedKey, WriterId,
 };
 
 /// Key of a node record.
@@ -199,6 +200,14 @@ pub enum SharedKey {
     Successors(NodeId),
     /// Amendment of the intent of an agent or a replica.
     Amendment(Name),
+    /// Slot in the history of an agent's specification.
+    SpecVersion(Name, u8),
+    /// Update to the latest specification of an agent.
+    Update(Name),
+    /// Latest update whose trial an agent or a replica has passed.
+    UpdatePass(Name),
+    /// Latest failure of an update of an agent.
+    UpdateFailure(Name),
     /// Key that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -279,6 +288,14 @@ pub enum SharedValue {
     Successors(Arc<Vec<Certificate>>),
     /// Amendment of the intent of an agent or a replica.
     Amendment(Arc<Amendment>),
+    /// Version of an agent's specification.
+    SpecVersion(Arc<SpecVersion>),
+    /// Update to the latest specification of an agent.
+    Update(Arc<UpdateRecord>),
+    /// Stamp of an update whose trial an agent or a replica has passed.
+    UpdatePass(Arc<Stamp>),
+    /// Failure of an update.
+    UpdateFailure(Arc<UpdateFailure>),
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),

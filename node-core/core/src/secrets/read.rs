@@ -15,7 +15,7 @@ use super::cipher;
 use crate::{
     gossip::GossipState,
     records::{SealedSecret, SharedKey, SharedValue, WrappedKey},
-    supervision::LocalView,
+    supervision::{LocalView, specs},
 };
 
 /// Secret without its value.
@@ -46,10 +46,7 @@ pub struct MissingSecret(pub SecretName);
 pub fn views(local: LocalView<'_>) -> Vec<SecretView> {
     let gossip = local.gossip;
     let rights = local.secret_rights();
-    let specs = gossip.shared().iter().filter_map(|(_, value)| {
-        if let SharedValue::Spec(spec) = value { Some(spec) } else { None }
-    });
-    let specs: Vec<_> = specs.filter(|spec| !spec.secrets.is_empty()).collect();
+    let specs: Vec<_> = specs(gossip).filter(|spec| !spec.secrets.is_empty()).collect();
     let view = |(name, secret): (&SecretName, &SealedSecret)| {
         let keys = wrapped_keys(name, gossip).filter(|(_, key)| key.version == secret.version);
         let (former_readers, members): (Vec<_>, Vec<_>) =

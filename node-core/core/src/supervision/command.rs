@@ -1,5 +1,7 @@
 //! Commands of users to supervision: a command changes only the desired state.
 
+mod replacement;
+
 use std::sync::Arc;
 
 use covey_state::cluster_state::Voters;
@@ -23,6 +25,7 @@ use crate::{
         relations::cycle,
         stored_agent,
         tcp_ports::{choose_numbers, moves_by_hand_off},
+        versions,
     },
 };
 
@@ -88,6 +91,9 @@ impl Supervision {
             return Err(CommandError::AgentExists { name });
         }
         choose_numbers(&mut spec, previous.as_ref().map(|previous| &*previous.spec), gossip)?;
+        if let Some(path) = cycle(&spec, &self.relations, gossip) {
+            return Err(SpecError::Cycle { path }.into());
+        }
         let generation = previous.as_ref().map_or(0, |previous| previous.intent.generation + 1);
         let mut data_set =
             previous.as_ref().map(|previous| previous.intent.data_set).unwrap_or_default();
@@ -95,18 +101,14 @@ impl Supervision {
             data_set = DataSetId(1 + out.random_below(u64::MAX));
         }
         let intent = Intent { run, generation, moves: 0, pin, owner: actor, data_set };
-        self.check_pin(&spec, &name, &intent, view)?;
-        if let Some(path) = cycle(&spec, &self.relations, gossip) {
-            return Err(SpecError::Cycle { path }.into());
+        if let Some(previous) = previous {
+            return self.replace_agent(spec, intent, &previous, view, out);
         }
+        self.check_pin(&spec, &name, &intent, view)?;
         if run {
             out.event_by(actor, EventKind::AgentStartRequested { name: name.clone() });
         }
-        if let Some(previous) = previous {
-            delete_replica_intents(&previous.replicas_with_intent, out);
-            remove_assignments(&previous.spec, gossip, out);
-        }
-        out.write_shared(SharedKey::Spec(name.clone()), SharedValue::Spec(Arc::new(spec)));
+        versions::write_first(spec, gossip, out);
         write_intent(name, intent, out);
         Ok(())
     }
@@ -270,6 +272,10 @@ impl Supervision {
         out.event_by(actor, EventKind::AgentRemoved { name: name.clone() });
         delete_replica_intents(&target.replicas_with_intent, out);
         remove_assignments(&target.spec, view.gossip, out);
+        versions::delete_versions(&name, view.gossip, out);
+        let verdicts = target.spec.instances().map(SharedKey::UpdatePass);
+        let update = [SharedKey::Update(name.clone()), SharedKey::UpdateFailure(name.clone())];
+        delete_existing(verdicts.chain(update), view.gossip, out);
         for key in [SharedKey::Spec(name.clone()), SharedKey::Intent(name)] {
             out.write_shared(key, SharedValue::Deleted);
         }

@@ -17,6 +17,7 @@ use crate::{
         gate::HostedDecision,
         hosted_agent::{HostedAgent, MigrationStage},
         placement::{self, MemberReachability, PlacementCandidate},
+        rollout::UpdateStep,
         spec_of, summary_of,
     },
 };
@@ -34,6 +35,8 @@ pub(super) enum Decision {
     /// Replaces the local instance on request of a user. `Some` holds the specification and
     /// generation of the new instance on this node; with `None`, a different node starts it.
     Renew(Option<(Arc<AgentSpec>, u64)>),
+    /// Takes a step in the update of the agent.
+    Update(UpdateStep),
     /// Marks the agent as complete and no longer wanted.
     Finish,
     /// Starts the agent on this node.
@@ -88,6 +91,9 @@ impl DecisionInputs<'_> {
         if self.holder(name).is_some() {
             return Decision::Nothing;
         }
+        if let Some(verdict) = self.judge_unplaced(to_run) {
+            return verdict;
+        }
         if !settled || self.is_elsewhere(name) || !self.hold_reasons(to_run).is_empty() {
             return Decision::Wait;
         }
@@ -119,16 +125,15 @@ impl DecisionInputs<'_> {
                     && candidate.node != self.me
                     && placement::exclusions(desired.spec, &desired.intent, candidate).is_empty()
             });
-            let role = self.view.roster.role(self.me);
-            let is_distrusted = desired.spec.keeps_state()
-                && !placement::is_keeper(desired.spec, &desired.intent, self.me, role);
-            let is_refused = is_distrusted || !self.may_run(desired);
-            if is_refused || self.lacks_lease(desired) || self.is_barred_away(desired) {
+            if self.is_refused(desired) {
                 return Decision::Stop;
             }
             return Decision::Renew(
                 (!is_pinned_elsewhere).then(|| (desired.instance_spec(), generation)),
             );
+        }
+        if let Some(verdict) = self.judge_trial(hosted, desired) {
+            return verdict;
         }
         if hosted.status.phase == AgentPhase::Finished {
             return Decision::Finish;
@@ -138,10 +143,21 @@ impl DecisionInputs<'_> {
             return Decision::Stop;
         }
         match self.check_running_conditions(hosted, desired) {
-            HostedDecision::Keep => Decision::Nothing,
+            HostedDecision::Keep => self.advance_update(hosted, desired),
             HostedDecision::Stop => Decision::Stop,
             HostedDecision::Restart => Decision::Restart,
         }
+    }
+
+    /// Returns `true` if this node may not replace its instance of an agent by a new one.
+    pub(super) fn is_refused(&self, desired: &DesiredState<'_>) -> bool {
+        let role = self.view.roster.role(self.me);
+        let is_distrusted = desired.spec.keeps_state()
+            && !placement::is_keeper(desired.spec, &desired.intent, self.me, role);
+        is_distrusted
+            || !self.may_run(desired)
+            || self.lacks_lease(desired)
+            || self.is_barred_away(desired)
     }
 
     /// Returns `true` if the role and the owner of this node allow the program of an agent, and the

@@ -16,7 +16,7 @@ use crate::{
     gossip::GossipState,
     outbox::Outbox,
     records::{Amendment, SharedKey, SharedValue},
-    supervision::{LocalView, placement, summary_of},
+    supervision::{LocalView, Update, placement, summary_of, versions::KnownVersion},
 };
 
 /// Desired state under a name.
@@ -94,17 +94,35 @@ pub fn desired_state<'a>(gossip: &'a GossipState, name: &Name) -> Option<Desired
     Some(DesiredState { name: name.clone(), spec, intent })
 }
 
-/// Returns the signer of the specification stored under exactly this name.
+/// Returns the signer of the specification that is in effect under exactly this name.
 #[must_use]
 pub fn owner_of(gossip: &GossipState, name: &Name) -> Option<NodeId> {
-    gossip.shared().stamp(&SharedKey::Spec(name.clone())).map(|stamp| stamp.node)
+    let fallback_stamp = fallback_in_effect(gossip, name).map(|fallback| fallback.written);
+    let stamp = fallback_stamp.or_else(|| gossip.shared().stamp(&SharedKey::Spec(name.clone())));
+    stamp.map(|stamp| stamp.node)
 }
 
-/// Returns the specification stored under exactly this name.
+/// Returns the specification that is in effect under exactly this name: the latest one, or the
+/// fallback of its failed update.
 #[must_use]
 pub fn spec_of<'a>(gossip: &'a GossipState, name: &Name) -> Option<&'a Arc<AgentSpec>> {
     let value = gossip.shared().get(&SharedKey::Spec(name.clone()))?;
-    if let SharedValue::Spec(spec) = value { Some(spec) } else { None }
+    if let SharedValue::Spec(spec) = value { Some(in_effect(gossip, spec)) } else { None }
+}
+
+/// Returns all specifications that are in effect, ordered by name.
+pub fn specs(gossip: &GossipState) -> impl Iterator<Item = &Arc<AgentSpec>> {
+    gossip.shared().iter().filter_map(move |(_, value)| {
+        if let SharedValue::Spec(spec) = value { Some(in_effect(gossip, spec)) } else { None }
+    })
+}
+
+fn in_effect<'a>(gossip: &'a GossipState, latest: &'a Arc<AgentSpec>) -> &'a Arc<AgentSpec> {
+    fallback_in_effect(gossip, &latest.name).map_or(latest, |fallback| fallback.spec)
+}
+
+fn fallback_in_effect<'a>(gossip: &'a GossipState, name: &Name) -> Option<KnownVersion<'a>> {
+    Update::of(gossip, name).filter(|update| update.failure().is_some())?.fallback()
 }
 
 /// Returns the intent under exactly this name, with its amendment. A replica has one only if a user

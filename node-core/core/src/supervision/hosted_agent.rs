@@ -3,8 +3,10 @@
 use std::sync::Arc;
 
 use covey_types::{
-    agent::{AgentSpec, AgentStatus},
+    agent::{AgentExit, AgentSpec, AgentStatus},
     event::PlacementReason,
+    ids::Epoch,
+    time::Instant,
 };
 
 /// Agent hosted by this node.
@@ -15,6 +17,39 @@ pub struct HostedAgent {
     /// Reason for a new instance on this node after the current instance has stopped.
     pub restart_reason: Option<PlacementReason>,
     pub migration: MigrationStage,
+    /// Time at which the latest instance began to run; `None` before the first one did.
+    pub running_since: Option<Instant>,
+    pub successor: Option<Successor>,
+}
+
+impl HostedAgent {
+    /// Creates an agent whose first instance on this node has not run yet.
+    pub(super) fn new(
+        spec: Arc<AgentSpec>,
+        status: AgentStatus,
+        migration: MigrationStage,
+    ) -> Self {
+        Self { spec, status, restart_reason: None, migration, running_since: None, successor: None }
+    }
+}
+
+/// Instance of another version that runs beside that of an agent, and gets no requests yet.
+#[derive(Clone, Debug)]
+pub struct Successor {
+    pub spec: Arc<AgentSpec>,
+    pub epoch: Epoch,
+    pub stage: SuccessorStage,
+}
+
+/// Stage of a [`Successor`].
+#[derive(Clone, Debug)]
+pub enum SuccessorStage {
+    /// The host starts the instance.
+    Starting,
+    /// The instance has run since this time.
+    Running(Instant),
+    /// The instance has ended without a request.
+    Ended(AgentExit),
 }
 
 /// Stage of a migration to or from this node.

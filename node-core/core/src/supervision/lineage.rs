@@ -224,10 +224,10 @@ impl<'a> Lineage<'a> {
 
     fn start_from(&self, snapshot: Option<&DataSnapshot>) -> Option<DataStart> {
         Some(DataStart {
-            set: self.set?,
             snapshot: snapshot.cloned(),
             sources: snapshot.map(|snapshot| self.sources(&snapshot.version)).unwrap_or_default(),
             predecessor: self.holder.cloned(),
+            ..DataStart::empty(self.set?)
         })
     }
 

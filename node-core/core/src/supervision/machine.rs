@@ -2,6 +2,7 @@
 
 mod changes;
 mod instances;
+mod successors;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -33,7 +34,6 @@ use crate::{
         is_leaving,
         moves::MoveTracker,
         placement::{MemberReachability, PlacementCandidate, SecretRights},
-        spec_of,
         tcp_ports::TcpPorts,
     },
 };
@@ -89,6 +89,8 @@ pub struct Supervision {
     /// Replaced services of this node that still finish their requests, with the time at which each
     /// is stopped.
     finishing: BTreeMap<Name, Instant>,
+    /// Instances that an update has set aside, until their end.
+    retired: BTreeMap<(Name, Epoch), successors::RetiredInstance>,
     sweep_at: Instant,
     /// `true` while this node synchronizes after a resume from sleep: nothing starts meanwhile.
     is_resuming: bool,
@@ -125,6 +127,7 @@ impl Supervision {
             synced: BTreeSet::new(),
             restart_timers: BTreeSet::new(),
             finishing: BTreeMap::new(),
+            retired: BTreeMap::new(),
             sweep_at: now.at + Self::SWEEP_INTERVAL,
             is_resuming: false,
             leaving: false,
@@ -247,13 +250,14 @@ impl Supervision {
                 self.on_partition_change(now, view);
                 self.on_readers_change();
             }
-            InternalEvent::SharedChanged(SharedKey::Spec(name)) => {
-                let spec = spec_of(view.gossip, name);
-                self.relations.record_spec(name, spec.map(|spec| &**spec));
-                self.tcp_ports.record_spec(name, spec.map(|spec| &**spec));
-                self.reset_history(name, out);
-                self.schedule_evaluation(name, view.gossip);
-                self.record_majority(now, view, true);
+            InternalEvent::SharedChanged(
+                SharedKey::Spec(name)
+                | SharedKey::SpecVersion(name, _)
+                | SharedKey::Update(name)
+                | SharedKey::UpdateFailure(name),
+            ) => self.on_spec(name, view, out),
+            InternalEvent::SharedChanged(SharedKey::UpdatePass(instance)) => {
+                self.on_pass(instance, view, out);
             }
             InternalEvent::SharedChanged(SharedKey::Intent(name) | SharedKey::Amendment(name)) => {
                 self.schedule_evaluation(name, view.gossip);
@@ -321,6 +325,7 @@ impl Supervision {
             self.dirty.append(&mut self.waiting);
         }
         self.stop_expiring_agents(now, out);
+        self.stop_retired_instances(now, out);
         let expired_services = self.finishing.extract_if(.., |_, until| *until <= now.at);
         for (name, _) in expired_services.collect::<Vec<_>>() {
             self.on_finished(now, &name, view, out);
@@ -342,6 +347,7 @@ impl Supervision {
         let lease_expiry = self.agent_leases.next_expiry(now.at);
         let restart = self.restart_timers.first().map(|(at, _)| *at).filter(|_| self.is_settled());
         let deadlines = restart.into_iter().chain(lease_expiry).chain(self.settles_at);
+        let deadlines = deadlines.chain(self.retired.values().filter_map(|former| former.stops_at));
         deadlines.chain(self.finishing.values().copied()).fold(self.sweep_at, Instant::min)
     }
 
@@ -390,6 +396,7 @@ impl Supervision {
                 self.end_instance(now, name, Some(PlacementReason::Relation), grace, out);
             }
             Decision::Renew(replacement) => self.stop(now, name, replacement, out),
+            Decision::Update(step) => self.execute_update(now, name, step, out),
             Decision::Finish => amend(gossip, name, |amendment| amendment.finished = true, out),
             Decision::Start { spec, generations, reason } => {
                 self.start(now, spec, generations, reason, out);

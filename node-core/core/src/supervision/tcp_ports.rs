@@ -24,10 +24,9 @@ use covey_types::{
 use crate::{
     gossip::GossipState,
     outbox::{Effect, Outbox},
-    records::SharedValue,
     supervision::{
         HostedAgent, LocalView, ReportingNodes, desired_state, placement::is_permitted, spec_of,
-        status_of, summary_of,
+        specs, status_of, summary_of,
     },
 };
 
@@ -269,7 +268,7 @@ fn hosts_of(summary: Option<&NodeSummary>) -> impl Iterator<Item = &str> {
 
 /// Returns the stated ports of an agent on loopback of its node: all of a program, and the TCP ports
 /// of a container, whose HTTP ports are published at free numbers.
-fn loopback_ports(spec: &AgentSpec) -> impl Iterator<Item = (u16, &Port)> {
+pub(super) fn loopback_ports(spec: &AgentSpec) -> impl Iterator<Item = (u16, &Port)> {
     let is_container = spec.runtime.kind() == RuntimeKind::Container;
     spec.ports.iter().filter_map(move |port| {
         let number = if is_container { port.tcp_number() } else { port.number };
@@ -293,14 +292,9 @@ pub(super) fn choose_numbers(
         return Ok(());
     }
     let mut taken_ports: Vec<(u16, &Port, &Name)> = Vec::new();
-    for (_, value) in gossip.shared().iter() {
-        if let SharedValue::Spec(other_spec) = value
-            && other_spec.name != spec.name
-        {
-            let owner = &other_spec.name;
-            taken_ports
-                .extend(loopback_ports(other_spec).map(|(number, port)| (number, port, owner)));
-        }
+    for other_spec in specs(gossip).filter(|other_spec| other_spec.name != spec.name) {
+        let owner = &other_spec.name;
+        taken_ports.extend(loopback_ports(other_spec).map(|(number, port)| (number, port, owner)));
     }
     for (wanted_number, port) in loopback_ports(spec) {
         // HTTP ports are reached by name, so agents on different nodes may share a number.

@@ -60,6 +60,9 @@ impl Host {
             DataOperation::Forget(ids) => {
                 host.update_catalog(agent, move |catalog| catalog.forget(&ids)).await
             }
+            DataOperation::EndTrial(update) => {
+                host.update_catalog(agent, move |catalog| catalog.end_trial(update)).await
+            }
             DataOperation::Retire(version) => {
                 host.on_disk(move |folders| folders.retire(&agent, &version)).await
             }

@@ -3,6 +3,7 @@
 //! A container is created for one instance, and removed at the end of the instance. The guard kills
 //! the containers of a node that died; the next process of the node removes them.
 
+pub(crate) mod digest;
 mod engine;
 mod image;
 mod output;
@@ -16,7 +17,7 @@ use std::{sync::Arc, time::Duration};
 use covey_os::task::Task;
 use covey_types::{
     NodeId,
-    agent::{AgentLimits, Container, DataFolder, ExitReason, LogStream},
+    agent::{AgentLimits, Container, DataFolder, ExitReason, LogStream, image::reference},
 };
 use rustix::process::Signal as Kill;
 use tokio::{
@@ -67,7 +68,9 @@ pub(crate) async fn run_to_end(
     orders: &mut mpsc::Receiver<TerminateOrder>,
     mut started: impl FnMut() + Send,
 ) -> ExitReason {
-    let run = run(programs, context, container, orders, &mut started);
+    let image = reference(&container.image, container.digest.as_deref());
+    let container = Container { image, ..container.clone() };
+    let run = run(programs, context, &container, orders, &mut started);
     let reason = run.await.unwrap_or_else(ExitReason::from);
     context.log.write(LogStream::Host, format!("ended: {reason}"));
     reason

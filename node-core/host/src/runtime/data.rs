@@ -141,6 +141,7 @@ impl InstanceFolder {
         name: &Name,
         start: DataStart,
     ) -> Result<DataOutcome, FetchError> {
+        let start = self.undo_trial(host, name, start).await?;
         let open = || {
             let name = name.clone();
             let start = start.clone();
@@ -155,6 +156,26 @@ impl InstanceFolder {
             result = open().await;
         }
         result.map_err(|error| FetchError::Store(error.to_string()))
+    }
+
+    /// Returns the start from the files before a failed trial, if `start` asks for that.
+    async fn undo_trial(
+        &self,
+        host: &HostInner,
+        name: &Name,
+        start: DataStart,
+    ) -> Result<DataStart, FetchError> {
+        if start.trial_to_undo().is_none() {
+            return Ok(start);
+        }
+        let name = name.clone();
+        let result = host.on_disk(move |folders| folders.undo_trial(&name, start)).await;
+        let start = result.map_err(|error| FetchError::Store(error.to_string()))?;
+        if let Some(log) = self.log.get() {
+            let text = "restored its data folder to the state before the update";
+            log.write(LogStream::Host, text.to_owned());
+        }
+        Ok(start)
     }
 
     /// Takes the last snapshot. If the agent is moving, reports that snapshot as the state for the

@@ -43,14 +43,22 @@ pub(super) async fn keep_copies(base: Base, content: Content) {
     }
 }
 
-/// Returns the stored files of all agents, by owner.
-fn files_of_agents(node: &Node) -> BTreeMap<String, ContentId> {
-    let owner_and_tree = |value: &SharedValue| {
-        let SharedValue::Spec(spec) = value else { return None };
-        let Runtime::Program(Program { tree: Some(tree), .. }) = spec.runtime else { return None };
-        Some((format!("{OWNER_PREFIX}{}", spec.name), tree))
-    };
-    node.shared().iter().filter_map(|(_, value)| owner_and_tree(value)).collect()
+/// Returns the stored files of all agents, by owner. Those of earlier versions stay for a rollback.
+fn files_of_agents(node: &Node) -> BTreeMap<String, BTreeSet<ContentId>> {
+    let mut files: BTreeMap<String, BTreeSet<ContentId>> = BTreeMap::new();
+    for (_, value) in node.shared().iter() {
+        let spec = if let SharedValue::Spec(spec) = value {
+            spec
+        } else if let SharedValue::SpecVersion(version) = value {
+            &version.spec
+        } else {
+            continue;
+        };
+        if let Runtime::Program(Program { tree: Some(tree), .. }) = spec.runtime {
+            files.entry(format!("{OWNER_PREFIX}{}", spec.name)).or_default().insert(tree);
+        }
+    }
+    files
 }
 
 /// Returns `true` if the node `me` is one of the two that keep the files of an owner.
@@ -62,17 +70,25 @@ fn is_selected(me: NodeId, owner: &str, eligible: &BTreeSet<NodeId>) -> bool {
 
 /// Fetches and keeps `files`, and releases the files of all other agents. Files that no reachable
 /// member has are retried on the next call.
-async fn keep(content: &Content, files: BTreeMap<String, ContentId>) -> Result<(), ContentError> {
+async fn keep(
+    content: &Content,
+    files: BTreeMap<String, BTreeSet<ContentId>>,
+) -> Result<(), ContentError> {
     let mut owners = content.run(ContentStore::owners).await?;
     owners.retain(|owner, _| owner.starts_with(OWNER_PREFIX));
-    for (owner, id) in files {
-        if owners.remove(&owner) == Some(vec![id]) {
-            continue;
-        }
+    for (owner, wanted) in files {
+        let kept = owners.remove(&owner).unwrap_or_default();
         let _guard = content.store().guard();
-        match content.fetch(id, &[]).await {
-            Ok(()) => content.run(move |store| store.keep(&owner, &[id])).await?,
-            Err(error) => tracing::debug!(owner, %error, "cannot fetch the files yet"),
+        let mut trees = Vec::new();
+        for id in wanted {
+            let result = if kept.contains(&id) { Ok(()) } else { content.fetch(id, &[]).await };
+            match result {
+                Ok(()) => trees.push(id),
+                Err(error) => tracing::debug!(owner, %error, "cannot fetch the files yet"),
+            }
+        }
+        if trees != kept {
+            content.run(move |store| store.keep(&owner, &trees)).await?;
         }
     }
     for owner in owners.into_keys() {

@@ -38,7 +38,8 @@ pub struct StartAgent {
     pub spec: AgentSpec,
     /// Preferred node: the agent runs there while the node is up.
     pub pin: Option<NodeId>,
-    /// Replaces an agent of the same name; default `false`.
+    /// Updates an agent of the same name; default `false`. An agent that runs with this
+    /// specification stays as it is.
     pub replace: Option<bool>,
     /// Time to wait for a quorum if the agent is exclusive and no majority of the voters is
     /// reachable, in milliseconds: default 0, at most 600,000.

@@ -9,7 +9,10 @@
 
 use covey_core::{
     migration::{PlanView, RebalancePreview},
-    node::{AgentView, FailoverTargetView, NodeView, PlacementView, StatusView, SuccessionView},
+    node::{
+        AgentView, FailoverTargetView, NodeView, PlacementView, SpecVersionView, StatusView,
+        SuccessionView,
+    },
     pairing::PairingView,
     registry::{MemberView, NameCount, NamePage, NameQuery, NamespaceView},
     secrets::SecretView,
@@ -27,7 +30,10 @@ use covey_state::{
     settings::{SettingEdit, SettingsVersionView},
     workflows::{WorkflowRow, WorkflowView},
 };
-use covey_types::{agent::AgentSpec, certificate::Role};
+use covey_types::{
+    agent::{AgentSpec, difference::FieldChange},
+    certificate::Role,
+};
 use serde_json::Value;
 use ts_rs::{Config, TS as _, TypeVisitor};
 
@@ -66,6 +72,18 @@ commands! {
     "import.start" import::start: StartImport => Vec<ImportOutcome>,
         Operator T1 "Import a file" "Start the agents of a compose file, a Procfile or an MCP \
         configuration in order." ["docker", "compose", "procfile", "mcp", "yaml"];
+    "agent.update" update::update: UpdateAgent => Vec<FieldChange>,
+        Operator T1 "Update an agent" "Change the specification of an agent; the previous version \
+        returns if the new one fails." ["set", "change", "upgrade", "scale"];
+    "agent.history" update::history: GetAgentHistory => Vec<SpecVersionView>,
+        Observer Read "List the versions of an agent" "List the last ten specifications of an \
+        agent, with their differences." ["revisions", "changes", "diff"];
+    "agent.rollback" update::roll_back: RollBackAgent => Vec<FieldChange>,
+        Operator T1 "Roll an agent back" "Return to an earlier version of an agent, with its \
+        present data." ["undo", "revert", "previous"];
+    "agent.pull" update::pull: PullAgentImages => Vec<FieldChange>,
+        Operator T1 "Update the images of an agent" "Pull the newest images under the tags of an \
+        agent, and update it to them." ["upgrade", "docker", "latest", "digest"];
     "agent.stop" agent::stop: StopAgent => (),
         Operator T1 "Stop an agent" "Stop an agent and keep its specification."
         ["halt", "end", "pause", "suspend"];

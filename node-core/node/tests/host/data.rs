@@ -131,7 +131,7 @@ fn files_folder(world: &World) -> PathBuf {
 }
 
 fn empty_start() -> DataStart {
-    DataStart { set: DataSetId(1), snapshot: None, sources: Vec::new(), predecessor: None }
+    DataStart::empty(DataSetId(1))
 }
 
 fn spec() -> AgentSpec {

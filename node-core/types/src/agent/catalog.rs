@@ -10,9 +10,10 @@ use serde::{Deserialize, Serialize};
 use crate::{
     DurationExt as _,
     agent::{
-        Change, DataSetId, DataSnapshot, DataStart, Holder, HolderState, SnapshotCause,
+        Change, DataSetId, DataSnapshot, DataStart, DataTrial, Holder, HolderState, SnapshotCause,
         SnapshotFiles, SnapshotId, Version,
     },
+    hlc::Stamp,
     ids::NodeId,
     time::Wall,
 };
@@ -33,6 +34,9 @@ pub struct Catalog {
     pub exclude: Vec<String>,
     /// Latest change that this node made.
     last_change: Option<Change>,
+    /// Trial that marks the next snapshots of the folder.
+    #[serde(default)]
+    pub trial: Option<DataTrial>,
 }
 
 /// State of a data folder on the disk.
@@ -128,10 +132,10 @@ impl Catalog {
         let FolderState { holder, version, .. } =
             self.folder.as_ref().filter(|folder| !folder.is_open())?;
         Some(DataStart {
-            set: version.set,
             snapshot: self.folder_snapshot().cloned(),
             sources: vec![holder.node],
             predecessor: Some(holder.clone()),
+            ..DataStart::empty(version.set)
         })
     }
 
@@ -198,6 +202,30 @@ impl Catalog {
             Some(folder) => FolderState { holder, ..folder },
             None => FolderState { holder, version: start.version(), is_behind: false },
         });
+        let base = self.folder_snapshot();
+        let begin = |update: Stamp| {
+            let begun = base.and_then(|base| base.trial).filter(|trial| trial.update == update);
+            begun.unwrap_or(DataTrial { update, before: base.map(|base| base.files) })
+        };
+        self.trial = start.trial.map(begin);
+    }
+
+    /// Stops marking snapshots as taken during the trial of `update`.
+    pub fn end_trial(&mut self, update: Stamp) {
+        self.trial.take_if(|trial| trial.update == update);
+    }
+
+    /// Records `capture`, the files from before a trial, as a child snapshot of `start`. Returns the
+    /// start from that child.
+    pub fn undo_trial(&mut self, me: NodeId, start: &DataStart, capture: &Capture) -> DataStart {
+        self.put(me, start, capture);
+        DataStart {
+            snapshot: self.snapshots.last().cloned(),
+            sources: vec![me],
+            predecessor: self.holder.clone(),
+            undoes_trial: false,
+            ..start.clone()
+        }
     }
 
     /// Records a snapshot of the folder, unless the files equal those of its version.
@@ -233,6 +261,7 @@ impl Catalog {
     pub fn put(&mut self, me: NodeId, start: &DataStart, capture: &Capture) {
         let mut holder = self.become_holder(me, start, HolderState::Open);
         let capture = Capture { has_served: true, ..*capture };
+        self.trial = None;
         let version = self.add_child(&start.version(), start.snapshot.as_ref(), &holder, &capture);
         holder.state = HolderState::Closed(version);
         self.raise_holder(holder);
@@ -321,6 +350,7 @@ impl Catalog {
             } else {
                 parent.and_then(|parent| parent.served)
             },
+            trial: self.trial,
         });
         version
     }

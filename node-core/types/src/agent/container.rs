@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::agent::{PartitionClass, SpecError, Stdio};
+use crate::agent::{PartitionClass, SpecError, Stdio, image::is_digest};
 
 /// Container, run by the engine of the node: Docker or Podman.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -44,6 +44,11 @@ pub struct Container {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub folder: Option<String>,
+    /// Digest that fixes the image on all computers, as `sha256:` and 64 hexadecimal digits. The
+    /// node of the agent's owner adds it after the first start.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub digest: Option<String>,
 }
 
 /// Options of a volume: its access, and its label on systems that label files (`z` for a shared
@@ -60,6 +65,10 @@ impl Container {
         if !is_image(&self.image) {
             let needs = "the name of an image, such as postgres:16";
             return Err(SpecError::Needs { field: "runtime.image", needs });
+        }
+        if self.digest.as_deref().is_some_and(|digest| !is_digest(digest)) {
+            let needs = "sha256: and 64 hexadecimal digits";
+            return Err(SpecError::Needs { field: "runtime.digest", needs });
         }
         if self.stdio != Stdio::Log {
             let needs = "the value log: containers accept no messages";

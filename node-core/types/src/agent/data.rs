@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use crate::{
-    agent::{AgentState, Catalog, DataSetId, DataSnapshot, Holder, SnapshotId, Version},
+    agent::{AgentState, Catalog, DataSetId, DataSnapshot, DataTrial, Holder, SnapshotId, Version},
+    hlc::Stamp,
     ids::NodeId,
 };
 
@@ -76,9 +77,28 @@ pub struct DataStart {
     pub sources: Vec<NodeId>,
     /// Holder that the instance succeeds.
     pub predecessor: Option<Holder>,
+    /// Stamp of the update in whose trial the instance is.
+    #[serde(default)]
+    pub trial: Option<Stamp>,
+    /// `true` if the instance begins with the files from before the trial of `snapshot`.
+    #[serde(default)]
+    pub undoes_trial: bool,
 }
 
 impl DataStart {
+    /// Returns the start of a data set without snapshots.
+    #[must_use]
+    pub fn empty(set: DataSetId) -> Self {
+        let sources = Vec::new();
+        Self { set, snapshot: None, sources, predecessor: None, trial: None, undoes_trial: false }
+    }
+
+    /// Returns the trial whose changes are undone before the start.
+    #[must_use]
+    pub fn trial_to_undo(&self) -> Option<DataTrial> {
+        self.snapshot.as_ref()?.trial.filter(|_| self.undoes_trial)
+    }
+
     /// Parses the state of an agent; returns `None` for the state of an agent without a data
     /// folder.
     #[must_use]
@@ -117,6 +137,8 @@ pub enum DataOperation {
     EndStandby,
     /// Deletes snapshots.
     Forget(Vec<SnapshotId>),
+    /// Stops marking snapshots as taken during the trial of this update.
+    EndTrial(Stamp),
 }
 
 /// Report of a host on the data of one agent, after a change. The reported catalog is already
@@ -150,8 +172,7 @@ mod tests {
 
     #[test]
     fn data_start_is_parsed_only_from_the_state_of_a_data_folder() {
-        let set = DataSetId(u64::MAX);
-        let start = DataStart { set, snapshot: None, sources: Vec::new(), predecessor: None };
+        let start = DataStart::empty(DataSetId(u64::MAX));
 
         assert_eq!(DataStart::from_state(&AgentState::from(&start)), Some(start));
         assert_eq!(DataStart::from_state(&AgentState::from(b"{\"count\": 3}".to_vec())), None);

@@ -57,9 +57,10 @@ fn compare(field: &str, before: &Value, after: &Value, changes: &mut Vec<FieldCh
         let [old, new] = [&old, &new].map(|entries| entries.get(key).unwrap_or(&Value::Null));
         compare(&path, old, new, changes);
     }
-    // Only the order differs, which matters: the first port is the address.
-    if changes.len() == count {
-        changes.push(change(field, order(before), order(after)));
+    // The order matters, because the first port is the address. So does the presence of an object
+    // with only empty fields, such as a confinement.
+    if changes.len() == count && !(old.is_empty() && new.is_empty()) {
+        changes.push(change(field, outline(before), outline(after)));
     }
 }
 
@@ -85,8 +86,11 @@ fn key_of(entry: &Value) -> Option<&str> {
     ENTRY_KEYS.iter().find_map(|key| entry.get(key)?.as_str())
 }
 
-/// Returns the keys of a list's entries, in their order.
-fn order(value: &Value) -> Option<String> {
+/// Returns the keys of a list's entries in their order, or `on` for an object.
+fn outline(value: &Value) -> Option<String> {
+    if value.is_object() {
+        return Some("on".to_owned());
+    }
     Some(value.as_array()?.iter().filter_map(key_of).collect::<Vec<_>>().join(" "))
 }
 

@@ -10,6 +10,7 @@ use ts_rs::TS;
 
 use crate::{
     ContentId,
+    hlc::Stamp,
     ids::{IdError, NodeId, hex, hex_id, unhex},
     time::Wall,
 };
@@ -133,7 +134,7 @@ pub enum SnapshotCause {
     Crashed,
     /// A person put files into the folder.
     Put,
-    /// A person restored an earlier snapshot.
+    /// A person restored an earlier snapshot, or the changes of a failed update were undone.
     Restored,
 }
 
@@ -158,6 +159,19 @@ pub struct DataSnapshot {
     /// Latest change in this version that was made by a person, or by an instance that had served a
     /// client.
     pub served: Option<Change>,
+    /// Trial of a new version of the agent, during which the snapshot was taken.
+    #[serde(default)]
+    pub trial: Option<DataTrial>,
+}
+
+/// Trial of a new version of an agent, and the files to which its data returns if the trial fails.
+/// A node that stores a snapshot of the trial also stores these files.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DataTrial {
+    /// Stamp of the update.
+    pub update: Stamp,
+    /// Files before the trial; `None` if the data set had no snapshot.
+    pub before: Option<SnapshotFiles>,
 }
 
 impl DataSnapshot {
@@ -165,6 +179,12 @@ impl DataSnapshot {
     #[must_use]
     pub fn id(&self) -> SnapshotId {
         self.change.id()
+    }
+
+    /// Returns the trees that a node needs to store the snapshot.
+    pub fn trees(&self) -> impl Iterator<Item = ContentId> + use<> {
+        let before = self.trial.and_then(|trial| trial.before);
+        before.into_iter().chain([self.files]).map(|files| files.content)
     }
 
     /// Returns `true` if an agent continues from this snapshot rather than from `other`.

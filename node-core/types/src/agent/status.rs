@@ -5,7 +5,7 @@ use std::{fmt, time::Duration};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::{DurationExt as _, ids::Epoch, time::Wall};
+use crate::{DurationExt as _, ansi, event::Excerpt, ids::Epoch, time::Wall};
 
 /// Status of an agent instance, reported by its node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -75,6 +75,15 @@ impl AgentExit {
     /// Maximum size of `tail` in bytes. The limit is low because every change of a status is sent
     /// to every node.
     pub const MAX_TAIL_LEN: usize = 4 << 10;
+
+    /// Returns the reason of the exit, with the last line of output.
+    #[must_use]
+    pub fn cause(&self) -> String {
+        match self.tail.iter().map(|line| ansi::strip(line)).rfind(|line| !line.trim().is_empty()) {
+            Some(line) => format!("{}: {}", self.reason, Excerpt::new(line.trim()).as_str()),
+            None => self.reason.to_string(),
+        }
+    }
 }
 
 /// Reason for the exit of an agent instance.

@@ -123,6 +123,8 @@ kinds! {
     SecretExposed "secret_exposed" Warning;
     /// A member has made itself an admin, and the user of this node has not confirmed that.
     AdminClaimed "admin_claimed" Warning;
+    /// The latest update of an agent has failed, and its previous version is in effect.
+    UpdateFailed "update_failed" Warning;
 }
 
 impl ProblemKind {

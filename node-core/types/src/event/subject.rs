@@ -30,6 +30,9 @@ impl EventKind {
             Self::AgentStartRequested { name }
             | Self::AgentStopRequested { name }
             | Self::AgentRestartRequested { name }
+            | Self::AgentUpdateRequested { name }
+            | Self::AgentUpdated { name }
+            | Self::AgentUpdateFailed { name, .. }
             | Self::AgentMoveRequested { name, .. }
             | Self::AgentRemoved { name }
             | Self::AgentPlaced { name, .. }

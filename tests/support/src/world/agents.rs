@@ -6,7 +6,7 @@ use std::time::Duration;
 use covey_core::Input;
 use covey_types::{
     Epoch, Name,
-    agent::{AgentSpec, AgentState, DataStart, ExitReason},
+    agent::{AgentSpec, AgentState, DataStart, ExitReason, Runtime},
 };
 
 use crate::{
@@ -14,6 +14,37 @@ use crate::{
     rng::micros,
     world::{Start, World, data::DataStep, shell::SimEvent},
 };
+
+/// Fault of a program, which its command names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Script {
+    /// `crash`: starts, and exits after two seconds.
+    Crashes,
+    /// `hang`: never becomes ready, and is ended at the default start timeout.
+    Hangs,
+}
+
+impl Script {
+    fn of(spec: &AgentSpec) -> Option<Self> {
+        let Runtime::Program(program) = &spec.runtime else { return None };
+        match program.command.first()?.as_str() {
+            "crash" => Some(Self::Crashes),
+            "hang" => Some(Self::Hangs),
+            _ => None,
+        }
+    }
+
+    /// Returns the time from the start to the exit, and its reason.
+    fn end(self) -> (Duration, ExitReason) {
+        match self {
+            Self::Crashes => (Duration::from_secs(2), ExitReason::Exited { code: 1 }),
+            Self::Hangs => {
+                let error = "it did not listen in time".to_owned();
+                (Duration::from_secs(10), ExitReason::NotStarted { error })
+            }
+        }
+    }
+}
 
 impl World {
     /// Interval between snapshots of an agent's state, in microseconds.
@@ -24,7 +55,7 @@ impl World {
         let at = self.now();
         let name = spec.name.clone();
         if let Some(process) = &mut self.machine_mut(machine).process {
-            process.host.start(&name, epoch, spec.keeps_state());
+            process.host.start(spec, epoch);
         }
         if spec.data.is_some() {
             self.begin_data_instance(machine, &name, epoch);
@@ -37,7 +68,15 @@ impl World {
             self.after(delay, SimEvent::Ended { machine, boot_count, name, epoch, reason });
             return;
         }
-        self.after(delay, SimEvent::Started { machine, boot_count, name: name.clone(), epoch });
+        let script = Script::of(spec);
+        if script != Some(Script::Hangs) {
+            self.after(delay, SimEvent::Started { machine, boot_count, name: name.clone(), epoch });
+        }
+        if let Some((lifetime, reason)) = script.map(Script::end) {
+            let name = name.clone();
+            let end = SimEvent::Ended { machine, boot_count, name, epoch, reason };
+            self.after(delay + micros(lifetime), end);
+        }
         if spec.keeps_state() {
             let delay = Self::CHECKPOINT_INTERVAL;
             self.after(delay, SimEvent::Checkpoint { machine, boot_count, name, epoch });

@@ -147,7 +147,7 @@ impl World {
             return;
         }
         match step {
-            DataStep::Open(epoch, start) => self.open_folder(machine, name, epoch, &start),
+            DataStep::Open(epoch, start) => self.open_folder(machine, name, epoch, start),
             DataStep::Operate(operation) => {
                 let outcome = self.operate(machine, &name, operation);
                 self.report(machine, name, outcome);
@@ -155,10 +155,11 @@ impl World {
         }
     }
 
-    fn open_folder(&mut self, machine: usize, name: Name, epoch: Epoch, start: &DataStart) {
+    fn open_folder(&mut self, machine: usize, name: Name, epoch: Epoch, start: DataStart) {
         if !self.has_data(machine, &name, epoch) {
             return;
         }
+        let start = &self.undo_trial(machine, &name, start);
         let boot_count = self.machine(machine).boot_count;
         let old_catalog = self.catalog(machine, &name);
         if !old_catalog.has_folder_for(start) {
@@ -201,6 +202,31 @@ impl World {
         self.pass_state_to_host(machine, name, epoch, Some(state_of(count)));
     }
 
+    /// Returns the start from the files before a failed trial, if `start` asks for that.
+    fn undo_trial(&mut self, machine: usize, name: &Name, mut start: DataStart) -> DataStart {
+        let Some((trial, snapshot)) = start.trial_to_undo().zip(start.snapshot.clone()) else {
+            return start;
+        };
+        if self.fetch(machine, name, snapshot, &start.sources) != DataOutcome::Fetched {
+            return start;
+        }
+        let content = ContentId([0; 32]);
+        let empty = SnapshotFiles { content, digest: content, size: 0, count: 0 };
+        let capture = Capture {
+            files: trial.before.unwrap_or(empty),
+            taken: self.local_time(machine).wall,
+            cause: SnapshotCause::Restored,
+            pause: None,
+            has_served: false,
+            writer: self.rng.below(u64::MAX),
+        };
+        let own_id = self.id(machine);
+        self.update_catalog(machine, name, |catalog| {
+            start = catalog.undo_trial(own_id, &start, &capture);
+        });
+        start
+    }
+
     fn operate(&mut self, machine: usize, name: &Name, operation: DataOperation) -> DataOutcome {
         let is_used =
             self.instance(machine, name).is_some_and(|instance| instance.stage != Stage::Waiting);
@@ -224,6 +250,9 @@ impl World {
             }
             DataOperation::Forget(ids) => {
                 self.update_catalog(machine, name, |catalog| catalog.forget(&ids));
+            }
+            DataOperation::EndTrial(update) => {
+                self.update_catalog(machine, name, |catalog| catalog.end_trial(update));
             }
             DataOperation::Close(_) | DataOperation::EndStandby => {}
         }

@@ -3,8 +3,6 @@
 use covey_types::{
     agent::{AgentExit, AgentPhase, AgentStatus},
     alert::Subject,
-    ansi,
-    event::Excerpt,
     ids::{Name, NodeId},
     time::Wall,
 };
@@ -16,7 +14,6 @@ use crate::{
         health::{CrashState, crash_state, has_failed_check},
     },
     problems::{ProblemKind, ProblemView, Remedy},
-    records::SharedValue,
     supervision::{DecisionInputs, DesiredState, HoldReason, desired_state},
 };
 
@@ -25,10 +22,7 @@ impl Node {
     pub(super) fn agent_problems(&self) -> Vec<ProblemView> {
         let candidates = self.supervision.candidates(self.local_view());
         let inputs = self.supervision.decision_inputs(self.local_view(), &candidates);
-        let specs = self.gossip.shared().iter().filter_map(|(_, value)| {
-            if let SharedValue::Spec(spec) = value { Some(spec) } else { None }
-        });
-        specs
+        self.specs()
             .flat_map(|spec| spec.instances())
             .filter_map(|name| desired_state(&self.gossip, &name))
             .filter(|desired| desired.intent.run)
@@ -114,16 +108,8 @@ fn crash_problem(name: &Name, status: &AgentStatus, now: Wall) -> Option<Problem
     let text = format!("{name} {fault}");
     let exit = status.last_exit.as_ref();
     let problem = ProblemView::new(kind, Subject::Agent(name.clone()), text)
-        .detail(exit.map(exit_cause).unwrap_or_default());
+        .detail(exit.map(AgentExit::cause).unwrap_or_default());
     Some(problem.remedy(Remedy::view_logs(name)).remedy(Remedy::restart_agent(name)))
-}
-
-/// Returns the reason of an exit, with the last line of output.
-fn exit_cause(exit: &AgentExit) -> String {
-    match exit.tail.iter().map(|line| ansi::strip(line)).rfind(|line| !line.trim().is_empty()) {
-        Some(line) => format!("{}: {}", exit.reason, Excerpt::new(line.trim()).as_str()),
-        None => exit.reason.to_string(),
-    }
 }
 
 /// Returns `true` for a reason to wait that only a person can remove.

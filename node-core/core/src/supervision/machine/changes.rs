@@ -15,7 +15,7 @@ use super::{reachability, summary_of};
 use crate::{
     gossip::GossipState,
     outbox::Outbox,
-    records::{NodeRecord, NodeRecordKey, PeerState, SharedKey, SharedValue},
+    records::{NodeRecord, NodeRecordKey, PeerState, SharedKey},
     supervision::{
         HostedAgent, LocalView, PartitionSide, Relations, Supervision, desired_state, spec_of,
     },
@@ -26,8 +26,10 @@ impl Supervision {
     pub fn schedule_all_evaluations(&mut self, gossip: &GossipState) {
         self.relations = Relations::default();
         self.dirty.append(&mut self.tcp_ports.specs);
-        for (key, value) in gossip.shared().iter() {
-            if let (SharedKey::Spec(name), SharedValue::Spec(spec)) = (key, value) {
+        for (key, _) in gossip.shared().iter() {
+            if let SharedKey::Spec(name) = key
+                && let Some(spec) = spec_of(gossip, name)
+            {
                 self.relations.record_spec(name, Some(spec));
                 self.tcp_ports.record_spec(name, Some(spec));
                 self.dirty.extend(spec.instances());
@@ -138,9 +140,30 @@ impl Supervision {
         self.dirty.insert(name.clone());
     }
 
+    /// Handles a value that may have put another specification into effect under `name`.
+    pub(super) fn on_spec(&mut self, name: &Name, view: LocalView<'_>, out: &mut Outbox) {
+        let spec = spec_of(view.gossip, name);
+        self.relations.record_spec(name, spec.map(|spec| &**spec));
+        self.tcp_ports.record_spec(name, spec.map(|spec| &**spec));
+        self.reset_history(name, out);
+        self.schedule_evaluation(name, view.gossip);
+        self.record_majority(view.now, view, true);
+    }
+
+    /// Handles a passed trial, which lets the next replica take its turn, and may void a failure.
+    pub(super) fn on_pass(&mut self, instance: &Name, view: LocalView<'_>, out: &mut Outbox) {
+        let has_spec = spec_of(view.gossip, instance).is_some();
+        let name = base_of(instance).filter(|_| !has_spec).unwrap_or_else(|| instance.clone());
+        if view.gossip.shared().get(&SharedKey::UpdateFailure(name.clone())).is_some() {
+            self.on_spec(&name, view, out);
+        } else {
+            self.schedule_evaluation(&name, view.gossip);
+        }
+    }
+
     /// Discards the history of earlier agents under a name whose specification was written or
     /// removed.
-    pub(super) fn reset_history(&mut self, name: &Name, out: &mut Outbox) {
+    fn reset_history(&mut self, name: &Name, out: &mut Outbox) {
         let is_affected = |agent: &Name| agent == name || base_of(agent).as_ref() == Some(name);
         self.ended_agents.retain(|agent, _| !is_affected(agent));
         self.clear_start_failures(|agent, _| is_affected(agent), out);

@@ -40,19 +40,23 @@ impl Supervision {
         report: HostReport,
         out: &mut Outbox,
     ) {
-        let Some(hosted) = self.hosted.get_mut(name) else { return };
-        if hosted.status.epoch != epoch {
-            return;
-        }
+        let hosted = self.hosted.get_mut(name).filter(|hosted| hosted.status.epoch == epoch);
+        let Some(hosted) = hosted else {
+            return self.on_other_instance(now, name, epoch, report, out);
+        };
         match report {
             HostReport::Started if hosted.status.phase == AgentPhase::Starting => {
                 hosted.migration = MigrationStage::None;
+                hosted.running_since = Some(now.at);
                 set_phase(now, hosted, AgentPhase::Running, out);
                 out.internal_event(InternalEvent::AgentRunning(Arc::clone(&hosted.spec), epoch));
                 out.event(EventKind::AgentStarted { name: name.clone() });
             }
             HostReport::Started => {}
-            HostReport::Exited(exit) => self.on_exit(now, name, exit, out),
+            HostReport::Exited(exit) => {
+                self.cancel_successor(name, out);
+                self.on_exit(now, name, exit, out);
+            }
         }
         self.dirty.insert(name.clone());
     }
@@ -209,9 +213,7 @@ impl Supervision {
             crash_epoch,
             ..self.initial_status(now, &name, &generations, AgentPhase::Starting)
         };
-        let hosted =
-            HostedAgent { spec, status, restart_reason: None, migration: MigrationStage::None };
-        self.hosted.insert(name.clone(), hosted);
+        self.hosted.insert(name.clone(), HostedAgent::new(spec, status, MigrationStage::None));
         self.start_instance(now, &name, reason, out);
     }
 
@@ -263,7 +265,7 @@ impl Supervision {
         out.effect(Effect::StartAgent { spec: Arc::clone(&hosted.spec), epoch, token });
         set_phase(now, hosted, AgentPhase::Starting, out);
         if hosted.spec.data.is_some() {
-            out.internal_event(InternalEvent::AgentAwaitsData(name.clone(), epoch));
+            out.internal_event(InternalEvent::AgentAwaitsData(Arc::clone(&hosted.spec), epoch));
         } else if hosted.spec.keeps_state() {
             out.internal_event(InternalEvent::AgentAwaitsState(name.clone(), epoch));
         }
@@ -300,6 +302,7 @@ impl Supervision {
         grace: Duration,
         out: &mut Outbox,
     ) {
+        self.cancel_successor(name, out);
         let Some(hosted) = self.hosted.get_mut(name) else { return };
         hosted.restart_reason = restart_reason;
         match (hosted.status.phase, restart_reason) {
@@ -410,6 +413,7 @@ impl Supervision {
         match (step, hosted.status.phase) {
             (HandOffStep::Begins, AgentPhase::Running) => {
                 set_phase(now, hosted, AgentPhase::Migrating, out);
+                self.cancel_successor(name, out);
             }
             (HandOffStep::Sent, AgentPhase::Migrating) => hosted.migration = MigrationStage::Sent,
             (HandOffStep::Fails, AgentPhase::Migrating) => {
@@ -443,8 +447,7 @@ impl Supervision {
         };
         self.tcp_ports.close(&spec, out);
         out.effect(Effect::StartAgent { spec: Arc::clone(&spec), epoch, token: None });
-        let hosted =
-            HostedAgent { spec, status, restart_reason: None, migration: MigrationStage::Arriving };
+        let hosted = HostedAgent::new(spec, status, MigrationStage::Arriving);
         publish_status(name, Some(&hosted.status), out);
         self.hosted.insert(name.clone(), hosted);
     }
@@ -468,8 +471,8 @@ impl Supervision {
         }
     }
 
-    fn report_all_stopped(&self, out: &mut Outbox) {
-        if self.leaving && self.hosted.is_empty() {
+    pub(super) fn report_all_stopped(&self, out: &mut Outbox) {
+        if self.leaving && self.hosted.is_empty() && self.retired.is_empty() {
             out.internal_event(InternalEvent::AllStopped);
         }
     }
@@ -483,7 +486,7 @@ fn with_jitter(wait: Duration, out: &mut Outbox) -> Duration {
     Duration::from_micros((micros - micros / 4).saturating_add(jitter))
 }
 
-fn set_phase(now: Now, hosted: &mut HostedAgent, phase: AgentPhase, out: &mut Outbox) {
+pub(super) fn set_phase(now: Now, hosted: &mut HostedAgent, phase: AgentPhase, out: &mut Outbox) {
     hosted.status.phase = phase;
     hosted.status.since = now.wall;
     publish_status(&hosted.spec.name, Some(&hosted.status), out);

@@ -25,7 +25,21 @@ impl Engine {
             Err(EngineError::Missing(_)) => {}
             result => return result.map(drop),
         }
-        log.show(LogStream::Host, format!("pulling the image {image}"));
+        self.pull(image, Some(log)).await
+    }
+
+    /// Pulls an image, also if the engine has one of that name.
+    pub(super) async fn pull(
+        &self,
+        image: &str,
+        log: Option<&InstanceLog>,
+    ) -> Result<(), EngineError> {
+        let show = |text: String| {
+            if let Some(log) = log {
+                log.show(LogStream::Host, text);
+            }
+        };
+        show(format!("pulling the image {image}"));
         let path = format!("/images/create?fromImage={}", with_tag(image));
         let mut body = self.request(Method::POST, &path, None).await?.into_body();
         let mut progress = PullProgress::default();
@@ -41,11 +55,12 @@ impl Engine {
                 }
             }
             if let (received, total @ 1..) = progress.mib() {
-                let text = format!("pulling the image {image}: {received} of {total} MiB");
-                log.show(LogStream::Host, text);
+                show(format!("pulling the image {image}: {received} of {total} MiB"));
             }
         }
-        log.write(LogStream::Host, format!("pulled the image {image}"));
+        if let Some(log) = log {
+            log.write(LogStream::Host, format!("pulled the image {image}"));
+        }
         Ok(())
     }
 }

@@ -78,3 +78,20 @@ async fn unremovable_container_does_not_block_the_next_start() {
 
     assert_eq!(requests.await.unwrap().len(), 3);
 }
+
+#[tokio::test]
+async fn digest_is_that_of_all_architectures_and_one_that_the_registry_has() {
+    let [own, index] = ["a", "b"].map(|digit| format!("sha256:{}", digit.repeat(64)));
+    let names = [&own, &index].map(|digest| format!("docker.io/library/nginx@{digest}"));
+    let description: &str = serde_json::json!({ "RepoDigests": names }).to_string().leak();
+    let not_found = r#"{"message":"manifest unknown"}"#;
+
+    for (pull, expected) in [(("200 OK", ""), Some(index)), (("404 Not Found", not_found), None)] {
+        let folder = tempfile::tempdir().unwrap();
+        let manifests = [r#"{"manifests":null}"#, r#"{"manifests":[{}]}"#];
+        let [single, list] = manifests.map(|body| ("200 OK", body));
+        let (engine, _requests) = engine(&folder, [("200 OK", description), single, list, pull]);
+
+        assert_eq!(engine.digest("nginx:1").await.unwrap(), expected);
+    }
+}

@@ -174,6 +174,11 @@ impl DataFolders {
         };
         let mut outcome = DataOutcome::Verified;
         if old_catalog.has_folder_for(start) {
+            if start.trial.is_some() {
+                // A failed trial returns to the last snapshot, which may lack changes made by hand.
+                let context = SnapshotContext::without_instance(SnapshotCause::Stopped);
+                self.snapshot(name, &mut folder, context)?;
+            }
             let result = self.update(name, open);
             if old_catalog.folder.as_ref().is_some_and(|folder| folder.is_open()) {
                 // A failed update, as on a full disk, is ignored here, because the stored catalog
@@ -328,6 +333,26 @@ impl DataFolders {
         let files = files_of(self.content.put_as_data(name, content).map_err(io::Error::other)?);
         let capture = self.capture(files, SnapshotContext::without_instance(cause))?;
         self.update(name, |catalog| catalog.put(self.node, start, &capture)).map(drop)
+    }
+
+    /// Records the files from before a failed trial as a new snapshot, with `start` as its parent.
+    /// Returns the start from that snapshot, or `start` itself if it undoes no trial.
+    pub(crate) fn undo_trial(&self, name: &Name, mut start: DataStart) -> io::Result<DataStart> {
+        let Some(trial) = start.trial_to_undo() else { return Ok(start) };
+        let _guard = self.guard();
+        let files = trial.before.map_or_else(|| self.store_empty_folder(name), Ok)?;
+        let context = SnapshotContext::without_instance(SnapshotCause::Restored);
+        let capture = self.capture(files, context)?;
+        self.update(name, |catalog| start = catalog.undo_trial(self.node, &start, &capture))?;
+        Ok(start)
+    }
+
+    fn store_empty_folder(&self, name: &Name) -> io::Result<SnapshotFiles> {
+        let agent_entry = self.agent_entry(name);
+        let _staging = agent_entry.staging.lock();
+        self.write_staged(name, None)?;
+        let path = self.agent_path(name).join(STAGED);
+        self.content.put_data(name, &path, &[], None).map(files_of).map_err(io::Error::other)
     }
 
     /// Keeps the files of a snapshot ready, so that a start writes only later changes. Does nothing
@@ -518,7 +543,14 @@ fn owner_of(name: &Name) -> String {
 }
 
 fn snapshot_trees(catalog: &Catalog) -> Vec<ContentId> {
-    catalog.snapshots.iter().map(|snapshot| snapshot.files.content).collect()
+    let mut trees: Vec<ContentId> = Vec::new();
+    let next_base = catalog.trial.and_then(|trial| trial.before).map(|files| files.content);
+    for tree in catalog.snapshots.iter().flat_map(DataSnapshot::trees).chain(next_base) {
+        if !trees.contains(&tree) {
+            trees.push(tree);
+        }
+    }
+    trees
 }
 
 fn files_of(summary: StoredFolder) -> SnapshotFiles {

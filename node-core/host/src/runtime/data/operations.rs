@@ -25,16 +25,19 @@ impl HostInner {
         snapshot: &DataSnapshot,
         sources: &[covey_types::NodeId],
     ) -> Result<(), FetchError> {
-        let SnapshotFiles { content, size, .. } = snapshot.files;
+        let size = snapshot.files.size;
         let to_fetch_error = |error: io::Error| FetchError::Store(error.to_string());
         let _guard = self.programs.folders.guard();
-        loop {
-            let result = self.programs.agent_api.fetch(content, sources.to_vec()).await;
-            let shed = || self.on_disk(move |folders| folders.shed_history(size));
-            if !matches!(result, Err(FetchError::Full(_)))
-                || !shed().await.map_err(to_fetch_error)?
-            {
-                break result?;
+        let trees: Vec<_> = snapshot.trees().collect();
+        for content in trees {
+            loop {
+                let result = self.programs.agent_api.fetch(content, sources.to_vec()).await;
+                let shed = || self.on_disk(move |folders| folders.shed_history(size));
+                if !matches!(result, Err(FetchError::Full(_)))
+                    || !shed().await.map_err(to_fetch_error)?
+                {
+                    break result?;
+                }
             }
         }
         let name = name.clone();

@@ -73,6 +73,7 @@ pub(super) fn agent(name: &str) -> AgentView {
         data: None,
         group: None,
         depends_on: Vec::new(),
+        updated: None,
     }
 }
 

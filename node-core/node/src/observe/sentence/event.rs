@@ -117,6 +117,11 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
         EventKind::AgentMoveRequested { name, to } => {
             sentence![origin, " requested a move of ", agent(name), " to ", to]
         }
+        EventKind::AgentUpdateRequested { name } => sentence![origin, " changed ", agent(name)],
+        EventKind::AgentUpdated { name } => sentence![agent(name), " was updated on ", origin],
+        EventKind::AgentUpdateFailed { name, reason } => {
+            sentence![agent(name), " could not be updated on ", origin, detail(reason.as_str())]
+        }
         EventKind::AgentRemoved { name } => sentence![origin, " removed ", agent(name)],
         EventKind::AgentPlaced { name, reason } => {
             let reason = match reason {
@@ -125,6 +130,7 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
                 PlacementReason::Restart => "restart",
                 PlacementReason::Requested => "requested",
                 PlacementReason::Relation => "a related agent stopped",
+                PlacementReason::Update => "another version",
             };
             sentence![agent(name), " starts on ", origin, ": ", reason]
         }

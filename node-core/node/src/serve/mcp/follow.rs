@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use covey_core::{Node, records::SharedValue};
+use covey_core::Node;
 use covey_os::task::Task;
 use covey_types::{
     Name,
@@ -158,10 +158,8 @@ impl McpServers {
 /// Returns the agents with an MCP server that should run.
 fn mcp_agents(node: &Node) -> BTreeSet<Name> {
     let should_run = |name: Name| node.agent(&name).is_some_and(|agent| agent.should_run);
-    let mcp_agent = |value: &SharedValue| {
-        let SharedValue::Spec(spec) = value else { return None };
-        let is_server = spec.runtime.serves_mcp(&spec.ports) && spec.instances().any(should_run);
-        is_server.then(|| spec.name.clone())
-    };
-    node.shared().iter().filter_map(|(_, value)| mcp_agent(value)).collect()
+    node.specs()
+        .filter(|spec| spec.runtime.serves_mcp(&spec.ports) && spec.instances().any(should_run))
+        .map(|spec| spec.name.clone())
+        .collect()
 }

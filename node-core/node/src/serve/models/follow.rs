@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, future::ready, time::Duration};
 
-use covey_core::{Node, records::SharedValue};
+use covey_core::Node;
 use covey_types::{Name, NodeId, certificate::Role};
 use serde::{Deserialize, Serialize};
 
@@ -69,8 +69,7 @@ async fn follow(base: Base, models: Models, rpc: NodeRpc) {
 /// Returns all agents of the cluster that serve models, with their budgets in tokens per day.
 fn budgets_of_servers(node: &Node) -> BTreeMap<Name, Option<u64>> {
     let mut budgets = BTreeMap::new();
-    for (_, value) in node.shared().iter() {
-        let SharedValue::Spec(spec) = value else { continue };
+    for spec in node.specs() {
         if spec.serves_models() {
             budgets.extend(spec.instances().map(|name| (name, spec.limits.tokens_per_day)));
         }

@@ -184,5 +184,5 @@ impl Disk {
 }
 
 fn start(from: Option<&DataSnapshot>) -> DataStart {
-    DataStart { set: SET, snapshot: from.cloned(), sources: Vec::new(), predecessor: None }
+    DataStart { snapshot: from.cloned(), ..DataStart::empty(SET) }
 }

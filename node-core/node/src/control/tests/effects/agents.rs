@@ -54,6 +54,23 @@ pub(super) async fn agents(person: &Person<'_>) {
     person.await_value(("agent.list", no_args), "/0/pin", person.id()).await;
 }
 
+/// Changes `adder` in a way that needs no restart, and undoes the change.
+pub(super) async fn versions(person: &Person<'_>) {
+    let name = json!({ "name": "adder" });
+    let first = person.run("agent.spec", name.clone()).await;
+    let mut spec = first.clone();
+    spec["restart"]["max_restarts"] = json!(9);
+
+    let changes = person.run("agent.update", json!({ "spec": spec })).await;
+    assert_eq!(changes, json!([{ "field": "restart.max_restarts", "before": "5", "after": "9" }]));
+    assert_eq!(person.run("agent.history", name.clone()).await[0]["changes"], changes);
+    person.run("agent.rollback", name.clone()).await;
+    assert_eq!(person.run("agent.spec", name.clone()).await, first);
+
+    let error = person.expect_error("agent.pull", name).await;
+    assert!(format!("{error:?}").contains("image has a tag"), "{error:?}");
+}
+
 pub(super) async fn topics(person: &Person<'_>) {
     let subscriber = json!({ "topic": "news", "agent": "adder" });
     let news = || ("topic.publish", json!({ "topic": "news", "body": 7 }));

@@ -1,0 +1,117 @@
+//! Changes of single fields of a specification, for `covey agent set`.
+
+use covey_types::agent::{AgentSpec, Container, Program, Runtime};
+use serde_json::{Map, Value};
+
+use crate::args::SetAgentArgs;
+
+/// Returns `spec` with the changes that the arguments name.
+pub(super) fn changed(mut spec: AgentSpec, args: &SetAgentArgs) -> Result<AgentSpec, String> {
+    spec.replicas = args.replicas.unwrap_or(spec.replicas);
+    if let Some(image) = &args.image {
+        let Runtime::Container(container) = &mut spec.runtime else {
+            return Err(needs_field(&spec, "a single container"));
+        };
+        container.image.clone_from(image);
+    }
+    if !(args.env.is_empty() && args.unset.is_empty() && args.command.is_empty()) {
+        let (Runtime::Program(Program { command, env, .. })
+        | Runtime::Container(Container { command, env, .. })) = &mut spec.runtime
+        else {
+            return Err(needs_field(&spec, "a program or a single container"));
+        };
+        for name in &args.unset {
+            env.remove(name).ok_or_else(|| format!("there is no variable {name}"))?;
+        }
+        env.extend(args.env.iter().cloned());
+        if !args.command.is_empty() {
+            command.clone_from(&args.command);
+        }
+    }
+    args.fields.iter().try_fold(spec, |spec, (field, text)| with_field(&spec, field, text))
+}
+
+fn needs_field(spec: &AgentSpec, kind: &str) -> String {
+    let example = "runtime.services.web.image=nginx:1";
+    format!("{} is not {kind}; name the field instead, as in `{example}`", spec.name)
+}
+
+/// Returns `spec` with a field set to `text`, which counts as JSON if the field accepts that.
+fn with_field(spec: &AgentSpec, field: &str, text: &str) -> Result<AgentSpec, String> {
+    if field == "name" {
+        return Err("an agent keeps its name".to_owned());
+    }
+    let unknown = || format!("a specification has no field {field}");
+    let attempt = |value: Value| {
+        let is_removal = value.is_null();
+        let mut tree = serde_json::to_value(spec).map_err(|error| error.to_string())?;
+        *place(&mut tree, field).ok_or_else(unknown)? = value;
+        let changed: AgentSpec =
+            serde_json::from_value(tree).map_err(|error| format!("{field}: {error}"))?;
+        // A runtime skips unknown fields, for the sake of later versions.
+        let mut tree = serde_json::to_value(&changed).map_err(|error| error.to_string())?;
+        let is_kept = is_removal || place(&mut tree, field).is_some_and(|value| !value.is_null());
+        if is_kept { Ok(changed) } else { Err(unknown()) }
+    };
+    let as_json = serde_json::from_str::<Value>(text).ok().and_then(|value| attempt(value).ok());
+    as_json.map_or_else(|| attempt(Value::from(text)), Ok)
+}
+
+/// Returns the value at a path, and adds the fields that are missing. An entry of a list is found by
+/// its name.
+fn place<'a>(tree: &'a mut Value, field: &str) -> Option<&'a mut Value> {
+    field.split('.').try_fold(tree, |value, key| {
+        if value.is_null() {
+            *value = Value::Object(Map::new());
+        }
+        match value {
+            Value::Object(fields) => Some(fields.entry(key).or_insert(Value::Null)),
+            Value::Array(entries) => entries
+                .iter_mut()
+                .find(|entry| entry.get("name").and_then(Value::as_str) == Some(key)),
+            Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => None,
+        }
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use covey_types::{
+        Name,
+        agent::{Port, difference},
+    };
+
+    use super::*;
+
+    #[test]
+    fn field_changes_alone_and_takes_text_or_json() {
+        for (field, text, expected) in [
+            ("limits.memory_mib", "1024", "limits.memory_mib: 512 → 1024"),
+            ("runtime.env.WORKERS", "4", "runtime.env.WORKERS: – → 4"),
+            ("ports.web.health.path", "/up", "ports.web.health.path: – → /up"),
+            ("runtime.command", r#"["a","b"]"#, "runtime.command: – → a b"),
+        ] {
+            let changes = difference::between(&spec(), &with_field(&spec(), field, text).unwrap());
+
+            assert_eq!(changes.iter().map(ToString::to_string).collect::<Vec<_>>(), [expected]);
+        }
+    }
+
+    #[test]
+    fn unknown_field_and_wrong_value_are_refused() {
+        for (field, text) in [
+            ("limits.memory", "1"),
+            ("runtime.comand", "a"),
+            ("ports.admin.number", "80"),
+            ("replicas", "many"),
+            ("name", "b"),
+        ] {
+            assert!(with_field(&spec(), field, text).is_err(), "{field}");
+        }
+    }
+
+    fn spec() -> AgentSpec {
+        let spec = AgentSpec::new(Name::new("a").unwrap(), Runtime::Program(Program::default()));
+        AgentSpec { ports: vec![Port::default()], ..spec }
+    }
+}

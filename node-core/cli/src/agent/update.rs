@@ -1,0 +1,178 @@
+//! Implements `covey agent set`, `history`, `rollback` and `pull`, and the wait for an update.
+
+use std::time::{Duration, Instant};
+
+use covey_core::node::{SpecVersionState, SpecVersionView};
+use covey_node::control::{
+    GetAgentHistory, GetAgentSpec, PullAgentImages, RollBackAgent, UpdateAgent,
+};
+use covey_os::clock;
+use covey_types::{
+    Name, NodeId,
+    agent::{AgentPhase, difference::FieldChange},
+};
+
+use super::{fields, instances, is_running};
+use crate::{
+    CliError, CliResult,
+    args::{StartArgs, UpdateTarget, UpdateVerb},
+    away,
+    client::{Client, RESPONSE_TIMEOUT},
+    node,
+    out::Out,
+    text,
+};
+
+/// Interval at which the state of an update is read; small against the trial of an instance.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+pub(super) async fn run(client: &Client, out: &Out, verb: UpdateVerb) -> CliResult<()> {
+    let (target, changes) = match verb {
+        UpdateVerb::History { name } => return history(client, out, name).await,
+        UpdateVerb::Set(args) => {
+            let name = args.target.name.clone();
+            away::confirm(client, out, &name).await?;
+            let spec = client.request(&GetAgentSpec { name }).await?;
+            let spec = fields::changed(spec, &args).map_err(CliError::Failed)?;
+            (args.target, client.request(&UpdateAgent { spec }).await?)
+        }
+        UpdateVerb::Rollback { target, number } => {
+            away::confirm(client, out, &target.name).await?;
+            let request = RollBackAgent { name: target.name.clone(), version: number };
+            (target, client.request(&request).await?)
+        }
+        UpdateVerb::Pull(target) => {
+            out.note(&format!("pulling the images of {} ...", target.name));
+            let request = PullAgentImages { name: target.name.clone() };
+            let limit = PullAgentImages::TIMEOUT + RESPONSE_TIMEOUT;
+            (target, client.request_within(&request, limit).await?)
+        }
+    };
+    report(client, out, &target, &changes).await
+}
+
+/// Prints the changes of an update, and its outcome.
+async fn report(
+    client: &Client,
+    out: &Out,
+    target: &UpdateTarget,
+    changes: &[FieldChange],
+) -> CliResult<()> {
+    let UpdateTarget { name, wait } = target;
+    changes.iter().for_each(|change| out.note(&change.to_string()));
+    let should_run = instances(client, name).await?.iter().any(|agent| agent.should_run);
+    let outcome = if changes.is_empty() {
+        format!("{name} is unchanged")
+    } else if !should_run {
+        format!("{name} gets the changes at its next start")
+    } else if wait.is_some_and(|wait| wait.is_zero()) {
+        format!("updating {name}")
+    } else {
+        wait_for_end(client, out, name, *wait).await?;
+        format!("{name} is updated")
+    };
+    out.result(&changes, || outcome);
+    Ok(())
+}
+
+/// Returns the number of the version that a start replaces; `None` for a new agent.
+pub(super) async fn version_to_replace(
+    client: &Client,
+    args: &StartArgs,
+    name: &Name,
+) -> Option<u32> {
+    if args.replace { Some(latest(client, name).await.ok()?.number) } else { None }
+}
+
+/// Prints the changes since `old_version`, and waits for the end of the update.
+pub(super) async fn follow(
+    client: &Client,
+    out: &Out,
+    name: &Name,
+    old_version: Option<u32>,
+    limit: Option<Duration>,
+) -> CliResult<()> {
+    let Some(old_version) = old_version else { return Ok(()) };
+    let version = latest(client, name).await?;
+    if version.number == old_version {
+        out.note(&format!("the specification of {name} is unchanged"));
+    } else {
+        version.changes.iter().for_each(|change| out.note(&change.to_string()));
+    }
+    wait_for_end(client, out, name, limit).await
+}
+
+/// Returns `true` if an instance from before a start cannot be the result of that start.
+pub(super) fn needs_new_instance(agent: &AgentView, pin: Option<NodeId>) -> bool {
+    !is_running(agent) || pin.is_some_and(|pin| agent.pin != Some(pin) && agent.node != Some(pin))
+}
+
+/// Returns the latest version of an agent.
+async fn latest(client: &Client, name: &Name) -> CliResult<SpecVersionView> {
+    let versions = client.request(&GetAgentHistory { name: name.clone() }).await?;
+    versions.into_iter().next().ok_or_else(|| CliError::Failed(format!("there is no agent {name}")))
+}
+
+/// Waits until the latest update of an agent has ended; fails if the update does.
+async fn wait_for_end(
+    client: &Client,
+    out: &Out,
+    name: &Name,
+    limit: Option<Duration>,
+) -> CliResult<()> {
+    let start = Instant::now();
+    let mut last_progress = String::new();
+    loop {
+        let pending = match latest(client, name).await?.state {
+            SpecVersionState::Updating { pending } => pending,
+            SpecVersionState::Failed { instance, reason } => {
+                return Err(CliError::Failed(format!(
+                    "the update of {instance} failed: {reason}\nthe previous version is in effect again"
+                )));
+            }
+            SpecVersionState::Current | SpecVersionState::Abandoned | SpecVersionState::Earlier => {
+                return Ok(());
+            }
+        };
+        let agents = instances(client, name).await?;
+        let next = agents.iter().find(|agent| pending.contains(&agent.id));
+        let progress = match next {
+            Some(agent) if !agent.should_run && agent.phase != Some(AgentPhase::Finished) => {
+                return Err(CliError::Failed(format!("{} was stopped", agent.id)));
+            }
+            Some(agent) if agent.node.is_none() && !agent.waiting.is_empty() => {
+                format!("{} has no node yet: {}", agent.id, agent.waiting.join("; "))
+            }
+            Some(agent) => format!("the new version of {} is on trial", agent.id),
+            None => format!("the new version of {name} is on trial"),
+        };
+        if limit.is_some_and(|limit| start.elapsed() >= limit) {
+            return Err(CliError::TimedOut(format!("timed out: {progress}")));
+        }
+        if progress != last_progress {
+            out.note(&format!("waiting: {progress} ..."));
+            last_progress = progress;
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+async fn history(client: &Client, out: &Out, name: Name) -> CliResult<()> {
+    let versions = client.request(&GetAgentHistory { name }).await?;
+    let names = node::names_for(client, out).await?;
+    let describe = |version: &SpecVersionView| {
+        let state = match &version.state {
+            SpecVersionState::Current => ", in effect".to_owned(),
+            SpecVersionState::Updating { .. } => ", on trial".to_owned(),
+            SpecVersionState::Failed { reason, .. } => format!(", failed: {reason}"),
+            SpecVersionState::Abandoned => ", abandoned".to_owned(),
+            SpecVersionState::Earlier => String::new(),
+        };
+        let (author, age) = (names.of(version.author), text::ago(clock::wall(), version.at));
+        let head = format!("version {}, by {author}, {age} ago{state}", version.number);
+        let changes = version.changes.iter().map(|change| format!("  {change}"));
+        std::iter::once(head).chain(changes).collect::<Vec<_>>().join("\n")
+    };
+    out.result(&versions, || versions.iter().map(describe).collect::<Vec<_>>().join("\n"));
+    Ok(())
+}

@@ -1,0 +1,144 @@
+//! History of the specification of an agent, and the problem of a failed update.
+
+use std::sync::Arc;
+
+use covey_types::{
+    agent::{
+        AgentSpec,
+        difference::{self, FieldChange},
+    },
+    alert::Subject,
+    ids::{Name, NodeId},
+    time::Wall,
+};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use crate::{
+    node::Node,
+    problems::{ProblemKind, ProblemView, Remedy},
+    supervision::{KnownVersion, Update, specs, versions_of},
+};
+
+/// Version of the specification of an agent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct SpecVersionView {
+    /// Number of the version, counted from 1.
+    pub number: u32,
+    /// Number of the version that was in effect before; `None` for the first one.
+    pub previous: Option<u32>,
+    /// Node whose user wrote the version.
+    pub author: NodeId,
+    pub at: Wall,
+    /// Differences from the previous version; empty if that is no longer kept.
+    pub changes: Vec<FieldChange>,
+    pub state: SpecVersionState,
+}
+
+/// State of a version.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case", tag = "kind")]
+pub enum SpecVersionState {
+    /// The version is in effect.
+    Current,
+    /// An update to the version goes on.
+    Updating {
+        /// Agent or replicas that have not passed their trial.
+        pending: Vec<Name>,
+    },
+    /// The update to the version has failed, and the previous version is in effect.
+    Failed {
+        /// Agent or replica that failed its trial.
+        instance: Name,
+        reason: String,
+    },
+    /// The update to the version had failed or not ended when the next version was written.
+    Abandoned,
+    /// A later version has replaced this one.
+    Earlier,
+}
+
+impl Node {
+    /// Returns the kept versions of an agent's specification, the latest first; none for an unknown
+    /// agent. Replicas share one history.
+    #[must_use]
+    pub fn spec_versions(&self, name: &Name) -> Vec<SpecVersionView> {
+        let Some(spec) = self.spec(name) else { return Vec::new() };
+        let versions = versions_of(&self.gossip, &spec.name);
+        let update = Update::of(&self.gossip, &spec.name);
+        let failed_update = update.filter(|update| update.failure().is_some());
+        let fallback = failed_update.and_then(|update| update.fallback());
+        let view = |version: &KnownVersion<'_>| {
+            let base = versions.iter().find(|base| Some(base.number) == version.previous);
+            let state = match versions.iter().find(|next| next.number > version.number) {
+                None => update.map_or(SpecVersionState::Current, latest_state),
+                Some(_) if fallback.is_some_and(|fallback| fallback.number == version.number) => {
+                    SpecVersionState::Current
+                }
+                Some(next) if next.previous.is_some_and(|previous| previous < version.number) => {
+                    SpecVersionState::Abandoned
+                }
+                Some(_) => SpecVersionState::Earlier,
+            };
+            let changes = base.map(|base| difference::between(base.spec, version.spec));
+            SpecVersionView {
+                number: version.number,
+                previous: version.previous,
+                author: version.written.node,
+                at: version.written.wall,
+                changes: changes.unwrap_or_default(),
+                state,
+            }
+        };
+        versions.iter().rev().map(view).collect()
+    }
+
+    /// Returns the specification of a kept version of an agent.
+    #[must_use]
+    pub fn spec_version(&self, name: &Name, number: u32) -> Option<&Arc<AgentSpec>> {
+        let versions = versions_of(&self.gossip, &self.spec(name)?.name);
+        versions.into_iter().find(|version| version.number == number).map(|version| version.spec)
+    }
+
+    /// Returns the specifications that are in effect, ordered by name.
+    pub fn specs(&self) -> impl Iterator<Item = &Arc<AgentSpec>> {
+        specs(&self.gossip)
+    }
+
+    /// Returns [`AgentView::updated`](super::AgentView::updated) under the name of a specification.
+    pub(super) fn update_time(&self, name: &Name) -> Option<Wall> {
+        let update = Update::of(&self.gossip, name)?;
+        let fallback = update.failure().and_then(|_| update.fallback());
+        Some(fallback.map_or(update.id, |fallback| fallback.written).wall)
+    }
+
+    /// Returns a problem for each agent whose latest update has failed.
+    pub(super) fn update_problems(&self) -> Vec<ProblemView> {
+        let problem = |spec: &Arc<AgentSpec>| {
+            let failure = Update::of(&self.gossip, &spec.name)?.failure()?;
+            let instance = spec.instances().next()?;
+            let text = format!("The update of {} failed", spec.name);
+            let detail = format!(
+                "The previous version is in effect again. The new one: {}",
+                failure.reason.as_str()
+            );
+            let subject = Subject::Agent(instance.clone());
+            let problem = ProblemView::new(ProblemKind::UpdateFailed, subject, text);
+            Some(problem.detail(detail).remedy(Remedy::view_versions(&instance)))
+        };
+        self.specs().filter_map(problem).collect()
+    }
+}
+
+fn latest_state(update: Update<'_>) -> SpecVersionState {
+    if let Some(failure) = update.failure() {
+        let reason = failure.reason.as_str().to_owned();
+        return SpecVersionState::Failed { instance: failure.instance.clone(), reason };
+    }
+    let pending = update.pending();
+    if pending.is_empty() {
+        SpecVersionState::Current
+    } else {
+        SpecVersionState::Updating { pending }
+    }
+}

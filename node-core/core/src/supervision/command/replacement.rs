@@ -1,0 +1,126 @@
+//! Commands that replace the specification of an existing agent.
+
+use covey_types::{
+    agent::{AgentSpec, Intent, image::ImageDigests},
+    certificate::Role,
+    event::EventKind,
+    ids::{Name, NodeId},
+};
+
+use super::{
+    AgentOrder, NamedTarget, delete_replica_intents, remove_assignments, resolve_target,
+    write_intent,
+};
+use crate::{
+    gossip::GossipState,
+    outbox::{CommandError, Outbox},
+    supervision::{LocalView, Supervision, Update, owner_of, spec_of, versions},
+};
+
+impl AgentOrder {
+    /// Returns the order that replaces the specification of an agent, and keeps its pin. A stopped
+    /// agent stays stopped.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`CommandError::NoAgent`] if the agent is unknown.
+    pub(crate) fn update(spec: AgentSpec, gossip: &GossipState) -> Result<Self, CommandError> {
+        let Intent { pin, run, .. } = resolve_target(&spec.name, gossip)?.intent;
+        Ok(Self { spec, pin, replace: true, run })
+    }
+}
+
+impl Supervision {
+    /// Replaces an agent. `restart` is the intent that would restart all its instances at once.
+    ///
+    /// An agent that runs keeps its intent if possible, so that only the update changes instances.
+    pub(super) fn replace_agent(
+        &self,
+        mut spec: AgentSpec,
+        restart: Intent,
+        previous: &NamedTarget,
+        view: LocalView<'_>,
+        out: &mut Outbox,
+    ) -> Result<(), CommandError> {
+        let Intent { owner: actor, pin, .. } = restart;
+        let (gossip, name) = (view.gossip, spec.name.clone());
+        spec.runtime.clear_stale_digests(&previous.spec.runtime);
+        spec.runtime.fill_digests(&previous.spec.runtime.digests());
+        let update = Update::of(gossip, &name);
+        let is_active = |instance: Name| {
+            self.holder(&instance, view).is_some_and(|(_, status)| status.phase.is_active())
+        };
+        let is_up = restart.run && previous.intent.run && previous.spec.instances().any(is_active);
+        let keeps_pin = pin == previous.intent.pin;
+        // The same specification from another user changes the owner only if there is a reason.
+        let keeps_owner = owner_of(gossip, &name).is_some_and(|owner| {
+            owner == actor || is_up && keeps_pin && view.roster.role(owner) >= Some(Role::Operator)
+        });
+        let is_unchanged = keeps_owner
+            && spec == *previous.spec
+            && update.is_none_or(|update| update.failure().is_none());
+        let is_worth_guarding = is_up
+            || previous.spec.data.is_some()
+            || update.is_some_and(|update| !update.is_complete());
+        let is_guarded =
+            is_worth_guarding && versions::next_fallback(gossip, &name, actor).is_some();
+        let keeps_instances =
+            is_up && restart.data_set == previous.intent.data_set && (is_unchanged || is_guarded);
+        // A chosen node that is off does not keep a user from changing the agent.
+        let is_pin_off = pin.is_some_and(|node| !view.membership.is_present(node));
+        if !(keeps_instances && keeps_pin && (is_unchanged || is_pin_off)) {
+            self.check_pin(&spec, &name, &restart, view)?;
+        }
+
+        if keeps_instances && keeps_pin {
+            let is_dropped = |replica: &&Name| spec.instances().all(|kept| kept != **replica);
+            let dropped: Vec<Name> =
+                previous.replicas_with_intent.iter().filter(is_dropped).cloned().collect();
+            delete_replica_intents(&dropped, out);
+        } else if keeps_instances && is_unchanged {
+            self.pin(name.clone(), pin, view, out)?;
+        }
+        let changes_intent = !keeps_instances || !keeps_pin && !is_unchanged;
+        if !is_unchanged && (is_guarded || !restart.run) {
+            out.event_by(actor, EventKind::AgentUpdateRequested { name: name.clone() });
+        } else if restart.run {
+            out.event_by(actor, EventKind::AgentStartRequested { name: name.clone() });
+        }
+        if changes_intent || !is_unchanged {
+            remove_assignments(&previous.spec, gossip, out);
+        }
+        if !is_unchanged {
+            versions::write_next(spec, actor, is_guarded, gossip, out);
+        }
+        if changes_intent {
+            let only_unpins = keeps_instances && pin.is_none();
+            let intent = if only_unpins { Intent { pin, ..previous.intent } } else { restart };
+            delete_replica_intents(&previous.replicas_with_intent, out);
+            write_intent(name, intent, out);
+        }
+        Ok(())
+    }
+
+    /// Adds `digests` to the images of an agent of `actor`, without a new version or a restart.
+    ///
+    /// Does nothing during an update, whose instances may run other images, or before this node has
+    /// synchronized, when it could overwrite a later specification.
+    pub(crate) fn fix_images(
+        &self,
+        actor: NodeId,
+        name: &Name,
+        digests: &ImageDigests,
+        gossip: &GossipState,
+        out: &mut Outbox,
+    ) {
+        let Some(present) = spec_of(gossip, name) else { return };
+        let mut spec = AgentSpec::clone(present);
+        spec.runtime.fill_digests(digests);
+        let is_at_rest =
+            self.is_settled() && Update::of(gossip, name).is_none_or(|update| update.is_complete());
+        let is_own = owner_of(gossip, name) == Some(actor);
+        if is_at_rest && is_own && spec != **present && spec.check().is_ok() {
+            versions::rewrite_latest(spec, gossip, out);
+        }
+    }
+}

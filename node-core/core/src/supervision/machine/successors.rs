@@ -1,0 +1,142 @@
+//! Steps of an update on this node, and the instances that run beside that of an agent meanwhile.
+
+use std::{sync::Arc, time::Duration};
+
+use covey_types::{
+    agent::{AgentPhase, AgentSpec, ExitReason},
+    event::{EventKind, PlacementReason},
+    ids::{Epoch, Name},
+    time::{Instant, Now},
+};
+
+use super::instances::set_phase;
+use crate::{
+    outbox::{Effect, HostReport, InternalEvent, Outbox},
+    records::{SharedKey, SharedValue},
+    supervision::{Successor, SuccessorStage, Supervision, rollout::UpdateStep},
+};
+
+/// Instance that has lost its place to another one on this node, and has not ended yet.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct RetiredInstance {
+    /// Time at which the instance is stopped; `None` afterwards.
+    pub(super) stops_at: Option<Instant>,
+    grace: Duration,
+}
+
+impl Supervision {
+    pub(super) fn execute_update(
+        &mut self,
+        now: Now,
+        name: &Name,
+        step: UpdateStep,
+        out: &mut Outbox,
+    ) {
+        match step {
+            UpdateStep::Adopt(spec) => {
+                if let Some(hosted) = self.hosted.get_mut(name) {
+                    hosted.spec = spec;
+                }
+            }
+            UpdateStep::Replace(spec) => self.replace_instance(now, name, spec, out),
+            UpdateStep::StartSuccessor(spec) => {
+                let Some(hosted) = self.hosted.get_mut(name) else { return };
+                let epoch = out.epoch(now);
+                out.effect(Effect::StartAgent { spec: Arc::clone(&spec), epoch, token: None });
+                hosted.successor = Some(Successor { spec, epoch, stage: SuccessorStage::Starting });
+            }
+            UpdateStep::CancelSuccessor => self.cancel_successor(name, out),
+            UpdateStep::Switch => self.switch_to_successor(now, name, out),
+            UpdateStep::Pass(update) => {
+                out.event(EventKind::AgentUpdated { name: name.clone() });
+                let value = SharedValue::UpdatePass(Arc::new(update));
+                out.write_shared(SharedKey::UpdatePass(name.clone()), value);
+            }
+            UpdateStep::Fail(failure) => failure.publish(out),
+        }
+        // The next step may be due without any further change.
+        self.dirty.insert(name.clone());
+        self.waiting.insert(name.clone());
+    }
+
+    /// Stops the instance of an agent, and starts one of `spec` afterwards.
+    fn replace_instance(&mut self, now: Now, name: &Name, spec: Arc<AgentSpec>, out: &mut Outbox) {
+        let Some(hosted) = self.hosted.get_mut(name) else { return };
+        let grace = hosted.spec.stop_grace();
+        hosted.spec = spec;
+        hosted.status.restarts = 0;
+        hosted.status.exit_times.clear();
+        self.end_instance(now, name, Some(PlacementReason::Update), grace, out);
+    }
+
+    /// Makes the successor the instance of its agent. The former instance finishes its requests.
+    fn switch_to_successor(&mut self, now: Now, name: &Name, out: &mut Outbox) {
+        let Some(hosted) = self.hosted.get_mut(name) else { return };
+        let Some(Successor { spec, epoch, stage: SuccessorStage::Running(since) }) =
+            hosted.successor.take()
+        else {
+            return;
+        };
+        let stops_at = Some(now.at + Self::FINISH_TIME);
+        let former = RetiredInstance { stops_at, grace: hosted.spec.stop_grace() };
+        self.retired.insert((name.clone(), hosted.status.epoch), former);
+        hosted.spec = Arc::clone(&spec);
+        hosted.running_since = Some(since);
+        hosted.status.epoch = epoch;
+        hosted.status.restarts = 0;
+        hosted.status.exit_times.clear();
+        set_phase(now, hosted, AgentPhase::Running, out);
+        // The new claim replaces the former one, so the name has an owner at every moment.
+        out.internal_event(InternalEvent::AgentRunning(spec, epoch));
+        let (reason, next) = (ExitReason::Stopped, AgentPhase::Stopping);
+        out.event(EventKind::AgentExited { name: name.clone(), reason, next });
+        out.event(EventKind::AgentPlaced { name: name.clone(), reason: PlacementReason::Update });
+        out.event(EventKind::AgentStarted { name: name.clone() });
+    }
+
+    /// Stops the successor of an instance, if it has one. A successor never outlasts its
+    /// predecessor, because a later instance would have a higher epoch (S2).
+    pub(super) fn cancel_successor(&mut self, name: &Name, out: &mut Outbox) {
+        let successor = self.hosted.get_mut(name).and_then(|hosted| hosted.successor.take());
+        let Some(Successor { spec, epoch, stage }) = successor else { return };
+        if !matches!(stage, SuccessorStage::Ended(_)) {
+            let grace = spec.stop_grace();
+            self.retired.insert((name.clone(), epoch), RetiredInstance { stops_at: None, grace });
+            out.effect(Effect::StopAgent { name: name.clone(), epoch, grace });
+        }
+    }
+
+    /// Handles a report of the host about a successor or a retired instance.
+    pub(super) fn on_other_instance(
+        &mut self,
+        now: Now,
+        name: &Name,
+        epoch: Epoch,
+        report: HostReport,
+        out: &mut Outbox,
+    ) {
+        let successor = self.hosted.get_mut(name).and_then(|hosted| hosted.successor.as_mut());
+        if let Some(successor) = successor.filter(|successor| successor.epoch == epoch) {
+            successor.stage = match report {
+                HostReport::Started => SuccessorStage::Running(now.at),
+                HostReport::Exited(exit) => SuccessorStage::Ended(exit),
+            };
+            self.dirty.insert(name.clone());
+        } else if matches!(report, HostReport::Exited(_))
+            && self.retired.remove(&(name.clone(), epoch)).is_some()
+        {
+            out.internal_event(InternalEvent::AgentGone(name.clone(), epoch));
+            self.report_all_stopped(out);
+        }
+    }
+
+    /// Stops the retired instances that had the time to finish their requests.
+    pub(super) fn stop_retired_instances(&mut self, now: Now, out: &mut Outbox) {
+        for ((name, epoch), retired) in &mut self.retired {
+            if retired.stops_at.take_if(|at| *at <= now.at).is_some() {
+                let (name, epoch, grace) = (name.clone(), *epoch, retired.grace);
+                out.effect(Effect::StopAgent { name, epoch, grace });
+            }
+        }
+    }
+}

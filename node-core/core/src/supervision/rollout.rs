@@ -1,0 +1,163 @@
+//! Decisions of this node about its instances during an update.
+
+use std::sync::Arc;
+
+use covey_types::{
+    agent::{AgentExit, AgentPhase, AgentSpec},
+    hlc::Stamp,
+    ids::Name,
+    time::Instant,
+};
+
+use crate::supervision::{
+    DecisionInputs, DesiredState, HostedAgent, Successor, SuccessorStage, TRIAL_TIME, TargetChoice,
+    Update,
+    decision::Decision,
+    needs_restart,
+    start_failure::start_failure,
+    update::{FailedTrial, may_share_node},
+};
+
+/// Step of this node in the update of an instance.
+#[derive(Clone, Debug)]
+pub(super) enum UpdateStep {
+    /// Keeps the instance running under a specification that needs no restart.
+    Adopt(Arc<AgentSpec>),
+    /// Stops the instance, and then starts one of this specification.
+    Replace(Arc<AgentSpec>),
+    /// Starts an instance of this specification beside the present one.
+    StartSuccessor(Arc<AgentSpec>),
+    /// Stops the successor, and keeps the present instance.
+    CancelSuccessor,
+    /// Passes the name to the successor.
+    Switch,
+    /// Records that the instance has passed the trial of this update.
+    Pass(Stamp),
+    /// Ends the update.
+    Fail(FailedTrial),
+}
+
+impl DecisionInputs<'_> {
+    /// Returns the verdict on an instance of the new version, once its trial has ended.
+    pub(super) fn judge_trial(
+        &self,
+        hosted: &HostedAgent,
+        desired: &DesiredState<'_>,
+    ) -> Option<Decision> {
+        let update =
+            self.trial_of(desired).filter(|_| !needs_restart(&hosted.spec, desired.spec))?;
+        let exit = hosted.status.last_exit.as_ref();
+        let step = match hosted.status.phase {
+            AgentPhase::Running | AgentPhase::Migrating
+                if hosted.running_since.is_some_and(|since| self.has_run_long_enough(since)) =>
+            {
+                UpdateStep::Pass(update.id)
+            }
+            AgentPhase::Finished if exit.is_none_or(|exit| exit.reason.is_clean()) => {
+                UpdateStep::Pass(update.id)
+            }
+            AgentPhase::BackingOff | AgentPhase::Failed | AgentPhase::Finished => {
+                let reason = exit.map(AgentExit::cause).unwrap_or_default();
+                UpdateStep::Fail(update.verdict(&desired.name, &reason))
+            }
+            AgentPhase::Running
+            | AgentPhase::Migrating
+            | AgentPhase::Starting
+            | AgentPhase::Arriving
+            | AgentPhase::Stopping => return None,
+        };
+        Some(Decision::Update(step))
+    }
+
+    /// Ends an update whose version no node can run. The node with the last attempt reports that.
+    pub(super) fn judge_unplaced(&self, desired: &DesiredState<'_>) -> Option<Decision> {
+        let update = self.trial_of(desired)?;
+        let own_failure = start_failure(self.view.gossip, desired, self.me)?;
+        let (_, exit) = self.failure(desired).filter(|(at, _)| *at == own_failure.at)?;
+        Some(Decision::Update(UpdateStep::Fail(update.verdict(&desired.name, &exit.cause()))))
+    }
+
+    /// Decides about an instance that may keep running, and may be of another version.
+    pub(super) fn advance_update(
+        &self,
+        hosted: &HostedAgent,
+        desired: &DesiredState<'_>,
+    ) -> Decision {
+        let wanted = desired.instance_spec();
+        if let Some(successor) = &hosted.successor {
+            return self.decide_successor(successor, wanted, desired);
+        }
+        let is_on_trial = self.trial_of(desired).is_some();
+        if Arc::ptr_eq(&hosted.spec, &wanted) || hosted.spec == wanted {
+            return if is_on_trial { Decision::Wait } else { Decision::Nothing };
+        }
+        let phase = hosted.status.phase;
+        let is_leaving_node = phase == AgentPhase::Migrating
+            || phase == AgentPhase::Stopping && hosted.restart_reason.is_none();
+        // Without an update, the generation of the intent brings the change.
+        if is_leaving_node || Update::of(self.view.gossip, &desired.spec.name).is_none() {
+            return Decision::Nothing;
+        }
+        let is_outdated = needs_restart(&hosted.spec, &wanted);
+        let runs = phase == AgentPhase::Running;
+        if is_outdated && is_on_trial && runs && self.awaits_turn(desired) {
+            return Decision::Wait;
+        }
+        if self.is_refused(desired) {
+            return Decision::Stop;
+        }
+        Decision::Update(if !is_outdated {
+            UpdateStep::Adopt(wanted)
+        } else if runs && may_share_node(&hosted.spec) && may_share_node(&wanted) {
+            UpdateStep::StartSuccessor(wanted)
+        } else {
+            UpdateStep::Replace(wanted)
+        })
+    }
+
+    fn decide_successor(
+        &self,
+        successor: &Successor,
+        wanted: Arc<AgentSpec>,
+        desired: &DesiredState<'_>,
+    ) -> Decision {
+        if needs_restart(&successor.spec, &wanted) {
+            return Decision::Update(UpdateStep::CancelSuccessor);
+        }
+        Decision::Update(match (&successor.stage, self.trial_of(desired)) {
+            (SuccessorStage::Starting, _) => return Decision::Nothing,
+            (SuccessorStage::Running(since), Some(_)) if !self.has_run_long_enough(*since) => {
+                return Decision::Wait;
+            }
+            (SuccessorStage::Running(_), _) => UpdateStep::Switch,
+            (SuccessorStage::Ended(exit), Some(update)) => {
+                UpdateStep::Fail(update.verdict(&desired.name, &exit.cause()))
+            }
+            // The fallback itself has failed, so the restart rule takes over.
+            (SuccessorStage::Ended(_), None) => UpdateStep::Replace(wanted),
+        })
+    }
+
+    /// Returns the update in whose trial an instance is, or will be at its turn.
+    fn trial_of(&self, desired: &DesiredState<'_>) -> Option<Update<'_>> {
+        Update::of(self.view.gossip, &desired.spec.name)
+            .filter(|update| update.is_on_trial(&desired.name))
+    }
+
+    fn has_run_long_enough(&self, since: Instant) -> bool {
+        self.view.now.at.since(since) >= TRIAL_TIME
+    }
+
+    /// Returns `true` if a replica with a lower number has not passed its trial (S12). A replica
+    /// that no node may run holds up no other.
+    fn awaits_turn(&self, desired: &DesiredState<'_>) -> bool {
+        let Some(update) = self.trial_of(desired) else { return false };
+        let can_take_turn = |name: &Name| {
+            self.holder(name).is_some()
+                || self.desired_state(name).is_some_and(|sibling| {
+                    !matches!(self.choose(&sibling, true), TargetChoice::Nowhere(_))
+                })
+        };
+        update.pending().iter().take_while(|name| **name != desired.name).any(can_take_turn)
+    }
+}

@@ -1,0 +1,169 @@
+//! Versions of a specification: the history, and the writes that add to it.
+
+use std::sync::Arc;
+
+use covey_types::{
+    agent::{AgentSpec, RuntimeKind},
+    hlc::Stamp,
+    ids::{Name, NodeId},
+};
+
+use crate::{
+    gossip::GossipState,
+    outbox::Outbox,
+    records::{SharedKey, SharedValue, SpecVersion, UpdateRecord},
+    supervision::Update,
+};
+
+/// Version of a specification, as this node knows it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct KnownVersion<'a> {
+    /// Slot in the history; `None` for a latest specification that the history lacks.
+    slot: Option<u8>,
+    /// Time and signer.
+    pub(crate) written: Stamp,
+    pub(crate) number: u32,
+    /// Number of the version that was in effect before.
+    pub(crate) previous: Option<u32>,
+    pub(crate) spec: &'a Arc<AgentSpec>,
+}
+
+/// Returns the specification that a user wrote last under exactly this name, with its stamp. After
+/// a failed update, another one is in effect: see [`spec_of`](super::spec_of).
+pub(super) fn written_spec<'a>(
+    gossip: &'a GossipState,
+    name: &Name,
+) -> Option<(Stamp, &'a Arc<AgentSpec>)> {
+    let key = SharedKey::Spec(name.clone());
+    let SharedValue::Spec(spec) = gossip.shared().get(&key)? else { return None };
+    Some((gossip.shared().stamp(&key)?, spec))
+}
+
+/// Returns the versions in the slots of the history, oldest first.
+pub(super) fn stored_versions<'a>(gossip: &'a GossipState, name: &Name) -> Vec<KnownVersion<'a>> {
+    let read = |slot: u8| {
+        let key = SharedKey::SpecVersion(name.clone(), slot);
+        let SharedValue::SpecVersion(version) = gossip.shared().get(&key)? else { return None };
+        Some(KnownVersion {
+            slot: Some(slot),
+            written: gossip.shared().stamp(&key)?,
+            number: version.number,
+            previous: version.previous,
+            spec: &version.spec,
+        })
+    };
+    let mut versions: Vec<_> = (0..SpecVersion::CAPACITY).filter_map(read).collect();
+    versions.sort_by_key(|version| (version.number, version.written));
+    versions
+}
+
+/// Returns all versions of an agent, oldest first; the last one is its latest specification.
+pub(crate) fn versions_of<'a>(gossip: &'a GossipState, name: &Name) -> Vec<KnownVersion<'a>> {
+    let Some((written, spec)) = written_spec(gossip, name) else { return Vec::new() };
+    let mut versions = stored_versions(gossip, name);
+    let last = versions.last().copied();
+    if last.is_none_or(|last| last.written.node != written.node || last.spec != spec) {
+        let previous = last.map(|last| last.number);
+        let number = previous.unwrap_or(0).saturating_add(1);
+        versions.push(KnownVersion { slot: None, written, number, previous, spec });
+    }
+    versions
+}
+
+/// Returns the version to which the next update of an agent falls back, if `actor` writes it.
+///
+/// A version that the history lacks is added under the signature of `actor`. That must not turn the
+/// program of another user into one of `actor`.
+pub(super) fn next_fallback<'a>(
+    gossip: &'a GossipState,
+    name: &Name,
+    actor: NodeId,
+) -> Option<KnownVersion<'a>> {
+    let unfinished = Update::of(gossip, name).filter(|update| !update.is_complete());
+    let fallback = unfinished.and_then(|update| update.fallback());
+    fallback.or_else(|| versions_of(gossip, name).pop()).filter(|version| {
+        version.slot.is_some()
+            || version.written.node == actor
+            || version.spec.runtime.kind() == RuntimeKind::Builtin
+    })
+}
+
+/// Writes the specification of a new agent.
+pub(super) fn write_first(spec: AgentSpec, gossip: &GossipState, out: &mut Outbox) {
+    let spec = Arc::new(spec);
+    // A removal that was concurrent with an update leaves a version behind.
+    delete_versions(&spec.name, gossip, out);
+    // Builtin agents come in thousands, and `next_fallback` adds their first version when needed.
+    if spec.runtime.kind() != RuntimeKind::Builtin {
+        write_version(0, 1, None, &spec, out);
+    }
+    out.write_shared(SharedKey::Spec(spec.name.clone()), SharedValue::Spec(spec));
+}
+
+/// Writes the next specification of an agent. With `is_guarded`, it takes effect by an update that
+/// can fall back.
+pub(super) fn write_next(
+    spec: AgentSpec,
+    actor: NodeId,
+    is_guarded: bool,
+    gossip: &GossipState,
+    out: &mut Outbox,
+) {
+    let name = spec.name.clone();
+    let spec = Arc::new(spec);
+    let versions = versions_of(gossip, &name);
+    let fallback = next_fallback(gossip, &name, actor);
+    let previous = fallback.map(|fallback| fallback.number);
+    let is_free = |slot: &u8| versions.iter().all(|version| version.slot != Some(*slot));
+    let evictable = versions.iter().filter(|version| Some(version.number) != previous);
+    let mut slots = (0..SpecVersion::CAPACITY)
+        .filter(is_free)
+        .chain(evictable.filter_map(|version| version.slot));
+    if let Some(unrecorded) = fallback.filter(|fallback| fallback.slot.is_none())
+        && let Some(slot) = slots.next()
+    {
+        write_version(slot, unrecorded.number, unrecorded.previous, unrecorded.spec, out);
+    }
+    if let Some(slot) = slots.next() {
+        let number = versions.last().map_or(0, |last| last.number).saturating_add(1);
+        write_version(slot, number, previous, &spec, out);
+    }
+    out.write_shared(SharedKey::Spec(name.clone()), SharedValue::Spec(spec));
+    if is_guarded && let Some(((replaces, _), fallback)) = written_spec(gossip, &name).zip(previous)
+    {
+        let unfinished_since =
+            Update::of(gossip, &name).and_then(|update| update.unfinished_since());
+        let record = UpdateRecord { replaces, fallback, unfinished_since };
+        out.write_shared(SharedKey::Update(name), SharedValue::Update(Arc::new(record)));
+    }
+}
+
+/// Replaces the latest specification of an agent without adding a version.
+pub(super) fn rewrite_latest(spec: AgentSpec, gossip: &GossipState, out: &mut Outbox) {
+    let spec = Arc::new(spec);
+    if let Some(KnownVersion { slot: Some(slot), number, previous, .. }) =
+        versions_of(gossip, &spec.name).pop()
+    {
+        write_version(slot, number, previous, &spec, out);
+    }
+    out.write_shared(SharedKey::Spec(spec.name.clone()), SharedValue::Spec(spec));
+}
+
+/// Deletes the history of an agent.
+pub(super) fn delete_versions(name: &Name, gossip: &GossipState, out: &mut Outbox) {
+    for slot in stored_versions(gossip, name).iter().filter_map(|version| version.slot) {
+        out.write_shared(SharedKey::SpecVersion(name.clone(), slot), SharedValue::Deleted);
+    }
+}
+
+fn write_version(
+    slot: u8,
+    number: u32,
+    previous: Option<u32>,
+    spec: &Arc<AgentSpec>,
+    out: &mut Outbox,
+) {
+    let version = Arc::new(SpecVersion { number, previous, spec: Arc::clone(spec) });
+    let key = SharedKey::SpecVersion(spec.name.clone(), slot);
+    out.write_shared(key, SharedValue::SpecVersion(version));
+}
