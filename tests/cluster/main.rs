@@ -141,6 +141,8 @@ mod traffic;
 #[cfg(test)]
 mod two_computers;
 #[cfg(test)]
+mod updates;
+#[cfg(test)]
 mod versions;
 #[cfg(test)]
 mod witness;

@@ -85,4 +85,6 @@ mod supervision;
 #[cfg(test)]
 mod takeover;
 #[cfg(test)]
+mod updates;
+#[cfg(test)]
 mod year;
