@@ -14,6 +14,7 @@ mod nginx;
 mod rates;
 mod sockets;
 mod stream;
+mod update;
 mod waiting;
 
 use std::{
@@ -81,6 +82,7 @@ pub(super) async fn measure(report: &mut Report, peers: bool) -> Result<(), Benc
     sockets::measure(report, gateway, &local_service).await?;
     sockets::upload(report, gateway, remote_node, &remote_service).await?;
     drop(nodes);
+    update::measure(report).await?;
     loss::measure(report).await
 }
 

@@ -105,7 +105,7 @@ async fn check_runs_on(gateway: &Node, replica: &str, host_node: &Node) -> Resul
 
 /// Sends requests at a fixed interval, each over a new connection. Returns the number of failed
 /// requests, and the longest time to a response.
-async fn send_requests(target: Target) -> (usize, Duration) {
+pub(super) async fn send_requests(target: Target) -> (usize, Duration) {
     let mut requests = JoinSet::new();
     let mut ticker = interval(INTERVAL);
     for _ in 0..REQUESTS {
