@@ -153,7 +153,10 @@ async function prepareThree({ nodes }) {
       HEAT,
       ...subjects.map((subject) => ["metrics.get", { subject, ...SERIES }]),
       ...["planner-3", "counter-1", "notes", "site"].flatMap((name) =>
-        ["agent.spec", "data.history"].map((command) => [command, { name }]),
+        ["agent.spec", "agent.history", "data.history"].map((command) => [
+          command,
+          { name },
+        ]),
       ),
       ...["agent.explain", "agent.lease", "agent.logs", "agent.methods"].map(
         (command) => [command, { name: "planner-3" }],

@@ -18,6 +18,7 @@
   import Specification from "$features/agents/Specification.svelte";
   import Survival from "$features/agents/Survival.svelte";
   import Tools from "$features/agents/Tools.svelte";
+  import Versions from "$features/agents/Versions.svelte";
   import ConnectAssistant from "$features/assistants/ConnectAssistant.svelte";
   import Snapshots from "$features/data/Snapshots.svelte";
   import { acceptsMessages, servesMcp, statusOf } from "$lib/format/agent";
@@ -66,6 +67,7 @@
     ...(hasMessages || hasTools ? [{ value: "try", label: hasTools ? "Tools" : "Try it" }] : []),
     ...(hasData ? [{ value: "data", label: "Data" }] : []),
     { value: "activity", label: "Activity" },
+    { value: "versions", label: "Versions" },
     { value: "settings", label: "Settings" },
   ]);
   const tab = $derived(
@@ -75,8 +77,8 @@
   const logName = $derived(
     (group?.agents.find((copy) => copy.id === route().query["copy"]) ?? agent)?.id ?? id,
   );
-  /** Changes when a new instance starts, as after an edit, which reloads the specification. */
-  const instanceKey = $derived(agent && `${specName} ${agent.since ?? ""}`);
+  /** Changes with each new instance and each new version, which reloads the specification. */
+  const instanceKey = $derived(agent && `${specName} ${agent.since ?? ""} ${agent.updated ?? ""}`);
   const spec = $derived(specResult?.ok ? specResult.value : undefined);
   const specReason = $derived(
     specResult === undefined
@@ -244,6 +246,15 @@
       {@render snapshots("all")}
     {:else if tab === "activity"}
       <AgentActivity {group} {nodeName} />
+    {:else if tab === "versions"}
+      <Versions
+        name={specName}
+        hasImages={["container", "project"].includes(agent.runtime.kind)}
+        hasData={Boolean(spec?.data)}
+        now={now()}
+        {nodeName}
+        reason={operatorReason()}
+      />
     {:else if tab === "settings"}
       <Section title="How it runs" card>
         {#snippet tools()}

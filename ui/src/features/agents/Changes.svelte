@@ -8,7 +8,7 @@
 
 {#if changes.length > 0}
   <section aria-label="Changes">
-    <p>Restarts {name} with these changes:</p>
+    <p>Updates {name} with these changes:</p>
     <ul>
       {#each changes as { path, from, to } (path)}
         <li><code>{path}</code> <span class="quiet">{from}</span> → {to}</li>

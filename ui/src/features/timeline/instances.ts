@@ -32,6 +32,7 @@ const PLACEMENT_REASONS = {
   restart: "restart",
   requested: "requested",
   relation: "a related agent stopped",
+  update: "another version",
 } as const satisfies Record<PlacementReason, string>;
 
 /** Outcome of an instance; `runs` until it ends. */

@@ -13,6 +13,7 @@ type ResultRule = {
 const RESULT_RULES: Partial<Record<Kind, ResultRule>> = {
   agent_start_requested: { subjectField: "name", kinds: ["agent_started", "agent_exited"] },
   agent_restart_requested: { subjectField: "name", kinds: ["agent_started"] },
+  agent_update_requested: { subjectField: "name", kinds: ["agent_updated", "agent_update_failed"] },
   agent_stop_requested: { subjectField: "name", kinds: ["agent_exited"] },
   agent_move_requested: {
     subjectField: "name",

@@ -10,6 +10,8 @@ const LINES = {
   "agent.resume": `covey start NAME`,
   "agent.restart": `covey restart NAME`,
   "agent.move": `covey move NAME NODE`,
+  "agent.rollback": `covey agent rollback NAME VERSION`,
+  "agent.pull": `covey agent pull NAME`,
   "agent.remove": `covey rm NAME`,
   "agent.call": `covey agent call NAME METHOD`,
   "agent.logs": `covey logs NAME`,

@@ -32,6 +32,7 @@ const LONG_COMMANDS: readonly CommandName[] = [
   "agent.broadcast",
   "agent.call",
   "agent.pack",
+  "agent.pull",
   "agent.result",
   "alert.test",
   "archive.replay",

@@ -10,6 +10,7 @@ const AGENT_CHANGES: readonly CommandName[] = [
   "agent.resume",
   "agent.restart",
   "agent.move",
+  "agent.rollback",
   "agent.remove",
 ];
 

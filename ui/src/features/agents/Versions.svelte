@@ -1,0 +1,123 @@
+<!-- @component Versions of an agent's specification, with their differences and the way back. -->
+<script lang="ts">
+  import Confirm from "$design/Confirm.svelte";
+  import Section from "$design/Section.svelte";
+  import StatusMark from "$design/StatusMark.svelte";
+  import { commandLineOf } from "$lib/format/shell";
+  import { ago } from "$lib/format/time";
+  import { repeat } from "$lib/state/repeat";
+  import { pullImages, readVersions, rollBack } from "$lib/state/versions";
+
+  import { describeVersion, rollbackSentence } from "./versions";
+
+  type Props = {
+    name: string;
+    hasImages: boolean;
+    hasData: boolean;
+    now: number;
+    nodeName: (id: string) => string;
+    /** Reason why this user cannot change the agent. */
+    reason: string | null | undefined;
+  };
+  const { name, hasImages, hasData, now, nodeName, reason }: Props = $props();
+
+  /** Interval of the reads, which shows each copy pass its trial of five seconds. */
+  const POLL_INTERVAL_MS = 1_000;
+
+  let result = $state.raw<Awaited<ReturnType<typeof readVersions>>>();
+  let isPulling = $state(false);
+
+  const versions = $derived(result?.ok ? result.value : []);
+  const latest = $derived(versions[0]);
+
+  $effect(() => {
+    const agent = name;
+    return repeat(
+      POLL_INTERVAL_MS,
+      () => readVersions(agent),
+      (response) => (result = response),
+    );
+  });
+
+  async function pull() {
+    isPulling = true;
+    await pullImages(name);
+    isPulling = false;
+  }
+</script>
+
+<Section title="Versions" card>
+  {#snippet tools()}
+    {#if hasImages}
+      <Confirm
+        action="Update"
+        sentence="Downloads the newest images of {name}. If they differ, {name} is updated to them."
+        reason={isPulling ? "The images are being downloaded." : reason}
+        line={commandLineOf("agent.pull", name)}
+        onconfirm={pull}>{isPulling ? "Downloading…" : "Update images…"}</Confirm
+      >
+    {/if}
+  {/snippet}
+  {#if result === undefined}
+    <p class="quiet" role="status">Loading…</p>
+  {:else if !result.ok}
+    <p role="alert">{result.text}</p>
+  {/if}
+  <ol>
+    {#each versions as version, index (index)}
+      {@const { number, state, changes } = version}
+      {@const { mark, note } = describeVersion(version)}
+      <li aria-label="Version {number}">
+        <div class="head">
+          <strong>Version {number}</strong>
+          {#if mark}<StatusMark tone={mark.tone} label={mark.label} />{/if}
+          <span class="quiet origin">{ago(version.at, now)}, from {nodeName(version.author)}</span>
+          {#if version !== latest && latest !== undefined}
+            {@const isKept = state.kind === "current"}
+            <Confirm
+              action={isKept ? "Keep" : "Roll back"}
+              sentence={rollbackSentence(name, version, latest, hasData)}
+              {reason}
+              line={commandLineOf("agent.rollback", name, String(number))}
+              onconfirm={() => rollBack(name, number)}>{isKept ? "Keep…" : "Roll back…"}</Confirm
+            >
+          {/if}
+        </div>
+        {#if note}<p>{note}</p>{/if}
+        <ul>
+          {#each changes as { field, before, after } (field)}
+            <li>
+              <code>{field}</code> <span class="quiet">{before ?? "–"}</span> → {after ?? "–"}
+            </li>
+          {/each}
+        </ul>
+      </li>
+    {/each}
+  </ol>
+</Section>
+
+<style>
+  ol {
+    display: grid;
+    gap: var(--space-3);
+    overflow-wrap: anywhere;
+  }
+
+  .head {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: center;
+    gap: var(--space-2);
+  }
+
+  .origin {
+    flex: 1;
+    white-space: nowrap;
+  }
+
+  ul {
+    display: grid;
+    gap: var(--space-1);
+    font-size: var(--text-small);
+  }
+</style>

@@ -1,0 +1,45 @@
+// Wording of the versions of an agent.
+
+import type { Tone } from "$design/tone";
+import type { SpecVersionView } from "$lib/ipc/bindings";
+
+type VersionText = { mark?: { tone: Tone; label: string }; note?: string };
+
+/** Returns the mark of a version's state, and a sentence where the mark needs one. */
+export function describeVersion({ state }: SpecVersionView): VersionText {
+  switch (state.kind) {
+    case "current":
+      return { mark: { tone: "ok", label: "In use" } };
+    case "updating":
+      return {
+        mark: { tone: "active", label: "Updating" },
+        note: `Waiting for ${state.pending.join(", ")} to run well with this version.`,
+      };
+    case "failed":
+      return {
+        mark: { tone: "bad", label: "Failed" },
+        note: `${state.instance}: ${state.reason}`,
+      };
+    case "abandoned":
+      return { mark: { tone: "idle", label: "Not completed" } };
+    case "earlier":
+      return {};
+  }
+}
+
+/** States the effect of a rollback to `version`, above all on the data of the agent. */
+export function rollbackSentence(
+  name: string,
+  version: SpecVersionView,
+  latest: SpecVersionView,
+  hasData: boolean,
+): string {
+  if (version.state.kind === "current") {
+    return `${name} keeps running as it is, and the failed update is no longer reported.`;
+  }
+  const effect = `${name} is updated to the settings of version ${version.number}.`;
+  if (!hasData) return effect;
+  return latest.state.kind === "updating"
+    ? `${effect} Changes that the unfinished update made to its data are undone.`
+    : `${effect} Its data stays as it is now; the tab Data has earlier snapshots.`;
+}
