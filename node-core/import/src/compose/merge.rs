@@ -96,9 +96,12 @@ pub(super) fn without_tags(value: &Yaml) -> Yaml {
         Yaml::Override(value) => without_tags(value),
         Yaml::List(items) => Yaml::List(items.iter().map(without_tags).collect()),
         Yaml::Map(pairs) => {
-            let is_reset = |value: &Yaml| matches!(value, Yaml::Override(inner) if matches!(**inner, Yaml::Null));
             let pairs = pairs.iter().filter(|(_, value)| !is_reset(value));
             Yaml::map(pairs.map(|(key, value)| (key.clone(), without_tags(value))))
         }
     }
+}
+
+fn is_reset(value: &Yaml) -> bool {
+    matches!(value, Yaml::Override(inner) if matches!(**inner, Yaml::Null))
 }
