@@ -3,6 +3,7 @@
 mod log;
 pub(super) mod message;
 mod open;
+mod services;
 mod show;
 mod traffic;
 

@@ -16,6 +16,7 @@ use cap_std::fs::Metadata;
 pub(crate) use handle::{FolderHandle, Place};
 #[cfg(not(unix))]
 pub(crate) use other::*;
+use serde::{Deserialize, Serialize};
 #[cfg(unix)]
 pub(crate) use unix::*;
 
@@ -27,7 +28,7 @@ use crate::page::FileOwner;
 pub(crate) const MAX_SINGLE_SYNCS: usize = 32;
 
 /// Metadata of a file, folder or link.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct Stat {
     pub(crate) kind: StatKind,
     pub(crate) size: u64,
@@ -39,7 +40,7 @@ pub(crate) struct Stat {
 }
 
 /// Kind of a [`Stat`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum StatKind {
     Folder,
     File,
@@ -49,7 +50,7 @@ pub(crate) enum StatKind {
 }
 
 /// Metadata of a file that only Unix provides.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct Inode {
     pub(crate) id: FileId,
     /// Time of the last change to the file or its attributes, in nanoseconds since 1970.
@@ -60,7 +61,7 @@ pub(crate) struct Inode {
 }
 
 /// Identity of a file, which its hard links share.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct FileId {
     pub(crate) device: u64,
     pub(crate) number: u64,

@@ -3,7 +3,7 @@
 use std::{
     cmp::Reverse,
     collections::BTreeMap,
-    fs::{self, File},
+    fs,
     io::{self, ErrorKind, Read as _},
     mem,
     path::Path,
@@ -14,12 +14,14 @@ use covey_os::clock;
 use covey_types::{ContentId, Name, Wall};
 
 use crate::{
-    ContentError, ContentStore, EvictionGuard, StoredFolder,
+    ContentError, ContentStore, EvictionGuard, FileProxy, StoredFolder,
     builder::TreeBuilder,
     disk::{self, FileId, FolderHandle, Stat, StatKind},
     index::Class,
+    open_entry::{OpenEntry, Source},
     page::{Attributes, Entry, EntryKind, FileContent},
     path::{Bytes, TreePath},
+    proxy::ProxySession,
     record::FolderRecord,
     record_cache::RecordReader,
     version::LARGE_FILE_SIZE,
@@ -49,6 +51,8 @@ enum FrozenState {
 pub(crate) struct Scan {
     store: ContentStore,
     folder: FolderHandle,
+    /// Proxy that lists and opens the files in place of `folder`.
+    proxy: Option<ProxySession>,
     identity: Option<FileId>,
     /// Agent and folder attributes, if this is a data folder.
     data: Option<(Name, Attributes)>,
@@ -60,21 +64,6 @@ pub(crate) struct Scan {
     /// Clones or copies of the changed files, if the folder was frozen. The scan then reads these
     /// in place of the folder.
     captured_files: Option<BTreeMap<TreePath, OpenEntry>>,
-}
-
-/// File, folder or link that is open for reading.
-#[derive(Debug)]
-struct OpenEntry {
-    extended: Vec<(Bytes, Bytes)>,
-    source: Source,
-}
-
-#[derive(Debug)]
-enum Source {
-    Folder,
-    Link(Bytes),
-    File(File),
-    Bytes(Vec<u8>),
 }
 
 impl ContentStore {
@@ -110,26 +99,43 @@ impl ContentStore {
         exclude: &[String],
         last: Option<ContentId>,
     ) -> Result<StoredFolder, ContentError> {
-        let _guard = self.guard();
-        Scan::new(self, folder, Some(agent), exclude, last)?.finish()
+        self.put_data_through(None, agent, folder, exclude, last)
     }
 
-    /// Does the part of [`put_data`](Self::put_data) that needs the program to be paused. Where the
-    /// file system has reflinks, large files are cloned, and [`FrozenFolder::store`] reads the
-    /// clones.
+    /// Does the same as [`put_data`](Self::put_data), with the rights of `proxy` if there is one.
+    ///
+    /// # Errors
+    ///
+    /// See [`ContentError`].
+    pub fn put_data_through(
+        &self,
+        proxy: Option<&FileProxy>,
+        agent: &Name,
+        folder: &Path,
+        exclude: &[String],
+        last: Option<ContentId>,
+    ) -> Result<StoredFolder, ContentError> {
+        let _guard = self.guard();
+        Scan::through(proxy, self, folder, Some(agent), exclude, last)?.finish()
+    }
+
+    /// Does the part of [`put_data_through`](Self::put_data_through) that needs the program to be
+    /// paused. Where the file system has reflinks, large files are cloned, and
+    /// [`FrozenFolder::store`] reads the clones.
     ///
     /// # Errors
     ///
     /// See [`ContentError`].
     pub fn freeze_data(
         &self,
+        proxy: Option<&FileProxy>,
         agent: &Name,
         folder: &Path,
         exclude: &[String],
         last: Option<ContentId>,
     ) -> Result<FrozenFolder, ContentError> {
         let _guard = self.guard();
-        let mut scan = Scan::new(self, folder, Some(agent), exclude, last)?;
+        let mut scan = Scan::through(proxy, self, folder, Some(agent), exclude, last)?;
         // With a start time of zero, no file gets a new stamp. A new stamp needs a sync, which
         // would prolong the pause of the program.
         scan.started = Wall(0);
@@ -185,6 +191,17 @@ impl Scan {
         exclude: &[String],
         last: Option<ContentId>,
     ) -> Result<Self, ContentError> {
+        Self::through(None, store, path, agent, exclude, last)
+    }
+
+    fn through(
+        proxy: Option<&FileProxy>,
+        store: &ContentStore,
+        path: &Path,
+        agent: Option<&Name>,
+        exclude: &[String],
+        last: Option<ContentId>,
+    ) -> Result<Self, ContentError> {
         let started = clock::wall();
         let with_path = |error: io::Error| ContentError::from(error).at(path);
         let mut folder = fs::canonicalize(path).map_err(with_path)?;
@@ -200,9 +217,11 @@ impl Scan {
             folder.pop();
         }
         let folder = FolderHandle::open(&folder).map_err(with_path)?;
-        let mut disk_entries = match single_file {
-            Some(file) => vec![file],
-            None => walk::walk(&folder, exclude)?,
+        let proxy = proxy.map(|proxy| proxy.session(folder.path())).transpose()?;
+        let mut disk_entries = match (single_file, &proxy) {
+            (Some(file), _) => vec![file],
+            (None, Some(proxy)) => proxy.walk(&folder, exclude)?,
+            (None, None) => walk::walk(&folder, exclude)?,
         };
         disk_entries.retain(|file| file.stat.kind != StatKind::Special);
         let identity = folder.root().stat().map_err(with_path)?.id();
@@ -215,6 +234,7 @@ impl Scan {
         Ok(Self {
             store: store.clone(),
             folder,
+            proxy,
             identity,
             data,
             disk_entries,
@@ -290,9 +310,7 @@ impl Scan {
         }
         for file in files {
             // A file that cannot be opened is skipped here; `open` reports the error later.
-            if let Ok(file) =
-                self.folder.place(&file.path).and_then(|place| disk::open_file(&place))
-            {
+            if let Ok(Some(OpenEntry { source: Source::File(file), .. })) = self.open(file) {
                 file.sync_data()?;
             }
         }
@@ -361,26 +379,14 @@ impl Scan {
     fn open(&self, file: &DiskEntry) -> Result<Option<OpenEntry>, ContentError> {
         let path = self.folder.path().join(file.path.to_path());
         let kind = file.stat.kind;
-        let open = || {
-            let place = self.folder.place(&file.path)?;
-            if kind == StatKind::Link {
-                let target = Bytes(place.read_link()?.into_os_string().into_encoded_bytes());
-                return Ok(OpenEntry { extended: Vec::new(), source: Source::Link(target) });
-            }
-            let is_folder = kind == StatKind::Folder;
-            let source =
-                if is_folder { Source::Folder } else { Source::File(disk::open_file(&place)?) };
-            let extended = disk::extended_attributes(&place.pinned_path())?;
-            Ok::<_, io::Error>(OpenEntry { extended, source })
+        let result = match &self.proxy {
+            Some(proxy) => proxy.open(&file.path, kind),
+            None => OpenEntry::open(&self.folder, &file.path, kind),
         };
-        match open() {
+        match result {
             Err(error) if walk::has_vanished(&error) => {
                 let folder = OpenEntry { extended: Vec::new(), source: Source::Folder };
                 Ok(Some(folder).filter(|_| kind == StatKind::Folder))
-            }
-            // The link was replaced by another kind of file, and counts as vanished.
-            Err(error) if kind == StatKind::Link && error.kind() == ErrorKind::InvalidInput => {
-                Ok(None)
             }
             result => result.map(Some).map_err(|error| ContentError::from(error).at(&path)),
         }

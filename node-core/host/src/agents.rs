@@ -31,7 +31,7 @@ use crate::runtime::{hosted_api, mcp, program, programs};
 use crate::{
     call::{LocalCall, LocalCallError},
     config::HostConfig,
-    container_network::ContainerNetwork,
+    container_network::ContainerNetworks,
     event::HostEvent,
     identity::ProgramIdentity,
     job::{JobError, JobProgram, JobSpool},
@@ -72,7 +72,7 @@ impl Host {
     )]
     pub fn start(config: HostConfig) -> (Self, mpsc::Receiver<HostEvent>) {
         let (events, receiver) = mpsc::channel(EVENT_CAPACITY);
-        let container_network = watch::Sender::new(None);
+        let container_networks = watch::Sender::new(ContainerNetworks::new());
         let tasks = TaskSet::default();
         let inner = HostInner {
             table: InstanceTable::default(),
@@ -83,9 +83,9 @@ impl Host {
             exits: ExitCounts::default(),
             ended: Notify::new(),
             #[cfg(unix)]
-            programs: programs::Programs::start(config, container_network.clone(), &tasks),
+            programs: programs::Programs::start(config, container_networks.clone(), &tasks),
             tasks,
-            container_network,
+            container_networks,
         };
         (Self(Arc::new(inner)), receiver)
     }
@@ -127,13 +127,13 @@ impl Host {
         self.0.node
     }
 
-    /// Returns the bridge network on whose gateway address the node must listen for its containers.
+    /// Returns the bridge networks on whose gateway addresses the node must listen for its containers.
     ///
-    /// The value is `None` before the first container starts, and if containers reach the node
+    /// There is none before the first container starts, and if containers reach the node
     /// through loopback.
     #[must_use]
-    pub fn container_network(&self) -> watch::Receiver<Option<ContainerNetwork>> {
-        self.0.container_network.subscribe()
+    pub fn container_networks(&self) -> watch::Receiver<ContainerNetworks> {
+        self.0.container_networks.subscribe()
     }
 
     /// Extends the lease of an exclusive agent's program to `until`, in time since the machine

@@ -1,9 +1,15 @@
-//! Network in which containers reach their node.
+//! Networks in which containers reach their node.
 
-use std::net::{IpAddr, Ipv4Addr};
+use std::{
+    collections::BTreeMap,
+    net::{IpAddr, Ipv4Addr},
+};
+
+/// Bridges by their name in the engine: its default network, and those of projects.
+pub type ContainerNetworks = BTreeMap<String, ContainerNetwork>;
 
 /// Bridge between this machine and its containers.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ContainerNetwork {
     /// Address of the machine in this network.
     pub gateway: Ipv4Addr,

@@ -1,6 +1,6 @@
 //! Guard between a node and its programs, which ensures that no program outlives the node.
 //!
-//! The guard is the program `covey-guard`, or else the executable of the node. It has two modes:
+//! The guard is the program `covey-guard`, or else the executable of the node. It has three modes:
 //!
 //! - `__guard run PARENT FILES PROGRAM ARGS…` prepares its process and then executes the program.
 //!   It restores the limit on open files with which the node was started. On Linux, it also asks
@@ -9,6 +9,8 @@
 //! - `__guard watch` runs once per node, and reads lines from the node. The end of its input means
 //!   that the node died. The guard then kills all remaining process groups and containers. This
 //!   covers the children of programs, and systems without a signal on the parent's death.
+//! - `__guard files FOLDER` runs in a container, as the [proxy](covey_content::FileProxy) for the
+//!   files that containers write under other user ids.
 //!
 //! The lines for `watch` are:
 //!
@@ -166,13 +168,14 @@ mod unix {
             net::UnixStream,
             process::{CommandExt as _, parent_id},
         },
-        path::Path,
+        path::{Path, PathBuf},
         process::{Child, Command, ExitCode, Stdio},
         sync::mpsc::{self, RecvTimeoutError},
         thread,
         time::Duration,
     };
 
+    use covey_content::FileProxy;
     use rustix::process::{Pid, Signal, kill_process_group};
 
     use super::{GUARD, GuardProgram};
@@ -211,12 +214,25 @@ mod unix {
                 .process_group(0)
                 .spawn()
         }
+
+        /// Returns the path of the executable as other processes see it, and the arguments that make
+        /// it the file proxy for `root`. After an update, the path leads to the new version.
+        pub(crate) fn file_proxy(&self, root: &Path) -> (PathBuf, [String; 3]) {
+            let target = self.path.starts_with("/proc").then(|| self.path.read_link().ok());
+            let target = target.flatten().unwrap_or_else(|| self.path.clone());
+            let path = PathBuf::from(target.to_string_lossy().trim_end_matches(" (deleted)"));
+            (path, [GUARD.to_owned(), "files".to_owned(), root.display().to_string()])
+        }
     }
 
     pub(super) fn main(mut args: impl Iterator<Item = OsString>) -> ExitCode {
         match args.next().and_then(|part| part.into_string().ok()).as_deref() {
             Some("run") => run(args),
             Some("watch") => watch(),
+            Some("files") => match args.next().map(|root| FileProxy::serve(Path::new(&root))) {
+                Some(Ok(())) => ExitCode::SUCCESS,
+                Some(Err(_)) | None => ExitCode::FAILURE,
+            },
             Some(_) | None => ExitCode::FAILURE,
         }
     }

@@ -47,7 +47,7 @@ pub use agents::{AgentMeasure, Host};
 pub use call::{LocalCall, LocalCallError};
 pub use certificate::CertificateError;
 pub use config::HostConfig;
-pub use container_network::ContainerNetwork;
+pub use container_network::{ContainerNetwork, ContainerNetworks};
 pub use event::HostEvent;
 pub use guard::{GuardProgram, guard_main};
 pub use identity::{JobIdentity, ProgramIdentity};

@@ -94,6 +94,7 @@ impl AgentLogStore {
             lines: Arc::clone(&self.lines),
             writer: self.writer.clone(),
             mask: SecretMask::default(),
+            prefix: String::new(),
         }
     }
 

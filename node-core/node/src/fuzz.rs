@@ -12,7 +12,9 @@ use crate::{
     content::ContentRequest,
     control::StartWorkflow,
     observe::{
-        inspect::{LinksQuery, MethodsQuery, NodeLogQuery, RemovalQuery, StateQuery},
+        inspect::{
+            LinksQuery, MethodsQuery, NodeLogQuery, RemovalQuery, ServicesQuery, StateQuery,
+        },
         monitor::MetricQuery,
         traces::{SpansQuery, TracesQuery},
         traffic::TrafficReport,
@@ -45,6 +47,7 @@ pub const PARSERS: &[Parser] = &[
     query::<MetricQuery>(),
     query::<NodeLogQuery>(),
     query::<RemovalQuery>(),
+    query::<ServicesQuery>(),
     query::<SpansQuery>(),
     query::<StateQuery>(),
     query::<TracesQuery>(),

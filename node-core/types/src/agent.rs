@@ -38,7 +38,7 @@ pub use placement::{Placement, PlacementStrategy, ProgramPolicy};
 pub use port::{HealthCheck, Port, PortProtocol, PortReach};
 pub use project::{
     Project, ProjectService, PublishedPort, ServiceCheck, ServiceCondition, ServiceGpus,
-    ServiceNetwork, ServicePrivileges, ServiceUlimit, UdpPort,
+    ServiceNetwork, ServicePhase, ServicePrivileges, ServiceStatus, ServiceUlimit, UdpPort,
 };
 pub use protocol::{is_callers_mistake, is_reserved};
 pub use queue::{MessageQueue, MessageRank, TaskPriority};

@@ -37,7 +37,10 @@ struct MergedLog<'a> {
 }
 
 /// Prints or follows the log of an agent, or the logs of all replicas of a service.
-pub(super) async fn run(client: &Client, out: &Out, args: LogsArgs) -> CliResult<()> {
+pub(super) async fn run(client: &Client, out: &Out, mut args: LogsArgs) -> CliResult<()> {
+    if let Some(service) = args.service.take() {
+        args.search = Some(format!("[{service}] "));
+    }
     let agents = instance_names(client, &args.name).await?;
     let names = node::names_for(client, out).await?;
     if args.follow {

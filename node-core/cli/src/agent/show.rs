@@ -3,14 +3,17 @@
 use std::time::Duration;
 
 use covey_core::node::AgentView;
-use covey_node::control::{GetAgentLease, to_json};
+use covey_node::{
+    control::{GetAgentLease, GetAgentServices, to_json},
+    observe::inspect::ServiceView,
+};
 use covey_os::clock;
 use covey_raft::AgentLeaseView;
 use covey_types::{Name, Wall, agent::Runtime};
 use serde::Serialize;
 use serde_json::json;
 
-use super::{addresses_at, agent_table, instances, traffic};
+use super::{addresses_at, agent_table, instances, services::service_table, traffic};
 use crate::{
     CliError, CliResult,
     client::Client,
@@ -24,6 +27,8 @@ use crate::{
 struct AgentDetails<'a> {
     agent: &'a AgentView,
     lease: Option<AgentLeaseView>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    services: Vec<ServiceView>,
 }
 
 /// Prints an agent, or a service with all its replicas, and returns them.
@@ -34,7 +39,14 @@ pub(super) async fn run(client: &Client, out: &Out, name: &Name) -> CliResult<Ve
     let mut details = Vec::new();
     for agent in &agents {
         let lease = client.request(&GetAgentLease { name: agent.id.clone() }).await?;
-        details.push(AgentDetails { agent, lease });
+        let mut services = Vec::new();
+        if matches!(agent.runtime, Runtime::Project(_)) && agent.node.is_some() {
+            match client.request(&GetAgentServices { name: agent.id.clone() }).await {
+                Ok(reply) => services = reply,
+                Err(error) => out.note(&format!("the state of the services is unknown: {error}")),
+            }
+        }
+        details.push(AgentDetails { agent, lease, services });
     }
     let reply = match details.as_slice() {
         [only] if only.agent.id == *name => to_json(only),
@@ -45,6 +57,8 @@ pub(super) async fn run(client: &Client, out: &Out, name: &Name) -> CliResult<Ve
     out.result(&reply, || {
         let mut parts = vec![agent_table(&agents, &names, clock::wall())];
         parts.push(specification_text(&first.runtime, &addresses));
+        let projects = details.iter().filter(|details| !details.services.is_empty());
+        parts.extend(projects.map(|details| service_table(&details.services)));
         parts.extend(agents.iter().filter_map(traffic::line));
         let leases = details.iter().filter_map(|details| details.lease.as_ref());
         parts.extend(leases.map(|lease| lease_line(lease, &names)));

@@ -294,6 +294,9 @@ pub(crate) struct LogsArgs {
     /// Print only lines that contain this text, regardless of case
     #[arg(long, value_name = "TEXT")]
     pub(crate) search: Option<String>,
+    /// Print only the lines of this service of a project
+    #[arg(long, value_name = "NAME", conflicts_with = "search")]
+    pub(crate) service: Option<String>,
 }
 
 #[derive(Debug, Args)]

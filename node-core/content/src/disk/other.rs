@@ -11,7 +11,10 @@ use std::{
 use cap_std::fs::Metadata;
 
 use super::{Inode, Place};
-use crate::{page::Attributes, path::Bytes};
+use crate::{
+    page::{Attributes, FileOwner},
+    path::Bytes,
+};
 
 /// Returns a mode that makes every file executable, because Windows does not mark programs.
 pub(super) fn mode(_: &Metadata) -> u32 {
@@ -59,6 +62,11 @@ pub(crate) fn extended_attributes(_: &Path) -> io::Result<Vec<(Bytes, Bytes)>> {
 /// Does nothing. Restored files belong to the user who runs the node.
 pub(crate) fn set_owner_and_extended(_: &Place, _: &Attributes) -> io::Result<()> {
     Ok(())
+}
+
+/// Fails, because files have no numeric owners.
+pub(crate) fn change_owner(_: &Place, _: FileOwner) -> io::Result<()> {
+    Err(ErrorKind::Unsupported.into())
 }
 
 /// Sets the modification time of a file. Folders are skipped, because they cannot be opened like

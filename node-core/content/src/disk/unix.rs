@@ -106,14 +106,19 @@ pub(crate) fn set_owner_and_extended(place: &Place, attributes: &Attributes) -> 
     let stat = place.stat()?;
     let is_different = |owner: &FileOwner| stat.inode.is_some_and(|inode| inode.owner != *owner);
     // A new owner clears the capabilities of a file, which are an extended attribute.
-    if let Some(FileOwner { user, group }) = attributes.owner.filter(is_different) {
-        match lchown(place.pinned_path(), Some(user), Some(group)) {
+    if let Some(owner) = attributes.owner.filter(is_different) {
+        match change_owner(place, owner) {
             // The node is not `root`, or the ids do not exist in its user namespace.
             Err(error) if matches!(error.kind(), InvalidInput | PermissionDenied) => {}
             result => result?,
         }
     }
     if stat.kind == StatKind::Link { Ok(()) } else { set_extended(place, &attributes.extended) }
+}
+
+/// Gives a file, folder or link to `owner`.
+pub(crate) fn change_owner(place: &Place, owner: FileOwner) -> io::Result<()> {
+    lchown(place.pinned_path(), Some(owner.user), Some(owner.group))
 }
 
 fn set_extended(place: &Place, desired: &[(Bytes, Bytes)]) -> io::Result<()> {

@@ -209,7 +209,7 @@ fn would_run_here(name: &Name, me: NodeId, gossip: &GossipState) -> bool {
 
 /// Returns `true` for a program that may be about to listen at all addresses of this node.
 fn is_starting_program(hosted: &HostedAgent) -> bool {
-    hosted.spec.runtime.kind() == RuntimeKind::Program
+    matches!(hosted.spec.runtime.kind(), RuntimeKind::Program | RuntimeKind::Project)
         && matches!(hosted.status.phase, AgentPhase::Starting | AgentPhase::Arriving)
 }
 

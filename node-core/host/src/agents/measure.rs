@@ -3,7 +3,10 @@
 use std::collections::BTreeMap;
 
 use covey_core::monitor::Histogram;
-use covey_types::{Epoch, Name, agent::AgentKind};
+use covey_types::{
+    Epoch, Name,
+    agent::{AgentKind, ServiceStatus},
+};
 
 use super::Host;
 use crate::{job::JobMeasure, methods::MethodMeasure, runtime::instance::Instance};
@@ -73,5 +76,18 @@ impl Host {
     #[must_use]
     pub fn methods(&self, name: &Name) -> Vec<MethodMeasure> {
         self.0.table.latest(name).map(|instance| instance.meter.methods.all()).unwrap_or_default()
+    }
+
+    /// Returns the status of each service of a project on this node; empty until its containers
+    /// exist, and for other agents.
+    #[must_use]
+    pub fn services(&self, name: &Name) -> BTreeMap<String, ServiceStatus> {
+        let instance = self.0.table.latest(name);
+        #[cfg(unix)]
+        return instance
+            .and_then(|instance| Some(instance.project()?.statuses()))
+            .unwrap_or_default();
+        #[cfg(not(unix))]
+        return instance.map(|_| BTreeMap::new()).unwrap_or_default();
     }
 }

@@ -29,6 +29,8 @@ pub(crate) struct InstanceLog {
     pub(super) lines: Arc<AtomicUsize>,
     pub(super) writer: LogWriter,
     pub(super) mask: SecretMask,
+    /// Beginning of each line.
+    pub(super) prefix: String,
 }
 
 /// Newest lines of an agent.
@@ -53,6 +55,12 @@ impl InstanceLog {
         Self { mask: SecretMask::new(secrets), ..self.clone() }
     }
 
+    /// Returns a writer to the same log whose lines begin with `[SERVICE] `.
+    #[cfg(unix)]
+    pub(crate) fn for_service(&self, service: &str) -> Self {
+        Self { prefix: format!("[{service}] "), ..self.clone() }
+    }
+
     /// Masks secrets in a text of the agent that is shown outside the log.
     pub(crate) fn masked(&self, text: String) -> String {
         self.mask.apply(text)
@@ -75,6 +83,7 @@ impl InstanceLog {
         let is_complete = is_terminated && text.len() < LogLine::MAX_LEN;
         let mut text =
             if is_complete { self.mask.apply(text) } else { self.mask.apply_to_start(text) };
+        text.insert_str(0, &self.prefix);
         text.truncate(text.floor_char_boundary(LogLine::MAX_LEN));
         let max_lines = self.lines.load(Ordering::Relaxed);
         let mut ring = self.ring.lock();

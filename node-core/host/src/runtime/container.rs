@@ -6,6 +6,8 @@
 mod engine;
 mod image;
 mod output;
+pub(crate) mod project;
+pub(crate) mod proxy;
 mod request;
 mod route;
 #[cfg(test)]
@@ -15,7 +17,7 @@ use std::{sync::Arc, time::Duration};
 
 use covey_os::task::Task;
 use covey_types::{
-    NodeId,
+    NodeId, Wall,
     agent::{AgentLimits, Container, DataFolder, ExitReason, LogStream},
 };
 use rustix::process::Signal as Kill;
@@ -38,6 +40,8 @@ use super::{
 };
 use crate::log::InstanceLog;
 
+/// Name of the network of containers that name none.
+const DEFAULT_NETWORK: &str = "bridge";
 /// Capacity of the channel of signals. An instance sends at most two: its start and its end.
 const SIGNAL_CAPACITY: usize = 2;
 /// Interval at which a container with open output is polled for its exit. Podman 4 misses the exit
@@ -112,6 +116,9 @@ async fn sweep(swept: &OnceCell<()>, node: NodeId) -> Result<(), ProgramStartErr
         for id in engine.containers_of(node).await? {
             engine.clear(&id).await?;
         }
+        if let Err(error) = engine.clear_networks(node).await {
+            tracing::warn!(%error, "cannot remove the networks of earlier processes");
+        }
         Ok::<_, ProgramStartError>(())
     };
     swept.get_or_try_init(remove_all).await?;
@@ -147,13 +154,13 @@ impl InstanceContainer {
                 return Err(ProgramStartError::CannotRun(error));
             }
         }
-        let route = self.engine.route_to_node().await?;
+        let route = self.engine.route_from(DEFAULT_NETWORK).await?;
         if let Some(bridge) = route.bridge {
             // Publishes the bridge now, so that the node opens its ports on it while the engine
             // creates the container.
-            programs
-                .container_network
-                .send_if_modified(|current| current.replace(bridge) != Some(bridge));
+            programs.container_networks.send_if_modified(|networks| {
+                networks.insert(DEFAULT_NETWORK.to_owned(), bridge) != Some(bridge)
+            });
         }
         let ports = ports::publish(&context.spec.ports).await?;
         let request = request::creation_body(context, &container, programs.node, &route, &ports);
@@ -184,7 +191,7 @@ impl InstanceContainer {
         let mut tasks = JoinSet::new();
         tasks.spawn(ports::watch_start(ports, signal_sender));
         tasks.spawn(self.clone().measure(Arc::clone(context.instance)));
-        let mut output = Task::spawn(self.clone().copy_output(context.log.clone()));
+        let mut output = Task::spawn(self.clone().copy_output(context.log.clone(), None));
 
         let end = self.wait_for_exit(&mut output);
         let verdict = supervisor.follow(context, orders, started, end).await;
@@ -260,11 +267,12 @@ impl InstanceContainer {
         }
     }
 
-    /// Copies the output to the log until the container has ended.
-    async fn copy_output(self, log: InstanceLog) {
+    /// Copies the output to the log until the container has ended; with `since`, only the output from
+    /// that time on.
+    async fn copy_output(self, log: InstanceLog, since: Option<Wall>) {
         let mut tail = "all";
         loop {
-            if let Err(error) = self.engine.copy_output(&self.name, tail, &log).await {
+            if let Err(error) = self.engine.copy_output(&self.name, tail, since, &log).await {
                 tracing::debug!(
                     container = %self.name,
                     %error,

@@ -7,7 +7,7 @@ mod operations;
 use std::{
     io,
     sync::{
-        OnceLock,
+        Arc, OnceLock,
         atomic::{AtomicBool, Ordering},
     },
     time::{Duration, Instant},
@@ -17,7 +17,7 @@ use covey_types::{
     Name, Wall,
     agent::{
         AgentSpec, AgentState, DataFolder, DataOutcome, DataStart, ExitReason, LogStream,
-        SnapshotCause,
+        RuntimeKind, SnapshotCause,
     },
 };
 use parking_lot::Mutex;
@@ -27,9 +27,9 @@ use tokio::{
     time,
 };
 
-use self::folders::{DataFolders, SnapshotContext};
+use self::folders::{DataFolders, FileOwners, SnapshotContext};
 use super::{
-    container::InstanceContainer,
+    container::{InstanceContainer, project::ProjectContainers},
     handoff::HandOffState,
     host_state::HostInner,
     instance::{Instance, TerminateOrder, ended_by},
@@ -42,6 +42,7 @@ use crate::{event::HostEvent, log::InstanceLog, node_api::FetchError};
 #[derive(Debug)]
 pub(crate) struct InstanceFolder {
     folder: DataFolder,
+    owners: FileOwners,
     stop_grace: Duration,
     /// Notified once the folder is open.
     opened: Notify,
@@ -62,13 +63,16 @@ pub(crate) enum FolderUser {
     /// Process group of a program.
     Program(Pid),
     Container(InstanceContainer),
+    Project(Arc<ProjectContainers>),
 }
 
 impl InstanceFolder {
     /// Creates the state of an instance's folder; `None` if the specification has none.
     pub(crate) fn new(spec: &AgentSpec) -> Option<Self> {
+        let is_project = spec.runtime.kind() == RuntimeKind::Project;
         Some(Self {
             folder: spec.data.clone()?,
+            owners: if is_project { FileOwners::Containers } else { FileOwners::Node },
             stop_grace: spec.stop_grace(),
             opened: Notify::new(),
             user: Mutex::default(),
@@ -145,7 +149,8 @@ impl InstanceFolder {
             let name = name.clone();
             let start = start.clone();
             let exclude = self.folder.exclude.clone();
-            host.on_disk(move |folders| folders.open(&name, &start, &exclude))
+            let owners = self.owners;
+            host.on_disk(move |folders| folders.open(&name, &start, &exclude, owners))
         };
         let mut result = open().await;
         if let (Err(error), Some(snapshot)) = (&result, &start.snapshot)
@@ -263,6 +268,10 @@ impl InstanceFolder {
                 container.pause().await.map_err(io::Error::other)?;
                 Ok(Some(StoppedProcesses::default()))
             }
+            Some(FolderUser::Project(containers)) => {
+                containers.pause().await.map_err(io::Error::other)?;
+                Ok(Some(StoppedProcesses::default()))
+            }
             Some(FolderUser::Program(group)) => {
                 self.signal(Signal::STOP);
                 let stopped_processes = tree::stop_others(group).await;
@@ -278,6 +287,7 @@ impl InstanceFolder {
     async fn resume(&self) {
         match self.user() {
             Some(FolderUser::Container(container)) => container.resume().await,
+            Some(FolderUser::Project(containers)) => containers.resume().await,
             Some(FolderUser::Program(_)) | None => self.signal(Signal::CONT),
         }
     }

@@ -16,7 +16,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc, watch};
 
 use super::table::InstanceTable;
-use crate::{container_network::ContainerNetwork, event::HostEvent, log::AgentLogStore};
+use crate::{container_network::ContainerNetworks, event::HostEvent, log::AgentLogStore};
 
 /// State of a host that all its instances share.
 #[derive(Debug)]
@@ -34,7 +34,7 @@ pub(crate) struct HostInner {
     /// Notified at the end of each instance.
     pub(crate) ended: Notify,
     /// Network in which the containers of this node reach it; `None` before the first one starts.
-    pub(crate) container_network: watch::Sender<Option<ContainerNetwork>>,
+    pub(crate) container_networks: watch::Sender<ContainerNetworks>,
     #[cfg(unix)]
     pub(crate) programs: super::programs::Programs,
 }

@@ -14,6 +14,8 @@ use covey_types::{
 };
 use tokio::sync::{mpsc, watch};
 
+#[cfg(unix)]
+use super::container::project::ProjectContainers;
 use super::{builtin::Builtins, handoff::HandOffState, local_port::LocalPort};
 use crate::{meter::InstanceMeter, node_api::AgentIdentity};
 
@@ -41,6 +43,9 @@ pub(crate) struct Instance {
     pub(crate) folder: Option<super::data::InstanceFolder>,
     #[cfg(unix)]
     ports: OnceLock<Vec<super::ports::AssignedPort>>,
+    /// Containers of a project, once they exist.
+    #[cfg(unix)]
+    project: OnceLock<Arc<ProjectContainers>>,
     stopping: AtomicBool,
     orders: mpsc::Sender<TerminateOrder>,
     /// Number of messages in the mailbox or in progress.
@@ -115,6 +120,8 @@ impl Instance {
             folder: super::data::InstanceFolder::new(spec),
             #[cfg(unix)]
             ports: OnceLock::new(),
+            #[cfg(unix)]
+            project: OnceLock::new(),
             stopping: AtomicBool::new(false),
             orders,
             pending_count: AtomicU32::new(0),
@@ -140,6 +147,18 @@ impl Instance {
     #[cfg(unix)]
     pub(crate) fn ports(&self) -> &[super::ports::AssignedPort] {
         self.ports.get().map_or(&[], Vec::as_slice)
+    }
+
+    /// Sets the containers of the project, once.
+    #[cfg(unix)]
+    pub(crate) fn set_project(&self, containers: Arc<ProjectContainers>) {
+        let _set_before = self.project.set(containers);
+    }
+
+    /// Returns the containers of the project; `None` before they exist, and for other agents.
+    #[cfg(unix)]
+    pub(crate) fn project(&self) -> Option<&Arc<ProjectContainers>> {
+        self.project.get()
     }
 
     /// Returns the API at a URL that the instance stands for; `None` for other agents.

@@ -106,6 +106,12 @@ impl LocalPort {
         }
     }
 
+    /// Returns `true` if the check requests a path.
+    #[cfg(unix)]
+    pub(crate) fn has_path(&self) -> bool {
+        self.health.path.is_some()
+    }
+
     /// Returns the interval of the checks.
     pub(crate) fn interval(&self) -> Duration {
         Duration::from_millis(self.health.every_ms)

@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use covey_types::agent::{ExitReason, Port};
+use covey_types::agent::{ExitReason, Port, Project, ServiceNetwork};
 use rustix::process::Pid;
 use tokio::{
     sync::mpsc,
@@ -94,6 +94,31 @@ pub(crate) async fn publish(ports: &[Port]) -> Result<Vec<AssignedPort>, Program
     for (assigned_port, port) in assigned_ports.iter_mut().zip(ports) {
         assigned_port.in_container = Some(port.number.unwrap_or(assigned_port.local.number));
         assigned_port.local.is_published = true;
+    }
+    Ok(assigned_ports)
+}
+
+/// Assigns the numbers on the host under which the ports of a project are published: those of the
+/// specification, or else free ones.
+pub(crate) async fn publish_project(
+    ports: &[Port],
+    project: &Project,
+) -> Result<Vec<AssignedPort>, ProgramStartError> {
+    /// Lowest number that needs no privilege. The engine may open lower ones that the node may not try.
+    const FIRST_UNPRIVILEGED: u16 = 1_024;
+
+    let mut probes = ports.to_vec();
+    for probe in &mut probes {
+        probe.number = probe.number.filter(|number| *number >= FIRST_UNPRIVILEGED);
+    }
+    let mut assigned_ports = assign(&probes).await?;
+    for (assigned_port, port) in assigned_ports.iter_mut().zip(ports) {
+        let target = project.target_of(&port.name);
+        let service = target.and_then(|(service, _)| project.services.get(service));
+        assigned_port.local.number = port.number.unwrap_or(assigned_port.local.number);
+        assigned_port.local.is_published =
+            service.is_some_and(|service| service.network != ServiceNetwork::Host);
+        assigned_port.in_container = target.map(|(_, number)| number);
     }
     Ok(assigned_ports)
 }

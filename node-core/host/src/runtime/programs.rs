@@ -22,7 +22,7 @@ use tokio::{
 };
 
 use super::{
-    container,
+    container::{self, project, proxy::ProxyContainer},
     data::folders::DataFolders,
     instance::{Instance, TerminateOrder},
     memory, ports,
@@ -39,7 +39,7 @@ use super::{
 };
 use crate::{
     config::HostConfig,
-    container_network::ContainerNetwork,
+    container_network::ContainerNetworks,
     guard::GuardProgram,
     identity::ProgramTokens,
     job::{JobError, JobProgram, JobSpool},
@@ -62,7 +62,7 @@ pub(crate) struct Programs {
     groups: Arc<ProcessGroups>,
     /// Set once the containers of earlier processes of this node are removed.
     pub(crate) swept: Arc<OnceCell<()>>,
-    pub(crate) container_network: watch::Sender<Option<ContainerNetwork>>,
+    pub(crate) container_networks: watch::Sender<ContainerNetworks>,
     starts: PendingStarts,
     /// Leases of exclusive agents.
     leases: Mutex<BTreeMap<Name, LeaseTerm>>,
@@ -130,7 +130,7 @@ impl ProgramParts<'_> {
 impl Programs {
     pub(crate) fn start(
         config: HostConfig,
-        container_network: watch::Sender<Option<ContainerNetwork>>,
+        container_networks: watch::Sender<ContainerNetworks>,
         tasks: &TaskSet,
     ) -> Self {
         files::sweep(&config.work_dir);
@@ -141,7 +141,9 @@ impl Programs {
         tasks.spawn_critical("memory limits", enforce_memory_limits(Arc::downgrade(&groups)));
         let swept = Arc::new(OnceCell::new());
         tasks.spawn(container::sweep_at_start(Arc::clone(&swept), config.node));
-        let folders = DataFolders::new(config.node, config.wall, &config.data_dir, config.content);
+        let proxy = ProxyContainer::new(config.node, config.guard.clone(), Arc::clone(&swept));
+        let folders =
+            DataFolders::new(config.node, config.wall, &config.data_dir, config.content, proxy);
         Self {
             folders: Arc::new(folders),
             home: config.home,
@@ -154,7 +156,7 @@ impl Programs {
             tokens: ProgramTokens::default(),
             groups,
             swept,
-            container_network,
+            container_networks,
             starts: PendingStarts::default(),
             leases: Mutex::default(),
         }
@@ -170,6 +172,9 @@ impl Programs {
     ) -> (ExitReason, bool) {
         if let Runtime::Container(container) = &context.spec.runtime {
             return (container::run_to_end(self, context, container, orders, started).await, false);
+        }
+        if let Runtime::Project(services) = &context.spec.runtime {
+            return (project::run_to_end(self, context, services, orders, started).await, false);
         }
         run::run_to_end(self, context, orders, started).await
     }

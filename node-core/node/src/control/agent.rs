@@ -25,7 +25,9 @@ use super::{
     requests::requests_with,
 };
 use crate::{
-    observe::inspect::{AgentStateText, MethodProfile, MethodsQuery, StateQuery},
+    observe::inspect::{
+        AgentStateText, MethodProfile, MethodsQuery, ServiceView, ServicesQuery, StateQuery,
+    },
     rpc::{AgentCallError, MAX_LOG_LINES, PeerQuery},
 };
 
@@ -82,6 +84,8 @@ requests_with! {
     GetAgentLease
     /// Reads the calls of each method of an agent.
     GetAgentMethods
+    /// Reads the status of each service of a project.
+    GetAgentServices
     /// Reads the exported state of an agent.
     GetAgentState
 }
@@ -253,6 +257,13 @@ pub(super) async fn methods(
     request: GetAgentMethods,
 ) -> ApiResult<Vec<MethodProfile>> {
     query_host(control, &request.name, &MethodsQuery { agent: request.name.clone() }).await
+}
+
+pub(super) async fn services(
+    control: &Control,
+    request: GetAgentServices,
+) -> ApiResult<Vec<ServiceView>> {
+    query_host(control, &request.name, &ServicesQuery { agent: request.name.clone() }).await
 }
 
 pub(super) async fn state(control: &Control, request: GetAgentState) -> ApiResult<AgentStateText> {

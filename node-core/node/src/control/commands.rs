@@ -41,7 +41,7 @@ use crate::{
     handle::{Replayed, SettingsChanged},
     observe::{
         doctor::DoctorReport,
-        inspect::{AgentStateText, MethodProfile},
+        inspect::{AgentStateText, MethodProfile, ServiceView},
     },
     settings::SettingsView,
     work::batches::{BatchItemView, BatchView},
@@ -112,6 +112,9 @@ commands! {
     "agent.methods" agent::methods: GetAgentMethods => Vec<MethodProfile>,
         Observer Read "Show an agent's methods" "Show the calls, errors and response times of each \
         method of an agent." ["profile", "latency", "messages", "slow"];
+    "agent.services" agent::services: GetAgentServices => Vec<ServiceView>,
+        Observer Read "Show a project's services" "Show the state, restarts and memory of each \
+        service of a project." ["compose", "containers", "stack", "health"];
     "agent.tools" mcp::tools: ListTools => Vec<ToolView>,
         Observer Read "List the tools of MCP servers" "List or search the tools of MCP servers, with \
         their arguments." ["mcp", "assistant", "schema", "methods"] => Programs;

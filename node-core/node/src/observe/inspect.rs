@@ -7,7 +7,11 @@ use covey_core::{
     node::{LinkView, NodeState, NodeView},
 };
 use covey_host::{Host, MethodMeasure};
-use covey_types::{Name, NodeId, agent::AgentState, certificate::Role};
+use covey_types::{
+    Name, NodeId,
+    agent::{AgentState, ServiceStatus},
+    certificate::Role,
+};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio::time::timeout;
@@ -34,6 +38,12 @@ pub(crate) struct NodeLogQuery {
 /// Query for the calls of each method of an agent; none if the node does not run the agent.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct MethodsQuery {
+    pub(crate) agent: Name,
+}
+
+/// Query for the status of each service of a project; none if the node does not run the project.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct ServicesQuery {
     pub(crate) agent: Name,
 }
 
@@ -80,6 +90,13 @@ impl PeerQuery for MethodsQuery {
     type Response = Vec<MethodProfile>;
 }
 
+impl PeerQuery for ServicesQuery {
+    const NAME: &'static str = "services";
+    const ROLE: Role = Role::Observer;
+    const TIMEOUT: Duration = Duration::from_secs(5);
+    type Response = Vec<ServiceView>;
+}
+
 impl PeerQuery for StateQuery {
     const NAME: &'static str = "agent_state";
     const ROLE: Role = Role::Operator;
@@ -101,6 +118,8 @@ pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
     });
     let host = base.host.clone();
     rpc.register(move |_, query: MethodsQuery| ready(Some(methods(&host, &query.agent))));
+    let host = base.host.clone();
+    rpc.register(move |_, query: ServicesQuery| ready(Some(services(&host, &query.agent))));
     let host = base.host.clone();
     rpc.register(move |_, query: StateQuery| {
         let host = host.clone();
@@ -135,6 +154,13 @@ pub struct MemberLink {
     pub sent_per_s: u32,
     /// Agent messages received per second.
     pub received_per_s: u32,
+}
+
+/// Service of a running project.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ServiceView {
+    pub name: String,
+    pub status: ServiceStatus,
 }
 
 /// Calls of one method since the start of the agent's instance.
@@ -214,6 +240,11 @@ fn methods(host: &Host, name: &Name) -> Vec<MethodProfile> {
     host.methods(name).into_iter().map(profile).collect()
 }
 
+/// Returns the services of a project on this node, in the order of their names.
+fn services(host: &Host, name: &Name) -> Vec<ServiceView> {
+    host.services(name).into_iter().map(|(name, status)| ServiceView { name, status }).collect()
+}
+
 /// Returns the state of an agent on this node; `None` if the agent exports none, or not in time.
 async fn state(host: &Host, name: &Name) -> Option<AgentStateText> {
     /// Short, because a person waits for the response. An agent responds only after the message in
@@ -245,6 +276,11 @@ mod tests {
     #[test]
     fn methods_query_keeps_its_encoding() {
         crate::rpc::check_corpus::<MethodsQuery>();
+    }
+
+    #[test]
+    fn services_query_keeps_its_encoding() {
+        crate::rpc::check_corpus::<ServicesQuery>();
     }
 
     #[test]

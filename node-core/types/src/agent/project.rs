@@ -5,6 +5,7 @@
 
 mod check;
 mod service;
+mod status;
 #[cfg(test)]
 mod tests;
 
@@ -20,6 +21,7 @@ pub use service::{
     ProjectService, PublishedPort, ServiceCheck, ServiceCondition, ServiceGpus, ServiceNetwork,
     ServicePrivileges, ServiceUlimit, UdpPort,
 };
+pub use status::{ServicePhase, ServiceStatus};
 
 use crate::{
     DurationExt as _,
@@ -37,7 +39,9 @@ use crate::{
 /// - `data` holds the named volumes.
 /// - `limits.memory_mib` applies to each service without a limit of its own. `limits.start_ms` and
 ///   `limits.stop_ms` bound the start and the stop of the whole project.
-/// - `restart` also limits the restarts of a single service. Beyond it, the project fails.
+/// - A service that exits restarts alone, after `restart.backoff_ms` and then after growing delays.
+///   The project fails once a service has kept exiting for `limits.start_ms`; a run of
+///   `restart.window_ms` ends that count.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct Project {
     /// Services by name: letters, digits, `.`, `_` and `-`.
@@ -53,7 +57,7 @@ impl Project {
     pub const VOLUMES_FOLDER: &str = "volumes";
     /// Default start timeout, in milliseconds. A first start creates and migrates databases, which
     /// takes minutes on a small computer.
-    const START_TIMEOUT_MS: u64 = 600_000;
+    const START_TIMEOUT_MS: u64 = 300_000;
     /// Time for the engine to end and remove the containers of one stage of a stop.
     const STOP_MARGIN: Duration = Duration::from_secs(5);
 

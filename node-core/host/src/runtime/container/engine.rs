@@ -155,8 +155,7 @@ impl Engine {
 
     /// Returns the ids of the containers of a node, ended ones included.
     pub(super) async fn containers_of(&self, node: NodeId) -> Result<Vec<String>, EngineError> {
-        // URL-encoded form of `{"label":["LABEL=NODE"]}`.
-        let filter = format!("%7B%22label%22%3A%5B%22{NODE_LABEL}%3D{node}%22%5D%7D");
+        let filter = node_filter(node);
         let path = format!("/containers/json?all=true&filters={filter}");
         let containers: Vec<Value> = self.get(&path).await?;
         let id = |container: &Value| Some(container.get("Id")?.as_str()?.to_owned());
@@ -218,6 +217,29 @@ impl Engine {
         path: &str,
         body: Option<&Value>,
     ) -> Result<Response<Incoming>, EngineError> {
+        let body = Bytes::from(body.map(Value::to_string).unwrap_or_default());
+        self.send(method, path, "application/json", body).await
+    }
+
+    /// Posts a tar archive, and waits for the whole response.
+    pub(super) async fn upload(
+        &self,
+        path: &str,
+        archive: &'static [u8],
+    ) -> Result<(), EngineError> {
+        let request =
+            self.send(Method::POST, path, "application/x-tar", Bytes::from_static(archive));
+        let response = async { read(request.await?).await };
+        timeout(REQUEST_TIMEOUT, response).await.map_err(no_response)?.map(drop)
+    }
+
+    async fn send(
+        &self,
+        method: Method,
+        path: &str,
+        content_type: &str,
+        body: Bytes,
+    ) -> Result<Response<Incoming>, EngineError> {
         let stream = UnixStream::connect(&self.socket).await.map_err(no_response)?;
         let (mut sender, connection) =
             http1::handshake(TokioIo::new(stream)).await.map_err(no_response)?;
@@ -229,8 +251,8 @@ impl Engine {
             .method(method)
             .uri(path)
             .header(HOST, "localhost")
-            .header(CONTENT_TYPE, "application/json")
-            .body(Full::<Bytes>::from(body.map(Value::to_string).unwrap_or_default()))
+            .header(CONTENT_TYPE, content_type)
+            .body(Full::new(body))
             .map_err(no_response)?;
         let response = sender.send_request(request).await.map_err(no_response)?;
         let status = response.status();
@@ -248,7 +270,12 @@ impl Engine {
     }
 }
 
-async fn read(response: Response<Incoming>) -> Result<Bytes, EngineError> {
+/// Returns the filter for the objects of a node: the URL-encoded form of `{"label":["LABEL=NODE"]}`.
+pub(super) fn node_filter(node: NodeId) -> String {
+    format!("%7B%22label%22%3A%5B%22{NODE_LABEL}%3D{node}%22%5D%7D")
+}
+
+pub(super) async fn read(response: Response<Incoming>) -> Result<Bytes, EngineError> {
     let body = Limited::new(response.into_body(), MAX_RESPONSE_LEN).collect().await;
     Ok(body.map_err(no_response)?.to_bytes())
 }

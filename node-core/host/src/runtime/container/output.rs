@@ -1,6 +1,6 @@
 //! Output of containers, as the engine sends it: frames of both streams.
 
-use covey_types::agent::LogStream;
+use covey_types::{Wall, agent::LogStream};
 use http_body_util::BodyExt as _;
 use hyper::Method;
 
@@ -28,15 +28,19 @@ struct ContainerOutput {
 
 impl Engine {
     /// Copies the output of a container to the log until the output ends; `tail` is the number of
-    /// earlier lines to copy, or `all`.
+    /// earlier lines to copy, or `all`. Lines before `since` are left out.
     pub(super) async fn copy_output(
         &self,
         name: &str,
         tail: &str,
+        since: Option<Wall>,
         log: &InstanceLog,
     ) -> Result<(), EngineError> {
-        let path =
-            format!("/containers/{name}/logs?follow=true&stdout=true&stderr=true&tail={tail}");
+        let since = since.map(|Wall(ms)| format!("&since={}.{:03}", ms / 1_000, ms % 1_000));
+        let path = format!(
+            "/containers/{name}/logs?follow=true&stdout=true&stderr=true&tail={tail}{}",
+            since.unwrap_or_default()
+        );
         let mut body = self.request(Method::GET, &path, None).await?.into_body();
         let mut output = ContainerOutput::new();
         while let Some(frame) = body.frame().await {
@@ -46,6 +50,18 @@ impl Engine {
         }
         Ok(())
     }
+}
+
+/// Returns the text of both streams in complete frames.
+pub(super) fn plain_text(mut frames: &[u8]) -> String {
+    let mut text = Vec::new();
+    while let Some((&[_, _, _, _, a, b, c, d], rest)) = frames.split_first_chunk::<HEAD_LEN>() {
+        let length = usize::try_from(u32::from_be_bytes([a, b, c, d])).unwrap_or(usize::MAX);
+        let (output, rest) = rest.split_at(length.min(rest.len()));
+        text.extend_from_slice(output);
+        frames = rest;
+    }
+    String::from_utf8_lossy(&text).into_owned()
 }
 
 impl ContainerOutput {

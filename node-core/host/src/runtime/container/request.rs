@@ -21,7 +21,7 @@ use crate::runtime::{
 pub(super) const NODE_LABEL: &str = "covey.node";
 /// Maximum size of the log that the engine keeps. It can be small, because the node reads it at
 /// once and keeps its own.
-const LOG_SIZE: &str = "10m";
+pub(super) const LOG_SIZE: &str = "10m";
 /// Host name under which containers reach the machine of the node.
 const NODE_NAME: &str = "host.docker.internal";
 

@@ -27,21 +27,26 @@ const PING_TIMEOUT: Duration = Duration::from_secs(10);
 const PODMAN_VERSION: &str = "libpod-api-version";
 
 impl Engine {
-    /// Returns the route from new containers to this node.
-    pub(super) async fn route_to_node(&self) -> Result<NodeRoute, EngineError> {
+    /// Returns the route from new containers in a network of the engine to this node.
+    pub(super) async fn route_from(&self, network: &str) -> Result<NodeRoute, EngineError> {
         // On other systems, the engine runs in a virtual machine.
         if !cfg!(target_os = "linux") {
             return Ok(NodeRoute::via_host_gateway());
         }
         let socket = UnixStream::connect(&self.socket).await.map_err(no_response)?;
         if socket.peer_cred().map_err(no_response)?.uid() == 0 {
-            return NodeRoute::over_bridge(&self.get("/networks/bridge").await?);
+            return NodeRoute::over_bridge(&self.get(&format!("/networks/{network}")).await?);
         }
+        Ok(NodeRoute::for_rootless_engine(self.podman_version().await?.as_deref()))
+    }
+
+    /// Returns the version of Podman; `None` for Docker.
+    pub(super) async fn podman_version(&self) -> Result<Option<String>, EngineError> {
         let ping = self.request(Method::GET, "/_ping", None);
         let ping = timeout(PING_TIMEOUT, ping).await.map_err(no_response)??;
         let podman_version =
             ping.headers().get(PODMAN_VERSION).and_then(|version| version.to_str().ok());
-        Ok(NodeRoute::for_rootless_engine(podman_version))
+        Ok(podman_version.map(str::to_owned))
     }
 }
 
@@ -51,7 +56,7 @@ impl NodeRoute {
         Self { address: "host-gateway".to_owned(), network_mode: None, bridge: None }
     }
 
-    /// Returns the route over the default network of an engine that runs as root.
+    /// Returns the route over a bridge network of an engine that runs as root.
     fn over_bridge(network: &Value) -> Result<Self, EngineError> {
         let configs = network.pointer("/IPAM/Config").and_then(Value::as_array);
         let bridge = configs.into_iter().flatten().find_map(|config| {
@@ -65,9 +70,7 @@ impl NodeRoute {
             Some(ContainerNetwork { gateway, prefix: prefix.parse().ok()? })
         });
         let bridge = bridge.ok_or_else(|| {
-            EngineError::Reported(
-                "the default network of the engine has no IPv4 address".to_owned(),
-            )
+            EngineError::Reported("the network of the engine has no IPv4 address".to_owned())
         })?;
         Ok(Self { address: bridge.gateway.to_string(), network_mode: None, bridge: Some(bridge) })
     }

@@ -5,6 +5,8 @@
 //! snapshot. The data folder is replaced by renaming the staged files. Staged files may be deleted
 //! at any time.
 
+mod access;
+
 use std::{
     collections::BTreeMap,
     fs::{self, DirEntry, File},
@@ -14,12 +16,10 @@ use std::{
     time::Duration,
 };
 
-use covey_content::{ContentError, ContentStore, EvictionGuard, FrozenFolder, StoredFolder};
-use covey_os::{
-    entropy,
-    folder::{create_private, remove},
-    volume,
+use covey_content::{
+    ContentError, ContentStore, EvictionGuard, FileProxy, FrozenFolder, StoredFolder,
 };
+use covey_os::{entropy, folder::create_private, volume};
 use covey_types::{
     ContentId, Name, NodeId, Wall,
     agent::{
@@ -29,6 +29,9 @@ use covey_types::{
 };
 use parking_lot::{Mutex, RwLock};
 
+pub(crate) use self::access::FileOwners;
+use crate::runtime::container::proxy::ProxyContainer;
+
 /// Data folders of this node; all methods block, except those that only read a catalog.
 #[derive(Debug)]
 pub(crate) struct DataFolders {
@@ -37,6 +40,8 @@ pub(crate) struct DataFolders {
     content: ContentStore,
     node: NodeId,
     wall: fn() -> Wall,
+    /// Proxy for files of other users; `None` if the node may access them itself.
+    proxy: Option<ProxyContainer>,
     agents: Mutex<BTreeMap<Name, Arc<AgentEntry>>>,
 }
 
@@ -92,6 +97,7 @@ impl DataFolders {
         wall: fn() -> Wall,
         root: &Path,
         content: ContentStore,
+        proxy: Option<ProxyContainer>,
     ) -> Self {
         // The path must be absolute, because programs have other working folders.
         let root = std::path::absolute(root).unwrap_or_else(|_| root.to_owned());
@@ -106,7 +112,7 @@ impl DataFolders {
             Some((name, Arc::new(AgentEntry { catalog, ..AgentEntry::default() })))
         };
         let agents = fs::read_dir(&root).into_iter().flatten().flatten().filter_map(load).collect();
-        Self { root, content, node, wall, agents: Mutex::new(agents) }
+        Self { root, content, node, wall, proxy, agents: Mutex::new(agents) }
     }
 
     /// Returns the path of an agent's data folder.
@@ -157,10 +163,12 @@ impl DataFolders {
         name: &Name,
         start: &DataStart,
         exclude: &[String],
+        owners: FileOwners,
     ) -> io::Result<DataOutcome> {
         let agent_entry = self.agent_entry(name);
         let path = self.agent_path(name);
         let mut folder = agent_entry.folder.lock();
+        self.expect_owners(name, owners)?;
         let has_files = path.join(FILES).is_dir();
         // First reconciles the catalog with the presence of the folder on the disk.
         let old_catalog = self.update(name, |catalog| match (&catalog.folder, has_files) {
@@ -193,14 +201,17 @@ impl DataFolders {
             let _staging = agent_entry.staging.lock();
             let content = start.snapshot.as_ref().map(|snapshot| snapshot.files.content);
             self.write_staged(name, content)?;
+            self.restore_owners(name, content, owners)?;
             // After a crash between the two renames, the catalog names a missing folder.
             // `read_catalog` repairs that.
+            self.remove(&path.join(DISCARDED))?;
             rename_away(&path, FILES)?;
             self.update(name, open)?;
             fs::rename(path.join(STAGED), path.join(FILES))?;
             File::open(&path)?.sync_all()?;
             folder.scanned = content;
-            remove(&path.join(DISCARDED))?;
+            self.remove(&path.join(DISCARDED))?;
+            self.reset_owners(name, owners)?;
         }
         folder.has_instance = true;
         Ok(outcome)
@@ -298,7 +309,7 @@ impl DataFolders {
         // Checks again, because the snapshot may have found changes and advanced the version.
         if can_retire() {
             let _staging = agent_entry.staging.lock();
-            remove(&path.join(STAGED))?;
+            self.remove(&path.join(STAGED))?;
             fs::rename(path.join(FILES), path.join(STAGED))?;
             File::open(&path)?.sync_all()?;
             self.update(name, |catalog| catalog.folder = None)?;
@@ -350,7 +361,7 @@ impl DataFolders {
             Ok(())
         };
         if result.is_err() || !has_room(0) {
-            remove(&staged_path)?;
+            self.remove(&staged_path)?;
         }
         result
     }
@@ -359,7 +370,7 @@ impl DataFolders {
     pub(crate) fn unstage(&self, name: &Name) -> io::Result<()> {
         let agent_entry = self.agent_entry(name);
         let _staging = agent_entry.staging.lock();
-        remove(&self.agent_path(name).join(STAGED))
+        self.remove(&self.agent_path(name).join(STAGED))
     }
 
     /// Deletes one expendable snapshot of the agent with the most snapshots, to make room for a
@@ -443,7 +454,7 @@ impl DataFolders {
     }
 
     fn scan_folder(&self, name: &Name, folder: &mut FolderUse) -> io::Result<SnapshotFiles> {
-        let summary = self.read_folder(name, folder, ContentStore::put_data)?;
+        let summary = self.read_folder(name, folder, ContentStore::put_data_through)?;
         folder.scanned = Some(summary.content);
         Ok(files_of(summary))
     }
@@ -456,6 +467,7 @@ impl DataFolders {
         folder: &FolderUse,
         read: impl Fn(
             &ContentStore,
+            Option<&FileProxy>,
             &Name,
             &Path,
             &[String],
@@ -466,8 +478,9 @@ impl DataFolders {
         let catalog = self.catalog(name);
         let last =
             folder.scanned.or(catalog.folder_snapshot().map(|snapshot| snapshot.files.content));
+        let proxy = self.proxy_for(name)?;
         loop {
-            match read(&self.content, name, &path, &catalog.exclude, last) {
+            match read(&self.content, proxy.as_ref(), name, &path, &catalog.exclude, last) {
                 Err(error) if error.is_full() && self.shed_history(folder_size(&path))? => {}
                 result => return result.map_err(io::Error::other),
             }
@@ -478,15 +491,19 @@ impl DataFolders {
     fn write_staged(&self, name: &Name, content: Option<ContentId>) -> io::Result<()> {
         let staged_path = self.agent_path(name).join(STAGED);
         if content.is_none() {
-            remove(&staged_path)?;
+            self.remove(&staged_path)?;
         }
         create_private(&staged_path)?;
-        match content.map_or(Ok(()), |content| self.content.update_folder(content, &staged_path)) {
+        let Some(content) = content else { return Ok(()) };
+        self.reclaiming(&staged_path, || match self.content.update_folder(content, &staged_path) {
             Err(error @ ContentError::Missing(_)) => {
                 Err(io::Error::new(io::ErrorKind::InvalidData, error))
             }
+            Err(ContentError::Io(error)) if error.kind() == io::ErrorKind::PermissionDenied => {
+                Err(error)
+            }
             result => result.map_err(io::Error::other),
-        }
+        })
     }
 
     fn capture(&self, files: SnapshotFiles, context: SnapshotContext) -> io::Result<Capture> {
@@ -548,9 +565,8 @@ fn read_catalog(agent_dir: &Path) -> Option<Catalog> {
     Some(catalog)
 }
 
-/// Durably renames `folder` to `DISCARDED`, if it exists.
+/// Durably renames `folder` to `DISCARDED`, if it exists. That name must be free.
 fn rename_away(agent_dir: &Path, folder: &str) -> io::Result<()> {
-    remove(&agent_dir.join(DISCARDED))?;
     match fs::rename(agent_dir.join(folder), agent_dir.join(DISCARDED)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         result => result.and_then(|()| File::open(agent_dir)?.sync_all()),

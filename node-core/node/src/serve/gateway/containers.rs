@@ -1,10 +1,19 @@
 //! Listeners for the containers of this node. They bind the gateway address of the container
 //! network, because containers cannot reach the host's loopback.
 
-use std::{future::pending, io};
+use std::{
+    collections::{BTreeMap, BTreeSet, btree_map::Entry},
+    future::pending,
+    io,
+};
 
 use covey_host::ContainerNetwork;
 use covey_types::Name;
+use futures::{
+    StreamExt as _,
+    future::{AbortHandle, abortable},
+    stream::FuturesUnordered,
+};
 use tokio::{net::TcpSocket, time::sleep};
 
 use super::{
@@ -56,25 +65,37 @@ impl Gateway {
         self.run_on_container_network(serve).await;
     }
 
-    /// Runs `listen` for the container network, and restarts it whenever the container engine
-    /// reports a different network.
+    /// Runs `listen` for each container network while it exists. A change of one network leaves the
+    /// connections of the others open.
     async fn run_on_container_network<F>(&self, listen: impl Fn(ContainerNetwork) -> F)
     where
         F: Future<Output = ()>,
     {
-        let mut networks = self.host.container_network();
+        let mut networks = self.host.container_networks();
+        let mut handles = BTreeMap::<ContainerNetwork, AbortHandle>::new();
+        let mut listeners = FuturesUnordered::new();
         loop {
-            let network = *networks.borrow_and_update();
-            let listening = async {
-                if let Some(network) = network {
-                    listen(network).await;
+            let current: BTreeSet<ContainerNetwork> =
+                networks.borrow_and_update().values().copied().collect();
+            handles.retain(|network, handle| {
+                let exists = current.contains(network);
+                if !exists {
+                    handle.abort();
                 }
-                pending::<()>().await;
-            };
+                exists
+            });
+            for network in current {
+                if let Entry::Vacant(entry) = handles.entry(network) {
+                    let (listener, handle) = abortable(listen(network));
+                    listeners.push(listener);
+                    entry.insert(handle);
+                }
+            }
             tokio::select! {
-                () = listening => {}
+                Some(_ended) = listeners.next() => {}
                 // `changed` fails only after the host has shut down.
                 Ok(()) = networks.changed() => {}
+                else => pending().await,
             }
         }
     }

@@ -23,7 +23,11 @@ type Rule = (bool, &'static str);
 
 impl Project {
     /// Validates the project, and the parts of its specification that refer to it.
-    pub(in crate::agent) fn check(&self, spec: &AgentSpec) -> Result<(), SpecError> {
+    ///
+    /// # Errors
+    ///
+    /// Returns the first violated rule.
+    pub fn check(&self, spec: &AgentSpec) -> Result<(), SpecError> {
         let links = || self.services.values().flat_map(|service| &service.ports);
         let is_linked_once = |name: &str| links().filter(|link| link.name == name).count() == 1;
         let udp_ports = || self.services.values().flat_map(|service| &service.udp_ports);

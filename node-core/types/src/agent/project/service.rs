@@ -117,7 +117,7 @@ pub enum ServiceCondition {
     /// Its container has started.
     #[default]
     Started,
-    /// It has passed its health check; without a check, it has started.
+    /// It has passed its health check; without a check, it runs and one of its ports answers.
     Healthy,
     /// It has exited with code 0.
     Completed,

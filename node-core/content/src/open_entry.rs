@@ -1,0 +1,50 @@
+//! Files of a folder that are open for a scan.
+
+use std::{
+    fs::File,
+    io::{self, ErrorKind},
+};
+
+use crate::{
+    disk::{self, FolderHandle, StatKind},
+    path::{Bytes, TreePath},
+};
+
+/// File, folder or link that is open for reading.
+#[derive(Debug)]
+pub(crate) struct OpenEntry {
+    pub(crate) extended: Vec<(Bytes, Bytes)>,
+    pub(crate) source: Source,
+}
+
+/// Content of an [`OpenEntry`].
+#[derive(Debug)]
+pub(crate) enum Source {
+    Folder,
+    Link(Bytes),
+    File(File),
+    Bytes(Vec<u8>),
+}
+
+impl OpenEntry {
+    /// Opens the file of this kind at `path`; fails with `NotFound` if it has vanished.
+    pub(crate) fn open(folder: &FolderHandle, path: &TreePath, kind: StatKind) -> io::Result<Self> {
+        let place = folder.place(path)?;
+        if kind == StatKind::Link {
+            // A link that was replaced by another kind of file counts as vanished.
+            let target = place.read_link().map_err(|error| {
+                if error.kind() == ErrorKind::InvalidInput {
+                    ErrorKind::NotFound.into()
+                } else {
+                    error
+                }
+            })?;
+            let target = Bytes(target.into_os_string().into_encoded_bytes());
+            return Ok(Self { extended: Vec::new(), source: Source::Link(target) });
+        }
+        let is_folder = kind == StatKind::Folder;
+        let source =
+            if is_folder { Source::Folder } else { Source::File(disk::open_file(&place)?) };
+        Ok(Self { extended: disk::extended_attributes(&place.pinned_path())?, source })
+    }
+}

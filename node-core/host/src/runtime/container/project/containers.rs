@@ -1,0 +1,200 @@
+//! Containers of one instance of a project: their status, and their pause for a snapshot.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
+
+use covey_types::agent::{Project, ServiceCondition, ServicePhase, ServiceStatus};
+use futures::future::join_all;
+use parking_lot::Mutex;
+use tokio::{
+    sync::{OwnedRwLockWriteGuard, RwLock, watch},
+    time::sleep,
+};
+
+use super::{request::container_name, volumes::writes_data};
+use crate::runtime::{
+    container::{InstanceContainer, engine::Engine},
+    instance::Instance,
+    programs::ProgramParts,
+};
+
+/// Interval of the metrics. It is longer than for a single container, because each service costs a
+/// request.
+const MEASURE_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Containers of one instance of a project.
+#[derive(Debug)]
+pub(crate) struct ProjectContainers {
+    pub(super) engine: Engine,
+    /// Name of the network, and beginning of the names of the containers; contains the epoch.
+    pub(super) prefix: String,
+    /// Locked for writing during a pause, and for reading by requests that must not fall into one.
+    pub(super) gate: Arc<RwLock<()>>,
+    statuses: watch::Sender<BTreeMap<String, ServiceStatus>>,
+    /// Services that may write to the data folder.
+    writers: BTreeSet<String>,
+    pause: Mutex<Option<Pause>>,
+}
+
+/// Pause in progress.
+#[derive(Debug)]
+struct Pause {
+    containers: Vec<InstanceContainer>,
+    _gate: OwnedRwLockWriteGuard<()>,
+}
+
+impl ProjectContainers {
+    pub(super) fn new(engine: Engine, context: ProgramParts<'_>, project: &Project) -> Self {
+        let agent = context.spec.name.as_str().replace('/', ".");
+        let statuses =
+            project.services.keys().map(|name| (name.clone(), ServiceStatus::default())).collect();
+        let writers = project.services.iter().filter(|(_, service)| writes_data(project, service));
+        Self {
+            engine,
+            prefix: format!("covey-{agent}-{}", context.instance.epoch.0),
+            gate: Arc::default(),
+            statuses: watch::Sender::new(statuses),
+            writers: writers.map(|(name, _)| name.clone()).collect(),
+            pause: Mutex::default(),
+        }
+    }
+
+    /// Returns the container of a service.
+    pub(crate) fn container(&self, service: &str) -> InstanceContainer {
+        InstanceContainer {
+            engine: self.engine.clone(),
+            name: container_name(&self.prefix, service),
+        }
+    }
+
+    /// Returns the status of each service.
+    pub(crate) fn statuses(&self) -> BTreeMap<String, ServiceStatus> {
+        self.statuses.borrow().clone()
+    }
+
+    /// Pauses all services that write to the data folder, and keeps others from starting. The folder
+    /// then has the state of one instant. After an error, no service is paused.
+    pub(crate) async fn pause(&self) -> Result<(), String> {
+        let gate = Arc::clone(&self.gate).write_owned().await;
+        let mut statuses = self.statuses();
+        statuses
+            .retain(|name, status| self.is_writer(name) && status.phase != ServicePhase::Finished);
+        let attempts: Vec<_> = statuses.keys().map(|name| self.pause_service(name)).collect();
+        let mut containers = Vec::new();
+        let mut failure = None;
+        for result in join_all(attempts).await {
+            match result {
+                Ok(container) => containers.extend(container),
+                Err(error) => failure = Some(error),
+            }
+        }
+        *self.pause.lock() = Some(Pause { containers, _gate: gate });
+        if failure.is_some() {
+            self.resume().await;
+        }
+        failure.map_or(Ok(()), Err)
+    }
+
+    /// Ends the pause.
+    pub(crate) async fn resume(&self) {
+        let pause = self.pause.lock().take();
+        if let Some(pause) = pause {
+            let requests: Vec<_> = pause.containers.iter().map(InstanceContainer::resume).collect();
+            join_all(requests).await;
+        }
+    }
+
+    /// Pauses a service; returns `None` if it does not run.
+    async fn pause_service(&self, name: &str) -> Result<Option<InstanceContainer>, String> {
+        let container = self.container(name);
+        match container.pause().await {
+            Ok(()) => Ok(Some(container)),
+            Err(_) if self.engine.has_ended(&container.name).await => Ok(None),
+            Err(error) => Err(format!("the service {name} cannot be paused: {error}")),
+        }
+    }
+
+    pub(super) fn is_writer(&self, service: &str) -> bool {
+        self.writers.contains(service)
+    }
+
+    pub(super) fn update(&self, service: &str, change: impl FnOnce(&mut ServiceStatus)) {
+        self.statuses.send_modify(|statuses| {
+            if let Some(status) = statuses.get_mut(service) {
+                change(status);
+            }
+        });
+    }
+
+    /// Waits until a service meets a condition.
+    pub(super) async fn until(&self, service: &str, condition: ServiceCondition) {
+        let mut receiver = self.statuses.subscribe();
+        let wait = receiver.wait_for(|statuses| {
+            statuses.get(service).is_some_and(|status| status.phase.meets(condition))
+        });
+        // Cannot fail: the sender lives as long as `self`.
+        drop(wait.await);
+    }
+
+    /// Waits until all services are ready at the same time.
+    pub(super) async fn until_ready(&self) {
+        let mut receiver = self.statuses.subscribe();
+        drop(receiver.wait_for(|statuses| statuses.values().all(is_ready)).await);
+    }
+
+    /// Describes the services that kept the project from starting in time; `None` if all are ready.
+    pub(super) fn describe_wait(&self, context: ProgramParts<'_>) -> Option<String> {
+        let is_waiting = |status: &ServiceStatus| status.phase == ServicePhase::Waiting;
+        let late = self.statuses().into_iter().filter(|(_, status)| !is_ready(status));
+        let (name, status) = late.min_by_key(|(_, status)| is_waiting(status))?;
+        let limit = Duration::from_millis(context.instance.limits.start_ms);
+        let cause = match &status.fault {
+            Some(fault) => fault.as_str(),
+            None if is_waiting(&status) => "it waits for a service to complete",
+            None => "it does not answer at its ports or to its health check",
+        };
+        Some(format!("the service {name} was not ready within {limit:?}: {cause}"))
+    }
+
+    /// Kills all containers without removing them, so that their last output can still be read.
+    pub(super) async fn kill(&self) {
+        let names: Vec<String> =
+            self.statuses().keys().map(|name| container_name(&self.prefix, name)).collect();
+        let requests: Vec<_> = names.iter().map(|name| self.engine.kill(name)).collect();
+        let _ended_already = join_all(requests).await;
+    }
+
+    /// Records the memory of each service, and the usage of all as that of the instance.
+    pub(super) async fn measure(self: Arc<Self>, instance: Arc<Instance>) {
+        let mut cpu_times = BTreeMap::<String, Duration>::new();
+        let mut total_cpu = None;
+        loop {
+            sleep(MEASURE_INTERVAL).await;
+            let mut total_kib = None;
+            for (name, status) in self.statuses() {
+                let container = container_name(&self.prefix, &name);
+                let is_active = status.phase.is_active();
+                let usage = if is_active { self.engine.usage(&container).await.ok() } else { None };
+                self.update(&name, |status| status.memory_kib = usage.map(|usage| usage.kib));
+                let Some(usage) = usage else { continue };
+                *total_kib.get_or_insert(0) += usage.kib;
+                if let Some(cpu) = usage.cpu {
+                    // The time of a container begins at zero after each restart.
+                    let last = cpu_times.insert(name, cpu).unwrap_or_default();
+                    *total_cpu.get_or_insert(Duration::ZERO) +=
+                        cpu.checked_sub(last).unwrap_or(cpu);
+                }
+            }
+            if let Some(kib) = total_kib {
+                instance.meter.set_usage(total_cpu, kib);
+            }
+        }
+    }
+}
+
+fn is_ready(status: &ServiceStatus) -> bool {
+    status.phase.meets(ServiceCondition::Healthy)
+}

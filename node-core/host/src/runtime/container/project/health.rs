@@ -1,0 +1,151 @@
+//! Health checks of services. The node runs them itself, because Podman runs checks only with systemd.
+
+use std::{pin::pin, time::Duration};
+
+use covey_types::agent::ServiceCheck;
+use hyper::Method;
+use serde_json::{Value, json};
+use tokio::time::timeout;
+
+use super::ProjectContainers;
+use crate::runtime::container::{
+    engine::{Engine, EngineError, no_response, read},
+    output::plain_text,
+};
+
+/// Default of the interval and of the timeout in Docker.
+const DEFAULT_TIME: Duration = Duration::from_secs(30);
+/// Default number of failures in Docker.
+const DEFAULT_FAILURES: u32 = 3;
+/// Longest interval until the first success, so that dependent services start soon.
+const START_INTERVAL: Duration = Duration::from_secs(2);
+/// Longest time for which a check delays a snapshot. An engine starts no command in a paused
+/// container, and takes some tenths of a second to start one.
+const LAUNCH_TIME: Duration = Duration::from_secs(2);
+
+/// Health check of a service, completed by the values of its image.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct CommandCheck {
+    command: Vec<String>,
+    pub(super) interval: Duration,
+    timeout: Duration,
+    pub(super) failures: u32,
+    start_period: Duration,
+}
+
+impl CommandCheck {
+    /// Returns the check of a service; `None` if neither the service nor its image has one.
+    pub(super) async fn of(
+        engine: &Engine,
+        image: &str,
+        stated: &ServiceCheck,
+    ) -> Result<Option<Self>, EngineError> {
+        let description: Value = engine.get(&format!("/images/{image}/json")).await?;
+        Ok(Self::merge(stated, description.pointer("/Config/Healthcheck").unwrap_or(&Value::Null)))
+    }
+
+    /// Merges the stated values with those of an image, whose times are nanoseconds, or 0 if unset.
+    fn merge(stated: &ServiceCheck, image: &Value) -> Option<Self> {
+        let number = |field: &str| image.get(field)?.as_u64().filter(|number| *number > 0);
+        let time = |ms: Option<u64>, field: &str| {
+            ms.map(Duration::from_millis).or_else(|| number(field).map(Duration::from_nanos))
+        };
+        let test: Vec<String> = if stated.test.is_empty() {
+            serde_json::from_value(image.get("Test")?.clone()).ok()?
+        } else {
+            stated.test.clone()
+        };
+        let (form, words) = test.split_first()?;
+        let command = match form.as_str() {
+            "CMD" => words.to_vec(),
+            "CMD-SHELL" => vec!["/bin/sh".to_owned(), "-c".to_owned(), words.join(" ")],
+            _ => return None,
+        };
+        let failures = stated.failures.or_else(|| u32::try_from(number("Retries")?).ok());
+        Some(Self {
+            command,
+            interval: time(stated.every_ms, "Interval").unwrap_or(DEFAULT_TIME),
+            timeout: time(stated.timeout_ms, "Timeout").unwrap_or(DEFAULT_TIME),
+            failures: failures.unwrap_or(DEFAULT_FAILURES),
+            start_period: time(stated.start_period_ms, "StartPeriod").unwrap_or_default(),
+        })
+    }
+
+    /// Returns the interval until the first success.
+    pub(super) fn start_interval(&self) -> Duration {
+        self.interval.min(START_INTERVAL)
+    }
+
+    /// Returns the time after the start at which Docker would first call the service unhealthy.
+    pub(super) fn start_allowance(&self) -> Duration {
+        self.start_period.saturating_add(self.interval.saturating_mul(self.failures))
+    }
+
+    /// Makes one check; returns the description of a failure.
+    pub(super) async fn run(
+        &self,
+        containers: &ProjectContainers,
+        service: &str,
+    ) -> Result<(), String> {
+        let container = containers.container(service);
+        let not_paused = containers.gate.read().await;
+        let execution = container.engine.execute(&container.name, &self.command);
+        let mut execution = pin!(timeout(self.timeout, execution));
+        let early_result = timeout(LAUNCH_TIME, &mut execution).await;
+        drop(not_paused);
+        let result = match early_result {
+            Ok(result) => result,
+            Err(_still_running) => execution.await,
+        };
+        let cause = match result {
+            Ok(Ok((0, _))) => return Ok(()),
+            Ok(Ok((code, output))) => {
+                let line = output.trim().lines().next_back().unwrap_or("no output");
+                format!("exit code {code}: {line}")
+            }
+            Ok(Err(error)) => error.to_string(),
+            Err(_elapsed) => format!("no result within {:?}", self.timeout),
+        };
+        Err(format!("failed its health check: {cause}"))
+    }
+}
+
+impl Engine {
+    /// Runs a command in a container, and returns its exit code and its output.
+    async fn execute(&self, name: &str, command: &[String]) -> Result<(i64, String), EngineError> {
+        let request = json!({ "Cmd": command, "AttachStdout": true, "AttachStderr": true });
+        let path = format!("/containers/{name}/exec");
+        let created = self.call(Method::POST, &path, Some(&request)).await?;
+        let created: Value = serde_json::from_slice(&created).map_err(no_response)?;
+        let id = created.get("Id").and_then(Value::as_str);
+        let id = id.ok_or_else(|| no_response("the command has no id"))?;
+        let request = json!({ "Detach": false });
+        let path = format!("/exec/{id}/start");
+        let output = read(self.request(Method::POST, &path, Some(&request)).await?).await?;
+        let result: Value = self.get(&format!("/exec/{id}/json")).await?;
+        let code = result.get("ExitCode").and_then(Value::as_i64);
+        let code = code.filter(|_| result.get("Running") != Some(&Value::Bool(true)));
+        Ok((code.ok_or_else(|| no_response("the command has no exit code"))?, plain_text(&output)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn stated_values_replace_those_of_the_image() {
+        let image =
+            json!({ "Test": ["CMD-SHELL", "ping"], "Interval": 5_000_000_000_u64, "Retries": 0 });
+        let stated = ServiceCheck { timeout_ms: Some(700), ..ServiceCheck::default() };
+        let disabled = ServiceCheck { test: vec!["NONE".to_owned()], ..ServiceCheck::default() };
+
+        let check = CommandCheck::merge(&stated, &image).unwrap();
+
+        assert_eq!(check.command, ["/bin/sh", "-c", "ping"]);
+        assert_eq!((check.interval.as_millis(), check.timeout.as_millis()), (5_000, 700));
+        assert_eq!(check.start_allowance(), Duration::from_secs(15));
+        assert_eq!(CommandCheck::merge(&disabled, &image), None);
+        assert_eq!(CommandCheck::merge(&stated, &Value::Null), None);
+    }
+}

@@ -1,0 +1,103 @@
+//! Private network of a project.
+
+use covey_types::{
+    NodeId,
+    agent::{AgentSpec, Project, ServiceNetwork},
+};
+use hyper::Method;
+use serde_json::{Value, json};
+
+use super::{ProjectContainers, request::HOST_GATEWAY};
+use crate::runtime::{
+    container::{
+        engine::{Engine, EngineError, node_filter},
+        request::NODE_LABEL,
+    },
+    programs::Programs,
+};
+
+/// Creates the network, if a service uses it. Returns the address at which the services reach the
+/// node; `None` if they need none, or the engine has no such route.
+pub(super) async fn create(
+    programs: &Programs,
+    spec: &AgentSpec,
+    project: &Project,
+    containers: &ProjectContainers,
+) -> Result<Option<String>, EngineError> {
+    if project.services.values().all(|service| service.network != ServiceNetwork::Project) {
+        return Ok(None);
+    }
+    let (engine, name) = (&containers.engine, &containers.prefix);
+    engine.create_network(name, programs.node).await?;
+    let mut hosts = project.services.values().flat_map(|service| &service.extra_hosts);
+    let names_computer = hosts.any(|host| host.ends_with(HOST_GATEWAY));
+    if spec.depends_on.is_empty() && !names_computer {
+        return Ok(None);
+    }
+    let route = engine.route_from(name).await?;
+    if let Some(bridge) = route.bridge {
+        programs.container_networks.send_modify(|networks| {
+            networks.insert(name.clone(), bridge);
+        });
+    }
+    Ok(route.network_mode.is_none().then_some(route.address))
+}
+
+/// Removes the network, if it was created. After a failure, the next process of the node removes it.
+pub(super) async fn remove(programs: &Programs, containers: &ProjectContainers) {
+    let name = &containers.prefix;
+    programs.container_networks.send_if_modified(|networks| networks.remove(name).is_some());
+    if let Err(error) = containers.engine.remove_network(name).await {
+        tracing::warn!(network = %name, %error, "cannot remove the network");
+    }
+}
+
+impl Engine {
+    /// Creates a network that no other network of the engine reaches. Docker does so by default;
+    /// Podman needs an option that only its own API accepts.
+    async fn create_network(&self, name: &str, node: NodeId) -> Result<(), EngineError> {
+        let labels = json!({ NODE_LABEL: node });
+        let (path, request) = if self.podman_version().await?.is_some() {
+            let request = json!({
+                "name": name,
+                "driver": "bridge",
+                "dns_enabled": true,
+                "options": { "isolate": "true" },
+                "labels": labels,
+            });
+            ("/v4.0.0/libpod/networks/create", request)
+        } else {
+            ("/networks/create", json!({ "Name": name, "Driver": "bridge", "Labels": labels }))
+        };
+        self.call(Method::POST, path, Some(&request)).await.map(drop)
+    }
+
+    async fn remove_network(&self, name: &str) -> Result<(), EngineError> {
+        match self.call(Method::DELETE, &format!("/networks/{name}"), None).await {
+            Ok(_) | Err(EngineError::Missing(_)) => Ok(()),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Removes the networks of a node, and the ended containers that still use them: Podman refuses
+    /// to remove a container before those that share its network.
+    pub(in crate::runtime::container) async fn clear_networks(
+        &self,
+        node: NodeId,
+    ) -> Result<(), EngineError> {
+        let networks: Vec<Value> =
+            self.get(&format!("/networks?filters={}", node_filter(node))).await?;
+        if networks.is_empty() {
+            return Ok(());
+        }
+        for id in self.containers_of(node).await? {
+            self.clear(&id).await?;
+        }
+        for network in &networks {
+            if let Some(name) = network.get("Name").and_then(Value::as_str) {
+                self.remove_network(name).await?;
+            }
+        }
+        Ok(())
+    }
+}

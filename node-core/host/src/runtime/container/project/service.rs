@@ -1,0 +1,228 @@
+//! Supervision of one service of a project: its start, its readiness, and its restarts.
+
+use std::{future::pending, time::Duration};
+
+use covey_os::{clock, task::Task};
+use covey_types::agent::{
+    AgentLimits, ExitConsequence, ExitReason, LogStream, ProjectService, RestartPolicy,
+    ServicePhase,
+};
+use futures::future::select_all;
+use tokio::time::{Instant, sleep};
+
+use super::{ProjectContainers, RunningProject, health::CommandCheck, request};
+use crate::{
+    log::InstanceLog,
+    runtime::{
+        container::{InstanceContainer, exit_reason},
+        local_port::LocalPort,
+        program::files::ProgramStartError,
+    },
+};
+
+/// Time after which a service without a health check may count as ready. A service that cannot work
+/// usually exits sooner.
+const SETTLE_TIME: Duration = Duration::from_secs(2);
+/// Longest interval between the checks of the ports of a starting service.
+const PORT_CHECK_INTERVAL: Duration = Duration::from_millis(200);
+
+/// Service of a running project.
+#[derive(Debug)]
+pub(super) struct RunningService<'a> {
+    project: &'a RunningProject<'a>,
+    name: &'a str,
+    service: &'a ProjectService,
+    container: InstanceContainer,
+    log: InstanceLog,
+    /// Task that copies the output of the latest run to the log.
+    output: Option<Task>,
+}
+
+/// Consecutive exits of a service, without a long run between them.
+#[derive(Clone, Copy, Debug)]
+struct CrashLoop {
+    since: Instant,
+    delay: Duration,
+}
+
+impl<'a> RunningService<'a> {
+    pub(super) fn new(
+        project: &'a RunningProject<'a>,
+        name: &'a str,
+        service: &'a ProjectService,
+    ) -> Self {
+        let container = project.containers.container(name);
+        let log = project.context.log.for_service(name);
+        Self { project, name, service, container, log, output: None }
+    }
+
+    /// Runs the service until it has ended as intended.
+    ///
+    /// # Errors
+    ///
+    /// Returns the exit reason of the project if the service has failed for good: it cannot start,
+    /// it has failed and may not restart, or it has kept exiting for as long as the start timeout.
+    pub(super) async fn run(&mut self) -> Result<(), ExitReason> {
+        let spec = self.project.context.spec;
+        let prerequisites: Vec<_> = self.service.prerequisites().collect();
+        for (other, condition) in prerequisites {
+            self.containers().until(other, condition).await;
+        }
+        let mut crash_loop: Option<CrashLoop> = None;
+        loop {
+            let start = Instant::now();
+            let result = self.run_once().await;
+            let reason = result.map_err(|error| start_error(self.name, error))?;
+            self.log.write(LogStream::Host, reason.to_string());
+            if reason.is_clean() && self.service.restart != RestartPolicy::Permanent {
+                self.set(ServicePhase::Finished, None);
+                return Ok(());
+            }
+            self.set(ServicePhase::BackingOff, Some(reason.to_string()));
+            let was_stable = start.elapsed() >= Duration::from_millis(spec.restart.window_ms);
+            let CrashLoop { since, delay } =
+                crash_loop.filter(|_| !was_stable).unwrap_or_else(|| {
+                    let delay = Duration::from_millis(spec.restart.backoff_ms);
+                    CrashLoop { since: Instant::now(), delay }
+                });
+            // A restart gives a container new network interfaces, which other services would lack.
+            let mut services = self.project.project.services.values();
+            let shares_network = services.any(|other| other.network.owner() == Some(self.name));
+            if self.service.restart == RestartPolicy::Temporary
+                || shares_network
+                || since.elapsed() > Duration::from_millis(spec.limits.start_ms)
+            {
+                return Err(reason);
+            }
+            sleep(delay).await;
+            let delay = (delay * 2).min(ExitConsequence::MAX_BACKOFF);
+            crash_loop = Some(CrashLoop { since, delay });
+            self.containers().update(self.name, |status| status.restarts += 1);
+        }
+    }
+
+    /// Waits for the rest of the output of an ended container.
+    pub(super) async fn drain(&mut self) {
+        if let Some(output) = self.output.take().filter(|output| !output.is_finished()) {
+            let _aborted = output.await;
+        }
+    }
+
+    /// Starts the container, and returns the reason of its exit.
+    async fn run_once(&mut self) -> Result<ExitReason, ProgramStartError> {
+        let container = self.container.clone();
+        let image = request::image(self.service);
+        let check = CommandCheck::of(&container.engine, &image, &self.service.health).await?;
+        // The engine keeps the output of earlier runs, which is in the log already.
+        let since = self.output.is_some().then(clock::wall);
+        let not_paused = self.containers().gate.read().await;
+        container.engine.start(&container.name).await?;
+        drop(not_paused);
+        self.containers().update(self.name, |status| status.phase = ServicePhase::Starting);
+        self.log.write(LogStream::Host, "started".to_owned());
+        let output = Task::spawn(container.clone().copy_output(self.log.clone(), since));
+        let watcher = ServiceWatcher {
+            containers: self.containers(),
+            name: self.name,
+            log: self.log.clone(),
+            ports: self.ports(),
+        };
+        let output = self.output.insert(output);
+        tokio::select! {
+            () = container.wait_for_exit(output) => {}
+            () = watcher.watch(check) => {}
+        }
+        let limits = self.project.context.instance.limits;
+        let memory_mib = self.service.memory_mib.unwrap_or(limits.memory_mib);
+        let state = container.engine.state(&container.name).await;
+        Ok(exit_reason(state, AgentLimits { memory_mib, ..limits }, &self.log))
+    }
+
+    /// Returns the published ports that lead to this service.
+    fn ports(&self) -> Vec<LocalPort> {
+        let ports = self.project.context.spec.ports.iter().zip(&self.project.ports);
+        ports
+            .filter(|(port, _)| self.service.ports.iter().any(|link| link.name == port.name))
+            .map(|(_, assigned_port)| assigned_port.local.clone())
+            .collect()
+    }
+
+    fn containers(&self) -> &'a ProjectContainers {
+        self.project.containers
+    }
+
+    fn set(&self, phase: ServicePhase, fault: Option<String>) {
+        self.containers().update(self.name, |status| (status.phase, status.fault) = (phase, fault));
+    }
+}
+
+/// Observer of the readiness and health of a running container.
+#[derive(Debug)]
+struct ServiceWatcher<'a> {
+    containers: &'a ProjectContainers,
+    name: &'a str,
+    log: InstanceLog,
+    ports: Vec<LocalPort>,
+}
+
+impl ServiceWatcher<'_> {
+    /// Keeps the phase of the service current; never returns. Without a check, the service is ready
+    /// once one of its ports answers.
+    async fn watch(&self, check: Option<CommandCheck>) {
+        if let Some(check) = check {
+            return self.follow_check(&check).await;
+        }
+        sleep(SETTLE_TIME).await;
+        let mut waits = Vec::new();
+        for port in &self.ports {
+            waits.push(Box::pin(port.until_healthy(PORT_CHECK_INTERVAL)));
+        }
+        if !waits.is_empty() {
+            select_all(waits).await;
+        }
+        let phase = ServicePhase::Running;
+        self.containers.update(self.name, |status| (status.phase, status.fault) = (phase, None));
+        pending::<()>().await;
+    }
+
+    /// Runs the check again and again. As under Compose, an unhealthy service keeps running.
+    async fn follow_check(&self, check: &CommandCheck) {
+        let start = Instant::now();
+        let mut phase = ServicePhase::Starting;
+        let mut has_passed = false;
+        let mut failures = 0_u32;
+        loop {
+            let result = check.run(self.containers, self.name).await;
+            let fault = result.err();
+            failures = if fault.is_some() { failures.saturating_add(1) } else { 0 };
+            has_passed |= fault.is_none();
+            let counts = has_passed || start.elapsed() > check.start_allowance();
+            if fault.is_none() && phase != ServicePhase::Running {
+                phase = ServicePhase::Running;
+                self.log.write(LogStream::Host, "passed its health check".to_owned());
+            } else if counts && failures >= check.failures && phase != ServicePhase::Unhealthy {
+                phase = ServicePhase::Unhealthy;
+                self.log.write(LogStream::Host, fault.clone().unwrap_or_default());
+            }
+            // Observers may read a status, so the output of the check is only in the log.
+            let is_failing = fault.is_some() && phase != ServicePhase::Running;
+            let fault = is_failing.then(|| "fails its health check".to_owned());
+            self.containers
+                .update(self.name, |status| (status.phase, status.fault) = (phase, fault));
+            sleep(if has_passed { check.interval } else { check.start_interval() }).await;
+        }
+    }
+}
+
+/// Adds the name of a service to an error of its start.
+pub(super) fn start_error(service: &str, error: ProgramStartError) -> ProgramStartError {
+    match error {
+        ProgramStartError::CannotRun(text) => {
+            ProgramStartError::CannotRun(format!("the service {service}: {text}"))
+        }
+        ProgramStartError::Io(error) => {
+            std::io::Error::other(format!("the service {service}: {error}")).into()
+        }
+        ProgramStartError::Missing(_) => error,
+    }
+}

@@ -1,0 +1,211 @@
+//! Named volumes of a project, as folders in its data folder.
+
+use std::{
+    io::{self, ErrorKind},
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use covey_os::folder;
+use covey_types::{
+    Name,
+    agent::{Project, ProjectService},
+};
+use hyper::Method;
+use serde_json::json;
+use tokio::{fs, task};
+
+use super::request;
+use crate::runtime::{
+    container::{
+        engine::{Engine, EngineError},
+        request::NODE_LABEL,
+    },
+    program::files::ProgramStartError,
+    programs::Programs,
+};
+
+/// Name of a volume while it is filled from its image; no volume has a name that begins with a dot.
+const DRAFT: &str = ".new";
+
+/// Entry of the `volumes` of a service.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Mount<'a> {
+    pub(super) source: &'a str,
+    pub(super) target: &'a str,
+    pub(super) is_read_only: bool,
+}
+
+impl<'a> Mount<'a> {
+    pub(super) fn parse(text: &'a str) -> Self {
+        let mut parts = text.split(':');
+        let mut next = || parts.next().unwrap_or_default();
+        let (source, target, options) = (next(), next(), next());
+        Self { source, target, is_read_only: options.split(',').any(|option| option == "ro") }
+    }
+}
+
+/// Returns `true` if a service may write to the data folder.
+pub(super) fn writes_data(project: &Project, service: &ProjectService) -> bool {
+    let mut mounts = service.volumes.iter().map(|volume| Mount::parse(volume));
+    mounts.any(|mount| project.is_data_volume(mount.source) && !mount.is_read_only)
+}
+
+/// Checks that this computer has the paths and external volumes of a project. The engine would
+/// create empty ones.
+pub(super) async fn check_computer(
+    engine: &Engine,
+    project: &Project,
+) -> Result<(), ProgramStartError> {
+    let missing =
+        |what: &str| ProgramStartError::CannotRun(format!("there is no {what} on this computer"));
+    let paths: Vec<&str> = project.node_paths().collect();
+    for path in paths {
+        // The engine may reach a path that the node may not look at.
+        if matches!(fs::try_exists(path).await, Ok(false)) {
+            return Err(missing(path));
+        }
+    }
+    for name in &project.external_volumes {
+        match engine.call(Method::GET, &format!("/volumes/{name}"), None).await {
+            Ok(_) => {}
+            Err(EngineError::Missing(_)) => return Err(missing(&format!("volume {name}"))),
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Ok(())
+}
+
+/// Creates the volumes that the data folder lacks, and returns the folder that contains them.
+pub(super) async fn prepare(
+    programs: &Programs,
+    engine: &Engine,
+    agent: &Name,
+    project: &Project,
+) -> Result<PathBuf, ProgramStartError> {
+    let parent = programs.folders.path(agent).join(Project::VOLUMES_FOLDER);
+    for name in project.data_volumes() {
+        if !is_folder(&parent).await? {
+            fs::create_dir(&parent).await?;
+        }
+        let path = parent.join(name);
+        if is_folder(&path).await? {
+            continue;
+        }
+        let draft = parent.join(DRAFT);
+        // The name has no epoch, so that the next attempt finds the remains of a crash.
+        let seed = format!("covey-seed-{}-{}", programs.node, agent.as_str().replace('/', "."));
+        engine.remove_seed(&seed).await?;
+        let (folders, remains) = (Arc::clone(&programs.folders), draft.clone());
+        task::spawn_blocking(move || folders.remove(&remains))
+            .await
+            .map_err(io::Error::other)??;
+        fs::create_dir(&draft).await?;
+        if let Some((service, target)) = first_use(project, name) {
+            let result = engine.seed(programs, &seed, &draft, service, target).await;
+            engine.remove_seed(&seed).await?;
+            result?;
+        }
+        fs::rename(&draft, &path).await?;
+        folder::sync(&parent)?;
+    }
+    Ok(parent)
+}
+
+/// Returns `true` for a folder, and `false` for a missing path. A link is an error: a restored snapshot
+/// could otherwise mount any folder of the computer.
+async fn is_folder(path: &Path) -> Result<bool, ProgramStartError> {
+    match fs::symlink_metadata(path).await {
+        Ok(metadata) if metadata.is_dir() => Ok(true),
+        Ok(_) => Err(ProgramStartError::CannotRun(format!(
+            "{} in its data has to be a folder",
+            Path::new(path.file_name().unwrap_or_default()).display()
+        ))),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// Returns the service whose image fills a volume, and the path there: the first one to start,
+/// preferably one that writes to the volume.
+fn first_use<'a>(project: &'a Project, volume: &str) -> Option<(&'a ProjectService, &'a str)> {
+    let services =
+        project.stages().concat().into_iter().filter_map(|name| project.services.get(name));
+    let mounts = services
+        .flat_map(|service| service.volumes.iter().map(move |text| (service, Mount::parse(text))));
+    let uses = mounts.filter(|(_, mount)| mount.source == volume);
+    let (service, mount) = uses.min_by_key(|(_, mount)| mount.is_read_only)?;
+    Some((service, mount.target))
+}
+
+impl Engine {
+    /// Fills an empty `folder` with the files and the owner that the image of a service has at
+    /// `target`. Engines do that only for volumes, so the folder is a volume for a moment, of a
+    /// container that runs no program.
+    async fn seed(
+        &self,
+        programs: &Programs,
+        name: &str,
+        folder: &Path,
+        service: &ProjectService,
+        target: &str,
+    ) -> Result<(), EngineError> {
+        const NO_PROGRAM: &str = "/covey-no-program";
+
+        let options = json!({ "type": "none", "o": "bind", "device": folder.to_string_lossy() });
+        let volume = json!({ "Name": name, "Driver": "local", "DriverOpts": options });
+        self.call(Method::POST, "/volumes/create", Some(&volume)).await?;
+        let container = json!({
+            "Image": request::image(service),
+            "Entrypoint": [NO_PROGRAM],
+            "User": service.user,
+            "Labels": { NODE_LABEL: programs.node },
+            "HostConfig": { "Binds": [format!("{name}:{target}")], "NetworkMode": "none" },
+        });
+        self.create(name, &container).await?;
+        // Docker copies at the creation, and Podman at the start, before it misses the program.
+        match self.start(name).await {
+            Err(error) if error.to_string().contains(NO_PROGRAM) => Ok(()),
+            result => result,
+        }
+    }
+
+    /// Removes the container and the volume of [`Self::seed`], if they exist.
+    async fn remove_seed(&self, name: &str) -> Result<(), EngineError> {
+        self.remove(name).await?;
+        match self.call(Method::DELETE, &format!("/volumes/{name}"), None).await {
+            Ok(_) | Err(EngineError::Missing(_)) => Ok(()),
+            Err(error) => Err(error),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::symlink;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn link_in_place_of_a_volume_is_refused() {
+        let parent = tempfile::tempdir().unwrap();
+        symlink("/", parent.path().join("db")).unwrap();
+
+        assert!(is_folder(&parent.path().join("db")).await.is_err());
+        assert!(!is_folder(&parent.path().join("new")).await.unwrap());
+    }
+
+    #[test]
+    fn volume_is_filled_from_the_service_that_writes_to_it() {
+        let services = json!({
+            "a": { "image": "proxy", "volumes": ["site:/www:ro"] },
+            "b": { "image": "app", "volumes": ["site:/var/www"] },
+        });
+        let project: Project = serde_json::from_value(json!({ "services": services })).unwrap();
+
+        let (service, target) = first_use(&project, "site").unwrap();
+
+        assert_eq!((service.image.as_str(), target), ("app", "/var/www"));
+        assert!(!writes_data(&project, &project.services["a"]));
+    }
+}

@@ -1,0 +1,55 @@
+//! Status of the services of a running project.
+
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use crate::agent::ServiceCondition;
+
+/// Status of a service in the current instance of its project.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ServiceStatus {
+    pub phase: ServicePhase,
+    /// Restarts since the start of the project.
+    pub restarts: u32,
+    /// Last exit or failed health check of a service that is not ready, such as "exited with code 1".
+    pub fault: Option<String>,
+    /// Memory in use, in KiB; `None` if not measured.
+    pub memory_kib: Option<u64>,
+}
+
+/// Phase of a service.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum ServicePhase {
+    /// The service waits for those that it depends on.
+    #[default]
+    Waiting,
+    /// The container runs, and is not ready yet.
+    Starting,
+    /// The service is ready.
+    Running,
+    /// The container runs, and fails its health check.
+    Unhealthy,
+    /// The container has exited, and waits for its restart.
+    BackingOff,
+    /// The container has exited with code 0, and does not restart.
+    Finished,
+}
+
+impl ServicePhase {
+    /// Returns `true` if a service in this phase meets the condition.
+    #[must_use]
+    pub fn meets(self, condition: ServiceCondition) -> bool {
+        match condition {
+            ServiceCondition::Started => self.is_active() || self == Self::Finished,
+            ServiceCondition::Healthy => matches!(self, Self::Running | Self::Finished),
+            ServiceCondition::Completed => self == Self::Finished,
+        }
+    }
+
+    /// Returns `true` if the container runs.
+    #[must_use]
+    pub fn is_active(self) -> bool {
+        matches!(self, Self::Starting | Self::Running | Self::Unhealthy)
+    }
+}
