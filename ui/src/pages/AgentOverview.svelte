@@ -15,6 +15,7 @@
   import LatestLines from "$features/agents/LatestLines.svelte";
   import Methods from "$features/agents/Methods.svelte";
   import { type AgentGroup, isReplicaSet } from "$features/agents/rows";
+  import Services from "$features/agents/Services.svelte";
   import ToolList from "$features/agents/ToolList.svelte";
   import Placement from "$features/timeline/Placement.svelte";
   import { acceptsMessages, statusOf } from "$lib/format/agent";
@@ -93,6 +94,9 @@
   {#if metrics?.ok}
     <Findings name={agent.id} findings={findingsOf(agent, metrics.value.series, methods)} />
   {/if}
+{/if}
+{#if singleName !== undefined && agent.runtime.kind === "project"}
+  {#key singleName}<Services name={singleName} project={agent.runtime} />{/key}
 {/if}
 {#if agent.kind === "mcp"}
   <Section title="Tools" card>

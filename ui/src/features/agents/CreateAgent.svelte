@@ -57,7 +57,9 @@
   /**
    * JSON text of the specification while the JSON editor is open; undefined in the form view.
    */
-  let jsonText = $state<string>();
+  let jsonText = $state(
+    model?.spec.runtime.kind === "project" ? JSON.stringify(model.spec, null, 2) : undefined,
+  );
   /** Folder that seeds the agent's data. */
   let dataFrom = $state("");
   /**

@@ -4,6 +4,8 @@
   download. Follows the end until the user scrolls up.
 -->
 <script lang="ts">
+  import { onMount } from "svelte";
+
   import { plainText } from "$design/ansi";
   import AnsiText from "$design/AnsiText.svelte";
   import Button from "$design/Button.svelte";
@@ -13,6 +15,7 @@
   import { formatDateTime, timeOfDay } from "$lib/format/time";
   import { readLogs } from "$lib/state/commands";
   import { isStart, positionOf, readRuns, readWholeLog } from "$lib/state/logs";
+  import { route } from "$lib/state/route.svelte";
   import { saveFile } from "$lib/state/save";
   import { Topic } from "$lib/state/topic.svelte";
 
@@ -31,7 +34,8 @@
   // svelte-ignore state_referenced_locally
   const topic = new Topic("logs", { name }, { maxRows: PAGE_LINES });
   let following = $state(true);
-  let search = $state("");
+  const firstSearch = route().query["search"] ?? "";
+  let search = $state(firstSearch);
   /** Search results or older lines; undefined shows the live log. */
   let fetchedLines = $state.raw<readonly LogLine[]>();
   /** True if no older line exists. */
@@ -54,6 +58,9 @@
   const nodeCount = $derived(new Set(lines.map(({ node }) => node)).size);
 
   $effect(() => topic.start());
+  onMount(() => {
+    if (firstSearch !== "") void read([]);
+  });
   $effect(() => {
     void latestStart;
     if (topic.loaded) void readRuns(name).then((starts) => (runs = starts));

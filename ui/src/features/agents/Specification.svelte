@@ -8,6 +8,7 @@
   import { nodeHref, pageHref } from "$lib/state/route.svelte";
 
   import { draftOf } from "./edit";
+  import ServiceProperties from "./ServiceProperties.svelte";
   import { describePlacement } from "./spec";
 
   type Props = {
@@ -26,18 +27,22 @@
     <dt>Image</dt>
     <dd><code>{runtime.image}</code></dd>
   {/if}
-  <dt>Command</dt>
-  <dd>
-    {#if runtime.kind === "builtin"}
-      {runtimeLabel(runtime)} (built in)
-    {:else if runtime.kind === "endpoint"}
-      None: the server at {runtime.url ?? `port ${runtime.port}`} runs by itself
-    {:else if runtime.command.length > 0}
-      <code>{runtime.command.join(" ")}</code>
-    {:else}
-      That of the image
-    {/if}
-  </dd>
+  {#if runtime.kind === "project"}
+    <ServiceProperties project={runtime} />
+  {:else}
+    <dt>Command</dt>
+    <dd>
+      {#if runtime.kind === "builtin"}
+        {runtimeLabel(runtime)} (built in)
+      {:else if runtime.kind === "endpoint"}
+        None: the server at {runtime.url ?? `port ${runtime.port}`} runs by itself
+      {:else if runtime.command.length > 0}
+        <code>{runtime.command.join(" ")}</code>
+      {:else}
+        That of the image
+      {/if}
+    </dd>
+  {/if}
   {#if runtime.kind === "container" && runtime.volumes.length > 0}
     <dt>Volumes</dt>
     <dd>{@render lines(runtime.volumes)}</dd>

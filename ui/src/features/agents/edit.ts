@@ -72,7 +72,7 @@ const joinList = (names: readonly string[]): string => names.join(", ");
 
 function templateOf({ runtime, ports }: AgentSpec): Template {
   if (runtime.kind === "builtin") return runtime.agent;
-  if (runtime.kind === "container") return "container";
+  if (runtime.kind === "container" || runtime.kind === "project") return "container";
   if (runtime.kind === "endpoint") return "endpoint";
   if (runtime.stdio === "mcp" && ports.length === 0) return "mcp";
   if (sourceOf(runtime) !== undefined && ports.length === 0) return "python";
@@ -82,6 +82,7 @@ function templateOf({ runtime, ports }: AgentSpec): Template {
 function runtimeDraft(runtime: AgentSpec["runtime"]): Partial<Draft> {
   switch (runtime.kind) {
     case "builtin":
+    case "project":
       return {};
     case "endpoint":
       return { url: runtime.url ?? "", endpointPort: runtime.port };
@@ -143,6 +144,7 @@ export function duplicate(spec: AgentSpec, name: string): AgentSpec {
 export function formOf(text: string): { spec: AgentSpec; draft: Draft } | undefined {
   try {
     const parsed = JSON.parse(text) as AgentSpec;
+    if ((parsed as Partial<AgentSpec>).runtime?.kind === "project") return undefined;
     const defaults = toSpec(emptyDraft("program"));
     const placement = { ...defaults.placement, ...parsed.placement };
     const spec = { ...defaults, ...parsed, placement };

@@ -1,5 +1,6 @@
 // Consent of a computer to the TCP ports of agents whose programs it does not run.
 
+import { accessOf, servicesOf } from "$lib/format/project";
 import type { AgentView, NodeView, Runtime } from "$lib/ipc/bindings";
 
 /** Returns the key of the label by which a computer asks for a port. */
@@ -23,6 +24,8 @@ export function portsOnRequest(
 /** Returns `true` for a container or a confined program that gets no path of its computer. */
 function isIsolated(runtime: Runtime): boolean {
   if (runtime.kind === "container") return !runtime.volumes.some((text) => text.startsWith("/"));
+  if (runtime.kind === "project")
+    return servicesOf(runtime).every(([, service]) => accessOf(service).length === 0);
   if (runtime.kind !== "program" || !runtime.confinement) return false;
   const { read, write } = runtime.confinement;
   return runtime.folder === undefined && read.length + write.length === 0;

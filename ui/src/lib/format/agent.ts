@@ -48,6 +48,7 @@ export const STATUSES = {
 export function runtimeLabel(runtime: Runtime): string {
   if (runtime.kind === "builtin") return runtime.agent;
   if (runtime.kind === "endpoint") return runtime.url ?? `port ${runtime.port}`;
+  if (runtime.kind === "project") return Object.keys(runtime.services).join(", ");
   return runtime.kind === "container" ? runtime.image : programName(runtime.command);
 }
 
@@ -100,7 +101,7 @@ function programName(command: readonly string[]): string {
 
 /** Returns `true` for agents that answer calls. Programs without JSON-RPC only write a log. */
 export function acceptsMessages(runtime: Runtime): boolean {
-  if (runtime.kind === "endpoint") return false;
+  if (runtime.kind === "endpoint" || runtime.kind === "project") return false;
   return runtime.kind === "builtin" || runtime.stdio === "json_rpc";
 }
 

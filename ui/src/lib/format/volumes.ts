@@ -2,6 +2,8 @@
 
 import type { AgentView, EventRecord } from "$lib/ipc/bindings";
 
+import { localVolumes } from "./project";
+
 type Agent = Pick<AgentView, "id" | "runtime" | "node" | "pin">;
 
 /** Container with volumes. `isCertain` is false if it is not known to have used the computer. */
@@ -9,9 +11,12 @@ export type LeftVolumes = { agent: string; volumes: string; isCertain: boolean }
 
 /** Names the volumes and mounted folders of an agent; an empty text if it has none. */
 function describeVolumes({ runtime }: Agent): string {
-  if (runtime.kind !== "container") return "";
-  return runtime.volumes
-    .map((volume) => volume.replace(/:\/[^:]*(?::[^:]*)?$/u, ""))
+  if (runtime.kind !== "container" && runtime.kind !== "project") return "";
+  const sources =
+    runtime.kind === "project"
+      ? localVolumes(runtime)
+      : runtime.volumes.map((volume) => volume.replace(/:\/[^:]*(?::[^:]*)?$/u, ""));
+  return sources
     .map((source) => `the ${/[/\\]/u.test(source) ? "folder" : "volume"} ${source}`)
     .join(", ");
 }

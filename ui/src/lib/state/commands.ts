@@ -147,6 +147,7 @@ export const readAgentSeries = (agent: string, metrics: readonly Metric[], spanS
   tryCommand("metrics.get", { subject: { agent }, metrics: [...metrics], span_s: spanS });
 export const readAgentMetrics = (agent: string) => readAgentSeries(agent, AGENT_METRICS, 3_600);
 export const readAgentMethods = (name: string) => tryCommand("agent.methods", { name });
+export const readAgentServices = (name: string) => tryCommand("agent.services", { name });
 export const readAgentTools = (name: string) => tryCommand("agent.tools", { name });
 export const readAgentState = (name: string) => tryCommand("agent.state", { name });
 /** Starts an agent; with `folder`, its data begins as a copy of that folder of this computer. */
