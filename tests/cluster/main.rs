@@ -105,6 +105,8 @@ mod portable;
 #[cfg(test)]
 mod problems;
 #[cfg(test)]
+mod projects;
+#[cfg(test)]
 mod questions;
 #[cfg(test)]
 mod rebuild;

@@ -44,6 +44,7 @@ pub(crate) const TEST: &[&str] = &[
 
 /// Servers in `docs/servers.md`, and programs of the long tests.
 pub(crate) const SERVERS: &[&str] = &[
+    "aardvark-dns",
     "busybox-static",
     "caddy",
     "faketime",

@@ -106,6 +106,12 @@ impl Node {
         self.program = program.map_or_else(executable, Path::to_owned);
     }
 
+    /// Path of the `covey` program.
+    #[must_use]
+    pub fn program(&self) -> &Path {
+        &self.program
+    }
+
     /// Sets shell commands that run in the process before it becomes the node, from the next start.
     pub fn prepare(&mut self, commands: &str) {
         commands.clone_into(&mut self.preparation);

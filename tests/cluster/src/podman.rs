@@ -51,6 +51,16 @@ while read -r line && [ ${#line} -gt 1 ]; do :; done
 printf 'HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n'
 /busybox cat /www/index.html
 "#;
+/// Command that runs its arguments with an empty state of networks. Podman keeps that state at a fixed
+/// path, so all engines of the machine would share one name server.
+const PRIVATE_NETWORKS: [&str; 6] = [
+    "unshare",
+    "--mount",
+    "sh",
+    "-c",
+    "mkdir -p /run/containers && mount -t tmpfs tmpfs /run/containers && exec \"$@\"",
+    "sh",
+];
 /// Time for the service to open its socket on a busy machine.
 const START_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -59,6 +69,8 @@ const START_TIMEOUT: Duration = Duration::from_secs(30);
 pub struct Podman {
     folder: TempDir,
     service: Option<Child>,
+    /// `true` if the service has a mount namespace, with its own state of networks.
+    has_networks: bool,
 }
 
 impl Podman {
@@ -79,16 +91,30 @@ impl Podman {
     /// If Podman is missing or does not start.
     #[must_use]
     pub fn beside(node: &Node) -> Self {
+        Self::start(node, false)
+    }
+
+    /// Starts a service whose containers may use further networks, with names.
+    ///
+    /// # Panics
+    ///
+    /// If Podman is missing or does not start.
+    #[must_use]
+    pub fn with_networks(node: &Node) -> Self {
+        Self::start(node, true)
+    }
+
+    fn start(node: &Node, has_networks: bool) -> Self {
         let folder = tempfile::Builder::new().prefix(ENGINE_FOLDER).tempdir();
         let folder =
             folder.unwrap_or_else(|error| panic!("cannot create a folder for Podman: {error}"));
-        let mut podman = Self { folder, service: None };
+        let mut podman = Self { folder, service: None, has_networks };
         let image_result = podman.make_image();
         image_result.unwrap_or_else(|error| panic!("there is no image: {error}"));
 
         // The harness starts nodes with the parent of their data folder as XDG_RUNTIME_DIR.
         let socket = node.data().with_file_name("podman").join("podman.sock");
-        let mut service = podman.command();
+        let mut service = podman.command(if has_networks { &PRIVATE_NETWORKS } else { &[] });
         service
             .args(["system", "service", "--time", "0"])
             .arg(format!("unix://{}", socket.display()));
@@ -128,6 +154,15 @@ impl Podman {
         drop(self.run(&["tag", Self::STAND_IN_IMAGE].into_iter().chain(names).collect::<Vec<_>>()));
     }
 
+    /// Creates an image from a tar archive of its files.
+    ///
+    /// # Panics
+    ///
+    /// If Podman refuses the archive.
+    pub fn import(&self, archive: &Path, name: &str) {
+        drop(self.run(&["import", &archive.to_string_lossy(), name]));
+    }
+
     fn make_image(&self) -> std::io::Result<()> {
         let root = self.folder.path().join("image");
         let scripts = root.join("www/cgi-bin");
@@ -142,7 +177,9 @@ impl Podman {
         for applet in ["sh", "sleep"] {
             symlink("/busybox", root.join("bin").join(applet))?;
         }
-        fs::write(self.folder.path().join("containers.conf"), SETTINGS)?;
+        let networks = self.folder.path().join("networks");
+        let settings = format!("{SETTINGS}network_config_dir = \"{}\"\n", networks.display());
+        fs::write(self.folder.path().join("containers.conf"), settings)?;
         let archive = root.with_extension("tar").display().to_string();
         let tar_status =
             Command::new("tar").args(["-cf", &archive, "-C"]).arg(&root).arg(".").status()?;
@@ -155,16 +192,19 @@ impl Podman {
 
     /// Runs `podman`, and returns its output.
     fn run(&self, arguments: &[&str]) -> String {
-        let output = self.command().args(arguments).output();
+        let output = self.command(&[]).args(arguments).output();
         let output = output.unwrap_or_else(|error| panic!("cannot run podman: {error}"));
         assert!(output.status.success(), "podman {arguments:?}: {output:?}");
         String::from_utf8_lossy(&output.stdout).into_owned()
     }
 
-    fn command(&self) -> Command {
+    /// Returns the command `podman`, as arguments of the command `wrapper` unless that is empty.
+    fn command(&self, wrapper: &[&str]) -> Command {
         let folder = self.folder.path();
-        let mut command = Command::new("podman");
+        let mut words = wrapper.iter().copied().chain(["podman"]);
+        let mut command = Command::new(words.next().unwrap_or_default());
         command
+            .args(words)
             .env("CONTAINERS_CONF", folder.join("containers.conf"))
             .arg("--root")
             .arg(folder.join("root"))
@@ -190,13 +230,18 @@ fn stored_name(image: &str) -> String {
 
 impl Drop for Podman {
     fn drop(&mut self) {
+        let remove_all = ["rm", "--all", "--force", "--time", "0"];
         if let Some(mut service) = self.service.take() {
+            if self.has_networks {
+                let enter = ["nsenter", "--mount", "--net", "--target", &service.id().to_string()];
+                drop(self.command(&enter).args(remove_all).output());
+            }
             // The service may already have ended.
             drop(service.kill());
             drop(service.wait());
         }
         // Best effort: a destructor must not panic.
-        drop(self.command().args(["rm", "--all", "--force", "--time", "0"]).output());
+        drop(self.command(&[]).args(remove_all).output());
         if std::thread::panicking() {
             eprintln!("--- Podman:\n{}", fs::read_to_string(self.log()).unwrap_or_default());
         }

@@ -1,0 +1,216 @@
+//! Projects in a real engine: a web application and PostgreSQL, with a volume of another user.
+
+use std::{
+    fs,
+    io::{self, Read as _, Write as _},
+    net::TcpStream,
+    os::unix::fs::{MetadataExt as _, PermissionsExt as _},
+    path::Path,
+    process::Command,
+    time::Duration,
+};
+
+use covey_cluster::{Cluster, Lan, Node, Podman, eventually};
+use serde_json::{Value, json};
+
+/// Timeout of each wait. Without an overlay file system, the engine copies the image for each container.
+const TIMEOUT: Duration = Duration::from_secs(300);
+const IMAGE: &str = "localhost/shop:latest";
+/// Host without a node, beside three members.
+const DEVICE: u8 = 4;
+/// Id of the user `nobody`.
+const NOBODY: u32 = 65_534;
+
+#[test]
+fn two_projects_run_side_by_side_and_one_survives_a_power_loss() {
+    let Some(mut cluster) = Cluster::new(3, 1) else { return };
+    let _engines = start_engines(&cluster);
+    let [first, second, _] = &*cluster.nodes else { panic!("three nodes") };
+    for name in ["shop", "wiki"] {
+        second.get("agent.start", &json!({ "spec": project(name), "pin": first.id() }));
+    }
+    await_items(first, "shop", "apple", "apple");
+    await_items(first, "wiki", "page", "page");
+
+    restart_web_alone(first, second);
+    second.get("agent.move", &json!({ "name": "wiki", "to": second.id() }));
+    await_running_on(second, "wiki", second);
+    await_items(second, "wiki", "", "page");
+    lose_first_computer(&mut cluster, "apple");
+
+    await_items(&cluster.nodes[1], "wiki", "", "page");
+}
+
+#[test]
+fn volume_of_another_user_follows_nodes_without_root() {
+    let Some(mut cluster) = Cluster::new(3, 1) else { return };
+    let _engines = start_engines(&cluster);
+    let programs = tempfile::tempdir().unwrap();
+    drop_root(&mut cluster, programs.path());
+    let [first, second, _] = &*cluster.nodes else { panic!("three nodes") };
+    second.get("agent.start", &json!({ "spec": project("shop"), "pin": first.id() }));
+    await_items(first, "shop", "apple", "apple");
+    let volume = fs::metadata(first.data().join("data/shop/files/volumes/db")).unwrap();
+    assert_eq!((volume.uid(), volume.mode() & 0o777), (999, 0o700));
+
+    // On the way back, the first node finds its former files, which it may not change.
+    for (node, item, items) in [(second, "pear", "apple,pear"), (first, "plum", "apple,pear,plum")]
+    {
+        second.get("agent.move", &json!({ "name": "shop", "to": node.id() }));
+        await_running_on(second, "shop", node);
+        await_items(node, "shop", item, items);
+    }
+
+    lose_first_computer(&mut cluster, "apple,pear,plum");
+}
+
+/// Returns a project whose web application starts after a one-time migration of the database.
+fn project(name: &str) -> Value {
+    let psql = |sql: &str| json!(["/bin/psql", "-h", "db", "-U", "postgres", "-c", sql]);
+    let services = json!({
+        "db": {
+            "image": IMAGE,
+            "command": ["/database"],
+            "user": "999:999",
+            "volumes": ["db:/var/lib/db"],
+            "health": { "test": ["CMD-SHELL", "/bin/psql -h 127.0.0.1 -U postgres -c ''"] },
+            "stop_signal": "SIGINT",
+            "stop_ms": 60_000,
+            "shm_mib": 128,
+        },
+        "migrate": {
+            "image": IMAGE,
+            "command": psql("create table if not exists items (name text primary key)"),
+            "restart": "transient",
+            "depends_on": { "db": "healthy" },
+        },
+        "web": {
+            "image": IMAGE,
+            "command": ["/bin/sh", "-c", "/busybox httpd -f -p 80 -h /www & wait"],
+            "ports": [{ "name": "web", "target": 80 }],
+            "stop_ms": 1_000,
+            "depends_on": { "migrate": "completed" },
+        },
+    });
+    json!({
+        "name": name,
+        "runtime": { "kind": "project", "services": services },
+        "ports": [{ "reach": "lan" }],
+        "limits": { "memory_mib": 1 << 20, "start_ms": 240_000, "stop_ms": 120_000 },
+        "data": { "takeover_after_s": 5, "max_loss_s": 600 },
+    })
+}
+
+fn start_engines(cluster: &Cluster) -> Vec<Podman> {
+    let folder = tempfile::tempdir().unwrap();
+    let archive = folder.path().join("image.tar");
+    let status = Command::new("sh").arg("agents/shop-image.sh").arg(&archive).status().unwrap();
+    assert!(status.success(), "{status}");
+    let start = |node: &Node| {
+        let podman = Podman::with_networks(node);
+        podman.import(&archive, IMAGE);
+        podman
+    };
+    cluster.nodes.iter().map(start).collect()
+}
+
+/// Restarts all nodes as `nobody`, who may use the engine, as a member of the group `docker` may.
+fn drop_root(cluster: &mut Cluster, programs: &Path) {
+    // The folder of the build may be closed to other users.
+    let covey = programs.join("covey");
+    fs::copy(cluster.nodes[0].program(), &covey).unwrap();
+    fs::set_permissions(programs, fs::Permissions::from_mode(0o755)).unwrap();
+    for node in &mut cluster.nodes {
+        node.kill();
+        node.set_program(Some(&covey));
+        node.prepare(&format!(
+            "chown -R {NOBODY}:{NOBODY} \"$XDG_RUNTIME_DIR\"; cd /\n\
+             exec setpriv --reuid {NOBODY} --regid {NOBODY} --clear-groups \"$0\" \"$@\""
+        ));
+        node.start();
+    }
+    cluster.await_all();
+}
+
+/// Ends the web server of `shop`, and checks that the database is not restarted with it.
+fn restart_web_alone(host: &Node, observer: &Node) {
+    await_running_on(observer, "shop", host);
+    // The connection breaks with the server.
+    drop(get(host, "shop", "/cgi-bin/quit"));
+    eventually("only the web server has restarted", TIMEOUT, || {
+        let services = observer.ask("agent.services", &json!({ "name": "shop" }));
+        let services = services.map_err(|error| error.text)?;
+        let state = |index: usize| {
+            let status = &services[index]["status"];
+            (status["phase"].as_str(), status["restarts"].as_u64().map(|count| count > 0))
+        };
+        let expected = [("running", false), ("finished", false), ("running", true)];
+        let expected = expected.map(|(phase, restarted)| (Some(phase), Some(restarted)));
+        if [0, 1, 2].map(state) == expected { Ok(()) } else { Err(services.to_string()) }
+    });
+    eventually("the log names the service of a line", TIMEOUT, || {
+        let log =
+            observer.get("agent.logs", &json!({ "name": "shop", "search": "[db]" })).to_string();
+        if log.contains("ready to accept connections") { Ok(()) } else { Err(log) }
+    });
+}
+
+/// Cuts the power of the computer of `shop`, and checks that a device finds its items elsewhere.
+fn lose_first_computer(cluster: &mut Cluster, items: &str) {
+    let [first, second, _] = &*cluster.nodes else { panic!("three nodes") };
+    // All nodes share one clock. The item `zest` changes the folder, so a later snapshot follows.
+    let now = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis();
+    let later_items = format!("{items},zest");
+    await_items(first, "shop", "zest", &later_items);
+    eventually("a second node has a snapshot with the items", TIMEOUT, || {
+        let data = second.agent("shop")["data"].take();
+        let is_later = data["taken"].as_u64().is_some_and(|taken| u128::from(taken) > now);
+        let is_copied = data["nodes"].as_array().is_some_and(|nodes| !nodes.is_empty());
+        if is_later && is_copied { Ok(()) } else { Err(data.to_string()) }
+    });
+
+    first.unplug();
+    cluster.nodes[0].kill();
+
+    let (successor, _) = eventually("the project runs elsewhere", TIMEOUT, || {
+        let agent = cluster.nodes[1].agent("shop");
+        let mut survivors = cluster.nodes.iter().skip(1);
+        let host = survivors.find(|node| agent["node"] == node.id() && agent["phase"] == "running");
+        host.ok_or_else(|| agent.to_string())
+    });
+    eventually("the device reads the items", TIMEOUT, || {
+        let page = get(successor, "shop", "/cgi-bin/items").map_err(|error| error.to_string())?;
+        if page.contains(&format!("items:{items}")) { Ok(()) } else { Err(page) }
+    });
+}
+
+fn await_running_on(observer: &Node, name: &str, host: &Node) {
+    eventually(&format!("{name} runs on {}", host.name()), TIMEOUT, || {
+        let agent = observer.agent(name);
+        let is_there = agent["node"] == host.id() && agent["phase"] == "running";
+        if is_there { Ok(()) } else { Err(agent.to_string()) }
+    });
+}
+
+/// Adds an item, unless it is empty, and waits until the project lists exactly `items`.
+fn await_items(node: &Node, name: &str, item: &str, items: &str) {
+    eventually(&format!("{name} lists {items}"), TIMEOUT, || {
+        match get(node, name, &format!("/cgi-bin/items?{item}")) {
+            Ok(page) if page.contains(&format!("items:{items}\n")) => Ok(()),
+            result => Err(format!("{result:?}; {}", node.agent(name))),
+        }
+    });
+}
+
+/// Requests a page from the computer of `node`, as a device without Covey does.
+fn get(node: &Node, name: &str, path: &str) -> io::Result<String> {
+    let address = (Lan::address(node.host()), 4_703_u16);
+    node.lan().inside(DEVICE, || {
+        let mut stream = TcpStream::connect(address)?;
+        stream.set_read_timeout(Some(Duration::from_secs(35)))?;
+        write!(stream, "GET {path} HTTP/1.0\r\nHost: {name}.local:4703\r\n\r\n")?;
+        let mut page = String::new();
+        stream.read_to_string(&mut page)?;
+        Ok(page)
+    })
+}
