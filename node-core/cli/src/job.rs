@@ -132,6 +132,12 @@ async fn finish(
         let limit = text::span(Duration::from_millis(ms));
         out.note(&format!("covey: job {} was ended after its timeout of {limit}", view.job));
     }
+    if let JobExit::OverMemory(mib) = result.exit {
+        out.note(&format!(
+            "covey: job {} was killed above its memory limit of {mib} MiB",
+            view.job
+        ));
+    }
     let status = result.exit.status().max(u8::from(file_error.is_some()));
     if CANNOT_RUN_EXIT_CODES.contains(&status) {
         let names = node::names(client).await?;
@@ -156,7 +162,7 @@ fn describe_missing_files(view: &JobView) -> Option<String> {
 
 /// Returns the specification of a job without its command and files.
 pub(super) async fn spec(client: &Client, args: JobArgs) -> CliResult<JobSpec> {
-    let JobArgs { on, needs, env, secret, timeout, confinement } = args;
+    let JobArgs { on, needs, env, secret, timeout, memory, cpu_percent, confinement } = args;
     let node = match on {
         Some(text) => {
             let nodes = client.request(&ListNodes {}).await?;
@@ -168,7 +174,19 @@ pub(super) async fn spec(client: &Client, args: JobArgs) -> CliResult<JobSpec> {
     let env = env.into_iter().collect();
     let timeout_ms = timeout.map(text::millis);
     let confinement = confinement.confinement();
-    Ok(JobSpec { node, needs, env, secrets: secret, timeout_ms, confinement, ..JobSpec::default() })
+    let spec = JobSpec {
+        node,
+        needs,
+        env,
+        secrets: secret,
+        timeout_ms,
+        confinement,
+        memory_mib: memory,
+        cpu_percent,
+        ..JobSpec::default()
+    };
+    spec.check().map_err(|error| CliError::Usage(error.to_string()))?;
+    Ok(spec)
 }
 
 /// Implements `covey job`.

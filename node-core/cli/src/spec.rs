@@ -45,6 +45,7 @@ pub(super) fn from_args(args: &StartArgs) -> CliResult<AgentSpec> {
     if let Some(memory) = args.memory {
         spec.limits.memory_mib = memory;
     }
+    spec.limits.cpu_percent = args.cpu_percent.or(spec.limits.cpu_percent);
     if let Some(folder) = args.data.folder() {
         spec.data = Some(folder);
     }

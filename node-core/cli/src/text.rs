@@ -143,6 +143,14 @@ pub(super) fn millis(span: Duration) -> u64 {
     u64::try_from(span.as_millis()).unwrap_or(u64::MAX)
 }
 
+/// Parses a number of CPUs such as `1.5`, and returns percent of one CPU.
+pub(super) fn parse_cpus(text: &str) -> Result<u32, String> {
+    let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
+    let percent = format!("{whole}{fraction:0<2}").parse::<u32>().ok();
+    let percent = percent.filter(|percent| *percent > 0 && fraction.len() <= 2);
+    percent.ok_or_else(|| "expected a number of CPUs from 0.01, such as 0.5 or 2".to_owned())
+}
+
 /// Describes the exit of an agent that should run: state, reason and last log line.
 pub(super) fn describe_exit(name: &Name, state: &str, last_exit: Option<&AgentExit>) -> String {
     let Some(AgentExit { reason, tail, .. }) = last_exit else {

@@ -134,6 +134,45 @@ fn data_variable_of_a_job_is_its_own_folder() {
 }
 
 #[test]
+fn job_above_its_memory_limit_ends_and_nothing_else_does() {
+    let node = Node::start("UTC");
+    node.run_ok(&["start", "steady", "--", "sleep", "1000"]);
+    let neighbour = node.run_ok(&["run", "-n", "-d", "--memory=100", "--", "sleep", "1000"]);
+    let hoard = "import time; hoard = bytearray(b'1') * (150 << 20); time.sleep(1000)";
+
+    let output = node.run(&["run", "-n", "--memory=100", "--", "python3", "-c", hoard]);
+
+    assert_eq!(output.status.code(), Some(137), "{output:?}");
+    assert!(String::from_utf8_lossy(&output.stderr).contains("memory limit of 100 MiB"));
+    assert!(node.run_ok(&["job", "show", neighbour.trim()]).contains("running"));
+    assert!(node.run_ok(&["--json", "ls"]).contains(r#""restarts": 0"#));
+    node.run_ok(&["status", "steady"]);
+}
+
+#[test]
+fn job_has_a_lower_priority_than_its_node() {
+    let node = Node::start("UTC");
+
+    let output = node.shell("nice; covey run -n -- nice");
+
+    let values: Vec<i32> = output.lines().map(|line| line.parse().unwrap()).collect();
+    assert_eq!(values[1], (values[0] + 10).min(19));
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn cpu_limit_of_a_job_is_enforced_or_refused() {
+    let node = Node::start("UTC");
+    let script = "cat /sys/fs/cgroup$(sed -n 's/^0:://p' /proc/self/cgroup)/cpu.max";
+
+    let output = node.run(&["run", "-n", "--cpus=.5", "--", "sh", "-c", script]);
+
+    let is_refused = String::from_utf8_lossy(&output.stderr).contains("cannot limit the CPU time");
+    assert!(output.stdout == b"50000 100000\n" || is_refused, "{output:?}");
+    assert_eq!(output.status.success(), !is_refused);
+}
+
+#[test]
 fn job_cannot_act_as_the_user_of_its_node() {
     let node = Node::start("UTC");
     let script = r#"for line in 'invite.create {}' 'node.programs {"programs":"own"}' \

@@ -2,7 +2,8 @@
 //!
 //! The guard is the program `covey-guard`, or else the executable of the node. It has two modes:
 //!
-//! - `__guard run PARENT FILES PROGRAM ARGS…` prepares its process and then executes the program.
+//! - `__guard run PARENT FILES OPTIONS… PROGRAM ARGS…` prepares its process as the options state, and
+//!   then executes the program.
 //!   It restores the limit on open files with which the node was started. On Linux, it also asks
 //!   the kernel to kill it when the node dies, and marks itself so that its daemons can be found.
 //!   For a confined program, it enters the [sandbox](crate::sandbox).
@@ -176,7 +177,7 @@ mod unix {
     use rustix::process::{Pid, Signal, kill_process_group};
 
     use super::{GUARD, GuardProgram};
-    use crate::sandbox::Sandbox;
+    use crate::{process_setup::ProcessSetup, sandbox::Sandbox};
     use covey_os::{clock, descriptors};
 
     /// Process groups, each with the end of its lease; `None` if unlimited.
@@ -190,12 +191,13 @@ mod unix {
 
     impl GuardProgram {
         /// Creates the command that executes `program` under the guard.
-        pub(crate) fn run(&self, program: &Path) -> Command {
+        pub(crate) fn run(&self, program: &Path, setup: ProcessSetup) -> Command {
             let mut command = Command::new(&self.path);
             let file_limit = descriptors::inherited()
                 .map(|file_limit| file_limit.to_string())
                 .unwrap_or_default();
-            command.args([GUARD, "run", &std::process::id().to_string(), &file_limit]).arg(program);
+            command.args([GUARD, "run", &std::process::id().to_string(), &file_limit]);
+            command.args(setup.options()).arg(program);
             command
         }
 
@@ -222,10 +224,12 @@ mod unix {
     }
 
     /// Executes a program; returns only on failure.
-    fn run(mut args: impl Iterator<Item = OsString>) -> ExitCode {
+    fn run(args: impl Iterator<Item = OsString>) -> ExitCode {
+        let mut args = args.peekable();
         let parent = args.next().and_then(|id| id.into_string().ok()?.parse::<u32>().ok());
         let file_limit =
             args.next().and_then(|file_limit| file_limit.into_string().ok()?.parse().ok());
+        let Some(setup) = ProcessSetup::parse(&mut args) else { return ExitCode::FAILURE };
         let Some((parent, program)) = parent.zip(args.next()) else { return ExitCode::FAILURE };
         if let Some(file_limit) = file_limit {
             descriptors::lower(file_limit);
@@ -241,7 +245,7 @@ mod unix {
         #[cfg(target_os = "linux")]
         super::linux::mark(parent);
         let mut command = Command::new(program);
-        if let Err(error) = Sandbox::enter_if_passed(&mut command) {
+        if let Err(error) = setup.apply().and_then(|()| Sandbox::enter_if_passed(&mut command)) {
             return report_not_started(&error);
         }
         report_not_started(&exec_program(command.args(args)))

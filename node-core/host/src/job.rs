@@ -27,6 +27,10 @@ pub struct JobProgram {
     pub stdin: Option<PathBuf>,
     /// Arguments after those of `program`, each of which ends with a null byte.
     pub arguments: Vec<u8>,
+    /// Memory limit in MiB; `None`: no limit.
+    pub memory_mib: Option<u32>,
+    /// CPU limit in percent of one CPU; `None`: no limit.
+    pub cpu_percent: Option<u32>,
 }
 
 /// Usage of all jobs of one name; `None` for values that cannot be measured.

@@ -26,6 +26,8 @@ mod call;
 mod certificate;
 mod config;
 mod container_network;
+#[cfg(unix)]
+mod cpu_limit;
 mod event;
 #[cfg(all(unix, any(test, feature = "fuzz")))]
 pub mod fuzz;
@@ -38,6 +40,8 @@ mod mask;
 mod meter;
 mod methods;
 mod node_api;
+#[cfg(unix)]
+mod process_setup;
 mod runtime;
 mod sampler;
 mod sandbox;

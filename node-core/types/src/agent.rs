@@ -4,6 +4,7 @@ pub(crate) mod blob;
 mod catalog;
 mod confinement;
 mod container;
+pub(crate) mod cpu_limit;
 mod data;
 mod endpoint;
 mod kind;

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use crate::{
-    agent::{Confinement, blob},
+    agent::{AgentLimits, Confinement, SpecError, blob, cpu_limit::check_limit},
     content::ContentId,
     ids::NodeId,
     secret::SecretName,
@@ -52,6 +52,15 @@ pub struct JobSpec {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional = nullable)]
     pub confinement: Option<Confinement>,
+    /// Resident memory of the process group in MiB, above which the job is killed; `None`: no
+    /// limit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional = nullable)]
+    pub memory_mib: Option<u32>,
+    /// CPU time in percent of one CPU, to which the job is throttled; `None`: no limit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional = nullable)]
+    pub cpu_percent: Option<u32>,
 }
 
 /// Result of a job.
@@ -89,6 +98,8 @@ pub enum JobExit {
     Signal(i32),
     /// Timeout in milliseconds, after which the program was ended.
     Timeout(u64),
+    /// Memory limit in MiB, above which the program was killed.
+    OverMemory(u32),
 }
 
 /// Output of a program: text, or base64 if a terminal would not show the bytes as they are.
@@ -111,6 +122,17 @@ impl JobSpec {
     /// Name of the file in [`Self::arguments`].
     pub const ARGUMENTS_FILE: &str = "arguments";
 
+    /// Validates the confinement and the limits.
+    ///
+    /// # Errors
+    ///
+    /// Returns the first violated rule.
+    pub fn check(&self) -> Result<(), SpecError> {
+        self.confinement.as_ref().map_or(Ok(()), Confinement::check)?;
+        check_limit("memory_mib", self.memory_mib, AgentLimits::MAX_MEMORY_MIB)?;
+        check_limit("cpu_percent", self.cpu_percent, AgentLimits::MAX_CPU_PERCENT)
+    }
+
     /// Iterates over the stored files that the job needs.
     pub fn files(&self) -> impl Iterator<Item = ContentId> {
         let inputs = self.inputs.iter().copied();
@@ -121,7 +143,7 @@ impl JobSpec {
     #[must_use]
     pub fn size(&self) -> usize {
         /// Size of an empty specification: a byte for each field.
-        const EMPTY_SIZE: usize = 13;
+        const EMPTY_SIZE: usize = 15;
         let maps = self.env.iter().chain(&self.needs).flat_map(|(name, value)| [name, value]);
         let paths = self.confinement.iter().flat_map(Confinement::paths);
         let texts =
@@ -171,6 +193,8 @@ impl JobExit {
             Self::Code(code) => code,
             Self::Signal(signal) => signal.saturating_add(128),
             Self::Timeout(_) => 124,
+            // The status after `SIGKILL`, as from container engines.
+            Self::OverMemory(_) => 137,
         };
         u8::try_from(code & 0xff).unwrap_or(u8::MAX)
     }

@@ -19,7 +19,7 @@ use super::{
     confinement::ConfinementArgs,
     pair,
 };
-use crate::text::parse_span;
+use crate::text::{parse_cpus, parse_span};
 use data::DataArgs;
 use place::PlaceArgs;
 
@@ -194,6 +194,9 @@ pub(crate) struct StartArgs {
     /// Memory limit in MiB; default: 512 with `--messages`, otherwise unlimited
     #[arg(long, value_name = "MIB", conflicts_with = "builtin")]
     pub(crate) memory: Option<u32>,
+    /// Number of CPUs to which the agent is throttled, such as 0.5; default: unlimited
+    #[arg(long = "cpus", value_name = "NUMBER", value_parser = parse_cpus)]
+    pub(crate) cpu_percent: Option<u32>,
     /// Capability of the agent
     #[arg(long, value_name = "CAPABILITY")]
     pub(crate) cap: Vec<String>,

@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 use covey_types::{Name, secret::SecretName};
 
 use super::{confinement::ConfinementArgs, pair};
-use crate::text::parse_span;
+use crate::text::{parse_cpus, parse_span};
 
 #[derive(Debug, Args)]
 #[command(
@@ -97,6 +97,12 @@ pub(crate) struct JobArgs {
     /// Time after which the command is ended, with the exit code 124; default and maximum: 30 days
     #[arg(long, value_name = "SPAN", value_parser = parse_span)]
     pub(crate) timeout: Option<Duration>,
+    /// Memory in MiB above which the command is killed, with the exit code 137; default: unlimited
+    #[arg(long, value_name = "MIB")]
+    pub(crate) memory: Option<u32>,
+    /// Number of CPUs to which the command is throttled, such as 0.5; default: unlimited
+    #[arg(long = "cpus", value_name = "NUMBER", value_parser = parse_cpus)]
+    pub(crate) cpu_percent: Option<u32>,
     #[command(flatten)]
     pub(crate) confinement: ConfinementArgs,
 }

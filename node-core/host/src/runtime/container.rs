@@ -3,6 +3,7 @@
 //! A container is created for one instance, and removed at the end of the instance. The guard kills
 //! the containers of a node that died; the next process of the node removes them.
 
+mod cpu_limit;
 mod engine;
 mod image;
 mod output;
@@ -160,6 +161,9 @@ impl InstanceContainer {
         let socket = Some(self.engine.socket.clone());
         programs.spawner()?.guard_container(self.name.clone(), socket).await;
         self.engine.create(&self.name, &request).await?;
+        if context.spec.limits.cpu_percent.is_some() {
+            self.engine.check_cpu_limit(&self.name).await?;
+        }
         self.engine.start(&self.name).await?;
         context.instance.set_ports(ports.clone());
         context.instance.set_folder_user(Some(FolderUser::Container(self.clone())));

@@ -77,10 +77,52 @@ struct LeaseTerm {
     group: Option<u32>,
 }
 
-/// Instances by the id of their process group, for enforcing memory limits.
+/// Owners of process groups by the id of the group, for enforcing memory limits.
 #[derive(Debug, Default)]
 struct ProcessGroups {
-    instances: Mutex<BTreeMap<i32, Weak<Instance>>>,
+    owners: Mutex<BTreeMap<i32, GroupOwner>>,
+}
+
+/// Instance or job with a memory limit.
+#[derive(Clone, Debug)]
+enum GroupOwner {
+    Instance(Weak<Instance>),
+    Job {
+        limit_mib: u32,
+        /// Receives a message once the job exceeds the limit; closed at the end of the job.
+        excess: mpsc::Sender<()>,
+    },
+}
+
+impl GroupOwner {
+    /// Records the usage of the group, and returns its limit in MiB; `None` after the owner's end.
+    fn record(&self, usage: memory::GroupUsage) -> Option<u32> {
+        match self {
+            Self::Instance(instance) => {
+                let instance = instance.upgrade()?;
+                instance.meter.set_usage(usage.cpu, usage.kib);
+                Some(instance.limits.memory_mib)
+            }
+            Self::Job { limit_mib, .. } => Some(*limit_mib),
+        }
+    }
+
+    fn kill(&self, reason: ExitReason) {
+        match self {
+            Self::Instance(instance) => {
+                if let Some(instance) = instance.upgrade() {
+                    instance.kill(reason);
+                }
+            }
+            Self::Job { excess, .. } => {
+                let _reported_already = excess.try_send(());
+            }
+        }
+    }
+
+    fn is_ended_job(&self) -> bool {
+        matches!(self, Self::Job { excess, .. } if excess.is_closed())
+    }
 }
 
 /// References to the parts of one instance that its program or container needs.
@@ -267,15 +309,22 @@ impl Programs {
 
     /// Starts enforcing the memory limit of `instance` on the process group `group`.
     pub(crate) fn watch(&self, group: i32, instance: &Arc<Instance>) {
-        self.groups.instances.lock().insert(group, Arc::downgrade(instance));
+        self.groups.owners.lock().insert(group, GroupOwner::Instance(Arc::downgrade(instance)));
+    }
+
+    /// Waits until the process group of a job uses more than `limit_mib`.
+    pub(crate) async fn wait_for_memory_excess(&self, group: i32, limit_mib: u32) {
+        let (excess, mut report) = mpsc::channel(1);
+        self.groups.owners.lock().insert(group, GroupOwner::Job { limit_mib, excess });
+        report.recv().await;
     }
 
     pub(crate) fn unwatch(&self, group: i32) {
-        self.groups.instances.lock().remove(&group);
+        self.groups.owners.lock().remove(&group);
     }
 }
 
-/// Kills instances that exceed their memory limit; ends with the host.
+/// Kills instances and jobs that exceed their memory limit; ends with the host.
 async fn enforce_memory_limits(groups: Weak<ProcessGroups>) {
     /// Pause after an exact measurement of a group, as a multiple of the time that the measurement
     /// took. This limits the cost to 5 % of a CPU.
@@ -287,8 +336,8 @@ async fn enforce_memory_limits(groups: Weak<ProcessGroups>) {
     loop {
         time::sleep(memory::SAMPLE_INTERVAL).await;
         let Some(groups) = groups.upgrade() else { return };
-        let ids =
-            groups.instances.lock().keys().copied().collect::<std::collections::BTreeSet<_>>();
+        groups.owners.lock().retain(|_, owner| !owner.is_ended_job());
+        let ids = groups.owners.lock().keys().copied().collect::<std::collections::BTreeSet<_>>();
         if ids.is_empty() {
             drop(groups);
             continue;
@@ -302,17 +351,17 @@ async fn enforce_memory_limits(groups: Weak<ProcessGroups>) {
             Err(_runtime_ends) => return,
         };
         next_measurements.retain(|_, until| *until > time::Instant::now());
-        for (group, memory::GroupUsage { kib, cpu }) in usages {
-            let instance = groups.instances.lock().get(&group).and_then(Weak::upgrade);
-            let Some(instance) = instance else { continue };
-            instance.meter.set_usage(cpu, kib);
-            let limit_mib = instance.limits.memory_mib;
+        for (group, usage) in usages {
+            let owner = groups.owners.lock().get(&group).cloned();
+            let Some(owner) = owner else { continue };
+            let Some(limit_mib) = owner.record(usage) else { continue };
+            let kib = usage.kib;
             let limit_kib = u64::from(limit_mib) * 1_024;
             if kib <= limit_kib || next_measurements.contains_key(&group) {
                 continue;
             }
             // The sum over the processes counts shared pages repeatedly, so measure exactly before
-            // killing the instance.
+            // killing the group.
             let start = time::Instant::now();
             let exact_kib =
                 task::spawn_blocking(move || memory::deduplicated_resident_kib(group)).await;
@@ -322,7 +371,7 @@ async fn enforce_memory_limits(groups: Weak<ProcessGroups>) {
                     .insert(group, time::Instant::now() + PAUSE_FACTOR * start.elapsed());
             } else {
                 let used_mib = u32::try_from(kib.div_ceil(1_024)).unwrap_or(u32::MAX);
-                instance.kill(ExitReason::OverMemory { used_mib, limit_mib });
+                owner.kill(ExitReason::OverMemory { used_mib, limit_mib });
             }
         }
     }

@@ -42,6 +42,10 @@ pub struct StartBatch {
     pub secrets: Vec<SecretName>,
     /// Confinement of the jobs; default: they have the rights of the user of their computer.
     pub confinement: Option<Confinement>,
+    /// Memory limit of each job in MiB; default: none.
+    pub memory_mib: Option<u32>,
+    /// CPU limit of each job in percent of one CPU; default: none.
+    pub cpu_percent: Option<u32>,
 }
 
 /// Started batch.
@@ -101,6 +105,8 @@ pub(super) async fn start(control: &Control, request: StartBatch) -> ApiResult<B
         env,
         secrets,
         confinement,
+        memory_mib,
+        cpu_percent,
     } = request;
     let inputs = local_paths(&inputs)?;
     let mut plan = BatchPlan {
@@ -114,6 +120,8 @@ pub(super) async fn start(control: &Control, request: StartBatch) -> ApiResult<B
             env,
             secrets,
             confinement,
+            memory_mib,
+            cpu_percent,
             ..JobSpec::default()
         })?,
     };

@@ -2,7 +2,7 @@
 
 use covey_host::{JobIdentity, ProgramIdentity};
 use covey_types::{
-    agent::{Confinement, Isolation, ProgramPolicy},
+    agent::{Isolation, ProgramPolicy},
     certificate::Role,
     event::{EventClass, EventType},
     job::JobSpec,
@@ -75,7 +75,7 @@ impl Caller {
 
     /// Returns a job that the caller submits, with no more rights than the caller.
     pub(super) fn restrict_job(&self, spec: JobSpec) -> ApiResult<JobSpec> {
-        if let Some(Err(error)) = spec.confinement.as_ref().map(Confinement::check) {
+        if let Err(error) = spec.check() {
             return Err(ErrorCode::BadArguments { reason: error.to_string() }.into());
         }
         match self.job() {
@@ -125,6 +125,8 @@ fn child_of(parent: &JobIdentity, spec: JobSpec) -> Result<JobSpec, String> {
 
 #[cfg(test)]
 mod tests {
+    use covey_types::agent::Confinement;
+
     use covey_types::NodeId;
 
     use super::*;

@@ -42,6 +42,9 @@ impl Task {
                 JobExit::Code(0) => None,
                 JobExit::Code(code) => Some(Excerpt::new(&format!("exit code {code}"))),
                 JobExit::Signal(signal) => Some(Excerpt::new(&format!("signal {signal}"))),
+                JobExit::OverMemory(mib) => {
+                    Some(Excerpt::new(&format!("more than {mib} MiB of memory")))
+                }
                 JobExit::Timeout(ms) => {
                     Some(Excerpt::new(&format!("timeout of {:?}", Duration::from_millis(ms))))
                 }

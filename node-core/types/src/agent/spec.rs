@@ -89,6 +89,9 @@ pub struct AgentLimits {
     /// 30 seconds, or five for the classes `exclusive` and `majority_only`.
     #[ts(optional = nullable)]
     pub stop_ms: Option<u64>,
+    /// CPU time in percent of one CPU, to which the agent is throttled; `None`: no limit.
+    #[ts(optional = nullable)]
+    pub cpu_percent: Option<u32>,
 }
 
 impl AgentLimits {
@@ -113,6 +116,7 @@ impl Default for AgentLimits {
             concurrency: 1,
             tokens_per_day: None,
             stop_ms: None,
+            cpu_percent: None,
         }
     }
 }
@@ -238,6 +242,7 @@ impl AgentSpec {
         self.check_ports()?;
         self.check_secrets()?;
         self.check_data()?;
+        self.check_cpu_limit()?;
         let bounds = [
             (
                 "limits.memory_mib",

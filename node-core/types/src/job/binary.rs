@@ -32,6 +32,10 @@ struct BinarySpec {
     timeout_ms: Option<u64>,
     #[serde(default)]
     confinement: Option<Confinement>,
+    #[serde(default)]
+    memory_mib: Option<u32>,
+    #[serde(default)]
+    cpu_percent: Option<u32>,
 }
 
 #[derive(Serialize, Deserialize)]

@@ -35,6 +35,7 @@
     faults.origins,
     faults.healthTimeout,
     faults.memory,
+    faults.cpu,
     faults.start,
     faults.stop,
     faults.group,
@@ -77,6 +78,13 @@
     min={1}
     max={UNLIMITED_MIB}
     bind:value={draft.memoryMib}
+  />
+  <NumberField
+    label="CPU limit (%)"
+    hint={draft.cpuPercent === null ? "No limit." : "100 is one CPU. Slowed down at this limit."}
+    fault={faults.cpu}
+    min={1}
+    bind:value={draft.cpuPercent}
   />
   <NumberField
     label="Startup timeout (ms)"

@@ -100,6 +100,10 @@
     <span class="number">{count(agent.restarts)}</span><br />
     <span class="quiet">{restartSentence(agent)}</span>
   </dd>
+  {#if spec?.limits.cpu_percent}
+    <dt>CPU limit</dt>
+    <dd>{spec.limits.cpu_percent} % of one CPU</dd>
+  {/if}
   {#if agent.stop_ms !== undefined}
     <dt>Stop timeout</dt>
     <dd>{span(agent.stop_ms)}</dd>

@@ -46,6 +46,7 @@ export function draftOf(spec: AgentSpec): Draft {
     capabilities: joinList(spec.capabilities),
     policy: spec.restart.policy,
     memoryMib: limits.memory_mib === UNLIMITED_MIB ? null : limits.memory_mib,
+    cpuPercent: limits.cpu_percent ?? null,
     startMs: limits.start_ms,
     stopMs: limits.stop_ms ?? null,
     os: placement.os.join(),

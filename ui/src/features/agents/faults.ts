@@ -29,6 +29,7 @@ export type Faults = Partial<
     | "address"
     | "replicas"
     | "memory"
+    | "cpu"
     | "start"
     | "stop"
     | "variables"
@@ -97,6 +98,7 @@ export function faultsOf(draft: Draft): Faults {
     address: hasSlash ? "Without /: the name is part of the address" : undefined,
     replicas: outOfBounds(draft.replicas, 1, 256),
     memory: draft.memoryMib === null ? undefined : outOfBounds(draft.memoryMib, 1, UNLIMITED_MIB),
+    cpu: outOfBounds(draft.cpuPercent ?? 1, 1, 102_400),
     start: outOfBounds(draft.startMs, 1, 3_600_000),
     stop: outOfBounds(draft.stopMs ?? 0, 0, MAX_STOP_MS),
     variables: variables.some((name) => name === "" || name.includes("="))

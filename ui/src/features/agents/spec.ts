@@ -72,6 +72,8 @@ export type Draft = {
   policy: RestartPolicy;
   /** Memory limit; null: none. */
   memoryMib: number | null;
+  /** Percent of one CPU; null for no limit. */
+  cpuPercent: number | null;
   /** Start timeout. */
   startMs: number;
   /** Stop timeout; null: the default of the agent's class. */
@@ -177,6 +179,7 @@ export function emptyDraft(template: Template): Draft {
     capabilities: template === "python" ? "greet" : "",
     policy: "permanent",
     memoryMib: isUserProgram ? null : 512,
+    cpuPercent: null,
     // An MCP server may download its package at the first start.
     startMs: defaultStartTimeoutMs(template === "mcp" ? "mcp" : protocol),
     stopMs: null,
@@ -252,6 +255,7 @@ export function toSpec(draft: Draft): SpecDraft {
       mailbox: 1_024,
       concurrency: 1,
       ...(draft.stopMs === null ? {} : { stop_ms: draft.stopMs }),
+      ...(draft.cpuPercent === null ? {} : { cpu_percent: draft.cpuPercent }),
     },
     replicas: draft.replicas,
     class: draft.class,

@@ -13,9 +13,10 @@
   import ComputerField from "./ComputerField.svelte";
   import Environment from "./Environment.svelte";
   import FormDialog from "./FormDialog.svelte";
+  import Limits from "./Limits.svelte";
   import MapCommand from "./MapCommand.svelte";
   import MapPreview from "./MapPreview.svelte";
-  import { envOf, optionsOf, toName, variablesFault } from "./options";
+  import { envOf, limitsFault, limitsOf, optionsOf, toName, variablesFault } from "./options";
   import { OVERWRITE_FAULT, overwritesInput, toTemplate } from "./placeholders";
 
   const SOURCES = [
@@ -47,7 +48,7 @@
     if (isMap && map.inputs.length === 0) return "Choose the files.";
     if (command.trim() === "") return "Enter a command.";
     if (isMap && results.trim() === "") return "Choose a folder for the results.";
-    return confinementFault(options.confinement) ?? variablesFault(options);
+    return confinementFault(options.confinement) ?? variablesFault(options) ?? limitsFault(options);
   }
 
   /** Returns `true` if an input has the extension. Under a pattern, the first inputs decide. */
@@ -71,6 +72,7 @@
         env: envOf(options),
         secrets: options.secrets,
         ...confinementField(options.confinement),
+        ...limitsOf(options),
       }))
     );
   }
@@ -135,4 +137,5 @@
   {/if}
   <ConfinementFields bind:draft={options.confinement} />
   <Environment bind:options />
+  <Limits bind:options />
 </FormDialog>

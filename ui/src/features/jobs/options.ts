@@ -9,10 +9,17 @@ export type JobOptions = {
   variables: { name: string; value: string }[];
   secrets: string[];
   confinement: ConfinementDraft;
+  /** Memory limit in MiB; null for no limit. */
+  memoryMib: number | null;
+  /** Percent of one CPU; null for no limit. */
+  cpuPercent: number | null;
 };
 
 export function optionsOf(
-  job?: Pick<JobSpec, "node" | "env" | "secrets" | "confinement"> | null,
+  job?: Pick<
+    JobSpec,
+    "node" | "env" | "secrets" | "confinement" | "memory_mib" | "cpu_percent"
+  > | null,
 ): JobOptions {
   const variables = Object.entries(job?.env ?? {}).map(([name, value]) => ({ name, value }));
   return {
@@ -20,8 +27,22 @@ export function optionsOf(
     variables,
     secrets: [...(job?.secrets ?? [])],
     confinement: confinementDraft(job?.confinement),
+    memoryMib: job?.memory_mib ?? null,
+    cpuPercent: job?.cpu_percent ?? null,
   };
 }
+
+/** Returns the fields of a job for the limits that are set. */
+export const limitsOf = ({ memoryMib, cpuPercent }: JobOptions) => ({
+  ...(memoryMib === null ? {} : { memory_mib: memoryMib }),
+  ...(cpuPercent === null ? {} : { cpu_percent: cpuPercent }),
+});
+
+/** Returns the problem of the limits, or null. */
+export const limitsFault = ({ memoryMib, cpuPercent }: JobOptions): string | null =>
+  [memoryMib, cpuPercent].every((limit) => limit === null || (Number.isInteger(limit) && limit > 0))
+    ? null
+    : "A limit is a whole number above zero, or empty.";
 
 export const envOf = ({ variables }: JobOptions): Record<string, string> =>
   Object.fromEntries(

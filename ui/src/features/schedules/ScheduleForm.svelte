@@ -12,6 +12,7 @@
   import ConfinementFields from "$features/files/ConfinementFields.svelte";
   import Environment from "$features/jobs/Environment.svelte";
   import FormDialog from "$features/jobs/FormDialog.svelte";
+  import Limits from "$features/jobs/Limits.svelte";
   import { asSentence } from "$lib/format/batch";
   import { describeCron, everyMinutes, formatZone, WEEKDAYS } from "$lib/format/schedule";
   import { dayOfYear, minuteOfDay } from "$lib/format/time";
@@ -152,5 +153,6 @@
   {#if draft.template === "command"}
     <ConfinementFields bind:draft={draft.options.confinement} />
     <Environment bind:options={draft.options} />
+    <Limits bind:options={draft.options} />
   {/if}
 </FormDialog>

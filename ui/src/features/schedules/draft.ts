@@ -1,7 +1,15 @@
 // Content of the form of a schedule, and its conversion from and to the node's forms.
 
 import { confinementFault, confinementField } from "$features/files/confinement";
-import { envOf, type JobOptions, optionsOf, toName, variablesFault } from "$features/jobs/options";
+import {
+  envOf,
+  type JobOptions,
+  limitsFault,
+  limitsOf,
+  optionsOf,
+  toName,
+  variablesFault,
+} from "$features/jobs/options";
 import { type Timing, timingOf } from "$lib/format/schedule";
 import type { AddSchedule, JobSpec, ScheduleView } from "$lib/ipc/bindings";
 
@@ -84,7 +92,11 @@ export function draftFault(draft: ScheduleDraft): string | null {
   if (draft.template === "command") {
     if (draft.command.trim() === "") return "Enter a command.";
     if (toName(draft.name) + defaultName(draft) === "") return "Enter a name.";
-    return confinementFault(draft.options.confinement) ?? variablesFault(draft.options);
+    return (
+      confinementFault(draft.options.confinement) ??
+      variablesFault(draft.options) ??
+      limitsFault(draft.options)
+    );
   }
   if (![draft.source, draft.destination].every((path) => path.trim().startsWith("/")))
     return "Choose both folders, or enter their whole paths, such as /home/ada/Photos.";
@@ -115,6 +127,9 @@ export function requestOf(draft: ScheduleDraft, schedule: ScheduleView | undefin
           secrets: options.secrets,
           ...(schedule?.job?.confinement ? { confinement: null } : {}),
           ...confinementField(options.confinement),
+          ...(schedule?.job?.memory_mib ? { memory_mib: null } : {}),
+          ...(schedule?.job?.cpu_percent ? { cpu_percent: null } : {}),
+          ...limitsOf(options),
           node: options.node === "" ? null : options.node,
         };
   const request = { cron: cronOf(draft), work: { job: { ...schedule?.job, ...job } } };

@@ -11,7 +11,7 @@ use covey_types::{
 };
 use serde_json::{Value, json};
 
-use super::route::NodeRoute;
+use super::{cpu_limit, route::NodeRoute};
 use crate::runtime::{
     ports::{self, AssignedPort},
     programs::ProgramParts,
@@ -84,6 +84,7 @@ pub(super) fn creation_body(
             "NetworkMode": route.network_mode.filter(|_| has_route),
             "ExtraHosts": hosts,
             "Memory": memory,
+            "CpuQuota": cpu_limit::quota(context.spec.limits.cpu_percent),
             "LogConfig": { "Type": "json-file", "Config": { "max-size": LOG_SIZE } },
         },
     })
@@ -143,6 +144,7 @@ mod tests {
                 ..Port::default()
             },
         ];
+        spec.limits.cpu_percent = Some(150);
         spec.depends_on =
             vec![Dependency { on: Name::new("shop/db").unwrap(), loss: OnLoss::Ignore }];
         let body = InstanceRuntime::Process(Mailbox::new(&spec.limits));
@@ -182,6 +184,7 @@ mod tests {
         let hosts = hosts.map(|name| format!("{name}:10.88.0.1"));
         assert_eq!(request["HostConfig"]["ExtraHosts"], json!(hosts));
         assert_eq!(request["HostConfig"]["Memory"], 512 << 20);
+        assert_eq!(request["HostConfig"]["CpuQuota"], 150_000);
         assert_eq!(request["Labels"]["covey.epoch"], "7");
         let variables = request["Env"].as_array().unwrap();
         let ui = format!("UI=http://localhost:{ui}");

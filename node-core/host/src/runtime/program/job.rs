@@ -3,10 +3,11 @@
 use std::{
     ffi::OsStr,
     fs::File,
+    future::pending,
     io,
     os::unix::{ffi::OsStrExt as _, process::ExitStatusExt as _},
     path::Path,
-    process::Stdio,
+    process::{ExitStatus, Stdio},
     sync::Arc,
     time::Duration,
 };
@@ -16,13 +17,14 @@ use covey_types::job::JobExit;
 use rustix::process::{Pid, Signal as Kill, kill_process_group};
 use tokio::{
     io::{AsyncRead, AsyncReadExt as _},
+    process::Child,
     time,
 };
 
 use super::{
     confinement::{RunPaths, confine},
     files::ProgramStartError,
-    run::{TERM_GRACE, UNBUFFERED, ended, group_of, isolated, prepare, watch_end},
+    run::{TERM_GRACE, UNBUFFERED, check_cpu_limit, ended, group_of, isolated, prepare, watch_end},
     tree,
 };
 use crate::{
@@ -30,6 +32,7 @@ use crate::{
     identity::ProgramIdentity,
     job::{JobError, JobProgram, JobSpool, JobStream},
     mask::{SecretMask, StreamMask},
+    process_setup::ProcessSetup,
     runtime::programs::Programs,
 };
 
@@ -61,13 +64,15 @@ impl From<ProgramStartError> for JobError {
 }
 
 /// Runs a program until its end. Once `stop` completes, the process group gets `SIGTERM`. A second
-/// later, the group and the processes that it started in other groups get `SIGKILL`.
+/// later, the group and the processes that it started in other groups get `SIGKILL`. A program above
+/// its memory limit gets `SIGKILL` at once.
 pub(crate) async fn run(
     programs: &Programs,
     job: JobProgram,
     spool: &JobSpool,
     stop: impl Future<Output = ()> + Send,
 ) -> Result<JobExit, JobError> {
+    check_cpu_limit(job.cpu_percent)?;
     let secrets = programs.secrets(&job.identity.secrets).await?;
     let prepared_program = prepare(&job.program, Path::new("")).await?;
     let input = job
@@ -76,7 +81,8 @@ pub(crate) async fn run(
         .map_or_else(|| Ok(Stdio::null()), |path| File::open(path).map(Into::into));
     let extra_arguments = job.arguments.split_inclusive(|byte| *byte == 0);
     let token = programs.tokens.issue(ProgramIdentity::Job(Arc::clone(&job.identity)))?;
-    let mut command = isolated(programs, &prepared_program);
+    let setup = ProcessSetup { has_low_priority: true, cpu_percent: job.cpu_percent };
+    let mut command = isolated(programs, &prepared_program, setup);
     command
         .args(job.program.command.iter().skip(1))
         .args(extra_arguments.filter_map(|word| word.strip_suffix(&[0])).map(OsStr::from_bytes))
@@ -104,17 +110,7 @@ pub(crate) async fn run(
         Task::spawn(copy_to_spool(stdout, JobStream::Stdout, mask.clone(), spool.clone())),
         Task::spawn(copy_to_spool(stderr, JobStream::Stderr, mask, spool.clone())),
     ];
-    let end = watch_end(group.0);
-    tokio::select! {
-        () = ended(&mut child, end.as_ref()) => {}
-        () = stop => {
-            let _gone_already = kill_process_group(group.0, Kill::TERM);
-            let _late = time::timeout(TERM_GRACE, ended(&mut child, end.as_ref())).await;
-            // The process tree is killed only in this case, because reading the process table takes
-            // longer than a short job.
-            tree::kill(group.0).await;
-        }
-    }
+    let limit_exit = wait_for_end(programs, &mut child, group.0, job.memory_mib, stop).await;
     drop(token);
     drop(metered_job);
     drop(group);
@@ -126,10 +122,45 @@ pub(crate) async fn run(
             Err(_) => reader.abort(),
         }
     }
-    Ok(match status.code() {
+    Ok(limit_exit.unwrap_or_else(|| exit_of(status)))
+}
+
+/// Waits until the program has ended, and ends it after `stop` or above its memory limit. Returns
+/// the exit of a program that has exceeded the limit.
+async fn wait_for_end(
+    programs: &Programs,
+    child: &mut Child,
+    group: Pid,
+    memory_mib: Option<u32>,
+    stop: impl Future<Output = ()> + Send,
+) -> Option<JobExit> {
+    let end = watch_end(group);
+    let memory_excess = async {
+        let Some(limit_mib) = memory_mib else { return pending().await };
+        programs.wait_for_memory_excess(group.as_raw_pid(), limit_mib).await;
+        JobExit::OverMemory(limit_mib)
+    };
+    let exit = tokio::select! {
+        // The process tree is not killed in this case, because reading the process table takes
+        // longer than a short job.
+        () = ended(child, end.as_ref()) => return None,
+        exit = memory_excess => Some(exit),
+        () = stop => {
+            let _gone_already = kill_process_group(group, Kill::TERM);
+            let _late = time::timeout(TERM_GRACE, ended(child, end.as_ref())).await;
+            None
+        }
+    };
+    tree::kill(group).await;
+    exit
+}
+
+/// Returns the way in which a process has ended.
+pub(super) fn exit_of(status: ExitStatus) -> JobExit {
+    match status.code() {
         Some(code) => JobExit::Code(code),
         None => JobExit::Signal(status.signal().unwrap_or_default()),
-    })
+    }
 }
 
 /// Appends a stream of a program to the spool until its end.

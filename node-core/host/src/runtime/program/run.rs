@@ -30,7 +30,9 @@ use super::{
 };
 use crate::{
     config::HostConfig,
+    cpu_limit,
     identity::{ProgramIdentity, ProgramToken},
+    process_setup::ProcessSetup,
     runtime::{
         data::FolderUser,
         instance::{TerminateOrder, ended_by},
@@ -131,6 +133,7 @@ async fn start(
     let secrets = programs.secrets(&context.spec.secrets).await?;
     let log = context.log.masking(&secrets);
     let context = ProgramParts { log: &log, secrets: &secrets, ..context };
+    check_cpu_limit(context.spec.limits.cpu_percent)?;
     let prepared_program = prepare(program, folder).await?;
     let assigned_ports = ports::assign(&context.spec.ports).await?;
     let lease_end = programs.lease_end(context.instance);
@@ -239,6 +242,11 @@ fn initialize(programs: &Programs, context: ProgramParts<'_>) -> Vec<u8> {
     )
 }
 
+/// Refuses a CPU limit that this computer cannot enforce, so that the next computer is tried.
+pub(crate) fn check_cpu_limit(percent: Option<u32>) -> Result<(), ProgramStartError> {
+    percent.map_or(Ok(()), |_| cpu_limit::check_support().map_err(ProgramStartError::CannotRun))
+}
+
 /// Returns the process group that a program leads.
 pub(crate) fn group_of(program: &Child) -> io::Result<Pid> {
     let group = program.id().and_then(|id| Pid::from_raw(i32::try_from(id).ok()?));
@@ -274,7 +282,9 @@ fn command(
     ports: &[AssignedPort],
     prepared: &PreparedProgram,
 ) -> Command {
-    let mut command = isolated(programs, prepared);
+    let cpu_percent = context.spec.limits.cpu_percent;
+    let setup = ProcessSetup { cpu_percent, ..ProcessSetup::default() };
+    let mut command = isolated(programs, prepared, setup);
     let mut variables = ports::variables(ports);
     variables.extend(programs.folder_variable(context.spec));
     if program.stdio == ProgramStdio::Log {
@@ -289,8 +299,12 @@ fn command(
 
 /// Creates the command that runs a program in its folder and in a separate process group. Its
 /// environment has only the inherited variables and the folder of the node.
-pub(crate) fn isolated(programs: &Programs, prepared: &PreparedProgram) -> Command {
-    let mut command: Command = programs.guard.run(&prepared.program).into();
+pub(crate) fn isolated(
+    programs: &Programs,
+    prepared: &PreparedProgram,
+    setup: ProcessSetup,
+) -> Command {
+    let mut command: Command = programs.guard.run(&prepared.program, setup).into();
     command
         .env_clear()
         .envs(ACCOUNT.iter().cloned())

@@ -252,7 +252,17 @@ impl JobExecution {
         };
         let name = task.spec.session.clone().or_else(|| program_name(&spec.command));
         let identity = Arc::new(JobIdentity::new(id, task.by, &spec));
-        let program = JobProgram { name, program, identity, scratch, stdin, arguments };
+        let JobSpec { memory_mib, cpu_percent, .. } = spec;
+        let program = JobProgram {
+            name,
+            program,
+            identity,
+            scratch,
+            stdin,
+            arguments,
+            memory_mib,
+            cpu_percent,
+        };
         // Makes the job's marker durable (J3). Jobs with several attempts may run twice anyway, and
         // skip the sync, which would slow down a map with thousands of jobs.
         if task.spec.attempts == 1 {

@@ -1,0 +1,76 @@
+//! Properties that the [guard](crate::guard) gives its process before it executes a program.
+
+use std::{ffi::OsString, io, iter::Peekable};
+
+use rustix::process::nice;
+
+use crate::cpu_limit;
+
+/// Increment of the nice value for a low priority: the default of `nice(1)`. Such a process gets a
+/// tenth of a CPU for which a normal process competes.
+const NICE_INCREMENT: i32 = 10;
+/// Value of `oom_score_adj` for a low priority, as if the process used a further half of the memory
+/// (`proc_pid_oom_score_adj(5)`).
+#[cfg(target_os = "linux")]
+const OOM_SCORE_ADJUSTMENT: &str = "500";
+
+/// Setup of the process of a program, which all its children inherit.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct ProcessSetup {
+    /// The program yields the CPU to others, and is killed first if the machine runs out of memory.
+    pub(crate) has_low_priority: bool,
+    /// CPU limit in percent of one CPU.
+    pub(crate) cpu_percent: Option<u32>,
+}
+
+impl ProcessSetup {
+    /// Returns the options of the guard for this setup.
+    pub(crate) fn options(self) -> impl Iterator<Item = String> {
+        let options = [
+            self.has_low_priority.then(|| "--low-priority".to_owned()),
+            self.cpu_percent.map(|percent| format!("--cpu={percent}")),
+        ];
+        options.into_iter().flatten()
+    }
+
+    /// Reads the options before the path of the program; `None` if an option is unknown.
+    pub(crate) fn parse(args: &mut Peekable<impl Iterator<Item = OsString>>) -> Option<Self> {
+        let mut setup = Self::default();
+        while let Some(option) = args.next_if(|word| word.as_encoded_bytes().starts_with(b"--")) {
+            match option.to_str()? {
+                "--low-priority" => setup.has_low_priority = true,
+                option => setup.cpu_percent = Some(option.strip_prefix("--cpu=")?.parse().ok()?),
+            }
+        }
+        Some(setup)
+    }
+
+    /// Applies the setup to this process. After an error the program must not be executed.
+    pub(crate) fn apply(self) -> io::Result<()> {
+        if let Some(percent) = self.cpu_percent {
+            cpu_limit::enter_scope(percent)?;
+        }
+        if self.has_low_priority {
+            // A program is useful at the normal priority too, so failures are ignored.
+            let _unchanged = nice(NICE_INCREMENT);
+            #[cfg(target_os = "linux")]
+            let _unadjusted = std::fs::write("/proc/self/oom_score_adj", OOM_SCORE_ADJUSTMENT);
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn options_end_at_the_path_of_the_program() {
+        let setup = ProcessSetup { has_low_priority: true, cpu_percent: Some(150) };
+        let words = setup.options().chain(["/bin/ls", "--cpu=1"].map(str::to_owned));
+        let mut args = words.map(OsString::from).peekable();
+
+        assert_eq!(ProcessSetup::parse(&mut args), Some(setup));
+        assert_eq!(args.count(), 2);
+    }
+}
