@@ -258,7 +258,18 @@ pub(super) fn select_agent(
         Some(Preference::Other(agent)) => Some(agent),
         None => None,
     };
+    if let Some(agent) = holder_of_files(task).and_then(|node| pool.assign_if_equally_free(&node)) {
+        return Ok((agent, None));
+    }
     pool.choose_excluding(&task.unable, agent_to_avoid, |pool| select_any_agent(pool, random, task))
+}
+
+/// Returns the node that has the files of a job before its first attempt. That is the submitter,
+/// which also gets the files of the earlier steps of a workflow.
+fn holder_of_files(task: &Task) -> Option<Name> {
+    let is_first_choice = task.attempt == 0 && task.spec.pay.is_none();
+    (is_first_choice && task.spec.job_inputs().next().is_some())
+        .then(|| Name::from_node_id(task.by))
 }
 
 fn select_any_agent(

@@ -355,6 +355,36 @@ mod tests {
     }
 
     #[test]
+    fn job_with_files_prefers_its_submitter_unless_that_node_is_busier() {
+        let chosen_nodes = |send, own_cpu_percent| {
+            let spec = JobSpec { command: vec!["true".to_owned()], send, ..JobSpec::default() };
+            let job = NewTask::job(&spec, OWN_NODE).unwrap();
+            let candidate = |(node, cpu_percent)| TaskCandidate {
+                agent: Name::from_node_id(node),
+                node,
+                extra_capabilities: 0,
+                node_load: Some(NodeLoad { cpu_percent, memory_percent: 0 }),
+                ask: None,
+                concurrency: Some(4),
+            };
+            let nodes = [(OWN_NODE, own_cpu_percent), (OTHER_NODE, 0)].map(candidate);
+            let candidates = [(job.queue.clone(), nodes.to_vec())].into();
+            let context = ApplyContext { clock: 0, by: OWN_NODE, at: Wall(1) };
+            let mut tasks = Tasks::default();
+            let submission = TaskCommand::Submit(vec![job.clone(), job]);
+            tasks.apply(context, submission, &mut Vec::new()).unwrap();
+            let round = Dispatcher::new(7).round(&tasks, 0, &candidates, LoadLimits::default());
+            round.choices.into_iter().map(|choice| choice.agent).collect::<Vec<_>>()
+        };
+        let files = Some(ContentId([3; 32]));
+        let names = |nodes: [NodeId; 2]| nodes.map(Name::from_node_id);
+
+        assert_eq!(chosen_nodes(files, 20), names([OWN_NODE, OTHER_NODE]));
+        assert_eq!(chosen_nodes(None, 20), names([OTHER_NODE, OWN_NODE]));
+        assert_eq!(chosen_nodes(files, 60), names([OTHER_NODE, OTHER_NODE]));
+    }
+
+    #[test]
     fn job_without_its_program_is_tried_on_every_node_before_one_gets_it_again() {
         let spec = JobSpec { command: vec!["true".to_owned()], ..JobSpec::default() };
         let job = NewTask::job(&spec, OWN_NODE).unwrap();

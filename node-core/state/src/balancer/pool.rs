@@ -157,6 +157,24 @@ impl Pool {
         })
     }
 
+    /// Assigns a task to the agent `name` if that agent has room, and is about as free as the least
+    /// loaded agent. Returns `None` otherwise, and with any other strategy than the least load.
+    pub(super) fn assign_if_equally_free(&mut self, name: &Name) -> Option<Name> {
+        /// Difference of the CPU usage that counts like one task in flight, in percent.
+        const CPU_TOLERANCE: u32 = 25;
+
+        let slot = self.names.get(name).copied()?;
+        let own = self.members.get(slot.0)?.as_ref()?.worker;
+        let cpu = |worker: &AgentWorker| worker.node_load.unwrap_or_default().cpu_percent;
+        let is_freer = |other: &AgentWorker| {
+            other.in_flight < own.in_flight || cpu(other).saturating_add(CPU_TOLERANCE) < cpu(&own)
+        };
+        let is_preferred = self.kind == StrategyKind::LeastLoaded
+            && self.limits.admit(&own)
+            && !self.workers().any(|(_, other)| self.limits.admit(other) && is_freer(other));
+        if is_preferred { self.assign(slot).ok() } else { None }
+    }
+
     /// Runs `choose` with some agents excluded.
     ///
     /// The agents in `unable` are excluded unless no other agent is in the pool. `agent_to_avoid`
