@@ -21,8 +21,35 @@ const withoutToStringExport: Plugin = {
       : null,
 };
 
+/** Changes to xterm.js. A change that no longer applies fails the build. */
+const XTERM_PATCHES: readonly [pattern: RegExp, replacement: string][] = [
+  // The content security policy forbids style elements and attributes, but not the CSS object model.
+  [/[\w.]+\.createElement\("style"\)/gu, "createAdoptedStyle()"],
+  [
+    /(\w+)\.setAttribute\("style",`\$\{\w+\.getAttribute\("style"\)\|\|""\}(\$\{\w+\};)`\)/gu,
+    "$1.style.cssText+=`$2`",
+  ],
+  // The assignment would throw in the desktop window, which freezes `Object.prototype`.
+  [/\b(\w+)\.toString=(\w+);/gu, 'Object.defineProperty($1,"toString",{value:$2});'],
+];
+
+/** Makes xterm.js work under the restrictions of the panel. */
+const restrictedXterm: Plugin = {
+  name: "restricted-xterm",
+  apply: "build",
+  transform(code, id) {
+    if (!id.endsWith("/xterm.mjs")) return null;
+    const patched = XTERM_PATCHES.reduce((text, [pattern, replacement]) => {
+      if (text.search(pattern) < 0) throw new Error(`xterm.js lacks ${pattern.source}`);
+      return text.replaceAll(pattern, replacement);
+    }, code);
+    const styles = JSON.stringify(source("design/adopted.ts"));
+    return `import { createAdoptedStyle } from ${styles};\n${patched}`;
+  },
+};
+
 export default defineConfig({
-  plugins: [svelte(), withoutToStringExport],
+  plugins: [svelte(), withoutToStringExport, restrictedXterm],
   resolve: {
     alias: {
       $lib: source("lib"),

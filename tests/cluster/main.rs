@@ -47,6 +47,8 @@ mod end_to_end;
 #[cfg(test)]
 mod exclusive;
 #[cfg(test)]
+mod exec;
+#[cfg(test)]
 mod failover;
 #[cfg(test)]
 mod fencing;

@@ -18,6 +18,7 @@ use serde_json::{Value, json};
 use crate::{
     containers::runs_in_container,
     data::follow_data,
+    exec::{in_terminal, start_on},
     messages::cluster_with_agents,
     panel::{TcpServer, open_everywhere},
     traces::{export_to, spans_of_request},
@@ -186,6 +187,63 @@ fn postgresql_started_in_the_panel_opens_on_every_computer() {
         folder: data.path(),
         client: ("psql -h localhost -p 5432 -U postgres -Atc 'select 6 * 7'", "42"),
     });
+}
+
+#[test]
+fn interactive_psql_runs_in_an_agent_on_another_computer() {
+    let Some(cluster) = Cluster::new(2, 0) else { return };
+    let [first, second] = &*cluster.nodes else { panic!("two nodes") };
+    let data = tempfile::tempdir().unwrap();
+    let server = format!("exec {} -D . -p 5432 -k ''", init_postgres(data.path()));
+    let runtime =
+        json!({ "kind": "program", "command": ["sh", "-c", server], "folder": data.path() });
+    let ports = json!([{ "name": "sql", "protocol": "tcp", "number": 5432 }]);
+    let limits = json!({ "start_ms": 60_000 });
+    let spec = json!({ "name": "db", "runtime": runtime, "ports": ports, "limits": limits });
+    start_on(first, second, &spec);
+    eventually("the database accepts clients", TIMEOUT, || {
+        let (is_ready, output) = first.shell(data.path(), "covey exec db pg_isready -h localhost");
+        if is_ready { Ok(()) } else { Err(output) }
+    });
+
+    let steps = json!([
+        ["postgres=# ", "select 6 * 7;\r"],
+        [" 42", ""],
+        ["postgres=# ", "\\! echo on $COVEY_NODE\r"],
+        [format!("on {}", second.id()), ""],
+        ["postgres=# ", "\\q\r"],
+    ]);
+    let output = in_terminal(first, &steps, "db -- psql -X -h localhost -U postgres -P pager=off");
+
+    assert!(output.ends_with("exit code 0\n"), "{output}");
+}
+
+#[test]
+fn command_runs_in_a_container_and_ends_with_its_client() {
+    let Some(cluster) = Cluster::new(2, 0) else { return };
+    let [first, second] = &*cluster.nodes else { panic!("two nodes") };
+    let _podman = Podman::beside(second);
+    let runtime = json!({ "kind": "container", "image": Podman::IMAGE });
+    let limits = json!({ "start_ms": 60_000 });
+    start_on(first, second, &json!({ "name": "web", "runtime": runtime, "limits": limits }));
+    let folder = tempfile::tempdir().unwrap();
+
+    let script = "echo hi | covey exec web sh -c '/busybox cat; echo error >&2; exit 3'; echo $?";
+    assert_eq!(first.shell(folder.path(), script).1, "hi\n3\n");
+    let steps = json!([["# ", "echo $((6 * 7))$TERM\r"], ["42xterm", "exit 4\r"]]);
+    let output = in_terminal(first, &steps, "web");
+    assert!(output.ends_with("exit code 4\n"), "{output}");
+
+    let id = first.get("exec.open", &json!({ "name": "web", "command": ["sleep", "777"] }));
+    let await_sleep = |is_expected: bool| {
+        eventually("the command begins or ends", TIMEOUT, || {
+            let (has_run, list) = first.shell(folder.path(), "covey exec web /busybox ps");
+            if has_run && list.contains("sleep 777") == is_expected { Ok(()) } else { Err(list) }
+        });
+    };
+    await_sleep(true);
+    first.get("exec.close", &id);
+    await_sleep(false);
 }
 
 #[test]

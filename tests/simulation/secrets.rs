@@ -185,6 +185,28 @@ fn job_with_a_secret_runs_only_on_its_readers_and_for_them() {
 }
 
 #[test]
+fn only_readers_of_the_secrets_of_an_instance_run_commands_in_it() {
+    let mut world = cluster_with_secret_for_admins();
+    run(&mut world, 0, Command::SetPrograms { programs: ProgramPolicy::Cluster });
+    // The shared specification has no secret, as after a replacement by the operator.
+    run(
+        &mut world,
+        0,
+        Command::StartAgent { spec: bot_spec(Vec::new()), pin: None, replace: true },
+    );
+    let verdicts = |world: &World, secrets: Vec<SecretName>| {
+        let (host, spec) = (world.node(0).unwrap(), bot_spec(secrets));
+        [0, 1, 2].map(|index| host.check_exec(&spec, world.id(index)).is_ok())
+    };
+    assert!(world.run_until(TIMEOUT, |world| verdicts(world, Vec::new()) == [true; 3]));
+
+    assert_eq!(verdicts(&world, vec![token()]), [true, false, true]);
+
+    set_role(&mut world, 0, 1, Role::Worker);
+    assert_eq!(verdicts(&world, Vec::new()), [true, false, true]);
+}
+
+#[test]
 fn worker_reads_a_log_unless_the_owner_names_other_keepers() {
     let mut world = World::cluster(setup(1, 3));
     set_role(&mut world, 0, 1, Role::Worker);

@@ -21,6 +21,7 @@ mod confinement;
 mod coordination;
 mod data;
 mod event;
+mod exec;
 mod guard;
 mod import;
 mod job;
@@ -48,6 +49,7 @@ pub(super) use coordination::{
 };
 pub(super) use data::DataVerb;
 pub(super) use event::{AppendArgs, EventExportFormat, EventVerb, FilterArgs, QueryArgs, TailArgs};
+pub(super) use exec::ExecArgs;
 pub(super) use guard::GuardVerb;
 pub(super) use import::ImportArgs;
 pub(super) use job::{BatchVerb, JobArgs, JobVerb, MapArgs, RunArgs};
@@ -80,7 +82,8 @@ Exit codes:
   3  no node runs with this data folder
   4  timed out
   5  `covey status`, `covey doctor`: something needs attention
-  `covey run` and `covey job wait` return the code of the job, `covey map` the number of failed jobs.";
+  `covey run` and `covey job wait` return the code of the job, `covey map` the number of failed jobs,
+  and `covey exec` the code of its command.";
 
 /// Verbs that mean the same after a noun: `covey job list` is `covey job ls`.
 const SYNONYMS: &[&[&str]] = &[
@@ -185,6 +188,8 @@ pub(super) enum Verb {
         #[arg(long, value_parser = choice::<Role>(ROLES))]
         role: Option<Role>,
     },
+    /// Run a command or a shell in a running agent
+    Exec(ExecArgs),
     /// Run a command once on the least busy computer, with its output here
     Run(Box<RunArgs>),
     /// Run a command for each argument, on all computers at once

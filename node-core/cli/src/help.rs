@@ -11,7 +11,7 @@ const SECTIONS: &[(&str, &[&str])] = &[
         &["start", "stop", "restart", "rm", "ls", "show", "logs", "move", "open", "url", "import"],
     ),
     ("Cluster", &["status", "nodes", "top", "doctor", "join", "accept", "node"]),
-    ("Jobs", &["run", "map", "job", "schedule", "workflow"]),
+    ("Jobs", &["exec", "run", "map", "job", "schedule", "workflow"]),
     ("Data and configuration", &["data", "secret", "setting"]),
     ("Monitoring", &["alert", "event", "metric", "trace"]),
     ("Models and assistants", &["model", "mcp", "assistant", "question"]),

@@ -18,6 +18,7 @@ mod data;
 mod doctor;
 mod error;
 mod event;
+mod exec;
 mod find;
 mod guard;
 mod help;
@@ -127,6 +128,7 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
         Verb::Doctor => doctor::doctor(&selector.client()?, out).await,
         Verb::Join(args) => pairing::join(&selector.client()?, out, args).await,
         Verb::Accept { node, role } => pairing::accept(&selector.client()?, out, &node, role).await,
+        Verb::Exec(args) => exec::run(&selector.client()?, out, args).await,
         Verb::Run(args) => job::run(&selector.client()?, out, *args).await,
         Verb::Map(args) => job::map(&selector.client()?, out, *args).await,
         Verb::Job { verb } => job::manage(&selector.client()?, out, verb).await,

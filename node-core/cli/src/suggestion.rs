@@ -49,8 +49,8 @@ const TIPS: &[(&str, &[&str], &str)] = &[
     ),
     (
         "",
-        &["exec", "ssh", "shell", "sh"],
-        "`covey run --on NODE -- COMMAND` runs a command on a computer; `covey ls` names the computer of an agent",
+        &["ssh", "shell", "sh", "enter"],
+        "`covey exec AGENT` opens a shell in an agent; `covey run --on NODE -- COMMAND` runs a command on a computer",
     ),
     (
         "",

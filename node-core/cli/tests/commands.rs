@@ -134,6 +134,34 @@ fn data_variable_of_a_job_is_its_own_folder() {
 }
 
 #[test]
+fn command_in_an_agent_has_its_environment_and_rights_and_ends_with_it() {
+    let node = Node::start("UTC");
+    node.run_ok(&["start", "idle", "--keep-data", "--env", "A=b", "--", "sleep", "1000"]);
+    let script = r#"
+        covey exec -n idle sh -c 'echo $A $COVEY_AGENT; test -d "$COVEY_DATA"; exit 3' || echo $?
+        covey exec -n idle covey secret ls 2>/dev/null || echo refused
+        covey exec -n idle no-such-program 2>/dev/null || echo $?
+        { covey exec -n idle sh -c 'echo $$; exec sleep 1000' || echo $?; } | {
+            read process; covey stop idle >/dev/null; cat; kill -0 $process 2>/dev/null || echo dead
+        }"#;
+
+    assert_eq!(node.shell(script), "b idle\n3\nrefused\n127\n255\ndead\n");
+    assert!(node.run_ok(&["logs", "idle"]).contains("ran a command in the agent"));
+}
+
+#[test]
+fn command_in_a_confined_agent_is_confined() {
+    let node = Node::start("UTC");
+    if !is_confining(&node) {
+        return;
+    }
+    node.run_ok(&["start", "idle", "--confine", "--", "sleep", "1000"]);
+    let script = r#"touch own && ls; cat "$COVEY_HOME/control.json" || echo denied"#;
+
+    assert_eq!(node.run_ok(&["exec", "-n", "idle", "sh", "-c", script]), "own\ndenied\n");
+}
+
+#[test]
 fn job_above_its_memory_limit_ends_and_nothing_else_does() {
     let node = Node::start("UTC");
     node.run_ok(&["start", "steady", "--", "sleep", "1000"]);

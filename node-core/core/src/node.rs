@@ -18,6 +18,7 @@ mod confirm;
 mod crdt;
 mod default_names;
 mod event_limit;
+mod exec;
 mod exposure;
 mod graceful_leave;
 mod hand_over;

@@ -1,6 +1,7 @@
 //! The [`Host`]: interface of the agent runtime for the driver and for callers.
 
 mod data;
+mod exec;
 mod measure;
 
 use std::{

@@ -29,6 +29,7 @@ mod container_network;
 #[cfg(unix)]
 mod cpu_limit;
 mod event;
+mod exec;
 #[cfg(all(unix, any(test, feature = "fuzz")))]
 pub mod fuzz;
 mod guard;
@@ -53,6 +54,7 @@ pub use certificate::CertificateError;
 pub use config::HostConfig;
 pub use container_network::ContainerNetwork;
 pub use event::HostEvent;
+pub use exec::ExecStreams;
 pub use guard::{GuardProgram, guard_main};
 pub use identity::{JobIdentity, ProgramIdentity};
 pub use job::{JobError, JobMeasure, JobProgram, JobSpool, JobStream, MissingProgram, OutputFrame};

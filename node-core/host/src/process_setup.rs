@@ -2,7 +2,7 @@
 
 use std::{ffi::OsString, io, iter::Peekable};
 
-use rustix::process::nice;
+use rustix::process::{ioctl_tiocsctty, nice, setsid};
 
 use crate::cpu_limit;
 
@@ -19,6 +19,8 @@ const OOM_SCORE_ADJUSTMENT: &str = "500";
 pub(crate) struct ProcessSetup {
     /// The program yields the CPU to others, and is killed first if the machine runs out of memory.
     pub(crate) has_low_priority: bool,
+    /// The program leads a session, whose controlling terminal is its standard input.
+    pub(crate) has_terminal: bool,
     /// CPU limit in percent of one CPU.
     pub(crate) cpu_percent: Option<u32>,
 }
@@ -28,6 +30,7 @@ impl ProcessSetup {
     pub(crate) fn options(self) -> impl Iterator<Item = String> {
         let options = [
             self.has_low_priority.then(|| "--low-priority".to_owned()),
+            self.has_terminal.then(|| "--terminal".to_owned()),
             self.cpu_percent.map(|percent| format!("--cpu={percent}")),
         ];
         options.into_iter().flatten()
@@ -39,6 +42,7 @@ impl ProcessSetup {
         while let Some(option) = args.next_if(|word| word.as_encoded_bytes().starts_with(b"--")) {
             match option.to_str()? {
                 "--low-priority" => setup.has_low_priority = true,
+                "--terminal" => setup.has_terminal = true,
                 option => setup.cpu_percent = Some(option.strip_prefix("--cpu=")?.parse().ok()?),
             }
         }
@@ -49,6 +53,10 @@ impl ProcessSetup {
     pub(crate) fn apply(self) -> io::Result<()> {
         if let Some(percent) = self.cpu_percent {
             cpu_limit::enter_scope(percent)?;
+        }
+        if self.has_terminal {
+            setsid()?;
+            ioctl_tiocsctty(io::stdin())?;
         }
         if self.has_low_priority {
             // A program is useful at the normal priority too, so failures are ignored.
@@ -66,7 +74,8 @@ mod tests {
 
     #[test]
     fn options_end_at_the_path_of_the_program() {
-        let setup = ProcessSetup { has_low_priority: true, cpu_percent: Some(150) };
+        let setup =
+            ProcessSetup { has_low_priority: true, has_terminal: true, cpu_percent: Some(150) };
         let words = setup.options().chain(["/bin/ls", "--cpu=1"].map(str::to_owned));
         let mut args = words.map(OsString::from).peekable();
 

@@ -11,13 +11,16 @@
 //!
 //! All runtimes share [`instance`], [`handoff`], [`table`] and [`host_state`]. The other modules serve
 //! both programs and containers: [`supervisor`] follows a started instance, [`memory`] samples its
-//! resource usage, and [`data`] snapshots and restores its data folder.
+//! resource usage, and [`data`] snapshots and restores its data folder. [`exec`] runs the commands
+//! of people in an instance.
 
 pub(crate) mod builtin;
 #[cfg(unix)]
 pub(crate) mod container;
 #[cfg(unix)]
 pub(crate) mod data;
+#[cfg(unix)]
+pub(crate) mod exec;
 pub(crate) mod handoff;
 pub(crate) mod host_state;
 #[cfg(unix)]

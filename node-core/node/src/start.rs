@@ -38,7 +38,9 @@ use crate::{
     rpc::{HostedAgents, NodeRpc, Routes, Rpc},
     serve::{gateway, mcp, models, wake::WakeOnLan},
     settings::{self, NodeSettings, SettingsFile},
-    work::{balancer, batches, catalogs, jobs, messages::Messages, power, retirement, schedules},
+    work::{
+        balancer, batches, catalogs, exec, jobs, messages::Messages, power, retirement, schedules,
+    },
 };
 
 /// Capacity of each input queue of the event loop: a burst of one second.
@@ -192,6 +194,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     balancer::start(&base, messages.clone(), settings);
     let batches = batches::start(&base, content.clone(), options.path("batches"));
     catalogs::start(&base);
+    let execs = exec::start(&base);
     retirement::start(&base);
     schedules::start(&base, monitor.clone(), rpc.clone());
     if !options.is_local() {
@@ -218,6 +221,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         content,
         jobs,
         batches,
+        execs,
         gateway,
         mcp,
         mcp_keys: mcp::McpKeys::open(options.path("assistants.json")),

@@ -5,6 +5,7 @@ pub mod batches;
 pub(crate) mod catalogs;
 pub(crate) mod data;
 pub(crate) mod event_feeds;
+pub(crate) mod exec;
 pub(crate) mod jobs;
 pub mod messages;
 pub(crate) mod power;

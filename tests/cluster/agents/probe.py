@@ -133,6 +133,9 @@ class Probe:
         job = {"command": ["true", self.mark]}
         self.execute("job.run", {"jobs": [job]}, "covey_run_job", job)
 
+    def run_in_agent(self):
+        return any(self.execute("exec.open", {"name": "wiki", "command": ["true"]}))
+
     def add_agent(self):
         spec = {"name": self.mark, "runtime": {"kind": "builtin", "agent": "echo"}}
         program = {"name": self.mark, "command": ["true"]}
@@ -161,6 +164,7 @@ ROWS = {
     "read logs of agents": Probe.read_logs,
     "call agents": Probe.call_agent,
     "run jobs": Probe.run_job,
+    "run commands in agents": Probe.run_in_agent,
     "add agents": Probe.add_agent,
     "admit computers": Probe.admit,
     "read the key, token and data of a member": Probe.read_files,

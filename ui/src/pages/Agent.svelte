@@ -17,6 +17,7 @@
   import SharedComputer from "$features/agents/SharedComputer.svelte";
   import Specification from "$features/agents/Specification.svelte";
   import Survival from "$features/agents/Survival.svelte";
+  import Terminal from "$features/agents/Terminal.svelte";
   import Tools from "$features/agents/Tools.svelte";
   import ConnectAssistant from "$features/assistants/ConnectAssistant.svelte";
   import Snapshots from "$features/data/Snapshots.svelte";
@@ -42,6 +43,7 @@
 
   let specResult = $state.raw<Awaited<ReturnType<typeof commands.readAgentSpec>>>();
   let isOverdue = $state(false);
+  let isTerminalOpen = $state(false);
 
   const group = $derived.by((): AgentGroup | undefined => {
     const agent = cluster.agent(id);
@@ -60,10 +62,14 @@
     agent !== undefined && !acceptsMessages(agent.runtime) && servesMcp(agent),
   );
   const hasData = $derived(!hasReplicas && Boolean(specResult?.ok && specResult.value.data));
+  const hasTerminal = $derived(
+    agent !== undefined && !["builtin", "endpoint"].includes(agent.runtime.kind),
+  );
   const tabs = $derived([
     { value: "overview", label: "Overview" },
     { value: "logs", label: "Logs" },
     ...(hasMessages || hasTools ? [{ value: "try", label: hasTools ? "Tools" : "Try it" }] : []),
+    ...(hasTerminal ? [{ value: "terminal", label: "Terminal" }] : []),
     ...(hasData ? [{ value: "data", label: "Data" }] : []),
     { value: "activity", label: "Activity" },
     { value: "settings", label: "Settings" },
@@ -200,6 +206,21 @@
       <Segments label="Part" options={tabs} value={tab} onchange={(tab) => setQuery({ tab })} />
     </div>
 
+    <!-- A running command outlasts a look at the other parts. -->
+    {#if tab === "terminal" || isTerminalOpen}
+      <div hidden={tab !== "terminal"}>
+        <Section title="Terminal" card>
+          {#key id}
+            <Terminal
+              agents={group.agents}
+              {nodeName}
+              reason={operatorReason()}
+              bind:isOpen={isTerminalOpen}
+            />
+          {/key}
+        </Section>
+      </div>
+    {/if}
     {#if tab === "logs"}
       <div class="logs">
         <Section title="Logs" card>
@@ -253,7 +274,7 @@
         {/snippet}
         <Specification {agent} {spec} {nodeName} />
       </Section>
-    {:else}
+    {:else if tab === "overview"}
       {#if !hasReplicas && (hasData || route().query["tab"] === "data")}
         {@render snapshots(hasData ? "decisions" : "kept")}
       {/if}

@@ -40,7 +40,7 @@ fn error_for_an_unknown_word_suggests_the_intended_command() {
     for (line, expected_tip) in [
         ("kill web", "`covey stop AGENT`"),
         ("agent kill web", "`covey stop AGENT`"),
-        ("--json --profile second exec web sh", "`covey run --on NODE -- COMMAND`"),
+        ("--json --profile second ssh web sh", "`covey run --on NODE -- COMMAND`"),
         ("scale web=3", "--replace --replicas COUNT"),
         ("cp web:/a .", "`covey data get AGENT FOLDER`"),
         ("ps -a", "`covey ls` lists all"),

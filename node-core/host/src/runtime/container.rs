@@ -5,6 +5,7 @@
 
 mod cpu_limit;
 mod engine;
+mod exec;
 mod image;
 mod output;
 mod request;
@@ -30,6 +31,7 @@ use tokio::{
 use self::engine::{ContainerState, Engine, EngineError};
 use super::{
     data::FolderUser,
+    exec::ExecPlace,
     instance::{Instance, TerminateOrder, ended_by},
     memory::GroupUsage,
     ports::{self, AssignedPort},
@@ -167,6 +169,7 @@ impl InstanceContainer {
         self.engine.start(&self.name).await?;
         context.instance.set_ports(ports.clone());
         context.instance.set_folder_user(Some(FolderUser::Container(self.clone())));
+        context.instance.execs.open(context, ExecPlace::Container(self.clone()));
         context.log.write(LogStream::Host, format!("started as container {}", self.name));
         Ok(ports)
     }
@@ -209,6 +212,7 @@ impl InstanceContainer {
         };
         // Kills the container without removing it yet, so that its last output can still be read.
         let _ended_already = self.engine.kill(&self.name).await;
+        context.instance.execs.close().await;
         context.instance.set_folder_user(None);
         if !output.is_finished() && timeout(DRAIN_TIMEOUT, &mut output).await.is_err() {
             output.abort();

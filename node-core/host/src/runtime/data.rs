@@ -228,11 +228,17 @@ impl InstanceFolder {
         if !host.programs.folders.catalog(name).is_unchanged(&files) {
             let snapshot_time = host.programs.folders.now();
             let pause_start = Instant::now();
+            let instance = host.table.latest(name);
+            let paused_commands = match &instance {
+                Some(instance) => instance.execs.pause().await?,
+                None => Vec::new(),
+            };
             let Some(stopped_processes) = self.pause().await? else { return Ok(false) };
             let agent = name.clone();
             let frozen_folder = host.on_disk(move |folders| folders.freeze(&agent)).await;
             // Dropping the value resumes the processes outside of the group.
             drop(stopped_processes);
+            drop(paused_commands);
             self.resume().await;
             pause = (snapshot_time, pause_start.elapsed());
             let agent = name.clone();

@@ -39,6 +39,9 @@ pub(crate) struct Instance {
     /// Data folder; `None` if the specification has none.
     #[cfg(unix)]
     pub(crate) folder: Option<super::data::InstanceFolder>,
+    /// Commands that people run in the instance.
+    #[cfg(unix)]
+    pub(crate) execs: super::exec::InstanceExecs,
     #[cfg(unix)]
     ports: OnceLock<Vec<super::ports::AssignedPort>>,
     stopping: AtomicBool,
@@ -113,6 +116,8 @@ impl Instance {
             mcp: super::mcp::McpServer::new(spec),
             #[cfg(unix)]
             folder: super::data::InstanceFolder::new(spec),
+            #[cfg(unix)]
+            execs: super::exec::InstanceExecs::default(),
             #[cfg(unix)]
             ports: OnceLock::new(),
             stopping: AtomicBool::new(false),

@@ -7,6 +7,7 @@
 //! queues messages, and [`tree`] pauses all its processes for a snapshot.
 
 mod confinement;
+pub(crate) mod exec;
 pub(crate) mod files;
 mod format;
 pub(crate) mod job;
@@ -17,4 +18,5 @@ mod node_requests;
 pub(crate) mod pipes;
 pub(crate) mod run;
 pub(crate) mod spawner;
+mod terminal;
 pub(crate) mod tree;

@@ -27,7 +27,7 @@ use covey_state::{
     settings::{SettingEdit, SettingsVersionView},
     workflows::{WorkflowRow, WorkflowView},
 };
-use covey_types::{agent::AgentSpec, certificate::Role};
+use covey_types::{agent::AgentSpec, certificate::Role, exec::ExecOutput};
 use serde_json::Value;
 use ts_rs::{Config, TS as _, TypeVisitor};
 
@@ -121,6 +121,18 @@ commands! {
     "agent.list" views::agents: ListAgents => Vec<AgentView>,
         Observer Read "List agents" "List all agents of the cluster."
         ["ls", "show"] Caller => Programs;
+
+    "exec.open" exec::open: OpenExec => ExecOpened,
+        Operator T0 "Run a command in an agent" "Open a terminal, or run a command, with the folder \
+        and the variables of a running agent." ["shell", "console", "ssh", "terminal"];
+    "exec.write" exec::write: WriteExec => InputOutcome,
+        Operator T0 "Send input to a command" "Send input to a command in an agent, or resize its \
+        terminal." ["stdin", "type"];
+    "exec.read" exec::read: ReadExec => Vec<ExecOutput>,
+        Operator Read "Read the output of a command" "Take the next output of a command in an agent."
+        ["stdout", "exit code"];
+    "exec.close" exec::close: CloseExec => (),
+        Operator T0 "End a command" "End a command in an agent." ["hang up", "kill"];
 
     "data.list" data::list: ListData => Vec<DataHistory>,
         Observer Read "List the data of agents" "List the newest snapshot and the conflicts of each \

@@ -254,6 +254,8 @@ pub enum ErrorCode {
         /// Endangered data, as sentences.
         risks: Vec<String>,
     },
+    /// No command was started in the agent.
+    ExecRejected { reason: String },
     /// No wake-up signal was sent.
     WakeRejected { reason: WakeError },
     /// A command about the data of an agent failed.

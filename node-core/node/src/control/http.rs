@@ -427,6 +427,7 @@ fn http_status(cause: &ErrorCode) -> StatusCode {
         | ErrorCode::NameTaken { .. }
         | ErrorCode::NotRunning { .. }
         | ErrorCode::CannotPlace { .. }
+        | ErrorCode::ExecRejected { .. }
         | ErrorCode::WakeRejected { .. }
         | ErrorCode::DataRejected { .. }
         | ErrorCode::TooManyNames { .. }

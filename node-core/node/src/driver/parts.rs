@@ -22,7 +22,7 @@ use crate::{
         models::Models,
         wake::WakeOnLan,
     },
-    work::{batches::Batches, jobs::Jobs, messages::Messages},
+    work::{batches::Batches, exec::ExecSessions, jobs::Jobs, messages::Messages},
 };
 
 /// Components of a node other than the event loop; cheap to clone.
@@ -44,6 +44,7 @@ pub(crate) struct NodeParts {
     pub(crate) content: Content,
     pub(crate) jobs: Jobs,
     pub(crate) batches: Batches,
+    pub(crate) execs: ExecSessions,
     pub(crate) gateway: Gateway,
     pub(crate) mcp: McpServers,
     pub(crate) mcp_keys: McpKeys,

@@ -13,6 +13,7 @@ const LINES = {
   "agent.remove": `covey rm NAME`,
   "agent.call": `covey agent call NAME METHOD`,
   "agent.logs": `covey logs NAME`,
+  "exec.open": `covey exec NAME`,
   "import.start": `covey import FILE`,
   "data.start": `covey start NAME --keep-data --data-from FOLDER -- PROGRAM`,
   "data.get": `covey data get NAME SNAPSHOT FOLDER`,

@@ -25,7 +25,13 @@ const SOURCES = import.meta.glob<string>(["./*.ts", "!./*.test.ts", "!./offers.t
 /** Titles of read-only commands begin with these verbs. */
 const READ_ONLY_TITLE = /^(Show|List|Read|Preview|Search|Trace|Explain|Compare) /;
 /** Commands whose actions have other ids. */
-const ALIASED_COMMANDS = ["agent.pack", "rebalance.start", "rebalance.steer"];
+const ALIASED_COMMANDS = [
+  "agent.pack",
+  "rebalance.start",
+  "rebalance.steer",
+  "exec.write",
+  "exec.close",
+];
 
 test("palette reaches every command that the panel sends, and shows its command line", () => {
   const code = Object.values(SOURCES).join("\n");

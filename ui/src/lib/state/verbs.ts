@@ -43,7 +43,7 @@ const DRAIN_MINUTES = 10;
 
 /** Opens a tab of the agent's page. */
 const openAgentTab =
-  (tab: "overview" | "logs" | "try") =>
+  (tab: "overview" | "logs" | "try" | "terminal") =>
   (id: string): VerbAction => ({ run: () => go({ page: "agents", id, query: { tab } }) });
 
 /** Returns the reason "not running" if the agent is idle, or null. */
@@ -130,6 +130,13 @@ export const VERBS: readonly Verb[] = [
     keywords: ["logs", "log", "output"],
     on: "agent",
     act: openAgentTab("logs"),
+  },
+  {
+    id: "exec.open",
+    label: "Terminal in",
+    keywords: ["terminal", "shell", "exec", "ssh"],
+    on: "agent",
+    act: openAgentTab("terminal"),
   },
   {
     id: "node.cordon",

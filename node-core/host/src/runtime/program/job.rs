@@ -81,7 +81,8 @@ pub(crate) async fn run(
         .map_or_else(|| Ok(Stdio::null()), |path| File::open(path).map(Into::into));
     let extra_arguments = job.arguments.split_inclusive(|byte| *byte == 0);
     let token = programs.tokens.issue(ProgramIdentity::Job(Arc::clone(&job.identity)))?;
-    let setup = ProcessSetup { has_low_priority: true, cpu_percent: job.cpu_percent };
+    let setup =
+        ProcessSetup { has_low_priority: true, has_terminal: false, cpu_percent: job.cpu_percent };
     let mut command = isolated(programs, &prepared_program, setup);
     command
         .args(job.program.command.iter().skip(1))

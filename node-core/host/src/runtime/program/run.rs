@@ -35,6 +35,7 @@ use crate::{
     process_setup::ProcessSetup,
     runtime::{
         data::FolderUser,
+        exec::ExecPlace,
         instance::{TerminateOrder, ended_by},
         mcp, message, output,
         ports::{self, AssignedPort, watch_if_own},
@@ -179,6 +180,7 @@ async fn start(
     };
     context.instance.set_ports(assigned_ports);
     context.instance.set_folder_user(Some(FolderUser::Program(group)));
+    context.instance.execs.open(context, ExecPlace::Program);
     Ok(RunningProgram {
         end: watch_end(group),
         child,
@@ -210,7 +212,7 @@ async fn register_group(
 }
 
 /// Gives the finished `command` of an agent its access token and its confinement.
-async fn grant_rights(
+pub(super) async fn grant_rights(
     programs: &Programs,
     context: ProgramParts<'_>,
     program: &Program,
@@ -312,10 +314,13 @@ pub(crate) fn isolated(
         .envs(search_path().map(|folders| ("PATH", folders)))
         .env(HostConfig::HOME_VARIABLE, &programs.home)
         .current_dir(&prepared.folder)
-        .process_group(0)
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .kill_on_drop(true);
+    // A new session is a new group too, and the leader of a group cannot start one.
+    if !setup.has_terminal {
+        command.process_group(0);
+    }
     command
 }
 
@@ -431,6 +436,7 @@ impl RunningProgram {
         known_reason: Option<ExitReason>,
     ) -> ExitReason {
         tree::kill(self.group).await;
+        context.instance.execs.close().await;
         programs.unwatch(self.group.as_raw_pid());
         programs.set_process_group(context.instance, None);
         if let Ok(spawner) = programs.spawner() {

@@ -60,6 +60,41 @@ pub(crate) async fn stop_others(group: Pid) -> io::Result<StoppedProcesses> {
     task::spawn_blocking(stop).await.map_err(io::Error::other)?
 }
 
+/// Stopped process group with its descendants; all continue on drop.
+///
+/// A shell moves a child that it sees stopped to the background. The group of the shell therefore
+/// stops first and continues last.
+#[derive(Debug)]
+pub(crate) struct StoppedFamily {
+    group: Pid,
+    others: StoppedProcesses,
+}
+
+impl StoppedFamily {
+    /// Stops `group` alone; [`Self::stop_others`] stops the rest.
+    pub(crate) fn new(group: Pid) -> Self {
+        let _gone_already = kill_process_group(group, Signal::STOP);
+        Self { group, others: StoppedProcesses::default() }
+    }
+
+    /// Stops the descendants in other groups, and returns once all processes are paused.
+    pub(crate) async fn stop_others(&mut self) -> io::Result<()> {
+        let deadline = Instant::now() + STOP_TIMEOUT;
+        while !is_stopped(self.group.as_raw_pid()) && Instant::now() < deadline {
+            tokio::time::sleep(CHECK_INTERVAL).await;
+        }
+        self.others = stop_others(self.group).await?;
+        Ok(())
+    }
+}
+
+impl Drop for StoppedFamily {
+    fn drop(&mut self) {
+        drop(std::mem::take(&mut self.others));
+        let _gone_already = kill_process_group(self.group, Signal::CONT);
+    }
+}
+
 /// Kills a process group, and all processes that it has started in other groups.
 pub(crate) async fn kill(group: Pid) {
     let kill = move || {

@@ -281,6 +281,11 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
             format!("{}.", risks.join(". ")),
             "Fix the cause first, or accept the risk.",
         ),
+        ErrorCode::ExecRejected { reason } => (
+            "The command was not started.",
+            sentence(reason),
+            "Check the agent, and the rights of this computer.",
+        ),
         ErrorCode::WakeRejected { reason } => {
             ("No wake-up signal was sent.", sentence(reason), advice::wake(*reason))
         }

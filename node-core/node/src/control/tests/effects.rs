@@ -36,6 +36,7 @@ async fn every_command_has_its_documented_effect() {
     let [otter, heron, wren] = [person("otter").await, person("heron").await, person("wren").await];
 
     agents::agents(&otter).await;
+    agents::exec(&otter).await;
     agents::topics(&otter).await;
     agents::tasks(&otter).await;
     agents::jobs(&otter).await;

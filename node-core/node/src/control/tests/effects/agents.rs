@@ -257,3 +257,13 @@ pub(super) async fn secrets(person: &Person<'_>) {
     person.run("secret.remove", json!({ "name": "API_TOKEN" })).await;
     person.await_no_row("secret.list", "name", "API_TOKEN").await;
 }
+
+/// Tests the commands for terminals without a process, since programs cannot run in these tests.
+pub(super) async fn exec(person: &Person<'_>) {
+    let refusal = person.expect_error("exec.open", json!({ "name": "adder" })).await;
+    assert!(matches!(refusal, ErrorCode::ExecRejected { .. }), "{refusal:?}");
+    let id = json!({ "id": "unknown" });
+    assert_eq!(person.run("exec.write", id.clone()).await, "closed");
+    assert!(person.run("exec.read", id.clone()).await[0]["aborted"].is_object());
+    person.run("exec.close", id).await;
+}

@@ -1,0 +1,130 @@
+//! Terminal of the user: its size, its raw mode, and its signals. Systems other than Unix have pipes
+//! alone.
+
+#[cfg(not(unix))]
+pub(super) use other::{RawMode, Signals, size};
+#[cfg(unix)]
+pub(super) use unix::{RawMode, Signals, size};
+
+#[cfg(unix)]
+mod unix {
+    use std::io::{self, IsTerminal as _};
+
+    use covey_types::exec::{ExecInput, TerminalSize};
+    use rustix::termios::{OptionalActions, Termios, tcgetattr, tcgetwinsize, tcsetattr};
+    use tokio::{
+        signal::unix::{Signal, SignalKind, signal},
+        sync::mpsc,
+    };
+
+    /// Size for a terminal that reports none, such as a serial line: that of the VT100.
+    const DEFAULT_SIZE: TerminalSize = TerminalSize { columns: 80, rows: 24 };
+
+    /// Mode in which the terminal passes on every key, also Ctrl-C; ends on drop.
+    #[derive(Debug)]
+    pub(crate) struct RawMode(Termios);
+
+    /// Signals that end the command, or resize its terminal.
+    #[derive(Debug)]
+    pub(crate) struct Signals {
+        hangup: Signal,
+        interrupt: Signal,
+        terminate: Signal,
+        resize: Signal,
+    }
+
+    /// Returns the size of the terminal; `None` unless input and output are terminals.
+    pub(crate) fn size() -> Option<TerminalSize> {
+        let size = tcgetwinsize(io::stdout()).ok().filter(|_| io::stdin().is_terminal())?;
+        let size = TerminalSize { columns: size.ws_col, rows: size.ws_row };
+        Some(if size.columns == 0 || size.rows == 0 { DEFAULT_SIZE } else { size })
+    }
+
+    impl RawMode {
+        pub(crate) fn enter() -> io::Result<Self> {
+            let previous = tcgetattr(io::stdin())?;
+            let mut raw = previous.clone();
+            raw.make_raw();
+            tcsetattr(io::stdin(), OptionalActions::Now, &raw)?;
+            Ok(Self(previous))
+        }
+    }
+
+    impl Drop for RawMode {
+        fn drop(&mut self) {
+            let _closed_already = tcsetattr(io::stdin(), OptionalActions::Now, &self.0);
+        }
+    }
+
+    impl Signals {
+        pub(crate) fn listen() -> io::Result<Self> {
+            Ok(Self {
+                hangup: signal(SignalKind::hangup())?,
+                interrupt: signal(SignalKind::interrupt())?,
+                terminate: signal(SignalKind::terminate())?,
+                resize: signal(SignalKind::window_change())?,
+            })
+        }
+
+        /// Sends each new size to `terminal` until a signal ends the command. Returns the exit code
+        /// that shells report for that signal.
+        pub(crate) async fn follow(
+            self,
+            terminal: Option<&mpsc::Sender<io::Result<ExecInput>>>,
+        ) -> u8 {
+            let Self { mut hangup, mut interrupt, mut terminate, mut resize } = self;
+            let forward_sizes = async {
+                while resize.recv().await.is_some() {
+                    if let Some((input, size)) = terminal.zip(size()) {
+                        drop(input.send(Ok(ExecInput::Resize(size))).await);
+                    }
+                }
+                std::future::pending::<u8>().await
+            };
+            tokio::select! {
+                _ = hangup.recv() => 129,
+                _ = interrupt.recv() => 130,
+                _ = terminate.recv() => 143,
+                code = forward_sizes => code,
+            }
+        }
+    }
+}
+
+#[cfg(not(unix))]
+mod other {
+    use std::io;
+
+    use covey_types::exec::{ExecInput, TerminalSize};
+    use tokio::{signal::ctrl_c, sync::mpsc};
+
+    #[derive(Debug)]
+    pub(crate) struct RawMode;
+
+    #[derive(Debug)]
+    pub(crate) struct Signals;
+
+    pub(crate) fn size() -> Option<TerminalSize> {
+        None
+    }
+
+    impl RawMode {
+        pub(crate) fn enter() -> io::Result<Self> {
+            Err(io::ErrorKind::Unsupported.into())
+        }
+    }
+
+    impl Signals {
+        pub(crate) fn listen() -> io::Result<Self> {
+            Ok(Self)
+        }
+
+        /// Waits for Ctrl-C, and returns the exit code that shells report for it.
+        pub(crate) async fn follow(self, _: Option<&mpsc::Sender<io::Result<ExecInput>>>) -> u8 {
+            if ctrl_c().await.is_err() {
+                std::future::pending::<()>().await;
+            }
+            130
+        }
+    }
+}

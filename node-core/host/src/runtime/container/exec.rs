@@ -1,0 +1,191 @@
+//! Command of a person in a container, by the exec API of Docker and Podman.
+
+use std::{future::pending, io, time::Duration};
+
+use covey_os::entropy;
+use covey_types::{
+    exec::{ExecCommand, ExecInput, ExecOutput, TerminalSize},
+    ids::hex,
+};
+use hyper::Method;
+use serde_json::{Value, json};
+use tokio::{
+    io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader},
+    net::{
+        UnixStream,
+        unix::{OwnedReadHalf, OwnedWriteHalf},
+    },
+    sync::mpsc,
+    time::{self, Instant},
+};
+
+use super::{
+    InstanceContainer, RETRY_INTERVAL,
+    engine::{EngineError, no_response},
+};
+use crate::{
+    job::JobStream,
+    runtime::{
+        exec::{copy_input, copy_output},
+        program::files::ProgramStartError,
+    },
+};
+
+/// Variable that marks the processes of one command.
+const MARK_VARIABLE: &str = "COVEY_EXEC";
+/// Script that ends the processes whose environment contains `$0`. Engines cannot end a command,
+/// and let it run after its client has left. The script needs little more than a shell.
+const KILL_SCRIPT: &str = r#"for signal in HUP KILL; do for process in /proc/[0-9]*; do
+while read -r line || [ -n "$line" ]; do
+case $line in *"$0"*) kill -s $signal "${process#/proc/}";; esac
+done <"$process/environ"; done; sleep 1; done"#;
+/// Timeout for the end of a pause, for the response to a start, and for the exit code. Each takes
+/// seconds at most on a busy machine.
+const TIMEOUT: Duration = Duration::from_secs(30);
+/// Number of the standard error stream in the head of a frame.
+const STDERR: u8 = 2;
+
+impl InstanceContainer {
+    /// Runs a command until its end, or until `output` is closed. Returns the last output.
+    pub(crate) async fn exec(
+        &self,
+        command: &ExecCommand,
+        mut input: mpsc::Receiver<ExecInput>,
+        output: &mpsc::Sender<ExecOutput>,
+    ) -> Result<ExecOutput, ProgramStartError> {
+        let nonce = entropy::bytes::<8>().map_err(|error| io::Error::other(error.to_string()))?;
+        let mark = format!("{MARK_VARIABLE}={}", hex(&nonce));
+        let has_terminal = command.terminal.is_some();
+        let terminal_type = has_terminal.then(|| format!("TERM={}", ExecCommand::TERMINAL_TYPE));
+        let variables: Vec<&String> = terminal_type.iter().chain([&mark]).collect();
+        let request = json!({
+            "Cmd": command.words_or_shell(),
+            "Env": variables,
+            "Tty": has_terminal,
+            "AttachStdin": true,
+            "AttachStdout": true,
+            "AttachStderr": true,
+        });
+        let id = self.create_exec(&request).await?;
+        let attachment = time::timeout(TIMEOUT, self.attach(&id, command.terminal)).await;
+        let (reader, mut writer) = attachment.map_err(no_response)??;
+        let write = async {
+            // Podman 4 ignores the size at the start.
+            if let Some(size) = command.terminal {
+                self.resize(&id, size).await;
+            }
+            while let Some(size) = copy_input(&mut input, &mut writer).await {
+                self.resize(&id, size).await;
+            }
+            input.close();
+            let _closed_already = writer.shutdown().await;
+            pending::<()>().await;
+        };
+        let read = async {
+            if has_terminal {
+                copy_output(reader, JobStream::Stdout, output.clone()).await
+            } else {
+                copy_frames(reader, output).await
+            }
+        };
+        let is_complete = tokio::select! {
+            // An engine resets the connection of a command that has ended with unread input.
+            result = read => result.err().is_none_or(|error| error.kind() == io::ErrorKind::ConnectionReset),
+            () = write => false,
+            () = output.closed() => false,
+        };
+        if is_complete && let Some(status) = self.exit_status(&id).await {
+            return Ok(ExecOutput::Exit { status });
+        }
+        if let Err(error) = self.kill_marked(&mark).await {
+            tracing::debug!(container = %self.name, %error, "cannot end a command");
+        }
+        Ok(ExecOutput::aborted("the container has ended, or its engine was lost"))
+    }
+
+    /// Creates a command, and returns its id. Waits while the container is paused for a snapshot.
+    async fn create_exec(&self, request: &Value) -> Result<String, EngineError> {
+        let path = format!("/containers/{}/exec", self.name);
+        let deadline = Instant::now() + TIMEOUT;
+        let response = loop {
+            match self.engine.call(Method::POST, &path, Some(request)).await {
+                Err(EngineError::Reported(text))
+                    if text.contains("paused") && Instant::now() < deadline => {}
+                result => break result?,
+            }
+            time::sleep(RETRY_INTERVAL).await;
+        };
+        let response: Value = serde_json::from_slice(&response).map_err(no_response)?;
+        let id = response.get("Id").and_then(Value::as_str);
+        id.map(str::to_owned).ok_or_else(|| no_response("the command has no id"))
+    }
+
+    /// Starts a command, and returns the connection that carries its streams. An HTTP client is of
+    /// no use here: engines take over the connection after the status 101 or 200.
+    async fn attach(
+        &self,
+        id: &str,
+        terminal: Option<TerminalSize>,
+    ) -> io::Result<(BufReader<OwnedReadHalf>, OwnedWriteHalf)> {
+        let size = terminal.map(|size| [size.rows, size.columns]);
+        let body = json!({ "Tty": terminal.is_some(), "ConsoleSize": size }).to_string();
+        let request = format!(
+            "POST /exec/{id}/start HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\n\
+             Upgrade: tcp\r\nContent-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
+            body.len()
+        );
+        let (reader, mut writer) = UnixStream::connect(&self.engine.socket).await?.into_split();
+        writer.write_all(request.as_bytes()).await?;
+        let mut reader = BufReader::new(reader);
+        let mut head = String::new();
+        while !head.ends_with("\r\n\r\n") && reader.read_line(&mut head).await? > 0 {}
+        if matches!(head.split(' ').nth(1), Some("101" | "200")) {
+            return Ok((reader, writer));
+        }
+        let status = head.lines().next().unwrap_or_default();
+        Err(io::Error::other(format!("the container engine refuses the command: {status}")))
+    }
+
+    async fn resize(&self, id: &str, size: TerminalSize) {
+        let path = format!("/exec/{id}/resize?h={}&w={}", size.rows, size.columns);
+        let _ended_already = self.engine.call(Method::POST, &path, None).await;
+    }
+
+    /// Returns the exit status of a command whose output has ended; `None` if the engine has none.
+    async fn exit_status(&self, id: &str) -> Option<u8> {
+        let deadline = Instant::now() + TIMEOUT;
+        while Instant::now() < deadline {
+            let state: Value = self.engine.get(&format!("/exec/{id}/json")).await.ok()?;
+            if !state.get("Running")?.as_bool()? {
+                return u8::try_from(state.get("ExitCode")?.as_u64()?).ok();
+            }
+            time::sleep(RETRY_INTERVAL).await;
+        }
+        None
+    }
+
+    async fn kill_marked(&self, mark: &str) -> Result<(), EngineError> {
+        let id = self.create_exec(&json!({ "Cmd": ["sh", "-c", KILL_SCRIPT, mark] })).await?;
+        let body = json!({ "Detach": true });
+        self.engine.call(Method::POST, &format!("/exec/{id}/start"), Some(&body)).await.map(drop)
+    }
+}
+
+/// Copies the output of a command without a terminal. Each frame has the number of its stream, three
+/// zeros, its length in four bytes, and the output.
+async fn copy_frames(
+    mut reader: BufReader<OwnedReadHalf>,
+    output: &mpsc::Sender<ExecOutput>,
+) -> io::Result<()> {
+    while !reader.fill_buf().await?.is_empty() {
+        let [number, ..] = reader.read_u32().await?.to_be_bytes();
+        let length = reader.read_u32().await?;
+        let stream = if number == STDERR { JobStream::Stderr } else { JobStream::Stdout };
+        let mut frame = (&mut reader).take(length.into());
+        copy_output(&mut frame, stream, output.clone()).await?;
+        if frame.limit() > 0 {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,174 @@
+//! Command of a person beside the program of an agent, with the same folder, variables and
+//! confinement.
+
+use std::{io, os::fd::OwnedFd, path::Path, process::Stdio, sync::Arc};
+
+use covey_os::task::Task;
+use covey_types::{
+    agent::{Program, Runtime},
+    exec::{ExecCommand, ExecInput, ExecOutput},
+};
+use parking_lot::Mutex;
+use rustix::process::{Pid, Signal, kill_process_group};
+use tokio::{
+    io::{AsyncWriteExt as _, unix::AsyncFd},
+    net::unix::pipe,
+    process::{Child, Command},
+    sync::mpsc,
+    time,
+};
+
+use super::{
+    files::{self, ProgramStartError},
+    job::exit_of,
+    run::{TERM_GRACE, ended, grant_rights, group_of, isolated, prepare, watch_end},
+    terminal::{PseudoTerminal, resize},
+    tree,
+};
+use crate::{
+    identity::ProgramToken,
+    job::JobStream,
+    process_setup::ProcessSetup,
+    runtime::{
+        exec::{copy_input, copy_output},
+        ports,
+        programs::{ProgramParts, Programs},
+    },
+};
+
+/// Character that ends the input of a terminal: Ctrl-D.
+const END_OF_TRANSMISSION: u8 = 4;
+
+/// Task that passes on one stream of output.
+type OutputReader = Task<io::Result<()>>;
+
+/// Running command.
+pub(crate) struct ExecProcess {
+    child: Child,
+    group: Pid,
+    /// See [`watch_end`].
+    end: Option<AsyncFd<OwnedFd>>,
+    /// Process groups that are paused for the snapshots of the instance.
+    groups: Arc<Mutex<Vec<Pid>>>,
+    readers: Vec<OutputReader>,
+    _writer: Task,
+    token: Option<ProgramToken>,
+}
+
+impl ExecProcess {
+    pub(crate) async fn start(
+        programs: &Programs,
+        context: ProgramParts<'_>,
+        request: &ExecCommand,
+        input: mpsc::Receiver<ExecInput>,
+        output: &mpsc::Sender<ExecOutput>,
+    ) -> Result<Self, ProgramStartError> {
+        let terminal = request.terminal.map(PseudoTerminal::open).transpose()?;
+        let (command, token) = command(programs, context, request, terminal.as_ref()).await?;
+        let mut child = programs.spawner()?.spawn(command, None).await?;
+        let group = group_of(&child)?;
+        let (writer, readers) = match terminal {
+            Some(PseudoTerminal { keyboard, screen, .. }) => (
+                Task::spawn(write_terminal(input, keyboard)),
+                vec![Task::spawn(copy_output(screen, JobStream::Stdout, output.clone()))],
+            ),
+            None => connect_pipes(&mut child, input, output)?,
+        };
+        let groups = Arc::clone(&context.instance.execs.groups);
+        groups.lock().push(group);
+        let end = watch_end(group);
+        Ok(Self { child, group, end, groups, readers, _writer: writer, token: Some(token) })
+    }
+
+    /// Waits until the first process has ended. Cancel safe.
+    pub(crate) async fn ended(&mut self) {
+        ended(&mut self.child, self.end.as_ref()).await;
+    }
+
+    /// Ends all processes of the command: by `SIGHUP`, on which a shell saves its history, and after
+    /// a second by `SIGKILL`. Returns the exit status.
+    pub(crate) async fn kill(&mut self, programs: &Programs) -> Option<u8> {
+        let _gone_already = kill_process_group(self.group, Signal::HUP);
+        let _late = time::timeout(TERM_GRACE, self.ended()).await;
+        // The guard of a terminal leads no process group during its first moments.
+        let _ended_already = self.child.start_kill();
+        tree::kill(self.group).await;
+        self.token = None;
+        let own_group = self.group;
+        self.groups.lock().retain(|group| *group != own_group);
+        if let Ok(spawner) = programs.spawner() {
+            spawner.report_end(own_group.as_raw_pid().unsigned_abs()).await;
+        }
+        self.child.wait().await.ok().map(|status| exit_of(status).status())
+    }
+
+    /// Waits until the remaining output has been passed on.
+    pub(crate) async fn drain(&mut self) {
+        for reader in &mut self.readers {
+            // On Linux, the regular end of a terminal is an error.
+            let _ended = reader.await;
+        }
+    }
+}
+
+/// Creates the command, and its access token with the rights of the agent.
+async fn command(
+    programs: &Programs,
+    context: ProgramParts<'_>,
+    request: &ExecCommand,
+    terminal: Option<&PseudoTerminal>,
+) -> Result<(Command, ProgramToken), ProgramStartError> {
+    let ProgramParts { spec, instance, .. } = context;
+    let Runtime::Program(agent) = &spec.runtime else {
+        return Err(io::Error::other("the agent has no program").into());
+    };
+    let own_folder = files::folder_of(&programs.work_dir, &spec.name, instance.epoch);
+    let folder = agent.folder.clone().unwrap_or_else(|| own_folder.display().to_string());
+    let mut program = Program { command: request.words_or_shell(), ..agent.clone() };
+    let in_folder = Program { folder: Some(folder), ..program.clone() };
+    let prepared = prepare(&in_folder, Path::new("")).await?;
+    let setup = ProcessSetup { has_terminal: terminal.is_some(), ..ProcessSetup::default() };
+    let mut command = isolated(programs, &prepared, setup);
+    let mut variables = ports::variables(instance.ports());
+    variables.extend(programs.folder_variable(spec));
+    command
+        .args(program.command.iter().skip(1))
+        .envs(context.variables(programs.node, &program.env, &variables))
+        .stdin(Stdio::piped());
+    if let Some(PseudoTerminal { device, path, .. }) = terminal {
+        command
+            .env("TERM", ExecCommand::TERMINAL_TYPE)
+            .stdin(device.try_clone()?)
+            .stdout(device.try_clone()?)
+            .stderr(device.try_clone()?);
+        if let Some(confinement) = &mut program.confinement {
+            confinement.write.extend(["/dev/tty".to_owned(), path.clone()]);
+        }
+    }
+    let token = grant_rights(programs, context, &program, &prepared, &mut command).await?;
+    Ok((command, token))
+}
+
+/// Returns the task that writes the input of `child`, and the tasks that read its output.
+fn connect_pipes(
+    child: &mut Child,
+    mut input: mpsc::Receiver<ExecInput>,
+    output: &mpsc::Sender<ExecOutput>,
+) -> io::Result<(Task, Vec<OutputReader>)> {
+    let pipes = child.stdin.take().zip(child.stdout.take()).zip(child.stderr.take());
+    let ((mut stdin, stdout), stderr) =
+        pipes.ok_or_else(|| io::Error::other("the command has no pipes"))?;
+    let write = async move { while copy_input(&mut input, &mut stdin).await.is_some() {} };
+    let readers = vec![
+        Task::spawn(copy_output(stdout, JobStream::Stdout, output.clone())),
+        Task::spawn(copy_output(stderr, JobStream::Stderr, output.clone())),
+    ];
+    Ok((Task::spawn(write), readers))
+}
+
+async fn write_terminal(mut input: mpsc::Receiver<ExecInput>, mut keyboard: pipe::Sender) {
+    while let Some(size) = copy_input(&mut input, &mut keyboard).await {
+        let _closed_already = resize(&keyboard, size);
+    }
+    let _closed_already = keyboard.write_u8(END_OF_TRANSMISSION).await;
+}

@@ -1,0 +1,103 @@
+//! Side of the agent: checks the rights of the requester, and connects the command to the tunnel.
+
+use std::sync::Arc;
+
+use covey_host::{ExecStreams, Host};
+use covey_net::Tunnel;
+use covey_types::{
+    NodeId,
+    agent::AgentSpec,
+    exec::{ExecInput, ExecOutput},
+};
+use tokio::{
+    io::{AsyncWrite, split},
+    sync::mpsc,
+    time::{sleep, timeout},
+};
+
+use super::{CHECK_INTERVAL, ExecRequest};
+use crate::base::{
+    requests::RequestQueue,
+    tunnel::{read, write},
+};
+
+/// Runs the commands of members in the agents of this node; cheap to clone.
+#[derive(Clone, Debug)]
+pub(super) struct ExecService {
+    pub(super) host: Host,
+    pub(super) requests: RequestQueue,
+}
+
+impl ExecService {
+    /// Serves the request of `from` until that node closes the tunnel, or loses its rights (X1).
+    pub(super) async fn serve(self, from: NodeId, request: ExecRequest, tunnel: Tunnel) {
+        let (mut reader, mut writer) = split(tunnel);
+        let result = self.start(from, request).await;
+        if write(&mut writer, &result.as_ref().err()).await.is_err() {
+            return;
+        }
+        let Ok((spec, ExecStreams { input, mut output })) = result else {
+            // The requester closes first, because closing a tunnel may discard its last message.
+            let _closed = read::<ExecInput>(&mut reader).await;
+            return;
+        };
+        let forward_input = async {
+            while let Ok(piece) = read::<ExecInput>(&mut reader).await {
+                // Input for a command that reads no more is discarded.
+                let _unread = input.send(piece).await;
+            }
+        };
+        let loss_of_rights = async {
+            while self.check(&spec, from).await.is_ok() {
+                sleep(CHECK_INTERVAL).await;
+            }
+        };
+        tokio::select! {
+            () = forward_input => {}
+            () = forward_output(&mut output, &mut writer) => {}
+            () = loss_of_rights => {}
+        }
+    }
+
+    async fn start(
+        &self,
+        from: NodeId,
+        request: ExecRequest,
+    ) -> Result<(Arc<AgentSpec>, ExecStreams), String> {
+        let ExecRequest { agent, command } = request;
+        let (epoch, spec) = self.host.exec_target(&agent)?;
+        self.check(&spec, from).await?;
+        let views = self.requests.view_now().await.map_err(|error| error.to_string())?;
+        let requester = views.nodes.iter().find(|node| node.id == from);
+        let requester = requester.map_or_else(|| from.short(), |node| node.name.clone());
+        Ok((spec, self.host.exec((&agent, epoch), command, &requester)?))
+    }
+
+    async fn check(&self, spec: &Arc<AgentSpec>, from: NodeId) -> Result<(), String> {
+        let spec = Arc::clone(spec);
+        let verdict = self.requests.read(move |node| node.check_exec(&spec, from)).await;
+        verdict.map_err(|error| error.to_string())?
+    }
+}
+
+/// Writes the output of a command to the tunnel. Returns only once the tunnel is closed, so that the
+/// requester gets the last message.
+async fn forward_output(
+    output: &mut mpsc::Receiver<ExecOutput>,
+    writer: &mut (impl AsyncWrite + Unpin),
+) {
+    let mut has_ended = false;
+    loop {
+        let piece = if has_ended {
+            sleep(CHECK_INTERVAL).await;
+            None
+        } else {
+            let piece = timeout(CHECK_INTERVAL, output.recv()).await.ok();
+            piece.map(|piece| piece.unwrap_or_else(|| ExecOutput::aborted("the agent has ended")))
+        };
+        has_ended |= piece.as_ref().is_some_and(ExecOutput::is_last);
+        if write(writer, &piece).await.is_err() {
+            return;
+        }
+    }
+}
