@@ -134,6 +134,73 @@ fn data_variable_of_a_job_is_its_own_folder() {
 }
 
 #[test]
+fn command_in_an_agent_has_its_environment_and_rights_and_ends_with_it() {
+    let node = Node::start("UTC");
+    node.run_ok(&["start", "idle", "--keep-data", "--env", "A=b", "--", "sleep", "1000"]);
+    let script = r#"
+        covey exec -n idle sh -c 'echo $A $COVEY_AGENT; test -d "$COVEY_DATA"; exit 3' || echo $?
+        covey exec -n idle covey secret ls 2>/dev/null || echo refused
+        covey exec -n idle no-such-program 2>/dev/null || echo $?
+        { covey exec -n idle sh -c 'echo $$; exec sleep 1000' || echo $?; } | {
+            read process; covey stop idle >/dev/null; cat; kill -0 $process 2>/dev/null || echo dead
+        }"#;
+
+    assert_eq!(node.shell(script), "b idle\n3\nrefused\n127\n255\ndead\n");
+    assert!(node.run_ok(&["logs", "idle"]).contains("ran a command in the agent"));
+}
+
+#[test]
+fn command_in_a_confined_agent_is_confined() {
+    let node = Node::start("UTC");
+    if !is_confining(&node) {
+        return;
+    }
+    node.run_ok(&["start", "idle", "--confine", "--", "sleep", "1000"]);
+    let script = r#"touch own && ls; cat "$COVEY_HOME/control.json" || echo denied"#;
+
+    assert_eq!(node.run_ok(&["exec", "-n", "idle", "sh", "-c", script]), "own\ndenied\n");
+}
+
+#[test]
+fn job_above_its_memory_limit_ends_and_nothing_else_does() {
+    let node = Node::start("UTC");
+    node.run_ok(&["start", "steady", "--", "sleep", "1000"]);
+    let neighbour = node.run_ok(&["run", "-n", "-d", "--memory=100", "--", "sleep", "1000"]);
+    let hoard = "import time; hoard = bytearray(b'1') * (150 << 20); time.sleep(1000)";
+
+    let output = node.run(&["run", "-n", "--memory=100", "--", "python3", "-c", hoard]);
+
+    assert_eq!(output.status.code(), Some(137), "{output:?}");
+    assert!(String::from_utf8_lossy(&output.stderr).contains("memory limit of 100 MiB"));
+    assert!(node.run_ok(&["job", "show", neighbour.trim()]).contains("running"));
+    assert!(node.run_ok(&["--json", "ls"]).contains(r#""restarts": 0"#));
+    node.run_ok(&["status", "steady"]);
+}
+
+#[test]
+fn job_has_a_lower_priority_than_its_node() {
+    let node = Node::start("UTC");
+
+    let output = node.shell("nice; covey run -n -- nice");
+
+    let values: Vec<i32> = output.lines().map(|line| line.parse().unwrap()).collect();
+    assert_eq!(values[1], (values[0] + 10).min(19));
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn cpu_limit_of_a_job_is_enforced_or_refused() {
+    let node = Node::start("UTC");
+    let script = "cat /sys/fs/cgroup$(sed -n 's/^0:://p' /proc/self/cgroup)/cpu.max";
+
+    let output = node.run(&["run", "-n", "--cpus=.5", "--", "sh", "-c", script]);
+
+    let is_refused = String::from_utf8_lossy(&output.stderr).contains("cannot limit the CPU time");
+    assert!(output.stdout == b"50000 100000\n" || is_refused, "{output:?}");
+    assert_eq!(output.status.success(), !is_refused);
+}
+
+#[test]
 fn job_cannot_act_as_the_user_of_its_node() {
     let node = Node::start("UTC");
     let script = r#"for line in 'invite.create {}' 'node.programs {"programs":"own"}' \

@@ -26,7 +26,10 @@ mod call;
 mod certificate;
 mod config;
 mod container_network;
+#[cfg(unix)]
+mod cpu_limit;
 mod event;
+mod exec;
 #[cfg(all(unix, any(test, feature = "fuzz")))]
 pub mod fuzz;
 mod guard;
@@ -38,6 +41,8 @@ mod mask;
 mod meter;
 mod methods;
 mod node_api;
+#[cfg(unix)]
+mod process_setup;
 mod runtime;
 mod sampler;
 mod sandbox;
@@ -49,6 +54,7 @@ pub use certificate::CertificateError;
 pub use config::HostConfig;
 pub use container_network::{ContainerNetwork, ContainerNetworks};
 pub use event::HostEvent;
+pub use exec::ExecStreams;
 pub use guard::{GuardProgram, guard_main};
 pub use identity::{JobIdentity, ProgramIdentity};
 pub use job::{JobError, JobMeasure, JobProgram, JobSpool, JobStream, MissingProgram, OutputFrame};

@@ -3,7 +3,9 @@
 //! A container is created for one instance, and removed at the end of the instance. The guard kills
 //! the containers of a node that died; the next process of the node removes them.
 
+mod cpu_limit;
 mod engine;
+mod exec;
 mod image;
 mod output;
 pub(crate) mod project;
@@ -31,6 +33,7 @@ use tokio::{
 use self::engine::{ContainerState, Engine, EngineError};
 use super::{
     data::FolderUser,
+    exec::ExecPlace,
     instance::{Instance, TerminateOrder, ended_by},
     memory::GroupUsage,
     ports::{self, AssignedPort},
@@ -167,9 +170,13 @@ impl InstanceContainer {
         let socket = Some(self.engine.socket.clone());
         programs.spawner()?.guard_container(self.name.clone(), socket).await;
         self.engine.create(&self.name, &request).await?;
+        if context.spec.limits.cpu_percent.is_some() {
+            self.engine.check_cpu_limit(&self.name).await?;
+        }
         self.engine.start(&self.name).await?;
         context.instance.set_ports(ports.clone());
         context.instance.set_folder_user(Some(FolderUser::Container(self.clone())));
+        context.instance.execs.open(context, ExecPlace::Container(self.clone()));
         context.log.write(LogStream::Host, format!("started as container {}", self.name));
         Ok(ports)
     }
@@ -212,6 +219,7 @@ impl InstanceContainer {
         };
         // Kills the container without removing it yet, so that its last output can still be read.
         let _ended_already = self.engine.kill(&self.name).await;
+        context.instance.execs.close().await;
         context.instance.set_folder_user(None);
         if !output.is_finished() && timeout(DRAIN_TIMEOUT, &mut output).await.is_err() {
             output.abort();

@@ -41,6 +41,9 @@ pub(crate) struct Instance {
     /// Data folder; `None` if the specification has none.
     #[cfg(unix)]
     pub(crate) folder: Option<super::data::InstanceFolder>,
+    /// Commands that people run in the instance.
+    #[cfg(unix)]
+    pub(crate) execs: super::exec::InstanceExecs,
     #[cfg(unix)]
     ports: OnceLock<Vec<super::ports::AssignedPort>>,
     /// Containers of a project, once they exist.
@@ -118,6 +121,8 @@ impl Instance {
             mcp: super::mcp::McpServer::new(spec),
             #[cfg(unix)]
             folder: super::data::InstanceFolder::new(spec),
+            #[cfg(unix)]
+            execs: super::exec::InstanceExecs::default(),
             #[cfg(unix)]
             ports: OnceLock::new(),
             #[cfg(unix)]

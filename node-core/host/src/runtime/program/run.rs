@@ -30,9 +30,12 @@ use super::{
 };
 use crate::{
     config::HostConfig,
+    cpu_limit,
     identity::{ProgramIdentity, ProgramToken},
+    process_setup::ProcessSetup,
     runtime::{
         data::FolderUser,
+        exec::ExecPlace,
         instance::{TerminateOrder, ended_by},
         mcp, message, output,
         ports::{self, AssignedPort, watch_if_own},
@@ -131,6 +134,7 @@ async fn start(
     let secrets = programs.secrets(&context.spec.secrets).await?;
     let log = context.log.masking(&secrets);
     let context = ProgramParts { log: &log, secrets: &secrets, ..context };
+    check_cpu_limit(context.spec.limits.cpu_percent)?;
     let prepared_program = prepare(program, folder).await?;
     let assigned_ports = ports::assign(&context.spec.ports).await?;
     let lease_end = programs.lease_end(context.instance);
@@ -176,6 +180,7 @@ async fn start(
     };
     context.instance.set_ports(assigned_ports);
     context.instance.set_folder_user(Some(FolderUser::Program(group)));
+    context.instance.execs.open(context, ExecPlace::Program);
     Ok(RunningProgram {
         end: watch_end(group),
         child,
@@ -207,7 +212,7 @@ async fn register_group(
 }
 
 /// Gives the finished `command` of an agent its access token and its confinement.
-async fn grant_rights(
+pub(super) async fn grant_rights(
     programs: &Programs,
     context: ProgramParts<'_>,
     program: &Program,
@@ -237,6 +242,11 @@ fn initialize(programs: &Programs, context: ProgramParts<'_>) -> Vec<u8> {
         instance.token,
         &programs.node.to_string(),
     )
+}
+
+/// Refuses a CPU limit that this computer cannot enforce, so that the next computer is tried.
+pub(crate) fn check_cpu_limit(percent: Option<u32>) -> Result<(), ProgramStartError> {
+    percent.map_or(Ok(()), |_| cpu_limit::check_support().map_err(ProgramStartError::CannotRun))
 }
 
 /// Returns the process group that a program leads.
@@ -274,7 +284,9 @@ fn command(
     ports: &[AssignedPort],
     prepared: &PreparedProgram,
 ) -> Command {
-    let mut command = isolated(programs, prepared);
+    let cpu_percent = context.spec.limits.cpu_percent;
+    let setup = ProcessSetup { cpu_percent, ..ProcessSetup::default() };
+    let mut command = isolated(programs, prepared, setup);
     let mut variables = ports::variables(ports);
     variables.extend(programs.folder_variable(context.spec));
     if program.stdio == ProgramStdio::Log {
@@ -289,8 +301,12 @@ fn command(
 
 /// Creates the command that runs a program in its folder and in a separate process group. Its
 /// environment has only the inherited variables and the folder of the node.
-pub(crate) fn isolated(programs: &Programs, prepared: &PreparedProgram) -> Command {
-    let mut command: Command = programs.guard.run(&prepared.program).into();
+pub(crate) fn isolated(
+    programs: &Programs,
+    prepared: &PreparedProgram,
+    setup: ProcessSetup,
+) -> Command {
+    let mut command: Command = programs.guard.run(&prepared.program, setup).into();
     command
         .env_clear()
         .envs(ACCOUNT.iter().cloned())
@@ -298,10 +314,13 @@ pub(crate) fn isolated(programs: &Programs, prepared: &PreparedProgram) -> Comma
         .envs(search_path().map(|folders| ("PATH", folders)))
         .env(HostConfig::HOME_VARIABLE, &programs.home)
         .current_dir(&prepared.folder)
-        .process_group(0)
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .kill_on_drop(true);
+    // A new session is a new group too, and the leader of a group cannot start one.
+    if !setup.has_terminal {
+        command.process_group(0);
+    }
     command
 }
 
@@ -417,6 +436,7 @@ impl RunningProgram {
         known_reason: Option<ExitReason>,
     ) -> ExitReason {
         tree::kill(self.group).await;
+        context.instance.execs.close().await;
         programs.unwatch(self.group.as_raw_pid());
         programs.set_process_group(context.instance, None);
         if let Ok(spawner) = programs.spawner() {
