@@ -2,6 +2,7 @@
 
 mod data;
 mod exec;
+mod images;
 mod measure;
 
 use std::{

@@ -39,7 +39,8 @@ use crate::{
     serve::{gateway, mcp, models, wake::WakeOnLan},
     settings::{self, NodeSettings, SettingsFile},
     work::{
-        balancer, batches, catalogs, exec, jobs, messages::Messages, power, retirement, schedules,
+        balancer, batches, catalogs, exec, images, jobs, messages::Messages, power, retirement,
+        schedules,
     },
 };
 
@@ -195,6 +196,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     let batches = batches::start(&base, content.clone(), options.path("batches"));
     catalogs::start(&base);
     let execs = exec::start(&base);
+    images::start(&base, &rpc);
     retirement::start(&base);
     schedules::start(&base, monitor.clone(), rpc.clone());
     if !options.is_local() {

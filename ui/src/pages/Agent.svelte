@@ -19,6 +19,7 @@
   import Survival from "$features/agents/Survival.svelte";
   import Terminal from "$features/agents/Terminal.svelte";
   import Tools from "$features/agents/Tools.svelte";
+  import Versions from "$features/agents/Versions.svelte";
   import ConnectAssistant from "$features/assistants/ConnectAssistant.svelte";
   import Snapshots from "$features/data/Snapshots.svelte";
   import { acceptsMessages, servesMcp, statusOf } from "$lib/format/agent";
@@ -72,6 +73,7 @@
     ...(hasTerminal ? [{ value: "terminal", label: "Terminal" }] : []),
     ...(hasData ? [{ value: "data", label: "Data" }] : []),
     { value: "activity", label: "Activity" },
+    { value: "versions", label: "Versions" },
     { value: "settings", label: "Settings" },
   ]);
   const tab = $derived(
@@ -81,8 +83,8 @@
   const logName = $derived(
     (group?.agents.find((copy) => copy.id === route().query["copy"]) ?? agent)?.id ?? id,
   );
-  /** Changes when a new instance starts, as after an edit, which reloads the specification. */
-  const instanceKey = $derived(agent && `${specName} ${agent.since ?? ""}`);
+  /** Changes with each new instance and each new version, which reloads the specification. */
+  const instanceKey = $derived(agent && `${specName} ${agent.since ?? ""} ${agent.updated ?? ""}`);
   const spec = $derived(specResult?.ok ? specResult.value : undefined);
   const specReason = $derived(
     specResult === undefined
@@ -265,6 +267,15 @@
       {@render snapshots("all")}
     {:else if tab === "activity"}
       <AgentActivity {group} {nodeName} />
+    {:else if tab === "versions"}
+      <Versions
+        name={specName}
+        hasImages={["container", "project"].includes(agent.runtime.kind)}
+        hasData={Boolean(spec?.data)}
+        now={now()}
+        {nodeName}
+        reason={operatorReason()}
+      />
     {:else if tab === "settings"}
       <Section title="How it runs" card>
         {#snippet tools()}

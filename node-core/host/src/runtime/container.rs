@@ -4,6 +4,7 @@
 //! the containers of a node that died; the next process of the node removes them.
 
 mod cpu_limit;
+pub(crate) mod digest;
 mod engine;
 mod exec;
 mod image;
@@ -20,7 +21,7 @@ use std::{sync::Arc, time::Duration};
 use covey_os::task::Task;
 use covey_types::{
     NodeId, Wall,
-    agent::{AgentLimits, Container, DataFolder, ExitReason, LogStream},
+    agent::{AgentLimits, Container, DataFolder, ExitReason, LogStream, image::reference},
 };
 use rustix::process::Signal as Kill;
 use tokio::{
@@ -74,7 +75,9 @@ pub(crate) async fn run_to_end(
     orders: &mut mpsc::Receiver<TerminateOrder>,
     mut started: impl FnMut() + Send,
 ) -> ExitReason {
-    let run = run(programs, context, container, orders, &mut started);
+    let image = reference(&container.image, container.digest.as_deref());
+    let container = Container { image, ..container.clone() };
+    let run = run(programs, context, &container, orders, &mut started);
     let reason = run.await.unwrap_or_else(ExitReason::from);
     context.log.write(LogStream::Host, format!("ended: {reason}"));
     reason

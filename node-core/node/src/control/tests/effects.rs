@@ -37,6 +37,7 @@ async fn every_command_has_its_documented_effect() {
 
     agents::agents(&otter).await;
     agents::exec(&otter).await;
+    agents::versions(&otter).await;
     agents::topics(&otter).await;
     agents::tasks(&otter).await;
     agents::jobs(&otter).await;
