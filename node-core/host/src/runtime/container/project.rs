@@ -26,6 +26,7 @@ use self::{request::ProjectPlan, service::RunningService};
 use super::{DRAIN_TIMEOUT, SIGNAL_CAPACITY, engine::Engine, sweep};
 use crate::runtime::{
     data::FolderUser,
+    exec::ExecPlace,
     instance::{TerminateOrder, ended_by},
     ports::{self, AssignedPort},
     program::files::ProgramStartError,
@@ -118,10 +119,16 @@ async fn create(
         programs.spawner()?.guard_container(container.clone(), Some(engine.socket.clone())).await;
         let result = engine.create(&container, &plan.creation_body(name, service)).await;
         result.map_err(|error| service::start_error(name, error.into()))?;
+        if service.cpu_millis.is_some() {
+            let result = engine.check_cpu_limit(&container).await;
+            result.map_err(|error| service::start_error(name, error))?;
+        }
     }
     context.instance.set_ports(ports.clone());
     context.instance.set_project(Arc::clone(containers));
     context.instance.set_folder_user(Some(FolderUser::Project(Arc::clone(containers))));
+    let services = project.services.keys().map(|name| (name.clone(), containers.container(name)));
+    context.instance.execs.open(context, ExecPlace::Services(services.collect()));
     context.log.write(LogStream::Host, format!("started as project {}", containers.prefix));
     Ok(ports)
 }
@@ -183,6 +190,7 @@ impl RunningProject<'_> {
             Verdict::Stop(grace, reason) => self.stop(grace, reason, orders).await,
         };
         self.containers.kill().await;
+        context.instance.execs.close().await;
         context.instance.set_folder_user(None);
         let drains: Vec<_> = services.iter_mut().map(RunningService::drain).collect();
         let _incomplete = timeout(DRAIN_TIMEOUT, join_all(drains)).await;

@@ -7,6 +7,7 @@ use crate::{
     agent::{
         AgentLimits, AgentSpec, PartitionClass, RestartPolicy, SpecError,
         container::{is_image, is_volume},
+        image::is_digest,
     },
     secret::SecretName,
 };
@@ -126,10 +127,6 @@ impl Project {
 /// Returns the rules for the texts of a service.
 fn value_rules(name: &str, service: &ProjectService) -> [Rule; 9] {
     let variables: BTreeSet<&str> = service.secrets.iter().map(SecretName::variable).collect();
-    let is_digest = |digest: &String| {
-        let digits = digest.strip_prefix("sha256:").unwrap_or_default();
-        digits.len() == 64 && digits.bytes().all(|digit| digit.is_ascii_hexdigit())
-    };
     let is_test = match service.health.test.split_first() {
         None => true,
         Some((form, words)) => {
@@ -145,7 +142,10 @@ fn value_rules(name: &str, service: &ProjectService) -> [Rule; 9] {
             "a name and aliases of letters, digits, `.`, `_` and `-`, the name of at most 63",
         ),
         (is_image(&service.image), "the name of an image, such as postgres:16"),
-        (service.digest.iter().all(is_digest), "a digest of sha256: and 64 hexadecimal digits"),
+        (
+            service.digest.as_deref().is_none_or(is_digest),
+            "a digest of sha256: and 64 hexadecimal digits",
+        ),
         (
             variables.len() == service.secrets.len()
                 && !variables.iter().any(|variable| service.env.contains_key(*variable)),

@@ -63,7 +63,7 @@ impl ProjectContainers {
     }
 
     /// Returns the container of a service.
-    pub(crate) fn container(&self, service: &str) -> InstanceContainer {
+    pub(super) fn container(&self, service: &str) -> InstanceContainer {
         InstanceContainer {
             engine: self.engine.clone(),
             name: container_name(&self.prefix, service),

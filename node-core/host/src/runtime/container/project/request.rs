@@ -6,7 +6,7 @@ use covey_types::{
     NodeId,
     agent::{
         AgentLimits, PortReach, Project, ProjectService, ServiceGpus, ServiceNetwork,
-        ServicePrivileges,
+        ServicePrivileges, image::reference,
     },
 };
 use serde_json::{Value, json};
@@ -45,10 +45,7 @@ pub(super) fn container_name(prefix: &str, service: &str) -> String {
 
 /// Returns the image of a service, with its digest if it has one.
 pub(super) fn image(service: &ProjectService) -> String {
-    match &service.digest {
-        Some(digest) if !service.image.contains('@') => format!("{}@{digest}", service.image),
-        Some(_) | None => service.image.clone(),
-    }
+    reference(&service.image, service.digest.as_deref())
 }
 
 impl ProjectPlan<'_> {
