@@ -2,6 +2,7 @@
 
 mod data_error;
 mod effect;
+mod entrance;
 mod exported_state;
 mod name_error;
 mod outcome;
@@ -9,6 +10,7 @@ mod route;
 
 pub use data_error::DataError;
 pub use effect::{DialFailure, Effect, Expiry, StoreRecord};
+pub use entrance::Entrance;
 pub use exported_state::ExportedState;
 pub use name_error::{NameError, QueryError};
 pub use outcome::{

@@ -252,7 +252,7 @@ impl Net {
         self.send_to_lobby(lobby::LobbyCommand::Suspect(lobby)).await;
     }
 
-    /// Announces an agent by multicast DNS as `NAME.local`, with an HTTP server at `port`, until
+    /// Announces an agent by multicast DNS as `NAME.local`, with a service at `port`, until
     /// the future is dropped. Returns at once if multicast is off.
     pub async fn announce(&self, agent: &Name, port: u16) {
         if self.evidence_sources.beacons.is_some() {

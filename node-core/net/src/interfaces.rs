@@ -35,6 +35,13 @@ pub(super) fn addresses() -> io::Result<Vec<InterfaceAddress>> {
         .collect())
 }
 
+/// Returns the IPv4 addresses of this machine except loopback, including those of tunnels.
+#[must_use]
+pub fn ipv4_addresses() -> Vec<IpAddr> {
+    let addresses = addresses().unwrap_or_default().into_iter();
+    addresses.map(|address| address.ip).filter(IpAddr::is_ipv4).collect()
+}
+
 /// Returns the links usable for multicast.
 ///
 /// # Errors

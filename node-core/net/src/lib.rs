@@ -50,7 +50,7 @@ pub use config::{DEFAULT_FABRIC_PORT, DEFAULT_LOBBY_PORT, NetConfig, PeerAddress
 pub use error::{DialAddressError, NetError, Network, SendError};
 pub use event::{ByteStream, FrameSink, NetEvent, TrafficClass, Tunnel};
 pub use handle::Net;
-pub use interfaces::is_on_link;
+pub use interfaces::{ipv4_addresses, is_on_link};
 pub use limits::MAX_FRAME;
 pub use networks::local_networks;
 pub use report::{

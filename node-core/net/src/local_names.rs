@@ -2,12 +2,14 @@
 
 use std::{future::pending, time::Duration};
 
-use covey_types::Name;
+use covey_types::{Name, agent::Port};
 use mdns_sd::{DaemonEvent, IfKind, Receiver, ServiceDaemon, ServiceInfo};
 use tokio::time::sleep;
 
-/// Type of the services (RFC 6763, section 7), by which devices list them.
-const SERVICE: &str = "_http._tcp.local.";
+/// Type of web services (RFC 6763, section 7), by which devices list them.
+const WEB_SERVICE: &str = "_http._tcp.local.";
+/// Type of the other services, whose protocol is unknown.
+const TCP_SERVICE: &str = "_covey-agent._tcp.local.";
 /// Pause before the next attempt to announce a name. While an agent moves, two nodes briefly claim
 /// its name.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
@@ -19,7 +21,7 @@ struct Responder {
     host: String,
 }
 
-/// Announces an agent as `NAME.local`, with an HTTP server at `port`, until the future is dropped.
+/// Announces an agent as `NAME.local`, with a service at `port`, until the future is dropped.
 /// A name that belongs to another device is left to that device.
 pub(super) async fn announce(agent: &Name, port: u16) {
     loop {
@@ -44,7 +46,8 @@ impl Responder {
         responder.daemon.disable_interface(vec![IfKind::IPv6, IfKind::LoopbackV4])?;
         let name = agent.as_str();
         let properties = &[("path", "/")][..];
-        let service = ServiceInfo::new(SERVICE, name, &responder.host, (), port, properties)?;
+        let kind = if port == Port::LAN { WEB_SERVICE } else { TCP_SERVICE };
+        let service = ServiceInfo::new(kind, name, &responder.host, (), port, properties)?;
         responder.daemon.register(service.enable_addr_auto())?;
         Ok(responder)
     }

@@ -185,7 +185,14 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
 
     let models = models::start(&base, rpc.clone());
     let wake = WakeOnLan::new(base.requests.clone());
-    let gateway = gateway::start(&base, rpc.clone(), traces.clone(), models.clone(), wake.clone());
+    let gateway = gateway::start(
+        &base,
+        rpc.clone(),
+        traces.clone(),
+        models.clone(),
+        wake.clone(),
+        settings.clone(),
+    );
     let mcp = mcp::start(&base, gateway.with_own_connections(), names);
 
     let messages = Messages::new(&base, rpc.clone(), traces);

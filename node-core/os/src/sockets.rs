@@ -64,7 +64,7 @@ pub fn is_own_client(client: SocketAddr, port: u16) -> io::Result<bool> {
     Ok(!sockets.is_empty() && sockets.iter().all(TcpSocketEntry::is_of_this_user))
 }
 
-/// Returns the sockets that may get the connections to `port` of 127.0.0.1.
+/// Returns the sockets that may get the connections to `port` of 127.0.0.1, or else of `::1`.
 ///
 /// # Errors
 ///
@@ -72,7 +72,8 @@ pub fn is_own_client(client: SocketAddr, port: u16) -> io::Result<bool> {
 pub fn loopback_listeners(port: u16) -> io::Result<Vec<TcpSocketEntry>> {
     let is_reached = |socket: &TcpSocketEntry| {
         let ip = socket.local.ip();
-        socket.local.port() == port && (ip.is_unspecified() || ip == Ipv4Addr::LOCALHOST)
+        let is_localhost = ip == Ipv4Addr::LOCALHOST || ip.is_ipv6() && ip.is_loopback();
+        socket.local.port() == port && (ip.is_unspecified() || is_localhost)
     };
     // A table begins with the listeners, which have no remote port.
     let is_listener = |socket: &TcpSocketEntry| socket.remote.port() == 0;

@@ -9,10 +9,7 @@ mod sensors;
 mod settings;
 mod tcp_ports;
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use std::{collections::BTreeMap, sync::Arc};
 
 use covey_state::cluster_state::Voters;
 use covey_types::{
@@ -32,7 +29,7 @@ use crate::{
     message::SeqRange,
     monitor::AlertState,
     node::{Command, Input, Machine, Node, Restore, StoredState},
-    outbox::{CommandError, CommandOutcome, Effect, StoreRecord},
+    outbox::{CommandError, CommandOutcome, Effect, Entrance, StoreRecord},
     pairing::PairingSettings,
     problems::ProblemKind,
 };
@@ -266,7 +263,7 @@ struct TestNode {
     /// TCP ports at which the node listens for its containers.
     container_listeners: BTreeMap<u16, Name>,
     /// Agents that the node serves to the local network.
-    on_lan: BTreeSet<Name>,
+    entrance: Entrance,
     replies: Vec<(Ticket, Result<CommandOutcome, CommandError>)>,
     incarnation: u64,
 }
@@ -339,7 +336,7 @@ impl TestNode {
             started: Vec::new(),
             listeners: BTreeMap::new(),
             container_listeners: BTreeMap::new(),
-            on_lan: BTreeSet::new(),
+            entrance: Entrance::default(),
             replies: Vec::new(),
             incarnation,
         };
@@ -372,7 +369,7 @@ impl TestNode {
                 Effect::Append { ticket, records } => self.unsynced.push((ticket, records)),
                 Effect::Listen(ports) => self.listeners = ports,
                 Effect::ListenForContainers(ports) => self.container_listeners = ports,
-                Effect::ServeLan(agents) => self.on_lan = agents,
+                Effect::Serve(entrance) => self.entrance = *entrance,
                 Effect::StartAgent { spec, epoch, .. } => {
                     let mut numbers = spec.ports.iter().filter_map(Port::tcp_number);
                     assert!(!numbers.any(|number| self.listeners.contains_key(&number)));

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     message::{Hello, LobbyAnswer, LobbyRequest, Message, Publication},
-    outbox::{CommandError, CommandOutcome, ExportedState, Route},
+    outbox::{CommandError, CommandOutcome, Entrance, ExportedState, Route},
     records::{LocalVariable, SharedKey, SharedWrite, Snapshot},
 };
 
@@ -138,12 +138,14 @@ pub enum Effect {
     /// longer listed are closed before the next effect, which may start a program that listens at
     /// all addresses.
     ListenForContainers(BTreeMap<u16, Name>),
-    /// Sets the agents that this node serves to the local network, by HTTP and under their names.
-    ServeLan(BTreeSet<Name>),
+    /// Sets the further addresses of agents on this node, such as those for the local network.
+    ///
+    /// Ports that are no longer listed are closed before the next effect.
+    Serve(Box<Entrance>),
     /// Probes the link and the default gateway; always answered by
     /// [`Input::Uplink`](crate::Input::Uplink).
     ProbeUplink,
-    /// Sets the networks to which the agents of `ServeLan` are served: the current networks that
+    /// Sets the networks to which the agents of `Serve` are served: the current networks that
     /// are home networks.
     AdmitNetworks(Vec<NetworkId>),
     /// Answers a command.

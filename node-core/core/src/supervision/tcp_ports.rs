@@ -9,10 +9,9 @@
 //! A listener takes the place of any local server with that number. A node that runs only its own
 //! programs therefore listens for the agents of others only if it has the label `tcp-NUMBER`.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+mod entrance;
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::{
     agent::{AgentPhase, AgentSpec, Port, PortProtocol, ProgramPolicy, RuntimeKind, SpecError},
@@ -21,9 +20,10 @@ use covey_types::{
     node_summary::NodeSummary,
 };
 
+use self::entrance::{NodeSite, check_claims, has_further_address};
 use crate::{
     gossip::GossipState,
-    outbox::{Effect, Outbox},
+    outbox::{Effect, Entrance, Outbox},
     records::SharedValue,
     supervision::{
         HostedAgent, LocalView, ReportingNodes, desired_state, placement::is_permitted, spec_of,
@@ -44,6 +44,7 @@ const LABEL_PREFIX: &str = "tcp-";
 struct ListenerConsent {
     /// `false` for an observer, whose clients reach no agent.
     may_call: bool,
+    is_portable: bool,
     programs: ProgramPolicy,
     /// Ports that the labels of the node ask for.
     requested: BTreeSet<u16>,
@@ -55,6 +56,7 @@ impl ListenerConsent {
         let requested_port = |key: &String| key.strip_prefix(LABEL_PREFIX)?.parse::<u16>().ok();
         Self {
             may_call: view.roster.role(me) >= Some(Role::Worker),
+            is_portable: summary.portable,
             programs: summary.programs,
             requested: summary.labels.keys().filter_map(requested_port).collect(),
         }
@@ -64,15 +66,15 @@ impl ListenerConsent {
 /// Ports at which this node accepts connections for agents of different nodes.
 #[derive(Debug, Default)]
 pub(super) struct TcpPorts {
-    /// Specifications with a port at which other nodes listen, or with a port for the local
-    /// network. While this set is empty, `update` opens no port.
+    /// Specifications with a port at which other nodes listen, or with a further
+    /// address. While this set is empty, `update` opens no port.
     pub(super) specs: BTreeSet<Name>,
     /// Open ports, as last published.
     open: BTreeMap<u16, Name>,
     /// Ports open for the containers of this node, as last published.
     for_containers: BTreeMap<u16, Name>,
-    /// Agents that this node serves to the local network, as last published.
-    on_lan: BTreeSet<Name>,
+    /// Further addresses, as last published.
+    entrance: Entrance,
     /// Consent at the last update.
     consent: ListenerConsent,
 }
@@ -80,10 +82,8 @@ pub(super) struct TcpPorts {
 impl TcpPorts {
     /// Records a specification, or its removal.
     pub(super) fn record_spec(&mut self, name: &Name, spec: Option<&AgentSpec>) {
-        let is_served = |ports: &[Port]| {
-            Port::is_any_on_lan(ports) || ports.iter().any(|port| port.tcp_number().is_some())
-        };
-        if spec.is_some_and(|spec| is_served(&spec.ports)) {
+        let is_served = |port: &Port| has_further_address(port) || port.tcp_number().is_some();
+        if spec.is_some_and(|spec| spec.ports.iter().any(is_served)) {
             self.specs.insert(name.clone());
         } else {
             self.specs.remove(name);
@@ -115,6 +115,11 @@ impl TcpPorts {
         if self.for_containers.len() < old_count {
             out.effect(Effect::ListenForContainers(self.for_containers.clone()));
         }
+        let old_count = self.entrance.lan_tcp.len();
+        self.entrance.lan_tcp.retain(is_unused_by_program);
+        if self.entrance.lan_tcp.len() < old_count {
+            out.effect(Effect::Serve(Box::new(self.entrance.clone())));
+        }
     }
 
     /// Opens the ports of all agents that should run, except those in use by agents of this
@@ -127,10 +132,10 @@ impl TcpPorts {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        if self.specs.is_empty() && self.for_containers.is_empty() && self.on_lan.is_empty() {
+        let is_closed = self.for_containers.is_empty() && self.entrance == Entrance::default();
+        if self.specs.is_empty() && is_closed {
             return;
         }
-        self.update_lan(me, holders, view, out);
         let gossip = view.gossip;
         let neighbours = neighbours(me, view);
         // An agent that has no node yet may start on a neighbour at any moment, so it counts as
@@ -171,28 +176,8 @@ impl TcpPorts {
             self.for_containers.clone_from(&for_containers);
             out.effect(Effect::ListenForContainers(for_containers));
         }
-    }
-
-    /// Serves the agents of this node that are open to the local network. A name has one address
-    /// there, so the node of the first replica serves all replicas.
-    fn update_lan(
-        &mut self,
-        me: NodeId,
-        holders: &ReportingNodes,
-        view: LocalView<'_>,
-        out: &mut Outbox,
-    ) {
-        let specs = self.specs.iter().filter_map(|name| spec_of(view.gossip, name));
-        let is_served = |spec: &&Arc<AgentSpec>| {
-            let mut nodes = spec.instances().filter_map(|name| holders.holder(&name, view));
-            Port::is_any_on_lan(&spec.ports) && nodes.next().is_some_and(|(node, _)| node == me)
-        };
-        let on_lan: BTreeSet<Name> =
-            specs.filter(is_served).map(|spec| spec.name.clone()).collect();
-        if on_lan != self.on_lan {
-            self.on_lan.clone_from(&on_lan);
-            out.effect(Effect::ServeLan(on_lan));
-        }
+        let site = NodeSite { me, neighbours: &neighbours, local_ports: &local_ports };
+        self.update_entrance(site, holders, view, out);
     }
 }
 
@@ -282,12 +267,14 @@ fn loopback_ports(spec: &AgentSpec) -> impl Iterator<Item = (u16, &Port)> {
 ///
 /// # Errors
 ///
-/// Returns [`SpecError::PortTaken`] if a number belongs to a different agent.
+/// Returns [`SpecError::PortTaken`] or [`SpecError::HostTaken`] if a number or a host name belongs
+/// to a different agent.
 pub(super) fn choose_numbers(
     spec: &mut AgentSpec,
     old_spec: Option<&AgentSpec>,
     gossip: &GossipState,
 ) -> Result<(), SpecError> {
+    let published_numbers = check_claims(spec, gossip)?;
     let is_tcp = |port: &Port| port.protocol == PortProtocol::Tcp;
     if !spec.ports.iter().any(|port| port.number.is_some() || is_tcp(port)) {
         return Ok(());
@@ -314,6 +301,7 @@ pub(super) fn choose_numbers(
     let AgentSpec { name, ports, .. } = spec;
     let mut used_numbers: BTreeSet<u16> = taken_ports.iter().map(|(number, ..)| *number).collect();
     used_numbers.extend(ports.iter().filter_map(|port| port.number));
+    used_numbers.extend(published_numbers);
     for port in ports.iter_mut().filter(|port| is_tcp(port) && port.number.is_none()) {
         let old_port =
             old_spec.and_then(|spec| spec.ports.iter().find(|old_port| old_port.name == port.name));

@@ -2,7 +2,7 @@
 
 use std::{
     io,
-    net::{Ipv4Addr, SocketAddr},
+    net::{Ipv4Addr, Ipv6Addr},
     time::Duration,
 };
 
@@ -111,11 +111,21 @@ impl LocalPort {
         Duration::from_millis(self.health.every_ms)
     }
 
+    /// Connects to 127.0.0.1, or else to `::1`: a program that listens at `localhost` may take
+    /// either. An engine publishes at 127.0.0.1 alone.
+    async fn connect(&self) -> io::Result<TcpStream> {
+        match TcpStream::connect((Ipv4Addr::LOCALHOST, self.number)).await {
+            Err(error) if !self.is_published => {
+                TcpStream::connect((Ipv6Addr::LOCALHOST, self.number)).await.or(Err(error))
+            }
+            result => result,
+        }
+    }
+
     /// Makes one check; returns the reason of a failure.
     async fn check(&self) -> Result<(), String> {
         let check = async {
-            let address = SocketAddr::from((Ipv4Addr::LOCALHOST, self.number));
-            let mut stream = TcpStream::connect(address).await?;
+            let mut stream = self.connect().await?;
             match &self.health.path {
                 Some(path) => status(&mut stream, path).await.map(Some),
                 None if self.is_published => {

@@ -31,7 +31,7 @@ use covey_os::{
     task::{Task, TaskSet},
 };
 use covey_state::guard::GuardError;
-use covey_types::{Name, agent::Port, ids::unhex};
+use covey_types::{agent::Port, ids::unhex};
 use hyper::service::Service as _;
 use hyper_util::service::TowerToHyperService;
 use serde_json::Value;
@@ -317,30 +317,38 @@ async fn serve(listener: LoopbackListener, shared: Arc<HttpState>) {
         let _gone_already = stream.set_nodelay(true);
     });
     let connections = shared.connections.clone();
+    let rules = shared.gateway.endpoint_rules(gateway::ClientLimits::LOOPBACK);
     let targets = Arc::new((shared.gateway.clone(), TowerToHyperService::new(router(shared))));
     let handle = move |request, client: Arc<Downstream>| {
         let targets = Arc::clone(&targets);
         async move { route_request(&targets.0, &targets.1, request, &client).await }
     };
-    gateway::serve(listener, &connections, gateway::ClientLimits::LOOPBACK, closed, handle).await;
+    gateway::serve(listener, &connections, rules, closed, handle).await;
 }
 
-/// Passes requests for `NAME.localhost` on to the agent `NAME`, which has a separate origin, and all
-/// others to the routes of this endpoint.
+/// Passes requests for `NAME.localhost` and for the host names of agents on to the agent, which has a
+/// separate origin, and all others to the routes of this endpoint.
 async fn route_request(
     gateway: &Gateway,
     routes: &TowerToHyperService<Router>,
     mut request: Request,
     client: &Downstream,
 ) -> Response {
-    let agent = guard::single_header(request.headers(), &header::HOST).and_then(agent_of);
-    match agent.map(|agent| Name::new(&agent.to_ascii_lowercase())) {
+    let host = guard::single_header(request.headers(), &header::HOST).unwrap_or_default();
+    let agent = match agent_of(host) {
+        Some(labels) => Some(gateway.agent_at(labels).await),
+        None => gateway.owner_of(host).map(Some),
+    };
+    match agent {
+        None if gateway.is_listed_for_models(&request) => {
+            Box::pin(gateway.serve_models_to_page(request, client)).await
+        }
         None => {
             request.extensions_mut().insert(login::ClientSocket(client.peer));
             Box::pin(routes.call(request)).await.into_response()
         }
-        Some(Ok(agent)) => gateway.serve(&agent, request, client).await,
-        Some(Err(_)) => (StatusCode::NOT_FOUND, "No agent can have this name.\n").into_response(),
+        Some(Some(agent)) => gateway.serve(&agent, request, client).await,
+        Some(None) => (StatusCode::NOT_FOUND, "No agent can have this name.\n").into_response(),
     }
 }
 

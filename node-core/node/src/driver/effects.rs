@@ -103,7 +103,7 @@ impl Driver {
             }
             Effect::Listen(ports) => self.listeners.set(ports).await,
             Effect::ListenForContainers(ports) => self.container_listeners.set(ports).await,
-            Effect::ServeLan(agents) => self.lan_services.set(agents),
+            Effect::Serve(entrance) => self.lan_services.set(*entrance).await,
             Effect::ProbeUplink => self.uplink_probes.start(&self.parts.listen, &self.results),
             Effect::AdmitNetworks(networks) => self.lan_services.admit(networks),
             Effect::Reply { ticket, result } => self.reply(ticket, result),

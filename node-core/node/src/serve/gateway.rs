@@ -8,7 +8,9 @@
 //! - [`server`] accepts requests, and [`http`] or [`grpc`] forwards them.
 //! - [`connect`](Gateway::connect) opens a connection to the agent's port, through a tunnel of the
 //!   fabric if the agent runs on another node.
-//! - [`lan`] serves agents to devices without Covey.
+//! - [`lan`] serves agents to devices without Covey, and [`entrance`] decides who gets in.
+//! - [`names`] selects the agent by the host name, and the replica by the client.
+//! - [`upload`] lets an agent refuse a body early.
 //! - [`models`] selects the agent by the model that a request names.
 //! - [`model_filter`] refuses requests that would manage a model server.
 //! - [`mcp`] sends requests to MCP servers.
@@ -31,21 +33,26 @@ mod browser;
 mod clients;
 mod connections;
 mod containers;
+mod cors;
+mod entrance;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzz;
 mod grpc;
 mod headers;
 mod http;
 mod lan;
+mod lan_listener;
 mod listeners;
 mod loopback;
 mod mcp;
 mod model_filter;
 mod models;
+mod names;
 mod reports;
 mod server;
 mod trace;
 mod tunnel;
+mod upload;
 
 use std::{
     sync::{Arc, OnceLock},
@@ -61,6 +68,7 @@ use tokio::time::{Instant, sleep};
 
 use self::{
     connections::{Connections, InFlight, Instance},
+    entrance::EntranceTable,
     listeners::BlockedPorts,
 };
 use crate::{
@@ -68,6 +76,7 @@ use crate::{
     observe::{traces::Traces, traffic::TrafficMeters},
     rpc::{AgentCallError, NodeRpc, PreviousAttempt},
     serve::{models::Models, wake::WakeOnLan},
+    settings::NodeSettings,
 };
 
 pub(crate) use clients::ClientLimits;
@@ -87,6 +96,7 @@ pub(crate) struct Gateway {
     requests: RequestQueue,
     connections: Connections,
     blocked_ports: BlockedPorts,
+    entrance: EntranceTable,
     /// Port of the pages of agents on this node, once the HTTP endpoint is open.
     endpoint_port: Arc<OnceLock<u16>>,
     meters: TrafficMeters,
@@ -155,6 +165,7 @@ pub(crate) fn start(
     traces: Traces,
     models: Models,
     wake: WakeOnLan,
+    settings: NodeSettings,
 ) -> Gateway {
     let host = base.host.clone();
     let tasks = base.tasks.clone();
@@ -171,6 +182,7 @@ pub(crate) fn start(
         requests,
         connections,
         blocked_ports: BlockedPorts::default(),
+        entrance: EntranceTable::new(settings),
         endpoint_port: Arc::default(),
         meters,
         traces,

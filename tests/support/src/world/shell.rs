@@ -279,7 +279,7 @@ impl World {
             | Effect::Archive(_)
             | Effect::ListenForContainers(_)
             | Effect::AdmitNetworks(_)
-            | Effect::ServeLan(_) => {}
+            | Effect::Serve(_) => {}
             Effect::ProbeUplink => self.probe_uplink(machine),
             Effect::Listen(ports) => {
                 if let Some(process) = &mut self.machine_mut(machine).process {

@@ -81,11 +81,58 @@ fn node_serves_agents_to_the_lan_if_their_port_is_shared() {
     remote_spec.placement.os = vec!["macos".to_owned()];
     node.command(start(remote_spec, false));
 
-    assert_eq!(node.on_lan, BTreeSet::from([Name::new("photos").unwrap()]));
+    let [films, photos] = ["films", "photos"].map(|name| Name::new(name).unwrap());
+    assert_eq!(node.entrance.web, BTreeSet::from([films.clone(), photos.clone()]));
+    assert_eq!(node.entrance.announced, BTreeMap::from([(photos.clone(), Port::LAN)]));
+
+    node.command(Command::SetPortable { portable: Some(true) });
+    assert_eq!(node.entrance.web, BTreeSet::from([photos]), "a laptop serves only its own");
+    node.command(Command::SetPortable { portable: Some(false) });
 
     let ports = vec![Port::default()];
     node.command(start(AgentSpec { ports, ..server("photos", None) }, true));
-    assert_eq!(node.on_lan, BTreeSet::new());
+    assert_eq!(node.entrance.web, BTreeSet::from([films]));
+}
+
+#[test]
+fn tcp_port_for_devices_is_closed_while_its_program_starts() {
+    let mut node = TestNode::start();
+    let mut spec = server("broker", Some(1_883));
+    spec.ports[0].reach = PortReach::Lan;
+    node.command(start(spec, false));
+    assert_eq!(node.entrance.lan_tcp, BTreeMap::new());
+
+    node.report_started("broker");
+    assert_eq!(node.entrance.lan_tcp, BTreeMap::from([(1_883, Name::new("broker").unwrap())]));
+
+    node.report_exit("broker", ExitReason::Exited { code: 1 });
+    node.run_for_ms(5_000);
+    assert_eq!((node.started.len(), node.entrance.lan_tcp.len()), (2, 0));
+}
+
+#[test]
+fn host_name_and_published_number_belong_to_one_agent() {
+    let mut node = TestNode::start();
+    let host = "shop.example.org".to_owned();
+    let owner = Name::new("shop").unwrap();
+    let named = Port { hosts: vec![host.clone()], ..Port::default() };
+    let published = Port { published: Some(8_080), ..Port::default() };
+    let web = |name: &str, port| AgentSpec { ports: vec![port], ..server(name, None) };
+    node.command(start(web("shop", Port { published: Some(8_080), ..named.clone() }), false));
+    assert_eq!(node.entrance.published, BTreeMap::from([(8_080, owner.clone())]));
+    assert!(node.entrance.lan_published.is_empty() && node.entrance.web.is_empty());
+    let port_taken = SpecError::PortTaken { number: 8_080, owner: owner.clone() };
+
+    for (spec, error) in [
+        (web("toy", named), SpecError::HostTaken { host, owner }),
+        (web("toy", published), port_taken.clone()),
+        (server("toy", Some(8_080)), port_taken),
+    ] {
+        node.command(start(spec, false));
+        node.sync();
+        let error = Err(CommandError::Spec(error));
+        assert!(node.replies.drain(..).any(|(_, reply)| reply == error), "{error:?}");
+    }
 }
 
 #[test]

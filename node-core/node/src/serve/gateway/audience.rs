@@ -1,8 +1,7 @@
-//! HTTP endpoints beyond loopback. They serve only agents, and each accepts one audience: the
-//! containers of this node, or the devices on a home network.
+//! HTTP endpoints that serve only agents: for the containers of this node, for the devices on a
+//! home network, and at published numbers.
 
 use std::{
-    collections::BTreeSet,
     future::pending,
     io,
     net::{IpAddr, SocketAddr},
@@ -12,22 +11,18 @@ use std::{
 
 use axum::{
     extract::Request,
-    http::{StatusCode, header::HOST},
+    http::{HeaderMap, StatusCode, header::HOST},
     response::{IntoResponse as _, Response},
-    serve::{Listener, ListenerExt as _},
+    serve::Listener,
 };
 use covey_host::ContainerNetwork;
-use covey_types::{Name, network::NetworkId};
+use covey_types::Name;
 use socket2::{SockRef, TcpKeepalive};
-use tokio::{
-    net::{TcpListener, TcpStream},
-    sync::watch,
-};
+use tokio::net::{TcpListener, TcpStream};
 
 use super::{
-    ClientLimits, Downstream, Gateway, agent_of,
-    headers::{strip_domain, without_port},
-    serve,
+    ClientLimits, Downstream, Gateway, agent_of, entrance::EntranceTable, names::lan_agent, serve,
+    server::EndpointRules,
 };
 
 /// Clients of an endpoint, and the agents that they reach.
@@ -35,30 +30,8 @@ use super::{
 pub(super) enum Audience {
     /// Containers of this node, which reach every agent at its usual address.
     Containers(ContainerNetwork),
-    /// Devices on a home network.
-    Lan(watch::Receiver<LanAccess>),
-}
-
-/// Agents that devices reach, and the networks of these devices.
-#[derive(Debug, Default)]
-pub(super) struct LanAccess {
-    pub(super) agents: BTreeSet<Name>,
-    pub(super) networks: Vec<NetworkId>,
-}
-
-impl LanAccess {
-    /// Returns `true` if this machine's address `local_ip` lies in an admitted network, and in no
-    /// other.
-    ///
-    /// The caller reads `current_networks` for each connection, because a computer that resumes in
-    /// a foreign network accepts connections before its node notices the change.
-    fn admits(&self, local_ip: IpAddr, current_networks: &[NetworkId]) -> bool {
-        let IpAddr::V4(local_ip) = local_ip else { return false };
-        let mut matching_networks =
-            current_networks.iter().filter(|network| network.contains(local_ip)).peekable();
-        matching_networks.peek().is_some()
-            && matching_networks.all(|network| self.networks.contains(network))
-    }
+    /// Devices on a home network, or in an allowed subnet.
+    Lan(EntranceTable),
 }
 
 /// Listener that accepts only the connections of its audience.
@@ -75,17 +48,47 @@ impl Gateway {
     /// Forwards each request to the agent that its `Host` header names, until the future is
     /// dropped.
     pub(super) async fn serve_audience(&self, listener: AudienceListener) {
-        let limits = listener.audience.limits();
-        let state = Arc::new((self.clone(), listener.audience.clone()));
-        let listener = listener.tap_io(|client| {
-            // Fails if the client has disconnected already.
-            drop(set_options(client));
-        });
+        let audience = listener.audience.clone();
+        let rules = self.endpoint_rules(audience.limits());
+        self.serve_admitted(listener, audience, rules).await;
+    }
+
+    /// Serves the clients of `audience` on any kind of stream. The listener has admitted them.
+    pub(super) async fn serve_admitted(
+        &self,
+        listener: impl Listener<Addr = SocketAddr>,
+        audience: Audience,
+        rules: EndpointRules,
+    ) {
+        let state = Arc::new((self.clone(), audience));
         let handler = move |request, client: Arc<Downstream>| {
             let state = Arc::clone(&state);
             async move { state.0.serve_host(&state.1, request, &client).await }
         };
-        serve(listener, &self.tasks, limits, pending(), handler).await;
+        serve(listener, &self.tasks, rules, pending(), handler).await;
+    }
+
+    /// Forwards the requests at a published number to its agent, until the future is dropped. They
+    /// need a host name of the agent, or one that `is_own_host` accepts.
+    pub(super) async fn serve_published(
+        &self,
+        listener: impl Listener<Addr = SocketAddr>,
+        limits: ClientLimits,
+        agent: Name,
+        is_own_host: fn(&str) -> bool,
+    ) {
+        let state = Arc::new((self.clone(), agent));
+        let handler = move |request: Request, client: Arc<Downstream>| {
+            let state = Arc::clone(&state);
+            async move {
+                let (gateway, agent) = &*state;
+                let is_named = host_of(request.headers()).is_some_and(|host| {
+                    is_own_host(host) || gateway.owner_of(host).as_ref() == Some(agent)
+                });
+                if is_named { gateway.serve(agent, request, &client).await } else { no_agent() }
+            }
+        };
+        serve(listener, &self.tasks, self.endpoint_rules(limits), pending(), handler).await;
     }
 
     async fn serve_host(
@@ -94,18 +97,32 @@ impl Gateway {
         request: Request,
         client: &Downstream,
     ) -> Response {
-        let host = request.headers().get(HOST).and_then(|host| host.to_str().ok());
-        match host.and_then(|host| audience.agent(host)) {
+        let host = host_of(request.headers()).unwrap_or_default();
+        let agent = match (audience, agent_of(host)) {
+            (Audience::Containers(_), Some(labels)) => self.agent_at(labels).await,
+            (Audience::Containers(_), None) => self.owner_of(host),
+            (Audience::Lan(table), _) => lan_agent(host, &table.addresses.borrow()),
+        };
+        match agent {
             Some(agent) => self.serve(&agent, request, client).await,
             None if audience.may_use_models() && request.uri().path().starts_with("/v1/") => {
                 Box::pin(self.serve_models(request, client)).await
             }
-            None => (StatusCode::NOT_FOUND, "No agent has this address.\n").into_response(),
+            None => no_agent(),
         }
     }
 }
 
-fn set_options(client: &TcpStream) -> io::Result<()> {
+fn host_of(headers: &HeaderMap) -> Option<&str> {
+    headers.get(HOST)?.to_str().ok()
+}
+
+fn no_agent() -> Response {
+    (StatusCode::NOT_FOUND, "No agent has this address.\n").into_response()
+}
+
+/// Sets the options of a client's socket; fails if the client has disconnected already.
+pub(super) fn set_options(client: &TcpStream) -> io::Result<()> {
     // Without `TCP_NODELAY`, the parts of a streamed response wait for acknowledgements.
     client.set_nodelay(true)?;
     // A phone that leaves the network does not close its connection. Without keepalive, it would
@@ -119,11 +136,7 @@ impl Audience {
     fn admits(&self, local_ip: IpAddr, peer: IpAddr) -> bool {
         match self {
             Self::Containers(network) => network.is_container(peer),
-            Self::Lan(access) => {
-                let current_networks = covey_net::local_networks();
-                covey_net::is_on_link(local_ip, peer)
-                    && access.borrow().admits(local_ip, &current_networks)
-            }
+            Self::Lan(table) => table.admits(local_ip, peer),
         }
     }
 
@@ -138,24 +151,6 @@ impl Audience {
             Self::Lan(_) => ClientLimits::LAN,
         }
     }
-
-    /// Returns the agent that a `Host` header names.
-    fn agent(&self, host: &str) -> Option<Name> {
-        match self {
-            Self::Containers(_) => Name::new(&agent_of(host)?.to_ascii_lowercase()).ok(),
-            Self::Lan(access) => lan_agent(host, &access.borrow().agents),
-        }
-    }
-}
-
-/// Returns the agent that `host` names as `NAME.local`. If `host` is an IP address and exactly one
-/// agent is served, returns that agent.
-fn lan_agent(host: &str, agents: &BTreeSet<Name>) -> Option<Name> {
-    if let Some(name) = strip_domain(host, ".local") {
-        return agents.iter().find(|agent| agent.as_str().eq_ignore_ascii_case(name)).cloned();
-    }
-    let is_address = without_port(host).parse::<IpAddr>().is_ok();
-    agents.first().filter(|_| is_address && agents.len() == 1).cloned()
 }
 
 impl Listener for AudienceListener {
@@ -167,6 +162,7 @@ impl Listener for AudienceListener {
             let (client, peer) = Listener::accept(&mut self.listener).await;
             if let Ok(local_addr) = client.local_addr()
                 && self.audience.admits(local_addr.ip(), peer.ip())
+                && set_options(&client).is_ok()
             {
                 return (client, peer);
             }
@@ -190,34 +186,5 @@ mod tests {
         set_options(&client).unwrap();
 
         assert!(SockRef::from(&client).keepalive().unwrap());
-    }
-
-    #[test]
-    fn same_subnet_behind_another_router_is_not_admitted() {
-        let local_ip = [192, 168, 1, 20].into();
-        let [home, cafe] = [1, 2].map(|router| NetworkId::new(local_ip, 24, Some([router; 6])));
-        let access = LanAccess { agents: BTreeSet::new(), networks: vec![home] };
-
-        assert!(access.admits(local_ip.into(), &[home]));
-        assert!(!access.admits(local_ip.into(), &[cafe]));
-        assert!(!access.admits(local_ip.into(), &[]), "the router is not resolved yet");
-    }
-
-    #[test]
-    fn lan_devices_reach_only_shared_agents() {
-        let agents = |names: &[&str]| -> BTreeSet<Name> {
-            names.iter().map(|name| Name::new(name).unwrap()).collect()
-        };
-        let one_agent = agents(&["photos"]);
-        let two_agents = agents(&["films", "photos"]);
-        let photos = Name::new("photos").ok();
-
-        assert_eq!(lan_agent("photos.local:4703", &two_agents), photos);
-        assert_eq!(lan_agent("Photos.local.", &two_agents), photos);
-        assert_eq!(lan_agent("192.168.1.7:4703", &one_agent), photos);
-        assert_eq!(lan_agent("192.168.1.7:4703", &two_agents), None);
-        for host in ["notes.local", "photos.localhost", "photos", "example.org", ""] {
-            assert_eq!(lan_agent(host, &one_agent), None, "{host}");
-        }
     }
 }

@@ -6,7 +6,7 @@ use std::io;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, header};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 
-use super::headers::{is_from_another_site, is_local};
+use super::headers::is_from_another_site;
 
 /// Maximum length of the head of a request in bytes, above the limits of common servers.
 const MAX_HEAD_LEN: usize = 128 << 10;
@@ -29,6 +29,7 @@ pub(super) enum Opening {
 pub(super) async fn read_opening(
     client: &mut (impl AsyncRead + AsyncWrite + Unpin),
     agent: &mut (impl AsyncRead + Unpin),
+    is_own_host: fn(&str) -> bool,
 ) -> io::Result<(Vec<u8>, Opening)> {
     let mut head = Vec::with_capacity(READ_LEN);
     let mut greeting = Vec::with_capacity(READ_LEN);
@@ -38,7 +39,8 @@ pub(super) async fn read_opening(
             length = client.read_buf(&mut head) => {
                 // A page can abort its request, so an incomplete head is never passed on.
                 let has_ended = length? == 0;
-                let opening = classify(&head).or_else(|| has_ended.then_some(Opening::Refused));
+                let opening = classify(&head, is_own_host)
+                    .or_else(|| has_ended.then_some(Opening::Refused));
                 if let Some(opening) = opening {
                     return Ok((without_keep_alive(head), opening));
                 }
@@ -77,7 +79,8 @@ fn without_keep_alive(mut bytes: Vec<u8>) -> Vec<u8> {
 }
 
 /// Returns the meaning of the first bytes; `None` while they are the incomplete head of a request.
-pub(super) fn classify(bytes: &[u8]) -> Option<Opening> {
+/// A browser needs a host name that `is_own_host` accepts.
+pub(super) fn classify(bytes: &[u8], is_own_host: fn(&str) -> bool) -> Option<Opening> {
     let mut words = bytes.splitn(2, |byte| *byte == b' ');
     let method = words.next().and_then(|word| Method::from_bytes(word).ok());
     let has_path = words.next().is_some_and(|rest| rest.starts_with(b"/"));
@@ -102,7 +105,7 @@ pub(super) fn classify(bytes: &[u8]) -> Option<Opening> {
     let host = headers.get(header::HOST).and_then(|host| host.to_str().ok());
     Some(if !is_browser(&headers) {
         Opening::Harmless
-    } else if !host.is_some_and(is_local) {
+    } else if !host.is_some_and(is_own_host) {
         Opening::Refused
     } else if is_from_another_site(&method, &headers) {
         Opening::ForeignPage(headers)
@@ -124,11 +127,11 @@ fn is_browser(headers: &HeaderMap) -> bool {
 mod tests {
     use tokio::io::duplex;
 
-    use super::*;
+    use super::{super::headers::is_local, *};
 
     #[test]
     fn only_foreign_requests_of_browsers_are_stopped() {
-        let meaning = |text: &str| match classify(text.as_bytes()) {
+        let meaning = |text: &str| match classify(text.as_bytes(), is_local) {
             Some(Opening::Harmless) => "passes",
             Some(Opening::ForeignPage(_)) => "foreign",
             Some(Opening::Refused) => "refused",
@@ -164,7 +167,7 @@ mod tests {
             let (_agent, mut agent_end) = duplex(READ_LEN);
             client.write_all(request(connection).as_bytes()).await.unwrap();
 
-            let (bytes, _) = read_opening(&mut client_end, &mut agent_end).await.unwrap();
+            let (bytes, _) = read_opening(&mut client_end, &mut agent_end, is_local).await.unwrap();
 
             assert_eq!(String::from_utf8(bytes).unwrap(), request(expected));
         }
@@ -180,7 +183,8 @@ mod tests {
             client.write_all(b"EHLO a\r\n").await.unwrap();
         };
 
-        let (opening, ()) = tokio::join!(read_opening(&mut client_end, &mut agent_end), dialogue);
+        let opening = read_opening(&mut client_end, &mut agent_end, is_local);
+        let (opening, ()) = tokio::join!(opening, dialogue);
 
         let (bytes, opening) = opening.unwrap();
         assert!(bytes == b"EHLO a\r\n" && matches!(opening, Opening::Harmless));

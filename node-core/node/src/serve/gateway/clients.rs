@@ -14,9 +14,10 @@ use axum::serve::Listener;
 use parking_lot::Mutex;
 use tokio::{
     io::{AsyncRead, AsyncWrite, ReadBuf},
-    net::TcpStream,
     sync::{OwnedSemaphorePermit, Semaphore},
 };
+
+use super::entrance::TrustedProxies;
 
 /// Limits of one endpoint.
 #[derive(Clone, Copy, Debug)]
@@ -47,6 +48,8 @@ impl ClientLimits {
 #[derive(Debug)]
 pub(super) struct ClientPlaces {
     per_address: usize,
+    /// Addresses without a limit of their own, because each stands for many clients.
+    proxies: TrustedProxies,
     permits: Arc<Semaphore>,
     /// Number of connections from each address that has any.
     counts: Arc<Mutex<BTreeMap<IpAddr, usize>>>,
@@ -54,8 +57,8 @@ pub(super) struct ClientPlaces {
 
 /// Client connection, which keeps its place until it is dropped, also after an upgrade.
 #[derive(Debug)]
-pub(super) struct HttpClient {
-    stream: TcpStream,
+pub(super) struct HttpClient<S> {
+    stream: S,
     _place: ClientPlace,
 }
 
@@ -67,16 +70,16 @@ struct ClientPlace {
 }
 
 impl ClientPlaces {
-    pub(super) fn new(limits: ClientLimits) -> Self {
+    pub(super) fn new(limits: ClientLimits, proxies: TrustedProxies) -> Self {
         let permits = Arc::new(Semaphore::new(limits.connections));
-        Self { per_address: limits.per_address, permits, counts: Arc::default() }
+        Self { per_address: limits.per_address, proxies, permits, counts: Arc::default() }
     }
 
     /// Returns the next client that is within the limits. Cancel safe.
-    pub(super) async fn accept(
+    pub(super) async fn accept<L: Listener<Addr = SocketAddr>>(
         &self,
-        listener: &mut impl Listener<Io = TcpStream, Addr = SocketAddr>,
-    ) -> (HttpClient, SocketAddr) {
+        listener: &mut L,
+    ) -> (HttpClient<L::Io>, SocketAddr) {
         loop {
             // The semaphore is never closed.
             let permit = Arc::clone(&self.permits).acquire_owned().await.ok();
@@ -92,7 +95,7 @@ impl ClientPlaces {
         let address = if ip.is_loopback() { Ipv4Addr::LOCALHOST.into() } else { ip };
         let mut counts = self.counts.lock();
         let count = counts.entry(address).or_default();
-        if *count >= self.per_address {
+        if *count >= self.per_address && !self.proxies.contains(ip) {
             return None;
         }
         *count += 1;
@@ -109,7 +112,7 @@ impl Drop for ClientPlace {
     }
 }
 
-impl AsyncRead for HttpClient {
+impl<S: AsyncRead + Unpin> AsyncRead for HttpClient<S> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -119,7 +122,7 @@ impl AsyncRead for HttpClient {
     }
 }
 
-impl AsyncWrite for HttpClient {
+impl<S: AsyncWrite + Unpin> AsyncWrite for HttpClient<S> {
     fn poll_write(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -155,7 +158,7 @@ mod tests {
 
     #[test]
     fn one_device_leaves_places_for_the_others() {
-        let places = ClientPlaces::new(ClientLimits::LAN);
+        let places = ClientPlaces::new(ClientLimits::LAN, TrustedProxies::default());
         let take = |host: u8| places.take(IpAddr::from([192, 168, 1, host]), None);
 
         let mut taken: Vec<ClientPlace> = (0..1_024).filter_map(|_| take(7)).collect();

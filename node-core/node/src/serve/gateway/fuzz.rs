@@ -3,7 +3,7 @@
 use axum::http::{HeaderName, HeaderValue, Request, Version};
 use covey_sim::fuzz::{Parser, consume, seeds_of};
 
-use super::{Downstream, browser, headers, tunnel::PortRequest};
+use super::{Downstream, browser, headers, names, tunnel::PortRequest};
 
 pub(crate) const HEAD: Parser = Parser::new("http-head", check_head, || seeds_of(&[SEED]));
 pub(crate) const OPENING: Parser = Parser::new("tcp-opening", check_opening, || seeds_of(OPENINGS));
@@ -17,7 +17,7 @@ const OPENINGS: &[&str] =
     &["POST /a HTTP/1.1\r\nHost: localhost:80\r\nOrigin: http://b\r\n\r\nc", "GET /a\r\n"];
 
 fn check_opening(bytes: &[u8]) {
-    consume(browser::classify(bytes));
+    consume(browser::classify(bytes, headers::is_local));
 }
 
 /// Reads a URI and headers, one per line, in place of hyper. The agent must see the client's true
@@ -29,7 +29,11 @@ fn check_head(bytes: &[u8]) {
     parts.version = Version::HTTP_2;
     parts.uri = lines.next().and_then(|uri| uri.parse().ok()).unwrap_or_default();
     for (name, value) in lines.filter_map(|line| line.split_once(':')) {
-        consume((headers::agent_of(value), headers::is_loopback(value)));
+        consume((
+            headers::agent_of(value),
+            headers::is_loopback(value),
+            names::is_private_host(value),
+        ));
         if let (Ok(name), Ok(value)) = (name.parse::<HeaderName>(), value.parse::<HeaderValue>()) {
             parts.headers.append(name, value);
         }

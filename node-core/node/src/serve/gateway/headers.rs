@@ -26,14 +26,10 @@ const FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
 const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
 
-/// Headers by which a client could spoof its address.
-const SPOOFABLE_HEADERS: [HeaderName; 3] =
-    [header::FORWARDED, FORWARDED_HOST, HeaderName::from_static("x-real-ip")];
-
 /// Headers in which a browser describes the cause of a request (W3C, Fetch Metadata).
 const FETCH_MODE: HeaderName = HeaderName::from_static("sec-fetch-mode");
 const FETCH_DEST: HeaderName = HeaderName::from_static("sec-fetch-dest");
-const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
+pub(super) const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 
 /// Body of the response to a request from a foreign page.
 pub(super) const FOREIGN_PAGE_TEXT: &str =
@@ -76,14 +72,7 @@ pub(super) fn prepare(parts: &mut Parts, client: &Downstream, wants_upgrade: boo
         parts.headers.insert(header::UPGRADE, protocol);
         parts.headers.insert(header::CONNECTION, HeaderValue::from_static("upgrade"));
     }
-    for name in SPOOFABLE_HEADERS {
-        parts.headers.remove(name);
-    }
-    if let Some(host) = parts.headers.get(header::HOST).cloned() {
-        parts.headers.insert(FORWARDED_HOST, host);
-    }
-    parts.headers.insert(FORWARDED_FOR, client.address.clone());
-    parts.headers.insert(FORWARDED_PROTO, HeaderValue::from_static("http"));
+    describe_client(&mut parts.headers, client);
     if parts.version == Version::HTTP_2 {
         join_cookies(&mut parts.headers);
     }
@@ -94,6 +83,43 @@ pub(super) fn prepare(parts: &mut Parts, client: &Downstream, wants_upgrade: boo
             parts.uri = path;
         }
     }
+}
+
+/// Sets the headers that describe the client. Only a trusted proxy may state them itself.
+fn describe_client(headers: &mut HeaderMap, client: &Downstream) {
+    if !is_from_proxy(headers, client) {
+        let spoofed: Vec<HeaderName> =
+            headers.keys().filter(|name| describes_client(name.as_str())).cloned().collect();
+        for name in spoofed {
+            headers.remove(name);
+        }
+        headers.insert(FORWARDED_FOR, client.address.clone());
+    }
+    if let Some(host) = headers.get(header::HOST).cloned() {
+        headers.entry(FORWARDED_HOST).or_insert(host);
+    }
+    headers.entry(FORWARDED_PROTO).or_insert_with(|| client.scheme.clone());
+}
+
+fn is_from_proxy(headers: &HeaderMap, client: &Downstream) -> bool {
+    headers.contains_key(FORWARDED_FOR) && client.is_trusted_proxy()
+}
+
+/// Returns `true` for a header by which a client could spoof its address or its scheme. Servers
+/// with CGI variables read an underscore as a hyphen (RFC 3875, section 4.1.18).
+fn describes_client(name: &str) -> bool {
+    let starts_with = |prefix: &str| {
+        let letters = name.bytes().map(|byte| if byte == b'_' { b'-' } else { byte });
+        letters.take(prefix.len()).eq(prefix.bytes())
+    };
+    name == "forwarded" || starts_with("x-forwarded-") || starts_with("x-real-ip")
+}
+
+/// Returns the address of the client, or the one that a trusted proxy has added last.
+pub(super) fn client_address<'a>(headers: &'a HeaderMap, client: &'a Downstream) -> &'a [u8] {
+    let stated = headers.get_all(FORWARDED_FOR).into_iter().next_back();
+    let addresses = stated.filter(|_| client.is_trusted_proxy()).unwrap_or(&client.address);
+    addresses.as_bytes().rsplit(|byte| *byte == b',').next().unwrap_or_default().trim_ascii()
 }
 
 /// Joins the cookies in one header, as HTTP/1.1 requires (RFC 9113, section 8.2.3).
@@ -157,6 +183,8 @@ pub(super) fn is_from_another_site(method: &Method, headers: &HeaderMap) -> bool
     // other hosts the referer is ignored, since every link to them would otherwise be refused.
     let referer = || header_text(header::REFERER).filter(|_| host.is_none_or(is_local));
     let is_foreign = match header_text(header::ORIGIN).or_else(referer).map(host_of) {
+        // A page with the referrer policy `no-referrer` sends the origin `null` with its own forms.
+        Some("") if header_text(FETCH_SITE) == Some("same-origin") => false,
         Some(page) => !host.is_some_and(|host| host.eq_ignore_ascii_case(page)),
         None => matches!(header_text(FETCH_SITE), Some("cross-site" | "same-site")),
     };
@@ -175,7 +203,9 @@ pub(super) fn is_from_listed_origin(
     let Some(url) = header_text(header::ORIGIN).or_else(|| header_text(header::REFERER)) else {
         return false;
     };
-    let Some((scheme, _)) = url.split_once("://") else { return false };
+    let Some((scheme, _)) = url.split_once("://") else {
+        return url == "null" && origins.iter().any(|listed| listed == "null");
+    };
     let page = host_of(url);
     let host = header_text(header::HOST).unwrap_or_default();
     let domain = if strip_domain(host, ".local").is_some() { ".local" } else { ".localhost" };
@@ -184,6 +214,7 @@ pub(super) fn is_from_listed_origin(
     let origin = format!("{scheme}://{page}");
     let is_page = |listed: &String| {
         listed.eq_ignore_ascii_case(&origin)
+            || listed.strip_suffix("://*") == Some(scheme)
             || agent.is_some_and(|agent| listed.eq_ignore_ascii_case(agent))
     };
     origins.iter().any(is_page)
@@ -251,7 +282,9 @@ mod tests {
     #[test]
     fn client_cannot_spoof_its_address() {
         let mut request = Request::new(Body::empty());
-        for name in ["forwarded", "x-real-ip", "x-forwarded-for", "x-forwarded-host"] {
+        let names = "forwarded x-real-ip x-forwarded-for x-forwarded-host x-forwarded-proto \
+                     x-forwarded-port x-forwarded-ssl x_forwarded_for x_real-ip";
+        for name in names.split(' ') {
             request.headers_mut().insert(name, HeaderValue::from_static("for=10.0.0.1"));
         }
         let (mut parts, _) = request.into_parts();
@@ -317,6 +350,10 @@ mod tests {
         assert!(is_refused(Method::GET, &[page]));
         assert!(is_refused(Method::POST, &[foreign_origin, link]));
         assert!(is_refused(Method::GET, &[("origin", "null")]));
+        assert!(!is_refused(
+            Method::POST,
+            &[("origin", "null"), ("sec-fetch-site", "same-origin")]
+        ));
         assert!(is_refused(Method::GET, &[("sec-fetch-site", "cross-site")]));
         assert!(!is_refused(Method::GET, &[page, link]));
         assert!(!is_refused(Method::GET, &[page, link, ("sec-fetch-dest", "document")]));
@@ -337,7 +374,7 @@ mod tests {
 
     #[test]
     fn listed_origins_and_agents_pass() {
-        let origins = ["shop", "http://localhost:3000"].map(str::to_owned);
+        let origins = ["shop", "http://localhost:3000", "moz-extension://*"].map(str::to_owned);
         for (origin, passes) in [
             ("http://shop.localhost:4702", true),
             ("http://localhost:3000", true),
@@ -347,6 +384,8 @@ mod tests {
             ("http://localhost:30000", false),
             ("http://shop", false),
             ("null", false),
+            ("moz-extension://0d1f", true),
+            ("chrome-extension://0d1f", false),
         ] {
             let headers = HeaderMap::from_iter([
                 (header::HOST, HeaderValue::from_static("bank.localhost:4702")),

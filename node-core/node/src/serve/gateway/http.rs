@@ -28,13 +28,14 @@ use tokio::{
 };
 
 use super::{
-    AgentPort, CONNECT_TIMEOUT, ConnectError, Downstream, Gateway, NewConnection,
+    AgentPort, CONNECT_TIMEOUT, ConnectError, Downstream, Gateway, NewConnection, agent_of,
     connections::{HttpConnection, InFlight, Instance},
     grpc::is_grpc,
     headers::{
-        FOREIGN_PAGE_TEXT, is_from_another_site, is_from_listed_origin, is_upgrade, port_of,
-        prepare, remove_hop_by_hop, set_framing_headers,
+        FOREIGN_PAGE_TEXT, client_address, is_from_another_site, is_from_listed_origin, is_upgrade,
+        port_of, prepare, remove_hop_by_hop, set_framing_headers, strip_domain,
     },
+    upload::expect_early_response,
 };
 use crate::{
     observe::traffic::PendingCount,
@@ -44,6 +45,8 @@ use crate::{
 /// Maximum number of attempts of an idempotent request. A request that crashes its agent must not
 /// crash every following instance too.
 pub(super) const MAX_ATTEMPTS: u32 = 3;
+/// Maximum number of headers of a response: above the 180 cookies that a browser keeps for a host.
+const MAX_RESPONSE_HEADERS: usize = 256;
 /// Interval at which a pending request checks the route to its instance. It is far shorter than the
 /// seconds of silence after which a node counts as down.
 const ROUTE_CHECK_INTERVAL: Duration = Duration::from_millis(250);
@@ -90,21 +93,27 @@ impl Gateway {
         if is_from_another_site(request.method(), request.headers()) {
             let origins = Box::pin(self.origins(agent, AgentPort::Http)).await;
             let host = request.headers().get(HOST).and_then(|host| host.to_str().ok());
-            if !is_from_listed_origin(request.headers(), &origins, host.and_then(port_of)) {
+            // Under `NAME.localhost` and `NAME.local`, other agents have the port of this request.
+            let port = host
+                .filter(|host| agent_of(host).or_else(|| strip_domain(host, ".local")).is_some())
+                .map_or_else(|| self.endpoint_port.get().copied(), port_of);
+            if !is_from_listed_origin(request.headers(), &origins, port) {
                 return (StatusCode::FORBIDDEN, FOREIGN_PAGE_TEXT).into_response();
             }
         }
         let mut count = self.meters.begin(Some(agent));
         let span = self.begin_span(&mut request);
         let upgrade = is_upgrade(request.headers()).then(|| hyper::upgrade::on(&mut request));
+        let replica = self.replica_for(agent, client_address(request.headers(), client));
+        let target = replica.as_ref().unwrap_or(agent);
         // Rare paths are boxed to keep this future small, because it is moved for each request.
         let response = if is_grpc(&request) {
-            let response = Box::pin(self.forward_grpc(agent, request, client, &mut count)).await;
+            let response = Box::pin(self.forward_grpc(target, request, client, &mut count)).await;
             response.map(|(response, in_flight)| {
                 response.map(|rest| AgentResponseBody { first: None, rest, in_flight })
             })
         } else {
-            self.forward(agent, request, client, upgrade.is_some(), &mut count).await
+            self.forward(target, request, client, upgrade.is_some(), &mut count).await
         };
         let (instance, response) = match response {
             Ok(response) => {
@@ -158,6 +167,7 @@ impl Gateway {
             *request.method_mut() = parts.method.clone();
             *request.uri_mut() = parts.uri.clone();
             *request.headers_mut() = parts.headers.clone();
+            expect_early_response(&mut request, &self.tasks);
             let is_last_attempt = !is_repeatable || attempts == MAX_ATTEMPTS;
             let response = read_response_start(connection.sender.send_request(request), in_flight);
             // A node that loses its power or its cable does not close the connection, so the
@@ -244,7 +254,13 @@ impl Gateway {
     ) -> Result<(HttpConnection, InFlight), GatewayError> {
         let NewConnection { tunnel, instance, in_flight } =
             self.connect(agent, AgentPort::Http, deadline).await?;
-        let (sender, connection) = http1::handshake(TokioIo::new(tunnel)).await?;
+        // Browsers accept such responses, and hyper writes them to the client in the standard form.
+        let mut builder = http1::Builder::new();
+        builder
+            .allow_spaces_after_header_name_in_responses(true)
+            .allow_obsolete_multiline_headers_in_responses(true)
+            .max_headers(MAX_RESPONSE_HEADERS);
+        let (sender, connection) = builder.handshake(TokioIo::new(tunnel)).await?;
         let connection = if wants_upgrade {
             connection.with_upgrades().map(drop).boxed()
         } else {

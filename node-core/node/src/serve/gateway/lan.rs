@@ -1,102 +1,111 @@
-//! Agents on the local network, for devices without Covey: `http://NAME.local:4703`.
-//!
-//! Only the node that runs the agent serves it, so no other computer opens a port. The node serves
-//! only in home networks.
+//! Agents on the local network, for devices without Covey: at `http://NAME.local:4703`, and at the
+//! numbers of their ports. The node serves only in home networks.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    net::Ipv4Addr,
-    time::Duration,
-};
+use std::{collections::BTreeMap, net::Ipv4Addr, time::Duration};
 
+use covey_core::outbox::Entrance;
 use covey_os::task::Task;
 use covey_types::{Name, agent::Port, network::NetworkId};
-use tokio::{net::TcpListener, sync::watch, time::sleep};
+use tokio::{net::TcpListener, time::sleep};
 
 use super::{
-    Gateway,
-    audience::{Audience, AudienceListener, LanAccess},
+    BlockedPort, Gateway, PortClients, TcpListeners,
+    audience::{Audience, AudienceListener},
 };
 
 /// Interval between attempts to listen while another program uses the port.
 const BIND_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Agents that this node serves to the local network. The port is open while there is at least one
-/// such agent and one home network.
+/// Listeners and announcements for the [`Entrance`] of this node. The LAN port is open while there
+/// is at least one agent for it and one home network.
 #[derive(Debug)]
 pub(crate) struct LanServices {
     gateway: Gateway,
-    /// Agents that are served if there is a home network.
-    shared_agents: BTreeSet<Name>,
-    access: watch::Sender<LanAccess>,
     server: Option<Task>,
-    /// Task for each agent that announces its `NAME.local`.
-    announcers: BTreeMap<Name, Task>,
+    /// Task for each agent and port that announces its `NAME.local`.
+    announcers: BTreeMap<(Name, u16), Task>,
+    published: TcpListeners,
+    lan_published: TcpListeners,
+    lan_tcp: TcpListeners,
 }
 
 impl LanServices {
     pub(crate) fn new(gateway: Gateway) -> Self {
-        let access = watch::Sender::new(LanAccess::default());
         Self {
-            gateway,
-            shared_agents: BTreeSet::new(),
-            access,
             server: None,
             announcers: BTreeMap::new(),
+            published: TcpListeners::new(gateway.clone(), PortClients::HttpPrograms),
+            lan_published: TcpListeners::new(gateway.clone(), PortClients::HttpDevices),
+            lan_tcp: TcpListeners::new(gateway.clone(), PortClients::Devices),
+            gateway,
         }
     }
 
-    /// Replaces the set of agents to serve.
-    pub(crate) fn set(&mut self, agents: BTreeSet<Name>) {
-        self.shared_agents = agents;
-        let networks = self.access.borrow().networks.clone();
-        self.admit(networks);
+    /// Replaces the addresses to serve. Returns once the other ports of agents are closed.
+    pub(crate) async fn set(&mut self, entrance: Entrance) {
+        self.gateway.entrance.addresses.send_replace(entrance.clone());
+        self.update();
+        self.published.set(entrance.published).await;
+        self.lan_published.set(entrance.lan_published).await;
+        self.lan_tcp.set(entrance.lan_tcp).await;
     }
 
-    /// Replaces the set of admitted networks, and starts or stops the server and the announcements.
+    /// Replaces the set of admitted networks.
     pub(crate) fn admit(&mut self, networks: Vec<NetworkId>) {
-        let agents = if networks.is_empty() { BTreeSet::new() } else { self.shared_agents.clone() };
-        self.announcers.retain(|agent, _| agents.contains(agent));
+        self.gateway.entrance.homes.send_replace(networks);
+        self.update();
+    }
+
+    /// Starts or stops the server and the announcements.
+    fn update(&mut self) {
+        let table = &self.gateway.entrance;
+        let is_at_home = !table.homes.borrow().is_empty();
+        let entrance =
+            if is_at_home { table.addresses.borrow().clone() } else { Entrance::default() };
+        self.announcers.retain(|(agent, port), _| entrance.announced.get(agent) == Some(port));
         let supervisor = &self.gateway.supervisor;
-        for agent in &agents {
-            self.announcers.entry(agent.clone()).or_insert_with(|| {
+        for (agent, port) in entrance.announced {
+            self.announcers.entry((agent.clone(), port)).or_insert_with(|| {
                 let gateway = self.gateway.clone();
-                let agent = agent.clone();
-                let announce = move || gateway.clone().announce(agent.clone());
+                let announce = move || gateway.clone().announce(agent.clone(), port);
                 Task::spawn(supervisor.supervise("LAN name", announce))
             });
         }
-        if agents.is_empty() {
+        if entrance.web.is_empty() {
             self.server = None;
         } else if self.server.is_none() {
             let gateway = self.gateway.clone();
-            let access = self.access.subscribe();
-            let serve = move || gateway.clone().serve_lan(access.clone());
+            let serve = move || gateway.clone().serve_lan();
             self.server = Some(Task::spawn(supervisor.supervise("LAN server", serve)));
         }
-        self.access.send_replace(LanAccess { agents, networks });
     }
 }
 
 impl Gateway {
-    async fn announce(self, agent: Name) {
-        self.net.announce(&agent, Port::LAN).await;
+    async fn announce(self, agent: Name, port: u16) {
+        self.net.announce(&agent, port).await;
     }
 
-    async fn serve_lan(self, access: watch::Receiver<LanAccess>) {
+    async fn serve_lan(self) {
         let listener = loop {
             match TcpListener::bind((Ipv4Addr::UNSPECIFIED, Port::LAN)).await {
                 Ok(listener) => break listener,
                 Err(error) => {
-                    tracing::warn!(
-                        %error,
-                        port = Port::LAN,
-                        "cannot listen on the LAN port: other devices reach no agent"
-                    );
+                    let agent = self.entrance.addresses.borrow().web.first().cloned();
+                    let _blocked = agent.map(|agent| {
+                        let (number, cause) = (Port::LAN, error.kind());
+                        self.blocked_ports.add(BlockedPort {
+                            number,
+                            agent,
+                            cause,
+                            is_on_lan: true,
+                        })
+                    });
                     sleep(BIND_INTERVAL).await;
                 }
             }
         };
-        self.serve_audience(AudienceListener { listener, audience: Audience::Lan(access) }).await;
+        let audience = Audience::Lan(self.entrance.clone());
+        self.serve_audience(AudienceListener { listener, audience }).await;
     }
 }

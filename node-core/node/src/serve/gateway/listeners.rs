@@ -1,30 +1,33 @@
-//! Listeners at the TCP ports of agents: on loopback for agents that run on other nodes, and in the
-//! container network for containers.
+//! Listeners at the port numbers of agents: on loopback, in the container network for containers,
+//! and in the local network for devices.
 
 use std::{
     collections::{BTreeMap, btree_map::Entry},
     io::{self, ErrorKind},
-    net::Ipv4Addr,
+    net::{Ipv4Addr, SocketAddr},
     sync::Arc,
     time::Duration,
 };
 
-use axum::serve::Listener;
+use axum::serve::{Listener, ListenerExt as _};
 use covey_net::Tunnel;
 use covey_os::task::Task;
-use covey_types::Name;
+use covey_types::{Name, agent::Port};
 use parking_lot::Mutex;
 use tokio::{
-    io::AsyncWriteExt as _,
+    io::{AsyncRead, AsyncWrite, AsyncWriteExt as _},
     net::TcpStream,
-    sync::{Semaphore, SemaphorePermit},
+    sync::Semaphore,
     time::{Instant, sleep},
 };
 
 use super::{
-    AgentPort, CONNECT_TIMEOUT, Gateway, LoopbackListener,
+    AgentPort, CONNECT_TIMEOUT, ClientLimits, Downstream, Gateway, LoopbackListener,
     browser::{Opening, read_opening},
-    headers::{FOREIGN_PAGE_TEXT, is_from_listed_origin},
+    clients::ClientPlaces,
+    headers::{FOREIGN_PAGE_TEXT, is_from_listed_origin, is_local},
+    lan_listener::LanListener,
+    names::is_private_host,
     tunnel::relay_bytes,
 };
 
@@ -32,19 +35,25 @@ use super::{
 pub(super) const BIND_INTERVAL: Duration = Duration::from_millis(200);
 /// Number of failed attempts before a problem, which take 5 s. The killed processes of an agent that
 /// ran on this node close their sockets shortly after the agent ends.
-const FAILURES_BEFORE_PROBLEM: u32 = 25;
+pub(super) const FAILURES_BEFORE_PROBLEM: u32 = 25;
 
 /// Limit on concurrent clients, equal to the limit on tunnels. Further clients wait in the listen
 /// backlog, so that no user of the computer can exhaust the node's file descriptors.
 static CLIENT_PERMITS: Semaphore = Semaphore::const_new(1_024);
 
-/// Clients that connect to agents by the numbers of their TCP ports.
+/// Clients that connect to agents by the numbers of their ports.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum PortClients {
     /// Programs of this machine, on loopback.
     Programs,
     /// Containers of this node.
     Containers,
+    /// Devices on the local network.
+    Devices,
+    /// Programs of this machine, at the published number of an HTTP port.
+    HttpPrograms,
+    /// Devices on the local network, at the published number of an HTTP port.
+    HttpDevices,
 }
 
 /// TCP port of an agent at which this node cannot listen.
@@ -53,16 +62,19 @@ pub(crate) struct BlockedPort {
     pub(crate) number: u16,
     pub(crate) agent: Name,
     pub(crate) cause: ErrorKind,
+    /// `true` for the port in the local network, `false` for that on loopback.
+    pub(crate) is_on_lan: bool,
 }
 
-/// Blocked ports of this node, by number; cheap to clone.
+/// Blocked ports of this node, by number and `is_on_lan`; cheap to clone.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct BlockedPorts(Arc<Mutex<BTreeMap<u16, BlockedPort>>>);
+pub(crate) struct BlockedPorts(Arc<Mutex<BTreeMap<(u16, bool), BlockedPort>>>);
 
 /// Guard that removes a port from the blocked ports when the attempts to listen end.
-struct BlockedEntry<'a> {
-    ports: &'a BlockedPorts,
-    number: u16,
+#[derive(Debug)]
+pub(super) struct BlockedEntry {
+    ports: BlockedPorts,
+    key: (u16, bool),
 }
 
 /// Open ports, each for an agent.
@@ -103,7 +115,7 @@ impl TcpListeners {
 }
 
 impl Gateway {
-    /// Accepts connections to the TCP port `number` of an agent, until the task is aborted.
+    /// Accepts connections to the port `number` of an agent, until the task is aborted.
     async fn listen(self, clients: PortClients, number: u16, agent: Name) {
         match clients {
             PortClients::Programs => {
@@ -111,25 +123,56 @@ impl Gateway {
                 self.accept_clients(listener, clients, number, &agent).await;
             }
             PortClients::Containers => self.listen_for_containers(number, &agent).await,
+            PortClients::Devices => self.accept_devices(number, agent).await,
+            PortClients::HttpPrograms => {
+                let listener = self.blocked_ports.bind(number, &agent).await;
+                // Fails if the client has disconnected already.
+                let listener = listener.tap_io(|client| drop(client.set_nodelay(true)));
+                self.serve_published(listener, ClientLimits::LOOPBACK, agent, is_local).await;
+            }
+            PortClients::HttpDevices => {
+                let listener = LanListener::new(self.clone(), number, agent.clone());
+                self.serve_published(listener, ClientLimits::LAN, agent, is_private_host).await;
+            }
         }
     }
 
     /// Accepts the clients of a listener, and connects each to the TCP port `number` of an agent.
     pub(super) async fn accept_clients(
         &self,
-        mut listener: impl Listener<Io = TcpStream>,
+        mut listener: impl Listener<Io = TcpStream, Addr = SocketAddr>,
         clients: PortClients,
         number: u16,
         agent: &Name,
     ) {
         loop {
-            let (client, _) = Listener::accept(&mut listener).await;
+            let (client, peer) = Listener::accept(&mut listener).await;
             // The semaphore is never closed.
             let Ok(permit) = CLIENT_PERMITS.acquire().await else { return };
+            // Without `TCP_NODELAY`, small messages wait for an acknowledgement. The call fails if
+            // the client has disconnected already.
+            let _result = client.set_nodelay(true);
+            let connection =
+                self.clone().serve_client(client, peer, clients, agent.clone(), number);
+            self.tasks.spawn(async move {
+                connection.await;
+                drop(permit);
+            });
+        }
+    }
+
+    /// Connects admitted devices to the TCP port `number` of an agent. They have places of their
+    /// own, so that no stranger takes those of the programs.
+    async fn accept_devices(&self, number: u16, agent: Name) {
+        let mut listener = LanListener::new(self.clone(), number, agent.clone());
+        let places = ClientPlaces::new(ClientLimits::LAN, self.entrance.proxies());
+        loop {
+            let (client, peer) = places.accept(&mut listener).await;
+            let clients = PortClients::Devices;
             self.tasks.spawn(self.clone().serve_client(
                 client,
+                peer,
                 clients,
-                permit,
                 agent.clone(),
                 number,
             ));
@@ -139,23 +182,25 @@ impl Gateway {
     /// Copies bytes between a client and an agent in both directions, until both sides have closed.
     async fn serve_client(
         self,
-        mut client: TcpStream,
+        mut client: impl AsyncRead + AsyncWrite + Unpin,
+        peer: SocketAddr,
         clients: PortClients,
-        _permit: SemaphorePermit<'static>,
         agent: Name,
         port: u16,
     ) {
-        // Without `TCP_NODELAY`, small messages wait for an acknowledgement. The call fails if the
-        // client has disconnected already.
-        let _result = client.set_nodelay(true);
         let deadline = Instant::now() + CONNECT_TIMEOUT;
-        match self.connect(&agent, AgentPort::Tcp(port), deadline).await {
+        let replica = self.replica_for(&agent, Downstream::new(peer.ip()).address.as_bytes());
+        let target = replica.as_ref().unwrap_or(&agent);
+        match self.connect(target, AgentPort::Tcp(port), deadline).await {
             Ok(mut connection) => {
                 let tunnel = &mut connection.tunnel;
                 let relay = async {
-                    // Browsers reach loopback, but not the listeners for containers.
+                    // Browsers do not reach the listeners for containers.
                     if matches!(clients, PortClients::Containers)
-                        || self.pass_opening(&mut client, tunnel, &agent, port).await.is_ok()
+                        || self
+                            .pass_opening(&mut client, clients, tunnel, &agent, port)
+                            .await
+                            .is_ok()
                     {
                         relay_bytes(&mut client, tunnel).await;
                     }
@@ -170,17 +215,22 @@ impl Gateway {
     /// browser for a foreign page, which gets a refusal instead.
     async fn pass_opening(
         &self,
-        client: &mut TcpStream,
+        client: &mut (impl AsyncRead + AsyncWrite + Unpin),
+        clients: PortClients,
         tunnel: &mut Tunnel,
         agent: &Name,
         port: u16,
     ) -> io::Result<()> {
-        let (bytes, opening) = read_opening(client, tunnel).await?;
+        let is_device = matches!(clients, PortClients::Devices);
+        let is_own_host: fn(&str) -> bool = if is_device { is_private_host } else { is_local };
+        let (bytes, opening) = read_opening(client, tunnel, is_own_host).await?;
         let is_admitted = match opening {
             Opening::Harmless => true,
             Opening::ForeignPage(headers) => {
                 let origins = self.origins(agent, AgentPort::Tcp(port)).await;
-                is_from_listed_origin(&headers, &origins, self.endpoint_port.get().copied())
+                let page_port =
+                    if is_device { Some(Port::LAN) } else { self.endpoint_port.get().copied() };
+                is_from_listed_origin(&headers, &origins, page_port)
             }
             Opening::Refused => false,
         };
@@ -201,18 +251,26 @@ impl BlockedPorts {
         self.0.lock().values().cloned().collect()
     }
 
+    /// Lists a port until the returned value is dropped.
+    pub(super) fn add(&self, port: BlockedPort) -> BlockedEntry {
+        let BlockedPort { number, agent, cause, is_on_lan } = &port;
+        tracing::warn!(%agent, number, %cause, is_on_lan, "port of an agent is not available here");
+        let key = (*number, *is_on_lan);
+        self.0.lock().insert(key, port);
+        BlockedEntry { ports: self.clone(), key }
+    }
+
     /// Listens at the port `number` of both loopback addresses, once both are free. With only one
     /// of them, some clients of the other program would reach the agent instead.
     async fn bind(&self, number: u16, agent: &Name) -> LoopbackListener {
-        let _entry = BlockedEntry { ports: self, number };
+        let mut entry = None;
         let mut failures = 0_u32;
         loop {
             match LoopbackListener::bind((Ipv4Addr::LOCALHOST, number).into()) {
                 Ok(listener) => return listener,
                 Err(error) if failures == FAILURES_BEFORE_PROBLEM => {
-                    tracing::warn!(%agent, number, %error, "port of an agent is not available here");
-                    let port = BlockedPort { number, agent: agent.clone(), cause: error.kind() };
-                    self.0.lock().insert(number, port);
+                    let (agent, cause) = (agent.clone(), error.kind());
+                    entry.replace(self.add(BlockedPort { number, agent, cause, is_on_lan: false }));
                 }
                 Err(_) => {}
             }
@@ -222,9 +280,9 @@ impl BlockedPorts {
     }
 }
 
-impl Drop for BlockedEntry<'_> {
+impl Drop for BlockedEntry {
     fn drop(&mut self) {
-        self.ports.0.lock().remove(&self.number);
+        self.ports.0.lock().remove(&self.key);
     }
 }
 

@@ -30,9 +30,11 @@ use hyper_util::{
     rt::{TokioExecutor, TokioIo, TokioTimer},
     server::{conn::auto::Builder, graceful::GracefulShutdown},
 };
-use tokio::{net::TcpStream, time::timeout};
+use tokio::time::timeout;
 
-use super::{ClientLimits, clients::ClientPlaces, grpc::GrpcConnections};
+use super::{
+    ClientLimits, Gateway, clients::ClientPlaces, entrance::TrustedProxies, grpc::GrpcConnections,
+};
 
 /// Time for the head of a request, from the start of the connection or the end of the previous
 /// response: the default of nginx. An HTTP/2 connection has this limit for its first request only.
@@ -41,6 +43,23 @@ const HEAD_TIMEOUT: Duration = Duration::from_mins(1);
 /// connection's window covers all its streams, so an unread stream blocks no other.
 pub(super) const STREAM_WINDOW: u32 = 256 << 10;
 
+/// Treatment of the clients of one endpoint.
+#[derive(Clone, Debug)]
+pub(crate) struct EndpointRules {
+    limits: ClientLimits,
+    /// Scheme by which clients connect, as agents get it in `X-Forwarded-Proto`.
+    pub(super) scheme: HeaderValue,
+    proxies: TrustedProxies,
+}
+
+impl Gateway {
+    /// Returns the rules of an endpoint without TLS.
+    pub(crate) fn endpoint_rules(&self, limits: ClientLimits) -> EndpointRules {
+        let scheme = HeaderValue::from_static("http");
+        EndpointRules { limits, scheme, proxies: self.entrance.proxies() }
+    }
+}
+
 /// Connection of a client.
 #[derive(Debug)]
 pub(crate) struct Downstream {
@@ -48,6 +67,9 @@ pub(crate) struct Downstream {
     pub(super) address: HeaderValue,
     /// Address of the client's socket; `None` for a request that the node makes itself.
     pub(crate) peer: Option<SocketAddr>,
+    /// Scheme of the connection, as agents get it in `X-Forwarded-Proto`.
+    pub(super) scheme: HeaderValue,
+    proxies: TrustedProxies,
     pub(super) grpc: GrpcConnections,
 }
 
@@ -65,21 +87,39 @@ impl Downstream {
             // `unknown` is the placeholder of RFC 7239, section 6.2.
             HeaderValue::try_from(ip.to_string()).unwrap_or(HeaderValue::from_static("unknown"))
         };
-        Self { address, peer: None, grpc: GrpcConnections::default() }
+        Self {
+            address,
+            peer: None,
+            scheme: HeaderValue::from_static("http"),
+            proxies: TrustedProxies::default(),
+            grpc: GrpcConnections::default(),
+        }
+    }
+
+    /// Creates the state of the client at `peer` of an endpoint.
+    fn accepted(peer: SocketAddr, rules: &EndpointRules) -> Self {
+        let EndpointRules { scheme, proxies, .. } = rules.clone();
+        Self { peer: Some(peer), scheme, proxies, ..Self::new(peer.ip()) }
+    }
+
+    /// Returns `true` if the client is a trusted proxy at present.
+    pub(super) fn is_trusted_proxy(&self) -> bool {
+        self.peer.is_some_and(|peer| self.proxies.contains(peer.ip()))
     }
 }
 
 /// Answers the requests of a listener's clients until `shutdown` is ready, then waits for the
 /// responses that have begun. If the future is dropped, these responses are finished by `tasks`.
 pub(crate) async fn serve<F>(
-    mut listener: impl Listener<Io = TcpStream, Addr = SocketAddr>,
+    mut listener: impl Listener<Addr = SocketAddr>,
     tasks: &TaskSet,
-    limits: ClientLimits,
+    rules: EndpointRules,
     shutdown: impl Future<Output = ()>,
     handler: impl Fn(Request, Arc<Downstream>) -> F + Clone + Send + Sync + 'static,
 ) where
     F: Future<Output = Response> + Send + 'static,
 {
+    let limits = rules.limits;
     let mut builder = Builder::new(TokioExecutor::new());
     builder.http1().timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT);
     builder
@@ -87,7 +127,7 @@ pub(crate) async fn serve<F>(
         .max_concurrent_streams(limits.streams)
         .initial_stream_window_size(STREAM_WINDOW)
         .initial_connection_window_size(limits.streams * STREAM_WINDOW);
-    let places = ClientPlaces::new(limits);
+    let places = ClientPlaces::new(limits, rules.proxies.clone());
     let connections = GracefulShutdown::new();
     let mut shutdown = pin!(shutdown);
     loop {
@@ -96,7 +136,7 @@ pub(crate) async fn serve<F>(
             () = &mut shutdown => break,
         };
         let handler = handler.clone();
-        let downstream = Arc::new(Downstream { peer: Some(peer), ..Downstream::new(peer.ip()) });
+        let downstream = Arc::new(Downstream::accepted(peer, &rules));
         let has_request = Arc::new(AtomicBool::new(false));
         let has_begun = Arc::clone(&has_request);
         let service = service_fn(move |request: Request<Incoming>| {
@@ -148,7 +188,7 @@ mod tests {
 
     use tokio::{
         io::{AsyncReadExt as _, AsyncWriteExt as _},
-        net::TcpListener,
+        net::{TcpListener, TcpStream},
     };
 
     use super::*;
@@ -159,6 +199,9 @@ mod tests {
         let address = listener.local_addr().unwrap();
         let tasks = TaskSet::default();
         let handler = |_: Request, _: Arc<Downstream>| ready(Response::new(Body::empty()));
+        let scheme = HeaderValue::from_static("http");
+        let rules =
+            EndpointRules { limits: ClientLimits::LAN, scheme, proxies: TrustedProxies::default() };
         let clients = async {
             for start in ["", "PRI * HT", "GET / HTTP/1.1\r\n", "GET / HTTP/1.1\r\n\r\nGET /"] {
                 let mut client = TcpStream::connect(address).await.unwrap();
@@ -169,7 +212,7 @@ mod tests {
         };
 
         tokio::select! {
-            () = serve(listener, &tasks, ClientLimits::LAN, pending(), handler) => panic!(),
+            () = serve(listener, &tasks, rules, pending(), handler) => panic!(),
             () = clients => {}
         }
     }

@@ -3,7 +3,10 @@
 //! The node of the client opens the tunnel and requests a port. The agent's node responds, and then
 //! both nodes relay the bytes of the connection.
 
-use std::{net::Ipv4Addr, time::Duration};
+use std::{
+    net::{Ipv4Addr, Ipv6Addr, SocketAddr},
+    time::Duration,
+};
 
 use covey_core::outbox::Route;
 use covey_host::Host;
@@ -17,7 +20,7 @@ use tokio::{
     time::timeout,
 };
 
-use super::{AgentPort, ConnectFailure, Gateway, model_filter::filtered};
+use super::{AgentPort, ConnectFailure, Gateway, model_filter::filtered, upload::LingeringStream};
 use crate::base::tunnel::{TunnelRequest, open, read, write};
 
 /// Request for a connection to a port of an instance.
@@ -144,17 +147,22 @@ async fn connect_local(
     if protocol == PortProtocol::Openai {
         return Ok(filtered(stream, tasks));
     }
+    if protocol.is_http() {
+        return Ok(Box::new(LingeringStream::new(stream)));
+    }
     Ok(Box::new(stream))
 }
 
-/// Connects to a port of this node.
+/// Connects to a port of this node, at 127.0.0.1 or else at `::1`.
 ///
 /// A program that has newly started gets all waiting requests at once. Linux drops the connections
 /// that exceed the listen backlog, and retransmits only after a second. Short attempts succeed
 /// sooner.
 async fn connect(number: u16) -> Option<TcpStream> {
+    let addresses: [SocketAddr; 2] =
+        [(Ipv4Addr::LOCALHOST, number).into(), (Ipv6Addr::LOCALHOST, number).into()];
     for _ in 0..CONNECT_ATTEMPTS {
-        let attempt = TcpStream::connect((Ipv4Addr::LOCALHOST, number));
+        let attempt = TcpStream::connect(addresses.as_slice());
         if let Ok(result) = timeout(LOCAL_CONNECT_TIMEOUT, attempt).await {
             return result.ok();
         }

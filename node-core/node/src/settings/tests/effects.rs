@@ -117,6 +117,8 @@ let now = covey_os::clock::wall();
         // See `tests/cluster/settings.rs`. This test has no other voter, and no program that writes
         // a log.
         "logs.lines" | "voters.absence" | "voters.probation" |
+        // `tests/cluster/entrance.rs`.
+        "gateway.allow" | "gateway.model_origins" | "gateway.proxies" |
         // `tests/cluster/traces.rs`.
         "traces.endpoint" => {}
         other => panic!("no test covers the effect of {other}"),

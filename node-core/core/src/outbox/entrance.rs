@@ -1,0 +1,52 @@
+//! Addresses under which a node serves agents, beyond `NAME.localhost` and their local TCP ports.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use covey_types::ids::Name;
+
+/// Addresses under which this node serves agents, wherever they run.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Entrance {
+    /// Agents whose first HTTP port devices reach at the LAN port of this node.
+    pub web: BTreeSet<Name>,
+    /// Agents for which this node announces `NAME.local`, each with the port of its service.
+    pub announced: BTreeMap<Name, u16>,
+    /// Owner of each host name in the cluster; a name may begin with `*.`.
+    pub hosts: BTreeMap<String, Name>,
+    /// Agents whose clients keep their replica.
+    pub with_affinity: BTreeSet<Name>,
+    /// Published numbers of HTTP ports, on loopback.
+    pub published: BTreeMap<u16, Name>,
+    /// Published numbers of HTTP ports, for devices.
+    pub lan_published: BTreeMap<u16, Name>,
+    /// TCP ports, for devices.
+    pub lan_tcp: BTreeMap<u16, Name>,
+}
+
+impl Entrance {
+    /// Returns the agent that has the host name `name`, which is in lower case and has no port. An
+    /// exact name wins over a wildcard, and a longer wildcard over a shorter one.
+    #[must_use]
+    pub fn owner_of(&self, name: &str) -> Option<&Name> {
+        let mut domains = name.match_indices('.').filter_map(|(index, _)| name.get(index..));
+        let by_wildcard = || domains.find_map(|domain| self.hosts.get(&format!("*{domain}")));
+        self.hosts.get(name).or_else(by_wildcard)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn most_specific_host_name_wins() {
+        let hosts = [("*.a.org", "all"), ("*.b.a.org", "below"), ("c.b.a.org", "exact")];
+        let hosts = hosts.map(|(host, agent)| (host.to_owned(), Name::new(agent).unwrap()));
+        let entrance = Entrance { hosts: hosts.into(), ..Entrance::default() };
+
+        let owners = ["b.a.org", "x.y.b.a.org", "c.b.a.org", "a.org", "xa.org"]
+            .map(|name| entrance.owner_of(name).map(Name::as_str));
+
+        assert_eq!(owners, [Some("all"), Some("below"), Some("exact"), None, None]);
+    }
+}

@@ -1,0 +1,134 @@
+//! Current addresses of agents on this node, and the clients that are admitted to them.
+
+use std::net::IpAddr;
+
+use covey_core::outbox::Entrance;
+use covey_state::settings::Subnets;
+use covey_types::network::NetworkId;
+use tokio::sync::watch;
+
+use crate::settings::NodeSettings;
+
+/// Addresses of agents, with the networks and settings that admit clients; cheap to clone.
+#[derive(Clone, Debug)]
+pub(super) struct EntranceTable {
+    pub(super) addresses: watch::Sender<Entrance>,
+    /// Home networks in which the computer was when the node last looked.
+    pub(super) homes: watch::Sender<Vec<NetworkId>>,
+    pub(super) settings: NodeSettings,
+}
+
+/// Networks that decide about one device.
+#[derive(Clone, Copy, Debug)]
+struct Networks<'a> {
+    homes: &'a [NetworkId],
+    current: &'a [NetworkId],
+    allowed: &'a Subnets,
+}
+
+/// Reverse proxies whose statements about their clients are believed; by default, none.
+#[derive(Clone, Debug, Default)]
+pub(super) struct TrustedProxies(Option<NodeSettings>);
+
+impl EntranceTable {
+    pub(super) fn new(settings: NodeSettings) -> Self {
+        Self { addresses: watch::Sender::default(), homes: watch::Sender::default(), settings }
+    }
+
+    /// Returns the proxies that the settings name, at the time of each question.
+    pub(super) fn proxies(&self) -> TrustedProxies {
+        TrustedProxies(Some(self.settings.clone()))
+    }
+
+    /// Returns `true` if the device at `peer`, connected to this machine's address `local_ip`, may
+    /// use the agents that are open to the local network.
+    pub(super) fn admits(&self, local_ip: IpAddr, peer: IpAddr) -> bool {
+        let is_on_link = covey_net::is_on_link(local_ip, peer);
+        self.with_networks(|networks| {
+            is_on_link && networks.is_home(local_ip) || networks.allows(local_ip, peer)
+        })
+    }
+
+    /// Returns the addresses of this machine at which devices may be admitted.
+    pub(super) fn local_ips(&self) -> Vec<IpAddr> {
+        let ips = covey_net::ipv4_addresses();
+        self.with_networks(|networks| ips.into_iter().filter(|ip| networks.is_open(*ip)).collect())
+    }
+
+    /// Reads the current networks for each call, because a computer that resumes in a foreign
+    /// network accepts connections before its node notices the change.
+    fn with_networks<T>(&self, decide: impl FnOnce(Networks<'_>) -> T) -> T {
+        let current = covey_net::local_networks();
+        let values = self.settings.values();
+        let homes = self.homes.borrow();
+        decide(Networks { homes: &homes, current: &current, allowed: &values.allowed_subnets })
+    }
+}
+
+impl Networks<'_> {
+    /// Returns `true` if this machine's address `local_ip` lies in a home network, and in no other.
+    fn is_home(self, local_ip: IpAddr) -> bool {
+        let IpAddr::V4(local_ip) = local_ip else { return false };
+        let mut matching_networks =
+            self.current.iter().filter(|network| network.contains(local_ip)).peekable();
+        matching_networks.peek().is_some()
+            && matching_networks.all(|network| self.homes.contains(network))
+    }
+
+    /// Returns `true` if `local_ip` lies in a home network or in an allowed subnet. The latter
+    /// counts only at home, because a foreign network may use the same numbers.
+    fn is_open(self, local_ip: IpAddr) -> bool {
+        let is_at_home = self.current.iter().any(|network| self.homes.contains(network));
+        self.is_home(local_ip) || is_at_home && self.allowed.contains(local_ip)
+    }
+
+    /// Returns `true` for a device in an allowed subnet that has connected to an open address.
+    fn allows(self, local_ip: IpAddr, peer: IpAddr) -> bool {
+        self.allowed.contains(peer) && self.is_open(local_ip)
+    }
+}
+
+impl TrustedProxies {
+    /// Returns `true` if a proxy at `ip` is trusted.
+    pub(super) fn contains(&self, ip: IpAddr) -> bool {
+        self.0.as_ref().is_some_and(|settings| settings.values().trusted_proxies.contains(ip))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LOCAL_IP: [u8; 4] = [192, 168, 1, 20];
+
+    #[test]
+    fn same_subnet_behind_another_router_is_not_admitted() {
+        let is_home = |current: &[NetworkId]| {
+            Networks { homes: &[network(1)], current, allowed: &Subnets::NONE }
+                .is_home(LOCAL_IP.into())
+        };
+
+        assert!(is_home(&[network(1)]));
+        assert!(!is_home(&[network(2)]));
+        assert!(!is_home(&[]), "the router is not resolved yet");
+    }
+
+    #[test]
+    fn allowed_subnet_is_admitted_at_home_alone() {
+        let allowed: Subnets = "10.8.0.0/24".parse().unwrap();
+        let allows = |router, local_ip: [u8; 4], peer: [u8; 4]| {
+            Networks { homes: &[network(1)], current: &[network(router)], allowed: &allowed }
+                .allows(local_ip.into(), peer.into())
+        };
+
+        assert!(allows(1, LOCAL_IP, [10, 8, 0, 2]), "through the router");
+        assert!(allows(1, [10, 8, 0, 1], [10, 8, 0, 2]), "through a tunnel");
+        assert!(!allows(1, LOCAL_IP, [10, 9, 0, 2]));
+        assert!(!allows(1, [172, 16, 0, 1], [10, 8, 0, 2]), "at another interface");
+        assert!(!allows(2, [10, 8, 0, 1], [10, 8, 0, 2]), "in a foreign network");
+    }
+
+    fn network(router: u8) -> NetworkId {
+        NetworkId::new(LOCAL_IP.into(), 24, Some([router; 6]))
+    }
+}

@@ -1,0 +1,126 @@
+//! Listener at the number of an agent's port, for the devices on the local network.
+//!
+//! It binds each address of the machine by itself. A socket for all addresses would collide with
+//! the agent, or with the node, which listens at the same number on loopback.
+
+use std::{
+    collections::{BTreeMap, btree_map::Entry},
+    future::poll_fn,
+    io,
+    net::{IpAddr, Ipv4Addr, SocketAddr},
+    task::Poll,
+    time::Duration,
+};
+
+use axum::serve::Listener;
+use covey_types::Name;
+use tokio::{
+    net::{TcpListener, TcpStream},
+    time::{Instant, sleep, timeout_at},
+};
+
+use super::{
+    Gateway,
+    audience::set_options,
+    listeners::{BIND_INTERVAL, BlockedEntry, BlockedPort, FAILURES_BEFORE_PROBLEM},
+    loopback::{BACKLOG, bound_socket},
+};
+
+/// Interval at which the listener follows the addresses of the machine. A VPN comes up without any
+/// event for the node, and a person who tries it waits that long.
+const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Listener that accepts only admitted devices.
+#[derive(Debug)]
+pub(super) struct LanListener {
+    gateway: Gateway,
+    number: u16,
+    agent: Name,
+    sockets: BTreeMap<IpAddr, TcpListener>,
+    refresh_at: Instant,
+    /// Refreshes in a row at which an address could not be bound.
+    failures: u32,
+    blocked: Option<BlockedEntry>,
+}
+
+impl LanListener {
+    pub(super) fn new(gateway: Gateway, number: u16, agent: Name) -> Self {
+        let sockets = BTreeMap::new();
+        let refresh_at = Instant::now();
+        Self { gateway, number, agent, sockets, refresh_at, failures: 0, blocked: None }
+    }
+
+    /// Listens at exactly the addresses at which devices may be admitted.
+    fn refresh(&mut self) {
+        let mut ips = self.gateway.entrance.local_ips();
+        // That address has its own listeners.
+        let containers = *self.gateway.host.container_network().borrow();
+        ips.retain(|ip| containers.is_none_or(|network| *ip != network.gateway));
+        self.sockets.retain(|ip, _| ips.contains(ip));
+        let mut cause = None;
+        for ip in ips {
+            if let Entry::Vacant(entry) = self.sockets.entry(ip) {
+                let socket = bound_socket((ip, self.number).into());
+                match socket.and_then(|socket| socket.listen(BACKLOG)) {
+                    Ok(listener) => {
+                        entry.insert(listener);
+                    }
+                    Err(error) => cause = Some(error.kind()),
+                }
+            }
+        }
+        // A program that listens at all addresses serves the devices itself.
+        let own_id = self.gateway.net.node();
+        let instances = self.gateway.instances(&self.agent);
+        let runs_here = instances.iter().any(|(_, route)| route.node == own_id);
+        let is_tcp = self.gateway.entrance.addresses.borrow().lan_tcp.contains_key(&self.number);
+        let cause = cause.filter(|_| !(runs_here && is_tcp));
+        self.failures = if cause.is_some() { self.failures.saturating_add(1) } else { 0 };
+        match cause {
+            None => self.blocked = None,
+            Some(cause) if self.failures == FAILURES_BEFORE_PROBLEM => {
+                let agent = self.agent.clone();
+                let port = BlockedPort { number: self.number, agent, cause, is_on_lan: true };
+                self.blocked = Some(self.gateway.blocked_ports.add(port));
+            }
+            Some(_) => {}
+        }
+        let is_retrying = (1..FAILURES_BEFORE_PROBLEM).contains(&self.failures);
+        self.refresh_at =
+            Instant::now() + if is_retrying { BIND_INTERVAL } else { REFRESH_INTERVAL };
+    }
+}
+
+impl Listener for LanListener {
+    type Io = TcpStream;
+    type Addr = SocketAddr;
+
+    async fn accept(&mut self) -> (TcpStream, SocketAddr) {
+        loop {
+            if Instant::now() >= self.refresh_at {
+                self.refresh();
+            }
+            let next_client = poll_fn(|context| {
+                let mut polls = self.sockets.values().map(|socket| socket.poll_accept(context));
+                polls.find(Poll::is_ready).unwrap_or(Poll::Pending)
+            });
+            match timeout_at(self.refresh_at, next_client).await {
+                Ok(Ok((client, peer))) => {
+                    if let Ok(local_addr) = client.local_addr()
+                        && self.gateway.entrance.admits(local_addr.ip(), peer.ip())
+                        && set_options(&client).is_ok()
+                    {
+                        return (client, peer);
+                    }
+                }
+                // Without a pause, a lack of file descriptors would make this loop spin.
+                Ok(Err(_)) => sleep(BIND_INTERVAL).await,
+                Err(_refresh_is_due) => {}
+            }
+        }
+    }
+
+    fn local_addr(&self) -> io::Result<SocketAddr> {
+        Ok((Ipv4Addr::UNSPECIFIED, self.number).into())
+    }
+}

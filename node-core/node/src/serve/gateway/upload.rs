@@ -1,0 +1,203 @@
+//! Bodies of requests that an agent answers before it has read them, such as with status 413.
+//!
+//! Three things would lose that response: a `100 Continue` that the agent never sent, a failed write
+//! to the agent, and the reset with which a socket closes while the client still sends.
+
+use std::{
+    io, mem,
+    pin::Pin,
+    sync::Arc,
+    task::{Context, Poll, ready},
+    time::Duration,
+};
+
+use axum::{
+    body::{Body, Bytes},
+    extract::Request,
+    http::{StatusCode, header},
+};
+use covey_os::task::TaskSet;
+use futures::{FutureExt as _, future::BoxFuture};
+use http_body_util::BodyExt as _;
+use hyper::body::{Body as _, Frame, SizeHint};
+use tokio::{
+    io::{AsyncRead, AsyncWrite, ReadBuf},
+    net::TcpStream,
+    sync::Notify,
+    time::{Instant, timeout},
+};
+
+/// Wait for the `100 Continue` of an agent, which may ignore the expectation: that of curl.
+const CONTINUE_TIMEOUT: Duration = Duration::from_secs(1);
+/// Time for which the rest of a refused body is discarded: `lingering_timeout` of nginx.
+const LINGER_TIME: Duration = Duration::from_secs(5);
+
+/// Body of a request on its way to an agent.
+struct Upload {
+    body: Body,
+    /// Wait for the agent's `100 Continue`. hyper sends its own at the first read of `body`.
+    permission: Option<BoxFuture<'static, ()>>,
+    has_ended: bool,
+    tasks: TaskSet,
+}
+
+/// Connection to an HTTP port, which discards writes for a while after the agent has closed it. The
+/// response that the agent sent before can then still be read.
+#[derive(Debug)]
+pub(super) struct LingeringStream {
+    stream: TcpStream,
+    failed_at: Option<Instant>,
+}
+
+/// Prepares a request with a body for an early response of the agent.
+pub(super) fn expect_early_response(request: &mut Request, tasks: &TaskSet) {
+    if request.body().is_end_stream() {
+        return;
+    }
+    let expectation = request.headers().get(header::EXPECT);
+    let waits =
+        expectation.is_some_and(|text| text.as_bytes().eq_ignore_ascii_case(b"100-continue"));
+    let permission = waits.then(|| await_continue(request));
+    let body = mem::take(request.body_mut());
+    *request.body_mut() =
+        Body::new(Upload { body, permission, has_ended: false, tasks: tasks.clone() });
+}
+
+fn await_continue(request: &mut Request) -> BoxFuture<'static, ()> {
+    let received = Arc::new(Notify::new());
+    let sender = Arc::clone(&received);
+    hyper::ext::on_informational(request, move |response| {
+        if response.status() == StatusCode::CONTINUE {
+            sender.notify_one();
+        }
+    });
+    async move {
+        let _is_ignored = timeout(CONTINUE_TIMEOUT, received.notified()).await.is_err();
+    }
+    .boxed()
+}
+
+impl hyper::body::Body for Upload {
+    type Data = Bytes;
+    type Error = axum::Error;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
+        if let Some(permission) = &mut self.permission {
+            ready!(permission.poll_unpin(context));
+            self.permission = None;
+        }
+        let frame = ready!(Pin::new(&mut self.body).poll_frame(context));
+        self.has_ended = !matches!(frame, Some(Ok(_)));
+        Poll::Ready(frame)
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.body.is_end_stream()
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        self.body.size_hint()
+    }
+}
+
+impl Drop for Upload {
+    fn drop(&mut self) {
+        if self.has_ended || self.permission.is_some() || self.body.is_end_stream() {
+            return;
+        }
+        let mut body = mem::take(&mut self.body);
+        let discard = async move { while let Some(Ok(_)) = body.frame().await {} };
+        self.tasks.spawn(async move {
+            let _is_cut_off = timeout(LINGER_TIME, discard).await.is_err();
+        });
+    }
+}
+
+impl LingeringStream {
+    pub(super) fn new(stream: TcpStream) -> Self {
+        Self { stream, failed_at: None }
+    }
+
+    /// Returns the result of a write of `length` bytes, with success in place of an early failure.
+    fn forgive(&mut self, result: io::Result<usize>, length: usize) -> io::Result<usize> {
+        result.or_else(|error| {
+            let failed_at = self.failed_at.get_or_insert_with(Instant::now);
+            if failed_at.elapsed() < LINGER_TIME { Ok(length) } else { Err(error) }
+        })
+    }
+}
+
+impl AsyncRead for LingeringStream {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_read(context, buffer)
+    }
+}
+
+impl AsyncWrite for LingeringStream {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        let result = ready!(Pin::new(&mut self.stream).poll_write(context, bytes));
+        Poll::Ready(self.forgive(result, bytes.len()))
+    }
+
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        parts: &[io::IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        let result = ready!(Pin::new(&mut self.stream).poll_write_vectored(context, parts));
+        Poll::Ready(self.forgive(result, parts.iter().map(|part| part.len()).sum()))
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        self.stream.is_write_vectored()
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_flush(context)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        let result = ready!(Pin::new(&mut self.stream).poll_shutdown(context));
+        Poll::Ready(self.forgive(result.map(|()| 0), 0).map(drop))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::{
+        io::{AsyncReadExt as _, AsyncWriteExt as _},
+        net::TcpListener,
+    };
+
+    use super::*;
+
+    #[cfg(target_os = "linux")]
+    #[tokio::test]
+    async fn response_is_read_although_the_agent_closed_during_the_body() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let stream = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let mut stream = LingeringStream::new(stream);
+        let (mut agent, _) = listener.accept().await.unwrap();
+        agent.write_all(b"413").await.unwrap();
+        drop(agent);
+
+        while stream.failed_at.is_none() {
+            stream.write_all(&[7; 1_024]).await.unwrap();
+        }
+
+        let mut response = [0; 3];
+        stream.read_exact(&mut response).await.unwrap();
+        assert_eq!(&response, b"413");
+    }
+}
