@@ -326,8 +326,8 @@ async fn serve(listener: LoopbackListener, shared: Arc<HttpState>) {
     gateway::serve(listener, &connections, rules, closed, handle).await;
 }
 
-/// Passes requests for `NAME.localhost` and for the host names of agents on to the agent, which has a
-/// separate origin, and all others to the routes of this endpoint.
+/// Passes requests for `NAME.localhost` and for the host names of agents on to the agent, which has
+/// a separate origin, and all others to the routes of this endpoint.
 async fn route_request(
     gateway: &Gateway,
     routes: &TowerToHyperService<Router>,

@@ -207,7 +207,7 @@ schema! {
     allowed_subnets: Subnets = Subnets::NONE, "gateway.allow" Node
         Subnets {}
         Network "Further networks"
-        "Devices in these subnets, such as a VPN at `10.8.0.0/24`, reach the agents that are open to your network.";
+        "Further subnets that reach the agents for phones, such as a VPN at `10.8.0.0/24`.";
     model_origins: Origins = Origins::NONE, "gateway.model_origins" Node
         Origins {}
         Network "Pages that may use models"

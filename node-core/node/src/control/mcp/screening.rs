@@ -42,8 +42,12 @@ fn may_quote_stranger(kind: &EventKind, agents: &[AgentView]) -> bool {
     matches!(kind, EventKind::JoinRequested { .. } | EventKind::Extended(_))
 }
 
+/// Returns `true` if devices reach the agent. A host name counts, because a proxy may serve it.
 fn is_open_to_lan(agents: &[AgentView], name: &Name) -> bool {
-    agents.iter().any(|agent| has_name(agent, name) && Port::is_any_on_lan(&agent.ports))
+    let is_open = |ports: &[Port]| {
+        Port::is_any_on_lan(ports) || ports.iter().any(|port| !port.hosts.is_empty())
+    };
+    agents.iter().any(|agent| has_name(agent, name) && is_open(&agent.ports))
 }
 
 /// Returns `true` for the agent `name`, and for its replicas.

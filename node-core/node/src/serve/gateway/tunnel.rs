@@ -84,6 +84,9 @@ impl Gateway {
             Some((tunnel, response))
         };
         match timeout(RESPONSE_TIMEOUT, handshake).await.ok().flatten() {
+            Some((tunnel, TunnelAnswer::Connected)) if port == AgentPort::Http => {
+                Ok(Box::new(LingeringStream::new(tunnel)))
+            }
             Some((tunnel, TunnelAnswer::Connected)) => Ok(tunnel),
             Some((_, TunnelAnswer::NotHere)) => Err(ConnectFailure::NotHere),
             Some((_, TunnelAnswer::NoPort)) => Err(ConnectFailure::NoPort),

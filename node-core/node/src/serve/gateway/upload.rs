@@ -1,7 +1,7 @@
 //! Bodies of requests that an agent answers before it has read them, such as with status 413.
 //!
-//! Three things would lose that response: a `100 Continue` that the agent never sent, a failed write
-//! to the agent, and the reset with which a socket closes while the client still sends.
+//! Three things would lose that response: a `100 Continue` that the agent never sent, a failed
+//! write to the agent, and the reset with which a socket closes while the client still sends.
 
 use std::{
     io, mem,
@@ -22,7 +22,6 @@ use http_body_util::BodyExt as _;
 use hyper::body::{Body as _, Frame, SizeHint};
 use tokio::{
     io::{AsyncRead, AsyncWrite, ReadBuf},
-    net::TcpStream,
     sync::Notify,
     time::{Instant, timeout},
 };
@@ -44,8 +43,8 @@ struct Upload {
 /// Connection to an HTTP port, which discards writes for a while after the agent has closed it. The
 /// response that the agent sent before can then still be read.
 #[derive(Debug)]
-pub(super) struct LingeringStream {
-    stream: TcpStream,
+pub(super) struct LingeringStream<S> {
+    stream: S,
     failed_at: Option<Instant>,
 }
 
@@ -116,8 +115,8 @@ impl Drop for Upload {
     }
 }
 
-impl LingeringStream {
-    pub(super) fn new(stream: TcpStream) -> Self {
+impl<S> LingeringStream<S> {
+    pub(super) fn new(stream: S) -> Self {
         Self { stream, failed_at: None }
     }
 
@@ -130,7 +129,7 @@ impl LingeringStream {
     }
 }
 
-impl AsyncRead for LingeringStream {
+impl<S: AsyncRead + Unpin> AsyncRead for LingeringStream<S> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -140,7 +139,7 @@ impl AsyncRead for LingeringStream {
     }
 }
 
-impl AsyncWrite for LingeringStream {
+impl<S: AsyncWrite + Unpin> AsyncWrite for LingeringStream<S> {
     fn poll_write(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -177,7 +176,7 @@ impl AsyncWrite for LingeringStream {
 mod tests {
     use tokio::{
         io::{AsyncReadExt as _, AsyncWriteExt as _},
-        net::TcpListener,
+        net::{TcpListener, TcpStream},
     };
 
     use super::*;
