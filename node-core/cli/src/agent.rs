@@ -200,15 +200,10 @@ async fn addresses(client: &Client, name: &Name) -> CliResult<Vec<String>> {
     Ok(addresses)
 }
 
-/// Returns the addresses of an agent's ports: one for HTTP, another one for the local network, and
-/// one for each TCP port.
+/// Returns the addresses of an agent's ports: first that of its name, then the further ones.
 fn addresses_at(client: &Client, name: &Name, ports: &[Port]) -> CliResult<Vec<String>> {
-    let speaks_http = ports.iter().any(|port| port.protocol.is_http());
-    let http = speaks_http.then(|| client.url_of(name)).transpose()?;
-    let tcp = ports.iter().filter_map(Port::tcp_number);
-    let tcp = tcp.map(|number| format!("localhost:{number}"));
-    let lan = Port::is_any_on_lan(ports).then(|| format!("http://{name}.local:{}", Port::LAN));
-    Ok(http.into_iter().chain(lan).chain(tcp).collect())
+    let http = Port::first_http(ports).map(|_| client.url_of(name)).transpose()?;
+    Ok(http.into_iter().chain(ports.iter().flat_map(|port| port.addresses(name))).collect())
 }
 
 pub(super) fn agent_table(agents: &[AgentView], names: &NodeNameTable, now: Wall) -> String {
@@ -301,7 +296,7 @@ async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
         }
     }
     if is_on_lan {
-        out.note(&format!("everybody on the network of its computer can open {agent_name}"));
+        out.note(&format!("everybody on your network can open {agent_name}"));
     }
     Ok(())
 }

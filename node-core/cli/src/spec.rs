@@ -119,7 +119,6 @@ fn program_spec(args: &StartArgs) -> CliResult<AgentSpec> {
         let path = args.health.clone();
         let timeout_ms = args.health_timeout.map(text::millis);
         let health = HealthCheck { path, timeout_ms, ..HealthCheck::default() };
-        let reach = if args.reach.lan { PortReach::Lan } else { PortReach::Cluster };
         let protocol = match (args.reach.mcp, args.reach.models) {
             (true, _) => PortProtocol::Mcp,
             (false, true) => PortProtocol::Openai,
@@ -129,7 +128,8 @@ fn program_spec(args: &StartArgs) -> CliResult<AgentSpec> {
             number: fixed_number(number),
             protocol,
             health,
-            reach,
+            hosts: args.reach.host.iter().map(|host| host.to_ascii_lowercase()).collect(),
+            published: args.reach.publish,
             ..Port::default()
         });
     }
@@ -141,16 +141,21 @@ fn program_spec(args: &StartArgs) -> CliResult<AgentSpec> {
     if !spec.ports.is_empty() {
         spec.limits.start_ms = SERVER_START_MS;
     }
-    with_origins(spec, &args.reach.origin)
+    with_clients(spec, args)
 }
 
-/// Lets the pages `origins` use all ports of a specification.
-fn with_origins(mut spec: AgentSpec, origins: &[String]) -> CliResult<AgentSpec> {
-    if spec.ports.is_empty() && !origins.is_empty() {
-        return Err(CliError::Usage("`--origin` needs `--port` or `--tcp`".to_owned()));
+/// Applies the options that concern the clients of all ports.
+fn with_clients(mut spec: AgentSpec, args: &StartArgs) -> CliResult<AgentSpec> {
+    let reach = &args.reach;
+    let options =
+        [("origin", !reach.origin.is_empty()), ("lan", reach.lan), ("affinity", reach.affinity)];
+    if let Some((option, _)) = options.iter().find(|(_, is_set)| *is_set && spec.ports.is_empty()) {
+        return Err(CliError::Usage(format!("`--{option}` needs `--port` or `--tcp`")));
     }
     for port in &mut spec.ports {
-        port.origins = origins.to_vec();
+        port.origins.clone_from(&reach.origin);
+        port.reach = if reach.lan { PortReach::Lan } else { PortReach::Cluster };
+        port.affinity = reach.affinity;
     }
     Ok(spec)
 }

@@ -262,10 +262,20 @@ fn require_runtime(argument: Arg) -> Arg {
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "flags of the command line")]
 pub(crate) struct ReachArgs {
-    /// Open the port to all devices on the network of its computer, such as phones, at
-    /// `http://NAME.local:4703`
-    #[arg(long, requires = "port")]
+    /// Open the ports to all devices on your network, such as phones: `--port` at
+    /// `http://NAME.local:4703`, `--tcp` at its number
+    #[arg(long, conflicts_with_all = ["builtin", "spec"])]
     pub(crate) lan: bool,
+    /// Further host name of the service, such as `photos.home.arpa` or `*.example.org`
+    #[arg(long, value_name = "NAME", requires = "port")]
+    pub(crate) host: Vec<String>,
+    /// Also serve `--port` without its name, at `localhost:NUMBER` on every computer; with `--lan`,
+    /// also at the addresses of the computers
+    #[arg(long, value_name = "NUMBER", requires = "port")]
+    pub(crate) publish: Option<u16>,
+    /// Send all requests of a client to the same replica, as socket.io and Gradio need
+    #[arg(long, conflicts_with_all = ["builtin", "spec"])]
+    pub(crate) affinity: bool,
     /// The port serves language models in the API of OpenAI, as llama.cpp and vLLM do; every
     /// computer then has them at `http://localhost:4702/v1`
     #[arg(long, requires = "port")]

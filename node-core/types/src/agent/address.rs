@@ -49,6 +49,27 @@ pub fn is_valid_origin(origin: &str) -> bool {
 }
 
 impl Port {
+    /// Returns the addresses of this port of `agent`, except `NAME.localhost`, whose port number
+    /// depends on the node.
+    ///
+    /// Host names count only if devices reach them without a proxy.
+    #[must_use]
+    pub fn addresses(&self, agent: &Name) -> Vec<String> {
+        let is_on_lan = self.reach == PortReach::Lan;
+        let local_name =
+            (is_on_lan && !agent.as_str().contains('/')).then(|| format!("{agent}.local"));
+        if self.protocol == PortProtocol::Tcp {
+            let Some(number) = self.tcp_number() else { return Vec::new() };
+            let hosts = std::iter::once("localhost".to_owned()).chain(local_name);
+            return hosts.map(|host| format!("{host}:{number}")).collect();
+        }
+        let own_names = self.hosts.iter().filter(|host| is_on_lan && !host.starts_with('*'));
+        let named = local_name.iter().chain(own_names).map(|host| (host.as_str(), Self::LAN));
+        let plain_hosts = std::iter::once("localhost").chain(local_name.as_deref());
+        let published = plain_hosts.filter_map(|host| Some((host, self.published?)));
+        named.chain(published).map(|(host, number)| format!("http://{host}:{number}")).collect()
+    }
+
     /// Validates the fields that lead clients to this port of `spec`. Of the HTTP ports, only the
     /// first has an address.
     pub(super) fn check_addresses(
@@ -60,7 +81,7 @@ impl Port {
         let are_valid = |entries: &[String], is_valid: fn(&str) -> bool| {
             entries.len() <= MAX_ENTRIES && entries.iter().all(|entry| is_valid(entry))
         };
-        // A program listens on the loopback of its computer, where the published number is open too.
+        // A program listens on loopback, where the published number is open too.
         let is_of_agent = |number| {
             let is_program = spec.runtime.kind() == RuntimeKind::Program;
             let number_on_host =
@@ -90,8 +111,8 @@ impl Port {
             (
                 self.published.is_none_or(|number| is_first_http_port && is_free(number)),
                 "ports.published",
-                "the first port that speaks HTTP, and a number outside of 4700 to 4799 at which the \
-                 agent does not listen itself",
+                "the first port that speaks HTTP, and a number outside of 4700 to 4799 at which \
+                 the agent does not listen itself",
             ),
         ];
         match rules.into_iter().find(|(holds, ..)| !holds) {
@@ -128,6 +149,20 @@ mod tests {
         for host in ["", "*", "*.org", "a..b", "a.b.", "A.b", "a.b:80"] {
             assert!(!is_valid_host(host), "{host}");
         }
+    }
+
+    #[test]
+    fn addresses_for_devices_need_the_reach_lan() {
+        let agent = Name::new("shop").unwrap();
+        let hosts = ["shop.lan", "*.shop.lan"].map(str::to_owned).to_vec();
+        let port = Port { hosts, published: Some(8_080), ..Port::default() };
+
+        assert_eq!(port.addresses(&agent), ["http://localhost:8080"]);
+        assert_eq!(
+            Port { reach: PortReach::Lan, ..port }.addresses(&agent).join(" "),
+            "http://shop.local:4703 http://shop.lan:4703 http://localhost:8080 \
+             http://shop.local:8080"
+        );
     }
 
     #[test]
