@@ -27,6 +27,11 @@
   const agent = $derived(group.agents[0]);
   const address = $derived(addressOf(agent));
   const lanAddress = $derived(lanAddressOf(agent));
+  const furtherAddresses = $derived(
+    agent.ports.flatMap(({ hosts = [], published }) =>
+      published == null ? hosts : [...hosts, `localhost:${published}`],
+    ),
+  );
   const webPage = $derived(webPageOf(agent));
 </script>
 
@@ -77,13 +82,16 @@
     <p class="address">
       <AgentAddress address={lanAddress} />
       <Copy text={lanAddress.url} what="the address for phones" />
-      <QrCode
-        link={lanAddress.url}
-        what="the address for phones"
-        hint="Scan it with a phone in the same network."
-      />
-      <span class="quiet">Everybody on the network of its computer can open it.</span>
+      {#if lanAddress.url.startsWith("http:")}<QrCode
+          link={lanAddress.url}
+          what="the address for phones"
+          hint="Scan it with a phone in the same network."
+        />{/if}
+      <span class="quiet">Everybody on your network can open it.</span>
     </p>
+  {/if}
+  {#if furtherAddresses.length > 0}
+    <p class="address quiet">Also at {furtherAddresses.join(", ")}</p>
   {/if}
 </header>
 

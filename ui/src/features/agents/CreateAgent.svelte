@@ -231,7 +231,7 @@
         {#if draft.template !== "container" && draft.template !== "endpoint"}
           <ConfinementFields
             bind:draft={draft.confinement}
-            isExposed={draft.lan && draft.protocol !== "" && draft.protocol !== "tcp"}
+            isExposed={draft.lan && draft.protocol !== ""}
           />
         {/if}
         <Environment bind:draft {faults} {tried} />

@@ -5,6 +5,7 @@
   import TextField from "$design/TextField.svelte";
   import type { GroupStrategy, OnLoss, RestartPolicy } from "$lib/ipc/bindings";
 
+  import AddressFields from "./AddressFields.svelte";
   import type { Faults } from "./faults";
   import Options from "./Options.svelte";
   import { type Draft, MAX_STOP_MS, defaultStopTimeoutMs, UNLIMITED_MIB } from "./spec";
@@ -32,6 +33,8 @@
 <Options
   title="More options"
   faults={[
+    faults.hosts,
+    faults.published,
     faults.origins,
     faults.healthTimeout,
     faults.memory,
@@ -43,6 +46,7 @@
   ]}
 >
   {#if draft.protocol !== ""}
+    <AddressFields bind:draft {faults} />
     <TextField
       label="Other pages that may use it"
       hint="Agents or addresses. A browser is refused for all other pages."

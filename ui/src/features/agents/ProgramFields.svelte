@@ -149,7 +149,7 @@
         bind:value={draft.folder}
       />
     {/if}
-    {#if speaksHttp}
+    {#if draft.protocol !== ""}
       <CheckField
         label="Open to phones and other devices"
         hint="Everybody on your network can then use it, without a password."

@@ -5,6 +5,7 @@ import { pluralize } from "$lib/format/number";
 import { shellQuote } from "$lib/format/shell";
 import type { AgentSpec, Program } from "$lib/ipc/bindings";
 
+import { addressDraft } from "./addresses";
 import {
   type Draft,
   emptyDraft,
@@ -38,6 +39,7 @@ export function draftOf(spec: AgentSpec): Draft {
     port: port?.number ?? null,
     lan: port?.reach === "lan",
     origins: joinList(port?.origins ?? []),
+    addresses: addressDraft(port),
     morePorts: morePorts.map((entry) => ({ ...entry })),
     healthPath: port?.health.path ?? "",
     healthMs: port?.health.timeout_ms ?? null,
@@ -130,12 +132,16 @@ const joinCommand = (command: readonly string[]): string =>
   command.map((word) => (/^[^\s"'\\]+$/.test(word) ? word : shellQuote(word))).join(" ");
 
 /**
- * Returns a copy of `spec` for another agent, without fixed TCP ports: each belongs to one agent.
+ * Returns a copy of `spec` for another agent, without the numbers and host names that belong to one
+ * agent.
  */
 export function duplicate(spec: AgentSpec, name: string): AgentSpec {
-  const ports = spec.ports.map((port) =>
-    port.protocol === "tcp" ? { ...port, number: null } : port,
-  );
+  const ports = spec.ports.map((port) => {
+    const copy = port.protocol === "tcp" ? { ...port, number: null } : { ...port };
+    delete copy.hosts;
+    delete copy.published;
+    return copy;
+  });
   return { ...spec, name, ports };
 }
 

@@ -4,6 +4,7 @@ import { confinementFault } from "$features/files/confinement";
 import { nameFault, secretNameFault } from "$lib/format/id";
 import { count } from "$lib/format/number";
 
+import { hostsFault, publishedFault } from "./addresses";
 import {
   type Draft,
   filled,
@@ -24,6 +25,8 @@ export type Faults = Partial<
     | "confinement"
     | "port"
     | "origins"
+    | "hosts"
+    | "published"
     | "healthPath"
     | "healthTimeout"
     | "address"
@@ -54,7 +57,7 @@ const VOLUME = /^(?:[A-Za-z0-9][\w.-]*|\/[^:]*):\/[^:]*(?::[a-zA-Z,]+)?$/;
 const MAX_NAME = 64;
 
 /** Name of an agent, or an origin. */
-const PAGE = /^(?:[\w.-]+|https?:\/\/[\w.:[\]-]+)$/;
+const PAGE = /^(?:[\w.-]+|[a-z][a-z\d+.-]*:\/\/[\w.:[\]-]+|(?!https?:)[a-z][a-z\d+.-]*:\/\/\*)$/;
 
 /**
  * Returns the errors for which the node would reject `draft` or never run it, as far as the panel
@@ -92,6 +95,8 @@ export function faultsOf(draft: Draft): Faults {
     origins: (port?.origins ?? []).every((origin) => PAGE.test(origin))
       ? undefined
       : "Names of agents, or addresses without a path",
+    hosts: hostsFault(port),
+    published: publishedFault(port),
     healthPath: isRelative(port?.health.path ?? "") ? "A path, for example /health" : undefined,
     healthTimeout: outOfBounds(port?.health.timeout_ms ?? 100, 100, 86_400_000),
     address: hasSlash ? "Without /: the name is part of the address" : undefined,

@@ -5,7 +5,7 @@ import type { AgentView, NodeView, Runtime } from "$lib/ipc/bindings";
 /** Returns the key of the label by which a computer asks for a port. */
 export const portLabel = (port: number) => `tcp-${port}`;
 
-/** Returns the TCP ports of `agent` that `computer` opens only on request. */
+/** Returns the TCP ports and published numbers of `agent` that `computer` opens only on request. */
 export function portsOnRequest(
   agent: Pick<AgentView, "owner" | "runtime" | "ports">,
   computer: Pick<NodeView, "id" | "role" | "programs">,
@@ -15,9 +15,10 @@ export function portsOnRequest(
     computer.programs === "cluster" ||
     (computer.programs === "confined" && isIsolated(agent.runtime));
   if (isAccepted || computer.role === "observer") return [];
-  return agent.ports.flatMap(({ protocol, number }) =>
-    protocol === "tcp" && number !== null ? [number] : [],
-  );
+  return agent.ports.flatMap(({ protocol, number, published }) => {
+    const opened = protocol === "tcp" ? number : (published ?? null);
+    return opened === null ? [] : [opened];
+  });
 }
 
 /** Returns `true` for a container or a confined program that gets no path of its computer. */

@@ -21,6 +21,8 @@ import type {
 import type { SpecDraft } from "$lib/ipc/protocol";
 import type { NewTemplate } from "$lib/state/ui.svelte";
 
+import { type AddressDraft, addressDraft, addressFields } from "./addresses";
+
 /** Kind of the form. `endpoint` edits a shared model server or a hosted API. */
 export type Template = NewTemplate | "endpoint";
 
@@ -59,6 +61,7 @@ export type Draft = {
   lan: boolean;
   /** Further pages that may use the first port from a browser, as a list. */
   origins: string;
+  addresses: AddressDraft;
   /** Ports after the first. */
   morePorts: Port[];
   healthPath: string;
@@ -169,6 +172,7 @@ export function emptyDraft(template: Template): Draft {
     port: null,
     lan: false,
     origins: "",
+    addresses: addressDraft(),
     morePorts: [],
     healthPath: "",
     healthMs: null,
@@ -283,11 +287,19 @@ function portOf(draft: Draft, protocol: PortProtocol): Port {
   const path = protocol === "tcp" ? "" : healthPath.trim();
   const timeout = path === "" || healthMs === null ? {} : { timeout_ms: healthMs };
   const health = { path: path === "" ? null : path, every_ms: 5_000, failures: 3, ...timeout };
-  const reach = lan && protocol !== "tcp" ? { reach: "lan" as const } : {};
+  const reach = lan ? { reach: "lan" as const } : {};
   const origins = splitList(draft.origins);
   const pages = origins.length === 0 ? {} : { origins };
   const name = protocol === "tcp" ? "tcp" : "web";
-  return { name, protocol, number: port, health, ...reach, ...pages };
+  return {
+    name,
+    protocol,
+    number: port,
+    health,
+    ...reach,
+    ...pages,
+    ...addressFields(draft.addresses, protocol),
+  };
 }
 
 /** Returns a further TCP port, with a name that none of `ports` has. */

@@ -156,9 +156,13 @@ export function lanAddressOf({
   replica_of,
   ports,
 }: Pick<AgentView, "id" | "replica_of" | "ports">): AgentAddress | undefined {
-  if (!ports.some(({ reach }) => reach === "lan")) return undefined;
-  const host = `${replica_of ?? id}.local:${LAN_PORT}`;
-  return { host, url: `http://${host}` };
+  const open = ports.filter(({ reach }) => reach === "lan");
+  const name = replica_of ?? id;
+  // A name with a namespace is no host name.
+  if (open.length === 0 || name.includes("/")) return undefined;
+  const isWeb = open.some(({ protocol }) => protocol !== "tcp");
+  const host = `${name}.local:${isWeb ? LAN_PORT : (open[0]?.number ?? "")}`;
+  return { host, url: isWeb ? `http://${host}` : host };
 }
 
 /** Describes the effect of preferring the computer `node`; null: no preference. */

@@ -91,6 +91,8 @@ test("address of an agent has the port of the panel, and replicas share one", ()
   expect(lanAddressOf(photos)).toBeUndefined();
   const lanPorts = ports.map((port) => ({ ...port, reach: "lan" as const }));
   expect(lanAddressOf({ ...photos, ports: lanPorts })?.url).toBe("http://photos.local:4703");
+  const broker = lanPorts.map((port) => ({ ...port, protocol: "tcp" as const, number: 1_883 }));
+  expect(lanAddressOf({ ...photos, ports: broker })?.url).toBe("photos.local:1883");
 });
 
 test("exit after a failed health check states the port and the error", () => {
