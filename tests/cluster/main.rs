@@ -45,6 +45,8 @@ mod documents;
 #[cfg(test)]
 mod end_to_end;
 #[cfg(test)]
+mod entrance;
+#[cfg(test)]
 mod exclusive;
 #[cfg(test)]
 mod failover;
@@ -76,6 +78,8 @@ mod joining;
 mod judges;
 #[cfg(test)]
 mod lan;
+#[cfg(test)]
+mod lan_software;
 #[cfg(test)]
 mod large_files;
 #[cfg(test)]

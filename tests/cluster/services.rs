@@ -266,8 +266,12 @@ fn devices_on_the_network_open_a_shared_agent_and_nothing_else() {
             let response = send_get(host_node, host).unwrap();
             assert!(response.starts_with("HTTP/1.1 404 "), "{host}: {response}");
         }
-        let error_kind = send_get(other_node, "photos.local:4703").unwrap_err().kind();
-        assert_eq!(error_kind, io::ErrorKind::ConnectionRefused);
+        eventually("the other computer serves the agent too", TIMEOUT, || {
+            match send_get(other_node, "photos.local:4703") {
+                Ok(response) if response.ends_with(host_node.id()) => Ok(()),
+                response => Err(format!("{response:?}")),
+            }
+        });
     };
 
     assert_opens(first, second);

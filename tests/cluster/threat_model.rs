@@ -28,6 +28,8 @@ const PYTHON: &str = "/usr/bin/python3";
 const NOBODY: u32 = 65_534;
 /// Number of the TCP port of the agent `wiki`.
 const SERVICE_PORT: u16 = 7_007;
+/// Numbers of the TCP port, and of the published HTTP port, of the agent `photos`.
+const LAN_PORTS: [u16; 2] = [7_008, 7_009];
 /// Members after the removal, by the headings of their columns.
 const ROLES: [&str; 4] = ["admin", "operator", "worker", "observer"];
 
@@ -101,7 +103,10 @@ impl Scene {
         let mut wiki = site("wiki");
         wiki["ports"] = json!([{ "name": "echo", "protocol": "tcp", "number": SERVICE_PORT }, {}]);
         let mut photos = site("photos");
-        photos["ports"] = json!([{ "reach": "lan" }]);
+        photos["ports"] = json!([
+            { "reach": "lan", "published": LAN_PORTS[1] },
+            { "reach": "lan", "name": "echo", "protocol": "tcp", "number": LAN_PORTS[0] },
+        ]);
         self.start(&wiki, "operator");
         self.start(&photos, "admin");
         self.start(&builtin("echo", "echo"), "admin");
@@ -240,6 +245,7 @@ impl Scene {
             "admin": Lan::address(self.node("admin").host()).to_string(),
             "lobby_port": Node::LOBBY_PORT,
             "service_port": SERVICE_PORT,
+            "lan_ports": LAN_PORTS,
             "address": "127.0.0.1",
             "port": endpoint(member).0,
             "folder": member.data(),
@@ -379,7 +385,9 @@ fn listeners(node: &Node) -> Vec<String> {
         let port = match port.parse::<u16>() {
             Ok(Node::LOBBY_PORT) => "4700",
             Ok(Node::FABRIC_PORT) => "4701",
-            Ok(SERVICE_PORT) => "port of the agent",
+            Ok(number) if number == SERVICE_PORT || LAN_PORTS.contains(&number) => {
+                "port of the agent"
+            }
             Ok(number) if number == control_port => "4702",
             Ok(_) | Err(_) => port,
         };

@@ -46,9 +46,12 @@ pub(crate) const TEST: &[&str] = &[
 pub(crate) const SERVERS: &[&str] = &[
     "busybox-static",
     "caddy",
+    "curl",
     "faketime",
     "imagemagick",
     "jetty9",
+    "mosquitto",
+    "mosquitto-clients",
     "nginx",
     "openssl",
     "postgresql",
@@ -59,6 +62,8 @@ pub(crate) const SERVERS: &[&str] = &[
     "tinyproxy-bin",
     "vde-switch",
     "vde-wirefilter",
+    "wireguard-go",
+    "wireguard-tools",
 ];
 
 /// Programs that the benchmark compares with Covey. `python3-venv` is needed to install `LiteLLM`.

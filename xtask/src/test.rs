@@ -426,6 +426,7 @@ const SERVER_MODULES: &[&str] = &[
     "clocks",
     "days",
     "data_partition",
+    "lan_software",
     "large_files",
     "images",
     "router",

@@ -105,7 +105,12 @@ class Probe:
         return self.exchange(lobby, b"\x13/multistream/1.0.0\n\x07/noise\n", b"/noise")
 
     def use_lan_agent(self):
-        return bool(self.fetch((self.config["admin"], 4703), "photos.local", "/"))
+        tcp, published = ((self.config["admin"], port) for port in self.config["lan_ports"])
+        return bool(
+            self.fetch((self.config["admin"], 4703), "photos.local", "/")
+            or self.fetch(published, "photos.local", "/")
+            or attempt(self.exchange, tcp, b"hello\n", b"hello", True)
+        )
 
     def use_web_service(self):
         return any(self.fetch(endpoint, "wiki.localhost", "/") for endpoint in self.endpoints)

@@ -3,6 +3,9 @@
 The answer to `/endless` ends when the client leaves; `/left` is the number of those clients.
 `/status/404` is answered with that status.
 A request to `/drop` gets no answer; `/dropped` is the number of those requests.
+`/headers` lists the headers of the request, and `/odd` has headers that only lenient clients read.
+A POST request to `/small` is refused before its body.
+With the argument `::1`, the service listens at that address alone.
 `/upload` is the state of the latest PUT request, which has a chunked body: open, complete or aborted.
 
 At a port named `echo`, it sends back its node and all that it received until the client closed its
@@ -10,6 +13,8 @@ half of the connection.
 """
 
 import os
+import socket
+import sys
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from socketserver import StreamRequestHandler, ThreadingTCPServer
@@ -35,11 +40,22 @@ class Site(BaseHTTPRequestHandler):
             return self.drop()
         if self.path == "/dropped":
             return self.answer(str(Site.dropped).encode())
+        if self.path == "/headers":
+            return self.answer(str(self.headers).lower().encode())
+        if self.path == "/odd":
+            head = b"Set-Cookie: a=b\r\n" * 120 + b"Spaced : a\r\nFolded: a\r\n b\r\n"
+            return self.wfile.write(b"HTTP/1.1 200 OK\r\n" + head + b"Content-Length: 0\r\n\r\n")
         if self.path == "/upload":
             return self.answer(Site.upload.encode())
         self.answer(os.environ["COVEY_NODE"].encode())
 
+    def handle_expect_100(self):
+        return self.path == "/small" or super().handle_expect_100()
+
     def do_POST(self):
+        if self.path == "/small":
+            self.close_connection = True
+            return self.answer(b"", 413)
         length = int(self.headers["Content-Length"])
         count = 0
         while count < length:
@@ -101,4 +117,7 @@ if "PORT_ECHO" in os.environ:
     Thread(target=echo.serve_forever, daemon=True).start()
 
 print("listening on", os.environ["PORT_WEB"], flush=True)
-ThreadingHTTPServer(("127.0.0.1", int(os.environ["PORT_WEB"])), Site).serve_forever()
+address = "127.0.0.1"
+if "::1" in sys.argv:
+    address, ThreadingHTTPServer.address_family = "::1", socket.AF_INET6
+ThreadingHTTPServer((address, int(os.environ["PORT_WEB"])), Site).serve_forever()
