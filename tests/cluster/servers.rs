@@ -247,6 +247,23 @@ fn command_runs_in_a_container_and_ends_with_its_client() {
 }
 
 #[test]
+fn command_runs_in_the_chosen_service_of_a_project() {
+    let Some(cluster) = Cluster::new(2, 0) else { return };
+    let [first, second] = &*cluster.nodes else { panic!("two nodes") };
+    let _podman = Podman::beside(second);
+    let service = |role: &str| json!({ "image": Podman::IMAGE, "env": { "ROLE": role } });
+    let services = json!({ "db": service("store"), "web": service("front") });
+    let runtime = json!({ "kind": "project", "services": services });
+    let limits = json!({ "memory_mib": 1 << 20, "start_ms": 60_000 });
+    start_on(first, second, &json!({ "name": "shop", "runtime": runtime, "limits": limits }));
+    let run = |arguments: &str| first.shell(&first.data(), &format!("covey exec {arguments} 2>&1"));
+
+    assert_eq!(run("shop --service db sh -c 'echo $ROLE'"), (true, "store\n".to_owned()));
+    let (has_run, refusal) = run("shop sh");
+    assert!(!has_run && refusal.contains("services db, web"), "{refusal}");
+}
+
+#[test]
 fn data_follows_postgresql() {
     follow_data("postgresql", rounds());
 }
