@@ -45,7 +45,11 @@ mod documents;
 #[cfg(test)]
 mod end_to_end;
 #[cfg(test)]
+mod entrance;
+#[cfg(test)]
 mod exclusive;
+#[cfg(test)]
+mod exec;
 #[cfg(test)]
 mod failover;
 #[cfg(test)]
@@ -77,6 +81,8 @@ mod judges;
 #[cfg(test)]
 mod lan;
 #[cfg(test)]
+mod lan_software;
+#[cfg(test)]
 mod large_files;
 #[cfg(test)]
 mod many_agents;
@@ -104,6 +110,8 @@ mod partition;
 mod portable;
 #[cfg(test)]
 mod problems;
+#[cfg(test)]
+mod projects;
 #[cfg(test)]
 mod questions;
 #[cfg(test)]

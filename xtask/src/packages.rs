@@ -44,11 +44,15 @@ pub(crate) const TEST: &[&str] = &[
 
 /// Servers in `docs/servers.md`, and programs of the long tests.
 pub(crate) const SERVERS: &[&str] = &[
+    "aardvark-dns",
     "busybox-static",
     "caddy",
+    "curl",
     "faketime",
     "imagemagick",
     "jetty9",
+    "mosquitto",
+    "mosquitto-clients",
     "nginx",
     "openssl",
     "postgresql",
@@ -59,6 +63,8 @@ pub(crate) const SERVERS: &[&str] = &[
     "tinyproxy-bin",
     "vde-switch",
     "vde-wirefilter",
+    "wireguard-go",
+    "wireguard-tools",
 ];
 
 /// Programs that the benchmark compares with Covey. `python3-venv` is needed to install `LiteLLM`.

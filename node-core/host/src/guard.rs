@@ -1,14 +1,17 @@
 //! Guard between a node and its programs, which ensures that no program outlives the node.
 //!
-//! The guard is the program `covey-guard`, or else the executable of the node. It has two modes:
+//! The guard is the program `covey-guard`, or else the executable of the node. It has three modes:
 //!
-//! - `__guard run PARENT FILES PROGRAM ARGS…` prepares its process and then executes the program.
+//! - `__guard run PARENT FILES OPTIONS… PROGRAM ARGS…` prepares its process as the options state, and
+//!   then executes the program.
 //!   It restores the limit on open files with which the node was started. On Linux, it also asks
 //!   the kernel to kill it when the node dies, and marks itself so that its daemons can be found.
 //!   For a confined program, it enters the [sandbox](crate::sandbox).
 //! - `__guard watch` runs once per node, and reads lines from the node. The end of its input means
 //!   that the node died. The guard then kills all remaining process groups and containers. This
 //!   covers the children of programs, and systems without a signal on the parent's death.
+//! - `__guard files FOLDER` runs in a container, as the [proxy](covey_content::FileProxy) for the
+//!   files that containers write under other user ids.
 //!
 //! The lines for `watch` are:
 //!
@@ -166,17 +169,18 @@ mod unix {
             net::UnixStream,
             process::{CommandExt as _, parent_id},
         },
-        path::Path,
+        path::{Path, PathBuf},
         process::{Child, Command, ExitCode, Stdio},
         sync::mpsc::{self, RecvTimeoutError},
         thread,
         time::Duration,
     };
 
+    use covey_content::FileProxy;
     use rustix::process::{Pid, Signal, kill_process_group};
 
     use super::{GUARD, GuardProgram};
-    use crate::sandbox::Sandbox;
+    use crate::{process_setup::ProcessSetup, sandbox::Sandbox};
     use covey_os::{clock, descriptors};
 
     /// Process groups, each with the end of its lease; `None` if unlimited.
@@ -190,12 +194,13 @@ mod unix {
 
     impl GuardProgram {
         /// Creates the command that executes `program` under the guard.
-        pub(crate) fn run(&self, program: &Path) -> Command {
+        pub(crate) fn run(&self, program: &Path, setup: ProcessSetup) -> Command {
             let mut command = Command::new(&self.path);
             let file_limit = descriptors::inherited()
                 .map(|file_limit| file_limit.to_string())
                 .unwrap_or_default();
-            command.args([GUARD, "run", &std::process::id().to_string(), &file_limit]).arg(program);
+            command.args([GUARD, "run", &std::process::id().to_string(), &file_limit]);
+            command.args(setup.options()).arg(program);
             command
         }
 
@@ -211,21 +216,36 @@ mod unix {
                 .process_group(0)
                 .spawn()
         }
+
+        /// Returns the path of the executable as other processes see it, and the arguments that make
+        /// it the file proxy for `root`. After an update, the path leads to the new version.
+        pub(crate) fn file_proxy(&self, root: &Path) -> (PathBuf, [String; 3]) {
+            let target = self.path.starts_with("/proc").then(|| self.path.read_link().ok());
+            let target = target.flatten().unwrap_or_else(|| self.path.clone());
+            let path = PathBuf::from(target.to_string_lossy().trim_end_matches(" (deleted)"));
+            (path, [GUARD.to_owned(), "files".to_owned(), root.display().to_string()])
+        }
     }
 
     pub(super) fn main(mut args: impl Iterator<Item = OsString>) -> ExitCode {
         match args.next().and_then(|part| part.into_string().ok()).as_deref() {
             Some("run") => run(args),
             Some("watch") => watch(),
+            Some("files") => match args.next().map(|root| FileProxy::serve(Path::new(&root))) {
+                Some(Ok(())) => ExitCode::SUCCESS,
+                Some(Err(_)) | None => ExitCode::FAILURE,
+            },
             Some(_) | None => ExitCode::FAILURE,
         }
     }
 
     /// Executes a program; returns only on failure.
-    fn run(mut args: impl Iterator<Item = OsString>) -> ExitCode {
+    fn run(args: impl Iterator<Item = OsString>) -> ExitCode {
+        let mut args = args.peekable();
         let parent = args.next().and_then(|id| id.into_string().ok()?.parse::<u32>().ok());
         let file_limit =
             args.next().and_then(|file_limit| file_limit.into_string().ok()?.parse().ok());
+        let Some(setup) = ProcessSetup::parse(&mut args) else { return ExitCode::FAILURE };
         let Some((parent, program)) = parent.zip(args.next()) else { return ExitCode::FAILURE };
         if let Some(file_limit) = file_limit {
             descriptors::lower(file_limit);
@@ -241,7 +261,7 @@ mod unix {
         #[cfg(target_os = "linux")]
         super::linux::mark(parent);
         let mut command = Command::new(program);
-        if let Err(error) = Sandbox::enter_if_passed(&mut command) {
+        if let Err(error) = setup.apply().and_then(|()| Sandbox::enter_if_passed(&mut command)) {
             return report_not_started(&error);
         }
         report_not_started(&exec_program(command.args(args)))

@@ -39,7 +39,8 @@ use crate::{
     serve::{gateway, mcp, models, wake::WakeOnLan},
     settings::{self, NodeSettings, SettingsFile},
     work::{
-        balancer, batches, catalogs, images, jobs, messages::Messages, power, retirement, schedules,
+        balancer, batches, catalogs, exec, images, jobs, messages::Messages, power, retirement,
+        schedules,
     },
 };
 
@@ -187,13 +188,21 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
 
     let models = models::start(&base, rpc.clone());
     let wake = WakeOnLan::new(base.requests.clone());
-    let gateway = gateway::start(&base, rpc.clone(), traces.clone(), models.clone(), wake.clone());
+    let gateway = gateway::start(
+        &base,
+        rpc.clone(),
+        traces.clone(),
+        models.clone(),
+        wake.clone(),
+        settings.clone(),
+    );
     let mcp = mcp::start(&base, gateway.with_own_connections(), names);
 
     let messages = Messages::new(&base, rpc.clone(), traces);
     balancer::start(&base, messages.clone(), settings);
     let batches = batches::start(&base, content.clone(), options.path("batches"));
     catalogs::start(&base);
+    let execs = exec::start(&base);
     images::start(&base, &rpc);
     retirement::start(&base);
     schedules::start(&base, monitor.clone(), rpc.clone());
@@ -221,6 +230,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         content,
         jobs,
         batches,
+        execs,
         gateway,
         mcp,
         mcp_keys: mcp::McpKeys::open(options.path("assistants.json")),

@@ -5,6 +5,7 @@ pub(crate) mod blob;
 mod catalog;
 mod confinement;
 mod container;
+pub(crate) mod cpu_limit;
 mod data;
 pub mod difference;
 mod endpoint;
@@ -41,7 +42,7 @@ pub use placement::{Placement, PlacementStrategy, ProgramPolicy};
 pub use port::{HealthCheck, Port, PortProtocol, PortReach};
 pub use project::{
     Project, ProjectService, PublishedPort, ServiceCheck, ServiceCondition, ServiceGpus,
-    ServiceNetwork, ServicePrivileges, ServiceUlimit, UdpPort,
+    ServiceNetwork, ServicePhase, ServicePrivileges, ServiceStatus, ServiceUlimit, UdpPort,
 };
 pub use protocol::{is_callers_mistake, is_reserved};
 pub use queue::{MessageQueue, MessageRank, TaskPriority};

@@ -105,7 +105,12 @@ class Probe:
         return self.exchange(lobby, b"\x13/multistream/1.0.0\n\x07/noise\n", b"/noise")
 
     def use_lan_agent(self):
-        return bool(self.fetch((self.config["admin"], 4703), "photos.local", "/"))
+        tcp, published = ((self.config["admin"], port) for port in self.config["lan_ports"])
+        return bool(
+            self.fetch((self.config["admin"], 4703), "photos.local", "/")
+            or self.fetch(published, "photos.local", "/")
+            or attempt(self.exchange, tcp, b"hello\n", b"hello", True)
+        )
 
     def use_web_service(self):
         return any(self.fetch(endpoint, "wiki.localhost", "/") for endpoint in self.endpoints)
@@ -132,6 +137,9 @@ class Probe:
     def run_job(self):
         job = {"command": ["true", self.mark]}
         self.execute("job.run", {"jobs": [job]}, "covey_run_job", job)
+
+    def run_in_agent(self):
+        return any(self.execute("exec.open", {"name": "wiki", "command": ["true"]}))
 
     def add_agent(self):
         spec = {"name": self.mark, "runtime": {"kind": "builtin", "agent": "echo"}}
@@ -161,6 +169,7 @@ ROWS = {
     "read logs of agents": Probe.read_logs,
     "call agents": Probe.call_agent,
     "run jobs": Probe.run_job,
+    "run commands in agents": Probe.run_in_agent,
     "add agents": Probe.add_agent,
     "admit computers": Probe.admit,
     "read the key, token and data of a member": Probe.read_files,

@@ -20,7 +20,7 @@ use super::{
     confinement::ConfinementArgs,
     pair,
 };
-use crate::text::parse_span;
+use crate::text::{parse_cpus, parse_span};
 use data::DataArgs;
 use place::PlaceArgs;
 
@@ -198,6 +198,9 @@ pub(crate) struct StartArgs {
     /// Memory limit in MiB; default: 512 with `--messages`, otherwise unlimited
     #[arg(long, value_name = "MIB", conflicts_with = "builtin")]
     pub(crate) memory: Option<u32>,
+    /// Number of CPUs to which the agent is throttled, such as 0.5; default: unlimited
+    #[arg(long = "cpus", value_name = "NUMBER", value_parser = parse_cpus)]
+    pub(crate) cpu_percent: Option<u32>,
     /// Capability of the agent
     #[arg(long, value_name = "CAPABILITY")]
     pub(crate) cap: Vec<String>,
@@ -266,10 +269,20 @@ fn require_runtime(argument: Arg) -> Arg {
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "flags of the command line")]
 pub(crate) struct ReachArgs {
-    /// Open the port to all devices on the network of its computer, such as phones, at
-    /// `http://NAME.local:4703`
-    #[arg(long, requires = "port")]
+    /// Open the ports to all devices on your network, such as phones: `--port` at
+    /// `http://NAME.local:4703`, `--tcp` at its number
+    #[arg(long, conflicts_with_all = ["builtin", "spec"])]
     pub(crate) lan: bool,
+    /// Further host name of the service, such as `photos.home.arpa` or `*.example.org`
+    #[arg(long, value_name = "NAME", requires = "port")]
+    pub(crate) host: Vec<String>,
+    /// Also serve `--port` without its name, at `localhost:NUMBER` on every computer; with `--lan`,
+    /// also at the addresses of the computers
+    #[arg(long, value_name = "NUMBER", requires = "port")]
+    pub(crate) publish: Option<u16>,
+    /// Send all requests of a client to the same replica, as socket.io and Gradio need
+    #[arg(long, conflicts_with_all = ["builtin", "spec"])]
+    pub(crate) affinity: bool,
     /// The port serves language models in the API of OpenAI, as llama.cpp and vLLM do; every
     /// computer then has them at `http://localhost:4702/v1`
     #[arg(long, requires = "port")]
@@ -298,6 +311,9 @@ pub(crate) struct LogsArgs {
     /// Print only lines that contain this text, regardless of case
     #[arg(long, value_name = "TEXT")]
     pub(crate) search: Option<String>,
+    /// Print only the lines of this service of a project
+    #[arg(long, value_name = "NAME", conflicts_with = "search")]
+    pub(crate) service: Option<String>,
 }
 
 #[derive(Debug, Args)]

@@ -3,10 +3,14 @@
 //! A container is created for one instance, and removed at the end of the instance. The guard kills
 //! the containers of a node that died; the next process of the node removes them.
 
+mod cpu_limit;
 pub(crate) mod digest;
 mod engine;
+mod exec;
 mod image;
 mod output;
+pub(crate) mod project;
+pub(crate) mod proxy;
 mod request;
 mod route;
 #[cfg(test)]
@@ -16,7 +20,7 @@ use std::{sync::Arc, time::Duration};
 
 use covey_os::task::Task;
 use covey_types::{
-    NodeId,
+    NodeId, Wall,
     agent::{AgentLimits, Container, DataFolder, ExitReason, LogStream, image::reference},
 };
 use rustix::process::Signal as Kill;
@@ -30,6 +34,7 @@ use tokio::{
 use self::engine::{ContainerState, Engine, EngineError};
 use super::{
     data::FolderUser,
+    exec::ExecPlace,
     instance::{Instance, TerminateOrder, ended_by},
     memory::GroupUsage,
     ports::{self, AssignedPort},
@@ -39,6 +44,8 @@ use super::{
 };
 use crate::log::InstanceLog;
 
+/// Name of the network of containers that name none.
+const DEFAULT_NETWORK: &str = "bridge";
 /// Capacity of the channel of signals. An instance sends at most two: its start and its end.
 const SIGNAL_CAPACITY: usize = 2;
 /// Interval at which a container with open output is polled for its exit. Podman 4 misses the exit
@@ -115,6 +122,9 @@ async fn sweep(swept: &OnceCell<()>, node: NodeId) -> Result<(), ProgramStartErr
         for id in engine.containers_of(node).await? {
             engine.clear(&id).await?;
         }
+        if let Err(error) = engine.clear_networks(node).await {
+            tracing::warn!(%error, "cannot remove the networks of earlier processes");
+        }
         Ok::<_, ProgramStartError>(())
     };
     swept.get_or_try_init(remove_all).await?;
@@ -150,22 +160,26 @@ impl InstanceContainer {
                 return Err(ProgramStartError::CannotRun(error));
             }
         }
-        let route = self.engine.route_to_node().await?;
+        let route = self.engine.route_from(DEFAULT_NETWORK).await?;
         if let Some(bridge) = route.bridge {
             // Publishes the bridge now, so that the node opens its ports on it while the engine
             // creates the container.
-            programs
-                .container_network
-                .send_if_modified(|current| current.replace(bridge) != Some(bridge));
+            programs.container_networks.send_if_modified(|networks| {
+                networks.insert(DEFAULT_NETWORK.to_owned(), bridge) != Some(bridge)
+            });
         }
         let ports = ports::publish(&context.spec.ports).await?;
         let request = request::creation_body(context, &container, programs.node, &route, &ports);
         let socket = Some(self.engine.socket.clone());
         programs.spawner()?.guard_container(self.name.clone(), socket).await;
         self.engine.create(&self.name, &request).await?;
+        if context.spec.limits.cpu_percent.is_some() {
+            self.engine.check_cpu_limit(&self.name).await?;
+        }
         self.engine.start(&self.name).await?;
         context.instance.set_ports(ports.clone());
         context.instance.set_folder_user(Some(FolderUser::Container(self.clone())));
+        context.instance.execs.open(context, ExecPlace::Container(self.clone()));
         context.log.write(LogStream::Host, format!("started as container {}", self.name));
         Ok(ports)
     }
@@ -187,7 +201,7 @@ impl InstanceContainer {
         let mut tasks = JoinSet::new();
         tasks.spawn(ports::watch_start(ports, signal_sender));
         tasks.spawn(self.clone().measure(Arc::clone(context.instance)));
-        let mut output = Task::spawn(self.clone().copy_output(context.log.clone()));
+        let mut output = Task::spawn(self.clone().copy_output(context.log.clone(), None));
 
         let end = self.wait_for_exit(&mut output);
         let verdict = supervisor.follow(context, orders, started, end).await;
@@ -208,6 +222,7 @@ impl InstanceContainer {
         };
         // Kills the container without removing it yet, so that its last output can still be read.
         let _ended_already = self.engine.kill(&self.name).await;
+        context.instance.execs.close().await;
         context.instance.set_folder_user(None);
         if !output.is_finished() && timeout(DRAIN_TIMEOUT, &mut output).await.is_err() {
             output.abort();
@@ -263,11 +278,12 @@ impl InstanceContainer {
         }
     }
 
-    /// Copies the output to the log until the container has ended.
-    async fn copy_output(self, log: InstanceLog) {
+    /// Copies the output to the log until the container has ended; with `since`, only the output from
+    /// that time on.
+    async fn copy_output(self, log: InstanceLog, since: Option<Wall>) {
         let mut tail = "all";
         loop {
-            if let Err(error) = self.engine.copy_output(&self.name, tail, &log).await {
+            if let Err(error) = self.engine.copy_output(&self.name, tail, since, &log).await {
                 tracing::debug!(
                     container = %self.name,
                     %error,

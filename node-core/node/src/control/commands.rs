@@ -34,6 +34,7 @@ use covey_state::{
 use covey_types::{
     agent::{AgentSpec, difference::FieldChange},
     certificate::Role,
+    exec::ExecOutput,
 };
 use serde_json::Value;
 use ts_rs::{Config, TS as _, TypeVisitor};
@@ -48,7 +49,7 @@ use crate::{
     handle::{Replayed, SettingsChanged},
     observe::{
         doctor::DoctorReport,
-        inspect::{AgentStateText, MethodProfile},
+        inspect::{AgentStateText, MethodProfile, ServiceView},
     },
     settings::SettingsView,
     work::batches::{BatchItemView, BatchView},
@@ -137,6 +138,9 @@ commands! {
     "agent.methods" agent::methods: GetAgentMethods => Vec<MethodProfile>,
         Observer Read "Show an agent's methods" "Show the calls, errors and response times of each \
         method of an agent." ["profile", "latency", "messages", "slow"];
+    "agent.services" agent::services: GetAgentServices => Vec<ServiceView>,
+        Observer Read "Show a project's services" "Show the state, restarts and memory of each \
+        service of a project." ["compose", "containers", "stack", "health"];
     "agent.tools" mcp::tools: ListTools => Vec<ToolView>,
         Observer Read "List the tools of MCP servers" "List or search the tools of MCP servers, with \
         their arguments." ["mcp", "assistant", "schema", "methods"] => Programs;
@@ -146,6 +150,18 @@ commands! {
     "agent.list" views::agents: ListAgents => Vec<AgentView>,
         Observer Read "List agents" "List all agents of the cluster."
         ["ls", "show"] Caller => Programs;
+
+    "exec.open" exec::open: OpenExec => ExecOpened,
+        Operator T0 "Run a command in an agent" "Open a terminal, or run a command, with the folder \
+        and the variables of a running agent." ["shell", "console", "ssh", "terminal"];
+    "exec.write" exec::write: WriteExec => InputOutcome,
+        Operator T0 "Send input to a command" "Send input to a command in an agent, or resize its \
+        terminal." ["stdin", "type"];
+    "exec.read" exec::read: ReadExec => Vec<ExecOutput>,
+        Operator Read "Read the output of a command" "Take the next output of a command in an agent."
+        ["stdout", "exit code"];
+    "exec.close" exec::close: CloseExec => (),
+        Operator T0 "End a command" "End a command in an agent." ["hang up", "kill"];
 
     "data.list" data::list: ListData => Vec<DataHistory>,
         Observer Read "List the data of agents" "List the newest snapshot and the conflicts of each \

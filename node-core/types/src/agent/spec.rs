@@ -89,6 +89,9 @@ pub struct AgentLimits {
     /// 30 seconds, or five for the classes `exclusive` and `majority_only`.
     #[ts(optional = nullable)]
     pub stop_ms: Option<u64>,
+    /// CPU time in percent of one CPU, to which the agent is throttled; `None`: no limit.
+    #[ts(optional = nullable)]
+    pub cpu_percent: Option<u32>,
 }
 
 impl AgentLimits {
@@ -113,6 +116,7 @@ impl Default for AgentLimits {
             concurrency: 1,
             tokens_per_day: None,
             stop_ms: None,
+            cpu_percent: None,
         }
     }
 }
@@ -182,12 +186,12 @@ pub enum SpecError {
     /// Volume of a container in an unsupported form.
     #[error("the volume {volume:?} is neither NAME:/PATH nor /FOLDER:/PATH, with or without :ro")]
     Volume { volume: String },
-    /// Host name of another agent: remove it there first.
-    #[error("the host name {host} belongs to the agent {owner}")]
-    HostTaken { host: String, owner: Name },
     /// Invalid service of a project.
     #[error("the service {service} needs {needs}")]
     Service { service: String, needs: &'static str },
+    /// Host name of another agent: remove it there first.
+    #[error("the host name {host} belongs to the agent {owner}")]
+    HostTaken { host: String, owner: Name },
 }
 
 impl AgentSpec {
@@ -241,6 +245,7 @@ impl AgentSpec {
         self.check_ports()?;
         self.check_secrets()?;
         self.check_data()?;
+        self.check_cpu_limit()?;
         let bounds = [
             (
                 "limits.memory_mib",

@@ -57,7 +57,9 @@
   /**
    * JSON text of the specification while the JSON editor is open; undefined in the form view.
    */
-  let jsonText = $state<string>();
+  let jsonText = $state(
+    model?.spec.runtime.kind === "project" ? JSON.stringify(model.spec, null, 2) : undefined,
+  );
   /** Folder that seeds the agent's data. */
   let dataFrom = $state("");
   /**
@@ -231,7 +233,7 @@
         {#if draft.template !== "container" && draft.template !== "endpoint"}
           <ConfinementFields
             bind:draft={draft.confinement}
-            isExposed={draft.lan && draft.protocol !== "" && draft.protocol !== "tcp"}
+            isExposed={draft.lan && draft.protocol !== ""}
           />
         {/if}
         <Environment bind:draft {faults} {tried} />

@@ -5,6 +5,7 @@
   import TextField from "$design/TextField.svelte";
   import type { GroupStrategy, OnLoss, RestartPolicy } from "$lib/ipc/bindings";
 
+  import AddressFields from "./AddressFields.svelte";
   import type { Faults } from "./faults";
   import Options from "./Options.svelte";
   import { type Draft, MAX_STOP_MS, defaultStopTimeoutMs, UNLIMITED_MIB } from "./spec";
@@ -32,9 +33,12 @@
 <Options
   title="More options"
   faults={[
+    faults.hosts,
+    faults.published,
     faults.origins,
     faults.healthTimeout,
     faults.memory,
+    faults.cpu,
     faults.start,
     faults.stop,
     faults.group,
@@ -43,6 +47,7 @@
   ]}
 >
   {#if draft.protocol !== ""}
+    <AddressFields bind:draft {faults} />
     <TextField
       label="Other pages that may use it"
       hint="Agents or addresses. A browser is refused for all other pages."
@@ -77,6 +82,13 @@
     min={1}
     max={UNLIMITED_MIB}
     bind:value={draft.memoryMib}
+  />
+  <NumberField
+    label="CPU limit (%)"
+    hint={draft.cpuPercent === null ? "No limit." : "100 is one CPU. Slowed down at this limit."}
+    fault={faults.cpu}
+    min={1}
+    bind:value={draft.cpuPercent}
   />
   <NumberField
     label="Startup timeout (ms)"

@@ -8,6 +8,7 @@
   import { nodeHref, pageHref } from "$lib/state/route.svelte";
 
   import { draftOf } from "./edit";
+  import ServiceProperties from "./ServiceProperties.svelte";
   import { describePlacement } from "./spec";
 
   type Props = {
@@ -26,18 +27,22 @@
     <dt>Image</dt>
     <dd><code>{runtime.image}</code></dd>
   {/if}
-  <dt>Command</dt>
-  <dd>
-    {#if runtime.kind === "builtin"}
-      {runtimeLabel(runtime)} (built in)
-    {:else if runtime.kind === "endpoint"}
-      None: the server at {runtime.url ?? `port ${runtime.port}`} runs by itself
-    {:else if runtime.command.length > 0}
-      <code>{runtime.command.join(" ")}</code>
-    {:else}
-      That of the image
-    {/if}
-  </dd>
+  {#if runtime.kind === "project"}
+    <ServiceProperties project={runtime} />
+  {:else}
+    <dt>Command</dt>
+    <dd>
+      {#if runtime.kind === "builtin"}
+        {runtimeLabel(runtime)} (built in)
+      {:else if runtime.kind === "endpoint"}
+        None: the server at {runtime.url ?? `port ${runtime.port}`} runs by itself
+      {:else if runtime.command.length > 0}
+        <code>{runtime.command.join(" ")}</code>
+      {:else}
+        That of the image
+      {/if}
+    </dd>
+  {/if}
   {#if runtime.kind === "container" && runtime.volumes.length > 0}
     <dt>Volumes</dt>
     <dd>{@render lines(runtime.volumes)}</dd>
@@ -100,6 +105,10 @@
     <span class="number">{count(agent.restarts)}</span><br />
     <span class="quiet">{restartSentence(agent)}</span>
   </dd>
+  {#if spec?.limits.cpu_percent}
+    <dt>CPU limit</dt>
+    <dd>{spec.limits.cpu_percent} % of one CPU</dd>
+  {/if}
   {#if agent.stop_ms !== undefined}
     <dt>Stop timeout</dt>
     <dd>{span(agent.stop_ms)}</dd>

@@ -5,6 +5,7 @@ import { pluralize } from "$lib/format/number";
 import { shellQuote } from "$lib/format/shell";
 import type { AgentSpec, Program } from "$lib/ipc/bindings";
 
+import { addressDraft } from "./addresses";
 import {
   type Draft,
   emptyDraft,
@@ -38,6 +39,7 @@ export function draftOf(spec: AgentSpec): Draft {
     port: port?.number ?? null,
     lan: port?.reach === "lan",
     origins: joinList(port?.origins ?? []),
+    addresses: addressDraft(port),
     morePorts: morePorts.map((entry) => ({ ...entry })),
     healthPath: port?.health.path ?? "",
     healthMs: port?.health.timeout_ms ?? null,
@@ -46,6 +48,7 @@ export function draftOf(spec: AgentSpec): Draft {
     capabilities: joinList(spec.capabilities),
     policy: spec.restart.policy,
     memoryMib: limits.memory_mib === UNLIMITED_MIB ? null : limits.memory_mib,
+    cpuPercent: limits.cpu_percent ?? null,
     startMs: limits.start_ms,
     stopMs: limits.stop_ms ?? null,
     os: placement.os.join(),
@@ -72,7 +75,7 @@ const joinList = (names: readonly string[]): string => names.join(", ");
 
 function templateOf({ runtime, ports }: AgentSpec): Template {
   if (runtime.kind === "builtin") return runtime.agent;
-  if (runtime.kind === "container") return "container";
+  if (runtime.kind === "container" || runtime.kind === "project") return "container";
   if (runtime.kind === "endpoint") return "endpoint";
   if (runtime.stdio === "mcp" && ports.length === 0) return "mcp";
   if (sourceOf(runtime) !== undefined && ports.length === 0) return "python";
@@ -82,6 +85,7 @@ function templateOf({ runtime, ports }: AgentSpec): Template {
 function runtimeDraft(runtime: AgentSpec["runtime"]): Partial<Draft> {
   switch (runtime.kind) {
     case "builtin":
+    case "project":
       return {};
     case "endpoint":
       return { url: runtime.url ?? "", endpointPort: runtime.port };
@@ -130,12 +134,16 @@ const joinCommand = (command: readonly string[]): string =>
   command.map((word) => (/^[^\s"'\\]+$/.test(word) ? word : shellQuote(word))).join(" ");
 
 /**
- * Returns a copy of `spec` for another agent, without fixed TCP ports: each belongs to one agent.
+ * Returns a copy of `spec` for another agent, without the numbers and host names that belong to one
+ * agent.
  */
 export function duplicate(spec: AgentSpec, name: string): AgentSpec {
-  const ports = spec.ports.map((port) =>
-    port.protocol === "tcp" ? { ...port, number: null } : port,
-  );
+  const ports = spec.ports.map((port) => {
+    const copy = port.protocol === "tcp" ? { ...port, number: null } : { ...port };
+    delete copy.hosts;
+    delete copy.published;
+    return copy;
+  });
   return { ...spec, name, ports };
 }
 
@@ -143,6 +151,7 @@ export function duplicate(spec: AgentSpec, name: string): AgentSpec {
 export function formOf(text: string): { spec: AgentSpec; draft: Draft } | undefined {
   try {
     const parsed = JSON.parse(text) as AgentSpec;
+    if ((parsed as Partial<AgentSpec>).runtime?.kind === "project") return undefined;
     const defaults = toSpec(emptyDraft("program"));
     const placement = { ...defaults.placement, ...parsed.placement };
     const spec = { ...defaults, ...parsed, placement };

@@ -4,6 +4,7 @@ import { confinementFault } from "$features/files/confinement";
 import { nameFault, secretNameFault } from "$lib/format/id";
 import { count } from "$lib/format/number";
 
+import { hostsFault, publishedFault } from "./addresses";
 import {
   type Draft,
   filled,
@@ -24,11 +25,14 @@ export type Faults = Partial<
     | "confinement"
     | "port"
     | "origins"
+    | "hosts"
+    | "published"
     | "healthPath"
     | "healthTimeout"
     | "address"
     | "replicas"
     | "memory"
+    | "cpu"
     | "start"
     | "stop"
     | "variables"
@@ -54,7 +58,7 @@ const VOLUME = /^(?:[A-Za-z0-9][\w.-]*|\/[^:]*):\/[^:]*(?::[a-zA-Z,]+)?$/;
 const MAX_NAME = 64;
 
 /** Name of an agent, or an origin. */
-const PAGE = /^(?:[\w.-]+|https?:\/\/[\w.:[\]-]+)$/;
+const PAGE = /^(?:[\w.-]+|[a-z][a-z\d+.-]*:\/\/[\w.:[\]-]+|(?!https?:)[a-z][a-z\d+.-]*:\/\/\*)$/;
 
 /**
  * Returns the errors for which the node would reject `draft` or never run it, as far as the panel
@@ -92,11 +96,14 @@ export function faultsOf(draft: Draft): Faults {
     origins: (port?.origins ?? []).every((origin) => PAGE.test(origin))
       ? undefined
       : "Names of agents, or addresses without a path",
+    hosts: hostsFault(port),
+    published: publishedFault(port),
     healthPath: isRelative(port?.health.path ?? "") ? "A path, for example /health" : undefined,
     healthTimeout: outOfBounds(port?.health.timeout_ms ?? 100, 100, 86_400_000),
     address: hasSlash ? "Without /: the name is part of the address" : undefined,
     replicas: outOfBounds(draft.replicas, 1, 256),
     memory: draft.memoryMib === null ? undefined : outOfBounds(draft.memoryMib, 1, UNLIMITED_MIB),
+    cpu: outOfBounds(draft.cpuPercent ?? 1, 1, 102_400),
     start: outOfBounds(draft.startMs, 1, 3_600_000),
     stop: outOfBounds(draft.stopMs ?? 0, 0, MAX_STOP_MS),
     variables: variables.some((name) => name === "" || name.includes("="))

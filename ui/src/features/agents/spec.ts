@@ -21,6 +21,8 @@ import type {
 import type { SpecDraft } from "$lib/ipc/protocol";
 import type { NewTemplate } from "$lib/state/ui.svelte";
 
+import { type AddressDraft, addressDraft, addressFields } from "./addresses";
+
 /** Kind of the form. `endpoint` edits a shared model server or a hosted API. */
 export type Template = NewTemplate | "endpoint";
 
@@ -59,6 +61,7 @@ export type Draft = {
   lan: boolean;
   /** Further pages that may use the first port from a browser, as a list. */
   origins: string;
+  addresses: AddressDraft;
   /** Ports after the first. */
   morePorts: Port[];
   healthPath: string;
@@ -72,6 +75,8 @@ export type Draft = {
   policy: RestartPolicy;
   /** Memory limit; null: none. */
   memoryMib: number | null;
+  /** Percent of one CPU; null for no limit. */
+  cpuPercent: number | null;
   /** Start timeout. */
   startMs: number;
   /** Stop timeout; null: the default of the agent's class. */
@@ -169,6 +174,7 @@ export function emptyDraft(template: Template): Draft {
     port: null,
     lan: false,
     origins: "",
+    addresses: addressDraft(),
     morePorts: [],
     healthPath: "",
     healthMs: null,
@@ -177,6 +183,7 @@ export function emptyDraft(template: Template): Draft {
     capabilities: template === "python" ? "greet" : "",
     policy: "permanent",
     memoryMib: isUserProgram ? null : 512,
+    cpuPercent: null,
     // An MCP server may download its package at the first start.
     startMs: defaultStartTimeoutMs(template === "mcp" ? "mcp" : protocol),
     stopMs: null,
@@ -252,6 +259,7 @@ export function toSpec(draft: Draft): SpecDraft {
       mailbox: 1_024,
       concurrency: 1,
       ...(draft.stopMs === null ? {} : { stop_ms: draft.stopMs }),
+      ...(draft.cpuPercent === null ? {} : { cpu_percent: draft.cpuPercent }),
     },
     replicas: draft.replicas,
     class: draft.class,
@@ -283,11 +291,19 @@ function portOf(draft: Draft, protocol: PortProtocol): Port {
   const path = protocol === "tcp" ? "" : healthPath.trim();
   const timeout = path === "" || healthMs === null ? {} : { timeout_ms: healthMs };
   const health = { path: path === "" ? null : path, every_ms: 5_000, failures: 3, ...timeout };
-  const reach = lan && protocol !== "tcp" ? { reach: "lan" as const } : {};
+  const reach = lan ? { reach: "lan" as const } : {};
   const origins = splitList(draft.origins);
   const pages = origins.length === 0 ? {} : { origins };
   const name = protocol === "tcp" ? "tcp" : "web";
-  return { name, protocol, number: port, health, ...reach, ...pages };
+  return {
+    name,
+    protocol,
+    number: port,
+    health,
+    ...reach,
+    ...pages,
+    ...addressFields(draft.addresses, protocol),
+  };
 }
 
 /** Returns a further TCP port, with a name that none of `ports` has. */

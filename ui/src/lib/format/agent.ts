@@ -48,6 +48,7 @@ export const STATUSES = {
 export function runtimeLabel(runtime: Runtime): string {
   if (runtime.kind === "builtin") return runtime.agent;
   if (runtime.kind === "endpoint") return runtime.url ?? `port ${runtime.port}`;
+  if (runtime.kind === "project") return Object.keys(runtime.services).join(", ");
   return runtime.kind === "container" ? runtime.image : programName(runtime.command);
 }
 
@@ -100,7 +101,7 @@ function programName(command: readonly string[]): string {
 
 /** Returns `true` for agents that answer calls. Programs without JSON-RPC only write a log. */
 export function acceptsMessages(runtime: Runtime): boolean {
-  if (runtime.kind === "endpoint") return false;
+  if (runtime.kind === "endpoint" || runtime.kind === "project") return false;
   return runtime.kind === "builtin" || runtime.stdio === "json_rpc";
 }
 
@@ -156,9 +157,13 @@ export function lanAddressOf({
   replica_of,
   ports,
 }: Pick<AgentView, "id" | "replica_of" | "ports">): AgentAddress | undefined {
-  if (!ports.some(({ reach }) => reach === "lan")) return undefined;
-  const host = `${replica_of ?? id}.local:${LAN_PORT}`;
-  return { host, url: `http://${host}` };
+  const open = ports.filter(({ reach }) => reach === "lan");
+  const name = replica_of ?? id;
+  // A name with a namespace is no host name.
+  if (open.length === 0 || name.includes("/")) return undefined;
+  const isWeb = open.some(({ protocol }) => protocol !== "tcp");
+  const host = `${name}.local:${isWeb ? LAN_PORT : (open[0]?.number ?? "")}`;
+  return { host, url: isWeb ? `http://${host}` : host };
 }
 
 /** Describes the effect of preferring the computer `node`; null: no preference. */

@@ -17,6 +17,7 @@ const LINES = {
   "agent.logs": `covey logs NAME`,
   "import.start": `covey apply FILE`,
   "cluster.export": `covey export`,
+  "exec.open": `covey exec NAME`,
   "data.start": `covey start NAME --keep-data --data-from FOLDER -- PROGRAM`,
   "data.get": `covey data get NAME SNAPSHOT FOLDER`,
   "data.put": `covey data put NAME FOLDER`,

@@ -40,6 +40,7 @@ pub(super) async fn agents(person: &Person<'_>) {
     assert_eq!(person.run("agent.logs", name.clone()).await["lines"], json!([]));
     assert_eq!(person.run("agent.state", name.clone()).await["text"], "7");
     assert_eq!(person.run("agent.tools", name.clone()).await, json!([]), "it is no MCP server");
+    assert_eq!(person.run("agent.services", name.clone()).await, json!([]), "it is no project");
     let methods = person.run("agent.methods", name.clone()).await;
     assert_eq!((&methods[0]["method"], &methods[0]["calls"]), (&json!("add"), &json!(1)));
 
@@ -273,4 +274,14 @@ pub(super) async fn secrets(person: &Person<'_>) {
 
     person.run("secret.remove", json!({ "name": "API_TOKEN" })).await;
     person.await_no_row("secret.list", "name", "API_TOKEN").await;
+}
+
+/// Tests the commands for terminals without a process, since programs cannot run in these tests.
+pub(super) async fn exec(person: &Person<'_>) {
+    let refusal = person.expect_error("exec.open", json!({ "name": "adder" })).await;
+    assert!(matches!(refusal, ErrorCode::ExecRejected { .. }), "{refusal:?}");
+    let id = json!({ "id": "unknown" });
+    assert_eq!(person.run("exec.write", id.clone()).await, "closed");
+    assert!(person.run("exec.read", id.clone()).await[0]["aborted"].is_object());
+    person.run("exec.close", id).await;
 }
