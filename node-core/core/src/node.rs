@@ -42,6 +42,7 @@ mod takeovers;
 mod task_candidates;
 #[cfg(test)]
 mod tests;
+mod tls;
 mod uplink;
 mod view;
 mod writes;

@@ -12,6 +12,7 @@ mod migration;
 mod profile;
 mod secret;
 mod tally;
+mod tls;
 mod variable;
 mod views;
 mod write;
@@ -33,6 +34,7 @@ pub use migration::{
 pub use profile::{Profile, Whereabouts};
 pub use secret::{SealedKey, SealedSecret, WrappedKey};
 pub use tally::{CounterEntry, CounterTotal};
+pub use tls::TlsAuthority;
 pub use variable::{CrdtWrite, LocalVariable, MergeTerms, VariableEntry};
 pub use views::{MemberViews, PeerState};
 pub use write::{SharedWrite, WriteSignature};

@@ -186,6 +186,10 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
         }
         Command::Rebalance(_) => vec![SharedKey::Rebalance],
         Command::Freeze { .. } => vec![SharedKey::Freeze],
+        Command::SetTlsAuthority { .. } => vec![SharedKey::TlsAuthority],
+        Command::AddTlsKeyHolder { authority, node } => {
+            vec![SharedKey::TlsKeyHolder(*authority, *node)]
+        }
         Command::Revoke { node } => vec![SharedKey::Revoked(*node)],
         Command::Alert { rule, subject, .. } => {
             vec![SharedKey::AlertSilence(*rule, subject.clone())]

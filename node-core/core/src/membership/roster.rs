@@ -211,6 +211,8 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
             return None;
         }
         SharedKey::Revoked(_) | SharedKey::Generation | SharedKey::Invite(_) => Role::Admin,
+        // Devices install the certificate of the authority, and then believe all that it signs.
+        SharedKey::TlsAuthority | SharedKey::TlsKeyHolder(..) => Role::Admin,
         // Only an admin writes a secret, or chooses its readers, in the name of another owner.
         SharedKey::Secret(_) if matches!(value, SharedValue::Secret(secret) if secret.owner != node) => {
             Role::Admin

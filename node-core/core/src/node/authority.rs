@@ -66,6 +66,8 @@ impl Command {
             | Self::UninviteAll
             | Self::Revoke { .. }
             | Self::SetRole { .. }
+            | Self::SetTlsAuthority { .. }
+            | Self::AddTlsKeyHolder { .. }
             | Self::BeginGeneration { .. } => RequiredRole::Role(Role::Admin),
             Self::Ask { .. }
             | Self::Withdraw
@@ -256,6 +258,10 @@ impl Node {
             }
             Command::RemoveSecret { name } => {
                 self.run_supervision(actor, name, without_supervision(secrets::remove))?;
+            }
+            Command::SetTlsAuthority { authority } => self.set_tls_authority(now, authority),
+            Command::AddTlsKeyHolder { authority, node } => {
+                self.add_tls_key_holder(now, authority, node);
             }
             Command::UninviteAll => self.revoke_all_invites(now),
             Command::Ask { .. }

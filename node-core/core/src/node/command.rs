@@ -17,7 +17,7 @@ use crate::{
     crdt::CrdtCommand,
     migration::{HandOverReason, Rebalance},
     monitor::AlertCommand,
-    records::InviteKey,
+    records::{InviteKey, TlsAuthority},
     registry::NameCommand,
 };
 
@@ -155,4 +155,8 @@ pub enum Command {
         /// `true` to freeze.
         on: bool,
     },
+    /// Replaces the certificate authority for HTTPS by one whose key this node has, or removes it.
+    SetTlsAuthority { authority: Option<Box<TlsAuthority>> },
+    /// Records that `node` gets the key of the certificate authority with the id `authority`.
+    AddTlsKeyHolder { authority: u64, node: NodeId },
 }

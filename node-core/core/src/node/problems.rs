@@ -39,6 +39,7 @@ impl Node {
         problems.extend(self.network_problem());
         problems.extend(self.agent_problems());
         problems.extend(self.secret_problem());
+        problems.extend(self.tls_problem());
         problems.extend(self.data_problems(nodes));
         self.add_alerts(&mut problems, nodes);
         problems.sort_by_key(|problem| (problem.severity, problem.kind));

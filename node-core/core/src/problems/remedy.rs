@@ -121,6 +121,12 @@ impl Remedy {
         Self::open("Mark as home", "node home", "computers?view=membership&do=portable")
     }
 
+    /// Shows the certificates for HTTPS.
+    #[must_use]
+    pub fn view_https() -> Self {
+        Self::open("View certificates", "https", "settings?tab=devices")
+    }
+
     /// Shows the alerts.
     #[must_use]
     pub fn view_alerts() -> Self {

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use crate::records::{
     Alert, AlertSilence, Amendment, Breach, CounterEntry, DataRecord, Discarded, Freeze, InviteId,
     InviteRecord, MemberViews, MigrationStatus, RebalancePlan, SealedSecret, SnapshotVersion,
-    VariableEntry, WrappedKey, WriterId,
+    TlsAuthority, VariableEntry, WrappedKey, WriterId,
 };
 
 /// Key of a node record.
@@ -199,6 +199,10 @@ pub enum SharedKey {
     Successors(NodeId),
     /// Amendment of the intent of an agent or a replica.
     Amendment(Name),
+    /// Certificate authority for HTTPS.
+    TlsAuthority,
+    /// Node that was given the private key of the authority with this [`TlsAuthority::id`].
+    TlsKeyHolder(u64, NodeId),
     /// Key that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -279,6 +283,10 @@ pub enum SharedValue {
     Successors(Arc<Vec<Certificate>>),
     /// Amendment of the intent of an agent or a replica.
     Amendment(Arc<Amendment>),
+    /// Certificate authority for HTTPS.
+    TlsAuthority(Arc<TlsAuthority>),
+    /// Mark of a node that was given the private key of a certificate authority.
+    TlsKeyHolder,
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),

@@ -123,6 +123,10 @@ kinds! {
     SecretExposed "secret_exposed" Warning;
     /// A member has made itself an admin, and the user of this node has not confirmed that.
     AdminClaimed "admin_claimed" Warning;
+    /// A node that is no longer an admin had the key of the certificate authority.
+    TlsKeyExposed "tls_key_exposed" Warning;
+    /// This node lacks a valid certificate for HTTPS, or will soon, or cannot open the port.
+    HttpsFailing "https_failing" Warning;
 }
 
 impl ProblemKind {

@@ -51,6 +51,18 @@ fn admin_writes_invites_only_in_its_own_name() {
     assert!(roster.permits(&key, stamp, &SharedValue::Deleted));
 }
 
+#[test]
+fn only_an_admin_writes_the_certificate_authority() {
+    let mut roster = roster_of(1);
+    let stamp_of = |node| Stamp { wall: Wall(4), counter: 0, node };
+    assert!(roster.role(peer(1)).is_some_and(|role| role < Role::Admin));
+
+    for key in [SharedKey::TlsAuthority, SharedKey::TlsKeyHolder(7, ME)] {
+        assert!(roster.permits(&key, stamp_of(ME), &SharedValue::Deleted));
+        assert!(!roster.permits(&key, stamp_of(peer(1)), &SharedValue::Deleted));
+    }
+}
+
 fn roster_of(peers: u8) -> Roster {
     let key = SigningKey::from_bytes(&[7; 32]);
     let own_certificate = Certificate::for_founder(&key, ME, Wall(1));
