@@ -1,6 +1,7 @@
 //! Access to agents from outside: the gateway, language models, MCP, and wake on LAN.
 
 pub(crate) mod gateway;
+pub(crate) mod keys;
 pub mod mcp;
 pub mod models;
 pub mod wake;

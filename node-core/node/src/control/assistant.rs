@@ -5,8 +5,11 @@ use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 use ts_rs::TS;
 
-use super::{ApiResult, Control, ErrorCode, ListAssistantKeys};
-use crate::serve::mcp::{McpKey, McpKeyError, McpKeys, McpScope};
+use super::{ApiError, ApiResult, Control, ErrorCode, ListAssistantKeys};
+use crate::serve::{
+    keys::KeyFileError,
+    mcp::{McpKey, McpKeys, McpScope},
+};
 
 /// Creates a key for `/mcp`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -80,19 +83,23 @@ pub(super) async fn revoke_key(control: &Control, request: RevokeAssistantKey) -
 /// Runs an operation on the keys, on a thread that may block.
 async fn with_keys<T: Send + 'static>(
     control: &Control,
-    operation: impl FnOnce(&McpKeys) -> Result<T, McpKeyError> + Send + 'static,
+    operation: impl FnOnce(&McpKeys) -> Result<T, KeyFileError> + Send + 'static,
 ) -> ApiResult<T> {
     let keys = control.node.parts.mcp_keys.clone();
     let result = spawn_blocking(move || operation(&keys)).await.map_err(|_| ErrorCode::Stopping)?;
-    result.map_err(|error| {
+    Ok(result?)
+}
+
+impl From<KeyFileError> for ApiError {
+    fn from(error: KeyFileError) -> Self {
         let reason = error.to_string();
         match error {
-            McpKeyError::Exists(_) | McpKeyError::Unknown(_) => {
+            KeyFileError::Exists(..) | KeyFileError::Unknown(..) => {
                 ErrorCode::BadArguments { reason }.into()
             }
-            McpKeyError::Unreadable { .. } | McpKeyError::Write(_) | McpKeyError::Entropy(_) => {
+            KeyFileError::Unreadable { .. } | KeyFileError::Write(_) | KeyFileError::Entropy(_) => {
                 ErrorCode::Unavailable { reason }.into()
             }
         }
-    })
+    }
 }

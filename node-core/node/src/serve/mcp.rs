@@ -5,7 +5,6 @@
 //! tools.
 
 mod follow;
-mod keys;
 mod scope;
 mod tools;
 
@@ -22,9 +21,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use tokio::sync::{mpsc, watch};
 
-use crate::serve::gateway::{Gateway, McpConnection};
+use crate::serve::{
+    gateway::{Gateway, McpConnection},
+    keys::{ClientKey, KeyFile, KeyScope},
+};
 
-pub(crate) use keys::{McpKey, McpKeyError, McpKeys};
 pub use scope::{McpAccess, McpGrant, McpScope, McpScopeError};
 pub(crate) use tools::{McpTool, find_tools, prefix};
 
@@ -33,6 +34,15 @@ pub(crate) use tools::{McpTool, find_tools, prefix};
 pub(crate) struct McpServers {
     gateway: Gateway,
     lists: Arc<watch::Sender<ServerLists>>,
+}
+
+/// Keys of the assistants that connect to this node by HTTP.
+pub(crate) type McpKeys = KeyFile<McpScope>;
+/// Key of an assistant.
+pub(crate) type McpKey = ClientKey<McpScope>;
+
+impl KeyScope for McpScope {
+    const HOLDER: &'static str = "assistant";
 }
 
 /// Lists of each server.

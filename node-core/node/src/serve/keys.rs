@@ -1,4 +1,4 @@
-//! Keys of the assistants that connect to this node by HTTP, each bound to a scope.
+//! Keys of the clients of this node, such as assistants, each bound to a scope.
 //!
 //! The file holds digests, and no key. A damaged file opens nothing, and is never overwritten.
 
@@ -11,25 +11,29 @@ use covey_os::{
 };
 use covey_types::{Name, Wall, ids::hex};
 use parking_lot::Mutex;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use tokio::sync::watch;
 
-use super::McpScope;
+/// Rights that a key gives.
+pub(crate) trait KeyScope: Clone + PartialEq + Serialize + DeserializeOwned {
+    /// Kind of client that holds such a key, as a noun for messages.
+    const HOLDER: &'static str;
+}
 
 /// Keys of this node; cheap to clone. The methods that return a result block on the disk.
 #[derive(Clone, Debug)]
-pub(crate) struct McpKeys {
+pub(crate) struct KeyFile<S> {
     /// Path of the file; the lock orders the changes.
     file: Arc<Mutex<PathBuf>>,
-    valid: Arc<watch::Sender<Vec<McpKey>>>,
+    valid: Arc<watch::Sender<Vec<ClientKey<S>>>>,
 }
 
 /// Stored form of a key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct McpKey {
-    /// Name of the assistant.
+pub(crate) struct ClientKey<S> {
+    /// Name of the client.
     pub(crate) name: Name,
-    pub(crate) scope: McpScope,
+    pub(crate) scope: S,
     pub(crate) created: Wall,
     /// BLAKE3 hash of the key, in hexadecimal.
     digest: String,
@@ -37,73 +41,73 @@ pub(crate) struct McpKey {
 
 /// Reason why the keys were not read or changed.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum McpKeyError {
+pub(crate) enum KeyFileError {
     /// The name is in use: replace that key, or choose a different name.
-    #[error("the assistant {0} has a key already")]
-    Exists(Name),
+    #[error("the {0} {1} has a key already")]
+    Exists(&'static str, Name),
     /// No key has this name: check the list.
-    #[error("no assistant named {0} has a key on this computer")]
-    Unknown(Name),
+    #[error("no {0} named {1} has a key on this computer")]
+    Unknown(&'static str, Name),
     /// The file cannot be read: restore the file, or delete it and create new keys.
-    #[error("the keys of assistants cannot be read ({reason}): restore or delete {}", .path.display())]
+    #[error("the keys cannot be read ({reason}): restore or delete {}", .path.display())]
     Unreadable { path: PathBuf, reason: String },
     /// The file cannot be written: free some space.
-    #[error("the keys of assistants cannot be written: {0}")]
+    #[error("the keys cannot be written: {0}")]
     Write(#[from] io::Error),
     /// The operating system provides no random numbers: restart the computer.
     #[error(transparent)]
     Entropy(#[from] EntropyError),
 }
 
-impl McpKeys {
+impl<S: KeyScope> KeyFile<S> {
     /// Loads the keys in the file at `path`, which need not exist.
     pub(crate) fn open(path: PathBuf) -> Self {
         let valid = Arc::new(watch::Sender::new(Vec::new()));
         let keys = Self { file: Arc::new(Mutex::new(path)), valid };
         if let Err(error) = keys.list() {
-            tracing::warn!(%error, "no key of an assistant is valid");
+            tracing::warn!(%error, holder = S::HOLDER, "no key is valid");
         }
         keys
     }
 
     /// Returns the entry of a key that a client presents, if the key is valid.
-    pub(crate) fn find(&self, secret: &str) -> Option<McpKey> {
+    pub(crate) fn find(&self, secret: &str) -> Option<ClientKey<S>> {
         // The duration of the comparison can reveal only a digest.
         let digest = digest_of(secret);
         self.valid.borrow().iter().find(|key| key.digest == digest).cloned()
     }
 
     /// Waits until `key` is replaced or revoked.
-    pub(crate) async fn wait_for_revocation(self, key: McpKey) {
+    pub(crate) async fn wait_for_revocation(self, key: ClientKey<S>) {
         let mut valid = self.valid.subscribe();
         // The error cannot occur, because `self` owns the sender.
         let _is_closed = valid.wait_for(|keys| !keys.contains(&key)).await.is_err();
     }
 
     /// Reads the keys from the file, sorted by name.
-    pub(crate) fn list(&self) -> Result<Vec<McpKey>, McpKeyError> {
+    pub(crate) fn list(&self) -> Result<Vec<ClientKey<S>>, KeyFileError> {
         self.update(|keys| Ok(keys.clone()))
     }
 
     /// Creates a key, and returns its secret.
-    pub(crate) fn add(&self, name: Name, scope: McpScope) -> Result<String, McpKeyError> {
+    pub(crate) fn add(&self, name: Name, scope: S) -> Result<String, KeyFileError> {
         let secret = new_secret()?;
         self.update(|keys| {
             let Err(index) = keys.binary_search_by(|key| key.name.cmp(&name)) else {
-                return Err(McpKeyError::Exists(name));
+                return Err(KeyFileError::Exists(S::HOLDER, name));
             };
             let digest = digest_of(&secret);
-            keys.insert(index, McpKey { name, scope, created: clock::wall(), digest });
+            keys.insert(index, ClientKey { name, scope, created: clock::wall(), digest });
             Ok(secret)
         })
     }
 
     /// Replaces a key by a new key with the same scope, and returns the new secret.
-    pub(crate) fn replace(&self, name: &Name) -> Result<String, McpKeyError> {
+    pub(crate) fn replace(&self, name: &Name) -> Result<String, KeyFileError> {
         let secret = new_secret()?;
         self.update(|keys| {
             let key = keys.iter_mut().find(|key| key.name == *name);
-            let key = key.ok_or_else(|| McpKeyError::Unknown(name.clone()))?;
+            let key = key.ok_or_else(|| KeyFileError::Unknown(S::HOLDER, name.clone()))?;
             key.digest = digest_of(&secret);
             key.created = clock::wall();
             Ok(secret)
@@ -111,10 +115,10 @@ impl McpKeys {
     }
 
     /// Deletes a key.
-    pub(crate) fn revoke(&self, name: &Name) -> Result<(), McpKeyError> {
+    pub(crate) fn revoke(&self, name: &Name) -> Result<(), KeyFileError> {
         self.update(|keys| {
             let index = keys.iter().position(|key| key.name == *name);
-            keys.remove(index.ok_or_else(|| McpKeyError::Unknown(name.clone()))?);
+            keys.remove(index.ok_or_else(|| KeyFileError::Unknown(S::HOLDER, name.clone()))?);
             Ok(())
         })
     }
@@ -122,18 +126,18 @@ impl McpKeys {
     /// Applies `change` to the keys in the file. The change takes effect once it is on the disk.
     fn update<T>(
         &self,
-        change: impl FnOnce(&mut Vec<McpKey>) -> Result<T, McpKeyError>,
-    ) -> Result<T, McpKeyError> {
+        change: impl FnOnce(&mut Vec<ClientKey<S>>) -> Result<T, KeyFileError>,
+    ) -> Result<T, KeyFileError> {
         let path = self.file.lock();
         let stored = match fs::read(&*path) {
-            Ok(bytes) => serde_json::from_slice::<Vec<McpKey>>(&bytes).map_err(io::Error::from),
+            Ok(bytes) => serde_json::from_slice::<Vec<ClientKey<S>>>(&bytes).map_err(io::Error::from),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
             Err(error) => Err(error),
         };
         let stored = stored.map_err(|error| {
             // Keys that cannot be revoked must not stay valid.
             self.valid.send_replace(Vec::new());
-            McpKeyError::Unreadable { path: path.to_path_buf(), reason: error.to_string() }
+            KeyFileError::Unreadable { path: path.to_path_buf(), reason: error.to_string() }
         })?;
         let mut keys = stored.clone();
         let reply = change(&mut keys)?;
@@ -160,31 +164,38 @@ mod tests {
 
     use super::*;
 
+    #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+    struct Level(u8);
+
+    impl KeyScope for Level {
+        const HOLDER: &'static str = "client";
+    }
+
     #[test]
     fn keys_and_revocations_survive_a_restart_and_the_file_has_no_key() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("keys.json");
-        let keys = McpKeys::open(path.clone());
-        let scope = McpScope { all_servers: true, ..McpScope::default() };
+        let keys = KeyFile::open(path.clone());
+        let scope = Level(3);
         let replaced = keys.add(name("editor"), scope.clone()).unwrap();
         let revoked = keys.add(name("chat"), scope.clone()).unwrap();
         let current = keys.replace(&name("editor")).unwrap();
         keys.revoke(&name("chat")).unwrap();
 
         assert!(!fs::read_to_string(&path).unwrap().contains(&current));
-        let keys = McpKeys::open(path);
+        let keys = KeyFile::<Level>::open(path);
 
         assert_eq!(keys.find(&current).unwrap().scope, scope);
         assert_eq!([keys.find(&replaced), keys.find(&revoked), keys.find("")], [None, None, None]);
-        assert!(matches!(keys.add(name("editor"), scope), Err(McpKeyError::Exists(_))));
+        assert!(matches!(keys.add(name("editor"), scope), Err(KeyFileError::Exists(..))));
     }
 
     #[test]
     fn revocation_is_reported_for_its_key_alone() {
         let folder = tempfile::tempdir().unwrap();
-        let keys = McpKeys::open(folder.path().join("keys.json"));
+        let keys = KeyFile::open(folder.path().join("keys.json"));
         let [first, second] = ["a", "b"]
-            .map(|text| keys.find(&keys.add(name(text), McpScope::default()).unwrap()).unwrap());
+            .map(|text| keys.find(&keys.add(name(text), Level(0)).unwrap()).unwrap());
 
         keys.revoke(&first.name).unwrap();
 
@@ -198,9 +209,9 @@ mod tests {
         let path = folder.path().join("keys.json");
         fs::write(&path, "[{").unwrap();
 
-        let result = McpKeys::open(path.clone()).add(name("editor"), McpScope::default());
+        let result = KeyFile::open(path.clone()).add(name("editor"), Level(0));
 
-        assert!(matches!(result, Err(McpKeyError::Unreadable { .. })), "{result:?}");
+        assert!(matches!(result, Err(KeyFileError::Unreadable { .. })), "{result:?}");
         assert_eq!(fs::read_to_string(&path).unwrap(), "[{");
     }
 
