@@ -22,6 +22,7 @@ mod coordination;
 mod data;
 mod event;
 mod guard;
+mod https;
 mod import;
 mod job;
 mod mcp;
@@ -49,6 +50,7 @@ pub(super) use coordination::{
 pub(super) use data::DataVerb;
 pub(super) use event::{AppendArgs, EventExportFormat, EventVerb, FilterArgs, QueryArgs, TailArgs};
 pub(super) use guard::GuardVerb;
+pub(super) use https::{DeviceVerb, HttpsVerb};
 pub(super) use import::ImportArgs;
 pub(super) use job::{BatchVerb, JobArgs, JobVerb, MapArgs, RunArgs};
 pub(super) use mcp::{AssistantVerb, McpArgs, ScopeArgs};
@@ -318,6 +320,16 @@ pub(super) enum Verb {
     Secret {
         #[command(subcommand)]
         verb: SecretVerb,
+    },
+    /// Certificates for HTTPS in your network; without a command, show them
+    Https {
+        #[command(subcommand)]
+        verb: Option<HttpsVerb>,
+    },
+    /// Phones and tablets that may open the panel of this computer
+    Device {
+        #[command(subcommand)]
+        verb: DeviceVerb,
     },
     /// Show the Raft group with its locks, counters and variables; recover it
     Coordination {

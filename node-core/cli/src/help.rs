@@ -13,6 +13,7 @@ const SECTIONS: &[(&str, &[&str])] = &[
     ("Cluster", &["status", "nodes", "top", "doctor", "join", "accept", "node"]),
     ("Jobs", &["run", "map", "job", "schedule", "workflow"]),
     ("Data and configuration", &["data", "secret", "setting"]),
+    ("Other devices", &["https", "device"]),
     ("Monitoring", &["alert", "event", "metric", "trace"]),
     ("Models and assistants", &["model", "mcp", "assistant", "question"]),
     ("Messages and tasks", &["agent", "topic", "name", "guard", "task", "balancer"]),

@@ -21,6 +21,7 @@ mod event;
 mod find;
 mod guard;
 mod help;
+mod https;
 mod import;
 mod job;
 mod mcp;
@@ -157,6 +158,8 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
             node::api(&selector.client()?, out, &command, &arguments).await
         }
         Verb::Secret { verb } => secret::run(&selector.client()?, out, verb).await,
+        Verb::Https { verb } => https::run(&selector.client()?, out, verb).await,
+        Verb::Device { verb } => https::run_device(&selector.client()?, out, verb).await,
         Verb::Coordination { verb } => coordination::run(&selector.client()?, out, verb).await,
         Verb::Setting { verb } => setting::run(&selector.client()?, out, verb).await,
         Verb::Node(args) => node::run(&selector, out, *args).await,

@@ -9,7 +9,7 @@
 //!
 //! - **C1 One list.** Both endpoints serve exactly the listed commands, with the same replies.
 //! - **C2 Authenticated.** A request without the token of the data folder or of a running program,
-//!   or from a foreign origin or host name, reaches no command.
+//!   or the key of a paired device, or from a foreign origin or host name, reaches no command.
 //! - **C3 Converging.** A snapshot with all later patches applied in order equals the view. A slow
 //!   reader costs the memory of one view, and receives fewer, larger patches.
 //!
@@ -36,12 +36,14 @@ mod coordination;
 mod core;
 mod data;
 mod departure;
+mod device;
 mod error;
 mod event;
 mod exposure;
 mod frame;
 mod group;
 mod guard;
+mod https;
 mod import;
 mod job;
 mod local;
@@ -99,10 +101,12 @@ pub use assistant::*;
 pub use batch::*;
 pub use coordination::*;
 pub use data::*;
+pub use device::*;
 pub use event::*;
 pub use exposure::*;
 pub use group::*;
 pub use guard::*;
+pub use https::*;
 pub use import::*;
 pub use job::*;
 pub use market::*;

@@ -1,6 +1,7 @@
-//! Access to agents from outside: the gateway, language models, MCP, and wake on LAN.
+//! Access to agents from outside: the gateway, HTTPS, language models, MCP, and wake on LAN.
 
 pub(crate) mod gateway;
+pub mod https;
 pub(crate) mod keys;
 pub mod mcp;
 pub mod models;

@@ -36,7 +36,7 @@ use crate::{
     guard::{self, Guard, Rules},
     observe::{change_events, doctor::DoctorConfig, inspect, log_copies, monitor, traces},
     rpc::{HostedAgents, NodeRpc, Routes, Rpc},
-    serve::{gateway, mcp, models, wake::WakeOnLan},
+    serve::{gateway, https, mcp, models, wake::WakeOnLan},
     settings::{self, NodeSettings, SettingsFile},
     work::{balancer, batches, catalogs, jobs, messages::Messages, power, retirement, schedules},
 };
@@ -193,6 +193,11 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         wake.clone(),
         settings.clone(),
     );
+    let [keys, devices] = ["https", "devices.json"].map(|name| options.path(name));
+    let https = https::start(&base, rpc.clone(), keys, devices);
+    if !options.is_local() {
+        https.listen(&base, gateway.with_own_connections());
+    }
     let mcp = mcp::start(&base, gateway.with_own_connections(), names);
 
     let messages = Messages::new(&base, rpc.clone(), traces);
@@ -226,6 +231,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         jobs,
         batches,
         gateway,
+        https,
         mcp,
         mcp_keys: mcp::McpKeys::open(options.path("assistants.json")),
         messages,

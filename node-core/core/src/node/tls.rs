@@ -36,7 +36,8 @@ impl Node {
         if let Some(authority) = &authority {
             self.add_tls_key_holder(now, authority.id, self.me);
         }
-        let value = authority.map(Arc::from).map_or(SharedValue::Deleted, SharedValue::TlsAuthority);
+        let value =
+            authority.map(Arc::from).map_or(SharedValue::Deleted, SharedValue::TlsAuthority);
         self.gossip.share(now, SharedKey::TlsAuthority, value, &mut self.out);
     }
 

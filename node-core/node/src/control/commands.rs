@@ -735,6 +735,27 @@ commands! {
     "assistant.revoke_key" assistant::revoke_key: RevokeAssistantKey => (),
         Observer T1 "Revoke the key of an assistant" "Revoke a key, and end its open calls."
         ["mcp", "token", "delete", "disconnect"];
+    "https.get" https::get: GetHttps => HttpsView,
+        Observer Read "Show the certificates" "Show the certificates for HTTPS, and the addresses \
+        that they cover." ["https", "tls", "ssl", "authority"];
+    "https.create" https::create: CreateAuthority => HttpsView,
+        Admin T1 "Turn on HTTPS" "Create or replace the certificate of the cluster, which devices \
+        install once." ["tls", "ssl", "authority", "ca", "phone"];
+    "https.remove" https::remove: RemoveAuthority => (),
+        Admin T1 "Remove the certificate of the cluster" "End HTTPS with the certificate of the \
+        cluster, also for paired devices." ["tls", "ssl", "authority", "off"];
+    "https.add" https::add: AddCertificate => OwnCertificateView,
+        Operator T0 "Add your own certificate" "Serve HTTPS with a certificate that you have for a \
+        host name." ["tls", "ssl", "pem", "renew"];
+    "device.list" device::list: ListDevices => Vec<DeviceView>,
+        Observer Read "List paired devices" "List the devices that may open the panel of this \
+        computer." ["phone", "tablet", "browser"];
+    "device.pair" device::pair: PairDevice => DeviceLink,
+        Observer T0 "Pair a device" "Create a QR code with which a phone or tablet opens the panel \
+        of this computer." ["phone", "tablet", "remote", "mobile"];
+    "device.revoke" device::revoke: RevokeDevice => (),
+        Observer T1 "Revoke a device" "End the access of a device to the panel at once."
+        ["phone", "lost", "sign out", "unpair"];
     "workflow.start" workflow::start: StartWorkflow => (),
         Worker T0 "Start a workflow" "Run commands and tasks that depend on each other, and undo \
         them after a failure." ["job", "steps", "pipeline", "saga", "graph"] Caller => Programs;

@@ -69,6 +69,11 @@ pub enum ErrorCode {
         /// Missing right, as a sentence without a full stop.
         reason: String,
     },
+    /// The role of the paired device does not permit the command.
+    ForbiddenToDevice {
+        /// Title of the command.
+        title: String,
+    },
     /// An agent with this name exists.
     AgentExists { name: Name },
     /// No agent has this name.

@@ -4,6 +4,7 @@
 //! and DNS rebinding fails at the `Host` check.
 
 mod content;
+mod devices;
 mod guard;
 mod jobs;
 mod login;
@@ -52,8 +53,8 @@ use crate::serve::{
 /// third.
 pub const MAX_BODY_LEN: usize = 2 << 20;
 
-/// Ports to try in order if there is no persistent port; `Port::LAN` is skipped. The range begins
-/// after the default ports of the lobby and the fabric.
+/// Ports to try in order if there is no persistent port; those of the local network are skipped.
+/// The range begins after the default ports of the lobby and the fabric.
 const PORTS: RangeInclusive<u16> = 4702..=4799;
 
 /// Time for pending requests to finish after the endpoint closes.
@@ -144,8 +145,11 @@ impl HttpEndpoint {
         let gateway = state.gateway.clone();
         gateway.set_endpoint_port(address.port());
         let supervisor = state.control.node.parts.supervisor.clone();
+        let https = &state.control.node.parts.https;
+        let panel_offer = https.offer_panel(devices::router(state.control.clone()));
         let http_server = serve(listener, Arc::new(state));
         let servers = async move {
+            let _panel_offer = panel_offer;
             tokio::select! {
                 () = http_server => {}
                 () = gateway.serve_containers(address.port()) => {}
@@ -173,7 +177,7 @@ impl HttpEndpoint {
         };
         let ports: Vec<u16> = match address.port() {
             0 => {
-                let fallback_ports = PORTS.filter(|port| *port != Port::LAN);
+                let fallback_ports = PORTS.filter(|port| ![Port::LAN, Port::HTTPS].contains(port));
                 persisted
                     .iter()
                     .map(|persisted| persisted.port)
@@ -408,6 +412,7 @@ fn http_status(cause: &ErrorCode) -> StatusCode {
         ErrorCode::Unauthorized => StatusCode::UNAUTHORIZED,
         ErrorCode::ForeignOrigin
         | ErrorCode::Forbidden { .. }
+        | ErrorCode::ForbiddenToDevice { .. }
         | ErrorCode::ForbiddenToProgram { .. } => StatusCode::FORBIDDEN,
         ErrorCode::UnknownCommand { .. }
         | ErrorCode::UnknownTopic { .. }

@@ -38,6 +38,12 @@ requests_with! {
     ListArchives
     /// Lists the keys of the assistants of this node, without their secrets.
     ListAssistantKeys
+    /// Reads the certificates of this node, after an attempt to obtain missing ones.
+    GetHttps
+    /// Removes the certificate authority of the cluster; certificates of one's own stay.
+    RemoveAuthority
+    /// Lists the devices that are paired with this node.
+    ListDevices
     /// Reads the consensus state, as applied by this node.
     GetCoordination
     /// Reads what a forced recovery on this node would keep and may lose.

@@ -8,6 +8,7 @@ mod effects;
 mod endpoints;
 mod errors;
 mod frames;
+mod https;
 mod messages;
 mod minority;
 mod panics;

@@ -18,6 +18,7 @@ use crate::{
     rpc::NodeRpc,
     serve::{
         gateway::Gateway,
+        https::Https,
         mcp::{McpKeys, McpServers},
         models::Models,
         wake::WakeOnLan,
@@ -45,6 +46,7 @@ pub(crate) struct NodeParts {
     pub(crate) jobs: Jobs,
     pub(crate) batches: Batches,
     pub(crate) gateway: Gateway,
+    pub(crate) https: Https,
     pub(crate) mcp: McpServers,
     pub(crate) mcp_keys: McpKeys,
     pub(crate) messages: Messages,

@@ -1,6 +1,7 @@
 //! Problems that only the shell knows: of the disk, the identity and the Raft group.
 
 mod disk;
+mod https;
 mod leader;
 mod panics;
 mod ports;
@@ -44,6 +45,7 @@ impl ShellProblems {
         problems.extend(snapshots::problems(&parts.content.damaged()));
         problems.extend(panics::problem(me, &parts.supervisor.recent_panics()));
         problems.extend(ports::problem(me, &parts.gateway.blocked_ports()));
+        problems.extend(https::problem(me, &parts.https.faults()));
         self.duplicate.take_if(|(_, at)| at.elapsed() >= Self::DUPLICATE_TTL);
         problems.extend(self.duplicate.iter().map(|(address, _)| {
             let text = format!("Duplicate identity at {address}");

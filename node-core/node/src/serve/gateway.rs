@@ -11,6 +11,7 @@
 //! - [`lan`] serves agents to devices without Covey, and [`entrance`] decides who gets in.
 //! - [`names`] selects the agent by the host name, and the replica by the client.
 //! - [`upload`] lets an agent refuse a body early.
+//! - [`tls`] does the same with HTTPS.
 //! - [`models`] selects the agent by the model that a request names.
 //! - [`model_filter`] refuses requests that would manage a model server.
 //! - [`mcp`] sends requests to MCP servers.
@@ -50,6 +51,7 @@ mod models;
 mod names;
 mod reports;
 mod server;
+mod tls;
 mod trace;
 mod tunnel;
 mod upload;
@@ -86,6 +88,7 @@ pub(crate) use listeners::{BlockedPort, PortClients, TcpListeners};
 pub(crate) use loopback::LoopbackListener;
 pub(crate) use mcp::McpConnection;
 pub(crate) use server::{Downstream, serve};
+pub(crate) use tls::TlsSite;
 
 /// Connections to the ports of agents; cheap to clone.
 #[derive(Clone, Debug)]

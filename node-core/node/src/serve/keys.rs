@@ -77,6 +77,11 @@ impl<S: KeyScope> KeyFile<S> {
         self.valid.borrow().iter().find(|key| key.digest == digest).cloned()
     }
 
+    /// Returns `true` if any key is valid.
+    pub(crate) fn has_keys(&self) -> bool {
+        !self.valid.borrow().is_empty()
+    }
+
     /// Waits until `key` is replaced or revoked.
     pub(crate) async fn wait_for_revocation(self, key: ClientKey<S>) {
         let mut valid = self.valid.subscribe();
@@ -130,7 +135,9 @@ impl<S: KeyScope> KeyFile<S> {
     ) -> Result<T, KeyFileError> {
         let path = self.file.lock();
         let stored = match fs::read(&*path) {
-            Ok(bytes) => serde_json::from_slice::<Vec<ClientKey<S>>>(&bytes).map_err(io::Error::from),
+            Ok(bytes) => {
+                serde_json::from_slice::<Vec<ClientKey<S>>>(&bytes).map_err(io::Error::from)
+            }
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
             Err(error) => Err(error),
         };
@@ -194,8 +201,8 @@ mod tests {
     fn revocation_is_reported_for_its_key_alone() {
         let folder = tempfile::tempdir().unwrap();
         let keys = KeyFile::open(folder.path().join("keys.json"));
-        let [first, second] = ["a", "b"]
-            .map(|text| keys.find(&keys.add(name(text), Level(0)).unwrap()).unwrap());
+        let [first, second] =
+            ["a", "b"].map(|text| keys.find(&keys.add(name(text), Level(0)).unwrap()).unwrap());
 
         keys.revoke(&first.name).unwrap();
 

@@ -55,6 +55,8 @@ impl Default for Port {
 impl Port {
     /// Port number at which nodes serve agents to the local network.
     pub const LAN: u16 = 4_703;
+    /// Port number at which nodes serve HTTPS to the local network.
+    pub const HTTPS: u16 = 4_704;
     /// Ports that the nodes themselves use. An agent must not take one: a browser that still has
     /// the panel's token for that port would send the token to the agent.
     pub(super) const RESERVED_FOR_NODES: RangeInclusive<u16> = 4_700..=4_799;

@@ -54,6 +54,11 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
             format!("{reason}."),
             "Programs have fewer rights than people. Do this in the panel or in a terminal.",
         ),
+        ErrorCode::ForbiddenToDevice { title } => (
+            "Nothing was done.",
+            format!("This device lacks the right for this: {title}."),
+            "Do this on a computer of the cluster.",
+        ),
         ErrorCode::AgentExists { name } => (
             "The agent was not started.",
             format!("An agent named {name} already exists."),

@@ -52,7 +52,7 @@ pub(super) async fn serve(method: Method, uri: Uri, headers: HeaderMap) -> Respo
 fn add_security_headers(headers: &mut HeaderMap, host: &str) {
     // In older browsers, `'self'` does not cover WebSockets.
     let policy = format!(
-        "default-src 'self'; connect-src 'self' ws://{host}; \
+        "default-src 'self'; connect-src 'self' ws://{host} wss://{host}; \
          img-src 'self' data:; object-src 'none'; base-uri 'none'; form-action 'none'; \
          frame-ancestors 'none'"
     );

@@ -28,7 +28,7 @@ use crate::base::json::to_json;
 /// screen.
 const MAX_SUBSCRIPTIONS: usize = 64;
 /// Maximum size of a client message in bytes; fits the ids of all rows on a tall screen.
-const MAX_MESSAGE_LEN: usize = 32 << 10;
+pub(super) const MAX_MESSAGE_LEN: usize = 32 << 10;
 /// Maximum number of frames waiting for the socket; a subscription computes a frame only after the
 /// queue has accepted the previous frame.
 const QUEUE_CAPACITY: usize = 16;
@@ -114,16 +114,16 @@ pub(super) fn authenticate(shared: &HttpState, headers: &HeaderMap) -> ApiResult
 async fn serve_socket(shared: Arc<HttpState>, socket: WebSocket) {
     let access_ended = shared.access_ended();
     tokio::select! {
-        () = run_socket(shared, socket) => {}
+        () = run_socket(shared.control.clone(), socket) => {}
         () = access_ended => {}
     }
 }
 
 /// Reads client messages and writes frames; back-pressure of the client pauses both.
-async fn run_socket(shared: Arc<HttpState>, mut socket: WebSocket) {
+pub(super) async fn run_socket(control: Control, mut socket: WebSocket) {
     let (frames, mut queue) = mpsc::channel(QUEUE_CAPACITY);
     let mut subscriptions =
-        SocketSubscriptions { shared, frames, tasks: JoinSet::new(), by_id: BTreeMap::new() };
+        SocketSubscriptions { control, frames, tasks: JoinSet::new(), by_id: BTreeMap::new() };
     loop {
         let frame = tokio::select! {
             incoming = socket.recv() => match incoming {
@@ -150,7 +150,7 @@ async fn run_socket(shared: Arc<HttpState>, mut socket: WebSocket) {
 
 /// Subscriptions of a socket.
 struct SocketSubscriptions {
-    shared: Arc<HttpState>,
+    control: Control,
     frames: mpsc::Sender<Frame>,
     tasks: JoinSet<()>,
     by_id: BTreeMap<u64, (AbortHandle, Viewport)>,
@@ -185,7 +185,7 @@ impl SocketSubscriptions {
             let reason = format!("more than {MAX_SUBSCRIPTIONS} subscriptions on one socket");
             return Err(ErrorCode::BadArguments { reason }.into());
         }
-        let mut subscription = self.shared.control.subscribe(id, topic, params)?;
+        let mut subscription = self.control.subscribe(id, topic, params)?;
         let viewport = subscription.viewport();
         let frames = self.frames.clone();
         let reader = self.tasks.spawn(async move {

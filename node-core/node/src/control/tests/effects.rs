@@ -4,6 +4,7 @@ mod agents;
 mod cluster;
 mod cluster_state;
 mod data;
+mod https;
 mod import;
 
 use std::{cell::RefCell, collections::BTreeSet};
@@ -46,6 +47,7 @@ async fn every_command_has_its_documented_effect() {
     agents::sessions(&otter).await;
     agents::people(&otter).await;
     agents::secrets(&otter).await;
+    https::https(&otter).await;
     import::import(&otter).await;
     import::files(&otter).await;
     data::data(&otter).await;

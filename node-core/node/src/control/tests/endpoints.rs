@@ -307,7 +307,10 @@ async fn panel_accepts_a_forwarded_port_and_shows_other_hosts_its_url() {
     let (status, page) =
         exchange(&endpoint, "GET / HTTP/1.1\r\nHost: localhost:8080\r\n", "").await;
     assert_eq!(status, 200);
-    assert!(page.contains("connect-src 'self' ws://localhost:8080;"), "{page}");
+    assert!(
+        page.contains("connect-src 'self' ws://localhost:8080 wss://localhost:8080;"),
+        "{page}"
+    );
 
     let (status, page) = exchange(&endpoint, "GET / HTTP/1.1\r\nHost: shelf.lan\r\n", "").await;
     assert_eq!(status, 403);

@@ -91,7 +91,7 @@ impl Gateway {
         serve(listener, &self.tasks, self.endpoint_rules(limits), pending(), handler).await;
     }
 
-    async fn serve_host(
+    pub(super) async fn serve_host(
         &self,
         audience: &Audience,
         request: Request,
@@ -113,7 +113,7 @@ impl Gateway {
     }
 }
 
-fn host_of(headers: &HeaderMap) -> Option<&str> {
+pub(super) fn host_of(headers: &HeaderMap) -> Option<&str> {
     headers.get(HOST)?.to_str().ok()
 }
 

@@ -6,6 +6,7 @@ use axum::{
     body::Body,
     http::{HeaderMap, HeaderName, HeaderValue, Method, Version, header, request::Parts},
 };
+use covey_types::agent::Port;
 use hyper::body::Body as _;
 
 use super::Downstream;
@@ -209,8 +210,9 @@ pub(super) fn is_from_listed_origin(
     let page = host_of(url);
     let host = header_text(header::HOST).unwrap_or_default();
     let domain = if strip_domain(host, ".local").is_some() { ".local" } else { ".localhost" };
-    let agent =
-        strip_domain(page, domain).filter(|_| scheme == "http" && port_of(page) == endpoint_port);
+    let own_scheme = if endpoint_port == Some(Port::HTTPS) { "https" } else { "http" };
+    let agent = strip_domain(page, domain)
+        .filter(|_| scheme == own_scheme && port_of(page) == endpoint_port);
     let origin = format!("{scheme}://{page}");
     let is_page = |listed: &String| {
         listed.eq_ignore_ascii_case(&origin)

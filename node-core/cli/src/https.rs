@@ -1,0 +1,163 @@
+//! Implements `covey https` and `covey device`.
+
+use std::{
+    fs,
+    io::{self, IsTerminal as _},
+    path::PathBuf,
+};
+
+use covey_node::{
+    control::{
+        AddCertificate, CreateAuthority, DeviceLink, DeviceView, GetHttps, HttpsView, ListDevices,
+        OwnCertificateView, PairDevice, RemoveAuthority, RevokeDevice,
+    },
+    serve::https::DeviceRole,
+};
+use covey_os::clock;
+use covey_types::secret::SecretValue;
+use qrcodegen::{QrCode, QrCodeEcc};
+
+use super::{
+    CliError, CliResult,
+    args::{DeviceVerb, HttpsVerb},
+    client::Client,
+    out::{Out, table},
+    text,
+};
+
+pub(super) async fn run(client: &Client, out: &Out, verb: Option<HttpsVerb>) -> CliResult<()> {
+    match verb {
+        None => client.show(out, &GetHttps {}, describe).await,
+        Some(HttpsVerb::On { domains, replace }) => {
+            client.show(out, &CreateAuthority { domains, replace }, describe).await
+        }
+        Some(HttpsVerb::Off { yes }) => {
+            let question = "All devices will have to install a new certificate. Remove this one?";
+            let is_confirmed = yes || io::stdin().is_terminal() && out.confirm(question);
+            if !is_confirmed {
+                return Err(CliError::Failed("nothing was removed; --yes confirms".to_owned()));
+            }
+            let text = "removed the certificate of the cluster; remove it from your devices too";
+            client.change(out, &RemoveAuthority {}, text).await
+        }
+        Some(HttpsVerb::Export) => {
+            let missing = "the cluster has no certificate; create one with `covey https on`";
+            let authority = client.request(&GetHttps {}).await?.authority;
+            let authority = authority.ok_or_else(|| CliError::Failed(missing.to_owned()))?;
+            out.result(&authority, || authority.pem.trim_end().to_owned());
+            Ok(())
+        }
+        Some(HttpsVerb::Add { files }) => {
+            client.show(out, &AddCertificate { pem: read_pem(&files)? }, describe_own).await
+        }
+    }
+}
+
+pub(super) async fn run_device(client: &Client, out: &Out, verb: DeviceVerb) -> CliResult<()> {
+    match verb {
+        DeviceVerb::Pair { name, role } => {
+            let describe = |DeviceLink { link, .. }: &DeviceLink| {
+                let advice = "Open this link on the device within ten minutes; it works once. The \
+                              device needs the certificate that `covey https` shows.";
+                format!("{advice}\n{}", with_qr_code(link))
+            };
+            client.show(out, &PairDevice { name, role: role.into() }, describe).await
+        }
+        DeviceVerb::Ls => client.show(out, &ListDevices {}, |devices| device_table(devices)).await,
+        DeviceVerb::Revoke { name } => {
+            let text = format!("revoked {name}");
+            client.change(out, &RevokeDevice { name }, &text).await
+        }
+    }
+}
+
+fn read_pem(files: &[PathBuf]) -> CliResult<SecretValue> {
+    let read = |path: &PathBuf| {
+        let failure = |error| CliError::Failed(format!("cannot read {}: {error}", path.display()));
+        fs::read_to_string(path).map_err(failure)
+    };
+    let texts = files.iter().map(read).collect::<CliResult<Vec<String>>>()?;
+    SecretValue::new(texts.join("\n")).map_err(|error| CliError::Usage(error.to_string()))
+}
+
+fn describe(view: &HttpsView) -> String {
+    let mut parts = vec![match &view.authority {
+        Some(authority) => format!(
+            "Certificate of the cluster: {}, for names in {}\nInstall it on a device from:\n{}\n\
+             Compare its SHA-256 fingerprint there:\n{}",
+            authority.name,
+            authority.domains.join(", "),
+            with_qr_code(&authority.link),
+            authority.fingerprint,
+        ),
+        None => "The cluster has no certificate. Create one: covey https on".to_owned(),
+    }];
+    parts.extend(view.certificates.iter().map(describe_own));
+    if !view.addresses.is_empty() {
+        parts.push(view.addresses.join("\n"));
+    }
+    if !view.uncovered.is_empty() {
+        parts.push(format!("Without a certificate here: {}", view.uncovered.join(", ")));
+    }
+    parts.join("\n\n")
+}
+
+fn describe_own(certificate: &OwnCertificateView) -> String {
+    let days = certificate.expires.since(clock::wall()).as_secs() / (24 * 60 * 60);
+    let hosts = certificate.hosts.join(", ");
+    format!("Your certificate for {hosts}: {days} days left, in the secret {}", certificate.secret)
+}
+
+fn device_table(devices: &[DeviceView]) -> String {
+    if devices.is_empty() {
+        return "No devices yet. Pair one: covey device pair phone".to_owned();
+    }
+    let row = |device: &DeviceView| {
+        let role = match device.role {
+            DeviceRole::Observer => "observer",
+            DeviceRole::Responder => "responder",
+            DeviceRole::Operator => "operator",
+        };
+        vec![device.name.to_string(), role.to_owned(), text::ago(clock::wall(), device.paired)]
+    };
+    table(&["NAME", "ROLE", ">PAIRED"], &devices.iter().map(row).collect::<Vec<_>>())
+}
+
+/// Returns a link, in a terminal below its QR code.
+fn with_qr_code(link: &str) -> String {
+    match QrCode::encode_text(link, QrCodeEcc::Low) {
+        Ok(code) if io::stdout().is_terminal() => format!("{}\n{link}", draw(&code)),
+        Ok(_) | Err(_) => link.to_owned(),
+    }
+}
+
+/// Draws two rows of modules in each line. The light modules are drawn, for a dark terminal.
+fn draw(code: &QrCode) -> String {
+    /// Light modules around the code, which scanners require.
+    const MARGIN: i32 = 4;
+
+    let positions = || -MARGIN..code.size() + MARGIN;
+    let cell = |x, y| match (code.get_module(x, y), code.get_module(x, y + 1)) {
+        (false, false) => '█',
+        (false, true) => '▀',
+        (true, false) => '▄',
+        (true, true) => ' ',
+    };
+    let line = |y| positions().map(|x| cell(x, y)).collect::<String>();
+    positions().step_by(2).map(line).collect::<Vec<_>>().join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn code_has_its_margin_and_begins_with_a_finder_pattern() {
+        let drawing = draw(&QrCode::encode_text("covey", QrCodeEcc::Low).unwrap());
+        let lines: Vec<&str> = drawing.lines().collect();
+
+        assert_eq!(lines.len(), 15);
+        assert_eq!(lines[1], "█".repeat(29));
+        assert!(lines[2].starts_with("████ ▄▄▄▄▄ █"), "{drawing}");
+    }
+}

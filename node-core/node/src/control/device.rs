@@ -1,0 +1,144 @@
+//! Commands about the devices that may open the panel of this node, and the rights of these devices.
+
+use covey_os::clock;
+use covey_types::{Name, Wall, agent::Port, certificate::Role};
+use serde::{Deserialize, Serialize};
+use tokio::task::spawn_blocking;
+use ts_rs::TS;
+
+use super::{ApiResult, COMMANDS, ConfirmationLevel, Control, ErrorCode, ListDevices};
+use crate::serve::{
+    https::{DeviceKey, DeviceRole, Devices, panel_host},
+    keys::KeyFileError,
+};
+
+/// Changes that a responder may make. Each acts on work that others have defined, so none runs a
+/// new program.
+const RESPONSES: [&str; 9] = [
+    "agent.restart",
+    "agent.resume",
+    "agent.stop",
+    "alert.acknowledge",
+    "alert.mute",
+    "alert.unmute",
+    "node.wake",
+    "person.answer",
+    "schedule.run",
+];
+
+/// Creates a link that pairs one browser with this node, within ten minutes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct PairDevice {
+    /// Name of the device, unique on this node.
+    pub name: Name,
+    pub role: DeviceRole,
+}
+
+/// Revokes a device, or its unused link; its open requests and subscriptions end.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct RevokeDevice {
+    pub name: Name,
+}
+
+/// Link that pairs a device. No later command returns it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct DeviceLink {
+    /// Address of the panel, with the code in the fragment: `https://HOST:4704/#pair=CODE`.
+    pub link: String,
+    /// End of the validity, in milliseconds since the Unix epoch.
+    pub expires: Wall,
+}
+
+/// Paired device, without its key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct DeviceView {
+    pub name: Name,
+    pub role: DeviceRole,
+    /// Time of the pairing, in milliseconds since the Unix epoch.
+    pub paired: Wall,
+}
+
+pub(super) async fn list(control: &Control, _: ListDevices) -> ApiResult<Vec<DeviceView>> {
+    let view = |key: DeviceKey| DeviceView { name: key.name, role: key.scope, paired: key.created };
+    Ok(with_devices(control, |devices| devices.keys.list()).await?.into_iter().map(view).collect())
+}
+
+pub(super) async fn pair(control: &Control, request: PairDevice) -> ApiResult<DeviceLink> {
+    let https = &control.node.parts.https;
+    https.renew().await;
+    let host = panel_host(control.node.id());
+    let certificates = https.certificates();
+    if certificates.for_host(&host, clock::wall()).is_none() {
+        let reason = if certificates.authority.is_some() {
+            "this computer has no certificate yet, and gets one when an admin is on"
+        } else {
+            "the cluster has no certificate: an admin has to turn on HTTPS first"
+        };
+        return Err(ErrorCode::BadArguments { reason: reason.to_owned() }.into());
+    }
+    let PairDevice { name, role } = request;
+    let code = with_devices(control, move |devices| devices.begin_pairing(name, role)).await?;
+    let link = format!("https://{host}:{}/#pair={code}", Port::HTTPS);
+    Ok(DeviceLink { link, expires: clock::wall() + Devices::PAIRING_TIME })
+}
+
+pub(super) async fn revoke(control: &Control, request: RevokeDevice) -> ApiResult<()> {
+    with_devices(control, move |devices| devices.revoke(&request.name)).await
+}
+
+/// Runs an operation on the devices, on a thread that may block.
+pub(super) async fn with_devices<T: Send + 'static>(
+    control: &Control,
+    operation: impl FnOnce(&Devices) -> Result<T, KeyFileError> + Send + 'static,
+) -> ApiResult<T> {
+    let devices = control.node.parts.https.devices().clone();
+    let result = spawn_blocking(move || operation(&devices)).await;
+    Ok(result.map_err(|_| ErrorCode::Stopping)??)
+}
+
+/// Checks that a device with `role` may execute `command`.
+pub(super) fn check_command(role: DeviceRole, command: &str) -> ApiResult<()> {
+    let Some(entry) = COMMANDS.iter().find(|entry| entry.name == command) else {
+        return Err(ErrorCode::UnknownCommand { command: command.to_owned() }.into());
+    };
+    let least_role = match entry.role {
+        Role::Observer if entry.tier == ConfirmationLevel::Read => Some(DeviceRole::Observer),
+        // A change that even an observer may make concerns the computer itself: its token, its
+        // devices, its membership.
+        Role::Observer | Role::Admin => None,
+        Role::Worker | Role::Operator if RESPONSES.contains(&command) => {
+            Some(DeviceRole::Responder)
+        }
+        Role::Worker | Role::Operator => Some(DeviceRole::Operator),
+    };
+    if least_role.is_some_and(|least_role| role >= least_role) {
+        Ok(())
+    } else {
+        Err(ErrorCode::ForbiddenToDevice { title: entry.title.to_owned() }.into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_role_adds_rights_and_none_controls_the_computer() {
+        let roles = [DeviceRole::Observer, DeviceRole::Responder, DeviceRole::Operator];
+        let verdicts = |command| roles.map(|role| check_command(role, command).is_ok());
+
+        assert_eq!(verdicts("agent.logs"), [true; 3]);
+        for command in RESPONSES {
+            assert_eq!(verdicts(command), [false, true, true], "{command}");
+        }
+        for command in ["agent.start", "workflow.start", "task.submit", "folder.list", "data.files"]
+        {
+            assert_eq!(verdicts(command), [false, false, true], "{command}");
+        }
+        for command in ["token.replace", "device.pair", "invite.create", "cluster.leave", "x"] {
+            assert_eq!(verdicts(command), [false; 3], "{command}");
+        }
+    }
+}

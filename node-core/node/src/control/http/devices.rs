@@ -1,0 +1,133 @@
+//! Routes of the panel for paired devices, which arrive over HTTPS.
+//!
+//! A device shows its own key. The token of the node and those of programs count for nothing here,
+//! and no route of the loopback endpoint exists here unless it is listed below.
+
+use axum::{
+    Extension, Json, Router,
+    body::Bytes,
+    extract::{
+        DefaultBodyLimit, Path, Request, State, rejection::BytesRejection, ws::WebSocketUpgrade,
+    },
+    http::{HeaderMap, StatusCode, header},
+    middleware::{self, Next},
+    response::{IntoResponse as _, Response},
+    routing::{any, get, post},
+};
+use serde_json::{Value, json};
+
+use super::{
+    super::{
+        ApiResult, Control, ErrorCode,
+        device::{check_command, with_devices},
+    },
+    MAX_BODY_LEN, guard, panel, socket,
+};
+use crate::serve::https::DeviceKey;
+
+/// Returns the routes. The listener has checked that the host is a name of this node's panel.
+pub(super) fn router(control: Control) -> Router {
+    let for_paired_devices = Router::new()
+        .route("/api/device", get(async || Json(())))
+        .route("/api/command/{name}", post(command))
+        .route("/api/subscribe", get(subscribe))
+        .route_layer(middleware::from_fn_with_state(control.clone(), until_revoked));
+    Router::new()
+        .route("/api/pair", post(pair))
+        .merge(for_paired_devices)
+        .route("/api/{*rest}", any(super::no_such_route))
+        .fallback(panel::serve)
+        .layer(DefaultBodyLimit::max(MAX_BODY_LEN))
+        .layer(middleware::from_fn_with_state(control.clone(), admit))
+        .with_state(control)
+}
+
+/// Rejects all requests while no device is paired or pairing, and always those of foreign pages.
+async fn admit(
+    State(control): State<Control>,
+    request: Request,
+    next: Next,
+) -> ApiResult<Response> {
+    if !control.node.parts.https.devices().is_panel_open() {
+        if request.uri().path().starts_with("/api/") {
+            return Err(ErrorCode::Unauthorized.into());
+        }
+        let text = "This device is not paired. Pair it in the settings of Covey on a computer.\n";
+        return Ok((StatusCode::UNAUTHORIZED, text).into_response());
+    }
+    if !is_from_own_page(request.headers()) {
+        return Err(ErrorCode::ForeignOrigin.into());
+    }
+    Ok(next.run(request).await)
+}
+
+fn is_from_own_page(headers: &HeaderMap) -> bool {
+    !headers.contains_key(header::ORIGIN)
+        || guard::single_header(headers, &header::ORIGIN)
+            .and_then(|origin| origin.strip_prefix("https://"))
+            .zip(guard::single_header(headers, &header::HOST))
+            .is_some_and(|(origin, host)| origin.eq_ignore_ascii_case(host))
+}
+
+/// Rejects a request without the key of a device, and aborts it once that key is revoked. The
+/// handler gets the [`DeviceKey`] as an extension of the request.
+async fn until_revoked(
+    State(control): State<Control>,
+    mut request: Request,
+    next: Next,
+) -> ApiResult<Response> {
+    let keys = control.node.parts.https.devices().keys.clone();
+    let key = presented_key(request.headers()).and_then(|secret| keys.find(secret));
+    let key = key.ok_or(ErrorCode::Unauthorized)?;
+    request.extensions_mut().insert(key.clone());
+    tokio::select! {
+        biased;
+        () = keys.wait_for_revocation(key) => Err(ErrorCode::Unauthorized.into()),
+        response = next.run(request) => Ok(response),
+    }
+}
+
+/// Returns the bearer token, or for a WebSocket the protocol after `covey`.
+fn presented_key(headers: &HeaderMap) -> Option<&str> {
+    guard::bearer(headers).or_else(|| {
+        let protocols = guard::single_header(headers, &header::SEC_WEBSOCKET_PROTOCOL)?;
+        protocols.strip_prefix("covey,").map(str::trim)
+    })
+}
+
+/// Exchanges the pairing code, which is the bearer token of the request, for a key.
+async fn pair(State(control): State<Control>, headers: HeaderMap) -> ApiResult<Json<Value>> {
+    let code = guard::bearer(&headers).ok_or(ErrorCode::Unauthorized)?.to_owned();
+    let key = with_devices(&control, move |devices| devices.finish_pairing(&code)).await?;
+    let key = key.ok_or(ErrorCode::Unauthorized)?;
+    Ok(Json(json!({ "key": key })))
+}
+
+async fn command(
+    State(control): State<Control>,
+    Extension(key): Extension<DeviceKey>,
+    Path(name): Path<String>,
+    body: Result<Bytes, BytesRejection>,
+) -> ApiResult<Json<Value>> {
+    check_command(key.scope, &name)?;
+    super::command(Extension(control), Path(name), body).await
+}
+
+/// Opens a socket for subscriptions, whose topics every role may read.
+async fn subscribe(
+    State(control): State<Control>,
+    Extension(key): Extension<DeviceKey>,
+    upgrade: WebSocketUpgrade,
+) -> Response {
+    let revoked = control.node.parts.https.devices().keys.clone().wait_for_revocation(key);
+    let withdrawn = control.node.parts.https.panel_withdrawn();
+    let upgrade = upgrade.protocols(["covey"]).max_message_size(socket::MAX_MESSAGE_LEN);
+    upgrade.on_upgrade(|stream| async move {
+        tokio::select! {
+            biased;
+            () = revoked => {}
+            () = withdrawn => {}
+            () = socket::run_socket(control, stream) => {}
+        }
+    })
+}

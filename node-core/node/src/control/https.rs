@@ -1,0 +1,151 @@
+//! Commands about the certificates for HTTPS. No command returns a private key.
+
+use covey_core::{Command, records::TlsAuthority};
+use covey_os::clock;
+use covey_types::{
+    Wall,
+    agent::Port,
+    secret::{SecretName, SecretValue},
+};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use super::{ApiError, ApiResult, Control, ErrorCode, GetHttps, RemoveAuthority};
+use crate::serve::https::{
+    AuthorityError, ServerCertificate, fingerprint, own_secret, panel_host, to_pem,
+};
+
+/// Creates the certificate authority of the cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct CreateAuthority {
+    /// Domains that the authority covers besides `local`, `home.arpa` and `internal`; at most 16.
+    pub domains: Vec<String>,
+    /// `true` to replace the present authority; all devices then have to install the new one.
+    pub replace: bool,
+}
+
+/// Stores a certificate of one's own as a secret. It replaces a certificate with the same first name.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct AddCertificate {
+    /// Certificate, intermediate certificates and unencrypted private key, in PEM; at most 32 KiB.
+    pub pem: SecretValue,
+}
+
+/// State of HTTPS on this node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct HttpsView {
+    pub authority: Option<AuthorityView>,
+    /// Certificates of one's own that this node can read.
+    pub certificates: Vec<OwnCertificateView>,
+    /// Addresses of the agents for which this node has a certificate; a host may begin with `*.`.
+    pub addresses: Vec<String>,
+    /// Host names of agents that are open to the local network, and have no certificate here.
+    pub uncovered: Vec<String>,
+}
+
+/// Certificate authority of the cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct AuthorityView {
+    /// Name that devices show.
+    pub name: String,
+    /// Domains beyond which the authority is not valid.
+    pub domains: Vec<String>,
+    /// Time of the creation, in milliseconds since the Unix epoch.
+    pub created: Wall,
+    /// SHA-256 hash of the certificate: 32 pairs of hexadecimal digits, separated by spaces.
+    pub fingerprint: String,
+    /// Certificate in PEM.
+    pub pem: String,
+    /// Page of this node from which a device installs the certificate.
+    pub link: String,
+}
+
+/// Certificate of one's own.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct OwnCertificateView {
+    /// Secret that holds the certificate and its key; removing it removes the certificate.
+    pub secret: SecretName,
+    pub hosts: Vec<String>,
+    /// End of the validity, in milliseconds since the Unix epoch.
+    pub expires: Wall,
+}
+
+impl OwnCertificateView {
+    fn new(secret: SecretName, certificate: &ServerCertificate) -> Self {
+        let hosts = certificate.hosts.iter().cloned().collect();
+        Self { secret, hosts, expires: certificate.expires }
+    }
+}
+
+pub(super) async fn get(control: &Control, _: GetHttps) -> ApiResult<HttpsView> {
+    let https = &control.node.parts.https;
+    https.renew().await;
+    let state = https.certificates();
+    let now = clock::wall();
+    let hosts = state.agent_hosts.iter().cloned();
+    let (covered, uncovered): (Vec<String>, Vec<String>) =
+        hosts.partition(|host| state.for_host(host, now).is_some());
+    let authority_view = |authority: &TlsAuthority| AuthorityView {
+        name: authority.name.clone(),
+        domains: authority.domains.clone(),
+        created: authority.created,
+        fingerprint: fingerprint(&authority.certificate),
+        pem: to_pem(&authority.certificate),
+        link: format!("http://{}:{}/", panel_host(control.node.id()), Port::HTTPS),
+    };
+    let own = state.own.iter().map(|(secret, own)| OwnCertificateView::new(secret.clone(), own));
+    Ok(HttpsView {
+        authority: state.authority.as_deref().map(authority_view),
+        certificates: own.collect(),
+        addresses: covered.iter().map(|host| format!("https://{host}:{}", Port::HTTPS)).collect(),
+        uncovered,
+    })
+}
+
+pub(super) async fn create(control: &Control, request: CreateAuthority) -> ApiResult<HttpsView> {
+    control.node.parts.https.create_authority(&request.domains, request.replace).await?;
+    get(control, GetHttps {}).await
+}
+
+pub(super) async fn remove(control: &Control, _: RemoveAuthority) -> ApiResult<()> {
+    control.execute(Command::SetTlsAuthority { authority: None }).await?;
+    control.node.parts.https.renew().await;
+    Ok(())
+}
+
+pub(super) async fn add(
+    control: &Control,
+    request: AddCertificate,
+) -> ApiResult<OwnCertificateView> {
+    let invalid = |reason: String| ErrorCode::BadArguments { reason };
+    let certificate = ServerCertificate::from_pem(request.pem.reveal())
+        .map_err(|error| invalid(error.to_string()))?;
+    // An old file must not replace the certificate that works.
+    if certificate.expires <= clock::wall() {
+        return Err(invalid("the certificate has expired".to_owned()).into());
+    }
+    let name = own_secret(&certificate)
+        .ok_or_else(|| invalid("the first host name of the certificate is too long".to_owned()))?;
+    let view = OwnCertificateView::new(name.clone(), &certificate);
+    control.execute(Command::SetSecret { name, value: request.pem, audience: None }).await?;
+    control.node.parts.https.renew().await;
+    Ok(view)
+}
+
+impl From<AuthorityError> for ApiError {
+    fn from(error: AuthorityError) -> Self {
+        let reason = error.to_string();
+        match error {
+            AuthorityError::Node(error) => error.into(),
+            AuthorityError::Domain(_) | AuthorityError::TooManyDomains | AuthorityError::Exists => {
+                ErrorCode::BadArguments { reason }.into()
+            }
+            AuthorityError::Clock
+            | AuthorityError::Write(_)
+            | AuthorityError::Signing(_)
+            | AuthorityError::Entropy(_) => ErrorCode::Unavailable { reason }.into(),
+        }
+    }
+}

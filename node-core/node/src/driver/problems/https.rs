@@ -1,0 +1,14 @@
+//! Faults of HTTPS on this node.
+
+use covey_core::problems::{ProblemKind, ProblemView, Remedy};
+use covey_types::{NodeId, alert::Subject};
+
+/// Returns one problem for all `faults`, which are sentences.
+pub(super) fn problem(me: NodeId, faults: &[String]) -> Option<ProblemView> {
+    if faults.is_empty() {
+        return None;
+    }
+    let text = "HTTPS on this computer needs attention";
+    let problem = ProblemView::new(ProblemKind::HttpsFailing, Subject::Node(me), text);
+    Some(problem.detail(faults.join(" ")).remedy(Remedy::view_https()))
+}

@@ -1,0 +1,195 @@
+//! Certificates that this node shows, and the choice among them.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
+
+use covey_core::records::TlsAuthority;
+use covey_types::{Wall, secret::SecretName};
+use rustls::{
+    crypto::ring,
+    pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, UnixTime, pem::PemObject as _},
+    sign::CertifiedKey,
+};
+use webpki::{EndEntityCert, KeyUsage};
+
+use super::{authority::IssuedCertificate, hosts::is_reserved};
+
+/// Start and end of the name of a secret that holds a person's certificate with its key.
+const SECRET_PREFIX: &str = "https/";
+const SECRET_SUFFIX: &str = "/CERTIFICATE";
+
+/// Certificate chain with its key.
+#[derive(Clone, Debug)]
+pub(crate) struct ServerCertificate {
+    /// Names of the first certificate, in lower case; a name may begin with `*.`.
+    pub(crate) hosts: BTreeSet<String>,
+    pub(crate) expires: Wall,
+    pub(super) key: Arc<CertifiedKey>,
+}
+
+/// Reason why a text is no usable certificate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum CertificateError {
+    /// The text has no certificate, or a malformed one.
+    #[error("the text contains no readable certificate in the PEM format")]
+    NoCertificate,
+    /// The text has no key, or an encrypted one.
+    #[error("the text contains no private key in the PEM format, or one with a passphrase")]
+    NoKey,
+    /// The key is of a different certificate, or of an unsupported kind.
+    #[error("the key does not belong to the first certificate, or is not RSA, ECDSA or Ed25519")]
+    WrongKey,
+    /// The certificate has no subject alternative name, without which browsers refuse it.
+    #[error("the first certificate names no host")]
+    NoHost,
+}
+
+/// State of HTTPS on this node.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Certificates {
+    pub(crate) authority: Option<Arc<TlsAuthority>>,
+    /// Certificate that an admin has issued to this node under the present authority.
+    pub(crate) issued: Option<ServerCertificate>,
+    /// Certificates of people that this node can read, by their secrets.
+    pub(crate) own: BTreeMap<SecretName, ServerCertificate>,
+    /// Names of the agents that are open to the local network.
+    pub(crate) agent_hosts: BTreeSet<String>,
+    /// Faults that need a person, as sentences.
+    pub(super) faults: Vec<String>,
+}
+
+impl ServerCertificate {
+    /// Parses a chain and its key, in any order of the two.
+    pub(crate) fn from_pem(text: &str) -> Result<Self, CertificateError> {
+        let chain = CertificateDer::pem_slice_iter(text.as_bytes()).collect::<Result<Vec<_>, _>>();
+        let chain = chain.ok().filter(|chain| !chain.is_empty());
+        let chain = chain.ok_or(CertificateError::NoCertificate)?;
+        let key = PrivateKeyDer::from_pem_slice(text.as_bytes());
+        Self::new(chain, key.map_err(|_| CertificateError::NoKey)?)
+    }
+
+    pub(super) fn from_issued(issued: &IssuedCertificate) -> Result<Self, CertificateError> {
+        let key = PrivatePkcs8KeyDer::from(issued.key.clone());
+        Self::new(vec![issued.certificate.clone().into()], key.into())
+    }
+
+    fn new(
+        chain: Vec<CertificateDer<'static>>,
+        key: PrivateKeyDer<'static>,
+    ) -> Result<Self, CertificateError> {
+        let (hosts, expires) =
+            chain.first().and_then(read).ok_or(CertificateError::NoCertificate)?;
+        if hosts.is_empty() {
+            return Err(CertificateError::NoHost);
+        }
+        let key = CertifiedKey::from_der(chain, key, &ring::default_provider());
+        Ok(Self { hosts, expires, key: Arc::new(key.map_err(|_| CertificateError::WrongKey)?) })
+    }
+
+    /// Returns `true` if the certificate names `host`, which is in lower case. A wildcard stands for
+    /// one label (RFC 9525, section 6.3).
+    fn covers(&self, host: &str) -> bool {
+        self.hosts.contains(host)
+            || host
+                .split_once('.')
+                .is_some_and(|(_, rest)| self.hosts.contains(&format!("*.{rest}")))
+    }
+}
+
+impl Certificates {
+    /// Returns `true` if the cluster uses HTTPS.
+    pub(super) fn is_set_up(&self) -> bool {
+        self.authority.is_some() || !self.own.is_empty()
+    }
+
+    /// Returns the certificate for `host`: that of a person which lasts longest, or else the issued
+    /// one. An expired certificate comes last. Operators can read the keys of people's certificates,
+    /// so a panel never uses one.
+    pub(crate) fn for_host(&self, host: &str, now: Wall) -> Option<&ServerCertificate> {
+        let own = self.own.values().filter(|own| own.covers(host) && !is_reserved(host));
+        let own = own.max_by_key(|own| own.expires);
+        let issued = self.issued.as_ref().filter(|issued| issued.covers(host));
+        own.filter(|own| own.expires > now).or(issued).or(own)
+    }
+}
+
+/// Returns the secret for a person's certificate. The name follows from the first host, so a renewed
+/// certificate replaces the former one. `None` if that host is too long for a name.
+pub(crate) fn own_secret(certificate: &ServerCertificate) -> Option<SecretName> {
+    let host = certificate.hosts.first()?.replace('*', "wildcard");
+    SecretName::new(&format!("{SECRET_PREFIX}{host}{SECRET_SUFFIX}")).ok()
+}
+
+/// Returns `true` for the secret of a person's certificate.
+pub(super) fn is_own_secret(name: &SecretName) -> bool {
+    name.as_str().starts_with(SECRET_PREFIX) && name.as_str().ends_with(SECRET_SUFFIX)
+}
+
+/// Returns the host names and the end of the validity of a certificate.
+fn read(certificate: &CertificateDer<'_>) -> Option<(BTreeSet<String>, Wall)> {
+    let certificate = EndEntityCert::try_from(certificate).ok()?;
+    let hosts = certificate.valid_dns_names().map(str::to_ascii_lowercase).collect();
+    // The library reveals the end of the validity only in the error for a later time.
+    let end_of_time = UnixTime::since_unix_epoch(Duration::MAX);
+    let usage = KeyUsage::server_auth();
+    let error =
+        certificate.verify_for_usage(&[], &[], &[], end_of_time, usage, None, None).err()?;
+    let webpki::Error::CertExpired { not_after, .. } = error else { return None };
+    Some((hosts, Wall(not_after.as_secs().saturating_mul(1_000))))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{
+        super::authority::{DAY, create, issue, to_pem},
+        *,
+    };
+
+    const NOW: Wall = Wall(1_800_000_000_000);
+
+    #[test]
+    fn chain_and_key_are_read_in_any_order_and_must_match() {
+        let [chain, key] = pem_for("*.example.org", NOW);
+        let [_, foreign_key] = pem_for("*.example.org", NOW);
+        let parse = |parts: &[&str]| ServerCertificate::from_pem(&parts.concat());
+
+        let certificate = parse(&[&key, &chain]).unwrap();
+
+        assert_eq!(certificate.expires, NOW + DAY * 60);
+        let secret = own_secret(&certificate).unwrap();
+        assert_eq!(secret.as_str(), "https/wildcard.example.org/CERTIFICATE");
+        assert!(is_own_secret(&secret));
+        assert_eq!(parse(&[&chain, &foreign_key]).unwrap_err(), CertificateError::WrongKey);
+        assert_eq!(parse(&[&chain]).unwrap_err(), CertificateError::NoKey);
+        assert_eq!(parse(&[&key]).unwrap_err(), CertificateError::NoCertificate);
+    }
+
+    #[test]
+    fn own_certificate_wins_until_it_expires_and_never_for_a_panel() {
+        let parse = |host, at| ServerCertificate::from_pem(&pem_for(host, at).concat()).unwrap();
+        let own = parse("*.home.arpa", NOW);
+        let issued = parse("cal.home.arpa", NOW + DAY * 30);
+        let [own_end, issued_end] = [own.expires, issued.expires];
+        let certificates = Certificates {
+            own: [(own_secret(&own).unwrap(), own)].into(),
+            issued: Some(issued),
+            ..Certificates::default()
+        };
+        let choice = |host, at| certificates.for_host(host, at).map(|chosen| chosen.expires);
+
+        assert_eq!(choice("cal.home.arpa", NOW), Some(own_end));
+        assert_eq!(choice("cal.home.arpa", own_end + DAY), Some(issued_end));
+        assert_eq!(choice("a.b.home.arpa", NOW), None);
+        assert_eq!(choice("covey-0101010101010101.home.arpa", NOW), None);
+    }
+
+    /// Returns a certificate and its key.
+    fn pem_for(host: &str, now: Wall) -> [String; 2] {
+        let (authority, key) = create(7, &[], now).unwrap();
+        let issued = issue(&authority, &key, [host.to_owned()].into(), now).unwrap();
+        [to_pem(&issued.certificate), to_pem(&issued.key).replace("CERTIFICATE", "PRIVATE KEY")]
+    }
+}

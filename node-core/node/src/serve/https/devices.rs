@@ -1,0 +1,136 @@
+//! Browsers on other devices that may open the panel of this node, and their pairing.
+
+use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
+
+use covey_os::entropy;
+use covey_types::{Name, ids::hex};
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use tokio::time::Instant;
+use ts_rs::TS;
+
+use crate::serve::keys::{ClientKey, KeyFile, KeyFileError, KeyScope};
+
+/// Rights of a paired device. The role of its computer limits them further.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum DeviceRole {
+    /// Reads the state of the cluster and the logs of agents.
+    Observer,
+    /// Also answers questions and alerts, and stops and starts agents that exist.
+    Responder,
+    /// Also does all that an operator may, which includes running programs.
+    Operator,
+}
+
+impl KeyScope for DeviceRole {
+    const HOLDER: &'static str = "device";
+}
+
+/// Key of a paired device.
+pub(crate) type DeviceKey = ClientKey<DeviceRole>;
+
+/// Paired devices, and open pairings; cheap to clone.
+#[derive(Clone, Debug)]
+pub(crate) struct Devices {
+    pub(crate) keys: KeyFile<DeviceRole>,
+    /// Open pairings by the name of the device; a restart ends them.
+    pairings: Arc<Mutex<BTreeMap<Name, DevicePairing>>>,
+}
+
+#[derive(Debug)]
+struct DevicePairing {
+    /// Hash of the code; hashes are compared in constant time.
+    digest: blake3::Hash,
+    role: DeviceRole,
+    ends: Instant,
+}
+
+impl Devices {
+    /// Lifetime of a pairing code; long enough to install the certificate first.
+    pub(crate) const PAIRING_TIME: Duration = Duration::from_mins(10);
+
+    pub(super) fn open(path: PathBuf) -> Self {
+        Self { keys: KeyFile::open(path), pairings: Arc::default() }
+    }
+
+    /// Returns `true` if a device is paired, or may pair now.
+    pub(crate) fn is_panel_open(&self) -> bool {
+        let now = Instant::now();
+        self.keys.has_keys() || self.pairings.lock().values().any(|pairing| pairing.ends > now)
+    }
+
+    /// Opens a pairing, and returns its code. An earlier code for this name becomes void. Blocks on
+    /// the disk.
+    pub(crate) fn begin_pairing(
+        &self,
+        name: Name,
+        role: DeviceRole,
+    ) -> Result<String, KeyFileError> {
+        if self.keys.list()?.iter().any(|key| key.name == name) {
+            return Err(KeyFileError::Exists(DeviceRole::HOLDER, name));
+        }
+        let code = hex(&entropy::bytes::<16>()?);
+        let now = Instant::now();
+        let digest = blake3::hash(code.as_bytes());
+        let mut pairings = self.pairings.lock();
+        pairings.retain(|_, pairing| pairing.ends > now);
+        pairings.insert(name, DevicePairing { digest, role, ends: now + Self::PAIRING_TIME });
+        Ok(code)
+    }
+
+    /// Consumes a code, and returns the secret key of the device; `None` for an invalid code. Blocks
+    /// on the disk if the code is valid.
+    pub(crate) fn finish_pairing(&self, code: &str) -> Result<Option<String>, KeyFileError> {
+        let digest = blake3::hash(code.as_bytes());
+        // The lock is held to the end, so that a revocation finds either the code or the key.
+        let mut pairings = self.pairings.lock();
+        let now = Instant::now();
+        let found = pairings.iter().find(|(_, open)| open.digest == digest && open.ends > now);
+        let Some((name, role)) = found.map(|(name, open)| (name.clone(), open.role)) else {
+            return Ok(None);
+        };
+        let key = self.keys.add(name.clone(), role)?;
+        pairings.remove(&name);
+        tracing::info!(device = %name, ?role, "device paired");
+        Ok(Some(key))
+    }
+
+    /// Deletes the key of a device, or its open pairing. Blocks on the disk.
+    pub(crate) fn revoke(&self, name: &Name) -> Result<(), KeyFileError> {
+        let was_pairing = self.pairings.lock().remove(name).is_some();
+        match self.keys.revoke(name) {
+            Err(KeyFileError::Unknown(..)) if was_pairing => Ok(()),
+            result => result,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::advance;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn code_pairs_once_and_only_in_time() {
+        let folder = tempfile::tempdir().unwrap();
+        let devices = Devices::open(folder.path().join("devices.json"));
+        let name = |text| Name::new(text).unwrap();
+        let begin = |text| devices.begin_pairing(name(text), DeviceRole::Responder);
+        let finish = |code: &str| devices.finish_pairing(code).unwrap();
+        assert!(!devices.is_panel_open());
+
+        let late = begin("tablet").unwrap();
+        advance(Devices::PAIRING_TIME).await;
+        assert!(!devices.is_panel_open());
+        assert_eq!(finish(&late), None);
+        let [withdrawn, replaced, code] = ["tv", "phone", "phone"].map(|text| begin(text).unwrap());
+        devices.revoke(&name("tv")).unwrap();
+        let key = finish(&code).unwrap();
+
+        assert_eq!(devices.keys.find(&key).unwrap().scope, DeviceRole::Responder);
+        assert_eq!([finish(&code), finish(&replaced), finish(&withdrawn)], [None, None, None]);
+        assert!(matches!(begin("phone"), Err(KeyFileError::Exists(..))));
+    }
+}

@@ -1,0 +1,124 @@
+//! Host names in the certificates that admins issue.
+
+use std::collections::BTreeSet;
+
+use covey_core::{Node, records::SharedValue};
+use covey_types::{
+    NodeId,
+    agent::{Port, PortReach},
+    certificate::Role,
+    ids::hex,
+};
+
+/// Domains that the internet does not resolve: RFC 6762, RFC 8375, and the reservation by ICANN in
+/// 2024. Every authority covers them, and the panel has a name in each.
+pub(super) const PRIVATE_DOMAINS: [&str; 3] = ["local", "home.arpa", "internal"];
+/// Start of the first label of a panel's name.
+const PANEL_PREFIX: &str = "covey-";
+/// Bytes of the node id in the name of a panel. With fewer, a member could search for a key that
+/// gives it the name of a different member.
+const PANEL_ID_LEN: usize = 8;
+/// Maximum number of names of agents in a certificate. At 253 bytes each, the certificate stays
+/// below the 64 KiB that clients accept.
+const MAX_AGENT_HOSTS: usize = 200;
+
+/// Returns the first label of the names of a member's panel.
+pub(super) fn panel_label(node: NodeId) -> String {
+    format!("{PANEL_PREFIX}{}", hex(node.0.get(..PANEL_ID_LEN).unwrap_or_default()))
+}
+
+/// Returns the name of a member's panel in multicast DNS.
+pub(crate) fn panel_host(node: NodeId) -> String {
+    format!("{}.local", panel_label(node))
+}
+
+/// Returns `true` if `host` is a name of the panel of `node`.
+pub(super) fn is_panel_of(node: NodeId, host: &str) -> bool {
+    host.starts_with(PANEL_PREFIX)
+        && host.split_once('.').is_some_and(|(label, domain)| {
+            label == panel_label(node) && PRIVATE_DOMAINS.contains(&domain)
+        })
+}
+
+/// Returns `true` if `host`, in lower case, is a name of some member's panel, or a wildcard that
+/// covers such names.
+pub(super) fn is_reserved(host: &str) -> bool {
+    let is_panel = |label: &str| {
+        label.strip_prefix(PANEL_PREFIX).is_some_and(|id| {
+            id.len() == 2 * PANEL_ID_LEN && id.bytes().all(|byte| byte.is_ascii_hexdigit())
+        })
+    };
+    host.split_once('.').is_some_and(|(label, domain)| {
+        (label == "*" || is_panel(label)) && PRIVATE_DOMAINS.contains(&domain)
+    })
+}
+
+/// Returns `true` for a name in lower case that a certificate may contain (RFC 1123, section 2.1).
+pub(super) fn is_dns_name(name: &str) -> bool {
+    let is_label = |label: &str| {
+        let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
+        (1..=63).contains(&label.len())
+            && label.chars().all(is_allowed)
+            && label.trim_matches('-') == label
+    };
+    name.len() <= 253 && name.split('.').all(is_label)
+}
+
+/// Returns the host names of the agents that are open to the local network.
+pub(super) fn agent_hosts(node: &Node) -> BTreeSet<String> {
+    let mut hosts = BTreeSet::new();
+    for (_, value) in node.shared().iter() {
+        if let SharedValue::Spec(spec) = value
+            && let Some(port) = Port::first_http(&spec.ports)
+            && port.reach == PortReach::Lan
+        {
+            hosts.insert(format!("{}.local", spec.name));
+            hosts.extend(port.hosts.iter().cloned());
+        }
+    }
+    hosts
+}
+
+/// Returns the names that `member` gets in its certificate, by the state of `node`.
+pub(super) fn hosts_of(node: &Node, member: NodeId, domains: &[String]) -> BTreeSet<String> {
+    let serves_agents = node.members().any(|(id, role, _)| id == member && role >= Role::Worker);
+    select(member, if serves_agents { agent_hosts(node) } else { BTreeSet::new() }, domains)
+}
+
+/// Returns the names of the panel of `member`, and those of `agent_hosts` that an authority for
+/// `domains` may sign. A single name beyond its constraints would void the whole certificate.
+fn select(member: NodeId, agent_hosts: BTreeSet<String>, domains: &[String]) -> BTreeSet<String> {
+    let may_sign = |host: &String| {
+        let name = host.strip_prefix("*.").unwrap_or(host);
+        let is_within = |domain: &String| {
+            let labels = name.strip_suffix(domain.as_str());
+            labels.is_some_and(|labels| labels.is_empty() || labels.ends_with('.'))
+        };
+        is_dns_name(name) && !is_reserved(host) && domains.iter().any(is_within)
+    };
+    let label = panel_label(member);
+    let panel_hosts = PRIVATE_DOMAINS.map(|domain| format!("{label}.{domain}"));
+    agent_hosts.into_iter().filter(may_sign).take(MAX_AGENT_HOSTS).chain(panel_hosts).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn agent_gets_no_name_of_a_panel_and_none_beyond_the_domains() {
+        let [member, victim] = [1, 2].map(|byte| NodeId([byte; 32]));
+        let domains = ["local", "home.arpa", "example.org"].map(str::to_owned);
+        let signed = ["photos.local", "example.org", "*.example.org", "*.shop.home.arpa"];
+        let victim_host = panel_host(victim);
+        let refused =
+            [victim_host.as_str(), "*.home.arpa", "bank.com", "myexample.org", "lab/db.local"];
+
+        let asked = signed.iter().chain(&refused).map(|host| (*host).to_owned()).collect();
+        let hosts = select(member, asked, &domains);
+
+        assert!(signed.iter().all(|host| hosts.contains(*host)), "{hosts:?}");
+        assert!(!refused.iter().any(|host| hosts.contains(*host)), "{hosts:?}");
+        assert!(hosts.contains("covey-0101010101010101.local"), "{hosts:?}");
+    }
+}

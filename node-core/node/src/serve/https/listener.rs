@@ -1,0 +1,160 @@
+//! Port for HTTPS: open while the cluster has a certificate and this computer is at home.
+
+use std::{net::Ipv4Addr, sync::Arc, time::Duration};
+
+use axum::{Router, http::StatusCode, response::Response};
+use covey_os::{clock, task::Task};
+use covey_types::{Name, agent::Port};
+use rustls::{
+    ServerConfig,
+    crypto::ring,
+    server::{ClientHello, ResolvesServerCert},
+    sign::CertifiedKey,
+};
+use tokio::{net::TcpListener, sync::watch, time::sleep};
+
+use super::{
+    Certificates, Https,
+    hosts::{is_panel_of, panel_label},
+    setup_page,
+};
+use crate::{
+    base::Base,
+    serve::gateway::{Gateway, TlsSite},
+};
+
+/// Interval between attempts to listen while another program uses the port.
+const BIND_INTERVAL: Duration = Duration::from_secs(10);
+
+/// Keeps the panel on offer until it is dropped. The routes keep the node running.
+#[derive(Debug)]
+pub(crate) struct PanelOffer(watch::Sender<Option<Router>>);
+
+/// Chooses the certificate by the name that a client states (RFC 6066, section 3).
+#[derive(Debug)]
+struct CertificateChoice(watch::Receiver<Certificates>);
+
+/// Starts and stops the server, and the announcement of this computer's name.
+pub(super) async fn run(base: Base, (https, gateway): (Https, Gateway)) {
+    let mut certificates = https.certificates.subscribe();
+    let mut homes = gateway.homes();
+    let mut server: Option<Task> = None;
+    let mut announcer: Option<Task> = None;
+    loop {
+        let is_at_home = !homes.borrow_and_update().is_empty();
+        let is_set_up = certificates.borrow_and_update().is_set_up();
+        if !is_at_home || !is_set_up {
+            server = None;
+            *https.port_fault.lock() = None;
+        } else if server.is_none() {
+            let state = (https.clone(), gateway.clone());
+            let task = base.supervisor.supervise("HTTPS server", move || serve(state.clone()));
+            server = Some(Task::spawn(task));
+        }
+        if !is_at_home || !https.has_authority() {
+            announcer = None;
+        } else if announcer.is_none() {
+            let state = base.clone();
+            let task = base.supervisor.supervise("panel name", move || announce(state.clone()));
+            announcer = Some(Task::spawn(task));
+        }
+        // This task owns both senders, so neither channel closes.
+        tokio::select! {
+            _ = certificates.changed() => {}
+            _ = homes.changed() => {}
+        }
+    }
+}
+
+async fn announce(base: Base) {
+    if let Ok(name) = Name::new(&panel_label(base.id)) {
+        base.net.announce(&name, Port::HTTPS).await;
+    }
+    std::future::pending::<()>().await;
+}
+
+async fn serve((https, gateway): (Https, Gateway)) {
+    let (listener, config) = loop {
+        let config = server_config(&https).map_err(|error| error.to_string());
+        let listener = TcpListener::bind((Ipv4Addr::UNSPECIFIED, Port::HTTPS)).await;
+        match (listener.map_err(|error| error.to_string()), config) {
+            (Ok(listener), Ok(config)) => break (listener, config),
+            (Err(reason), _) | (_, Err(reason)) => {
+                let fault = format!("Port {} cannot be opened: {reason}.", Port::HTTPS);
+                *https.port_fault.lock() = Some(fault);
+            }
+        }
+        sleep(BIND_INTERVAL).await;
+    };
+    *https.port_fault.lock() = None;
+    gateway.serve_tls(listener, Arc::new(config).into(), https).await;
+}
+
+fn server_config(https: &Https) -> Result<ServerConfig, rustls::Error> {
+    let mut config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        .with_safe_default_protocol_versions()?
+        .with_no_client_auth()
+        .with_cert_resolver(Arc::new(CertificateChoice(https.certificates.subscribe())));
+    // A connection from the LAN carries one request at a time, so a browser is faster with its six
+    // connections of HTTP/1.1. Clients of gRPC offer HTTP/2 alone.
+    config.alpn_protocols = vec![b"http/1.1".to_vec(), b"h2".to_vec()];
+    Ok(config)
+}
+
+impl Https {
+    /// Serves `routes` under the names of this node's panel.
+    pub(crate) fn offer_panel(&self, routes: Router) -> PanelOffer {
+        self.panel.send_replace(Some(routes));
+        PanelOffer(self.panel.clone())
+    }
+
+    /// Returns a future that completes when the panel is no longer offered, or has no authority.
+    pub(crate) fn panel_withdrawn(&self) -> impl Future<Output = ()> + Send + use<> {
+        let mut panel = self.panel.subscribe();
+        let mut certificates = self.certificates.subscribe();
+        async move {
+            // An error means that the node has stopped.
+            let is_withdrawn = async { panel.wait_for(Option::is_none).await.is_ok() };
+            let lacks_authority =
+                async { certificates.wait_for(|state| state.authority.is_none()).await.is_ok() };
+            tokio::select! {
+                _ = is_withdrawn => {}
+                _ = lacks_authority => {}
+            }
+        }
+    }
+
+    fn has_authority(&self) -> bool {
+        self.certificates.borrow().authority.is_some()
+    }
+}
+
+impl TlsSite for Https {
+    fn routes_for(&self, host: &str) -> Option<Router> {
+        if !is_panel_of(self.id, host) {
+            return None;
+        }
+        let routes = self.panel.borrow().clone().filter(|_| self.has_authority());
+        let unavailable = async || StatusCode::SERVICE_UNAVAILABLE;
+        Some(routes.unwrap_or_else(|| Router::new().fallback(unavailable)))
+    }
+
+    fn plain_response(&self, path: &str) -> Response {
+        setup_page::respond(path, self.certificates.borrow().authority.as_deref())
+    }
+}
+
+impl ResolvesServerCert for CertificateChoice {
+    fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
+        let state = self.0.borrow();
+        let chosen = hello.server_name().and_then(|host| state.for_host(host, clock::wall()));
+        // With a certificate for other names, a browser explains the fault; without one it cannot.
+        chosen.or(state.issued.as_ref()).map(|certificate| Arc::clone(&certificate.key))
+    }
+}
+
+impl Drop for PanelOffer {
+    fn drop(&mut self) {
+        self.0.send_replace(None);
+    }
+}
