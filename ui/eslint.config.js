@@ -14,6 +14,7 @@ const features = [
   "agents",
   "assistants",
   "conflicts",
+  "devices",
   "doctor",
   "events",
   "frame",

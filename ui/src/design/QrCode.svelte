@@ -5,6 +5,7 @@
   import Button from "./Button.svelte";
   import Popover from "./Popover.svelte";
   import { qrCode } from "./qr";
+  import QrImage from "./QrImage.svelte";
 
   type Props = {
     link: string;
@@ -16,12 +17,9 @@
   const { link, what, hint }: Props = $props();
 
   const code = $derived(qrCode(link));
-  /** Free modules around the code, which scanners require. */
-  const MARGIN = 4;
 </script>
 
 {#if code}
-  {@const size = code.size + 2 * MARGIN}
   <Popover label="QR code of {what}">
     {#snippet trigger({ open, opened })}
       <Button
@@ -35,31 +33,13 @@
       >
     {/snippet}
     {#snippet body()}
-      <svg
-        viewBox="{-MARGIN} {-MARGIN} {size} {size}"
-        role="img"
-        aria-label="QR code of {what}"
-        shape-rendering="crispEdges"
-      >
-        <path d={code.path} />
-      </svg>
+      <QrImage {link} {what} />
       <p>{hint}</p>
     {/snippet}
   </Popover>
 {/if}
 
 <style>
-  /* Scanners expect dark modules on a light ground, in every theme. */
-  svg {
-    display: block;
-    width: var(--size-card);
-    max-width: 100%;
-    margin: 0 auto;
-    forced-color-adjust: none;
-    background: var(--color-code-ground);
-    fill: var(--color-code-module);
-  }
-
   p {
     max-width: var(--size-card);
     margin: var(--space-3) auto 0;

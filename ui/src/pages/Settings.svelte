@@ -21,6 +21,7 @@
 
   import Appearance from "./Appearance.svelte";
   import DeveloperTools from "./DeveloperTools.svelte";
+  import DeviceSettings from "./DeviceSettings.svelte";
   import NotificationSettings from "./NotificationSettings.svelte";
   import SettingsHistory from "./SettingsHistory.svelte";
   import Shortcuts from "./Shortcuts.svelte";
@@ -33,6 +34,7 @@
     { value: "secrets", label: "Secrets" },
     { value: "data", label: "Data and history" },
     { value: "network", label: "Network" },
+    { value: "devices", label: "Devices" },
     { value: "keyboard", label: "Keyboard" },
     { value: "changes", label: "Changes" },
     { value: "about", label: "About" },
@@ -122,6 +124,8 @@
       />
     {:else if tab.value === "secrets"}
       <Secrets />
+    {:else if tab.value === "devices"}
+      <DeviceSettings />
     {:else if tab.value === "keyboard"}
       <Shortcuts />
     {:else if tab.value === "changes"}

@@ -6,7 +6,7 @@
   const { address, tabindex }: Props = $props();
 </script>
 
-{#if address.url.startsWith("http:")}
+{#if address.url.startsWith("http")}
   <a
     class="clip"
     href={address.url}

@@ -2,7 +2,7 @@
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import { ago } from "$lib/format/time";
-  import type { LinkState } from "$lib/state/link.svelte";
+  import { isOnOtherDevice, type LinkState } from "$lib/state/link.svelte";
 
   type Props = {
     link: LinkState;
@@ -35,11 +35,18 @@
   </div>
 {:else if link.kind === "refused"}
   <div class="banner" role="alert">
-    <p>
-      <strong>Access token missing or invalid.</strong>
-      It may have been replaced. Reload this page if another tab is still connected; otherwise open Covey
-      again on its computer.
-    </p>
+    {#if isOnOtherDevice()}
+      <p>
+        <strong>This device is not paired.</strong>
+        On the computer, open Settings, then Devices, and scan a new code.
+      </p>
+    {:else}
+      <p>
+        <strong>Access token missing or invalid.</strong>
+        It may have been replaced. Reload this page if another tab is still connected; otherwise open
+        Covey again on its computer.
+      </p>
+    {/if}
   </div>
 {/if}
 

@@ -10,6 +10,7 @@ import type {
   RestartPolicy,
   Runtime,
 } from "$lib/ipc/bindings";
+import { isOnOtherDevice } from "$lib/ipc/device";
 
 import { memory, pluralize } from "./number";
 import { coarseSpan, span } from "./time";
@@ -131,6 +132,12 @@ export function addressOf(
   port?: string,
 ): AgentAddress | undefined {
   if (ports.length === 0) return undefined;
+  // Names under `localhost` lead nowhere on a paired device.
+  if (port === undefined && isOnOtherDevice()) {
+    if (ports.find(({ protocol }) => protocol !== "tcp")?.reach !== "lan") return undefined;
+    const host = `${replica_of ?? id}.local:${location.port}`;
+    return { host, url: `https://${host}` };
+  }
   if (ports.every(({ protocol }) => protocol === "tcp")) {
     const host = `localhost:${ports[0]?.number ?? ""}`;
     return { host, url: host };
@@ -144,7 +151,7 @@ export function webPageOf(
   agent: Pick<AgentView, "id" | "replica_of" | "runtime" | "ports">,
 ): string | undefined {
   const url = addressOf(agent)?.url;
-  return url?.startsWith("http:") && !servesMcp(agent) ? url : undefined;
+  return url?.startsWith("http") && !servesMcp(agent) ? url : undefined;
 }
 
 /** Port at which computers serve agents to their network. */

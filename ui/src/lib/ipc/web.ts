@@ -1,7 +1,7 @@
 // Back end of a browser: commands by POST, frames over one WebSocket.
 
 import { type Backend, CommandFault, isRecord, type LinkState, SILENCE_MS } from "./backend";
-import { createNodeCheck } from "./proof";
+import { createNodeCheck, type Responder } from "./proof";
 import type { CommandName, Commands, Frame } from "./protocol";
 
 type Reader = {
@@ -66,7 +66,8 @@ const LONG_COMMANDS: readonly CommandName[] = [
 export const timeoutOf = (name: CommandName): number =>
   LONG_COMMANDS.includes(name) ? LONG_COMMAND_TIMEOUT_MS : COMMAND_TIMEOUT_MS;
 
-export function webBackend(initialToken: string): Backend {
+/** Creates the back end. A paired device passes its key, and its own check of the node. */
+export function webBackend(initialToken: string, deviceCheck?: () => Promise<Responder>): Backend {
   let token = initialToken;
   const subscriptions = new Map<number, Reader>();
   const listeners = new Set<(state: LinkState) => void>();
@@ -78,7 +79,7 @@ export function webBackend(initialToken: string): Backend {
   let lastFrameAt = 0;
   /** True while the page closes and sends its last requests. */
   let isPageClosing = false;
-  let checkResponder = createNodeCheck(token);
+  let checkResponder = deviceCheck ?? createNodeCheck(token);
 
   const setState = (next: LinkState): void => {
     state = next;
@@ -174,10 +175,12 @@ export function webBackend(initialToken: string): Backend {
   setInterval(() => {
     if (state.kind === "live" && Date.now() - lastFrameAt > SILENCE_MS) socket?.close();
   }, SILENCE_CHECK_INTERVAL_MS);
-  shareToken(
-    () => token,
-    () => state.kind === "live" || state.kind === "connecting",
-  );
+  if (deviceCheck === undefined) {
+    shareToken(
+      () => token,
+      () => state.kind === "live" || state.kind === "connecting",
+    );
+  }
   if (token === "") setState({ kind: "refused" });
   else void verifyAndConnect();
 

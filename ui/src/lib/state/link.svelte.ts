@@ -3,6 +3,7 @@
 import type { LinkState } from "$lib/ipc/backend";
 import { backend } from "$lib/ipc/client";
 
+export { isOnOtherDevice } from "$lib/ipc/device";
 export type { LinkState };
 
 let state = $state.raw<LinkState>({ kind: "connecting" });

@@ -60,6 +60,12 @@ export const OFFERS: readonly Offer[] = [
     query: { tab: "changes" },
     commands: ["setting.roll_back", "setting.reset"],
   },
+  {
+    group: "Cluster",
+    page: "settings",
+    query: { tab: "devices" },
+    commands: ["https.create", "https.remove", "https.add", "device.pair", "device.revoke"],
+  },
   { group: "Cluster", page: "settings", query: { tab: "about" }, commands: ["token.replace"] },
   { group: "Cluster", page: "settings", query: { tab: "notifications" }, commands: ["alert.test"] },
   {

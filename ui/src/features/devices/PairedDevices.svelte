@@ -1,0 +1,73 @@
+<!-- @component Devices that may open the panel of this computer, with pairing and revocation. -->
+<script lang="ts">
+  import Button from "$design/Button.svelte";
+  import Confirm from "$design/Confirm.svelte";
+  import { commandLineOf } from "$lib/format/shell";
+  import { formatDateTime } from "$lib/format/time";
+  import type { DeviceView } from "$lib/ipc/bindings";
+  import { https } from "$lib/state/https.svelte";
+  import { isOnOtherDevice } from "$lib/state/link.svelte";
+
+  import PairDevice from "./PairDevice.svelte";
+  import { DEVICE_ROLES } from "./roles";
+
+  type Props = { devices: readonly DeviceView[]; hasAuthority: boolean };
+  const { devices, hasAuthority }: Props = $props();
+
+  let isPairing = $state(false);
+
+  const reason = isOnOtherDevice() ? "Only on the computer itself." : null;
+</script>
+
+<p class="quiet">
+  A paired phone or tablet opens the panel of this computer from your network. All other devices get
+  nothing.
+</p>
+{#if devices.length > 0}
+  <ul aria-label="Paired devices">
+    {#each devices as { name, role, paired } (name)}
+      <li>
+        <strong title="Paired {formatDateTime(paired)}">{name}</strong>
+        <span class="quiet" title={DEVICE_ROLES[role].hint}>{DEVICE_ROLES[role].label}</span>
+        <Confirm
+          action="Revoke {name}"
+          sentence="The device loses the panel at once."
+          {reason}
+          line={commandLineOf("device.revoke", name)}
+          onconfirm={() => https.revokeDevice(name)}>Revoke…</Confirm
+        >
+      </li>
+    {/each}
+  </ul>
+{/if}
+<Button
+  reason={reason ?? (hasAuthority ? null : "Turn on HTTPS first.")}
+  onclick={() => (isPairing = true)}>Pair a device…</Button
+>
+{#if isPairing}<PairDevice onclose={() => (isPairing = false)} />{/if}
+
+<style>
+  ul {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: var(--space-2);
+    margin-bottom: var(--space-3);
+  }
+
+  li {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: center;
+    gap: var(--space-2);
+  }
+
+  strong {
+    flex: 1;
+    font-weight: var(--weight-medium);
+    overflow-wrap: anywhere;
+  }
+
+  p {
+    margin-bottom: var(--space-3);
+  }
+</style>

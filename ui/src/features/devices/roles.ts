@@ -1,0 +1,15 @@
+// Roles of paired devices.
+
+import type { DeviceRole } from "$lib/ipc/bindings";
+
+export const DEVICE_ROLES = {
+  observer: { label: "Observer", hint: "Sees computers, agents, their logs and settings." },
+  responder: {
+    label: "Responder",
+    hint: "Also answers questions and alerts, and stops and restarts agents.",
+  },
+  operator: {
+    label: "Operator",
+    hint: "Also runs any program, and so can do all that you can do on this computer.",
+  },
+} satisfies Record<DeviceRole, { label: string; hint: string }>;

@@ -1,0 +1,62 @@
+// Certificates for HTTPS and paired devices, polled while a page shows them.
+
+import type { DeviceRole, DeviceView, HttpsView } from "$lib/ipc/bindings";
+
+import { type Result, runCommand, tryCommand } from "./commands";
+import { repeat } from "./repeat";
+
+/** Polling interval; a person waits for a device that has scanned its code. */
+const POLL_MS = 2_000;
+
+class Https {
+  /** Certificates of this computer; undefined until loaded. */
+  view = $state.raw<Result<HttpsView>>();
+
+  /** Devices that are paired with this computer; undefined until loaded. */
+  devices = $state.raw<Result<readonly DeviceView[]>>();
+
+  /** Polls both. Returns a function that stops polling. */
+  follow(): () => void {
+    return repeat(
+      POLL_MS,
+      () => this.#read(),
+      (results) => ([this.view, this.devices] = results),
+    );
+  }
+
+  createAuthority(domains: string[], replace: boolean) {
+    return this.#reloadAfter(tryCommand("https.create", { domains, replace }));
+  }
+
+  removeAuthority() {
+    return this.#reloadAfter(runCommand("Certificate removed", "https.remove", {}));
+  }
+
+  addCertificate(pem: string) {
+    return this.#reloadAfter(tryCommand("https.add", { pem }));
+  }
+
+  removeCertificate(secret: string) {
+    return this.#reloadAfter(runCommand("Certificate removed", "secret.remove", { name: secret }));
+  }
+
+  pairDevice(name: string, role: DeviceRole) {
+    return tryCommand("device.pair", { name, role });
+  }
+
+  revokeDevice(name: string) {
+    return this.#reloadAfter(runCommand(`${name} revoked`, "device.revoke", { name }));
+  }
+
+  #read() {
+    return Promise.all([tryCommand("https.get", {}), tryCommand("device.list", {})]);
+  }
+
+  async #reloadAfter<T>(change: Promise<T>): Promise<T> {
+    const result = await change;
+    [this.view, this.devices] = await this.#read();
+    return result;
+  }
+}
+
+export const https = new Https();
