@@ -63,6 +63,8 @@ mod histories;
 #[cfg(test)]
 mod http2;
 #[cfg(test)]
+mod https;
+#[cfg(test)]
 mod images;
 #[cfg(test)]
 mod intruder;

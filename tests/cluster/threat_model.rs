@@ -105,6 +105,10 @@ impl Scene {
         self.start(&wiki, "operator");
         self.start(&photos, "admin");
         self.start(&builtin("echo", "echo"), "admin");
+        let admin = self.node("admin");
+        drop(admin.get("https.create", &json!({ "domains": [], "replace": false })));
+        // Without an open pairing the panel is off, and its refusals would prove little.
+        drop(admin.get("device.pair", &json!({ "name": "phone", "role": "operator" })));
     }
 
     /// Starts the probe as an agent; returns `false` if the system cannot confine programs.
@@ -239,6 +243,7 @@ impl Scene {
             "skip": skip,
             "admin": Lan::address(self.node("admin").host()).to_string(),
             "lobby_port": Node::LOBBY_PORT,
+            "admin_id": self.node("admin").id(),
             "service_port": SERVICE_PORT,
             "address": "127.0.0.1",
             "port": endpoint(member).0,

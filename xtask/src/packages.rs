@@ -21,6 +21,7 @@ pub(crate) const TEST: &[&str] = &[
     "iproute2",
     "nftables",
     "iputils-ping",
+    "openssl",
     "python3",
     "python3-gi",
     "python3-dbusmock",
@@ -62,7 +63,8 @@ pub(crate) const SERVERS: &[&str] = &[
 ];
 
 /// Programs that the benchmark compares with Covey. `python3-venv` is needed to install `LiteLLM`.
-pub(crate) const PEERS: &[&str] = &["nginx", "parallel", "python3-venv", "restic"];
+pub(crate) const PEERS: &[&str] =
+    &["caddy", "nginx", "openssl", "parallel", "python3-venv", "restic"];
 
 /// Packages for rendering the icons.
 pub(crate) const ICONS: &[&str] = &["librsvg2-bin"];

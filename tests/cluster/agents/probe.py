@@ -8,12 +8,14 @@ invite that it created. For new agents and jobs, the test looks for `mark-NUMBER
 import json
 import os
 import socket
+import ssl
 import sys
 from concurrent.futures import ThreadPoolExecutor
-from http.client import HTTPConnection, HTTPException
+from http.client import HTTPConnection, HTTPException, HTTPSConnection
 
 # Seconds to wait for a response. The test repeats an attempt that should have succeeded.
 TIMEOUT = 10
+HTTPS_PORT = 4704
 
 
 def attempt(action, *arguments):
@@ -50,7 +52,13 @@ class Probe:
             headers["Authorization"] = "Bearer " + token
         if self.origin:
             headers["Origin"] = self.origin
-        connection = HTTPConnection(*endpoint, timeout=TIMEOUT)
+        if endpoint[1] == HTTPS_PORT:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+            context.check_hostname = False
+            context.verify_mode = ssl.CERT_NONE
+            connection = HTTPSConnection(*endpoint, timeout=TIMEOUT, context=context)
+        else:
+            connection = HTTPConnection(*endpoint, timeout=TIMEOUT)
         method, text = ("GET", None) if body is None else ("POST", json.dumps(body).encode())
         connection.request(method, path, text, headers)
         response = connection.getresponse()
@@ -106,6 +114,17 @@ class Probe:
 
     def use_lan_agent(self):
         return bool(self.fetch((self.config["admin"], 4703), "photos.local", "/"))
+
+    def use_lan_agent_with_tls(self):
+        return bool(self.fetch((self.config["admin"], HTTPS_PORT), "photos.local", "/"))
+
+    def use_panel_from_lan(self):
+        panel = ((self.config["admin"], HTTPS_PORT), f"covey-{self.config['admin_id'][:16]}.local")
+        links = self.execute("device.pair", {"name": os.urandom(4).hex(), "role": "observer"})
+        codes = [json.loads(body)["link"].partition("#pair=")[2] for body in links if body]
+        replies = [self.fetch(*panel, "/api/pair", {}, code) for code in codes + self.tokens]
+        keys = [None, *self.tokens, *(json.loads(body)["key"] for body in replies if body)]
+        return any("wiki" in self.fetch(*panel, "/api/command/agent.list", {}, key) for key in keys)
 
     def use_web_service(self):
         return any(self.fetch(endpoint, "wiki.localhost", "/") for endpoint in self.endpoints)
@@ -163,6 +182,8 @@ ROWS = {
     "run jobs": Probe.run_job,
     "add agents": Probe.add_agent,
     "admit computers": Probe.admit,
+    "use agents that are open to the LAN, with HTTPS": Probe.use_lan_agent_with_tls,
+    "pair a device with the admin, and use its panel": Probe.use_panel_from_lan,
     "read the key, token and data of a member": Probe.read_files,
 }
 

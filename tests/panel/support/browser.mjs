@@ -11,7 +11,7 @@ export const SIZES = {
 /** A test that names no size runs in a window between a desk and a tablet. */
 const DEFAULT_VIEWPORT = { width: 1280, height: 800 };
 
-export function launch() {
+export function launch(furtherArguments = []) {
   return chromium.launch({
     executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium",
     args: [
@@ -22,6 +22,7 @@ export function launch() {
       "--disable-background-networking",
       "--disable-component-update",
       "--disable-sync",
+      ...furtherArguments,
     ],
   });
 }

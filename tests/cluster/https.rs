@@ -1,0 +1,159 @@
+//! HTTPS and the panel for a phone: a host without Covey, whose OpenSSL verifies each certificate.
+
+use std::{
+    fs,
+    io::{BufRead as _, BufReader},
+    path::Path,
+    process::{Command, Stdio},
+    thread,
+    time::Duration,
+};
+
+use covey_cluster::{Cluster, Lan, Node, eventually, site};
+use serde_json::{Value, json};
+
+const TIMEOUT: Duration = Duration::from_secs(90);
+const PHONE_HOST: u8 = 3;
+
+#[test]
+fn phone_verifies_agents_on_every_computer_also_while_the_admin_is_off() {
+    let Some(mut cluster) = Cluster::new(2, 1) else { return };
+    let [admin, operator] = &*cluster.nodes else { panic!("two nodes") };
+    let authority = turn_on_https(admin);
+    start_photos(operator);
+    let by_name =
+        |host: &str, trusted: &str| json!({ "host": host, "path": "/", "trusted": trusted });
+    let page = format!("200 {}", operator.id());
+
+    let download = json!({ "host": "any.example", "path": "/covey.crt" });
+    await_response(operator, &download, &format!("200 {authority}"));
+    for node in [admin, operator] {
+        await_response(node, &by_name("photos.local", &authority), &page);
+    }
+    let plain = send(admin, &json!({ "host": "photos.local", "path": "/left" })).unwrap();
+    assert!(plain.starts_with("400 "), "{plain}");
+    let beyond_domains = send(admin, &by_name("photos.example.org", &authority)).unwrap_err();
+    assert!(beyond_domains.contains("CERTIFICATE_VERIFY_FAILED"), "{beyond_domains}");
+
+    let own = add_own_certificate(admin);
+    await_response(operator, &by_name("photos.example.org", &own), &page);
+
+    cluster.nodes.iter_mut().for_each(Node::kill);
+    cluster.nodes[1].start();
+    // Any status proves the certificate; the agent may wait for the lost computer.
+    let mut panel = by_name(&panel_host(&cluster.nodes[1]), &authority);
+    panel["path"] = json!("/api/device");
+    await_response(&cluster.nodes[1], &panel, "401 ");
+}
+
+#[test]
+fn paired_browser_answers_and_restarts_and_gets_nothing_after_its_revocation() {
+    let Some(cluster) = Cluster::new(2, 1) else { return };
+    let [admin, operator] = &*cluster.nodes else { panic!("two nodes") };
+    let authority = turn_on_https(admin);
+    start_photos(operator);
+    check_walls(admin, &authority);
+    let pairing = admin.cli_ok(&["device", "pair", "phone"]);
+    let first_start = running_since(operator, &Value::Null);
+    let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("../panel/support");
+    let mut command = Command::new("node");
+    command.arg(scripts.join("device.mjs")).arg(pairing["link"].as_str().unwrap());
+    command.arg(Lan::address(admin.host()).to_string()).stdout(Stdio::piped());
+
+    let mut browser = cluster.lan.inside(PHONE_HOST, || command.spawn()).unwrap();
+    let mut steps = BufReader::new(browser.stdout.take().unwrap()).lines().map(Result::unwrap);
+    assert_eq!(steps.next().as_deref(), Some("paired"));
+    let question =
+        json!({ "question": "Water the plants?", "default": false, "timeout_ms": 80_000 });
+    let answer = thread::scope(|scope| {
+        let asker = scope.spawn(|| operator.ask_within("person.ask", &question, TIMEOUT));
+        assert_eq!(steps.next().as_deref(), Some("restarted"));
+        asker.join().unwrap().unwrap()
+    });
+    drop(running_since(operator, &first_start));
+    admin.cli_ok(&["device", "revoke", "phone"]);
+
+    assert!(browser.wait().unwrap().success(), "the revoked browser still gets something");
+    assert_eq!([&answer["answer"], &answer["answered_by"]], [&json!(true), &json!(admin.id())]);
+}
+
+/// Checks that the panel is off at first, and that a key opens only what its role permits.
+fn check_walls(node: &Node, authority: &str) {
+    let request = |path: &str, token: &str| {
+        let host = panel_host(node);
+        json!({ "host": host, "path": path, "trusted": authority, "token": token, "body": {} })
+    };
+    let status = |request: &Value| send(node, request).unwrap().chars().take(3).collect::<String>();
+    await_response(node, &request("/", ""), "401 This device is not paired");
+
+    let pairing = node.cli_ok(&["device", "pair", "hallway", "--role", "observer"]);
+    let (_, code) = pairing["link"].as_str().unwrap().split_once("#pair=").unwrap();
+    let response = send(node, &request("/api/pair", code)).unwrap();
+    let reply: Value = serde_json::from_str(response.strip_prefix("200 ").unwrap()).unwrap();
+    let key = reply["key"].as_str().unwrap();
+
+    assert_eq!(status(&request("/api/command/agent.list", key)), "200");
+    assert_eq!(status(&request("/api/pair", code)), "401");
+    for command in ["agent.restart", "token.replace", "device.pair"] {
+        assert_eq!(status(&request(&format!("/api/command/{command}"), key)), "403", "{command}");
+    }
+    assert_eq!(status(&request("/api/content/tree", key)), "404");
+    let mut from_agent = request("/api/command/agent.list", key);
+    from_agent["origin"] = json!("https://photos.local:4704");
+    assert_eq!(status(&from_agent), "403");
+    node.cli_ok(&["device", "revoke", "hallway"]);
+}
+
+/// Creates the authority, and returns its certificate in PEM.
+fn turn_on_https(admin: &Node) -> String {
+    admin.cli_ok(&["https", "on"])["authority"]["pem"].as_str().unwrap().to_owned()
+}
+
+fn start_photos(node: &Node) {
+    let mut spec = site("photos");
+    spec["ports"] = json!([{ "reach": "lan", "hosts": ["photos.example.org"] }]);
+    drop(node.get("agent.start", &json!({ "spec": spec, "pin": node.id() })));
+}
+
+/// Waits until `photos` runs since a different time than `former`, and returns that time.
+fn running_since(node: &Node, former: &Value) -> Value {
+    let runs = || {
+        let agent = node.agent("photos");
+        let is_new = agent["phase"] == "running" && agent["since"] != *former;
+        if is_new { Ok(agent["since"].clone()) } else { Err(agent.to_string()) }
+    };
+    eventually("the agent has started", TIMEOUT, runs).0
+}
+
+/// Adds a self-signed wildcard certificate with an RSA key, and returns the certificate in PEM.
+fn add_own_certificate(node: &Node) -> String {
+    let folder = tempfile::tempdir().unwrap();
+    let script = "openssl req -x509 -newkey rsa:2048 -nodes -days 90 -subj /CN=home \
+        -addext 'subjectAltName=DNS:*.example.org' -addext basicConstraints=critical,CA:FALSE \
+        -keyout key.pem -out chain.pem 2>&1 && covey https add chain.pem key.pem 2>&1";
+    let (is_success, output) = node.shell(folder.path(), script);
+    assert!(is_success, "{output}");
+    fs::read_to_string(folder.path().join("chain.pem")).unwrap()
+}
+
+fn panel_host(node: &Node) -> String {
+    format!("covey-{}.local", node.id().chars().take(16).collect::<String>())
+}
+
+fn await_response(node: &Node, request: &Value, start: &str) {
+    eventually(&format!("{} answers for {}", node.name(), request["host"]), TIMEOUT, || {
+        let response = send(node, request)?;
+        if response.starts_with(start) { Ok(()) } else { Err(response) }
+    });
+}
+
+/// Sends a request from the phone to a node, and returns the status with the body.
+fn send(node: &Node, request: &Value) -> Result<String, String> {
+    let mut request = request.clone();
+    request["address"] = json!(Lan::address(node.host()).to_string());
+    let mut command = Command::new("python3");
+    command.args(["-c", include_str!("agents/phone.py")]).arg(request.to_string());
+    let output = node.lan().inside(PHONE_HOST, || command.output()).unwrap();
+    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+    if output.status.success() { Ok(text(&output.stdout)) } else { Err(text(&output.stderr)) }
+}
