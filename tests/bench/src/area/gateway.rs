@@ -8,6 +8,7 @@
 //! another.
 
 mod bulk;
+mod caddy;
 mod client;
 mod loss;
 mod nginx;
@@ -81,6 +82,7 @@ pub(super) async fn measure(report: &mut Report, peers: bool) -> Result<(), Benc
     sockets::measure(report, gateway, &local_service).await?;
     sockets::upload(report, gateway, remote_node, &remote_service).await?;
     drop(nodes);
+    caddy::measure(report, peers).await?;
     loss::measure(report).await
 }
 

@@ -3,7 +3,10 @@
 use std::net::SocketAddr;
 
 use tokio::{
-    io::{self, AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader, ErrorKind},
+    io::{
+        self, AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _,
+        BufReader, ErrorKind,
+    },
     net::TcpStream,
 };
 
@@ -18,8 +21,8 @@ pub(super) struct Target {
 
 /// Connection that is kept open between requests.
 #[derive(Debug)]
-pub(super) struct Client {
-    stream: BufReader<TcpStream>,
+pub(super) struct Client<S = TcpStream> {
+    stream: BufReader<S>,
     host: String,
 }
 
@@ -27,13 +30,20 @@ impl Client {
     pub(super) async fn connect(target: &Target) -> io::Result<Self> {
         let stream = TcpStream::connect(target.address).await?;
         stream.set_nodelay(true)?;
-        Ok(Self { stream: BufReader::with_capacity(PART_BYTES, stream), host: target.host.clone() })
+        Ok(Self::new(stream, &target.host))
+    }
+}
+
+impl<S: AsyncRead + AsyncWrite + Unpin> Client<S> {
+    pub(super) fn new(stream: S, host: &str) -> Self {
+        Self { stream: BufReader::with_capacity(PART_BYTES, stream), host: host.to_owned() }
     }
 
     /// Sends a GET request.
     pub(super) async fn send(&mut self, path: &str) -> io::Result<()> {
         let head = format!("GET {path} HTTP/1.1\r\nHost: {}\r\n\r\n", self.host);
-        self.stream.write_all(head.as_bytes()).await
+        self.stream.write_all(head.as_bytes()).await?;
+        self.stream.flush().await
     }
 
     /// Sends a GET request, and reads the response to its end.

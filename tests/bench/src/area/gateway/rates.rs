@@ -2,7 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-use tokio::{io, task::JoinSet};
+use tokio::{
+    io::{self, AsyncRead, AsyncWrite},
+    task::JoinSet,
+};
 
 use super::{
     super::{RUNS, consensus::refused_error},
@@ -103,6 +106,14 @@ pub(super) async fn run_load(
     for _ in 0..connections {
         clients.push(Client::connect(target).await.map_err(io_error())?);
     }
+    run_clients(clients).await
+}
+
+/// Sends requests like [`run_load`], over connections that are open already.
+pub(super) async fn run_clients<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
+    clients: Vec<Client<S>>,
+) -> Result<LoadResult, BenchError> {
+    let io_error = || BenchError::io("ask the service");
     let started_at = Instant::now();
     let mut requests = JoinSet::new();
     for mut client in clients {
