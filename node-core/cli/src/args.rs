@@ -23,6 +23,7 @@ mod data;
 mod event;
 mod exec;
 mod guard;
+mod https;
 mod import;
 mod job;
 mod mcp;
@@ -52,6 +53,7 @@ pub(super) use data::DataVerb;
 pub(super) use event::{AppendArgs, EventExportFormat, EventVerb, FilterArgs, QueryArgs, TailArgs};
 pub(super) use exec::ExecArgs;
 pub(super) use guard::GuardVerb;
+pub(super) use https::{DeviceVerb, HttpsVerb};
 pub(super) use import::ImportArgs;
 pub(super) use job::{BatchVerb, JobArgs, JobVerb, MapArgs, RunArgs};
 pub(super) use mcp::{AssistantVerb, McpArgs, ScopeArgs};
@@ -330,6 +332,16 @@ pub(super) enum Verb {
     Secret {
         #[command(subcommand)]
         verb: SecretVerb,
+    },
+    /// Certificates for HTTPS in your network; without a command, show them
+    Https {
+        #[command(subcommand)]
+        verb: Option<HttpsVerb>,
+    },
+    /// Phones and tablets that may open the panel of this computer
+    Device {
+        #[command(subcommand)]
+        verb: DeviceVerb,
     },
     /// Show the Raft group with its locks, counters and variables; recover it
     Coordination {

@@ -43,6 +43,7 @@ mod takeovers;
 mod task_candidates;
 #[cfg(test)]
 mod tests;
+mod tls;
 mod uplink;
 mod versions;
 mod view;

@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 use crate::records::{
     Alert, AlertSilence, Amendment, Breach, CounterEntry, DataRecord, Discarded, Freeze, InviteId,
     InviteRecord, MemberViews, MigrationStatus, RebalancePlan, SealedSecret, SnapshotVersion,
-    SpecVersion, UpdateFailure, UpdateRecord, VariableEntry, WrappedKey, WriterId,
+    SpecVersion, TlsAuthority, UpdateFailure, UpdateRecord, VariableEntry, WrappedKey, WriterId,
 };
 
 /// Key of a node record.
@@ -208,6 +208,10 @@ pub enum SharedKey {
     UpdatePass(Name),
     /// Latest failure of an update of an agent.
     UpdateFailure(Name),
+    /// Certificate authority for HTTPS.
+    TlsAuthority,
+    /// Node that was given the private key of the authority with this [`TlsAuthority::id`].
+    TlsKeyHolder(u64, NodeId),
     /// Key that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -296,6 +300,10 @@ pub enum SharedValue {
     UpdatePass(Arc<Stamp>),
     /// Failure of an update.
     UpdateFailure(Arc<UpdateFailure>),
+    /// Certificate authority for HTTPS.
+    TlsAuthority(Arc<TlsAuthority>),
+    /// Mark of a node that was given the private key of a certificate authority.
+    TlsKeyHolder,
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),

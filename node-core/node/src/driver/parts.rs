@@ -18,6 +18,7 @@ use crate::{
     rpc::NodeRpc,
     serve::{
         gateway::Gateway,
+        https::Https,
         mcp::{McpKeys, McpServers},
         models::Models,
         wake::WakeOnLan,
@@ -46,6 +47,7 @@ pub(crate) struct NodeParts {
     pub(crate) batches: Batches,
     pub(crate) execs: ExecSessions,
     pub(crate) gateway: Gateway,
+    pub(crate) https: Https,
     pub(crate) mcp: McpServers,
     pub(crate) mcp_keys: McpKeys,
     pub(crate) messages: Messages,

@@ -125,6 +125,10 @@ kinds! {
     AdminClaimed "admin_claimed" Warning;
     /// The latest update of an agent has failed, and its previous version is in effect.
     UpdateFailed "update_failed" Warning;
+    /// A node that is no longer an admin had the key of the certificate authority.
+    TlsKeyExposed "tls_key_exposed" Warning;
+    /// This node lacks a valid certificate for HTTPS, or will soon, or cannot open the port.
+    HttpsFailing "https_failing" Warning;
 }
 
 impl ProblemKind {

@@ -8,6 +8,7 @@
 //! another.
 
 mod bulk;
+mod caddy;
 mod client;
 mod loss;
 mod nginx;
@@ -83,6 +84,7 @@ pub(super) async fn measure(report: &mut Report, peers: bool) -> Result<(), Benc
     sockets::upload(report, gateway, remote_node, &remote_service).await?;
     drop(nodes);
     update::measure(report).await?;
+    caddy::measure(report, peers).await?;
     loss::measure(report).await
 }
 
