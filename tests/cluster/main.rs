@@ -109,6 +109,8 @@ mod questions;
 #[cfg(test)]
 mod rebuild;
 #[cfg(test)]
+mod requirements;
+#[cfg(test)]
 mod restart;
 #[cfg(test)]
 mod rolling;

@@ -67,6 +67,8 @@ mod replicas;
 #[cfg(test)]
 mod replication;
 #[cfg(test)]
+mod requirements;
+#[cfg(test)]
 mod restart;
 #[cfg(test)]
 mod rolling;

@@ -428,6 +428,7 @@ const SERVER_MODULES: &[&str] = &[
     "data_partition",
     "large_files",
     "images",
+    "requirements",
     "router",
     "scheduled_runs",
     "servers",

@@ -34,6 +34,7 @@ mod monitor;
 mod names;
 mod problems;
 mod queries;
+mod requirements;
 mod restore;
 mod secrets;
 mod settings;

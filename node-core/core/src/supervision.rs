@@ -37,6 +37,8 @@
 //!   announced or seen. After any other loss, its node has a minute to return.
 //! - **S11 Away.** A portable computer that is away runs no agent of another owner, except those
 //!   that travel with it, and takes over none from members that it left at home.
+//! - **S12 Requirements.** No forecast or planned move selects a node that lacks the program, a
+//!   folder or an image of the agent. Such a node tries a start only if no other node is left.
 //!
 //! # Not here
 //!
@@ -60,6 +62,7 @@ mod majority;
 mod moves;
 pub mod placement;
 mod relations;
+mod requirements;
 mod start_failure;
 mod steward;
 mod takeover;
@@ -82,6 +85,7 @@ pub use lineage::{DataGate, Lineage, data_record};
 pub use machine::{LocalView, Supervision, name_of, summary_of};
 pub use majority::{PartitionSide, PartitionTracker};
 pub use relations::Relations;
+pub(crate) use requirements::unmet_of;
 pub use start_failure::exclusions_of;
 pub use steward::{NodeRating, PendingAssignments, TargetChoice};
 pub(crate) use tcp_ports::moves_by_hand_off;

@@ -2,6 +2,7 @@
 
 mod data;
 mod measure;
+mod requirements;
 
 use std::{
     sync::{
@@ -26,6 +27,7 @@ use tokio::{
 };
 
 pub use self::measure::AgentMeasure;
+pub use self::requirements::{RequirementCheck, check_requirement};
 #[cfg(unix)]
 use crate::runtime::{hosted_api, mcp, program, programs};
 use crate::{

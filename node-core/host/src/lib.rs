@@ -43,7 +43,7 @@ mod sampler;
 mod sandbox;
 pub mod sharded;
 
-pub use agents::{AgentMeasure, Host};
+pub use agents::{AgentMeasure, Host, RequirementCheck, check_requirement};
 pub use call::{LocalCall, LocalCallError};
 pub use certificate::CertificateError;
 pub use config::HostConfig;

@@ -37,6 +37,8 @@ pub(crate) mod output;
 #[cfg(unix)]
 pub(crate) mod ports;
 #[cfg(unix)]
+pub(crate) mod preflight;
+#[cfg(unix)]
 pub(crate) mod program;
 #[cfg(unix)]
 pub(crate) mod programs;

@@ -24,8 +24,8 @@ use crate::{
     },
     settings::file::StoredSettings,
     work::{
-        batches::MapCommand, jobs::output::JobOutputRequest, retirement::SnapshotCopy,
-        schedules::Calendar,
+        batches::MapCommand, jobs::output::JobOutputRequest, preflight::PreflightQuery,
+        retirement::SnapshotCopy, schedules::Calendar,
     },
 };
 
@@ -44,6 +44,7 @@ pub const PARSERS: &[Parser] = &[
     query::<MethodsQuery>(),
     query::<MetricQuery>(),
     query::<NodeLogQuery>(),
+    query::<PreflightQuery>(),
     query::<RemovalQuery>(),
     query::<SpansQuery>(),
     query::<StateQuery>(),

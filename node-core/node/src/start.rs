@@ -38,7 +38,10 @@ use crate::{
     rpc::{HostedAgents, NodeRpc, Routes, Rpc},
     serve::{gateway, mcp, models, wake::WakeOnLan},
     settings::{self, NodeSettings, SettingsFile},
-    work::{balancer, batches, catalogs, jobs, messages::Messages, power, retirement, schedules},
+    work::{
+        balancer, batches, catalogs, jobs, messages::Messages, power, preflight, retirement,
+        schedules,
+    },
 };
 
 /// Capacity of each input queue of the event loop: a burst of one second.
@@ -192,6 +195,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     balancer::start(&base, messages.clone(), settings);
     let batches = batches::start(&base, content.clone(), options.path("batches"));
     catalogs::start(&base);
+    preflight::start(&base, &rpc);
     retirement::start(&base);
     schedules::start(&base, monitor.clone(), rpc.clone());
     if !options.is_local() {

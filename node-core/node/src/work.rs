@@ -8,5 +8,6 @@ pub(crate) mod event_feeds;
 pub(crate) mod jobs;
 pub mod messages;
 pub(crate) mod power;
+pub(crate) mod preflight;
 pub(crate) mod retirement;
 pub(crate) mod schedules;

@@ -17,6 +17,7 @@ mod protocol;
 mod queue;
 mod relation;
 pub mod replica;
+mod requirement;
 mod restart;
 mod runtime;
 mod spec;
@@ -44,6 +45,7 @@ pub use project::{
 pub use protocol::{is_callers_mistake, is_reserved};
 pub use queue::{MessageQueue, MessageRank, TaskPriority};
 pub use relation::{Dependency, GroupStrategy, Handoff, OnLoss, PartitionClass, SupervisionGroup};
+pub use requirement::{Requirement, UnmetRequirements};
 pub use restart::{ExitConsequence, RestartPolicy, RestartRule};
 pub use runtime::{Builtin, Program, Runtime, RuntimeKind, SpecFile, Stdio, relative_program};
 pub use spec::{AgentLimits, AgentSpec, SpecError};

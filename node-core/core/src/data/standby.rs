@@ -47,12 +47,14 @@ pub(super) fn keepers(
         let is_suitable = candidate
             .summary
             .is_some_and(|summary| placement::is_suitable(&desired.spec.placement, summary));
+        let is_capable = candidate.lacks(desired.spec).is_none();
         let is_fixed = candidate.summary.is_some_and(|summary| !summary.portable);
         let is_preferred = desired.intent.pin == Some(candidate.node);
         let score = placement::score(desired.name.as_str(), candidate.node, candidate.weight());
         Reverse((
             !candidate.cordoned,
             candidate.node == snapshot.node,
+            is_capable,
             is_preferred,
             is_suitable,
             is_fixed,

@@ -94,6 +94,7 @@ impl GossipState {
                     | NodeRecord::Breaches(_)
                     | NodeRecord::Later(_)
                     | NodeRecord::StartFailure(_)
+                    | NodeRecord::Unmet(_)
                     | NodeRecord::Forwarding(_),
                 )
                 | None => {}

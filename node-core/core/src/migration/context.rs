@@ -32,7 +32,7 @@ impl<'a> MigrationContext<'a> {
         candidates: &[PlacementCandidate<'_>],
     ) -> Option<NodeId> {
         let inputs = self.supervision.decision_inputs(self.view, candidates);
-        match inputs.choose(&inputs.desired_state(name)?, true) {
+        match inputs.choose_capable(&inputs.desired_state(name)?, true) {
             TargetChoice::Node(node) => Some(node),
             TargetChoice::Assign(nodes) => nodes.first().copied(),
             TargetChoice::Nowhere(_) => None,

@@ -8,7 +8,7 @@ use covey_state::{
     settings::Values,
 };
 use covey_types::{
-    agent::{AgentExit, AgentState, DataReport},
+    agent::{AgentExit, AgentState, DataReport, UnmetRequirements},
     event::EventRecord,
     ids::{Epoch, Name, NodeId, Ticket},
     lease::LockKey,
@@ -178,4 +178,7 @@ pub enum Input {
     },
     /// LAN addresses of this machine, at least one; repeated on change.
     LanAddresses(Vec<LanAddress>),
+    /// Those of [`Node::requirements`](crate::Node::requirements) that this machine does not meet;
+    /// reported on change.
+    Unmet(UnmetRequirements),
 }

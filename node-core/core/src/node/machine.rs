@@ -250,6 +250,7 @@ impl Node {
             Input::AlertNotified(notice) => self.on_alert_notified(&notice),
             Input::Problems(problems) => self.shell_problems = problems,
             Input::Disk(disk) => self.on_disk(disk),
+            Input::Unmet(unmet) => self.on_unmet(unmet),
             Input::Listening { addresses } => {
                 self.addresses = addresses;
                 self.update_pairing(now);

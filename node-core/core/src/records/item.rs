@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use covey_types::{
-    agent::{AgentSpec, AgentStatus, Intent},
+    agent::{AgentSpec, AgentStatus, Intent, UnmetRequirements},
     alert::{AlertRule, Subject},
     audience::Audience,
     certificate::{Certificate, Departure, Revocation},
@@ -49,6 +49,8 @@ pub enum NodeRecordKey {
     StartFailure(Name),
     /// Data of an agent on the node.
     Data(Name),
+    /// Requirements of agents that the node does not meet.
+    Unmet,
     /// Key of a later protocol version; new variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -100,6 +102,8 @@ pub enum NodeRecord {
     StartFailure(Arc<StartFailure>),
     /// Data of an agent on the node.
     Data(Arc<DataRecord>),
+    /// Requirements of agents that the node does not meet; at least one.
+    Unmet(Arc<UnmetRequirements>),
     /// Record of a later protocol version; new variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -316,7 +320,9 @@ impl NodeRecordKey {
     #[must_use]
     pub fn kind(&self) -> RecordKind {
         match self {
-            Self::Summary | Self::Views | Self::Breaches | Self::Later(_) => RecordKind::Node,
+            Self::Summary | Self::Views | Self::Breaches | Self::Unmet | Self::Later(_) => {
+                RecordKind::Node
+            }
             // These keys share a shard so that they arrive in the order of publication: a node
             // announces that it leaves before it releases its agents.
             Self::Agent(_)

@@ -234,6 +234,7 @@ impl Registry {
             | NodeRecordKey::Breaches
             | NodeRecordKey::Later(_)
             | NodeRecordKey::StartFailure(_)
+            | NodeRecordKey::Unmet
             | NodeRecordKey::Forwarding(_)
             | NodeRecordKey::Snapshot(_)
             | NodeRecordKey::Data(_)

@@ -114,7 +114,7 @@ impl DecisionInputs<'_> {
             && desired.travels(self.view)
             && desired.spec.class != PartitionClass::AnyPartition
             && desired.spec.data.as_ref().is_some_and(|folder| !folder.unattended);
-        let (to, hold) = match self.choose(desired, true) {
+        let (to, hold) = match self.choose_capable(desired, true) {
             _ if awaits_data => (None, Some(HoldReason::DataAway(lost))),
             _ if is_in_minority => (None, Some(HoldReason::Minority(side))),
             TargetChoice::Node(node) => (Some(node), None),
@@ -122,6 +122,9 @@ impl DecisionInputs<'_> {
                 [node] => (Some(node), None),
                 _ => (None, Some(HoldReason::AnyOf(nodes))),
             },
+            TargetChoice::Nowhere(HoldReason::Nowhere) => {
+                (None, Some(self.only_host(desired, lost).unwrap_or(HoldReason::Nowhere)))
+            }
             TargetChoice::Nowhere(hold) => (None, Some(hold)),
         };
         FailoverTarget { name: desired.name.clone(), to, hold_reasons: hold.into_iter().collect() }
@@ -183,6 +186,9 @@ impl DecisionInputs<'_> {
             }
             HoldReason::Away => "may run at home, and this computer is away".to_owned(),
             HoldReason::Nowhere => "no eligible computer".to_owned(),
+            HoldReason::OnlyOn { node, causes } => {
+                format!("can only run on {}: {causes}", title(node))
+            }
             HoldReason::Starts(node) => format!("starting on {}", title(node)),
             HoldReason::AnyOf(nodes) => {
                 let titles: Vec<String> = nodes.iter().map(title).collect();

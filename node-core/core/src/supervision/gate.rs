@@ -55,6 +55,12 @@ pub enum HoldReason {
     Away,
     /// Constraints exclude every node.
     Nowhere,
+    /// The nodes that the constraints permit, except `node`, lack a requirement of the agent.
+    OnlyOn {
+        node: NodeId,
+        /// Unmet requirements, each with the names of its nodes.
+        causes: String,
+    },
     /// The given node was selected and is about to start the agent.
     Starts(NodeId),
     /// The target would be drawn from these nodes.

@@ -33,6 +33,7 @@ use crate::{
         is_leaving,
         moves::MoveTracker,
         placement::{MemberReachability, PlacementCandidate, SecretRights},
+        requirements::unmet_of,
         spec_of,
         tcp_ports::TcpPorts,
     },
@@ -186,6 +187,7 @@ impl Supervision {
                 summary: summary_of(view.gossip, node),
                 name: name_of(view.gossip, node),
                 secrets: view.secret_rights(),
+                unmet: unmet_of(view.gossip, node),
             }
         };
         view.roster.iter().map(candidate).collect()

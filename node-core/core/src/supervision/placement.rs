@@ -14,7 +14,7 @@ pub use score::{score, steward};
 pub use secret_rights::SecretRights;
 
 use covey_types::{
-    agent::{AgentSpec, Intent},
+    agent::{AgentSpec, Intent, UnmetRequirements},
     certificate::Role,
     ids::{Name, NodeId},
     node_summary::NodeSummary,
@@ -34,6 +34,8 @@ pub struct PlacementCandidate<'a> {
     /// Last known name, also of a node that is offline.
     pub name: Option<&'a str>,
     pub secrets: SecretRights<'a>,
+    /// Requirements of agents that the node reports as unmet; `None` if there are none.
+    pub unmet: Option<&'a UnmetRequirements>,
 }
 
 /// Reachability of a member.
@@ -69,6 +71,16 @@ impl PlacementCandidate<'_> {
     #[must_use]
     pub fn is_last_choice(&self, intent: &Intent) -> bool {
         intent.owner != self.node && self.summary.is_some_and(|summary| summary.portable)
+    }
+
+    /// Returns the cause of the first requirement of an agent that the node does not meet.
+    #[must_use]
+    pub fn lacks(&self, spec: &AgentSpec) -> Option<&str> {
+        let unmet = self.unmet?;
+        spec.requirements()
+            .iter()
+            .find_map(|requirement| unmet.get(requirement))
+            .map(String::as_str)
     }
 
     /// Returns the idle CPU time of the latest sample, in percent of one CPU.

@@ -30,7 +30,7 @@ pub(super) fn start_failure<'a>(
 }
 
 /// Returns the constraints that exclude `candidate` regardless of other agents, including a recent
-/// start failure there.
+/// start failure there, or else an unmet requirement.
 #[must_use]
 pub fn exclusions_of(
     gossip: &GossipState,
@@ -39,7 +39,9 @@ pub fn exclusions_of(
 ) -> Vec<Exclusion> {
     let mut violations = placement::exclusions(desired.spec, &desired.intent, candidate);
     let failure = start_failure(gossip, desired, candidate.node);
-    violations.extend(failure.map(|failure| Exclusion::StartFailure(failure.error.clone())));
+    let failure = failure.map(|failure| Exclusion::StartFailure(failure.error.clone()));
+    let unmet = || candidate.lacks(desired.spec).map(|cause| Exclusion::Unmet(cause.to_owned()));
+    violations.extend(failure.or_else(unmet));
     violations
 }
 

@@ -273,10 +273,10 @@ impl DecisionInputs<'_> {
         }
     }
 
-    /// Returns the target of an agent. With `as_steward` set, the result is the one that the steward
-    /// would get, even if this node is not the steward.
+    /// Returns the target of an agent among the nodes that meet its requirements. With `as_steward`
+    /// set, the result is the one that the steward would get, even if this node is not the steward.
     #[must_use]
-    pub fn choose(&self, desired: &DesiredState<'_>, as_steward: bool) -> TargetChoice {
+    pub fn choose_capable(&self, desired: &DesiredState<'_>, as_steward: bool) -> TargetChoice {
         let is_unplaced = desired.spec.data.is_some() && self.holder(&desired.name).is_none();
         let lineage = is_unplaced.then(|| Lineage::of(&desired.name, self.view));
         if let Some(DataGate::Only(node)) = lineage.as_ref().map(Lineage::gate) {
@@ -321,14 +321,15 @@ impl DecisionInputs<'_> {
         if let Some(home) = home.filter(|home| exclusions_of(gossip, desired, home).is_empty()) {
             return TargetChoice::Node(home.node);
         }
-        let has_no_start_failure = |candidate: &&PlacementCandidate<'_>| {
+        let is_capable = |candidate: &&PlacementCandidate<'_>| {
             start_failure(gossip, desired, candidate.node).is_none()
+                && candidate.lacks(desired.spec).is_none()
         };
         placement::best_node(
             &desired.name,
             desired.spec,
             &desired.intent,
-            self.candidates.iter().filter(has_no_start_failure),
+            self.candidates.iter().filter(is_capable),
         )
         .map_or(TargetChoice::Nowhere(HoldReason::Nowhere), TargetChoice::Node)
     }

@@ -316,6 +316,7 @@ fn candidates(summaries: &[(NodeId, NodeSummary)]) -> Vec<PlacementCandidate<'_>
             summary: Some(summary),
             name: Some(&summary.name),
             secrets: SecretRights { shared: &NO_SECRETS.0, roster: &NO_SECRETS.1 },
+            unmet: None,
         })
         .collect()
 }

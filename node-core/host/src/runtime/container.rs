@@ -8,6 +8,7 @@ mod image;
 mod output;
 mod request;
 mod route;
+mod source;
 #[cfg(test)]
 mod tests;
 
@@ -27,6 +28,7 @@ use tokio::{
 };
 
 use self::engine::{ContainerState, Engine, EngineError};
+pub(crate) use self::source::{ImageSource, locate_image};
 use super::{
     data::FolderUser,
     instance::{Instance, TerminateOrder, ended_by},

@@ -27,6 +27,7 @@ use super::{
 use crate::{
     observe::inspect::{AgentStateText, MethodProfile, MethodsQuery, StateQuery},
     rpc::{AgentCallError, MAX_LOG_LINES, PeerQuery},
+    work::preflight::PreflightQuery,
 };
 
 /// Starts an agent.
@@ -199,10 +200,22 @@ pub(super) async fn remove(control: &Control, request: RemoveAgent) -> ApiResult
 }
 
 pub(super) async fn relocate(control: &Control, request: MoveAgent) -> ApiResult<()> {
-    if request.to.is_some() {
+    if let Some(node) = request.to {
         precondition::check(control, Operation::Move(request.name.clone()), request.force).await?;
+        check_target(control, request.name.clone(), node).await?;
     }
     control.execute(Command::MoveAgent { name: request.name, to: request.to }).await
+}
+
+/// Fails if `node` lacks the program, a folder or an image of an agent. Without a response, the
+/// move itself shows whether the agent can run there.
+async fn check_target(control: &Control, name: Name, node: NodeId) -> ApiResult<()> {
+    let query = PreflightQuery { agent: name.clone() };
+    let reasons = control.node.parts.rpc.query(node, &query).await.unwrap_or_default();
+    if reasons.is_empty() {
+        return Ok(());
+    }
+    Err(ErrorCode::CannotPlace { name, node, reasons }.into())
 }
 
 pub(super) async fn logs(control: &Control, request: AgentLogs) -> ApiResult<LogPage> {

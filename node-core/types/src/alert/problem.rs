@@ -123,6 +123,8 @@ kinds! {
     SecretExposed "secret_exposed" Warning;
     /// A member has made itself an admin, and the user of this node has not confirmed that.
     AdminClaimed "admin_claimed" Warning;
+    /// The other nodes lack the program, a folder or an image of an agent.
+    NoFailover "no_failover" Notice;
 }
 
 impl ProblemKind {

@@ -44,6 +44,7 @@
   const placementInputs = $derived(
     JSON.stringify([
       agent.pin,
+      agent.takeover?.node,
       strategy,
       nodes.map(({ id, state, programs, scheduling }) => [
         id,

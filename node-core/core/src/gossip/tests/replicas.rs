@@ -144,6 +144,7 @@ impl Replica {
                 | NodeRecordKey::Breaches
                 | NodeRecordKey::Later(_)
                 | NodeRecordKey::StartFailure(_)
+                | NodeRecordKey::Unmet
                 | NodeRecordKey::Forwarding(_)
                 | NodeRecordKey::Snapshot(_)
                 | NodeRecordKey::Data(_)

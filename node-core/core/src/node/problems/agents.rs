@@ -14,6 +14,7 @@ use crate::{
         Node, NodeView,
         headline::list_or_count,
         health::{CrashState, crash_state, has_failed_check},
+        requirements::no_failover_problem,
     },
     problems::{ProblemKind, ProblemView, Remedy},
     records::SharedValue,
@@ -33,7 +34,8 @@ impl Node {
             .filter_map(|name| desired_state(&self.gossip, &name))
             .filter(|desired| desired.intent.run)
             .filter_map(|desired_agent| match inputs.holder(&desired_agent.name) {
-                Some((_, status)) => crash_problem(&desired_agent.name, status, self.now.wall),
+                Some((host, status)) => crash_problem(&desired_agent.name, status, self.now.wall)
+                    .or_else(|| no_failover_problem(&desired_agent, host, inputs)),
                 // A computer that is away cannot tell whether its agents run on the nodes at home.
                 None if self.is_away() => None,
                 None => self.unplaced_problem(&desired_agent, inputs),

@@ -98,6 +98,7 @@ impl Supervision {
             NodeRecordKey::StartFailure(name) | NodeRecordKey::Data(name) => {
                 self.dirty.insert(name.clone());
             }
+            NodeRecordKey::Unmet => self.dirty.append(&mut self.waiting),
             NodeRecordKey::Claim(_)
             | NodeRecordKey::Snapshot(_)
             | NodeRecordKey::Migration

@@ -85,6 +85,9 @@ pub enum Exclusion {
     /// A start on the node failed: the program is missing or cannot be executed.
     #[error("cannot run the program: {0}")]
     StartFailure(String),
+    /// A check on the node found that the program, a folder or an image is missing.
+    #[error("{0}")]
+    Unmet(String),
     /// An agent that must share the node runs elsewhere.
     #[error("{0}, which must run on the same computer, does not run there")]
     Affinity(Name),

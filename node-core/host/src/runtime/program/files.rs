@@ -171,7 +171,7 @@ fn write(folder: &Path, file: &SpecFile, executable: bool) -> io::Result<()> {
 
 /// Returns the program that `command` names: `agent_file` if the agent brought its own program, a
 /// path if `command` contains a slash, or else the first match in the search path.
-fn find(
+pub(crate) fn find(
     folder: &Path,
     command: &str,
     agent_file: Option<&str>,

@@ -307,7 +307,7 @@ pub(crate) fn isolated(programs: &Programs, prepared: &PreparedProgram) -> Comma
 
 /// Returns the `PATH` for programs: the `PATH` of the node, followed by the folder of the node's
 /// executable, so that programs find the `covey` command.
-fn search_path() -> Option<OsString> {
+pub(crate) fn search_path() -> Option<OsString> {
     let inherited = env::var_os("PATH")?;
     let mut folders: Vec<PathBuf> = env::split_paths(&inherited).collect();
     let exe_folder =

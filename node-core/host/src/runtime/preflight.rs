@@ -1,0 +1,98 @@
+//! Checks of requirements without a start: programs, folders and images.
+
+use std::{ffi::OsString, io::ErrorKind, path::Path, time::Duration};
+
+use covey_types::agent::Requirement;
+use tokio::{fs, task::spawn_blocking};
+
+use super::{
+    container::{self, ImageSource},
+    program::{
+        files::{self, ProgramStartError},
+        run::search_path,
+    },
+};
+use crate::agents::RequirementCheck;
+
+/// Validity of a check that found the image. A longer one would miss a pruned image, and a shorter
+/// one would keep an engine awake that systemd starts on demand.
+const LOCAL_IMAGE_TTL: Duration = Duration::from_hours(1);
+/// Validity of a check that found the image in its registry. Registries limit the requests of
+/// anonymous users to some dozens an hour.
+const REGISTRY_IMAGE_TTL: Duration = Duration::from_hours(24);
+/// Validity of a check that did not find the image, or got no clear response. A person may be
+/// providing the image.
+const MISSING_IMAGE_TTL: Duration = Duration::from_mins(5);
+
+/// Checks a requirement. Starts no program, and pulls no image.
+pub(crate) async fn check(requirement: &Requirement) -> RequirementCheck {
+    let unmet = match requirement {
+        Requirement::Program { command, search_path: stated_path } => {
+            let command = command.clone();
+            let folders = stated_path.clone().map(OsString::from).or_else(search_path);
+            let lookup = move || files::find(Path::new("/"), &command, None, folders.as_deref());
+            match spawn_blocking(lookup).await {
+                Ok(Err(ProgramStartError::Missing(program))) => {
+                    Some(format!("the program {} is not installed", program.command))
+                }
+                Ok(Err(ProgramStartError::CannotRun(cause))) => Some(cause),
+                Ok(Ok(_) | Err(ProgramStartError::Io(_))) | Err(_) => None,
+            }
+        }
+        Requirement::Folder(folder) => {
+            let exists = fs::metadata(folder).await.is_ok_and(|metadata| metadata.is_dir());
+            (!exists).then(|| format!("there is no folder {folder}"))
+        }
+        // An engine that runs as root may reach a path that this user cannot.
+        Requirement::Path(path) => {
+            let error = fs::metadata(path).await.err().map(|error| error.kind());
+            (error == Some(ErrorKind::NotFound)).then(|| format!("there is no {path}"))
+        }
+        Requirement::Image(image) => return check_image(image).await,
+    };
+    RequirementCheck { unmet, valid_for: Duration::ZERO }
+}
+
+async fn check_image(image: &str) -> RequirementCheck {
+    let (unmet, valid_for) = match container::locate_image(image).await {
+        ImageSource::NoEngine => {
+            (Some("neither Podman nor Docker runs".to_owned()), Duration::ZERO)
+        }
+        ImageSource::Engine => (None, LOCAL_IMAGE_TTL),
+        ImageSource::Registry => (None, REGISTRY_IMAGE_TTL),
+        ImageSource::Nowhere => {
+            (Some(format!("the image {image} is missing, and cannot be pulled")), MISSING_IMAGE_TTL)
+        }
+        ImageSource::Unknown => (None, MISSING_IMAGE_TTL),
+    };
+    RequirementCheck { unmet, valid_for }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn program_is_looked_up_as_at_a_start() {
+        let program = |command: &str, search_path: &str| Requirement::Program {
+            command: command.to_owned(),
+            search_path: Some(search_path.to_owned()),
+        };
+
+        assert_eq!(check(&program("sh", "/bin")).await.unmet, None);
+        assert_eq!(check(&program("/bin/sh", "/no/such")).await.unmet, None);
+        let cause = check(&program("sh", "/no/such")).await.unmet;
+        assert_eq!(cause.as_deref(), Some("the program sh is not installed"));
+        let cause = check(&program("/no/such/sh", "/bin")).await.unmet;
+        assert_eq!(cause.as_deref(), Some("/no/such/sh: there is no such file"));
+    }
+
+    #[tokio::test]
+    async fn file_serves_as_a_volume_but_not_as_a_working_folder() {
+        let file = || "/bin/sh".to_owned();
+
+        assert!(check(&Requirement::Path(file())).await.unmet.is_none());
+        assert!(check(&Requirement::Folder(file())).await.unmet.is_some());
+        assert!(check(&Requirement::Path("/no/such".to_owned())).await.unmet.is_some());
+    }
+}

@@ -1,0 +1,174 @@
+//! Checks of the programs, folders and images that agents would need on this node.
+//!
+//! The node publishes the requirements that it does not meet, and placement avoids it for those
+//! agents. Before a move, the target is asked to check again.
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use covey_core::{Input, Node};
+use covey_host::check_requirement;
+use covey_types::{
+    Name,
+    agent::{Requirement, UnmetRequirements},
+    certificate::Role,
+};
+use futures::{StreamExt as _, stream};
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use tokio::{
+    sync::watch,
+    time::{Instant, timeout},
+};
+
+use crate::{
+    base::{Base, requests::RequestQueue, ticks::Ticks},
+    rpc::{NodeRpc, PeerQuery},
+};
+
+/// Interval of the rounds of checks. A person who has installed a program sees the effect soon, and
+/// a round costs a few `stat` calls for each distinct requirement.
+const ROUND_INTERVAL: Duration = Duration::from_secs(5);
+/// Timeout of one check. An engine reports an unreachable registry after the timeouts of DNS.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(30);
+/// Pause before a check that timed out is repeated. It is long, because a folder on a dead network
+/// share blocks a thread with each check.
+const RETRY_INTERVAL: Duration = Duration::from_mins(30);
+/// Number of checks at a time: the images of a large project take a single timeout.
+const CONCURRENCY: usize = 16;
+
+/// Query that makes a node check the requirements of an agent again. The response lists the causes
+/// of those that are unmet.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct PreflightQuery {
+    pub(crate) agent: Name,
+}
+
+impl PeerQuery for PreflightQuery {
+    const NAME: &'static str = "preflight";
+    const ROLE: Role = Role::Operator;
+    const TIMEOUT: Duration = Duration::from_secs(4);
+    type Response = Vec<String>;
+}
+
+/// Latest results of the checks; cheap to clone.
+#[derive(Clone, Debug, Default)]
+struct CheckResults {
+    valid_until: Arc<Mutex<BTreeMap<Requirement, Instant>>>,
+    unmet: watch::Sender<UnmetRequirements>,
+}
+
+/// Starts the checks, and answers the queries of members.
+pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
+    let results = CheckResults::default();
+    base.supervise_with("checks of requirements", results.clone(), check_in_rounds);
+    base.supervise_with("reports of requirements", results.clone(), report);
+    let requests = base.requests.clone();
+    rpc.register(move |_, query: PreflightQuery| {
+        answer(requests.clone(), results.clone(), query.agent)
+    });
+}
+
+async fn check_in_rounds(base: Base, results: CheckResults) {
+    let mut ticks = Ticks::new(ROUND_INTERVAL, &base.inputs);
+    while ticks.next().await {
+        let Ok(needed) = base.requests.read(Node::requirements).await else { return };
+        results.retain(|requirement| needed.contains(requirement));
+        let due = needed.into_iter().filter(|requirement| results.is_due(requirement)).collect();
+        results.check_all(due).await;
+    }
+}
+
+/// Passes each change of the unmet requirements to the node.
+async fn report(base: Base, results: CheckResults) {
+    let mut changes = results.unmet.subscribe();
+    loop {
+        let unmet = changes.borrow_and_update().clone();
+        if base.inputs.send(Input::Unmet(unmet)).await.is_err() {
+            return;
+        }
+        tokio::select! {
+            _ = changes.changed() => {}
+            () = base.inputs.closed() => return,
+        }
+    }
+}
+
+async fn answer(requests: RequestQueue, results: CheckResults, agent: Name) -> Option<Vec<String>> {
+    let needed = requests.read(move |node| node.requirements_of(&agent)).await.ok()?;
+    timeout(PreflightQuery::TIMEOUT, results.check_all(needed)).await.ok()
+}
+
+impl CheckResults {
+    fn is_due(&self, requirement: &Requirement) -> bool {
+        self.valid_until.lock().get(requirement).is_none_or(|until| *until <= Instant::now())
+    }
+
+    /// Forgets the requirements that no agent has any more.
+    fn retain(&self, is_needed: impl Fn(&Requirement) -> bool) {
+        self.valid_until.lock().retain(|requirement, _| is_needed(requirement));
+        self.unmet.send_if_modified(|unmet| {
+            let count_before = unmet.len();
+            unmet.retain(|requirement, _| is_needed(requirement));
+            unmet.len() < count_before
+        });
+    }
+
+    /// Checks requirements, and returns the distinct causes of those that are unmet.
+    async fn check_all(&self, requirements: Vec<Requirement>) -> Vec<String> {
+        let checks: Vec<_> =
+            requirements.into_iter().map(|requirement| self.clone().check(requirement)).collect();
+        let mut checks = stream::iter(checks).buffer_unordered(CONCURRENCY);
+        let mut causes = Vec::new();
+        while let Some(cause) = checks.next().await {
+            causes.extend(cause);
+        }
+        causes.sort_unstable();
+        causes.dedup();
+        causes
+    }
+
+    /// Checks a requirement, records the result, and returns the cause if it is unmet. A check
+    /// that times out is no evidence against this node.
+    async fn check(self, requirement: Requirement) -> Option<String> {
+        let result = timeout(CHECK_TIMEOUT, Box::pin(check_requirement(&requirement))).await;
+        let (cause, valid_for) =
+            result.map_or((None, RETRY_INTERVAL), |check| (check.unmet, check.valid_for));
+        self.valid_until.lock().insert(requirement.clone(), Instant::now() + valid_for);
+        self.unmet.send_if_modified(|unmet| {
+            let previous = match &cause {
+                Some(cause) => unmet.insert(requirement, cause.clone()),
+                None => unmet.remove(&requirement),
+            };
+            previous != cause
+        });
+        cause
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[cfg(unix)]
+    #[tokio::test]
+    async fn folder_is_unmet_until_it_exists_or_is_no_longer_needed() {
+        let parent = tempfile::tempdir().unwrap();
+        let path = |name: &str| parent.path().join(name).display().to_string();
+        let folders = vec![Requirement::Folder(path("a")), Requirement::Folder(path("b"))];
+        let results = CheckResults::default();
+        assert_eq!(results.check_all(folders.clone()).await.len(), 2);
+
+        std::fs::create_dir(path("a")).unwrap();
+
+        assert!(folders.iter().all(|folder| results.is_due(folder)));
+        assert_eq!(results.check_all(folders).await, [format!("there is no folder {}", path("b"))]);
+        assert_eq!(results.unmet.borrow().len(), 1);
+        results.retain(|_| false);
+        assert!(results.unmet.borrow().is_empty());
+    }
+
+    #[test]
+    fn query_keeps_its_encoding() {
+        crate::rpc::check_corpus::<PreflightQuery>();
+    }
+}

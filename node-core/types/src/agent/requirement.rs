@@ -1,0 +1,155 @@
+//! Requirements of agents: things that a computer must have, and that do not travel with the agent.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::agent::{AgentSpec, Program, Runtime, relative_program};
+
+/// Thing that an agent needs on its computer. Agents that need the same thing share one check.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Requirement {
+    /// Executable file.
+    Program {
+        /// Absolute path, or a name to look up in the search path.
+        command: String,
+        /// `PATH` of the specification; `None`: that of the node.
+        search_path: Option<String>,
+    },
+    /// Working folder, as an absolute path.
+    Folder(String),
+    /// File, folder or device for a container, as an absolute path.
+    Path(String),
+    /// Container engine that has this image, or can pull it.
+    Image(String),
+}
+
+/// Requirements that a node does not meet, each with the cause as a phrase for people.
+pub type UnmetRequirements = BTreeMap<Requirement, String>;
+
+impl AgentSpec {
+    /// Returns the requirements that the specification shows. Files and libraries that the program
+    /// opens by itself are not among them.
+    #[must_use]
+    pub fn requirements(&self) -> Vec<Requirement> {
+        let path = |path: &str| Requirement::Path(path.to_owned());
+        match &self.runtime {
+            Runtime::Builtin { .. } | Runtime::Endpoint { .. } => Vec::new(),
+            Runtime::Program(program) => {
+                let search_path = program.env.get("PATH").cloned();
+                let executable = executable(program)
+                    .map(|command| Requirement::Program { command, search_path });
+                let folder = program.folder.clone().map(Requirement::Folder);
+                folder.into_iter().chain(executable).collect()
+            }
+            Runtime::Container(container) => {
+                let image = Requirement::Image(container.image.clone());
+                container.node_paths().map(path).chain([image]).collect()
+            }
+            Runtime::Project(project) => {
+                let images = project.services.values().map(|service| service.image.clone());
+                project.node_paths().map(path).chain(images.map(Requirement::Image)).collect()
+            }
+        }
+    }
+}
+
+/// Returns the file of the computer that starts a program: the program itself, or the interpreter
+/// of a script that travels with the agent. `None` if the agent may bring its own executable.
+fn executable(program: &Program) -> Option<String> {
+    let command = program.command.first()?;
+    if command.starts_with('/') {
+        return Some(command.clone());
+    }
+    let relative_path = relative_program(command);
+    if let Some((folder, path)) = program.folder.as_ref().zip(relative_path) {
+        return Some(format!("{}/{path}", folder.trim_end_matches('/')));
+    }
+    let path = relative_path.unwrap_or(command);
+    match program.files.iter().find(|file| file.path == path) {
+        Some(script) => interpreter(&script.contents),
+        // The specification does not list the files of a stored tree.
+        None => (program.tree.is_none() && relative_path.is_none()).then(|| command.clone()),
+    }
+}
+
+/// Returns the interpreter that the first line of a script names, directly or through `env`.
+fn interpreter(script: &[u8]) -> Option<String> {
+    let line = script.strip_prefix(b"#!")?.split(|byte| *byte == b'\n').next()?;
+    let mut words = str::from_utf8(line).ok()?.split_ascii_whitespace();
+    let program = words.next().filter(|word| word.starts_with('/'))?;
+    if !program.ends_with("/env") {
+        return Some(program.to_owned());
+    }
+    // Other options of `env`, and variables, may change the lookup.
+    let is_name = |word: &&str| !word.starts_with('-') && !word.contains(['=', '/']);
+    words.find(|word| *word != "-S").filter(is_name).map(str::to_owned)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        agent::{Container, Project, ProjectService, SpecFile},
+        ids::Name,
+    };
+
+    #[test]
+    fn program_needs_its_executable_and_its_folder() {
+        let in_folder =
+            |command| Program { folder: Some("/srv/a/".to_owned()), ..program(command) };
+
+        assert_eq!(requirements(Runtime::Program(program("caddy"))), [named("caddy")]);
+        assert_eq!(requirements(Runtime::Program(program("/opt/run"))), [named("/opt/run")]);
+        assert_eq!(
+            requirements(Runtime::Program(in_folder("./bin/run"))),
+            [Requirement::Folder("/srv/a/".to_owned()), named("/srv/a/bin/run")]
+        );
+    }
+
+    #[test]
+    fn script_that_travels_needs_its_interpreter() {
+        for (script, interpreter) in [
+            ("#! /bin/sh -e\n", Some("/bin/sh")),
+            ("#!/usr/bin/env python3\n", Some("python3")),
+            ("#!/usr/bin/env -S uv run --script\n", Some("uv")),
+            ("#!/usr/bin/env -S PATH=/opt/bin tool\n", None),
+            ("\u{7f}ELF", None),
+        ] {
+            let contents = script.as_bytes().into();
+            let files = vec![SpecFile { path: "run".to_owned(), contents, executable: true }];
+
+            let runtime = Runtime::Program(Program { files, ..program("./run") });
+
+            assert_eq!(requirements(runtime), Vec::from_iter(interpreter.map(named)), "{script}");
+        }
+    }
+
+    #[test]
+    fn containers_need_their_images_and_the_paths_of_the_computer() {
+        let image = "postgres:16".to_owned();
+        let volumes = vec!["data:/data".to_owned(), "/srv/site:/www:ro".to_owned()];
+        let expected =
+            [Requirement::Path("/srv/site".to_owned()), Requirement::Image(image.clone())];
+        let container =
+            Container { image: image.clone(), volumes: volumes.clone(), ..Container::default() };
+        let service = ProjectService { image, volumes, ..ProjectService::default() };
+        let project =
+            Project { services: [("db".to_owned(), service)].into(), ..Project::default() };
+
+        assert_eq!(requirements(Runtime::Container(container)), expected);
+        assert_eq!(requirements(Runtime::Project(project)), expected);
+    }
+
+    fn requirements(runtime: Runtime) -> Vec<Requirement> {
+        AgentSpec::new(Name::new("a").unwrap(), runtime).requirements()
+    }
+
+    fn program(command: &str) -> Program {
+        Program { command: vec![command.to_owned()], ..Program::default() }
+    }
+
+    fn named(command: &str) -> Requirement {
+        Requirement::Program { command: command.to_owned(), search_path: None }
+    }
+}
