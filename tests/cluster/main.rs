@@ -35,6 +35,8 @@ mod data_partition;
 #[cfg(test)]
 mod days;
 #[cfg(test)]
+mod dependencies;
+#[cfg(test)]
 mod discovery;
 #[cfg(test)]
 mod disk;

@@ -279,7 +279,7 @@ fn traces_arrive_at_an_opentelemetry_collector() {
 }
 
 /// Returns the `covey start` command lines from the table in `page`.
-fn command_lines(page: &str) -> Vec<&str> {
+pub(crate) fn command_lines(page: &str) -> Vec<&str> {
     let rows = page.lines().filter(|line| line.starts_with('|'));
     rows.filter_map(|row| row.split('`').find(|code| code.starts_with("covey start "))).collect()
 }

@@ -426,6 +426,7 @@ const SERVER_MODULES: &[&str] = &[
     "clocks",
     "days",
     "data_partition",
+    "dependencies",
     "large_files",
     "images",
     "requirements",

@@ -244,6 +244,7 @@ async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
         spec.placement.keepers = keepers;
     }
     spec::describe_files(&spec).iter().for_each(|line| out.note(line));
+    spec::folders::send(client, out, &mut spec, &args.file).await?;
     spec::store_large_files(client, &mut spec).await?;
     let lacks_readiness_check = spec.ports.is_empty()
         && !spec.reads_input()

@@ -1,5 +1,7 @@
 //! Builds agent specifications from arguments.
 
+pub(crate) mod folders;
+
 use std::{
     fs, mem,
     path::{Path, PathBuf},
@@ -79,7 +81,8 @@ pub(super) async fn store_large_files(client: &Client, spec: &mut AgentSpec) -> 
 
 /// Returns the specification of a program or container that `args` name.
 fn program_spec(args: &StartArgs) -> CliResult<AgentSpec> {
-    let files = args.file.iter().map(|text| named_file(text)).collect::<Result<_, _>>()?;
+    let files = args.file.iter().filter(|text| !Path::new(text).is_dir());
+    let files = files.map(|text| named_file(text)).collect::<Result<_, _>>()?;
     let folder = args.folder.as_ref().map(|folder| {
         let usage = |error| CliError::Usage(format!("the folder {}: {error}", folder.display()));
         folder.canonicalize().map(|folder| folder.display().to_string()).map_err(usage)
@@ -269,6 +272,9 @@ fn named_file(text: &str) -> CliResult<SpecFile> {
             (PathBuf::from(text), name.to_owned())
         }
     };
+    if from.is_dir() {
+        return Err(CliError::Usage(format!("the folder {} keeps its name", from.display())));
+    }
     read_file(&from, name)
 }
 

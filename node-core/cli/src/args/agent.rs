@@ -160,8 +160,8 @@ pub(crate) struct StartArgs {
     /// the end makes it read-only
     #[arg(long, short, requires = "image")]
     pub(crate) volume: Vec<String>,
-    /// File to send with the agent into its folder; `FROM=NAME` renames it
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["builtin", "spec"])]
+    /// File or folder to send with the agent into its folder; `FROM=NAME` renames a file
+    #[arg(long, value_name = "PATH", conflicts_with_all = ["builtin", "spec"])]
     pub(crate) file: Vec<String>,
     /// Environment variable of the program
     #[arg(long, short, value_name = "K=V", value_parser = pair, conflicts_with_all = ["builtin", "spec"])]

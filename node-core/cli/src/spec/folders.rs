@@ -1,0 +1,125 @@
+//! Folders that travel with a program.
+
+use std::{
+    mem,
+    path::{Path, PathBuf},
+};
+
+use covey_content::append_files;
+use covey_node::{
+    control::{PackAgentFiles, PackedFiles},
+    work::batches::{check_paths, pack},
+};
+use covey_types::agent::{AgentSpec, Program, Runtime};
+
+use crate::{CliError, CliResult, client::Client, out::Out};
+
+/// Entries of a folder that people rarely mean to send, each with the reason.
+const HAZARDS: [(&str, &str); 4] = [
+    (".env", "every computer of the cluster can read it; `--secret` is for passwords"),
+    (".git", "the program needs no history"),
+    (".venv", "it works only where it was made; `uv run` makes one on each computer"),
+    ("node_modules", "it may not work on another system; `npm ci` makes one on each computer"),
+];
+
+/// Returns the folders among the values of `--file`.
+fn among(files: &[String]) -> Vec<PathBuf> {
+    files.iter().map(PathBuf::from).filter(|path| path.is_dir()).collect()
+}
+
+/// Lists the folders that are sent, warns of hazards in them, and names the folders in the command
+/// that are not sent.
+fn describe(spec: &AgentSpec, folders: &[PathBuf]) -> Vec<String> {
+    let Runtime::Program(Program { command, folder: None, .. }) = &spec.runtime else {
+        return Vec::new();
+    };
+    let mut lines = Vec::new();
+    for folder in folders {
+        lines.push(format!("folder of {}: {}", spec.name, folder.display()));
+        for (name, reason) in HAZARDS.iter().filter(|(name, _)| folder.join(name).exists()) {
+            lines.push(format!("warning: {} is sent too: {reason}", folder.join(name).display()));
+        }
+    }
+    let sent: Vec<PathBuf> = folders.iter().filter_map(|path| path.canonicalize().ok()).collect();
+    let is_left_out = |word: &&String| {
+        let path = Path::new(word);
+        let is_unsent = |real: PathBuf| !sent.iter().any(|folder| real.starts_with(folder));
+        path.is_relative()
+            && path.file_name().is_some()
+            && path.is_dir()
+            && path.canonicalize().is_ok_and(is_unsent)
+    };
+    for word in command.iter().skip(1).filter(is_left_out) {
+        lines.push(format!("the folder {word} is not sent; `--file {word}` sends it"));
+    }
+    lines
+}
+
+/// Adds the folders among `paths` to the files of a program, and lists them. Small folders become
+/// part of the specification, and large ones stay in the node's content store.
+pub(crate) async fn send(
+    client: &Client,
+    out: &Out,
+    spec: &mut AgentSpec,
+    paths: &[String],
+) -> CliResult<()> {
+    let folders = among(paths);
+    describe(spec, &folders).iter().for_each(|line| out.note(line));
+    if folders.is_empty() {
+        return Ok(());
+    }
+    let Runtime::Program(program @ Program { folder: None, .. }) = &mut spec.runtime else {
+        let text = "`--file` needs a program that runs without `--folder` and `--image`";
+        return Err(CliError::Usage(text.to_owned()));
+    };
+    check_paths(&folders)?;
+    let files = mem::take(&mut program.files);
+    let upload = client.store_files(move |archive| {
+        pack(archive, &folders)?;
+        append_files(archive, &files)
+    });
+    let tree = Some(upload.await?.id);
+    let request = PackAgentFiles { tree, files: Vec::new(), paths: Vec::new() };
+    let PackedFiles { files, tree } = client.request(&request).await?;
+    program.files = files;
+    program.tree = tree;
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use covey_types::Name;
+
+    use super::*;
+
+    #[test]
+    fn sent_folders_are_listed_with_their_hazards() {
+        let folder = tempfile::tempdir().unwrap();
+        fs::write(folder.path().join(".env"), "").unwrap();
+        let path = folder.path().display().to_string();
+        let folders = among(&[path.clone(), format!("{path}/.env")]);
+
+        let lines = describe(&spec(&["node"]), &folders);
+
+        let [list, warning] = &*lines else { panic!("{lines:?}") };
+        assert_eq!(*list, format!("folder of a: {path}"));
+        assert!(warning.contains(".env is sent too"), "{warning}");
+    }
+
+    /// Tests run in the folder of the crate, which contains `src`.
+    #[test]
+    fn folder_in_the_command_is_named_unless_it_is_sent() {
+        let spec = spec(&["serve", "src", ".", "/"]);
+
+        assert_eq!(describe(&spec, &[]), ["the folder src is not sent; `--file src` sends it"]);
+        assert_eq!(describe(&spec, &["./src".into()]), ["folder of a: ./src"]);
+    }
+
+    fn spec(words: &[&str]) -> AgentSpec {
+        let command = words.iter().copied().map(str::to_owned).collect();
+        let program = Program { command, ..Program::default() };
+        AgentSpec::new(Name::new("a").unwrap(), Runtime::Program(program))
+    }
+}
