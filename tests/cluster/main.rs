@@ -133,6 +133,8 @@ mod settings;
 #[cfg(test)]
 mod slow;
 #[cfg(test)]
+mod spares;
+#[cfg(test)]
 mod tasks;
 #[cfg(test)]
 mod threat_model;

@@ -79,6 +79,8 @@ mod services;
 #[cfg(test)]
 mod sessions;
 #[cfg(test)]
+mod spares;
+#[cfg(test)]
 mod stories;
 #[cfg(test)]
 mod succession;

@@ -434,6 +434,7 @@ const SERVER_MODULES: &[&str] = &[
     "scheduled_runs",
     "servers",
     "slow",
+    "spares",
     "mcp_interop",
     "tls",
     "two_computers",

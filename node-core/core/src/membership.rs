@@ -35,6 +35,7 @@ mod judge;
 mod link;
 mod loss;
 mod machine;
+mod overdue;
 mod peer;
 mod probe;
 mod roster;

@@ -14,7 +14,7 @@ pub use name_error::{NameError, QueryError};
 pub use outcome::{
     CommandError, CommandOutcome, CrdtOutcome, NameOutcome, Receipt, SuccessionError,
 };
-pub use route::Route;
+pub use route::{Detours, Route};
 
 use std::{collections::VecDeque, sync::Arc};
 

@@ -39,6 +39,8 @@
 //!   that travel with it, and takes over none from members that it left at home.
 //! - **S12 Requirements.** No forecast or planned move selects a node that lacks the program, a
 //!   folder or an image of the agent. Such a node tries a start only if no other node is left.
+//! - **S13 Spare.** A spare claims no name, so it never displaces the instance of a node that
+//!   returns. It starts only with evidence that its own node is not cut off.
 //!
 //! # Not here
 //!

@@ -20,6 +20,7 @@ pub mod replica;
 mod requirement;
 mod restart;
 mod runtime;
+mod spare;
 mod spec;
 mod state;
 mod status;

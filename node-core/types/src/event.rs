@@ -395,6 +395,8 @@ pub enum PlacementReason {
     Requested,
     /// An agent of the same supervision group, or a dependency, exited.
     Relation,
+    /// The node of the agent is suspect, and this instance serves beside the one there.
+    Spare,
 }
 
 /// Reason why an agent left its node, as far as the next node knows it.

@@ -6,6 +6,10 @@ use std::time::Duration;
 /// and give the detector three chances before [`SUSPECT_AFTER`].
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(500);
 
+/// Silence after which a member is overdue: it has missed a heartbeat by a whole interval. Requests
+/// then prefer other instances, which costs little if the member is fine.
+pub const OVERDUE_AFTER: Duration = Duration::from_millis(1_000);
+
 /// Silence after which a member is suspect regardless of its history: four heartbeats.
 pub const SUSPECT_AFTER: Duration = Duration::from_millis(2_000);
 
@@ -61,6 +65,8 @@ pub const SHUTDOWN_GRACE: Duration = Duration::from_millis(5_000);
 
 const _: () = {
     assert!(SHUTDOWN_GRACE.as_millis() >= 4 * REPAIR_INTERVAL.as_millis());
+    assert!(OVERDUE_AFTER.as_millis() >= 2 * HEARTBEAT_INTERVAL.as_millis());
+    assert!(SUSPECT_AFTER.as_millis() > OVERDUE_AFTER.as_millis());
     assert!(SUSPECT_AFTER.as_millis() >= 3 * HEARTBEAT_INTERVAL.as_millis());
     assert!(SILENCE_TIMEOUT.as_millis() >= 3 * SUSPECT_AFTER.as_millis());
     assert!(UNCONFIRMED_SILENCE_TIMEOUT.as_millis() > SILENCE_TIMEOUT.as_millis());

@@ -2,7 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use covey_core::{Input, Node, outbox::Route};
+use covey_core::{
+    Input, Node,
+    outbox::{Detours, Route},
+};
 use covey_types::{Name, NodeId};
 
 use crate::host::Host;
@@ -15,6 +18,8 @@ pub struct Process {
     pub host: Host,
     /// Published routes by name.
     pub routes: BTreeMap<Name, Route>,
+    /// Published overdue members and spares.
+    pub detours: Detours,
     /// TCP ports at which the node listens for agents.
     pub listeners: BTreeMap<u16, Name>,
     /// World time at which the node's monotonic clock was zero, in microseconds.
@@ -35,6 +40,7 @@ impl Process {
             node,
             host: Host::default(),
             routes: BTreeMap::new(),
+            detours: Detours::default(),
             listeners: BTreeMap::new(),
             started,
             wake: None,

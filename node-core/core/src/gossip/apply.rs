@@ -86,6 +86,7 @@ impl GossipState {
                     out.observe_epoch(now, status.epoch.max(status.crash_epoch), origin);
                 }
                 Some(NodeRecord::Snapshot(record)) => out.observe_epoch(now, record.epoch, origin),
+                Some(NodeRecord::Spare(epoch)) => out.observe_epoch(now, *epoch, origin),
                 Some(
                     NodeRecord::Summary(_)
                     | NodeRecord::Views(_)

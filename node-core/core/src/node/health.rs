@@ -96,7 +96,9 @@ impl Node {
             return (AgentHealth::Unhealthy, Some(crash_note(status)));
         }
         if node != self.me && self.membership.state(node) == PeerState::Suspect {
-            return noted(AgentHealth::Waiting, "does not answer");
+            let has_spare = self.supervision.has_spare(&desired.name);
+            let note = if has_spare { "a spare answers" } else { "does not answer" };
+            return noted(AgentHealth::Waiting, note);
         }
         if matches!(status.phase, AgentPhase::Running | AgentPhase::Migrating) {
             (AgentHealth::Healthy, None)

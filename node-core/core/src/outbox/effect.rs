@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     message::{Hello, LobbyAnswer, LobbyRequest, Message, Publication},
-    outbox::{CommandError, CommandOutcome, ExportedState, Route},
+    outbox::{CommandError, CommandOutcome, Detours, ExportedState, Route},
     records::{LocalVariable, SharedKey, SharedWrite, Snapshot},
 };
 
@@ -126,6 +126,8 @@ pub enum Effect {
     },
     /// Sets the route of messages for `name`, or removes the route with `None`.
     Route { name: Name, route: Option<Route> },
+    /// Sets the members that requests to services avoid, and the spares that serve instead.
+    Detours(Detours),
     /// Sets the loopback TCP ports at which this node accepts connections, each for an agent on a
     /// different node.
     ///

@@ -1,6 +1,8 @@
 //! Route for messages to a name.
 
-use covey_types::ids::{Epoch, NodeId};
+use std::collections::{BTreeMap, BTreeSet};
+
+use covey_types::ids::{Epoch, Name, NodeId};
 use serde::{Deserialize, Serialize};
 
 /// Route for messages to a name. A message carries the epoch, and a node with a different instance
@@ -12,4 +14,23 @@ pub struct Route {
     pub epoch: Epoch,
     /// Fencing token of a name with a single holder; such a name has no agent.
     pub token: Option<u64>,
+}
+
+/// Ways around members that have fallen silent, but are not down yet.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Detours {
+    /// Present members whose heartbeats are overdue.
+    pub overdue: BTreeSet<NodeId>,
+    /// Routes to the spares of services, on members that are not overdue.
+    pub spares: BTreeMap<Name, Route>,
+}
+
+impl Detours {
+    /// Returns the route for requests to the service `name`: its `own` route, or that of its spare
+    /// while the own route is missing or leads to an overdue member.
+    #[must_use]
+    pub fn route(&self, name: &Name, own: Option<Route>) -> Option<Route> {
+        let responsive = own.filter(|route| !self.overdue.contains(&route.node));
+        responsive.or_else(|| self.spares.get(name).copied()).or(own)
+    }
 }

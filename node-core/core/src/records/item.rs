@@ -7,7 +7,7 @@ use covey_types::{
     alert::{AlertRule, Subject},
     audience::Audience,
     certificate::{Certificate, Departure, Revocation},
-    ids::{Incarnation, Name, NodeId},
+    ids::{Epoch, Incarnation, Name, NodeId},
     name_claim::{NameBackend, NameClaimRecord},
     node_summary::{LanAddress, NodeSummary},
     secret::SecretName,
@@ -51,6 +51,8 @@ pub enum NodeRecordKey {
     Data(Name),
     /// Requirements of agents that the node does not meet.
     Unmet,
+    /// Spare of a service on the node.
+    Spare(Name),
     /// Key of a later protocol version; new variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -104,6 +106,8 @@ pub enum NodeRecord {
     Data(Arc<DataRecord>),
     /// Requirements of agents that the node does not meet; at least one.
     Unmet(Arc<UnmetRequirements>),
+    /// Epoch of a spare that accepts requests.
+    Spare(Epoch),
     /// Record of a later protocol version; new variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -330,6 +334,7 @@ impl NodeRecordKey {
             | Self::Migration
             | Self::Forwarding(_)
             | Self::Data(_)
+            | Self::Spare(_)
             | Self::StartFailure(_) => RecordKind::Agents,
             Self::Claim(_) | Self::Joined { .. } => RecordKind::Names,
         }

@@ -235,6 +235,7 @@ impl Registry {
             | NodeRecordKey::Later(_)
             | NodeRecordKey::StartFailure(_)
             | NodeRecordKey::Unmet
+            | NodeRecordKey::Spare(_)
             | NodeRecordKey::Forwarding(_)
             | NodeRecordKey::Snapshot(_)
             | NodeRecordKey::Data(_)

@@ -2,6 +2,7 @@
 
 mod changes;
 mod instances;
+mod spares;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -20,6 +21,7 @@ use covey_types::{
     time::{Instant, Now},
 };
 
+use self::spares::Spares;
 use crate::{
     gossip::GossipState,
     membership::{Membership, Roster},
@@ -90,6 +92,7 @@ pub struct Supervision {
     /// Replaced services of this node that still finish their requests, with the time at which each
     /// is stopped.
     finishing: BTreeMap<Name, Instant>,
+    spares: Spares,
     sweep_at: Instant,
     /// `true` while this node synchronizes after a resume from sleep: nothing starts meanwhile.
     is_resuming: bool,
@@ -126,6 +129,7 @@ impl Supervision {
             synced: BTreeSet::new(),
             restart_timers: BTreeSet::new(),
             finishing: BTreeMap::new(),
+            spares: Spares::default(),
             sweep_at: now.at + Self::SWEEP_INTERVAL,
             is_resuming: false,
             leaving: false,
@@ -336,6 +340,7 @@ impl Supervision {
             }
         }
         self.reconcile(now, view, out);
+        self.update_spares(view, out);
     }
 
     /// Returns the due time of [`Self::on_timeout`].

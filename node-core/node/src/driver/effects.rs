@@ -101,6 +101,7 @@ impl Driver {
                     self.route_requests.on_route(&name, route, self.is_reachable(route.node));
                 }
             }
+            Effect::Detours(detours) => self.parts.rpc.routes().set_detours(detours),
             Effect::Listen(ports) => self.listeners.set(ports).await,
             Effect::ListenForContainers(ports) => self.container_listeners.set(ports).await,
             Effect::ServeLan(agents) => self.lan_services.set(agents),

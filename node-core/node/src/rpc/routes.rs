@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use covey_core::outbox::Route;
+use covey_core::outbox::{Detours, Route};
 use covey_host::sharded::{NameMap, Sharded};
 use covey_types::{
-    Name,
+    Name, NodeId,
     agent::{
         AgentSpec,
         replica::{base_of, number_of},
@@ -19,6 +19,7 @@ pub struct Routes {
     agents: Sharded<RwLock<NameMap<Route>>>,
     /// Services that have a route to at least one replica.
     services: Sharded<RwLock<NameMap<ReplicaRoutes>>>,
+    detours: RwLock<Detours>,
 }
 
 /// Names and routes of the replicas of a service, by their numbers.
@@ -29,6 +30,37 @@ impl Routes {
     #[must_use]
     pub fn get(&self, name: &Name) -> Option<Route> {
         self.agents.shard_for(name).read().get(name).copied()
+    }
+
+    /// Returns the route for requests to the service `name`, which may lead to its spare. Messages
+    /// never go to a spare.
+    pub(crate) fn serving(&self, name: &Name) -> Option<Route> {
+        let own = self.get(name);
+        self.detours.read().route(name, own)
+    }
+
+    /// Returns `true` if `route` leads to the instance or the spare of `name`.
+    pub(crate) fn leads_to(&self, name: &Name, route: Route) -> bool {
+        self.get(name) == Some(route) || self.detours.read().spares.get(name) == Some(&route)
+    }
+
+    /// Returns `true` if the heartbeats of a present member are overdue.
+    pub(crate) fn is_overdue(&self, node: NodeId) -> bool {
+        self.detours.read().overdue.contains(&node)
+    }
+
+    /// Returns `true` if `service` has an instance, a spare or a replica on a member that is not
+    /// overdue.
+    pub(crate) fn is_responsive(&self, service: &Name) -> bool {
+        match self.serving(service) {
+            Some(route) => !self.is_overdue(route.node),
+            None => self.replicas(service).iter().any(|(_, route)| !self.is_overdue(route.node)),
+        }
+    }
+
+    /// Replaces the overdue members and the spares.
+    pub(crate) fn set_detours(&self, detours: Detours) {
+        *self.detours.write() = detours;
     }
 
     /// Returns the replicas of `service` that have a route, in the order of their numbers.

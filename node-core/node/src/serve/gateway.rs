@@ -8,6 +8,7 @@
 //! - [`server`] accepts requests, and [`http`] or [`grpc`] forwards them.
 //! - [`connect`](Gateway::connect) opens a connection to the agent's port, through a tunnel of the
 //!   fabric if the agent runs on another node.
+//! - [`detour`] leads requests around members that have fallen silent.
 //! - [`lan`] serves agents to devices without Covey.
 //! - [`models`] selects the agent by the model that a request names.
 //! - [`model_filter`] refuses requests that would manage a model server.
@@ -31,6 +32,7 @@ mod browser;
 mod clients;
 mod connections;
 mod containers;
+mod detour;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzz;
 mod grpc;
@@ -61,6 +63,7 @@ use tokio::time::{Instant, sleep};
 
 use self::{
     connections::{Connections, InFlight, Instance},
+    detour::wait_for_detour,
     listeners::BlockedPorts,
 };
 use crate::{
@@ -232,7 +235,14 @@ impl Gateway {
             let mut last_failure = None;
             for (instance, route) in self.instances(agent) {
                 let in_flight = self.connections.begin(&instance);
-                let attempt = match self.open(&instance, port, route).await {
+                let opened = tokio::select! {
+                    biased;
+                    opened = self.open(&instance, port, route) => opened,
+                    () = wait_for_detour(self.rpc.routes(), agent, route.node) => {
+                        Err(ConnectFailure::NotConnected)
+                    }
+                };
+                let attempt = match opened {
                     Ok(tunnel) => {
                         return Ok(NewConnection {
                             tunnel,
@@ -260,14 +270,16 @@ impl Gateway {
         }
     }
 
-    /// Returns the running instances of an agent: itself, or its replicas, the least busy first.
+    /// Returns the running instances of an agent: itself or its spare, or its replicas. The least
+    /// busy replica comes first, and those on overdue members last.
     fn instances(&self, agent: &Name) -> Vec<Instance> {
         let routes = self.rpc.routes();
-        if let Some(route) = routes.get(agent) {
+        if let Some(route) = routes.serving(agent) {
             return vec![(agent.clone(), route)];
         }
         let mut replicas = routes.replicas(agent);
         self.connections.sort(&mut replicas, self.net.node());
+        replicas.sort_by_key(|(_, route)| routes.is_overdue(route.node));
         replicas
     }
 

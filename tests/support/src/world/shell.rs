@@ -281,6 +281,11 @@ impl World {
             | Effect::AdmitNetworks(_)
             | Effect::ServeLan(_) => {}
             Effect::ProbeUplink => self.probe_uplink(machine),
+            Effect::Detours(detours) => {
+                if let Some(process) = &mut self.machine_mut(machine).process {
+                    process.detours = detours;
+                }
+            }
             Effect::Listen(ports) => {
                 if let Some(process) = &mut self.machine_mut(machine).process {
                     process.listeners = ports;

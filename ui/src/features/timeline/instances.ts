@@ -32,7 +32,7 @@ const PLACEMENT_REASONS = {
   restart: "restart",
   requested: "requested",
   relation: "a related agent stopped",
-} as const satisfies Record<PlacementReason, string>;
+} as const satisfies Record<Exclude<PlacementReason, "spare">, string>;
 
 /** Outcome of an instance; `runs` until it ends. */
 export type End = "runs" | "ended" | "failed" | "lost" | "moved";
@@ -110,6 +110,8 @@ class HistoryBuilder {
     const at = payload.times === 1 ? firstAt : stamp.wall;
     switch (payload.kind) {
       case "agent_placed":
+        // A spare becomes an instance only in a takeover, which places it again.
+        if (payload.reason === "spare") return;
         this.#moveReasons.set(`${origin} ${payload.name}`, PLACEMENT_REASONS[payload.reason]);
         this.#placedAt.set(`${origin} ${payload.name}`, firstAt);
         return;

@@ -99,6 +99,7 @@ impl Supervision {
                 self.dirty.insert(name.clone());
             }
             NodeRecordKey::Unmet => self.dirty.append(&mut self.waiting),
+            NodeRecordKey::Spare(name) => self.spares.on_record(origin, name, view, out),
             NodeRecordKey::Claim(_)
             | NodeRecordKey::Snapshot(_)
             | NodeRecordKey::Migration

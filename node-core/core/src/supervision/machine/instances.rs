@@ -40,7 +40,9 @@ impl Supervision {
         report: HostReport,
         out: &mut Outbox,
     ) {
-        let Some(hosted) = self.hosted.get_mut(name) else { return };
+        let Some(hosted) = self.hosted.get_mut(name) else {
+            return self.on_spare_report(name, epoch, &report, out);
+        };
         if hosted.status.epoch != epoch {
             return;
         }
@@ -201,6 +203,9 @@ impl Supervision {
         reason: PlacementReason,
         out: &mut Outbox,
     ) {
+        if self.spares.contains(&spec.name) {
+            return self.take_over_by_spare(now, &spec, &generations, reason, out);
+        }
         // The loss of its node counts as an exit of the previous instance.
         let crash_epoch =
             if reason == PlacementReason::NodeDown { out.epoch(now) } else { Epoch(0) };
@@ -432,7 +437,8 @@ impl Supervision {
         out: &mut Outbox,
     ) {
         let desired = desired_state(view.gossip, name);
-        let (Some(desired_agent), false) = (desired, self.hosted.contains_key(name)) else {
+        let is_here = self.hosted.contains_key(name) || self.spares.contains(name);
+        let (Some(desired_agent), false) = (desired, is_here) else {
             out.internal_event(InternalEvent::AgentGone(name.clone(), epoch));
             return;
         };
@@ -483,7 +489,7 @@ fn with_jitter(wait: Duration, out: &mut Outbox) -> Duration {
     Duration::from_micros((micros - micros / 4).saturating_add(jitter))
 }
 
-fn set_phase(now: Now, hosted: &mut HostedAgent, phase: AgentPhase, out: &mut Outbox) {
+pub(super) fn set_phase(now: Now, hosted: &mut HostedAgent, phase: AgentPhase, out: &mut Outbox) {
     hosted.status.phase = phase;
     hosted.status.since = now.wall;
     publish_status(&hosted.spec.name, Some(&hosted.status), out);

@@ -125,6 +125,7 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
                 PlacementReason::Restart => "restart",
                 PlacementReason::Requested => "requested",
                 PlacementReason::Relation => "a related agent stopped",
+                PlacementReason::Spare => "as a spare, while its computer does not answer",
             };
             sentence![agent(name), " starts on ", origin, ": ", reason]
         }

@@ -30,6 +30,7 @@ use tokio::{
 use super::{
     AgentPort, CONNECT_TIMEOUT, ConnectError, Downstream, Gateway, NewConnection,
     connections::{HttpConnection, InFlight, Instance},
+    detour::wait_for_detour_or_loss,
     grpc::is_grpc,
     headers::{
         FOREIGN_PAGE_TEXT, is_from_another_site, is_from_listed_origin, is_upgrade, port_of,
@@ -46,7 +47,7 @@ use crate::{
 pub(super) const MAX_ATTEMPTS: u32 = 3;
 /// Interval at which a pending request checks the route to its instance. It is far shorter than the
 /// seconds of silence after which a node counts as down.
-const ROUTE_CHECK_INTERVAL: Duration = Duration::from_millis(250);
+pub(super) const ROUTE_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Interval of checks for lost instances. An instance that moves or stops has five seconds to
 /// finish its responses, and is killed within two more.
@@ -162,10 +163,11 @@ impl Gateway {
             let response = read_response_start(connection.sender.send_request(request), in_flight);
             // A node that loses its power or its cable does not close the connection, so the
             // request also watches the route.
+            let detour = wait_for_detour_or_loss(self.rpc.routes(), agent, &connection.instance);
             let response = tokio::select! {
                 biased;
                 response = response => response,
-                () = self.wait_for_route_loss(&connection.instance), if !is_last_attempt => continue,
+                () = detour, if !is_last_attempt => continue,
             };
             match response {
                 Err(error) if !is_last_attempt && !error.is_parse() => {}
@@ -199,7 +201,7 @@ impl Gateway {
         let server_upgrade = hyper::upgrade::on(&mut response);
         let (head, AgentResponseBody { in_flight, .. }) = response.into_parts();
         if let Some(client_upgrade) = client_upgrade
-            && let Some(route) = self.rpc.routes().get(&in_flight.instance)
+            && let Some(route) = self.rpc.routes().serving(&in_flight.instance)
         {
             let gateway = self.clone();
             self.tasks.spawn(async move {
@@ -215,7 +217,7 @@ impl Gateway {
 
     /// Waits until the route to an instance is gone: its node is down, or the agent moved or ended.
     pub(super) async fn wait_for_route_loss(&self, (name, route): &Instance) {
-        while self.rpc.routes().get(name) == Some(*route) {
+        while self.rpc.routes().leads_to(name, *route) {
             sleep(ROUTE_CHECK_INTERVAL).await;
         }
     }
@@ -265,7 +267,7 @@ async fn wait_for_instance_loss(routes: &Routes, (name, route): &Instance) {
     let mut missed_checks = 0;
     while missed_checks < 2 {
         sleep(LOSS_CHECK_INTERVAL).await;
-        missed_checks = if routes.get(name) == Some(*route) { 0 } else { missed_checks + 1 };
+        missed_checks = if routes.leads_to(name, *route) { 0 } else { missed_checks + 1 };
     }
 }
 

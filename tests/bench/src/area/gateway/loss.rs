@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use rustix::process::Signal;
 use serde_json::{Value, json};
 use tokio::{
     io,
@@ -31,11 +32,25 @@ const TIME_BEFORE_LOSS: Duration = Duration::from_millis(500);
 /// Time for the nodes to learn where the replicas run.
 const SETTLE_TIME: Duration = Duration::from_secs(1);
 
-/// Services: name, agent names of the replicas, and figure names for failed requests and longest
-/// wait.
-const SERVICES: [(&str, &[&str], [&str; 2]); 2] = [
-    ("single", &["single"], ["kill_failed", "kill_wait"]),
-    ("double", &["double.1", "double.2"], ["kill_failed_two", "kill_wait_two"]),
+/// Signal that a node gets, and the figure names for failed requests and longest wait. A stopped
+/// node closes no connection, like one whose plug was pulled.
+type Loss = (Signal, &'static str, &'static str);
+
+/// Services: name, agent names of the replicas, and losses.
+const SERVICES: [(&str, &[&str], [Loss; 2]); 2] = [
+    (
+        "single",
+        &["single"],
+        [(Signal::KILL, "kill_failed", "kill_wait"), (Signal::STOP, "plug_failed", "plug_wait")],
+    ),
+    (
+        "double",
+        &["double.1", "double.2"],
+        [
+            (Signal::KILL, "kill_failed_two", "kill_wait_two"),
+            (Signal::STOP, "plug_failed_two", "plug_wait_two"),
+        ],
+    ),
 ];
 
 pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
@@ -45,31 +60,44 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
         node.start().await?;
     }
     await_convergence(&nodes).await?;
-    for (name, replicas, [failures_figure, wait_figure]) in SERVICES {
+    for (name, replicas, losses) in SERVICES {
         let [gateway, victim, _] = &nodes;
         let replica_count = u32::try_from(replicas.len()).unwrap_or_default();
         let target = start_service(gateway, victim, name, replica_count, None).await?;
-        let mut failure_counts = Vec::new();
-        let mut waits = Vec::new();
-        for run in 0..=RUNS {
-            place_replicas(&nodes, replicas).await?;
-            let requests = tokio::spawn(send_requests(target.clone()));
-            tokio::time::sleep(TIME_BEFORE_LOSS).await;
-            let [_, victim, _] = &mut nodes;
-            victim.kill()?;
-            let client_ended = |_| BenchError::Ended { node: "a client".to_owned() };
-            let (count, longest_wait) = requests.await.map_err(client_ended)?;
-            if run > 0 {
-                failure_counts.push(float(count));
-                waits.push(ms(longest_wait));
+        for (signal, failures_figure, wait_figure) in losses {
+            let mut failure_counts = Vec::new();
+            let mut waits = Vec::new();
+            for run in 0..=RUNS {
+                place_replicas(&nodes, replicas).await?;
+                let (count, longest_wait) = lose_node(&mut nodes, &target, signal).await?;
+                if run > 0 {
+                    failure_counts.push(float(count));
+                    waits.push(ms(longest_wait));
+                }
             }
-            victim.start().await?;
-            await_convergence(&nodes).await?;
+            report.median(failures_figure, "count", &failure_counts);
+            report.median(wait_figure, "ms", &waits);
         }
-        report.median(failures_figure, "count", &failure_counts);
-        report.median(wait_figure, "ms", &waits);
     }
     Ok(())
+}
+
+/// Sends `signal` to the second node during the requests, and then starts that node again. Returns
+/// the result of [`send_requests`].
+async fn lose_node(
+    nodes: &mut [Node; 3],
+    target: &Target,
+    signal: Signal,
+) -> Result<(usize, Duration), BenchError> {
+    let requests = tokio::spawn(send_requests(target.clone()));
+    tokio::time::sleep(TIME_BEFORE_LOSS).await;
+    let [_, victim, _] = &mut *nodes;
+    victim.signal(signal)?;
+    let result = requests.await.map_err(|_| BenchError::Ended { node: "a client".to_owned() })?;
+    victim.kill()?;
+    victim.start().await?;
+    await_convergence(&*nodes).await?;
+    Ok(result)
 }
 
 /// Moves the first replica to the node that will be killed, and the second to the node that

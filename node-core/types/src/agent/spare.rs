@@ -1,0 +1,61 @@
+//! Services for which a spare may run: a second instance that serves while the first is silent.
+
+use crate::agent::{AgentSpec, Port, PortProtocol, Runtime};
+
+impl AgentSpec {
+    /// Returns `true` if a second instance can answer requests for a few seconds, and then vanish.
+    ///
+    /// Beyond the limits of [`Self::may_overlap`], these agents get no spare:
+    /// - Agents with replicas, which stand in for each other.
+    /// - Agents whose clients depend on the instance: at a TCP or MCP port, or with affinity.
+    /// - Model servers and projects, which take longer to start than a takeover does.
+    /// - Containers with a volume, which holds data.
+    /// - Members of a supervision group, whose order of starts is fixed.
+    #[must_use]
+    pub fn may_have_spare(&self) -> bool {
+        let is_disposable = match &self.runtime {
+            Runtime::Program(_) => true,
+            Runtime::Container(container) => container.volumes.is_empty(),
+            Runtime::Builtin { .. } | Runtime::Endpoint { .. } | Runtime::Project(_) => false,
+        };
+        let is_stateless = |port: &Port| port.protocol == PortProtocol::Http && !port.affinity;
+        is_disposable
+            && self.may_overlap()
+            && self.replica_count() == 1
+            && self.group.is_none()
+            && self.ports.iter().all(is_stateless)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        agent::{Container, DataFolder, PartitionClass, Program},
+        ids::Name,
+    };
+
+    #[test]
+    fn only_an_http_service_without_data_gets_a_spare() {
+        let service = || AgentSpec {
+            ports: vec![Port::default()],
+            ..AgentSpec::new(Name::new("a").unwrap(), Runtime::Program(Program::default()))
+        };
+        let tcp = Port { protocol: PortProtocol::Tcp, ..Port::default() };
+        let volumes = vec!["data:/data".to_owned()];
+        let container = Runtime::Container(Container { volumes, ..Container::default() });
+
+        assert!(service().may_have_spare());
+        for spec in [
+            AgentSpec { ports: Vec::new(), ..service() },
+            AgentSpec { ports: vec![Port::default(), tcp], ..service() },
+            AgentSpec { ports: vec![Port { affinity: true, ..Port::default() }], ..service() },
+            AgentSpec { data: Some(DataFolder::default()), ..service() },
+            AgentSpec { runtime: container, ..service() },
+            AgentSpec { class: PartitionClass::MajorityOnly, ..service() },
+            AgentSpec { replicas: 2, ..service() },
+        ] {
+            assert!(!spec.may_have_spare(), "{spec:?}");
+        }
+    }
+}
