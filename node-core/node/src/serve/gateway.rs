@@ -9,7 +9,9 @@
 //! - [`connect`](Gateway::connect) opens a connection to the agent's port, through a tunnel of the
 //!   fabric if the agent runs on another node.
 //! - [`detour`] leads requests around members that have fallen silent.
-//! - [`lan`] serves agents to devices without Covey.
+//! - [`lan`] serves agents to devices without Covey, and [`entrance`] decides who gets in.
+//! - [`names`] selects the agent by the host name, and the replica by the client.
+//! - [`upload`] lets an agent refuse a body early.
 //! - [`models`] selects the agent by the model that a request names.
 //! - [`model_filter`] refuses requests that would manage a model server.
 //! - [`mcp`] sends requests to MCP servers.
@@ -32,22 +34,27 @@ mod browser;
 mod clients;
 mod connections;
 mod containers;
+mod cors;
 mod detour;
+mod entrance;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzz;
 mod grpc;
 mod headers;
 mod http;
 mod lan;
+mod lan_listener;
 mod listeners;
 mod loopback;
 mod mcp;
 mod model_filter;
 mod models;
+mod names;
 mod reports;
 mod server;
 mod trace;
 mod tunnel;
+mod upload;
 
 use std::{
     sync::{Arc, OnceLock},
@@ -64,6 +71,7 @@ use tokio::time::{Instant, sleep};
 use self::{
     connections::{Connections, InFlight, Instance},
     detour::wait_for_detour,
+    entrance::EntranceTable,
     listeners::BlockedPorts,
 };
 use crate::{
@@ -71,6 +79,7 @@ use crate::{
     observe::{traces::Traces, traffic::TrafficMeters},
     rpc::{AgentCallError, NodeRpc, PreviousAttempt},
     serve::{models::Models, wake::WakeOnLan},
+    settings::NodeSettings,
 };
 
 pub(crate) use clients::ClientLimits;
@@ -90,6 +99,7 @@ pub(crate) struct Gateway {
     requests: RequestQueue,
     connections: Connections,
     blocked_ports: BlockedPorts,
+    entrance: EntranceTable,
     /// Port of the pages of agents on this node, once the HTTP endpoint is open.
     endpoint_port: Arc<OnceLock<u16>>,
     meters: TrafficMeters,
@@ -158,6 +168,7 @@ pub(crate) fn start(
     traces: Traces,
     models: Models,
     wake: WakeOnLan,
+    settings: NodeSettings,
 ) -> Gateway {
     let host = base.host.clone();
     let tasks = base.tasks.clone();
@@ -174,6 +185,7 @@ pub(crate) fn start(
         requests,
         connections,
         blocked_ports: BlockedPorts::default(),
+        entrance: EntranceTable::new(settings),
         endpoint_port: Arc::default(),
         meters,
         traces,
