@@ -39,8 +39,8 @@ use crate::{
     serve::{gateway, mcp, models, wake::WakeOnLan},
     settings::{self, NodeSettings, SettingsFile},
     work::{
-        balancer, batches, catalogs, jobs, messages::Messages, power, preflight, retirement,
-        schedules,
+        balancer, batches, catalogs, images, jobs, messages::Messages, power, preflight,
+        retirement, schedules,
     },
 };
 
@@ -202,6 +202,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     balancer::start(&base, messages.clone(), settings);
     let batches = batches::start(&base, content.clone(), options.path("batches"));
     catalogs::start(&base);
+    images::start(&base, &rpc);
     preflight::start(&base, &rpc);
     retirement::start(&base);
     schedules::start(&base, monitor.clone(), rpc.clone());

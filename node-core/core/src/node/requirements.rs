@@ -13,9 +13,10 @@ use covey_types::{
 use crate::{
     node::Node,
     problems::{ProblemKind, ProblemView, Remedy},
-    records::{NodeRecord, NodeRecordKey, SharedValue},
+    records::{NodeRecord, NodeRecordKey},
     supervision::{
-        DecisionInputs, DesiredState, HoldReason, desired_state, placement, summary_of, unmet_of,
+        DecisionInputs, DesiredState, HoldReason, desired_state, placement, specs, summary_of,
+        unmet_of,
     },
 };
 
@@ -28,8 +29,7 @@ impl Node {
     #[must_use]
     pub fn requirements(&self) -> BTreeSet<Requirement> {
         let mut requirements = BTreeSet::new();
-        for (_, value) in self.gossip.shared().iter() {
-            let SharedValue::Spec(spec) = value else { continue };
+        for spec in specs(&self.gossip) {
             let needed = spec.requirements();
             let is_wanted = |name: Name| {
                 desired_state(&self.gossip, &name)

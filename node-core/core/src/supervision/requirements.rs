@@ -1,4 +1,4 @@
-//! Placement by the requirements that the nodes have checked beforehand (S12).
+//! Placement by the requirements that the nodes have checked beforehand (S13).
 
 use std::collections::BTreeMap;
 

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::agent::{AgentSpec, Program, Runtime, relative_program};
+use crate::agent::{
+    AgentSpec, Program, ProjectService, Runtime, image::reference, relative_program,
+};
 
 /// Thing that an agent needs on its computer. Agents that need the same thing share one check.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -43,11 +45,14 @@ impl AgentSpec {
                 folder.into_iter().chain(executable).collect()
             }
             Runtime::Container(container) => {
-                let image = Requirement::Image(container.image.clone());
+                let image =
+                    Requirement::Image(reference(&container.image, container.digest.as_deref()));
                 container.node_paths().map(path).chain([image]).collect()
             }
             Runtime::Project(project) => {
-                let images = project.services.values().map(|service| service.image.clone());
+                let image =
+                    |service: &ProjectService| reference(&service.image, service.digest.as_deref());
+                let images = project.services.values().map(image);
                 project.node_paths().map(path).chain(images.map(Requirement::Image)).collect()
             }
         }
@@ -90,7 +95,7 @@ fn interpreter(script: &[u8]) -> Option<String> {
 mod tests {
     use super::*;
     use crate::{
-        agent::{Container, Project, ProjectService, SpecFile},
+        agent::{Container, Project, SpecFile},
         ids::Name,
     };
 

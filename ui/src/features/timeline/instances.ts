@@ -32,6 +32,7 @@ const PLACEMENT_REASONS = {
   restart: "restart",
   requested: "requested",
   relation: "a related agent stopped",
+  update: "another version",
 } as const satisfies Record<Exclude<PlacementReason, "spare">, string>;
 
 /** Outcome of an instance; `runs` until it ends. */

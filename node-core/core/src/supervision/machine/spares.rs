@@ -1,5 +1,5 @@
 //! Spares: second instances of services, which answer requests while the node of the first instance
-//! is suspect (S13).
+//! is suspect (S14).
 //!
 //! A spare runs on the node that would take the service over. It has no status and no claim, so
 //! only gateways know it. A takeover makes the spare the instance of the service; after a return of
@@ -130,7 +130,9 @@ impl Supervision {
     fn needs(&self, spare: &Spare, view: LocalView<'_>) -> bool {
         let name = &spare.spec.name;
         let is_wanted = desired_state(view.gossip, name).is_some_and(|desired| {
-            desired.intent.run && desired.intent.generation == spare.generation
+            desired.intent.run
+                && desired.intent.generation == spare.generation
+                && *desired.spec == spare.spec
         });
         let (suspect, _) = spare.original;
         let is_missed = match (self.holder(name, view), view.membership.loss(view.now, suspect)) {
@@ -146,7 +148,7 @@ impl Supervision {
         spare.is_active() && is_wanted && is_missed && !self.leaving && self.is_settled()
     }
 
-    /// Handles a report of the host about an agent that this node does not host.
+    /// Handles a report of the host, if it concerns a spare.
     pub(super) fn on_spare_report(
         &mut self,
         name: &Name,
@@ -191,9 +193,7 @@ impl Supervision {
             epoch,
             ..self.initial_status(now, name, generations, AgentPhase::Starting)
         };
-        let spec = Arc::clone(spec);
-        let mut hosted =
-            HostedAgent { spec, status, restart_reason: None, migration: MigrationStage::None };
+        let mut hosted = HostedAgent::new(Arc::clone(spec), status, MigrationStage::None);
         out.event(EventKind::AgentPlaced { name: name.clone(), reason });
         set_phase(now, &mut hosted, AgentPhase::Starting, out);
         self.hosted.insert(name.clone(), hosted);
@@ -229,6 +229,7 @@ impl DecisionInputs<'_> {
         };
         desired.spec.may_have_spare()
             && desired.intent.run
+            && self.trial_of(desired).is_none()
             && status.phase == AgentPhase::Running
             && status.generation == desired.intent.generation
             && self.holder(&desired.name).is_some_and(|(node, _)| node == suspect)

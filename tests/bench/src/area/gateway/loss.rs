@@ -34,10 +34,10 @@ const SETTLE_TIME: Duration = Duration::from_secs(1);
 
 /// Signal that a node gets, and the figure names for failed requests and longest wait. A stopped
 /// node closes no connection, like one whose plug was pulled.
-type Loss = (Signal, &'static str, &'static str);
+type SignalledLoss = (Signal, &'static str, &'static str);
 
 /// Services: name, agent names of the replicas, and losses.
-const SERVICES: [(&str, &[&str], [Loss; 2]); 2] = [
+const SERVICES: [(&str, &[&str], [SignalledLoss; 2]); 2] = [
     (
         "single",
         &["single"],
@@ -133,7 +133,7 @@ async fn check_runs_on(gateway: &Node, replica: &str, host_node: &Node) -> Resul
 
 /// Sends requests at a fixed interval, each over a new connection. Returns the number of failed
 /// requests, and the longest time to a response.
-async fn send_requests(target: Target) -> (usize, Duration) {
+pub(super) async fn send_requests(target: Target) -> (usize, Duration) {
     let mut requests = JoinSet::new();
     let mut ticker = interval(INTERVAL);
     for _ in 0..REQUESTS {
