@@ -130,12 +130,14 @@ impl DecisionInputs<'_> {
         FailoverTarget { name: desired.name.clone(), to, hold_reasons: hold.into_iter().collect() }
     }
 
+    fn title_of(&self, node: NodeId) -> String {
+        self.candidate(node).map_or_else(|| node.short(), PlacementCandidate::title)
+    }
+
     /// Returns a hold reason as a text for users.
     #[must_use]
     pub fn sentence(&self, hold: &HoldReason) -> String {
-        let title = |node: &NodeId| {
-            self.candidate(*node).map_or_else(|| node.short(), PlacementCandidate::title)
-        };
+        let title = |node: &NodeId| self.title_of(*node);
         match hold {
             HoldReason::Settling => "this computer is still syncing".to_owned(),
             HoldReason::Dependency(name) => format!("waits for its dependency {name}"),
