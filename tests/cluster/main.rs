@@ -35,6 +35,8 @@ mod data_partition;
 #[cfg(test)]
 mod days;
 #[cfg(test)]
+mod dependencies;
+#[cfg(test)]
 mod discovery;
 #[cfg(test)]
 mod disk;
@@ -119,6 +121,8 @@ mod questions;
 #[cfg(test)]
 mod rebuild;
 #[cfg(test)]
+mod requirements;
+#[cfg(test)]
 mod restart;
 #[cfg(test)]
 mod rolling;
@@ -138,6 +142,8 @@ mod sessions;
 mod settings;
 #[cfg(test)]
 mod slow;
+#[cfg(test)]
+mod spares;
 #[cfg(test)]
 mod tasks;
 #[cfg(test)]

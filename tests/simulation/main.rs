@@ -67,6 +67,8 @@ mod replicas;
 #[cfg(test)]
 mod replication;
 #[cfg(test)]
+mod requirements;
+#[cfg(test)]
 mod restart;
 #[cfg(test)]
 mod rolling;
@@ -76,6 +78,8 @@ mod secrets;
 mod services;
 #[cfg(test)]
 mod sessions;
+#[cfg(test)]
+mod spares;
 #[cfg(test)]
 mod stories;
 #[cfg(test)]

@@ -40,6 +40,10 @@
 //! - **S12 Trial first.** A running replica is updated only after those with lower numbers have
 //!   passed their trials. One failed trial puts the previous version into effect on every node, with
 //!   the data from before the trial, and in the name of the user who wrote that version.
+//! - **S13 Requirements.** No forecast or planned move selects a node that lacks the program, a
+//!   folder or an image of the agent. Such a node tries a start only if no other node is left.
+//! - **S14 Spare.** A spare claims no name, so it never displaces the instance of a node that
+//!   returns. It starts only with evidence that its own node is not cut off.
 //!
 //! # Not here
 //!
@@ -63,6 +67,7 @@ mod majority;
 mod moves;
 pub mod placement;
 mod relations;
+mod requirements;
 mod rollout;
 mod start_failure;
 mod steward;
@@ -88,6 +93,7 @@ pub use lineage::{DataGate, Lineage, data_record};
 pub use machine::{LocalView, Supervision, name_of, summary_of};
 pub use majority::{PartitionSide, PartitionTracker};
 pub use relations::Relations;
+pub(crate) use requirements::unmet_of;
 pub use start_failure::exclusions_of;
 pub use steward::{NodeRating, PendingAssignments, TargetChoice};
 pub(crate) use tcp_ports::moves_by_hand_off;

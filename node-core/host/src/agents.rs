@@ -4,6 +4,7 @@ mod data;
 mod exec;
 mod images;
 mod measure;
+mod requirements;
 
 use std::{
     sync::{
@@ -28,6 +29,7 @@ use tokio::{
 };
 
 pub use self::measure::AgentMeasure;
+pub use self::requirements::{RequirementCheck, check_requirement};
 #[cfg(unix)]
 use crate::runtime::{hosted_api, mcp, program, programs};
 use crate::{

@@ -26,8 +26,8 @@ use crate::{
     },
     settings::file::StoredSettings,
     work::{
-        batches::MapCommand, jobs::output::JobOutputRequest, retirement::SnapshotCopy,
-        schedules::Calendar,
+        batches::MapCommand, jobs::output::JobOutputRequest, preflight::PreflightQuery,
+        retirement::SnapshotCopy, schedules::Calendar,
     },
 };
 
@@ -46,6 +46,7 @@ pub const PARSERS: &[Parser] = &[
     query::<MethodsQuery>(),
     query::<MetricQuery>(),
     query::<NodeLogQuery>(),
+    query::<PreflightQuery>(),
     query::<RemovalQuery>(),
     query::<ServicesQuery>(),
     query::<SpansQuery>(),

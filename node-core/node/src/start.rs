@@ -39,8 +39,8 @@ use crate::{
     serve::{gateway, https, mcp, models, wake::WakeOnLan},
     settings::{self, NodeSettings, SettingsFile},
     work::{
-        balancer, batches, catalogs, exec, images, jobs, messages::Messages, power, retirement,
-        schedules,
+        balancer, batches, catalogs, exec, images, jobs, messages::Messages, power, preflight,
+        retirement, schedules,
     },
 };
 
@@ -209,6 +209,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     catalogs::start(&base);
     let execs = exec::start(&base);
     images::start(&base, &rpc);
+    preflight::start(&base, &rpc);
     retirement::start(&base);
     schedules::start(&base, monitor.clone(), rpc.clone());
     if !options.is_local() {

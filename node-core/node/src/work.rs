@@ -10,5 +10,6 @@ pub(crate) mod images;
 pub(crate) mod jobs;
 pub mod messages;
 pub(crate) mod power;
+pub(crate) mod preflight;
 pub(crate) mod retirement;
 pub(crate) mod schedules;

@@ -20,8 +20,10 @@ mod protocol;
 mod queue;
 mod relation;
 pub mod replica;
+mod requirement;
 mod restart;
 mod runtime;
+mod spare;
 mod spec;
 mod state;
 mod status;
@@ -47,6 +49,7 @@ pub use project::{
 pub use protocol::{is_callers_mistake, is_reserved};
 pub use queue::{MessageQueue, MessageRank, TaskPriority};
 pub use relation::{Dependency, GroupStrategy, Handoff, OnLoss, PartitionClass, SupervisionGroup};
+pub use requirement::{Requirement, UnmetRequirements};
 pub use restart::{ExitConsequence, RestartPolicy, RestartRule};
 pub use runtime::{Builtin, Program, Runtime, RuntimeKind, SpecFile, Stdio, relative_program};
 pub use spec::{AgentLimits, AgentSpec, SpecError};

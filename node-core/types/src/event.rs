@@ -403,6 +403,8 @@ pub enum PlacementReason {
     Relation,
     /// Another version of the specification took effect.
     Update,
+    /// The node of the agent is suspect, and this instance serves beside the one there.
+    Spare,
 }
 
 /// Reason why an agent left its node, as far as the next node knows it.

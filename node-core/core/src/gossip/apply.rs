@@ -86,6 +86,7 @@ impl GossipState {
                     out.observe_epoch(now, status.epoch.max(status.crash_epoch), origin);
                 }
                 Some(NodeRecord::Snapshot(record)) => out.observe_epoch(now, record.epoch, origin),
+                Some(NodeRecord::Spare(epoch)) => out.observe_epoch(now, *epoch, origin),
                 Some(
                     NodeRecord::Summary(_)
                     | NodeRecord::Views(_)
@@ -94,6 +95,7 @@ impl GossipState {
                     | NodeRecord::Breaches(_)
                     | NodeRecord::Later(_)
                     | NodeRecord::StartFailure(_)
+                    | NodeRecord::Unmet(_)
                     | NodeRecord::Forwarding(_),
                 )
                 | None => {}

@@ -3,12 +3,12 @@
 use std::{sync::Arc, time::Duration};
 
 use covey_types::{
-    agent::{AgentSpec, AgentStatus, Intent},
+    agent::{AgentSpec, AgentStatus, Intent, UnmetRequirements},
     alert::{AlertRule, Subject},
     audience::Audience,
     certificate::{Certificate, Departure, Revocation},
     hlc::Stamp,
-    ids::{Incarnation, Name, NodeId},
+    ids::{Epoch, Incarnation, Name, NodeId},
     name_claim::{NameBackend, NameClaimRecord},
     node_summary::{LanAddress, NodeSummary},
     secret::SecretName,
@@ -50,6 +50,10 @@ pub enum NodeRecordKey {
     StartFailure(Name),
     /// Data of an agent on the node.
     Data(Name),
+    /// Requirements of agents that the node does not meet.
+    Unmet,
+    /// Spare of a service on the node.
+    Spare(Name),
     /// Key of a later protocol version; new variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -101,6 +105,10 @@ pub enum NodeRecord {
     StartFailure(Arc<StartFailure>),
     /// Data of an agent on the node.
     Data(Arc<DataRecord>),
+    /// Requirements of agents that the node does not meet; at least one.
+    Unmet(Arc<UnmetRequirements>),
+    /// Epoch of a spare that accepts requests.
+    Spare(Epoch),
     /// Record of a later protocol version; new variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -341,7 +349,9 @@ impl NodeRecordKey {
     #[must_use]
     pub fn kind(&self) -> RecordKind {
         match self {
-            Self::Summary | Self::Views | Self::Breaches | Self::Later(_) => RecordKind::Node,
+            Self::Summary | Self::Views | Self::Breaches | Self::Unmet | Self::Later(_) => {
+                RecordKind::Node
+            }
             // These keys share a shard so that they arrive in the order of publication: a node
             // announces that it leaves before it releases its agents.
             Self::Agent(_)
@@ -349,6 +359,7 @@ impl NodeRecordKey {
             | Self::Migration
             | Self::Forwarding(_)
             | Self::Data(_)
+            | Self::Spare(_)
             | Self::StartFailure(_) => RecordKind::Agents,
             Self::Claim(_) | Self::Joined { .. } => RecordKind::Names,
         }

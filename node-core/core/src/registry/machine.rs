@@ -234,6 +234,8 @@ impl Registry {
             | NodeRecordKey::Breaches
             | NodeRecordKey::Later(_)
             | NodeRecordKey::StartFailure(_)
+            | NodeRecordKey::Unmet
+            | NodeRecordKey::Spare(_)
             | NodeRecordKey::Forwarding(_)
             | NodeRecordKey::Snapshot(_)
             | NodeRecordKey::Data(_)

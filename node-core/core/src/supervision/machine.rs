@@ -2,6 +2,7 @@
 
 mod changes;
 mod instances;
+mod spares;
 mod successors;
 
 use std::{
@@ -21,6 +22,7 @@ use covey_types::{
     time::{Instant, Now},
 };
 
+use self::spares::Spares;
 use crate::{
     gossip::GossipState,
     membership::{Membership, Roster},
@@ -34,6 +36,7 @@ use crate::{
         is_leaving,
         moves::MoveTracker,
         placement::{MemberReachability, PlacementCandidate, SecretRights},
+        requirements::unmet_of,
         tcp_ports::TcpPorts,
     },
 };
@@ -91,6 +94,7 @@ pub struct Supervision {
     finishing: BTreeMap<Name, Instant>,
     /// Instances that an update has set aside, until their end.
     retired: BTreeMap<(Name, Epoch), successors::RetiredInstance>,
+    spares: Spares,
     sweep_at: Instant,
     /// `true` while this node synchronizes after a resume from sleep: nothing starts meanwhile.
     is_resuming: bool,
@@ -128,6 +132,7 @@ impl Supervision {
             restart_timers: BTreeSet::new(),
             finishing: BTreeMap::new(),
             retired: BTreeMap::new(),
+            spares: Spares::default(),
             sweep_at: now.at + Self::SWEEP_INTERVAL,
             is_resuming: false,
             leaving: false,
@@ -189,6 +194,7 @@ impl Supervision {
                 summary: summary_of(view.gossip, node),
                 name: name_of(view.gossip, node),
                 secrets: view.secret_rights(),
+                unmet: unmet_of(view.gossip, node),
             }
         };
         view.roster.iter().map(candidate).collect()
@@ -339,6 +345,7 @@ impl Supervision {
             }
         }
         self.reconcile(now, view, out);
+        self.update_spares(view, out);
     }
 
     /// Returns the due time of [`Self::on_timeout`].

@@ -139,7 +139,7 @@ impl DecisionInputs<'_> {
     }
 
     /// Returns the update in whose trial an instance is, or will be at its turn.
-    fn trial_of(&self, desired: &DesiredState<'_>) -> Option<Update<'_>> {
+    pub(super) fn trial_of(&self, desired: &DesiredState<'_>) -> Option<Update<'_>> {
         Update::of(self.view.gossip, &desired.spec.name)
             .filter(|update| update.is_on_trial(&desired.name))
     }

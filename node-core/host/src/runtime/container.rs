@@ -13,6 +13,7 @@ pub(crate) mod project;
 pub(crate) mod proxy;
 mod request;
 mod route;
+mod source;
 #[cfg(test)]
 mod tests;
 
@@ -32,6 +33,7 @@ use tokio::{
 };
 
 use self::engine::{ContainerState, Engine, EngineError};
+pub(crate) use self::source::{ImageSource, locate_image};
 use super::{
     data::FolderUser,
     exec::ExecPlace,

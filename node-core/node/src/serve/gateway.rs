@@ -8,6 +8,7 @@
 //! - [`server`] accepts requests, and [`http`] or [`grpc`] forwards them.
 //! - [`connect`](Gateway::connect) opens a connection to the agent's port, through a tunnel of the
 //!   fabric if the agent runs on another node.
+//! - [`detour`] leads requests around members that have fallen silent.
 //! - [`lan`] serves agents to devices without Covey, and [`entrance`] decides who gets in.
 //! - [`names`] selects the agent by the host name, and the replica by the client.
 //! - [`upload`] lets an agent refuse a body early.
@@ -35,6 +36,7 @@ mod clients;
 mod connections;
 mod containers;
 mod cors;
+mod detour;
 mod entrance;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzz;
@@ -70,6 +72,7 @@ use tokio::time::{Instant, sleep};
 
 use self::{
     connections::{Connections, InFlight, Instance},
+    detour::wait_for_detour,
     entrance::EntranceTable,
     listeners::BlockedPorts,
 };
@@ -247,7 +250,14 @@ impl Gateway {
             let mut last_failure = None;
             for (instance, route) in self.instances(agent) {
                 let in_flight = self.connections.begin(&instance);
-                let attempt = match self.open(&instance, port, route).await {
+                let opened = tokio::select! {
+                    biased;
+                    opened = self.open(&instance, port, route) => opened,
+                    () = wait_for_detour(self.rpc.routes(), agent, route.node) => {
+                        Err(ConnectFailure::NotConnected)
+                    }
+                };
+                let attempt = match opened {
                     Ok(tunnel) => {
                         return Ok(NewConnection {
                             tunnel,
@@ -275,14 +285,16 @@ impl Gateway {
         }
     }
 
-    /// Returns the running instances of an agent: itself, or its replicas, the least busy first.
+    /// Returns the running instances of an agent: itself or its spare, or its replicas. The least
+    /// busy replica comes first, and those on overdue members last.
     fn instances(&self, agent: &Name) -> Vec<Instance> {
         let routes = self.rpc.routes();
-        if let Some(route) = routes.get(agent) {
+        if let Some(route) = routes.serving(agent) {
             return vec![(agent.clone(), route)];
         }
         let mut replicas = routes.replicas(agent);
         self.connections.sort(&mut replicas, self.net.node());
+        replicas.sort_by_key(|(_, route)| routes.is_overdue(route.node));
         replicas
     }
 

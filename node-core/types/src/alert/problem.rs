@@ -129,6 +129,8 @@ kinds! {
     TlsKeyExposed "tls_key_exposed" Warning;
     /// This node lacks a valid certificate for HTTPS, or will soon, or cannot open the port.
     HttpsFailing "https_failing" Warning;
+    /// The other nodes lack the program, a folder or an image of an agent.
+    NoFailover "no_failover" Notice;
 }
 
 impl ProblemKind {

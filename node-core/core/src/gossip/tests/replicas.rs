@@ -144,6 +144,8 @@ impl Replica {
                 | NodeRecordKey::Breaches
                 | NodeRecordKey::Later(_)
                 | NodeRecordKey::StartFailure(_)
+                | NodeRecordKey::Unmet
+                | NodeRecordKey::Spare(_)
                 | NodeRecordKey::Forwarding(_)
                 | NodeRecordKey::Snapshot(_)
                 | NodeRecordKey::Data(_)

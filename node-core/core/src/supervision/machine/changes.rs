@@ -100,6 +100,8 @@ impl Supervision {
             NodeRecordKey::StartFailure(name) | NodeRecordKey::Data(name) => {
                 self.dirty.insert(name.clone());
             }
+            NodeRecordKey::Unmet => self.dirty.append(&mut self.waiting),
+            NodeRecordKey::Spare(name) => self.spares.on_record(origin, name, view, out),
             NodeRecordKey::Claim(_)
             | NodeRecordKey::Snapshot(_)
             | NodeRecordKey::Migration

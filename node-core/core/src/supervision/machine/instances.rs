@@ -42,6 +42,7 @@ impl Supervision {
     ) {
         let hosted = self.hosted.get_mut(name).filter(|hosted| hosted.status.epoch == epoch);
         let Some(hosted) = hosted else {
+            self.on_spare_report(name, epoch, &report, out);
             return self.on_other_instance(now, name, epoch, report, out);
         };
         match report {
@@ -205,6 +206,9 @@ impl Supervision {
         reason: PlacementReason,
         out: &mut Outbox,
     ) {
+        if self.spares.contains(&spec.name) {
+            return self.take_over_by_spare(now, &spec, &generations, reason, out);
+        }
         // The loss of its node counts as an exit of the previous instance.
         let crash_epoch =
             if reason == PlacementReason::NodeDown { out.epoch(now) } else { Epoch(0) };
@@ -436,7 +440,8 @@ impl Supervision {
         out: &mut Outbox,
     ) {
         let desired = desired_state(view.gossip, name);
-        let (Some(desired_agent), false) = (desired, self.hosted.contains_key(name)) else {
+        let is_here = self.hosted.contains_key(name) || self.spares.contains(name);
+        let (Some(desired_agent), false) = (desired, is_here) else {
             out.internal_event(InternalEvent::AgentGone(name.clone(), epoch));
             return;
         };

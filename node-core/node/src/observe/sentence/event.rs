@@ -131,6 +131,7 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
                 PlacementReason::Requested => "requested",
                 PlacementReason::Relation => "a related agent stopped",
                 PlacementReason::Update => "another version",
+                PlacementReason::Spare => "as a spare, while its computer does not answer",
             };
             sentence![agent(name), " starts on ", origin, ": ", reason]
         }
