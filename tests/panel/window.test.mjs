@@ -183,7 +183,11 @@ describe("without a display", () => {
   test("--headless runs the node and prints the address of its panel", async () => {
     const panel = await desktop.openHeadless();
 
-    assert.match(panel, /^http:\/\/127\.0\.0\.1:\d+$/, "only a terminal gets the token");
+    assert.match(
+      panel,
+      /^http:\/\/127\.0\.0\.1:\d+$/,
+      "only a terminal gets the token",
+    );
     await desktop.call("status.get");
   });
 });
