@@ -4,6 +4,7 @@
   import Properties from "$design/Properties.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import type { NodeView } from "$lib/ipc/bindings";
+  import { fingerprint } from "$lib/format/id";
   import { NODE_STATES, osLabel, plainAddresses, replicationStatus, ROLES } from "$lib/format/node";
   import { ago, formatDateTime } from "$lib/format/time";
   import { WITNESSES } from "$lib/format/witness";
@@ -47,6 +48,8 @@
     <a href={pageHref("computers", { view: "membership" })}>{ROLES[node.role].label}</a><br />
     <span class="quiet">{ROLES[node.role].can}</span>
   </dd>
+  <dt>Key fingerprint</dt>
+  <dd><code>{fingerprint(node.id)}</code></dd>
   {#if replication}
     <dt>Connection</dt>
     <dd><StatusMark {...replication} /><br /><span class="quiet">Direct and encrypted</span></dd>
