@@ -9,6 +9,7 @@ import { test } from "node:test";
 
 import { dropScript, dropText } from "./support/drop.mjs";
 import { findSeriousFaults, setUpPanel } from "./support/harness.mjs";
+import { review } from "./support/review.mjs";
 import {
   findAgent,
   moveAgent,
@@ -139,13 +140,17 @@ test("key of an assistant opens the chosen server until it is revoked", async ()
     await dialog.getByRole("checkbox", { name: "dice", exact: true }).check();
     await dialog.getByText("With a key").click();
     await dialog.getByLabel("Name of the assistant").fill("My editor");
+    await review(page, "assistant-scope");
     await dialog.getByRole("button", { name: "Create key" }).click();
     await dialog.getByText("Copy the key of my-editor now").waitFor();
     const [{ scope }] = await node.call("assistant.keys", {});
     assert.deepEqual(scope.grants, [{ agent: "dice", tool: null }]);
 
     await dialog.getByRole("button", { name: "Close" }).click();
-    await page.getByRole("button", { name: "Revoke…" }).click();
+    const keys = page.getByRole("list", { name: "Keys of assistants" });
+    await keys.getByText("my-editor", { exact: true }).waitFor();
+    await review(page, "assistant-keys", keys);
+    await keys.getByRole("button", { name: "Revoke…" }).click();
     await page
       .getByRole("button", { name: "Revoke the key of my-editor" })
       .click();
@@ -432,6 +437,11 @@ test("invite is shown once with its link, and revoked", async () => {
     await page.getByRole("button", { name: "Create join key" }).click();
     const keyRow = page.getByText(/join key for any number of\s+workers/);
     await keyRow.waitFor();
+    await review(
+      page,
+      "join-key",
+      page.getByRole("region", { name: "Invites" }),
+    );
     await page.getByRole("button", { name: "Revoke all…" }).click();
     await page.getByRole("button", { name: "Revoke all", exact: true }).click();
     await keyRow.waitFor({ state: "detached" });
@@ -562,5 +572,70 @@ test("address is added and tested, and is notified when a service fails", async 
       bodies.some((body) => body.includes("shaky")),
     );
     await node.call("agent.remove", { name: "shaky" });
+  });
+});
+
+test("owner narrows the readers of a secret, and is told to change it", async () => {
+  await real({}, async ({ page, node, other, go }) => {
+    const name = "MAIL_TOKEN";
+    await node.call("secret.set", { name, value: "first-token" });
+    await waitUntil(`${other.name} reads the secret`, async () => {
+      const secrets = await node.call("secret.list");
+      return secrets
+        .find((secret) => secret.name === name)
+        .readers.includes(other.id);
+    });
+    await go("#/settings?tab=secrets");
+    const row = page.getByRole("listitem", { name });
+    await row.getByText("read by all operators and admins").waitFor();
+
+    await row.getByRole("button", { name: "Readers" }).click();
+    const dialog = page.getByRole("dialog", { name: `Readers of ${name}` });
+    await dialog.getByLabel("Who can read it").selectOption("only");
+    assert.ok(
+      await dialog.getByRole("checkbox", { name: node.name }).isDisabled(),
+    );
+    await review(page, "secret-readers");
+    await dialog.getByRole("button", { name: "Save" }).click();
+
+    await row.getByText(`read by ${node.name}`).waitFor();
+    await row
+      .getByText(`Change it: ${other.name} may no longer read it`)
+      .waitFor();
+    assert.deepEqual(await findSeriousFaults(page), []);
+  });
+});
+
+test("program is confined to a folder, and its owner chooses who keeps its data", async () => {
+  await real({}, async ({ page, node, other, go }) => {
+    await go("#/agents");
+    await page.getByRole("button", { name: "Start an agent" }).first().click();
+    const dialog = page.getByRole("dialog");
+    await dialog.getByText("Program", { exact: true }).click();
+    await dialog.getByLabel("Name", { exact: true }).fill("reader");
+    await dialog.getByLabel("Command").fill("sleep 900");
+    const confinement = dialog.getByLabel("Confine the program");
+    await confinement.check();
+    await dialog.getByRole("button", { name: "Allow a folder" }).click();
+    await dialog
+      .getByLabel("Allowed folder 1", { exact: true })
+      .fill("/usr/share");
+    await review(page, "confinement", confinement);
+    await dialog.getByText("Placement", { exact: true }).click();
+    const keepers = dialog.getByLabel("Who may keep its snapshots and log");
+    await keepers.selectOption("only");
+    await dialog.getByRole("checkbox", { name: other.name }).check();
+    await review(page, "keepers", keepers);
+
+    await dialog.getByRole("button", { name: "Start reader" }).click();
+
+    await page.getByRole("heading", { name: "reader", level: 1 }).waitFor();
+    const { runtime, placement } = await node.call("agent.spec", {
+      name: "reader",
+    });
+    assert.deepEqual(runtime.confinement.read, ["/usr/share"]);
+    assert.deepEqual(placement.keepers, { only: [other.id] });
+    await go("#/agents/reader?tab=settings");
+    await page.getByText("Confined", { exact: true }).waitFor();
   });
 });

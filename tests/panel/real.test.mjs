@@ -1,6 +1,7 @@
 // Tests the main path on three real nodes: join, start, call, crash, and loss of a node. The panel
 // must paint each event, in its lists and on Home, once its node knows of it. This test prints
-// the delays, and `cargo xtask bench panel` bounds them.
+// the delays, and `cargo xtask bench panel` bounds them. At the end, a token is replaced, and the
+// cluster recovers from the theft of its last admin.
 
 import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
@@ -12,6 +13,7 @@ import { go, findSeriousFaults } from "./support/harness.mjs";
 import { findCard } from "./support/home.mjs";
 import { matchRow, waitForListPaint } from "./support/paint.mjs";
 import { PROGRAM } from "./support/program.mjs";
+import { review } from "./support/review.mjs";
 import { findAgent, waitUntil } from "./support/seed.mjs";
 
 /** The test times this many starts, crashes and calls, and this many losses of a node. */
@@ -62,6 +64,23 @@ function makeSpec(name, runtime, restart = {}) {
   };
 }
 
+/** Returns the key of a computer as the panel shows it. */
+const fingerprintOf = ({ id }) => id.match(/.{4}/g).join(" ");
+
+/** Opens the panel of a node in a new window. */
+async function openWindow(browser, node) {
+  const window = await open(browser, node.panel);
+  window.page.setDefaultTimeout(TIMEOUT_MS);
+  return window;
+}
+
+/** Types `name` into the open dialog, and presses the button of its action. */
+async function confirmAction(page, name, action) {
+  const dialog = page.getByRole("dialog");
+  await dialog.getByLabel(`Type ${name} to confirm`).fill(name);
+  await dialog.getByRole("button", { name: action, exact: true }).click();
+}
+
 /** Returns the value at or below which `share` of the values lie. */
 function percentile(values, share) {
   const sortedValues = values.toSorted((a, b) => a - b);
@@ -72,6 +91,7 @@ describe("three real nodes", { concurrency: false }, () => {
   const cluster = new Cluster();
   let hasFailed = false;
   let browser, studio, kitchen, attic, page, faults, home, waitForEvent;
+  let kitchenWindow, atticWindow;
   const delays = new Map();
   const seenStamps = new Set();
 
@@ -480,5 +500,104 @@ describe("three real nodes", { concurrency: false }, () => {
       faults.filter((fault) => !/status of 50[0-9]|status of 409/.test(fault)),
       [],
     );
+  });
+
+  step(
+    "replaced token opens nothing, and its panel stays connected",
+    async () => {
+      const oldPanel = new URL(attic.panel);
+      atticWindow = await openWindow(browser, attic);
+      const { page } = atticWindow;
+      await go(page, "#/settings?tab=about");
+      await page.getByRole("button", { name: "Replace token…" }).click();
+      await page.getByRole("dialog").waitFor();
+      await review(page, "replace-token");
+
+      await confirmAction(page, "attic", "Replace the access token");
+
+      await page.getByText("Access token replaced").first().waitFor();
+      const response = await fetch(
+        `${oldPanel.origin}/api/command/status.get`,
+        {
+          method: "POST",
+          headers: {
+            authorization: `Bearer ${oldPanel.hash.replace("#token=", "")}`,
+            "content-type": "application/json",
+          },
+          body: "{}",
+        },
+      );
+      assert.equal(response.status, 401);
+      await go(page, `#/computers/${kitchen.id}`);
+      await page.getByText(fingerprintOf(kitchen)).waitFor();
+    },
+  );
+
+  step("member succeeds the last admin, and another confirms it", async () => {
+    await studio.call("secret.set", { name: "API_TOKEN", value: "first" });
+    const heirs = [kitchen, attic];
+    for (const { id } of heirs)
+      await studio.call("member.role", { node: id, role: "operator" });
+    for (const node of heirs)
+      await waitUntil(
+        `${node.name} knows the roles and the secret`,
+        async () => {
+          const nodes = await node.call("node.list");
+          const secrets = await node.call("secret.list");
+          const isOperator = ({ role, state }) =>
+            role === "operator" && state === "alive";
+          return (
+            nodes.filter(isOperator).length === heirs.length &&
+            secrets.some(({ readers }) => readers.includes(studio.id))
+          );
+        },
+      );
+    await studio.kill();
+    kitchenWindow = await openWindow(browser, kitchen);
+    const [heir, witness] = [kitchenWindow.page, atticWindow.page];
+    for (const page of [heir, witness])
+      await go(page, "#/computers?view=membership");
+
+    await heir
+      .getByRole("button", { name: "Make this computer an admin…" })
+      .click();
+    await confirmAction(heir, "kitchen", "Make kitchen an admin");
+
+    const request = heir.getByRole("region", { name: "Confirm the new admin" });
+    await request.getByText(fingerprintOf(kitchen)).waitFor();
+    await review(heir, "succession-heir");
+    const claim = witness.getByRole("region", {
+      name: "No admin is reachable",
+    });
+    await claim.getByText(fingerprintOf(kitchen)).waitFor();
+    await review(witness, "succession-witness");
+    await claim
+      .getByRole("button", { name: "Accept kitchen as admin…" })
+      .click();
+    await confirmAction(witness, "kitchen", "Accept kitchen as admin");
+    await claim.waitFor({ state: "detached" });
+    await request.waitFor({ state: "detached" });
+  });
+
+  step("stolen admin is removed, and its secret is listed", async () => {
+    const { page } = kitchenWindow;
+    await page
+      .getByRole("table", { name: "Members" })
+      .getByRole("row")
+      .filter({ has: page.getByRole("rowheader", { name: "studio" }) })
+      .getByRole("button", { name: "Remove…" })
+      .click();
+    await page.getByRole("button", { name: "Lost or stolen…" }).click();
+    await page.getByRole("button", { name: "Change API_TOKEN" }).waitFor();
+    await review(page, "lost-or-stolen");
+
+    await confirmAction(page, "studio", "Remove studio");
+
+    await page.getByText("Every computer knows of the removal.").waitFor();
+    await review(page, "lost-removed");
+    // A request may meet the moment at which the token is replaced.
+    const isUnexpected = (fault) => !/status of 401/.test(fault);
+    assert.deepEqual(atticWindow.faults.filter(isUnexpected), []);
+    assert.deepEqual(kitchenWindow.faults, []);
   });
 });

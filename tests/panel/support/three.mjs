@@ -5,10 +5,11 @@ import { mkdirSync } from "node:fs";
 import { basename } from "node:path";
 import { after, before, test } from "node:test";
 
-import { launch, open, SIZES } from "./browser.mjs";
+import { launch, open } from "./browser.mjs";
 import { Cluster } from "./cluster.mjs";
 import { dropScript } from "./drop.mjs";
-import { go, waitUntilSettled } from "./harness.mjs";
+import { go } from "./harness.mjs";
+import { takeScreenshot } from "./review.mjs";
 import { until } from "./webdriver.mjs";
 
 const NAMES = ["studio", "kitchen", "attic"];
@@ -16,12 +17,6 @@ const OUT = new URL("../out/", import.meta.url).pathname;
 const EXAMPLES = new URL("../../../examples/agents/", import.meta.url).pathname;
 /** This timeout leaves room for a busy machine. */
 export const TIMEOUT_MS = 60_000;
-/** Size and theme of each screenshot. */
-const SCREENSHOT_STYLES = [
-  ["desk", "light"],
-  ["desk", "dark"],
-  ["phone", "light"],
-];
 
 class Three {
   #cluster = new Cluster();
@@ -165,29 +160,4 @@ export async function readCells(table) {
   const rows = await table.locator(body).all();
   const cells = "th, td, [role=gridcell]";
   return Promise.all(rows.map((row) => row.locator(cells).allInnerTexts()));
-}
-
-/** Takes screenshots of `page`, scrolled to `part`: on a desktop in both themes, and on a phone. */
-async function takeScreenshot(page, name, part) {
-  mkdirSync(OUT, { recursive: true });
-  await dismissNotices(page);
-  const viewport = page.viewportSize();
-  for (const [size, theme] of SCREENSHOT_STYLES) {
-    await page.setViewportSize(SIZES[size]);
-    await page.emulateMedia({ colorScheme: theme });
-    await waitUntilSettled(page);
-    await part?.evaluate((element) => element.scrollIntoView());
-    await page.screenshot({ path: `${OUT}${name}-${size}-${theme}.png` });
-  }
-  await page.setViewportSize(viewport);
-}
-
-/** Closes the notices, which cover a part of the page. */
-async function dismissNotices(page) {
-  await page.evaluate(() => {
-    for (const button of document.querySelectorAll(
-      '[aria-label="Notices"] button',
-    ))
-      button.click();
-  });
 }
