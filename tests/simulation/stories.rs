@@ -40,6 +40,29 @@ fn loss_is_recorded_once_by_the_predicted_node_for_every_seed() {
 }
 
 #[test]
+fn loss_of_the_target_of_a_move_is_recorded_as_a_loss() {
+    let mut home = Home::new(0, 3, Gateway::Router);
+    let [source, target] = [0, 2].map(|index| home.world.id(index));
+    // The cordon keeps the agent from starting on its source again.
+    let cordon = Command::Cordon { node: source, on: true };
+    for command in [cordon, Command::MoveAgent { name: home.bot.clone(), to: Some(target) }] {
+        assert!(home.world.ask(0, command).is_some_and(|result| result.is_ok()));
+    }
+
+    home.world.kill(2);
+    home.world.run_for(Duration::from_mins(1));
+
+    assert_eq!(machine_of(&home.world, &home.bot), 1);
+    assert_eq!(causes(&home, &home.bot), [MoveCause::Lost]);
+    let mut names_target = false;
+    for event in home.world.node(1).unwrap().recent_events() {
+        let kind = event.payload.base_kind();
+        names_target |= matches!(kind, EventKind::AgentMoved { from, .. } if *from == target);
+    }
+    assert!(names_target, "the source was not lost");
+}
+
+#[test]
 fn problem_of_a_lost_node_states_what_became_of_its_agents() {
     let mut home = Home::new(0, 3, Gateway::Router);
 

@@ -111,12 +111,13 @@ impl MoveTracker {
         let last = self.last_runs.get(name).filter(|last| last.node != me && !last.is_stopped)?;
         let desired = desired_state(view.gossip, name)?;
         let loss = view.membership.loss(view.now, last.node);
-        let cause = if desired.intent.generation == last.generation {
+        let (from, cause) = if desired.intent.generation == last.generation {
             let is_preferred = desired.intent.pin == Some(me);
             let fallback = if is_preferred { MoveCause::Return } else { MoveCause::Placement };
-            departure_cause(last.node, loss, view).unwrap_or(fallback)
+            (last.node, departure_cause(last.node, loss, view).unwrap_or(fallback))
         } else if desired.intent.moves > 0 {
-            pin_cause(me, &desired, last, view)
+            interruption(me, &desired, last, view)
+                .unwrap_or_else(|| (last.node, pin_cause(me, &desired, last, view)))
         } else {
             // A user restarted or replaced the agent.
             return None;
@@ -129,7 +130,7 @@ impl MoveTracker {
             Some(Loss::Unseen) => None,
             Some(Loss::Announced) | None => last.ended_at,
         };
-        Some(Arrival { from: last.node, cause, down_since })
+        Some(Arrival { from, cause, down_since })
     }
 }
 
@@ -151,6 +152,21 @@ fn departure_cause(node: NodeId, loss: Option<Loss>, view: LocalView<'_>) -> Opt
             Some(if is_seen { MoveCause::Lost } else { MoveCause::Unreachable })
         }
     }
+}
+
+/// Returns the target or the source of a move to another node, if it has departed, with the cause.
+/// The agent then starts here because of that departure, and not because of its pin.
+fn interruption(
+    me: NodeId,
+    desired: &DesiredState<'_>,
+    last: &LastRun,
+    view: LocalView<'_>,
+) -> Option<(NodeId, MoveCause)> {
+    let target = desired.intent.pin.filter(|pin| *pin != me)?;
+    [target, last.node].into_iter().find_map(|node| {
+        let loss = view.membership.loss(view.now, node);
+        departure_cause(node, loss, view).map(|cause| (node, cause))
+    })
 }
 
 /// Returns the cause of a move by a new pin, which either a user or the previous node has set.
