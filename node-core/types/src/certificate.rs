@@ -602,6 +602,24 @@ mod tests {
     }
 
     #[test]
+    fn backup_of_an_admin_that_left_admits_nobody() {
+        let (_, founder) = found_cluster();
+        let earlier = founder.issue(&key(2), node(3), Role::Admin, 7, Wall(20), None);
+        let departure = Departure {
+            certificate: founder.clone(),
+            valid_links: earlier.signed_by(node(2)).collect(),
+            valid_writes: BTreeSet::new(),
+        };
+        let mut revocations = Revocations::default();
+        revocations.insert_departure(node(2), Arc::new(departure));
+
+        let later = founder.issue(&key(2), node(5), Role::Admin, 9, Wall(30), None);
+
+        let roles = [&founder, &earlier, &later].map(|certificate| revocations.role(certificate));
+        assert_eq!(roles, [None, Some(Role::Admin), None]);
+    }
+
+    #[test]
     fn departure_neither_lifts_nor_narrows_the_limit_of_an_admin() {
         let (_, founder) = found_cluster();
         let second = founder.issue(&key(2), node(3), Role::Admin, 7, Wall(20), None);
