@@ -16,7 +16,7 @@ use crate::{
     node::Node,
     records::{SharedKey, SharedValue},
     secrets::SecretView,
-    supervision::{name_of, owner_of},
+    supervision::{name_of, owner_of, versions_of},
 };
 
 /// Contents of a member's disk, and results of its rights, as far as this node can tell.
@@ -77,8 +77,11 @@ impl Node {
         };
         for (key, stamp, value) in self.gossip.shared().entries() {
             match (key, value) {
-                (SharedKey::Spec(agent), SharedValue::Spec(spec)) => {
-                    exposure.variables.extend(has_variables(&spec.runtime).then(|| agent.clone()));
+                (SharedKey::Spec(agent), SharedValue::Spec(_)) => {
+                    let versions = versions_of(&self.gossip, agent);
+                    if versions.iter().any(|version| has_variables(&version.spec.runtime)) {
+                        exposure.variables.push(agent.clone());
+                    }
                     // After a failed update, the author of the previous version is the owner.
                     let is_own = stamp.node == node || owner_of(&self.gossip, agent) == Some(node);
                     exposure.agents.extend(is_own.then(|| agent.clone()));

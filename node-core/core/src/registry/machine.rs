@@ -190,7 +190,9 @@ impl Registry {
             InternalEvent::LivenessChanged(node, liveness) => {
                 self.on_liveness(*node, *liveness, gossip, out);
             }
-            InternalEvent::SharedChanged(SharedKey::Spec(name)) => self.on_spec(name, gossip, out),
+            InternalEvent::SharedChanged(
+                SharedKey::Spec(name) | SharedKey::Update(name) | SharedKey::UpdateFailure(name),
+            ) => self.on_spec(name, gossip, out),
             InternalEvent::SharedChanged(SharedKey::Namespace(namespace)) => {
                 self.follow_backend(namespace, gossip, out);
                 self.send_background_requests(now, out);

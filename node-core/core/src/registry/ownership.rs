@@ -12,7 +12,6 @@ use covey_types::{
 use crate::{
     gossip::GossipState,
     outbox::{InternalEvent, Outbox},
-    records::{SharedKey, SharedValue},
     registry::{
         NameState, Registry,
         backend::{ClaimStorage as _, ReplicatedClaims},
@@ -21,6 +20,7 @@ use crate::{
         index::IndexEntry,
         machine::offer,
     },
+    supervision,
 };
 
 impl Registry {
@@ -212,12 +212,11 @@ impl Registry {
 /// Returns the specification of an agent; the replicas `NAME.1`, `NAME.2` … share the one of
 /// `NAME`.
 fn spec_of<'a>(gossip: &'a GossipState, name: &Name) -> Option<&'a Arc<AgentSpec>> {
-    let find_exact = |name: Name| {
-        let value = gossip.shared().get(&SharedKey::Spec(name))?;
-        if let SharedValue::Spec(spec) = value { Some(spec) } else { None }
-    };
-    find_exact(name.clone()).or_else(|| {
+    supervision::spec_of(gossip, name).or_else(|| {
         let (base, number) = name.as_str().rsplit_once('.')?;
-        number.parse::<u32>().ok().and_then(|_| find_exact(Name::new(base).ok()?))
+        number
+            .parse::<u32>()
+            .ok()
+            .and_then(|_| supervision::spec_of(gossip, &Name::new(base).ok()?))
     })
 }

@@ -14,8 +14,7 @@ use super::{ListenerConsent, TcpPorts, loopback_ports, would_run_here};
 use crate::{
     gossip::GossipState,
     outbox::{Effect, Entrance, Outbox},
-    records::SharedValue,
-    supervision::{LocalView, ReportingNodes, desired_state, spec_of},
+    supervision::{LocalView, ReportingNodes, desired_state, spec_of, specs},
 };
 
 /// This node on its computer.
@@ -140,12 +139,8 @@ pub(super) fn check_claims(spec: &AgentSpec, gossip: &GossipState) -> Result<Vec
         published(spec) == Some(number) || loopback_ports(spec).any(|(own, _)| own == number)
     };
     let mut numbers = Vec::from_iter(published(spec));
-    for (_, value) in gossip.shared().iter() {
-        let SharedValue::Spec(other) = value else { continue };
+    for other in specs(gossip).filter(|other| other.name != spec.name) {
         let other: &AgentSpec = other;
-        if other.name == spec.name {
-            continue;
-        }
         let is_taken = |host: &&String| other.ports.iter().any(|port| port.hosts.contains(*host));
         if let Some(host) = spec.ports.iter().flat_map(|port| &port.hosts).find(is_taken) {
             return Err(SpecError::HostTaken { host: host.clone(), owner: other.name.clone() });

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use covey_core::{Node, records::SharedValue};
+use covey_core::Node;
 use covey_types::{
     NodeId,
     agent::{Port, PortReach},
@@ -67,9 +67,8 @@ pub(super) fn is_dns_name(name: &str) -> bool {
 /// Returns the host names of the agents that are open to the local network.
 pub(super) fn agent_hosts(node: &Node) -> BTreeSet<String> {
     let mut hosts = BTreeSet::new();
-    for (_, value) in node.shared().iter() {
-        if let SharedValue::Spec(spec) = value
-            && let Some(port) = Port::first_http(&spec.ports)
+    for spec in node.specs() {
+        if let Some(port) = Port::first_http(&spec.ports)
             && port.reach == PortReach::Lan
         {
             hosts.insert(format!("{}.local", spec.name));
