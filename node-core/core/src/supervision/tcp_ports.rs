@@ -14,7 +14,10 @@ mod entrance;
 use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::{
-    agent::{AgentPhase, AgentSpec, Port, PortProtocol, ProgramPolicy, RuntimeKind, SpecError},
+    agent::{
+        AgentPhase, AgentSpec, Port, PortProtocol, ProgramPolicy, Runtime, RuntimeKind,
+        ServiceNetwork, SpecError,
+    },
     certificate::Role,
     ids::{Name, NodeId},
     node_summary::NodeSummary,
@@ -104,9 +107,7 @@ impl TcpPorts {
         if self.open.len() < old_count {
             out.effect(Effect::Listen(self.open.clone()));
         }
-        // The container engine publishes the ports of a container only on loopback, so they do not
-        // collide with the listeners for containers.
-        if spec.runtime.kind() == RuntimeKind::Container {
+        if is_published_by_engine(spec) {
             return;
         }
         let old_count = self.for_containers.len();
@@ -191,9 +192,22 @@ fn would_run_here(name: &Name, me: NodeId, gossip: &GossipState) -> bool {
     })
 }
 
+/// Returns `true` if the container engine opens all TCP ports of an agent. The engine opens them
+/// only on loopback, so they do not collide with the listeners for containers and devices.
+fn is_published_by_engine(spec: &AgentSpec) -> bool {
+    match &spec.runtime {
+        Runtime::Container(_) => true,
+        Runtime::Project(project) => {
+            project.services.values().all(|service| service.network != ServiceNetwork::Host)
+        }
+        Runtime::Builtin { .. } | Runtime::Program(_) | Runtime::Endpoint { .. } => false,
+    }
+}
+
 /// Returns `true` for a program that may be about to listen at all addresses of this node.
 fn is_starting_program(hosted: &HostedAgent) -> bool {
     matches!(hosted.spec.runtime.kind(), RuntimeKind::Program | RuntimeKind::Project)
+        && !is_published_by_engine(&hosted.spec)
         && matches!(hosted.status.phase, AgentPhase::Starting | AgentPhase::Arriving)
 }
 

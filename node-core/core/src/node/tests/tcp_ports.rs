@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::{
     agent::{
-        AgentSpec, Container, ExitReason, Port, PortProtocol, PortReach, Program, Runtime,
-        SpecError,
+        AgentSpec, Container, ExitReason, Port, PortProtocol, PortReach, Program, Project,
+        ProjectService, PublishedPort, Runtime, ServiceNetwork, SpecError,
     },
     ids::Name,
 };
@@ -108,6 +108,29 @@ fn tcp_port_for_devices_is_closed_while_its_program_starts() {
     node.report_exit("broker", ExitReason::Exited { code: 1 });
     node.run_for_ms(5_000);
     assert_eq!((node.started.len(), node.entrance.lan_tcp.len()), (2, 0));
+}
+
+#[test]
+fn starting_project_closes_ports_only_in_the_network_of_the_computer() {
+    for (network, open_count) in [(ServiceNetwork::Project, 1), (ServiceNetwork::Host, 0)] {
+        let mut node = TestNode::start();
+        let ports = vec![PublishedPort { name: "mqtt".to_owned(), target: 1_883 }];
+        let image = "mosquitto:2".to_owned();
+        let service = ProjectService { image, ports, network, ..ProjectService::default() };
+        let project =
+            Project { services: [("broker".to_owned(), service)].into(), ..Project::default() };
+        let port = Port {
+            name: "mqtt".to_owned(),
+            protocol: PortProtocol::Tcp,
+            number: Some(1_883),
+            reach: PortReach::Lan,
+            ..Port::default()
+        };
+
+        node.command(start(project.into_spec(Name::new("home").unwrap(), vec![port]), false));
+
+        assert_eq!((node.started.len(), node.entrance.lan_tcp.len()), (1, open_count));
+    }
 }
 
 #[test]
