@@ -27,7 +27,7 @@
   import { now } from "$lib/state/clock.svelte";
   import { cluster, replicasOf } from "$lib/state/cluster.svelte";
   import * as commands from "$lib/state/commands";
-  import { link } from "$lib/state/link.svelte";
+  import { isOnOtherDevice, link } from "$lib/state/link.svelte";
   import { go, inspect, listHref, route, setQuery } from "$lib/state/route.svelte";
   import { openModel } from "$lib/state/ui.svelte";
 
@@ -64,7 +64,9 @@
   );
   const hasData = $derived(!hasReplicas && Boolean(specResult?.ok && specResult.value.data));
   const hasTerminal = $derived(
-    agent !== undefined && !["builtin", "endpoint"].includes(agent.runtime.kind),
+    agent !== undefined &&
+      !["builtin", "endpoint"].includes(agent.runtime.kind) &&
+      !isOnOtherDevice(),
   );
   const tabs = $derived([
     { value: "overview", label: "Overview" },

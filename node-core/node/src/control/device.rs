@@ -108,6 +108,7 @@ pub(super) fn check_command(role: DeviceRole, command: &str) -> ApiResult<()> {
         // A change that even an observer may make concerns the computer itself: its token, its
         // devices, its membership.
         Role::Observer | Role::Admin => None,
+        Role::Worker | Role::Operator if command.starts_with("exec.") => None,
         Role::Worker | Role::Operator if RESPONSES.contains(&command) => {
             Some(DeviceRole::Responder)
         }
@@ -138,6 +139,9 @@ mod tests {
             assert_eq!(verdicts(command), [false, false, true], "{command}");
         }
         for command in ["token.replace", "device.pair", "invite.create", "cluster.leave", "x"] {
+            assert_eq!(verdicts(command), [false; 3], "{command}");
+        }
+        for command in ["exec.open", "exec.write", "exec.read", "exec.close"] {
             assert_eq!(verdicts(command), [false; 3], "{command}");
         }
     }
