@@ -29,7 +29,7 @@ use tokio::{
 };
 
 pub use self::measure::AgentMeasure;
-pub use self::requirements::{RequirementCheck, check_requirement};
+pub use self::requirements::check_requirement;
 #[cfg(unix)]
 use crate::runtime::{hosted_api, mcp, program, programs};
 use crate::{

@@ -43,12 +43,13 @@ mod methods;
 mod node_api;
 #[cfg(unix)]
 mod process_setup;
+mod requirement_check;
 mod runtime;
 mod sampler;
 mod sandbox;
 pub mod sharded;
 
-pub use agents::{AgentMeasure, Host, RequirementCheck, check_requirement};
+pub use agents::{AgentMeasure, Host, check_requirement};
 pub use call::{LocalCall, LocalCallError};
 pub use certificate::CertificateError;
 pub use config::HostConfig;
@@ -61,5 +62,6 @@ pub use job::{JobError, JobMeasure, JobProgram, JobSpool, JobStream, MissingProg
 pub use log::AgentLogStore;
 pub use methods::MethodMeasure;
 pub use node_api::{AgentIdentity, AgentSecrets, FetchError, NodeApi, NodeApiError, NodeApiResult};
+pub use requirement_check::RequirementCheck;
 pub use sampler::{MachineMeasure, SampleError, Sampler};
 pub use sandbox::can_confine;

@@ -1,4 +1,4 @@
-//! Checks of requirements without a start: programs, folders and images.
+//! Checks of requirements without a start: programs, folders, images and CPU limits.
 
 use std::{ffi::OsString, io::ErrorKind, path::Path, time::Duration};
 
@@ -12,7 +12,7 @@ use super::{
         run::search_path,
     },
 };
-use crate::agents::RequirementCheck;
+use crate::{cpu_limit, requirement_check::RequirementCheck};
 
 /// Validity of a check that found the image. A longer one would miss a pruned image, and a shorter
 /// one would keep an engine awake that systemd starts on demand.
@@ -49,6 +49,10 @@ pub(crate) async fn check(requirement: &Requirement) -> RequirementCheck {
             (error == Some(ErrorKind::NotFound)).then(|| format!("there is no {path}"))
         }
         Requirement::Image(image) => return check_image(image).await,
+        Requirement::CpuLimit => {
+            let is_refused = matches!(spawn_blocking(cpu_limit::check_support).await, Ok(Err(_)));
+            is_refused.then(|| "the CPU time of programs cannot be limited".to_owned())
+        }
     };
     RequirementCheck { unmet, valid_for: Duration::ZERO }
 }

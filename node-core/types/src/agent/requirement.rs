@@ -24,6 +24,8 @@ pub enum Requirement {
     Path(String),
     /// Container engine that has this image, or can pull it.
     Image(String),
+    /// Means to limit the CPU time of a program.
+    CpuLimit,
 }
 
 /// Requirements that a node does not meet, each with the cause as a phrase for people.
@@ -42,7 +44,8 @@ impl AgentSpec {
                 let executable = executable(program)
                     .map(|command| Requirement::Program { command, search_path });
                 let folder = program.folder.clone().map(Requirement::Folder);
-                folder.into_iter().chain(executable).collect()
+                let cpu_limit = self.limits.cpu_percent.map(|_| Requirement::CpuLimit);
+                folder.into_iter().chain(executable).chain(cpu_limit).collect()
             }
             Runtime::Container(container) => {
                 let image =
@@ -110,6 +113,14 @@ mod tests {
             requirements(Runtime::Program(in_folder("./bin/run"))),
             [Requirement::Folder("/srv/a/".to_owned()), named("/srv/a/bin/run")]
         );
+    }
+
+    #[test]
+    fn program_with_a_cpu_limit_needs_a_computer_that_enforces_it() {
+        let mut spec = AgentSpec::new(Name::new("a").unwrap(), Runtime::Program(program("caddy")));
+        spec.limits.cpu_percent = Some(50);
+
+        assert_eq!(spec.requirements(), [named("caddy"), Requirement::CpuLimit]);
     }
 
     #[test]
