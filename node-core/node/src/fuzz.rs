@@ -3,7 +3,10 @@
 use std::{ffi::OsString, fs, path::Path};
 
 use covey_sim::fuzz::{Parser, consume, must, seeds_of, text_round_trip};
-use covey_types::Wall;
+use covey_types::{
+    Wall,
+    exec::{ExecInput, ExecOutput},
+};
 use tempfile::tempdir;
 
 use crate::{
@@ -26,8 +29,9 @@ use crate::{
     },
     settings::file::StoredSettings,
     work::{
-        batches::MapCommand, jobs::output::JobOutputRequest, preflight::PreflightQuery,
-        retirement::SnapshotCopy, schedules::Calendar,
+        batches::MapCommand, exec::ExecRequest, images::DigestQuery,
+        jobs::output::JobOutputRequest, preflight::PreflightQuery, retirement::SnapshotCopy,
+        schedules::Calendar,
     },
 };
 
@@ -38,10 +42,14 @@ pub const PARSERS: &[Parser] = &[
     gateway::fuzz::OPENING,
     gateway::fuzz::PORT_REQUEST,
     Parser::wire::<ContentRequest>("content-request"),
+    Parser::wire::<ExecRequest>("exec-request"),
+    Parser::wire::<ExecInput>("exec-input"),
+    Parser::wire::<ExecOutput>("exec-output"),
     Parser::wire::<JobOutputRequest>("output-request"),
     Parser::wire::<SnapshotCopy>("snapshot-copy"),
     Parser::wire::<ModelReport>("model-report"),
     Parser::wire::<StoredSettings>("stored-settings"),
+    query::<DigestQuery>(),
     query::<LinksQuery>(),
     query::<MethodsQuery>(),
     query::<MetricQuery>(),

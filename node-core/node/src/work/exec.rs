@@ -32,7 +32,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// The response is an `Option<String>` with the reason of a refusal. After `None`, the requester
 /// sends `ExecInput`, and receives `Option<ExecOutput>`.
 #[derive(Debug, Serialize, Deserialize)]
-struct ExecRequest {
+pub(crate) struct ExecRequest {
     agent: Name,
     command: ExecCommand,
 }
@@ -50,4 +50,38 @@ pub(crate) fn start(base: &Base) -> ExecSessions {
         service.clone().serve(from, request, tunnel)
     });
     sessions
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fmt::Debug;
+
+    use covey_types::{
+        exec::{ExecInput, ExecOutput},
+        wire,
+    };
+    use serde::{Serialize, de::DeserializeOwned};
+
+    use super::ExecRequest;
+
+    #[test]
+    fn every_stored_request_is_read() {
+        check_corpus::<ExecRequest>("exec_request");
+    }
+
+    #[test]
+    fn every_stored_input_is_read() {
+        check_corpus::<ExecInput>("exec_input");
+    }
+
+    #[test]
+    fn every_stored_output_is_read() {
+        check_corpus::<ExecOutput>("exec_output");
+    }
+
+    fn check_corpus<T: Debug + Serialize + DeserializeOwned>(name: &str) {
+        let write = |message: &T| wire::to_bytes(message).unwrap();
+        let read = |bytes| wire::from_bytes(bytes).ok();
+        covey_sim::corpus::check(name, |from| T::deserialize(from), write, read);
+    }
 }
