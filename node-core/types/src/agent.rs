@@ -43,8 +43,9 @@ pub use log::{LogFilter, LogLine, LogPosition, LogStream};
 pub use placement::{Placement, PlacementStrategy, ProgramPolicy};
 pub use port::{HealthCheck, Port, PortProtocol, PortReach};
 pub use project::{
-    Project, ProjectService, PublishedPort, ServiceCheck, ServiceCondition, ServiceGpus,
-    ServiceNetwork, ServicePhase, ServicePrivileges, ServiceStatus, ServiceUlimit, UdpPort,
+    Project, ProjectHealth, ProjectService, PublishedPort, ServiceCheck, ServiceCondition,
+    ServiceGpus, ServiceNetwork, ServicePhase, ServicePrivileges, ServiceStatus, ServiceUlimit,
+    UdpPort,
 };
 pub use protocol::{is_callers_mistake, is_reserved};
 pub use queue::{MessageQueue, MessageRank, TaskPriority};

@@ -130,6 +130,7 @@ fn gossip_with_snapshots(name: &Name, out: &mut Outbox) -> GossipState {
         restarts: 0,
         exit_times: Vec::new(),
         crash_epoch: Epoch(0),
+        service_fault: None,
         last_exit: None,
     };
     let record = NodeRecord::Agent(Arc::new(status));

@@ -55,6 +55,12 @@ pub(super) fn crash_state(status: &AgentStatus, now: Wall) -> Option<CrashState>
     (is_unstable && is_looping).then_some(CrashState::Looping)
 }
 
+/// Returns the lasting fault of a service of a running project. During a start, a service may crash
+/// until its database is ready, so only the start timeout counts.
+pub(super) fn service_fault(status: &AgentStatus) -> Option<&str> {
+    status.service_fault.as_deref().filter(|_| status.phase == AgentPhase::Running)
+}
+
 /// Returns `true` if the latest exit followed a failed health check.
 pub(super) fn has_failed_check(status: &AgentStatus) -> bool {
     let exit = status.last_exit.as_ref();
@@ -99,6 +105,9 @@ impl Node {
             let has_spare = self.supervision.has_spare(&desired.name);
             let note = if has_spare { "a spare answers" } else { "does not answer" };
             return noted(AgentHealth::Waiting, note);
+        }
+        if service_fault(status).is_some() {
+            return noted(AgentHealth::Unhealthy, "has a failing service");
         }
         if matches!(status.phase, AgentPhase::Running | AgentPhase::Migrating) {
             (AgentHealth::Healthy, None)

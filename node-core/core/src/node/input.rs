@@ -8,7 +8,7 @@ use covey_state::{
     settings::Values,
 };
 use covey_types::{
-    agent::{AgentExit, AgentState, DataReport, UnmetRequirements},
+    agent::{AgentExit, AgentState, DataReport, ProjectHealth, UnmetRequirements},
     event::EventRecord,
     ids::{Epoch, Name, NodeId, Ticket},
     lease::LockKey,
@@ -181,4 +181,6 @@ pub enum Input {
     /// Those of [`Node::requirements`](crate::Node::requirements) that this machine does not meet;
     /// reported on change.
     Unmet(UnmetRequirements),
+    /// Health of the services of a project on this node; reported with every sample.
+    ProjectHealth { name: Name, epoch: Epoch, health: ProjectHealth },
 }

@@ -251,6 +251,9 @@ impl Node {
             Input::Problems(problems) => self.shell_problems = problems,
             Input::Disk(disk) => self.on_disk(disk),
             Input::Unmet(unmet) => self.on_unmet(unmet),
+            Input::ProjectHealth { name, epoch, health } => {
+                self.supervision.on_project_health(now, &name, epoch, health, &mut self.out);
+            }
             Input::Listening { addresses } => {
                 self.addresses = addresses;
                 self.update_pairing(now);

@@ -3,6 +3,7 @@
 mod events;
 mod jobs;
 mod problems;
+mod projects;
 mod repeated_events;
 mod secrets;
 mod sensors;

@@ -17,7 +17,7 @@ pub struct HostedAgent {
     /// Reason for a new instance on this node after the current instance has stopped.
     pub restart_reason: Option<PlacementReason>,
     pub migration: MigrationStage,
-    /// Time at which the latest instance began to run; `None` before the first one did.
+    /// Time since which the latest instance runs, with all its services; `None` before the first run.
     pub running_since: Option<Instant>,
     pub successor: Option<Successor>,
 }

@@ -48,6 +48,12 @@ impl DecisionInputs<'_> {
             self.trial_of(desired).filter(|_| !needs_restart(&hosted.spec, desired.spec))?;
         let exit = hosted.status.last_exit.as_ref();
         let step = match hosted.status.phase {
+            AgentPhase::Starting | AgentPhase::Running | AgentPhase::Migrating
+                if hosted.status.service_fault.is_some() =>
+            {
+                let reason = hosted.status.service_fault.as_deref().unwrap_or_default();
+                UpdateStep::Fail(update.verdict(&desired.name, reason))
+            }
             AgentPhase::Running | AgentPhase::Migrating
                 if hosted.running_since.is_some_and(|since| self.has_run_long_enough(since)) =>
             {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use covey_core::monitor::Histogram;
 use covey_types::{
     Epoch, Name,
-    agent::{AgentKind, ServiceStatus},
+    agent::{AgentKind, ProjectHealth, ServiceStatus},
 };
 
 use super::Host;
@@ -76,6 +76,20 @@ impl Host {
     #[must_use]
     pub fn methods(&self, name: &Name) -> Vec<MethodMeasure> {
         self.0.table.latest(name).map(|instance| instance.meter.methods.all()).unwrap_or_default()
+    }
+
+    /// Returns the health of each instance of a project on this node whose containers exist.
+    #[must_use]
+    pub fn project_health(&self) -> Vec<(Name, Epoch, ProjectHealth)> {
+        let instances = self.0.table.all();
+        #[cfg(unix)]
+        let health = |instance: &Instance| instance.project().map(|project| project.health());
+        #[cfg(not(unix))]
+        let health = |_: &Instance| None;
+        instances
+            .iter()
+            .filter_map(|instance| Some((instance.name.clone(), instance.epoch, health(instance)?)))
+            .collect()
     }
 
     /// Returns the status of each service of a project on this node; empty until its containers

@@ -418,6 +418,9 @@ impl Driver {
         self.views.set_traffic(loads, self.parts.mcp.tool_counts());
         self.save_addresses().await;
         self.report_problems().await;
+        for (name, epoch, health) in self.parts.host.project_health() {
+            self.handle(Input::ProjectHealth { name, epoch, health }).await;
+        }
         self.report_networks().await;
         if let Some((load, sensors)) = self.parts.monitor.load() {
             self.handle(Input::Sensors(sensors)).await;

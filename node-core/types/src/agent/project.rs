@@ -21,7 +21,7 @@ pub use service::{
     ProjectService, PublishedPort, ServiceCheck, ServiceCondition, ServiceGpus, ServiceNetwork,
     ServicePrivileges, ServiceUlimit, UdpPort,
 };
-pub use status::{ServicePhase, ServiceStatus};
+pub use status::{ProjectHealth, ServicePhase, ServiceStatus};
 
 use crate::{
     DurationExt as _,

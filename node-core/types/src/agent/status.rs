@@ -24,6 +24,9 @@ pub struct AgentStatus {
     /// supervision group restarts if its own epoch is lower.
     pub crash_epoch: Epoch,
     pub last_exit: Option<AgentExit>,
+    /// Lasting fault of a service of a project, such as "the service db fails its health check".
+    #[serde(default)]
+    pub service_fault: Option<String>,
 }
 
 /// Phase of an agent instance on its node.

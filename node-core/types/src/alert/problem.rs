@@ -86,7 +86,7 @@ kinds! {
     AgentFailed "agent_failed" Critical;
     /// An agent restarts again and again.
     AgentRestarting "agent_restarting" Critical;
-    /// An agent failed its health check.
+    /// An agent failed its health check, or a service of a project fails.
     AgentUnhealthy "agent_unhealthy" Critical;
     /// No node can run an agent.
     AgentUnplaced "agent_unplaced" Warning;

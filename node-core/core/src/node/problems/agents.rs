@@ -11,7 +11,7 @@ use crate::{
     node::{
         Node, NodeView,
         headline::list_or_count,
-        health::{CrashState, crash_state, has_failed_check},
+        health::{CrashState, crash_state, has_failed_check, service_fault},
         requirements::no_failover_problem,
     },
     problems::{ProblemKind, ProblemView, Remedy},
@@ -29,6 +29,7 @@ impl Node {
             .filter(|desired| desired.intent.run)
             .filter_map(|desired_agent| match inputs.holder(&desired_agent.name) {
                 Some((host, status)) => crash_problem(&desired_agent.name, status, self.now.wall)
+                    .or_else(|| service_problem(&desired_agent.name, status))
                     .or_else(|| no_failover_problem(&desired_agent, host, inputs)),
                 // A computer that is away cannot tell whether its agents run on the nodes at home.
                 None if self.is_away() => None,
@@ -112,6 +113,14 @@ fn crash_problem(name: &Name, status: &AgentStatus, now: Wall) -> Option<Problem
     let problem = ProblemView::new(kind, Subject::Agent(name.clone()), text)
         .detail(exit.map(AgentExit::cause).unwrap_or_default());
     Some(problem.remedy(Remedy::view_logs(name)).remedy(Remedy::restart_agent(name)))
+}
+
+/// Returns the problem of a running project with a service that fails.
+fn service_problem(name: &Name, status: &AgentStatus) -> Option<ProblemView> {
+    let detail = service_fault(status)?.to_owned();
+    let text = format!("{name} has a failing service");
+    let problem = ProblemView::new(ProblemKind::AgentUnhealthy, Subject::Agent(name.clone()), text);
+    Some(problem.detail(detail).remedy(Remedy::view_logs(name)).remedy(Remedy::restart_agent(name)))
 }
 
 /// Returns `true` for a reason to wait that only a person can remove.

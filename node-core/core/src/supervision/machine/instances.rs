@@ -7,6 +7,7 @@ use covey_types::{
     DurationExt as _,
     agent::{
         AgentExit, AgentPhase, AgentSpec, AgentStatus, ExitConsequence, ExitReason, PartitionClass,
+        ProjectHealth,
     },
     event::{EventKind, PlacementReason},
     ids::{Epoch, Name},
@@ -55,11 +56,38 @@ impl Supervision {
             }
             HostReport::Started => {}
             HostReport::Exited(exit) => {
+                hosted.status.service_fault = None;
                 self.cancel_successor(name, out);
                 self.on_exit(now, name, exit, out);
             }
         }
         self.dirty.insert(name.clone());
+    }
+
+    /// Handles the health of the services of a project. The trial of an update counts only the time
+    /// in which all services are ready.
+    pub(crate) fn on_project_health(
+        &mut self,
+        now: Now,
+        name: &Name,
+        epoch: Epoch,
+        health: ProjectHealth,
+        out: &mut Outbox,
+    ) {
+        let hosted = self.hosted.get_mut(name).filter(|hosted| hosted.status.epoch == epoch);
+        let Some(hosted) = hosted.filter(|hosted| hosted.status.phase.is_active()) else { return };
+        if health != ProjectHealth::Ready {
+            hosted.running_since = hosted.running_since.map(|_| now.at);
+        }
+        let fault = match health {
+            ProjectHealth::Failing(fault) => Some(fault),
+            ProjectHealth::Ready | ProjectHealth::Starting => None,
+        };
+        if fault != hosted.status.service_fault {
+            hosted.status.service_fault = fault;
+            publish_status(name, Some(&hosted.status), out);
+            self.dirty.insert(name.clone());
+        }
     }
 
     fn on_exit(&mut self, now: Now, name: &Name, exit: AgentExit, out: &mut Outbox) {
@@ -245,6 +273,7 @@ impl Supervision {
                 .unwrap_or_default(),
             crash_epoch: Epoch(0),
             last_exit: ended_status.and_then(|ended_status| ended_status.last_exit.clone()),
+            service_fault: None,
         }
     }
 

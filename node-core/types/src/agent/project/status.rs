@@ -36,6 +36,17 @@ pub enum ServicePhase {
     Finished,
 }
 
+/// Health of all services of a project together.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ProjectHealth {
+    /// All services are ready, or have completed.
+    Ready,
+    /// A service starts, or waits for its restart.
+    Starting,
+    /// A service has a lasting fault, such as "the service db fails its health check".
+    Failing(String),
+}
+
 impl ServicePhase {
     /// Returns `true` if a service in this phase meets the condition.
     #[must_use]

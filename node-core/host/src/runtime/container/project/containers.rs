@@ -6,12 +6,12 @@ use std::{
     time::Duration,
 };
 
-use covey_types::agent::{Project, ServiceCondition, ServicePhase, ServiceStatus};
+use covey_types::agent::{Project, ProjectHealth, ServiceCondition, ServicePhase, ServiceStatus};
 use futures::future::join_all;
 use parking_lot::Mutex;
 use tokio::{
     sync::{OwnedRwLockWriteGuard, RwLock, watch},
-    time::sleep,
+    time::{Instant, sleep},
 };
 
 use super::{request::container_name, volumes::writes_data};
@@ -37,6 +37,18 @@ pub(crate) struct ProjectContainers {
     /// Services that may write to the data folder.
     writers: BTreeSet<String>,
     pause: Mutex<Option<Pause>>,
+    /// Latest exit of each service that was restarted.
+    exits: Mutex<BTreeMap<String, ServiceExit>>,
+}
+
+/// Exit of a service that starts again.
+#[derive(Clone, Debug)]
+pub(super) struct ServiceExit {
+    pub(super) cause: String,
+    /// Time until which the service counts as crashing; `None` unless the exit is part of a loop.
+    pub(super) loops_until: Option<Instant>,
+    /// Time by which the service must be ready again.
+    pub(super) ready_by: Instant,
 }
 
 /// Pause in progress.
@@ -59,6 +71,7 @@ impl ProjectContainers {
             statuses: watch::Sender::new(statuses),
             writers: writers.map(|(name, _)| name.clone()).collect(),
             pause: Mutex::default(),
+            exits: Mutex::default(),
         }
     }
 
@@ -73,6 +86,26 @@ impl ProjectContainers {
     /// Returns the status of each service.
     pub(crate) fn statuses(&self) -> BTreeMap<String, ServiceStatus> {
         self.statuses.borrow().clone()
+    }
+
+    /// Returns the health of all services together.
+    pub(crate) fn health(&self) -> ProjectHealth {
+        let statuses = self.statuses();
+        let exits = self.exits.lock();
+        let now = Instant::now();
+        let fault = statuses.iter().find_map(|(name, status)| {
+            let fault = lasting_fault(status, exits.get(name), now)?;
+            Some(format!("the service {name} {fault}"))
+        });
+        match fault {
+            Some(fault) => ProjectHealth::Failing(fault),
+            None if statuses.values().all(is_ready) => ProjectHealth::Ready,
+            None => ProjectHealth::Starting,
+        }
+    }
+
+    pub(super) fn record_exit(&self, service: &str, exit: ServiceExit) {
+        self.exits.lock().insert(service.to_owned(), exit);
     }
 
     /// Pauses all services that write to the data folder, and keeps others from starting. The folder
@@ -197,4 +230,43 @@ impl ProjectContainers {
 
 fn is_ready(status: &ServiceStatus) -> bool {
     status.phase.meets(ServiceCondition::Healthy)
+}
+
+/// Describes the fault of a service that its next restart is not expected to end.
+fn lasting_fault(
+    status: &ServiceStatus,
+    exit: Option<&ServiceExit>,
+    now: Instant,
+) -> Option<String> {
+    if status.phase == ServicePhase::Unhealthy {
+        return Some("fails its health check".to_owned());
+    }
+    let exit = exit.filter(|_| status.phase != ServicePhase::Finished)?;
+    if exit.loops_until.is_some_and(|until| now < until) {
+        return Some(format!("keeps crashing: {}", exit.cause));
+    }
+    (!is_ready(status) && now > exit.ready_by).then(|| "is not ready after its restart".to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn crash_loop_lasts_beyond_a_restart_and_a_single_exit_does_not() {
+        let now = Instant::now();
+        let [soon, later] = [1, 2].map(|minutes| now + Duration::from_mins(minutes));
+        let single = ServiceExit { cause: "killed".to_owned(), loops_until: None, ready_by: soon };
+        let looping = ServiceExit { loops_until: Some(soon), ..single.clone() };
+        let fails = |phase, exit: Option<&ServiceExit>, at| {
+            lasting_fault(&ServiceStatus { phase, ..ServiceStatus::default() }, exit, at).is_some()
+        };
+
+        assert!(fails(ServicePhase::Unhealthy, None, now));
+        assert!(fails(ServicePhase::Running, Some(&looping), now));
+        assert!(!fails(ServicePhase::Running, Some(&looping), later));
+        assert!(!fails(ServicePhase::Finished, Some(&looping), now));
+        assert!(!fails(ServicePhase::Starting, Some(&single), now));
+        assert!(fails(ServicePhase::Starting, Some(&single), later));
+    }
 }

@@ -10,7 +10,9 @@ use covey_types::agent::{
 use futures::future::select_all;
 use tokio::time::{Instant, sleep};
 
-use super::{ProjectContainers, RunningProject, health::CommandCheck, request};
+use super::{
+    ProjectContainers, RunningProject, containers::ServiceExit, health::CommandCheck, request,
+};
 use crate::{
     log::InstanceLog,
     runtime::{
@@ -25,6 +27,10 @@ use crate::{
 const SETTLE_TIME: Duration = Duration::from_secs(2);
 /// Longest interval between the checks of the ports of a starting service.
 const PORT_CHECK_INTERVAL: Duration = Duration::from_millis(200);
+/// Number of consecutive exits from which a service counts as crashing.
+const CRASH_LOOP_EXITS: u32 = 3;
+/// Time that those exits must span. Many services exit until their database has started.
+const CRASH_LOOP_TIME: Duration = Duration::from_secs(20);
 
 /// Service of a running project.
 #[derive(Debug)]
@@ -43,6 +49,7 @@ pub(super) struct RunningService<'a> {
 struct CrashLoop {
     since: Instant,
     delay: Duration,
+    exits: u32,
 }
 
 impl<'a> RunningService<'a> {
@@ -80,10 +87,10 @@ impl<'a> RunningService<'a> {
             }
             self.set(ServicePhase::BackingOff, Some(reason.to_string()));
             let was_stable = start.elapsed() >= Duration::from_millis(spec.restart.window_ms);
-            let CrashLoop { since, delay } =
+            let CrashLoop { since, delay, exits } =
                 crash_loop.filter(|_| !was_stable).unwrap_or_else(|| {
                     let delay = Duration::from_millis(spec.restart.backoff_ms);
-                    CrashLoop { since: Instant::now(), delay }
+                    CrashLoop { since: Instant::now(), delay, exits: 1 }
                 });
             // A restart gives a container new network interfaces, which other services would lack.
             let mut services = self.project.project.services.values();
@@ -94,9 +101,18 @@ impl<'a> RunningService<'a> {
             {
                 return Err(reason);
             }
+            let restart = Instant::now() + delay;
+            let is_looping = exits >= CRASH_LOOP_EXITS && since.elapsed() >= CRASH_LOOP_TIME;
+            let exit = ServiceExit {
+                cause: reason.to_string(),
+                loops_until: is_looping
+                    .then(|| restart + Duration::from_millis(spec.restart.window_ms)),
+                ready_by: restart + Duration::from_millis(spec.limits.start_ms),
+            };
+            self.containers().record_exit(self.name, exit);
             sleep(delay).await;
             let delay = (delay * 2).min(ExitConsequence::MAX_BACKOFF);
-            crash_loop = Some(CrashLoop { since, delay });
+            crash_loop = Some(CrashLoop { since, delay, exits: exits.saturating_add(1) });
             self.containers().update(self.name, |status| status.restarts += 1);
         }
     }
