@@ -10,7 +10,7 @@ use covey_import::{
     ClusterContents, ExistingAgent, ImportPlan, ImportStep, ImportSubject, ImportedAgent,
     ImportedSchedule, ImportedSecret,
 };
-use covey_types::{Name, NodeId, agent::AgentPhase, job::JobSpec};
+use covey_types::{Name, NodeId, agent::AgentPhase, job::JobSpec, secret::SecretName};
 use tokio::time::{sleep, timeout};
 
 use super::ImportOutcome;
@@ -69,6 +69,7 @@ async fn apply_agent(
 ) -> Result<(), String> {
     let mut new_secrets = planned.secrets.clone();
     new_secrets.retain(|secret| !contents.has_secret(&secret.name, &secret.value));
+    let before = control.view_now().await.map_err(cause)?.agents.clone();
     let change = async {
         set_secrets(control, new_secrets.clone()).await?;
         match contents.agent(&planned.spec.name) {
@@ -83,18 +84,49 @@ async fn apply_agent(
     // The start continues in the cluster, and needs the new secrets.
     let result = result.map_err(|_| format!("It has not started within {minutes} minutes."))?;
     let Err(error) = result else { return Ok(()) };
-    if contents.agent(&planned.spec.name).is_none() {
-        return Err(error);
-    }
-    let former = |ImportedSecret { name, .. }: ImportedSecret| {
-        let value = contents.secrets.get(&name)?.clone()?;
-        Some(ImportedSecret { name, value })
-    };
-    let former_secrets: Vec<ImportedSecret> = new_secrets.into_iter().filter_map(former).collect();
-    match set_secrets(control, former_secrets).await {
+    let Some(old) = contents.agent(&planned.spec.name) else { return Err(error) };
+    let names: Vec<SecretName> = new_secrets.into_iter().map(|secret| secret.name).collect();
+    match restore_secrets(control, &names, old, contents, &before).await {
         Ok(()) => Err(error),
-        Err(reason) => Err(format!("{error} Its secrets keep the values of the file: {reason}")),
+        Err(reason) => Err(format!("{error} It may run with the secrets of the file: {reason}")),
     }
+}
+
+/// Gives secrets their former values, and restarts each instance of `old` that has changed since
+/// `before`. Its node returns to the former version by itself, and may have read the new values.
+async fn restore_secrets(
+    control: &Control,
+    names: &[SecretName],
+    old: &ExistingAgent,
+    contents: &ClusterContents,
+    before: &[AgentView],
+) -> Result<(), String> {
+    let former = |name: &SecretName| {
+        let value = contents.secrets.get(name)?.clone()?;
+        Some(ImportedSecret { name: name.clone(), value })
+    };
+    let former_secrets: Vec<ImportedSecret> = names.iter().filter_map(former).collect();
+    let is_used = former_secrets.iter().any(|secret| old.spec.secrets.contains(&secret.name));
+    set_secrets(control, former_secrets).await?;
+    let now = control.view_now().await.map_err(cause)?.agents.clone();
+    let instances: Vec<Name> = old.spec.instances().collect();
+    for name in instances {
+        if is_used && may_have_restarted(&name, before, &now) {
+            control.execute(Command::RestartAgent { name }).await.map_err(cause)?;
+        }
+    }
+    let is_unreadable = |name: &SecretName| contents.secrets.get(name).is_some_and(Option::is_none);
+    match names.iter().find(|name| is_unreadable(name) && old.spec.secrets.contains(name)) {
+        Some(name) => Err(format!("this computer could not read the former value of {name}")),
+        None => Ok(()),
+    }
+}
+
+/// Returns `true` if an instance should run, and has not kept its state between two views.
+fn may_have_restarted(name: &Name, before: &[AgentView], now: &[AgentView]) -> bool {
+    let [old, new] = [before, now].map(|views| views.iter().find(|view| view.id == *name));
+    let state = |view: &AgentView| (view.node, view.phase, view.since);
+    new.is_some_and(|view| view.should_run) && old.map(state) != new.map(state)
 }
 
 async fn set_secrets(control: &Control, secrets: Vec<ImportedSecret>) -> Result<(), String> {
