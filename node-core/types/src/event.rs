@@ -14,13 +14,14 @@ use std::borrow::Cow;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-pub use agreed::{BarrierBreak, BarrierOutcome, Excerpt, ReleaseReason, SessionOutcome};
+pub use agreed::{BarrierBreak, BarrierOutcome, ReleaseReason, SessionOutcome};
 pub use body::EventBody;
 pub use extended::{ExtendedPayload, Repeats};
 pub use id::{EventId, EventNameError, EventType};
 pub use minute::{BudgetVerdict, EventBudget};
 pub use report::{AppEvent, BatchPlace, EventClass, ReportError};
 
+pub use crate::excerpt::Excerpt;
 use crate::{
     account::Account,
     agent::{AgentPhase, ExitReason, SnapshotId},

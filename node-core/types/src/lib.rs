@@ -29,6 +29,7 @@ pub mod certificate;
 pub mod content;
 pub mod credits;
 pub mod event;
+mod excerpt;
 pub mod exec;
 pub mod hlc;
 pub mod ids;

@@ -5,7 +5,7 @@ use std::{fmt, time::Duration};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::{DurationExt as _, ansi, event::Excerpt, ids::Epoch, time::Wall};
+use crate::{DurationExt as _, ansi, excerpt::Excerpt, ids::Epoch, time::Wall};
 
 /// Status of an agent instance, reported by its node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
