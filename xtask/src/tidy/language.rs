@@ -103,8 +103,11 @@ const REPLACED_PHRASES: [&str; 30] = [
 ];
 
 /// Type names that a crate may define several times, and why.
-const SHARED_NAMES: [(&str, &str); 1] =
-    [("Chooser", "the table of strategies names them by their modules")];
+const SHARED_NAMES: [(&str, &str); 3] = [
+    ("Channel", "one definition for each platform"),
+    ("ChannelListener", "one definition for each platform"),
+    ("Chooser", "the table of strategies names them by their modules"),
+];
 
 /// Violations in the source files, by path.
 pub(super) fn findings(contents: &BTreeMap<String, String>) -> Vec<String> {

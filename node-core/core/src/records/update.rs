@@ -20,7 +20,7 @@ impl SpecVersion {
     pub const CAPACITY: u8 = 10;
 }
 
-/// Update to the specification that its signer wrote just before. Its stamp identifies the update.
+/// Update to the specification that its signer wrote last. Its stamp identifies the update.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UpdateRecord {
     /// Stamp of the replaced specification.

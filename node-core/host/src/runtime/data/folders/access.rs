@@ -95,7 +95,7 @@ impl DataFolders {
         }
     }
 
-    /// Records that a folder that was just replaced has no files of other users, if that is so.
+    /// Records that a newly replaced folder has no files of other users, if that is so.
     pub(super) fn reset_owners(&self, name: &Name, owners: FileOwners) -> io::Result<()> {
         let marker = self.agent_path(name).join(FOREIGN);
         if owners == FileOwners::Node && marker.try_exists()? {
