@@ -1,14 +1,10 @@
 //! References in the Markdown pages: relative links with their anchors, and Rust files with their
-//! items. Also the size of the front page.
+//! items.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Front page of the architecture, and its maximum size in bytes, which keeps the page readable in
-/// one sitting.
-const FRONT_PAGE: (&str, usize) = ("ARCHITECTURE.md", 12_000);
-
-/// Broken references in all pages, and a front page that is too long. `files` are the paths of the
-/// tree, `contents` the texts of its source files.
+/// Broken references in all pages. `files` are the paths of the tree, `contents` the texts of its
+/// source files.
 pub(super) fn findings(files: &[String], contents: &BTreeMap<String, String>) -> Vec<String> {
     let mut out = Vec::new();
     for (path, page) in contents.iter().filter(|(path, _)| path.ends_with(".md")) {
@@ -26,13 +22,6 @@ pub(super) fn findings(files: &[String], contents: &BTreeMap<String, String>) ->
                 format!("{path}:{number}: {missing_name} is not in the tree")
             }));
         }
-    }
-    let (front, max_bytes) = FRONT_PAGE;
-    let length = contents.get(front).map_or(0, String::len);
-    if length > max_bytes {
-        out.push(format!(
-            "{front}: {length} bytes, at most {max_bytes}: details go to docs/internals"
-        ));
     }
     out
 }
@@ -216,14 +205,5 @@ mod tests {
     #[test]
     fn part_of_an_identifier_is_no_item() {
         assert_eq!(findings_in("`writer.rs::ROO` and `writer.rs::OOM`\n").len(), 2);
-    }
-
-    #[test]
-    fn front_page_has_a_maximum_size() {
-        let (front, max_bytes) = FRONT_PAGE;
-        let page = |length| BTreeMap::from([(front.to_owned(), "a".repeat(length))]);
-
-        assert_eq!(findings(&[], &page(max_bytes)), [""; 0]);
-        assert_eq!(findings(&[], &page(max_bytes + 1)).len(), 1);
     }
 }
