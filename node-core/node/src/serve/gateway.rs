@@ -10,9 +10,9 @@
 //!   fabric if the agent runs on another node.
 //! - [`detour`] leads requests around members that have fallen silent.
 //! - [`lan`] serves agents to devices without Covey, and [`entrance`] decides who gets in.
+//! - [`tls`] does the same with HTTPS.
 //! - [`names`] selects the agent by the host name, and the replica by the client.
 //! - [`upload`] lets an agent refuse a body early.
-//! - [`tls`] does the same with HTTPS.
 //! - [`models`] selects the agent by the model that a request names.
 //! - [`model_filter`] refuses requests that would manage a model server.
 //! - [`mcp`] sends requests to MCP servers.
