@@ -40,6 +40,7 @@ pub mod mcp;
 pub mod metadata;
 pub mod metric;
 pub mod model_api;
+pub mod model_key;
 pub mod name_claim;
 pub mod network;
 pub mod node_summary;
