@@ -119,6 +119,8 @@ mod projects;
 #[cfg(test)]
 mod questions;
 #[cfg(test)]
+mod real_clients;
+#[cfg(test)]
 mod rebuild;
 #[cfg(test)]
 mod requirements;

@@ -68,6 +68,9 @@ pub(crate) const SERVERS: &[&str] = &[
     "wireguard-tools",
 ];
 
+/// Packages for the tests with real model servers, which install the servers themselves.
+pub(crate) const MODELS: &[&str] = &["curl", "python3-venv"];
+
 /// Programs that the benchmark compares with Covey. `python3-venv` is needed to install `LiteLLM`.
 pub(crate) const PEERS: &[&str] =
     &["caddy", "nginx", "openssl", "parallel", "python3-venv", "restic"];

@@ -15,7 +15,7 @@ use crate::{
     bench, deb, deny, files, fuzz, javascript,
     jobs::{self, Job, TestDuration},
     packages, places, run,
-    shell::{Cmd, Failure, cargo, print_line},
+    shell::{Cmd, Failure, cargo, cmd, print_line},
     tidy, versions,
 };
 
@@ -157,6 +157,7 @@ const FULL: &[Stage] = &[
 /// Stages that run only in `deep` or by name: they install servers, or compile for minutes.
 const DEEP: &[Stage] = &[
     stage("servers", "servers of other projects, and long tests of jobs and data", servers),
+    stage("models", "real model servers and their clients", models),
     stage("fuzz", "parsers under fuzzing, a minute for each target", |_| fuzz::fuzz(&[])),
     stage("versions", "two versions in one cluster", two_versions),
 ];
@@ -403,6 +404,7 @@ fn cluster(run: &mut Run) -> Result<(), Failure> {
     javascript::install("tests/panel")?;
     let mut jobs = jobs::build_and_list(all_tests_command(), &["tests/cluster"])?;
     jobs.retain(|job| module(job) != VERSIONS_MODULE && !SERVER_MODULES.contains(&module(job)));
+    jobs.retain(|job| !module(job).starts_with(MODEL_MODULES_PREFIX));
     let (cpu_bound_jobs, other_jobs): (Vec<Job>, Vec<Job>) =
         jobs.into_iter().partition(|job| CPU_BOUND_MODULES.contains(&module(job)));
     let (timing_sensitive_jobs, mut other_jobs): (Vec<Job>, Vec<Job>) =
@@ -449,6 +451,25 @@ fn servers(run: &mut Run) -> Result<(), Failure> {
     javascript::install("tests/panel")?;
     let mut jobs = jobs::build_and_list(all_tests_command(), &["tests/cluster"])?;
     jobs.retain(|job| SERVER_MODULES.contains(&module(job)));
+    run.run_jobs(jobs, 1)
+}
+
+/// Start of the names of the cluster tests that use real model servers, and form a separate stage.
+const MODEL_MODULES_PREFIX: &str = "real_";
+
+fn models(run: &mut Run) -> Result<(), Failure> {
+    system_packages(run)?;
+    packages::ensure(packages::MODELS)?;
+    if !cmd("micromamba").arg("--version").succeeds() {
+        return Err(Failure::Missing(
+            "the model servers come from conda-forge; install `micromamba`, and then run the same \
+             task again"
+                .to_owned(),
+        ));
+    }
+    javascript::install("tests/panel")?;
+    let mut jobs = jobs::build_and_list(all_tests_command(), &["tests/cluster"])?;
+    jobs.retain(|job| module(job).starts_with(MODEL_MODULES_PREFIX));
     run.run_jobs(jobs, 1)
 }
 
