@@ -1,22 +1,14 @@
 //! Commands about models.
 
-use axum::{
-    body::{Body, to_bytes},
-    http::{Request, header},
-};
 use covey_types::{
     Name, NodeId,
     agent::{AgentSpec, PlacementStrategy, Port, PortProtocol, Runtime},
 };
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use ts_rs::TS;
 
-use super::{ApiError, ApiResult, Control, ErrorCode, ListModels, to_json};
-use crate::serve::{
-    gateway::Downstream,
-    models::{FoundServer, ModelUsage, ModelUser},
-};
+use super::{ApiResult, Control, ErrorCode, ListModels, to_json};
+use crate::serve::models::{FoundServer, ModelUsage, ModelUser};
 
 /// Models of the cluster, as this node knows them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -82,9 +74,6 @@ pub struct ChatMessage {
     pub content: String,
 }
 
-/// Maximum length of the response to a chat in bytes, enough for a book.
-const MAX_RESPONSE_LEN: usize = 1 << 20;
-
 pub(super) async fn list(control: &Control, _: ListModels) -> ApiResult<ModelCatalog> {
     let own_id = control.node.id();
     let registry = &control.node.parts.models;
@@ -132,28 +121,10 @@ fn offer(server: FoundServer, is_taken: impl Fn(&Name) -> bool) -> Option<ModelO
 }
 
 pub(super) async fn chat(control: &Control, chat: ChatWithModel) -> ApiResult<String> {
-    let unavailable = |reason: String| ApiError::from(ErrorCode::Unavailable { reason });
-    let request = Request::post("/v1/chat/completions")
-        .header(header::HOST, "localhost")
-        .header(header::USER_AGENT, "Covey")
-        .header(header::CONTENT_TYPE, "application/json")
-        .body(Body::from(to_json(&chat).to_string()))
-        .map_err(|error| unavailable(error.to_string()))?;
-    let response = control
-        .node
-        .parts
-        .gateway
-        .with_own_connections()
-        .serve_models(request, &Downstream::local())
-        .await;
-    let response = to_bytes(response.into_body(), MAX_RESPONSE_LEN).await;
-    let response = response.map_err(|error| unavailable(error.to_string()))?;
-    let response: Value =
-        serde_json::from_slice(&response).map_err(|error| unavailable(error.to_string()))?;
-    let text_at = |pointer| response.pointer(pointer).and_then(Value::as_str).map(str::to_owned);
-    let error_message =
-        || text_at("/error/message").unwrap_or_else(|| "the answer has no text".to_owned());
-    text_at("/choices/0/message/content").ok_or_else(|| unavailable(error_message()))
+    let gateway = control.node.parts.gateway.with_own_connections();
+    let reply = gateway.chat(&to_json(&chat), None).await;
+    let reply = reply.map_err(|error| ErrorCode::Unavailable { reason: error.to_string() })?;
+    Ok(reply.text)
 }
 
 #[cfg(test)]

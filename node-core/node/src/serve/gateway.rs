@@ -14,6 +14,7 @@
 //! - [`names`] selects the agent by the host name, and the replica by the client.
 //! - [`upload`] lets an agent refuse a body early.
 //! - [`models`] selects the agent by the model that a request names.
+//! - [`chat`] sends the node's own requests to models.
 //! - [`model_filter`] refuses requests that would manage a model server.
 //! - [`mcp`] sends requests to MCP servers.
 //! - [`reports`] sends the counts of requests and connections to the members.
@@ -32,6 +33,7 @@
 
 mod audience;
 mod browser;
+mod chat;
 mod clients;
 mod connections;
 mod containers;
@@ -84,6 +86,7 @@ use crate::{
     settings::NodeSettings,
 };
 
+pub(crate) use chat::{ChatError, ChatReply, ServedBy};
 pub(crate) use clients::ClientLimits;
 pub(crate) use headers::{agent_of, is_loopback};
 pub(crate) use lan::LanServices;

@@ -14,6 +14,7 @@ mod prometheus;
 mod query;
 mod report;
 mod servers;
+mod spread;
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -35,6 +36,7 @@ pub(crate) use prometheus::prometheus_text;
 pub(crate) use query::ModelQuery;
 pub use report::{ModelReport, ModelServer, ModelUsage, ModelUser, ServedModel};
 pub(crate) use servers::FoundServer;
+pub(crate) use spread::Spread;
 
 use choice::ModelHost;
 use daily::WriterKey;
@@ -164,6 +166,13 @@ impl Models {
         let conversation =
             table.conversations.iter().find(|(key, _)| Some(*key) == query.conversation);
         choice::sort(&mut hosts, conversation.map(|(_, agent)| agent));
+        if let Some(spread) = &query.spread {
+            let node_of = |host: &ModelHost| table.node_of(&host.agent);
+            hosts.sort_by_key(|host| (host.is_silent, spread.requests_to(node_of(host))));
+            if let Some(host) = hosts.first() {
+                spread.count(node_of(host));
+            }
+        }
         hosts.into_iter().map(|host| host.agent).collect()
     }
 
@@ -231,6 +240,13 @@ impl ModelTable {
                 .map(move |server| (&server.agent, server.models.as_slice(), is_silent))
         });
         local_servers.chain(remote_servers)
+    }
+
+    /// Returns the member that reports a server; `None` for a server on this node.
+    fn node_of(&self, agent: &Name) -> Option<NodeId> {
+        let has_agent =
+            |report: &ModelReport| report.servers.iter().any(|server| server.agent == *agent);
+        self.reports.iter().find(|(_, (report, _))| has_agent(report)).map(|(node, _)| *node)
     }
 
     /// Returns a server with its load, as far as this node knows the requests of all members.

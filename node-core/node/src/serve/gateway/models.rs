@@ -36,7 +36,7 @@ use tokio::{
 };
 
 use super::{
-    AgentPort, Downstream, Gateway,
+    AgentPort, Downstream, Gateway, ServedBy,
     connections::Instance,
     headers::{is_from_another_site, prepare, remove_hop_by_hop},
 };
@@ -144,7 +144,8 @@ impl Gateway {
         }
         // The memory permit is held until the response begins.
         let (body, _permit) = read_body(body).await?;
-        let query = ModelQuery::read(&body).ok_or(ModelError::NoModel)?;
+        let mut query = ModelQuery::read(&body).ok_or(ModelError::NoModel)?;
+        query.spread = parts.extensions.remove();
         prepare(&mut parts, client, false);
         for name in STRIPPED_HEADERS {
             parts.headers.remove(name);
@@ -291,7 +292,8 @@ impl Gateway {
             // A node that loses its power or its cable does not close the connection.
             () = self.wait_for_route_loss(instance) => return Err(ServerFailure::Down),
         };
-        let (head, body) = response.into_parts();
+        let (mut head, body) = response.into_parts();
+        head.extensions.insert(ServedBy { agent: instance.0.clone(), node: instance.1.node });
         let is_empty = body.is_end_stream();
         let mut frames = self.response_frames(instance.clone(), body);
         // Many servers send the head before they read the prompt, which takes the longest.

@@ -5,13 +5,17 @@ use std::hash::{DefaultHasher, Hasher as _};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
+use super::Spread;
+
 /// Model of a request, and the conversation that the request continues.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub(crate) struct ModelQuery {
     pub(crate) model: String,
     /// Hash of the messages up to the user's first one, which every later request of the
     /// conversation repeats; `None` for a request without messages.
     pub(super) conversation: Option<u64>,
+    /// Group of requests that prefer distinct computers.
+    pub(crate) spread: Option<Spread>,
 }
 
 /// Fields of a request body that the gateway reads; it ignores all others.
@@ -37,7 +41,7 @@ impl ModelQuery {
         let RequestFields { model, messages, input } = serde_json::from_slice(body).ok()?;
         let conversation =
             messages.or(input).and_then(|messages| conversation_hash(&model, messages));
-        Some(Self { model, conversation })
+        Some(Self { model, conversation, spread: None })
     }
 }
 

@@ -1,0 +1,139 @@
+//! Chats that the node itself sends to a model.
+//!
+//! They take the same path as the requests of programs: the same choice of a server, failover,
+//! budgets and usage.
+
+use axum::{
+    body::{Body, to_bytes},
+    extract::Request,
+    http::{HeaderValue, Method, StatusCode, Uri, header},
+};
+use covey_types::{Name, NodeId};
+use serde_json::Value;
+
+use super::{Downstream, Gateway};
+use crate::serve::models::Spread;
+
+/// Maximum length of the response to a chat in bytes, enough for a book.
+const MAX_RESPONSE_LEN: usize = 1 << 20;
+
+/// Server that wrote a response; an extension of the response.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct ServedBy {
+    /// Agent of the server, or the replica.
+    pub(crate) agent: Name,
+    pub(crate) node: NodeId,
+}
+
+/// Complete answer of a model.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct ChatReply {
+    pub(crate) text: String,
+    /// `true` if the answer ends at the limit of tokens or of the context.
+    pub(crate) is_truncated: bool,
+    /// Tokens of the request; 0 if the server states no usage.
+    pub(crate) input_tokens: u64,
+    /// Tokens of the answer; 0 if the server states no usage.
+    pub(crate) output_tokens: u64,
+    pub(crate) server: ServedBy,
+}
+
+/// Reason why a chat has no answer.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum ChatError {
+    /// The gateway or the server responded with an error. With a status from 400 to 499, other than
+    /// 429, the same request fails again.
+    #[error("{message}")]
+    Refused { status: StatusCode, message: String },
+    /// The response broke off, is too long, or is not JSON.
+    #[error("the answer of the model cannot be read: {reason}")]
+    Unreadable { reason: String },
+    /// The response has no text, as with a call of a tool.
+    #[error("the answer of the model has no text")]
+    NoText,
+}
+
+impl Gateway {
+    /// Sends `body` to `/v1/chat/completions`, and waits for the whole answer. The body must not
+    /// ask for a stream. Chats that share a `spread` prefer distinct computers.
+    ///
+    /// There is no timeout. Dropping the future closes the connection, which ends the work of the
+    /// server.
+    pub(crate) async fn chat(
+        &self,
+        body: &Value,
+        spread: Option<&Spread>,
+    ) -> Result<ChatReply, ChatError> {
+        let mut request = Request::new(Body::from(body.to_string()));
+        *request.method_mut() = Method::POST;
+        *request.uri_mut() = Uri::from_static("/v1/chat/completions");
+        request.headers_mut().extend([
+            (header::HOST, HeaderValue::from_static("localhost")),
+            (header::USER_AGENT, HeaderValue::from_static("Covey")),
+            (header::CONTENT_TYPE, HeaderValue::from_static("application/json")),
+        ]);
+        if let Some(spread) = spread {
+            request.extensions_mut().insert(spread.clone());
+        }
+        let client = Downstream::local();
+        let (mut head, body) = Box::pin(self.serve_models(request, &client)).await.into_parts();
+        let body = to_bytes(body, MAX_RESPONSE_LEN).await;
+        let body = body.map_err(|error| ChatError::Unreadable { reason: error.to_string() })?;
+        match head.extensions.remove::<ServedBy>() {
+            Some(server) if head.status.is_success() => read_reply(&body, server),
+            Some(_) | None => Err(read_refusal(head.status, &body)),
+        }
+    }
+}
+
+fn read_reply(body: &[u8], server: ServedBy) -> Result<ChatReply, ChatError> {
+    let reply: Value = serde_json::from_slice(body)
+        .map_err(|error| ChatError::Unreadable { reason: error.to_string() })?;
+    let text_at = |pointer| reply.pointer(pointer).and_then(Value::as_str);
+    let count_at = |pointer| reply.pointer(pointer).and_then(Value::as_u64).unwrap_or_default();
+    Ok(ChatReply {
+        text: text_at("/choices/0/message/content").ok_or(ChatError::NoText)?.to_owned(),
+        is_truncated: text_at("/choices/0/finish_reason") == Some("length"),
+        input_tokens: count_at("/usage/prompt_tokens"),
+        output_tokens: count_at("/usage/completion_tokens"),
+        server,
+    })
+}
+
+fn read_refusal(status: StatusCode, body: &[u8]) -> ChatError {
+    let refusal: Value = serde_json::from_slice(body).unwrap_or_default();
+    let text_at = |pointer| refusal.pointer(pointer).and_then(Value::as_str);
+    let message = text_at("/error/message").or_else(|| text_at("/error")).map_or_else(
+        || format!("the model server responded with the status {status}"),
+        str::to_owned,
+    );
+    ChatError::Refused { status, message }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reply_has_the_text_the_tokens_and_the_reason_of_its_end() {
+        let server = ServedBy { agent: Name::new("ollama").unwrap(), node: NodeId([1; 32]) };
+        let body = br#"{"choices":[{"message":{"content":"Par"},"finish_reason":"length"}],
+                        "usage":{"prompt_tokens":9,"completion_tokens":1}}"#;
+
+        let reply = read_reply(body, server.clone()).unwrap();
+
+        assert_eq!((&*reply.text, reply.is_truncated), ("Par", true));
+        assert_eq!((reply.input_tokens, reply.output_tokens), (9, 1));
+        assert_eq!(read_reply(b"{}", server), Err(ChatError::NoText));
+    }
+
+    #[test]
+    fn refusal_has_the_message_of_the_server_or_its_status() {
+        let message =
+            |body: &str| read_refusal(StatusCode::BAD_REQUEST, body.as_bytes()).to_string();
+
+        assert_eq!(message(r#"{"error":{"message":"too long"}}"#), "too long");
+        assert_eq!(message(r#"{"error":"too long"}"#), "too long");
+        assert!(message("<html>").ends_with("400 Bad Request"));
+    }
+}
