@@ -99,6 +99,8 @@ mod mcp_interop;
 #[cfg(test)]
 mod messages;
 #[cfg(test)]
+mod model_routing;
+#[cfg(test)]
 mod models;
 #[cfg(test)]
 mod name_leases;

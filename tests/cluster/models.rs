@@ -16,7 +16,7 @@ use crate::{
     services::{Address, read_to_end},
 };
 
-const TIMEOUT: Duration = Duration::from_secs(35);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(35);
 
 /// Model server with the arguments FILE PORT MODEL…. A stream continues until its client leaves.
 /// The first server that is asked to die does so before its response; FILE remembers the death.

@@ -277,7 +277,23 @@ step(
       ]);
       assert.deepEqual(await findSeriousFaults(kitchen.page), []);
 
+      await chat.getByText(/^hosted on /u).waitFor();
+
       const servers = page.getByRole("region", { name: "Servers and APIs" });
+      await servers.getByLabel("Use of hosted").selectOption("fallback");
+      await kitchen.page.waitForFunction(
+        (select) => select.value === "fallback",
+        await kitchen.page.getByLabel("Use of hosted").elementHandle(),
+      );
+      await page.getByRole("button", { name: "Add a name…" }).click();
+      await dialog.getByLabel("Name that programs use").fill("gpt-4o");
+      await dialog.getByLabel("llama").check();
+      await dialog.getByRole("button", { name: "Add name" }).click();
+      const names = page.getByRole("region", { name: "Other names" });
+      await names.getByText("gpt-4o stands for llama").waitFor();
+      await names.getByRole("button", { name: "Remove" }).click();
+      await names.getByRole("listitem").waitFor({ state: "detached" });
+
       for (const name of ["hosted", "models"]) {
         const item = servers
           .getByRole("listitem")

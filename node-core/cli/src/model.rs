@@ -1,6 +1,9 @@
 //! Implements `covey model`.
 
-use covey_node::control::{ChatMessage, ChatWithModel, ListModels, ModelCatalog, ModelRow};
+use covey_node::{
+    control::{ChatMessage, ChatWithModel, ListModels, ModelCatalog, ModelRow},
+    serve::models::{NameConflict, ServerPriority},
+};
 
 use super::{
     CliResult,
@@ -21,7 +24,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: ModelVerb) -> CliResul
             let messages = vec![ChatMessage { role: "user".to_owned(), content: prompt }];
             let request = ChatWithModel { model, messages };
             let response = client.request_within(&request, MAX_TIMEOUT).await?;
-            out.result(&response, || response.clone());
+            out.result(&response, || response.text.clone());
             Ok(())
         }
     }
@@ -33,20 +36,52 @@ fn catalog_text(catalog: &ModelCatalog, names: &NodeNameTable) -> String {
             .to_owned();
     }
     let row = |row: &ModelRow| {
-        let state = match (row.node, row.is_used_up) {
-            (None, _) => "unreachable",
-            (Some(_), true) => "over budget",
-            (Some(_), false) => "ready",
-        };
         vec![
             row.model.clone(),
-            state.to_owned(),
+            state_text(row).to_owned(),
             row.agent.to_string(),
             row.node.map_or_else(|| "-".to_owned(), |node| names.of(node)),
             row.in_flight.to_string(),
             row.tokens_per_s.map_or_else(|| "-".to_owned(), |speed| speed.to_string()),
+            row.context_tokens.map_or_else(|| "-".to_owned(), |tokens| tokens.to_string()),
+            notes_text(row),
         ]
     };
     let rows: Vec<_> = catalog.models.iter().map(row).collect();
-    table(&["MODEL", "STATE", "AGENT", "NODE", ">IN FLIGHT", ">TOKENS/s"], &rows)
+    let head = ["MODEL", "STATE", "AGENT", "NODE", ">IN FLIGHT", ">TOKENS/s", ">CONTEXT", "NOTES"];
+    let models = table(&head, &rows);
+    if catalog.aliases.is_empty() {
+        return models;
+    }
+    let aliases = catalog.aliases.iter();
+    let rows: Vec<_> = aliases.map(|it| vec![it.name.clone(), it.models.join(", ")]).collect();
+    format!("{}\n\n{}", models.trim_end(), table(&["ALIAS", "MODELS"], &rows))
+}
+
+fn state_text(row: &ModelRow) -> &'static str {
+    if row.node.is_none() {
+        "unreachable"
+    } else if row.conflict == Some(NameConflict::Shadowed) {
+        "not used"
+    } else if row.is_used_up {
+        "over budget"
+    } else if row.is_loaded == Some(true) {
+        "loaded"
+    } else {
+        "ready"
+    }
+}
+
+fn notes_text(row: &ModelRow) -> String {
+    let priority = match row.priority {
+        ServerPriority::Preferred => Some("preferred"),
+        ServerPriority::Fallback => Some("fallback"),
+        ServerPriority::Normal | ServerPriority::Separate => None,
+    };
+    let conflict = row.conflict.map(|conflict| match conflict {
+        NameConflict::Shadowed => "a local model has this name",
+        NameConflict::Differs => "files differ between servers",
+    });
+    let notes = [row.is_hosted.then_some("hosted"), priority, conflict];
+    notes.into_iter().flatten().collect::<Vec<_>>().join(", ")
 }

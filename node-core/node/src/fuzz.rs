@@ -25,7 +25,7 @@ use crate::{
     rpc::{self, PeerQuery},
     serve::{
         gateway, mcp,
-        models::{ModelQuery, ModelReport},
+        models::{ModelQuery, ModelReport, replace_model},
     },
     settings::file::StoredSettings,
     work::{
@@ -113,6 +113,7 @@ fn check_map(bytes: &[u8]) {
 }
 
 fn check_body(bytes: &[u8]) {
+    consume(replace_model(bytes, "m", "model"));
     consume((ModelQuery::read(bytes), mcp::parse_response(&String::from_utf8_lossy(bytes))));
 }
 

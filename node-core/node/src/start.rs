@@ -186,7 +186,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     let monitor = monitor::start(&base, &rpc, &settings, options.data_dir.clone(), sampler);
     let traces = traces::start(&base, &rpc, settings.clone());
 
-    let models = models::start(&base, rpc.clone());
+    let models = models::start(&base, rpc.clone(), settings.clone(), options.path("models.json"));
     let wake = WakeOnLan::new(base.requests.clone());
     let gateway = gateway::start(
         &base,

@@ -25,6 +25,7 @@
 
 mod alert_rules;
 mod alert_targets;
+mod aliases;
 mod command;
 mod credentials;
 mod error;
@@ -44,6 +45,7 @@ mod view;
 
 pub use alert_rules::{MetricRule, MetricRuleError, MetricRules, RuleSubjects};
 pub use alert_targets::{AlertTarget, AlertTargetError, AlertTargets};
+pub use aliases::ModelAliases;
 pub use command::{
     SettingChange, SettingTarget, SettingsCommand, SettingsResponse, SettingsResult,
 };

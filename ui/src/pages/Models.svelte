@@ -10,6 +10,7 @@
   import ConnectAssistant from "$features/assistants/ConnectAssistant.svelte";
   import RecentEvents from "$features/events/RecentEvents.svelte";
   import HostedApi from "$features/models/HostedApi.svelte";
+  import ModelAliases from "$features/models/ModelAliases.svelte";
   import ModelChat from "$features/models/ModelChat.svelte";
   import ModelServers from "$features/models/ModelServers.svelte";
   import ModelTable from "$features/models/ModelTable.svelte";
@@ -33,9 +34,10 @@
   let form = $state<"share" | "hosted" | "assistant" | null>(null);
 
   const modelRows = $derived(models.catalog?.models ?? []);
+  const aliases = $derived(models.catalog?.aliases ?? []);
   const uses = $derived(models.catalog?.uses ?? []);
   const servers = $derived(cluster.agents.filter(servesModels).map((agent) => ({ ...agent })));
-  const usable = $derived(chatModels(modelRows, servers));
+  const usable = $derived(chatModels(modelRows));
   const hasToolServers = $derived(cluster.agents.some(servesMcp));
   const calls = $derived(assistants.calls?.ok ? assistants.calls.value.events : []);
   const nodeName = (id: string) => cluster.nodeName(id);
@@ -61,7 +63,7 @@
   {#if models.fault !== null}<p role="alert">{models.fault}</p>{/if}
   <FoundModels />
   {#if usable.choices.length > 0 || chat.entries.length > 0}
-    <ModelChat models={usable.choices} preset={usable.preset} reason={workerReason()} />
+    <ModelChat models={usable.choices} preset={usable.preset} reason={workerReason()} {nodeName} />
   {:else if models.catalog}
     <Section title="Chat" card>
       <Empty
@@ -73,8 +75,7 @@
     <p class="quiet" role="status">Loading…</p>
   {/if}
   {#if modelRows.length > 0}
-    <Section title="All models" card><ModelTable models={modelRows} {servers} {nodeName} /></Section
-    >
+    <Section title="All models" card><ModelTable models={modelRows} {nodeName} /></Section>
   {/if}
   {#if uses.length > 0}
     <Section title="Usage" card><ModelUses {uses} {nodeName} /></Section>
@@ -94,6 +95,9 @@
       <Section title="Servers and APIs" card>
         <ModelServers {servers} models={modelRows} {nodeName} reason={operatorReason()} />
       </Section>
+    {/if}
+    {#if modelRows.length > 0 || aliases.length > 0}
+      <ModelAliases {aliases} models={usable.choices} reason={operatorReason()} />
     {/if}
     <Section title="Tools" card>
       {#snippet tools()}

@@ -761,7 +761,7 @@ commands! {
     "model.list" model::list: ListModels => ModelCatalog,
         Observer Read "List models" "List the models of the cluster, and the model servers that this \
         computer could share." ["ai", "llm", "chat", "ollama", "openai"] => Programs;
-    "model.chat" model::chat: ChatWithModel => String,
+    "model.chat" model::chat: ChatWithModel => ModelAnswer,
         Worker T0 "Chat with a model" "Send a chat to a model, and wait for the answer."
         ["ai", "llm", "ask", "ollama", "openai"] => Programs;
     "assistant.keys" assistant::keys: ListAssistantKeys => Vec<AssistantKeyView>,

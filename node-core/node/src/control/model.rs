@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{ApiResult, Control, ErrorCode, ListModels, to_json};
-use crate::serve::models::{FoundServer, ModelUsage, ModelUser};
+use crate::serve::models::{FoundServer, ModelUsage, ModelUser, NameConflict, ServerPriority};
 
 /// Models of the cluster, as this node knows them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -19,6 +19,14 @@ pub struct ModelCatalog {
     pub uses: Vec<ModelUse>,
     /// Servers on this computer that no agent shares.
     pub offers: Vec<ModelOffer>,
+    pub aliases: Vec<ModelAlias>,
+}
+
+/// Further name for one or more models, from the setting `models.aliases`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ModelAlias {
+    pub name: String,
+    pub models: Vec<String>,
 }
 
 /// Model of a server.
@@ -31,10 +39,18 @@ pub struct ModelRow {
     pub node: Option<NodeId>,
     /// Requests in flight.
     pub in_flight: u32,
-    /// Average speed of the responses; `None` without a measurement.
+    /// Recent speed, without the time to load the model; `None` without a measurement.
     pub tokens_per_s: Option<u64>,
     /// `true` if the server has used up its token budget for today.
     pub is_used_up: bool,
+    pub priority: ServerPriority,
+    /// `true` if prompts leave the cluster.
+    pub is_hosted: bool,
+    /// `true` if the model is in memory; `None` if the server does not state that.
+    pub is_loaded: Option<bool>,
+    /// Length of the context; `None` if the server does not state it.
+    pub context_tokens: Option<u32>,
+    pub conflict: Option<NameConflict>,
 }
 
 /// Requests of a program to a model.
@@ -54,6 +70,16 @@ pub struct ModelOffer {
     pub port: u16,
     pub models: Vec<String>,
     pub spec: AgentSpec,
+}
+
+/// Answer of a model.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ModelAnswer {
+    pub text: String,
+    /// Agent, or replica, of the server that answered.
+    pub agent: Name,
+    /// Node of that agent.
+    pub node: NodeId,
 }
 
 /// Sends a chat to a model, and waits for the whole response.
@@ -84,16 +110,21 @@ pub(super) async fn list(control: &Control, _: ListModels) -> ApiResult<ModelCat
     let uses = uses.collect();
     let mut models = Vec::new();
     for (model, (_, agents)) in registry.list() {
-        models.extend(agents.into_iter().map(|agent| {
-            let usage = registry.usage(&agent, &model);
-            ModelRow {
+        models.extend(agents.into_iter().filter_map(|agent| {
+            let standing = registry.standing(&agent, &model)?;
+            Some(ModelRow {
                 model: model.clone(),
                 node: control.node.lookup(&agent).map(|route| route.node),
                 is_used_up: registry.is_used_up(&agent),
                 agent,
-                in_flight: usage.in_flight,
-                tokens_per_s: usage.tokens_per_s(),
-            }
+                in_flight: standing.in_flight,
+                tokens_per_s: standing.tokens_per_s,
+                priority: standing.priority,
+                is_hosted: standing.facts.is_hosted,
+                is_loaded: standing.facts.is_loaded,
+                context_tokens: standing.facts.context_tokens,
+                conflict: standing.conflict,
+            })
         }));
     }
     let views = control.view_now().await?;
@@ -104,7 +135,8 @@ pub(super) async fn list(control: &Control, _: ListModels) -> ApiResult<ModelCat
     };
     let servers = registry.find(&control.node.parts.host).await;
     let offers = servers.into_iter().filter_map(|server| offer(server, is_taken));
-    Ok(ModelCatalog { models, uses, offers: offers.collect() })
+    let aliases = registry.aliases().into_iter().map(|(name, models)| ModelAlias { name, models });
+    Ok(ModelCatalog { models, uses, offers: offers.collect(), aliases: aliases.collect() })
 }
 
 /// Describes the agent that shares a server, under the first free name.
@@ -120,11 +152,11 @@ fn offer(server: FoundServer, is_taken: impl Fn(&Name) -> bool) -> Option<ModelO
     Some(ModelOffer { software: software.to_owned(), port, models, spec })
 }
 
-pub(super) async fn chat(control: &Control, chat: ChatWithModel) -> ApiResult<String> {
+pub(super) async fn chat(control: &Control, chat: ChatWithModel) -> ApiResult<ModelAnswer> {
     let gateway = control.node.parts.gateway.with_own_connections();
     let reply = gateway.chat(&to_json(&chat), None).await;
     let reply = reply.map_err(|error| ErrorCode::Unavailable { reason: error.to_string() })?;
-    Ok(reply.text)
+    Ok(ModelAnswer { text: reply.text, agent: reply.server.agent, node: reply.server.node })
 }
 
 #[cfg(test)]
@@ -137,7 +169,7 @@ mod tests {
         let server = FoundServer {
             software: "ollama",
             port: 11_434,
-            models: vec![ServedModel { id: "llama".to_owned(), created: 0 }],
+            models: vec![ServedModel::named("llama", 0)],
         };
 
         let model_offer = offer(server, |name| name.as_str() == "ollama").unwrap();

@@ -54,6 +54,7 @@ mod model_filter;
 mod models;
 mod names;
 mod reports;
+mod served_by;
 mod server;
 mod tls;
 mod trace;
@@ -86,13 +87,14 @@ use crate::{
     settings::NodeSettings,
 };
 
-pub(crate) use chat::{ChatError, ChatReply, ServedBy};
+pub(crate) use chat::{ChatError, ChatReply};
 pub(crate) use clients::ClientLimits;
 pub(crate) use headers::{agent_of, is_loopback};
 pub(crate) use lan::LanServices;
 pub(crate) use listeners::{BlockedPort, PortClients, TcpListeners};
 pub(crate) use loopback::LoopbackListener;
 pub(crate) use mcp::McpConnection;
+pub(crate) use served_by::ServedBy;
 pub(crate) use server::{Downstream, serve};
 pub(crate) use tls::TlsSite;
 

@@ -6,14 +6,20 @@
 //! from memory, without waiting for another node. The requests themselves pass through `gateway`.
 
 mod answer;
+mod candidates;
 mod choice;
 mod daily;
 mod error;
+mod facts;
 mod follow;
+mod listing;
+mod local_names;
 mod prometheus;
 mod query;
+mod rename;
 mod report;
 mod servers;
+mod speed;
 mod spread;
 
 use std::{
@@ -29,15 +35,20 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 pub(crate) use answer::MeteredBody;
+pub use candidates::ServerPriority;
 pub use daily::DailyTokens;
 pub(crate) use error::ModelError;
+pub use facts::ModelFacts;
 pub(crate) use follow::start;
+pub use listing::NameConflict;
 pub(crate) use prometheus::prometheus_text;
 pub(crate) use query::ModelQuery;
-pub use report::{ModelReport, ModelServer, ModelUsage, ModelUser, ServedModel};
+pub(crate) use rename::replace_model;
+pub use report::{ModelReport, ModelServer, ModelSpeed, ModelUsage, ModelUser, ServedModel};
 pub(crate) use servers::FoundServer;
 pub(crate) use spread::Spread;
 
+use candidates::{Candidate, Routing};
 use choice::ModelHost;
 use daily::WriterKey;
 use servers::ForeignServers;
@@ -66,6 +77,7 @@ struct ModelTable {
     writer: Option<WriterKey>,
     /// Budgets of the servers, in tokens per day.
     budgets: BTreeMap<Name, u64>,
+    routing: Routing,
 }
 
 /// Time for which the models of a server stay listed after its last response. A server that
@@ -92,6 +104,8 @@ impl Models {
             servers: table.local.iter().map(server).collect(),
             uses: table.uses.iter().map(|(user, usage)| (user.clone(), *usage)).collect(),
             today: table.today.clone(),
+            speeds: table.routing.reported_speeds(),
+            local_names: table.contested_names(),
         }
     }
 
@@ -139,7 +153,7 @@ impl Models {
         let table = self.table.lock();
         let mut list = BTreeMap::<String, (u64, Vec<Name>)>::new();
         for (agent, models, _) in table.servers() {
-            for ServedModel { id, created } in models {
+            for ServedModel { id, created, .. } in models {
                 let (latest_created, agents) = list.entry(id.clone()).or_default();
                 *latest_created = (*latest_created).max(*created);
                 // An agent that has moved appears in the reports of both nodes.
@@ -154,48 +168,40 @@ impl Models {
     /// Returns the servers that have the model of a request, in the order of preference.
     pub(crate) fn hosts(&self, query: &ModelQuery) -> Vec<Name> {
         let table = self.table.lock();
-        let mut hosts: Vec<ModelHost> = Vec::new();
-        for (agent, models, is_silent) in table.servers() {
-            let model = models.iter().find(|model| matches_model_name(&model.id, &query.model));
-            let Some(model) = model else { continue };
-            match hosts.iter_mut().find(|host| host.agent == *agent) {
-                Some(host) => host.is_silent &= is_silent,
-                None => hosts.push(table.host(agent, &model.id, is_silent)),
-            }
-        }
-        let conversation =
-            table.conversations.iter().find(|(key, _)| Some(*key) == query.conversation);
-        choice::sort(&mut hosts, conversation.map(|(_, agent)| agent));
-        if let Some(spread) = &query.spread {
-            let node_of = |host: &ModelHost| table.node_of(&host.agent);
-            hosts.sort_by_key(|host| (host.is_silent, spread.requests_to(node_of(host))));
-            if let Some(host) = hosts.first() {
-                spread.count(node_of(host));
-            }
+        let mut candidates = table.candidates(&query.model);
+        candidates.retain(|candidate| !candidate.is_expired());
+        let mut hosts: Vec<ModelHost> = candidates.iter().map(|it| table.host(it)).collect();
+        // A first message has no earlier messages in a cache, even if it was sent before.
+        let key = query.conversation.filter(|_| query.is_follow_up);
+        let conversation = table.conversations.iter().find(|(stored, _)| Some(*stored) == key);
+        choice::sort(&mut hosts, conversation.map(|(_, agent)| agent), query.spread.as_ref());
+        if let Some((spread, host)) = query.spread.as_ref().zip(hosts.first()) {
+            spread.count(host.node);
         }
         hosts.into_iter().map(|host| host.agent).collect()
     }
 
     /// Returns the silent members whose last report has the requested model, each with its server.
-    /// The list is empty if a node that is not silent has the model.
+    /// The list is empty if a node that is not silent has the model. A fallback neither wakes its
+    /// computer in the place of another server, nor keeps the computer of another server asleep.
     pub(crate) fn silent_servers(&self, query: &ModelQuery) -> Vec<(NodeId, Name)> {
         let table = self.table.lock();
-        let has_model = |models: &[ServedModel]| {
-            models.iter().any(|model| matches_model_name(&model.id, &query.model))
+        let mut candidates = table.candidates(&query.model);
+        let is_regular = |it: &Candidate<'_>| {
+            table.routing.priority(it.agent, it.model) < ServerPriority::Fallback
         };
-        if table.servers().any(|(_, models, is_silent)| !is_silent && has_model(models)) {
+        if candidates.iter().any(is_regular) {
+            candidates.retain(is_regular);
+        }
+        if !candidates.iter().all(Candidate::is_silent) {
             return Vec::new();
         }
-        let candidates = table.reports.iter().flat_map(|(node, (report, _))| {
-            let servers = report.servers.iter().filter(|server| has_model(&server.models));
-            servers.map(move |server| (*node, server.agent.clone()))
-        });
-        candidates.collect()
+        candidates.iter().filter_map(|it| Some((it.node?, it.agent.clone()))).collect()
     }
 
-    /// Returns the usage of a server's model by all members.
-    pub(crate) fn usage(&self, agent: &Name, model: &str) -> ModelUsage {
-        self.table.lock().host(agent, model, false).usage
+    /// Returns `true` if a server of the cluster itself has a model, or had it when it last ran.
+    pub(crate) fn is_known(&self, model: &str) -> bool {
+        self.table.lock().is_known(model)
     }
 
     /// Remembers the server that responded to a request, so that the next request of the
@@ -213,15 +219,19 @@ impl Models {
     /// Counts a request in flight until the returned value is dropped.
     pub(crate) fn begin(&self, agent: &Name, model: &str, program: &str) -> ModelRequest {
         let agent = agent.clone();
-        let model = model.to_owned();
         let program = program.to_owned();
         let mut table = self.table.lock();
+        let id = table.count_request(&agent, model);
+        let (model, alias) = match &id {
+            Some(id) if !matches_model_name(id, model) => (id.clone(), Some(model.to_owned())),
+            Some(_) | None => (model.to_owned(), None),
+        };
         let mut user = ModelUser { agent, model, program };
         if table.uses.len() >= MAX_USERS && !table.uses.contains_key(&user) {
             user.program.clear();
         }
         table.uses.entry(user.clone()).or_default().in_flight += 1;
-        ModelRequest { models: self.clone(), user, connection: None }
+        ModelRequest { models: self.clone(), user, id, alias, connection: None }
     }
 }
 
@@ -242,30 +252,17 @@ impl ModelTable {
         local_servers.chain(remote_servers)
     }
 
-    /// Returns the member that reports a server; `None` for a server on this node.
-    fn node_of(&self, agent: &Name) -> Option<NodeId> {
-        let has_agent =
-            |report: &ModelReport| report.servers.iter().any(|server| server.agent == *agent);
-        self.reports.iter().find(|(_, (report, _))| has_agent(report)).map(|(node, _)| *node)
+    /// Iterates over the reports of the members that are not silent.
+    fn fresh_reports(&self) -> impl Iterator<Item = &ModelReport> {
+        let reports = self.reports.values();
+        reports.filter(|(_, at)| at.elapsed() <= REPORT_TIMEOUT).map(|(report, _)| report)
     }
 
-    /// Returns a server with its load, as far as this node knows the requests of all members.
-    fn host(&self, agent: &Name, model: &str, is_silent: bool) -> ModelHost {
-        let fresh_reports =
-            self.reports.values().filter(|(_, arrived_at)| arrived_at.elapsed() <= REPORT_TIMEOUT);
+    /// Iterates over the uses of a server by all members.
+    fn uses_of(&self, agent: &Name) -> impl Iterator<Item = (&ModelUser, &ModelUsage)> {
         let remote_uses =
-            fresh_reports.flat_map(|(report, _)| &report.uses).map(|(user, usage)| (user, usage));
-        let mut in_flight = 0_u32;
-        let mut model_usage = ModelUsage::default();
-        for (user, usage) in
-            self.uses.iter().chain(remote_uses).filter(|(user, _)| user.agent == *agent)
-        {
-            in_flight = in_flight.saturating_add(usage.in_flight);
-            if matches_model_name(model, &user.model) {
-                model_usage.add(usage);
-            }
-        }
-        ModelHost { agent: agent.clone(), is_silent, in_flight, usage: model_usage }
+            self.fresh_reports().flat_map(|report| &report.uses).map(|(user, usage)| (user, usage));
+        self.uses.iter().chain(remote_uses).filter(move |(user, _)| user.agent == *agent)
     }
 }
 
@@ -280,11 +277,20 @@ fn matches_model_name(id: &str, model: &str) -> bool {
 pub(crate) struct ModelRequest {
     models: Models,
     user: ModelUser,
+    /// Id of the model on the server; `None` if the server does not list the model.
+    id: Option<String>,
+    /// Name in the request, if that is an alias.
+    alias: Option<String>,
     /// Task of the connection to the server.
     connection: Option<Task>,
 }
 
 impl ModelRequest {
+    /// Returns the alias that the request names, and the id that the server expects in its place.
+    pub(crate) fn alias(&self) -> Option<(&str, &str)> {
+        self.alias.as_deref().zip(self.id.as_deref())
+    }
+
     /// Attaches the task of the connection, which is aborted when the request ends. The server then
     /// stops generating.
     pub(crate) fn attach_connection(&mut self, connection: Task) {
@@ -304,6 +310,10 @@ impl ModelRequest {
         let mut table = self.models.table.lock();
         if let Some(usage) = table.uses.get_mut(&self.user) {
             usage.add(&response_usage);
+        }
+        if let Some(id) = self.id.clone().filter(|_| input_tokens > 0 || output_tokens > 0) {
+            let record = table.routing.speed_mut(self.user.agent.clone(), id);
+            record.record_answer(output_tokens, duration);
         }
         // The fallback is never used: a node without a source of randomness does not start.
         let writer = *table.writer.get_or_insert_with(|| entropy::bytes().unwrap_or_default());
@@ -325,12 +335,13 @@ mod tests {
     use super::*;
 
     fn server(agent: &str, model: &str) -> ModelServer {
-        let models = vec![ServedModel { id: model.to_owned(), created: 7 }];
+        let models = vec![ServedModel::named(model, 7)];
         ModelServer { agent: Name::new(agent).unwrap(), models }
     }
 
     fn query(model: &str) -> ModelQuery {
-        let body = format!(r#"{{"model":"{model}","messages":[{{"role":"user"}}]}}"#);
+        let messages = r#"[{"role":"user"},{"role":"assistant"},{"role":"user"}]"#;
+        let body = format!(r#"{{"model":"{model}","messages":{messages}}}"#);
         ModelQuery::read(body.as_bytes()).unwrap()
     }
 
@@ -398,6 +409,6 @@ mod tests {
         assert_eq!(uses.len(), MAX_USERS + 1);
         let (user, usage) = &uses[0];
         assert_eq!((&*user.program, usage.in_flight, usage.requests), ("", 0, 1));
-        assert_eq!(usage.tokens_per_s(), Some(5));
+        assert_eq!((usage.output_tokens, usage.output_ms), (10, 2_000));
     }
 }

@@ -98,6 +98,9 @@ pub enum SettingProblem {
     /// Not a list of origins.
     #[error("expected names of agents or origins, like chat, app://obsidian.md")]
     NotOrigins,
+    /// Not a list of aliases for models.
+    #[error("expected distinct names with their models, like gpt-4o = qwen3; small = gemma3, phi4")]
+    NotModelAliases,
 }
 
 impl SettingProblem {

@@ -8,8 +8,8 @@ use ts_rs::TS;
 use crate::{
     guard::RateRules,
     settings::{
-        AlertTargets, MailServer, MetricRules, Names, Origins, ServerAddress, SettingProblem,
-        Subnets, parse_span, write_span,
+        AlertTargets, MailServer, MetricRules, ModelAliases, Names, Origins, ServerAddress,
+        SettingProblem, Subnets, parse_span, write_span,
     },
 };
 
@@ -92,6 +92,11 @@ pub enum SettingKind {
         /// Maximum number of characters.
         max: usize,
     },
+    /// Aliases for models.
+    ModelAliases {
+        /// Default value.
+        default: ModelAliases,
+    },
 }
 
 /// Value of a setting.
@@ -123,6 +128,8 @@ pub enum SettingValue {
     Origins(Origins),
     /// Line of text.
     Text(String),
+    /// Aliases for models.
+    ModelAliases(ModelAliases),
 }
 
 /// Log level; each level includes the levels before it.
@@ -175,6 +182,7 @@ impl SettingKind {
             Self::MailServer { default } => SettingValue::MailServer(default.clone()),
             Self::Subnets { default } => SettingValue::Subnets(default.clone()),
             Self::Origins { default } => SettingValue::Origins(default.clone()),
+            Self::ModelAliases { default } => SettingValue::ModelAliases(default.clone()),
             Self::Text { default, .. } => SettingValue::Text(default.clone()),
         }
     }
@@ -235,6 +243,7 @@ impl SettingKind {
                 .map_err(|_cause| SettingProblem::NotMailServer),
             Self::Subnets { .. } => text.parse().map(SettingValue::Subnets),
             Self::Origins { .. } => text.parse().map(SettingValue::Origins),
+            Self::ModelAliases { .. } => text.parse().map(SettingValue::ModelAliases),
             Self::Text { max, .. } => {
                 if text.chars().count() <= *max && !text.contains(char::is_control) {
                     return Ok(SettingValue::Text(text.to_owned()));
@@ -262,6 +271,7 @@ impl fmt::Display for SettingValue {
             Self::MailServer(server) => server.fmt(f),
             Self::Subnets(subnets) => subnets.fmt(f),
             Self::Origins(origins) => origins.fmt(f),
+            Self::ModelAliases(aliases) => aliases.fmt(f),
             Self::Text(text) => f.write_str(text),
         }
     }

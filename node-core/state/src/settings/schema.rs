@@ -7,8 +7,8 @@ use covey_types::{ids::Name, node_summary::NodeSummary};
 use crate::{
     guard::RateRules,
     settings::{
-        AlertTargets, Level, MailServer, MetricRules, Names, Origins, ServerAddress, SettingKind,
-        SettingValue, Subnets,
+        AlertTargets, Level, MailServer, MetricRules, ModelAliases, Names, Origins, ServerAddress,
+        SettingKind, SettingValue, Subnets,
     },
 };
 
@@ -244,6 +244,18 @@ schema! {
         Count { min: 0, max: 1_000_000_000, unit: "thousandths" }
         Developer "Price of work"
         "Price of the idle computer for a second of work, in thousandths of a credit; 0: none.";
+    model_aliases: ModelAliases = ModelAliases::NONE, "models.aliases" Cluster
+        ModelAliases {}
+        Network "Other names for models"
+        "Names that programs may use for models: `gpt-4o = qwen3; small = gemma3, phi4`.";
+    fallback_servers: Names = Names::NONE, "models.fallback" Cluster
+        Names {}
+        Network "Fallback model servers"
+        "Servers and hosted APIs that get a request only if no other server of its model answers.";
+    preferred_servers: Names = Names::NONE, "models.prefer" Cluster
+        Names {}
+        Network "Preferred model servers"
+        "Servers and hosted APIs that get the requests for their models, unless they are busy.";
     monitor_exclude: Names = Names::NONE, "monitor.exclude" Node
         Names {}
         Alerts "Agents without alerts"

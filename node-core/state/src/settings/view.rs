@@ -81,6 +81,8 @@ pub enum SettingKindView {
         /// Maximum number of characters.
         max: usize,
     },
+    /// Aliases for models, such as `gpt-4o = qwen3; small = gemma3, phi4`.
+    ModelAliases,
 }
 
 /// Value set in one layer.
@@ -208,6 +210,7 @@ impl From<&SettingKind> for SettingKindView {
             SettingKind::MailServer { .. } => Self::MailServer,
             SettingKind::Subnets { .. } => Self::Subnets,
             SettingKind::Origins { .. } => Self::Origins,
+            SettingKind::ModelAliases { .. } => Self::ModelAliases,
             SettingKind::Text { max, .. } => Self::Text { max: *max },
             SettingKind::Level { .. } => {
                 Self::Choice { choices: Level::ALL.map(|level| level.word().to_owned()).to_vec() }

@@ -15,8 +15,9 @@
     preset: string | undefined;
     /** Reason why models cannot be used. */
     reason: string | null;
+    nodeName: (id: string) => string;
   };
-  const { models, preset, reason }: Props = $props();
+  const { models, preset, reason, nodeName }: Props = $props();
 
   let log: HTMLElement;
 
@@ -81,6 +82,7 @@
       <Speech
         speaker={entry.model ?? "You"}
         seat={entry.model === undefined ? 2 : 0}
+        origin={entry.server && `${entry.server.agent} on ${nodeName(entry.server.node)}`}
         time={entry.tookMs === undefined ? undefined : period(entry.tookMs)}
       >
         <Markdown text={entry.text} />

@@ -9,6 +9,8 @@
   import { notifyError, readAgentSpec, removeAgent } from "$lib/state/commands";
   import { agentHref, go } from "$lib/state/route.svelte";
 
+  import PrioritySelect from "./PrioritySelect.svelte";
+
   type Props = {
     servers: readonly AgentView[];
     models: readonly ModelRow[];
@@ -19,6 +21,11 @@
   const { servers, models, nodeName, reason }: Props = $props();
 
   const urlOf = ({ runtime }: AgentView) => (runtime.kind === "endpoint" ? runtime.url : undefined);
+
+  /** Returns the priority of a server; undefined while its models are unknown. */
+  const priorityOf = (server: AgentView) =>
+    models.find((row) => row.agent === server.id && row.is_hosted === (urlOf(server) !== undefined))
+      ?.priority;
 
   function describe(server: AgentView): string {
     const place =
@@ -46,6 +53,7 @@
 
 <ul>
   {#each servers as server (server.id)}
+    {@const priority = priorityOf(server)}
     <li>
       <StatusMark {...STATUSES[statusOf(server)]} bare />
       <a class="clip" href={agentHref(server.id)}>{server.id}</a>
@@ -63,6 +71,14 @@
         >
       {/if}
       <p class="quiet">{describe(server)}</p>
+      {#if priority !== undefined && servers.length > 1}
+        <PrioritySelect
+          server={server.id}
+          {priority}
+          hosted={urlOf(server) !== undefined}
+          {reason}
+        />
+      {/if}
     </li>
   {/each}
 </ul>

@@ -2,20 +2,19 @@
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
   import Table from "$design/Table.svelte";
-  import { isHosted, modelMark } from "$lib/format/model";
+  import { conflictTexts, modelMark } from "$lib/format/model";
   import { count } from "$lib/format/number";
-  import type { AgentView, ModelRow } from "$lib/ipc/bindings";
+  import type { ModelRow } from "$lib/ipc/bindings";
   import { agentHref } from "$lib/state/route.svelte";
 
   type Props = {
     models: readonly ModelRow[];
-    servers: readonly AgentView[];
     nodeName: (id: string) => string;
   };
-  const { models, servers, nodeName }: Props = $props();
+  const { models, nodeName }: Props = $props();
 
   function placeOf(row: ModelRow): string {
-    if (isHosted(row, servers)) return "Hosted API";
+    if (row.is_hosted) return "Hosted API";
     return row.node === null ? "–" : nodeName(row.node);
   }
 </script>
@@ -27,6 +26,7 @@
       <th scope="col">Runs on</th>
       <th scope="col">State</th>
       <th scope="col" class="roomy">Server</th>
+      <th scope="col" class="number roomy">Context</th>
       <th scope="col" class="number">Tokens/s</th>
     </tr>
   </thead>
@@ -37,13 +37,21 @@
         <td>{placeOf(row)}</td>
         <td><StatusMark {...modelMark(row)} /></td>
         <td class="roomy"><a href={agentHref(row.agent)}>{row.agent}</a></td>
+        <td class="number roomy">{row.context_tokens === null ? "–" : count(row.context_tokens)}</td
+        >
         <td class="number">{row.tokens_per_s === null ? "–" : count(row.tokens_per_s)}</td>
       </tr>
     {/each}
   </tbody>
 </Table>
+{#each conflictTexts(models) as text (text)}<p class="quiet">{text}</p>{/each}
 
 <style>
+  p {
+    margin-top: var(--space-2);
+    overflow-wrap: anywhere;
+  }
+
   .wide {
     width: 32%;
   }

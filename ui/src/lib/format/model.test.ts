@@ -4,15 +4,11 @@ import { expect, test } from "vitest";
 
 import { chatModels } from "./model";
 
-const SERVERS = [
-  { id: "ollama", runtime: { kind: "endpoint", port: 11_434 } },
-  { id: "openai", runtime: { kind: "endpoint", port: 0, url: "https://api.openai.com/v1" } },
-] as const;
-const GPT = { model: "gpt", agent: "openai", node: "studio" };
-const LLAMA = { model: "llama", agent: "ollama", node: "studio" };
+const GPT = { model: "gpt", node: "studio", is_hosted: true, conflict: null };
+const LLAMA = { model: "llama", node: "studio", is_hosted: false, conflict: null };
 
 test("hosted model is marked, and follows the local models", () => {
-  expect(chatModels([GPT, LLAMA], SERVERS)).toEqual({
+  expect(chatModels([GPT, LLAMA])).toEqual({
     choices: [
       { name: "llama", hosted: false },
       { name: "gpt", hosted: true },
@@ -22,6 +18,15 @@ test("hosted model is marked, and follows the local models", () => {
 });
 
 test("hosted model is the default only without local models", () => {
-  expect(chatModels([GPT], SERVERS).preset).toBe("gpt");
-  expect(chatModels([GPT, { ...LLAMA, node: null }], SERVERS).preset).toBeUndefined();
+  expect(chatModels([GPT]).preset).toBe("gpt");
+  expect(chatModels([GPT, { ...LLAMA, node: null }]).preset).toBeUndefined();
+});
+
+test("model is marked as hosted only if the hosted API may get its requests", () => {
+  const copy = { ...GPT, model: "llama" };
+
+  expect(chatModels([LLAMA, copy]).choices).toEqual([{ name: "llama", hosted: true }]);
+  expect(chatModels([LLAMA, { ...copy, conflict: "shadowed" }]).choices).toEqual([
+    { name: "llama", hosted: false },
+  ]);
 });

@@ -1,6 +1,6 @@
 // Status and address of models.
 
-import type { AgentView, ModelRow } from "$lib/ipc/bindings";
+import type { AgentView, ModelRow, NameConflict } from "$lib/ipc/bindings";
 
 import type { Tone } from "./agent";
 
@@ -15,14 +15,6 @@ export function servesModels({ runtime, ports }: Pick<AgentView, "runtime" | "po
   return isApi || ports.some(({ protocol }) => protocol === "openai");
 }
 
-type Server = Pick<AgentView, "id" | "runtime">;
-
-/** Returns `true` for a model of an API at an address outside the cluster, which may cost money. */
-export const isHosted = ({ agent }: Pick<ModelRow, "agent">, servers: readonly Server[]): boolean =>
-  servers.some(
-    ({ id, runtime }) => id === agent && runtime.kind === "endpoint" && runtime.url !== undefined,
-  );
-
 /** Model that a chat can use. */
 export type ChatModel = { name: string; hosted: boolean };
 
@@ -31,10 +23,10 @@ export type ChatModel = { name: string; hosted: boolean };
  * default only in a cluster without local models, reachable or not.
  */
 export function chatModels(
-  rows: readonly Pick<ModelRow, "model" | "agent" | "node">[],
-  servers: readonly Server[],
+  allRows: readonly Pick<ModelRow, "model" | "node" | "is_hosted" | "conflict">[],
 ): { choices: ChatModel[]; preset: string | undefined } {
-  const hostedNames = new Set(rows.filter((row) => isHosted(row, servers)).map((row) => row.model));
+  const rows = allRows.filter(({ conflict }) => conflict !== "shadowed");
+  const hostedNames = new Set(rows.filter((row) => row.is_hosted).map((row) => row.model));
   const names = new Set(rows.filter(({ node }) => node !== null).map(({ model }) => model));
   const choices = [...names]
     .map((name) => ({ name, hosted: hostedNames.has(name) }))
@@ -68,10 +60,25 @@ export function parseAddress(text: string, scheme: "http" | "https"): ApiAddress
 /** Returns `true` if only the computer itself reaches `url`. */
 export const isLoopback = (url: string): boolean => LOOPBACK_HOSTS.includes(new URL(url).hostname);
 
-type Load = Pick<ModelRow, "node" | "in_flight" | "is_used_up">;
+type Load = Pick<ModelRow, "node" | "in_flight" | "is_used_up" | "is_loaded" | "conflict">;
 
-export function modelMark({ node, in_flight, is_used_up }: Load): { tone: Tone; label: string } {
-  if (node === null) return { tone: "warn", label: "Offline" };
-  if (is_used_up) return { tone: "warn", label: "Budget used up" };
-  return in_flight > 0 ? { tone: "active", label: "Answering" } : { tone: "ok", label: "Ready" };
+export function modelMark(row: Load): { tone: Tone; label: string } {
+  if (row.node === null) return { tone: "warn", label: "Offline" };
+  if (row.conflict === "shadowed") return { tone: "warn", label: "Not used" };
+  if (row.is_used_up) return { tone: "warn", label: "Budget used up" };
+  if (row.in_flight > 0) return { tone: "active", label: "Answering" };
+  return { tone: "ok", label: row.is_loaded === true ? "In memory" : "Ready" };
+}
+
+const CONFLICTS = {
+  shadowed: "one of your own servers has a model of this name, so the hosted API gets no request.",
+  differs: "your servers have different files under this name, so their results differ.",
+} as const satisfies Record<NameConflict, string>;
+
+/** Returns a sentence for each model whose name has different meanings on different servers. */
+export function conflictTexts(rows: readonly Pick<ModelRow, "model" | "conflict">[]): string[] {
+  const texts = rows.flatMap(({ model, conflict }) =>
+    conflict === null ? [] : [`${model}: ${CONFLICTS[conflict]}`],
+  );
+  return [...new Set(texts)];
 }

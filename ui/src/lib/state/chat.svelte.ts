@@ -3,7 +3,12 @@
 import { tryCommand } from "./commands";
 
 /** Message of the user, or answer of `model`. */
-type ChatEntry = { text: string; model?: string; tookMs?: number };
+type ChatEntry = {
+  text: string;
+  model?: string;
+  tookMs?: number;
+  server?: { agent: string; node: string };
+};
 
 class Chat {
   entries = $state.raw<readonly ChatEntry[]>([]);
@@ -29,9 +34,10 @@ class Chat {
     const result = await tryCommand("model.chat", { model, messages });
     this.awaited = null;
     if (result.ok) {
+      const { text: answer, ...server } = result.value;
       this.entries = [
         ...this.entries,
-        { text: result.value, model, tookMs: performance.now() - sentAt },
+        { text: answer, server, model, tookMs: performance.now() - sentAt },
       ];
       return;
     }

@@ -8,22 +8,13 @@ use axum::{
     extract::Request,
     http::{HeaderValue, Method, StatusCode, Uri, header},
 };
-use covey_types::{Name, NodeId};
 use serde_json::Value;
 
-use super::{Downstream, Gateway};
+use super::{Downstream, Gateway, ServedBy};
 use crate::serve::models::Spread;
 
 /// Maximum length of the response to a chat in bytes, enough for a book.
 const MAX_RESPONSE_LEN: usize = 1 << 20;
-
-/// Server that wrote a response; an extension of the response.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct ServedBy {
-    /// Agent of the server, or the replica.
-    pub(crate) agent: Name,
-    pub(crate) node: NodeId,
-}
 
 /// Complete answer of a model.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -112,6 +103,8 @@ fn read_refusal(status: StatusCode, body: &[u8]) -> ChatError {
 
 #[cfg(test)]
 mod tests {
+    use covey_types::{Name, NodeId};
+
     use super::*;
 
     #[test]

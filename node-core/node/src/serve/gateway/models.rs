@@ -4,10 +4,7 @@
 //! fails or is lost before the first bytes of its response, unless the request may have had an
 //! effect. A client that leaves closes the connection to the server, which then stops its work.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use std::{collections::BTreeSet, time::Duration};
 
 use axum::{
     Json,
@@ -36,13 +33,13 @@ use tokio::{
 };
 
 use super::{
-    AgentPort, Downstream, Gateway, ServedBy,
+    AgentPort, Downstream, Gateway,
     connections::Instance,
     headers::{is_from_another_site, prepare, remove_hop_by_hop},
 };
 use crate::{
     observe::traffic::PendingCount,
-    serve::models::{MeteredBody, ModelError, ModelQuery, ModelRequest},
+    serve::models::{MeteredBody, ModelError, ModelQuery, ModelRequest, replace_model},
 };
 
 /// Maximum wait of a request while the servers of its model start, load the model or are at
@@ -161,18 +158,7 @@ impl Gateway {
         let Some(path_suffix) = path.strip_prefix("/v1/models") else {
             return Err(ModelError::UnknownPath { path: path.to_owned() });
         };
-        let mut models = BTreeMap::new();
-        for (id, (created, agents)) in self.models.list() {
-            let reachable_agents =
-                agents.iter().filter(|agent| self.rpc.routes().get(agent).is_some());
-            let owners: Vec<&str> = reachable_agents.map(Name::as_str).collect();
-            if !owners.is_empty() {
-                let owner = owners.join(", ");
-                let model =
-                    json!({ "id": id, "object": "model", "created": created, "owned_by": owner });
-                models.insert(id, model);
-            }
-        }
+        let mut models = self.models.entries(|agent| self.rpc.routes().get(agent).is_some());
         if matches!(path_suffix, "" | "/") {
             let entries: Vec<Value> = models.into_values().collect();
             return Ok(json!({ "object": "list", "data": entries }));
@@ -261,7 +247,11 @@ impl Gateway {
             if *is_waking {
                 return Ok(Vec::new());
             }
-            return Err(ModelError::UnknownModel { model: query.model.clone() });
+            let model = query.model.clone();
+            if self.models.is_known(&model) {
+                return Err(ModelError::Away { model });
+            }
+            return Err(ModelError::UnknownModel { model });
         }
         agents.retain(|agent| !self.models.is_used_up(agent));
         if agents.is_empty() {
@@ -283,17 +273,20 @@ impl Gateway {
         let (mut sender, connection) = http1::handshake(TokioIo::new(tunnel)).await?;
         in_flight.attach_connection(Task::spawn(connection.without_shutdown().map(drop)));
         let sent_at = Instant::now();
-        let mut request = Request::new(Body::from(body.clone()));
+        let renamed = in_flight.alias().and_then(|(alias, id)| replace_model(body, alias, id));
+        let mut request = Request::new(Body::from(renamed.unwrap_or_else(|| body.clone())));
         *request.method_mut() = parts.method.clone();
         *request.uri_mut() = parts.uri.clone();
         *request.headers_mut() = parts.headers.clone();
+        // The length follows from the body, which an alias changes.
+        request.headers_mut().remove(header::CONTENT_LENGTH);
         let response = tokio::select! {
             response = sender.send_request(request) => response?,
             // A node that loses its power or its cable does not close the connection.
             () = self.wait_for_route_loss(instance) => return Err(ServerFailure::Down),
         };
         let (mut head, body) = response.into_parts();
-        head.extensions.insert(ServedBy { agent: instance.0.clone(), node: instance.1.node });
+        self.name_server(&mut head, instance);
         let is_empty = body.is_end_stream();
         let mut frames = self.response_frames(instance.clone(), body);
         // Many servers send the head before they read the prompt, which takes the longest.

@@ -5,6 +5,7 @@ use std::{
     fmt::Display,
     pin::Pin,
     task::{Context, Poll, ready},
+    time::Duration,
 };
 
 use bytes::Bytes;
@@ -30,6 +31,8 @@ pub(crate) struct MeteredBody<B> {
     has_framing: bool,
     /// Start of the output, for measuring the speed; `None` until the first frame of a stream.
     output_start: Option<Instant>,
+    /// Time at which the request was sent.
+    sent_at: Instant,
     meter: TokenMeter,
     request: ModelRequest,
 }
@@ -57,6 +60,9 @@ struct ReportedUsage {
 /// Number of bytes at the end of a response in which the usage is searched. Only a few fields
 /// follow the usage.
 const TAIL_LEN: usize = 4 << 10;
+/// Minimum duration of a stream that shows the speed of its server. A shorter stream may have been
+/// held back, as Ollama does with the call of a tool, so its time counts from the request.
+const MIN_STREAM_DURATION: Duration = Duration::from_millis(100);
 
 impl<B> MeteredBody<B> {
     /// Wraps the `body` of a response with these `headers`. The request was sent at `sent_at`.
@@ -78,6 +84,7 @@ impl<B> MeteredBody<B> {
             is_stream,
             has_framing,
             output_start,
+            sent_at,
             meter: TokenMeter::default(),
             request,
         }
@@ -124,8 +131,9 @@ where
 impl<B> Drop for MeteredBody<B> {
     fn drop(&mut self) {
         let (input, output) = self.meter.tokens();
-        let duration =
-            self.output_start.map(|output_start| output_start.elapsed()).unwrap_or_default();
+        let duration = self.output_start.map(|output_start| output_start.elapsed());
+        let duration = duration.filter(|duration| *duration >= MIN_STREAM_DURATION);
+        let duration = duration.unwrap_or_else(|| self.sent_at.elapsed());
         self.request.record_response(input, output, duration);
     }
 }

@@ -1,15 +1,18 @@
 //! Task that keeps the table of models up to date.
 
-use std::{collections::BTreeMap, future::ready, time::Duration};
+use std::{collections::BTreeMap, future::ready, path::PathBuf, time::Duration};
 
 use covey_core::Node;
 use covey_types::{Name, NodeId, certificate::Role};
 use serde::{Deserialize, Serialize};
 
-use super::{ModelReport, Models, servers::LocalServers};
+use super::{
+    ModelReport, Models, candidates::Computer, local_names::LocalNames, servers::LocalServers,
+};
 use crate::{
     base::{Base, ticks::Ticks},
     rpc::{NodeRpc, PeerQuery},
+    settings::NodeSettings,
 };
 
 /// Interval between two reports of a member. It is short, because the choice of a server depends on
@@ -33,31 +36,51 @@ impl PeerQuery for ModelsQuery {
     type Response = ModelReport;
 }
 
-/// Starts the search for models, and answers the queries of members.
-pub(crate) fn start(base: &Base, rpc: NodeRpc) -> Models {
+/// Starts the search for models, and answers the queries of members. The file at `path` keeps the
+/// names of local models.
+pub(crate) fn start(base: &Base, rpc: NodeRpc, settings: NodeSettings, path: PathBuf) -> Models {
     let models = Models::default();
+    models.table.lock().routing.local_names = LocalNames::read(&path);
     let query_models = models.clone();
     rpc.register(move |_, ModelsQuery| ready(Some(query_models.report())));
     let task_models = models.clone();
-    base.supervise("models", move |base| follow(base, task_models.clone(), rpc.clone()));
+    base.supervise("models", move |base| {
+        follow(base, task_models.clone(), rpc.clone(), settings.clone(), path.clone())
+    });
     models
 }
 
 /// Asks the servers on this node for their models, and exchanges reports while the cluster has a model
 /// server, until the node stops.
-async fn follow(base: Base, models: Models, rpc: NodeRpc) {
+async fn follow(base: Base, models: Models, rpc: NodeRpc, settings: NodeSettings, path: PathBuf) {
     let Base { host, requests, inputs, .. } = base;
     let mut servers = LocalServers::default();
     let mut round = 0_usize;
     let mut has_servers = false;
+    let mut stored_names = models.table.lock().routing.local_names.clone();
     let mut ticks = Ticks::new(REPORT_INTERVAL, &inputs);
     while ticks.next().await {
+        models.table.lock().routing.settings = settings.values();
         if round.is_multiple_of(REPORTS_PER_PROBE) {
             let Ok(budgets) = requests.read(budgets_of_servers).await else { return };
             has_servers = !budgets.is_empty();
-            let limits = budgets.into_iter().filter_map(|(agent, tokens)| Some((agent, tokens?)));
+            if has_servers {
+                let Ok((own_node, computers)) = requests.read(read_computers).await else { return };
+                let mut table = models.table.lock();
+                table.routing.own_node = Some(own_node);
+                table.routing.computers = computers;
+            }
+            let limits =
+                budgets.iter().filter_map(|(agent, tokens)| Some((agent.clone(), (*tokens)?)));
             models.set_budgets(limits.collect());
             models.set_local(servers.probe(&host).await);
+            let names = models.note_servers(|agent| budgets.contains_key(agent));
+            if names != stored_names {
+                match names.write(path.clone()).await {
+                    Ok(()) => stored_names = names,
+                    Err(error) => tracing::warn!(%error, "cannot store the names of local models"),
+                }
+            }
         }
         if has_servers {
             poll_members(&models, &rpc, round).await;
@@ -75,6 +98,19 @@ fn budgets_of_servers(node: &Node) -> BTreeMap<Name, Option<u64>> {
         }
     }
     budgets
+}
+
+/// Returns the id of this node, and all members with their video memory.
+fn read_computers(node: &Node) -> (NodeId, BTreeMap<NodeId, Computer>) {
+    let members = node.nodes().into_iter().map(|member| {
+        let mut computer = Computer { name: member.name, ..Computer::default() };
+        for (total, used) in member.gpus.iter().filter_map(|gpu| gpu.memory_mib.zip(gpu.used_mib)) {
+            computer.video_mib += u64::from(total);
+            computer.video_used_mib += u64::from(used);
+        }
+        (member.id, computer)
+    });
+    (node.id(), members.collect())
 }
 
 /// Requests the reports of some members.

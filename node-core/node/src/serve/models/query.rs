@@ -14,6 +14,8 @@ pub(crate) struct ModelQuery {
     /// Hash of the messages up to the user's first one, which every later request of the
     /// conversation repeats; `None` for a request without messages.
     pub(super) conversation: Option<u64>,
+    /// `true` if further messages follow the user's first message.
+    pub(super) is_follow_up: bool,
     /// Group of requests that prefer distinct computers.
     pub(crate) spread: Option<Spread>,
 }
@@ -41,19 +43,22 @@ impl ModelQuery {
         let RequestFields { model, messages, input } = serde_json::from_slice(body).ok()?;
         let conversation =
             messages.or(input).and_then(|messages| conversation_hash(&model, messages));
-        Some(Self { model, conversation, spread: None })
+        let is_follow_up = conversation.is_some_and(|(_, is_follow_up)| is_follow_up);
+        let conversation = conversation.map(|(hash, _)| hash);
+        Some(Self { model, conversation, is_follow_up, spread: None })
     }
 }
 
-fn conversation_hash(model: &str, messages: &RawValue) -> Option<u64> {
+/// Returns the hash of a conversation, and `true` if further messages follow those of the hash.
+fn conversation_hash(model: &str, messages: &RawValue) -> Option<(u64, bool)> {
     let messages: Vec<&RawValue> = serde_json::from_str(messages.get()).ok()?;
     let mut hasher = DefaultHasher::new();
     hasher.write(model.as_bytes());
-    for message in messages {
+    for (index, message) in messages.iter().enumerate() {
         hasher.write(message.get().as_bytes());
         let MessageRole { role } = serde_json::from_str(message.get()).ok()?;
         if role == "user" {
-            return Some(hasher.finish());
+            return Some((hasher.finish(), index + 1 < messages.len()));
         }
     }
     None

@@ -1,10 +1,12 @@
 //! Reports about models, which the members exchange.
 
+use std::collections::BTreeSet;
+
 use covey_types::Name;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::DailyTokens;
+use super::{DailyTokens, ModelFacts};
 
 /// Models of a node's shared servers, and the requests that programs on the node sent to all servers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -12,6 +14,21 @@ pub struct ModelReport {
     pub servers: Vec<ModelServer>,
     pub uses: Vec<(ModelUser, ModelUsage)>,
     pub today: DailyTokens,
+    #[serde(default)]
+    pub speeds: Vec<ModelSpeed>,
+    /// Models of the node's hosted APIs that a server of the cluster itself has too.
+    #[serde(default)]
+    pub local_names: BTreeSet<String>,
+}
+
+/// Recent speed of a model on a server, as a node has measured it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ModelSpeed {
+    /// Agent of the server, or the replica.
+    pub agent: Name,
+    pub model: String,
+    /// Time per token of output, in microseconds.
+    pub token_us: u64,
 }
 
 /// Models of a shared server.
@@ -28,6 +45,16 @@ pub struct ServedModel {
     pub id: String,
     /// Creation time that the server reports, in seconds since 1970; 0 if it reports none.
     pub created: u64,
+    #[serde(default)]
+    pub facts: ModelFacts,
+}
+
+#[cfg(test)]
+impl ServedModel {
+    /// Returns a model without facts.
+    pub(crate) fn named(id: &str, created: u64) -> Self {
+        Self { id: id.to_owned(), created, facts: ModelFacts::default() }
+    }
 }
 
 /// Program that uses a model of a server.
@@ -60,10 +87,5 @@ impl ModelUsage {
         self.input_tokens = self.input_tokens.saturating_add(other.input_tokens);
         self.output_tokens = self.output_tokens.saturating_add(other.output_tokens);
         self.output_ms = self.output_ms.saturating_add(other.output_ms);
-    }
-
-    /// Returns the average speed in tokens per second; `None` without output.
-    pub(crate) fn tokens_per_s(&self) -> Option<u64> {
-        self.output_tokens.saturating_mul(1_000).checked_div(self.output_ms)
     }
 }

@@ -10,14 +10,14 @@ use covey_types::{Name, agent::PortProtocol};
 use futures::future::join_all;
 use hyper::HeaderMap;
 use serde::Deserialize;
-use serde_json::Value;
+use serde_json::{Map, Value};
 use tokio::{
     net::TcpStream,
     task::spawn_blocking,
     time::{Instant, timeout},
 };
 
-use super::{ModelServer, ServedModel};
+use super::{ModelFacts, ModelServer, ServedModel, facts};
 use crate::observe::doctor::tcp_listeners;
 
 /// Server on this machine that no agent shares.
@@ -69,6 +69,8 @@ struct ListedModel {
     id: String,
     #[serde(default)]
     created: Value,
+    #[serde(flatten)]
+    fields: Map<String, Value>,
 }
 
 /// Ports at which common model servers listen.
@@ -174,7 +176,10 @@ fn ports_of_agents(host: &Host) -> BTreeMap<u16, Option<Name>> {
 /// their lists of models.
 fn url_servers(host: &Host) -> Vec<ModelServer> {
     let server = |AgentIdentity { name, epoch, .. }: AgentIdentity| {
-        let models = parse_models(&host.models_of_api(&name, epoch)?)?;
+        let mut models = parse_models(&host.models_of_api(&name, epoch)?)?;
+        for model in &mut models {
+            model.facts.is_hosted = true;
+        }
         Some(ModelServer { agent: name, models })
     };
     host.active_agents().into_iter().filter_map(server).collect()
@@ -194,7 +199,7 @@ async fn probe_port(port: u16, last: Option<PortResponse>) -> Option<PortRespons
         return last.filter(|_| is_open);
     }
     let url = format!("http://{}:{port}/v1/models", Ipv4Addr::LOCALHOST);
-    let models = match timeout(
+    let mut models = match timeout(
         PROBE_TIMEOUT,
         http_client::get(&url, HeaderMap::new(), MAX_LIST_LEN),
     )
@@ -207,6 +212,11 @@ async fn probe_port(port: u16, last: Option<PortResponse>) -> Option<PortRespons
         Ok(Err(HttpClientError::Connect(_))) => return None,
         Ok(Ok(_) | Err(_)) => None,
     };
+    if let Some(models) = &mut models
+        && facts::complete(port, models).await.is_none()
+    {
+        return last;
+    }
     Some(PortResponse { models, received_at: Instant::now() })
 }
 
@@ -216,11 +226,13 @@ fn parse_models(body: &[u8]) -> Option<Vec<ServedModel>> {
     let is_list = list.object.map_or(list.data.is_some(), |object| object == "list");
     let models = list.data.unwrap_or_default().into_iter();
     let models = models.filter(|model| model.id.len() <= MAX_ID_LEN).take(MAX_MODELS);
-    let to_model = |ListedModel { id, created }| {
+    let to_model = |ListedModel { id, created, fields }| {
         let created = created.as_u64().unwrap_or_default();
-        ServedModel { id, created }
+        ServedModel { id, created, facts: ModelFacts::from_fields(fields) }
     };
-    is_list.then(|| models.map(to_model).collect())
+    let mut models: Vec<ServedModel> = models.map(to_model).collect();
+    facts::limit_own_fields(&mut models);
+    is_list.then_some(models)
 }
 
 #[cfg(test)]

@@ -119,6 +119,8 @@ let now = covey_os::clock::wall();
         "logs.lines" | "voters.absence" | "voters.probation" |
         // `tests/cluster/entrance.rs`.
         "gateway.allow" | "gateway.model_origins" | "gateway.proxies" |
+        // `tests/cluster/model_routing.rs`.
+        "models.aliases" | "models.fallback" | "models.prefer" |
         // `tests/cluster/traces.rs`.
         "traces.endpoint" => {}
         other => panic!("no test covers the effect of {other}"),

@@ -1,0 +1,168 @@
+//! Facts that servers state about their models, beyond the fields of the OpenAI API.
+
+use std::{net::Ipv4Addr, time::Duration};
+
+use covey_host::http_client;
+use hyper::HeaderMap;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+use tokio::time::timeout;
+
+use super::ServedModel;
+
+/// Facts about a model of a server; `None` for a fact that the server does not state.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ModelFacts {
+    /// `true` if prompts leave the cluster: for an API at a URL, and a cloud model of Ollama.
+    pub is_hosted: bool,
+    /// `true` if the model is in memory.
+    pub is_loaded: Option<bool>,
+    /// Size of the model's files.
+    pub size_mib: Option<u32>,
+    /// Length of the context that a request gets.
+    pub context_tokens: Option<u32>,
+    /// Start of the hash of the model's files.
+    pub digest: Option<String>,
+    /// Further fields of the server's list as a JSON object; empty without any.
+    pub own_fields: String,
+}
+
+/// Places of the context length in the lists of llama.cpp, vLLM, OpenRouter, Groq and Mistral.
+const CONTEXT_POINTERS: [&str; 5] =
+    ["/meta/n_ctx", "/max_model_len", "/context_length", "/context_window", "/max_context_length"];
+/// Fields that are not passed on. Covey sets the first two itself, and `status` of llama.cpp
+/// contains the command line of the server.
+const OMITTED_FIELDS: [&str; 4] = ["object", "owned_by", "status", "permission"];
+/// Maximum length of the own fields of all models of a server in bytes, because they are part of
+/// every report.
+const MAX_OWN_FIELDS_LEN: usize = 16 << 10;
+/// Number of characters of a digest that are kept, as in `ollama list`.
+const DIGEST_LEN: usize = 12;
+/// Maximum length of a server's own list of models, in bytes.
+const MAX_LIST_LEN: usize = 1 << 20;
+/// Timeout for a response from this machine, which takes milliseconds.
+const LIST_TIMEOUT: Duration = Duration::from_secs(1);
+
+impl ModelFacts {
+    /// Reads the further fields of an entry of `/v1/models`.
+    pub(super) fn from_fields(fields: Map<String, Value>) -> Self {
+        let mut entry = Value::Object(fields);
+        let context_tokens = CONTEXT_POINTERS.iter().find_map(|at| count(entry.pointer(at)?));
+        let status = entry.pointer("/status/value").and_then(Value::as_str);
+        let is_loaded = status.map(|status| matches!(status, "loaded" | "loading"));
+        let has_own_fields = entry.as_object_mut().is_some_and(|fields| {
+            fields.retain(|name, _| !OMITTED_FIELDS.contains(&name.as_str()));
+            !fields.is_empty()
+        });
+        let own_fields = if has_own_fields { entry.to_string() } else { String::new() };
+        Self { is_loaded, context_tokens, own_fields, ..Self::default() }
+    }
+}
+
+/// Drops the own fields of a server's models if they are too long.
+pub(super) fn limit_own_fields(models: &mut [ServedModel]) {
+    if models.iter().map(|model| model.facts.own_fields.len()).sum::<usize>() > MAX_OWN_FIELDS_LEN {
+        for model in models {
+            model.facts.own_fields = String::new();
+        }
+    }
+}
+
+/// Adds the facts that Ollama and LM Studio state only in their own APIs.
+///
+/// Returns `None` if the server does not respond. The list is then incomplete: it does not show the
+/// cloud models of Ollama as hosted.
+pub(super) async fn complete(port: u16, models: &mut [ServedModel]) -> Option<()> {
+    // Both list no further fields, so the servers that do are spared the requests.
+    if models.iter().all(|model| !model.facts.own_fields.is_empty()) {
+        return Some(());
+    }
+    if let Some(stored) = fetch(port, "/api/tags").await?.get("models") {
+        let running = fetch(port, "/api/ps").await.unwrap_or_default();
+        add_ollama_facts(models, stored, running.get("models"));
+    } else if let Some(list) = fetch(port, "/api/v0/models").await.unwrap_or_default().get("data") {
+        add_lm_studio_facts(models, list);
+    }
+    Some(())
+}
+
+/// Returns the JSON at a path, `Value::Null` for any other response, and `None` after a timeout.
+async fn fetch(port: u16, path: &str) -> Option<Value> {
+    let url = format!("http://{}:{port}{path}", Ipv4Addr::LOCALHOST);
+    let request = http_client::get(&url, HeaderMap::new(), MAX_LIST_LEN);
+    let response = timeout(LIST_TIMEOUT, request).await.ok()?;
+    let body = response.ok().filter(|(status, _)| status.is_success());
+    Some(body.and_then(|(_, body)| serde_json::from_slice(&body).ok()).unwrap_or_default())
+}
+
+fn add_ollama_facts(models: &mut [ServedModel], stored: &Value, running: Option<&Value>) {
+    for ServedModel { id, facts, .. } in models {
+        let Some(stored) = find_entry(stored, "name", id) else { continue };
+        let text = |field: &str| stored.get(field).and_then(Value::as_str);
+        facts.is_hosted = text("remote_host").is_some_and(|host| !host.is_empty());
+        if facts.is_hosted {
+            continue;
+        }
+        let loaded = running.and_then(|list| find_entry(list, "name", id));
+        let size = stored.get("size").and_then(Value::as_u64);
+        facts.is_loaded = running.map(|_| loaded.is_some());
+        facts.context_tokens = loaded.and_then(|entry| count(entry.get("context_length")?));
+        facts.size_mib = size.and_then(|bytes| u32::try_from(bytes >> 20).ok());
+        facts.digest = text("digest").map(|digest| digest.chars().take(DIGEST_LEN).collect());
+    }
+}
+
+fn add_lm_studio_facts(models: &mut [ServedModel], list: &Value) {
+    for ServedModel { id, facts, .. } in models {
+        let Some(entry) = find_entry(list, "id", id) else { continue };
+        facts.is_loaded = entry.get("state").map(|state| state != "not-loaded");
+        facts.context_tokens =
+            entry.get("loaded_context_length").and_then(count).or(facts.context_tokens);
+    }
+}
+
+fn find_entry<'a>(list: &'a Value, key: &str, id: &str) -> Option<&'a Value> {
+    list.as_array()?.iter().find(|entry| entry.get(key).and_then(Value::as_str) == Some(id))
+}
+
+/// Reads a positive number.
+fn count(value: &Value) -> Option<u32> {
+    u32::try_from(value.as_u64()?).ok().filter(|count| *count > 0)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn own_fields_are_kept_without_the_command_line() {
+        let status = json!({ "value": "unloaded", "args": ["--api-key", "secret"] });
+        let entry = json!({ "owned_by": "llamacpp", "meta": { "n_ctx": 2048 }, "status": status });
+
+        let facts = ModelFacts::from_fields(entry.as_object().unwrap().clone());
+
+        assert_eq!((facts.context_tokens, facts.is_loaded), (Some(2_048), Some(false)));
+        assert_eq!(facts.own_fields, r#"{"meta":{"n_ctx":2048}}"#);
+    }
+
+    #[test]
+    fn ollama_states_loaded_and_cloud_models() {
+        let mut models = ["warm", "cold", "far"].map(|id| ServedModel::named(id, 0));
+        let stored = json!([
+            { "name": "warm", "size": 5 << 20, "digest": "0123456789abcdef" },
+            { "name": "cold" },
+            { "name": "far", "remote_host": "https://ollama.com:443" },
+        ]);
+
+        let running = json!([{ "name": "warm", "context_length": 4096 }]);
+        add_ollama_facts(&mut models, &stored, Some(&running));
+
+        let [warm, cold, far] = models.map(|model| model.facts);
+        assert_eq!((warm.is_loaded, cold.is_loaded), (Some(true), Some(false)));
+        assert_eq!((warm.size_mib, warm.context_tokens), (Some(5), Some(4_096)));
+        assert_eq!(warm.digest.as_deref(), Some("0123456789ab"));
+        assert!(far.is_hosted && !warm.is_hosted);
+    }
+}

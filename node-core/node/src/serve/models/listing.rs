@@ -1,0 +1,113 @@
+//! Descriptions of models, for clients and for people.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use covey_types::{Name, NodeId};
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value, json};
+use ts_rs::TS;
+
+use super::{
+    ModelFacts, Models, ServerPriority, candidates::Candidate, choice::Residence,
+    matches_model_name,
+};
+
+/// State of a model on a server, as the choice of a server sees it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct ModelStanding {
+    pub(crate) facts: ModelFacts,
+    pub(crate) priority: ServerPriority,
+    /// Requests of all members in flight.
+    pub(crate) in_flight: u32,
+    /// Recent speed; `None` without a measurement.
+    pub(crate) tokens_per_s: Option<u64>,
+    pub(crate) conflict: Option<NameConflict>,
+}
+
+/// Consequence of another server that has a model of the same name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum NameConflict {
+    /// This hosted model gets no requests, because a server of the cluster itself has the name.
+    Shadowed,
+    /// The servers have different files, so their answers and embeddings differ.
+    Differs,
+}
+
+impl Models {
+    /// Returns the state of the model `id` on a server; `None` if the server lacks the model.
+    pub(crate) fn standing(&self, agent: &Name, id: &str) -> Option<ModelStanding> {
+        let table = self.table.lock();
+        let copies = || table.served_models().filter(|it| it.model.id == id && !it.is_expired());
+        let candidate = copies().filter(|it| it.agent == agent).min_by_key(|it| it.age)?;
+        let host = table.host(&candidate);
+        let mut facts = candidate.model.facts.clone();
+        facts.is_loaded = facts.is_loaded.map(|_| host.residence == Residence::Loaded);
+        let uses = table.uses_of(agent).filter(|(user, _)| matches_model_name(id, &user.model));
+        let mut digests = copies().filter_map(|it| it.model.facts.digest.as_ref());
+        let conflict = if host.priority == ServerPriority::Separate && table.is_local(id) {
+            Some(NameConflict::Shadowed)
+        } else {
+            let differs = facts.digest.as_ref().is_some_and(|own| digests.any(|it| it != own));
+            differs.then_some(NameConflict::Differs)
+        };
+        Some(ModelStanding {
+            priority: host.priority,
+            in_flight: uses.map(|(_, usage)| usage.in_flight).fold(0, u32::saturating_add),
+            tokens_per_s: host.token_time.and_then(tokens_per_s),
+            conflict,
+            facts,
+        })
+    }
+
+    /// Returns the aliases with their models.
+    pub(crate) fn aliases(&self) -> Vec<(String, Vec<String>)> {
+        let table = self.table.lock();
+        let aliases = table.routing.settings.model_aliases.iter();
+        aliases.map(|(alias, models)| (alias.to_owned(), models.to_vec())).collect()
+    }
+
+    /// Returns the entries of `/v1/models` by id: the models and aliases with a reachable server.
+    pub(crate) fn entries(&self, is_reachable: impl Fn(&Name) -> bool) -> BTreeMap<String, Value> {
+        let aliases = self.aliases().into_iter().map(|(alias, _)| alias);
+        let entries = self.list().into_keys().chain(aliases).filter_map(|id| {
+            let table = self.table.lock();
+            let mut servers = table.candidates(&id);
+            servers.retain(|it| !it.is_expired() && is_reachable(it.agent));
+            let entry = entry(&id, &servers)?;
+            Some((id, entry))
+        });
+        entries.collect()
+    }
+
+    /// Returns the name of a member.
+    pub(crate) fn computer_name(&self, node: NodeId) -> Option<String> {
+        self.table.lock().routing.computers.get(&node).map(|computer| computer.name.clone())
+    }
+}
+
+/// Describes a model with the fields of the server with the shortest context, because a request may
+/// reach any of the servers.
+fn entry(id: &str, servers: &[Candidate<'_>]) -> Option<Value> {
+    let facts = servers.iter().map(|it| &it.model.facts);
+    let facts = facts.min_by_key(|facts| {
+        (facts.context_tokens.unwrap_or(u32::MAX), facts.own_fields.is_empty())
+    })?;
+    let mut entry: Map<String, Value> = serde_json::from_str(&facts.own_fields).unwrap_or_default();
+    let owners: Vec<&str> = servers.iter().map(|it| it.agent.as_str()).collect();
+    let fields = [
+        ("id", json!(id)),
+        ("object", json!("model")),
+        ("created", json!(servers.iter().map(|it| it.model.created).max())),
+        ("owned_by", json!(owners.join(", "))),
+    ];
+    let context = facts.context_tokens.map(|tokens| ("context_length", json!(tokens)));
+    entry.extend(fields.into_iter().chain(context).map(|(key, value)| (key.to_owned(), value)));
+    Some(Value::Object(entry))
+}
+
+/// Converts a time per token into a speed, rounded up so that no measured speed is zero.
+fn tokens_per_s(token_time: Duration) -> Option<u64> {
+    let token_us = u64::try_from(token_time.as_micros()).ok().filter(|us| *us > 0)?;
+    Some(1_000_000_u64.div_ceil(token_us))
+}

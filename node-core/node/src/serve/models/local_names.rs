@@ -1,0 +1,80 @@
+//! Names of the models that the cluster's own servers had when they last ran.
+//!
+//! A hosted API may have a model of the same name. The names are stored in a file, so that no
+//! prompt leaves the cluster while such a server is off, even after a restart of this node.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs, io,
+    path::{Path, PathBuf},
+};
+
+use covey_os::volume;
+use covey_types::Name;
+use serde::{Deserialize, Serialize};
+use tokio::task::spawn_blocking;
+
+use super::{ModelTable, Models, candidates::is_same_model};
+
+/// Ids of the models by server.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct LocalNames(BTreeMap<Name, Vec<String>>);
+
+impl LocalNames {
+    /// Reads the file. Without a readable file, the names come from the servers and the members.
+    pub(super) fn read(path: &Path) -> Self {
+        match fs::read(path).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)) {
+            Ok(names) => names,
+            Err(error) => {
+                if error.kind() != io::ErrorKind::NotFound {
+                    tracing::warn!(%error, "cannot read the names of local models");
+                }
+                Self::default()
+            }
+        }
+    }
+
+    /// Replaces the file.
+    pub(super) async fn write(&self, path: PathBuf) -> io::Result<()> {
+        let bytes = serde_json::to_vec(self)?;
+        spawn_blocking(move || volume::replace_private(&path, &bytes)).await?
+    }
+
+    pub(super) fn ids(&self) -> impl Iterator<Item = &str> {
+        self.0.values().flatten().map(String::as_str)
+    }
+}
+
+impl Models {
+    /// Notes the models of the running servers, and forgets the agents that are no longer servers.
+    /// Returns the names to store.
+    pub(super) fn note_servers(&self, is_server: impl Fn(&Name) -> bool) -> LocalNames {
+        let mut table = self.table.lock();
+        let mut names = table.routing.local_names.clone();
+        for (agent, models, _) in table.servers().filter(|(_, _, is_silent)| !is_silent) {
+            let own_models = models.iter().filter(|model| !model.facts.is_hosted);
+            names.0.insert(agent.clone(), own_models.map(|model| model.id.clone()).collect());
+        }
+        names.0.retain(|agent, ids| is_server(agent) && !ids.is_empty());
+        table.routing.local_names = names.clone();
+        table.local.retain(|agent, _| is_server(agent));
+        table.routing.speeds.retain(|agent, _| is_server(agent));
+        for (report, _) in table.reports.values_mut() {
+            report.servers.retain(|server| is_server(&server.agent));
+        }
+        names
+    }
+}
+
+impl ModelTable {
+    /// Returns the stored names that a hosted API on this node has too. They stand in the report
+    /// that announces the API, for members that have never seen the server.
+    pub(super) fn contested_names(&self) -> BTreeSet<String> {
+        let models = self.local.values().flat_map(|(models, _)| models);
+        let contested = models.filter(|model| {
+            model.facts.is_hosted
+                && self.routing.local_names.ids().any(|id| is_same_model(id, &model.id))
+        });
+        contested.map(|model| model.id.clone()).collect()
+    }
+}
