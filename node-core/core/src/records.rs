@@ -9,6 +9,7 @@ mod data;
 mod invite;
 mod item;
 mod migration;
+mod model_key;
 mod profile;
 mod secret;
 mod tally;
@@ -32,6 +33,7 @@ pub use migration::{
     DrainProgress, Freeze, MigrationFailure, MigrationStatus, PlannedMove, RebalancePlan, Snapshot,
     SnapshotVersion,
 };
+pub use model_key::{KeyUsage, KeyUsageRecord, ModelKeyRecord, UsageDate};
 pub use profile::{Profile, Whereabouts};
 pub use secret::{SealedKey, SealedSecret, WrappedKey};
 pub use tally::{CounterEntry, CounterTotal};

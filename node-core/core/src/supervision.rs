@@ -96,7 +96,7 @@ pub use relations::Relations;
 pub(crate) use requirements::unmet_of;
 pub use start_failure::exclusions_of;
 pub use steward::{NodeRating, PendingAssignments, TargetChoice};
-pub(crate) use tcp_ports::moves_by_hand_off;
+pub(crate) use tcp_ports::{is_first_on_computer, moves_by_hand_off};
 pub use update::TRIAL_TIME;
 pub(crate) use update::{Update, is_data_final, needs_restart};
 pub(crate) use versions::{KnownVersion, versions_of};

@@ -8,6 +8,10 @@ use ts_rs::TS;
 
 use crate::{Name, account::Account};
 
+/// Identifies a key: the first eight bytes of its hash.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct ModelKeyId(pub [u8; 8]);
+
 /// Key for the models, without its secret.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ModelKey {
@@ -34,4 +38,12 @@ pub struct TokenBudget {
 pub enum BudgetPeriod {
     Day,
     Month,
+}
+
+impl ModelKeyId {
+    /// Returns the id of the key with this hash.
+    #[must_use]
+    pub fn of(hash: &[u8; 32]) -> Self {
+        Self(hash.first_chunk().copied().unwrap_or_default())
+    }
 }

@@ -210,6 +210,7 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
         Command::DiscardSnapshot { name, .. } => vec![SharedKey::Discarded(name.clone())],
         Command::AcceptDataLoss { .. }
         | Command::FixImages { .. }
+        | Command::ModelKey(_)
         | Command::Report { .. }
         | Command::Register { .. }
         | Command::Deregister { .. }

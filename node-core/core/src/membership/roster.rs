@@ -221,6 +221,11 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
             Role::Admin
         }
         SharedKey::SecretReaders(_, owner) if *owner != node => Role::Admin,
+        SharedKey::ModelKey(_) | SharedKey::ModelBudget(_) => {
+            let SharedValue::ModelKey(record) = value else { return Some(Role::Operator) };
+            record.required_role(node)
+        }
+        SharedKey::ModelKeyUsage(subject) => (*subject == node).then_some(Role::Worker)?,
         SharedKey::Spec(_)
         | SharedKey::SpecVersion(..)
         | SharedKey::Update(_)

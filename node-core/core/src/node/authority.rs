@@ -60,6 +60,7 @@ impl Command {
             | Self::Crdt(
                 CrdtCommand::Count { .. } | CrdtCommand::Variable { reach: CrdtScope::Global, .. },
             ) => RequiredRole::Role(Role::Worker),
+            Self::ModelKey(command) => RequiredRole::Role(command.required_role()),
             Self::Name(command) => RequiredRole::Role(names::required_role(command)),
             Self::Accept { .. }
             | Self::Refuse { .. }
@@ -272,6 +273,7 @@ impl Node {
             Command::AddTlsKeyHolder { authority, node } => {
                 self.add_tls_key_holder(now, authority, node);
             }
+            Command::ModelKey(command) => self.change_model_keys(now, command)?,
             Command::UninviteAll => self.revoke_all_invites(now),
             Command::Ask { .. }
             | Command::Withdraw

@@ -17,6 +17,7 @@ use crate::{
     crdt::CrdtCommand,
     migration::{HandOverReason, Rebalance},
     monitor::AlertCommand,
+    node::ModelKeyCommand,
     records::{InviteKey, TlsAuthority},
     registry::NameCommand,
 };
@@ -164,4 +165,6 @@ pub enum Command {
     SetTlsAuthority { authority: Option<Box<TlsAuthority>> },
     /// Records that `node` gets the key of the certificate authority with the id `authority`.
     AddTlsKeyHolder { authority: u64, node: NodeId },
+    /// Changes the keys for the models, or counts their usage.
+    ModelKey(ModelKeyCommand),
 }

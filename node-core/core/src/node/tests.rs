@@ -2,6 +2,7 @@
 
 mod events;
 mod jobs;
+mod model_keys;
 mod problems;
 mod projects;
 mod repeated_events;

@@ -9,6 +9,7 @@ use covey_types::{
     certificate::{Certificate, Departure, Revocation},
     hlc::Stamp,
     ids::{Epoch, Incarnation, Name, NodeId},
+    model_key::{ModelKeyId, TokenBudget},
     name_claim::{NameBackend, NameClaimRecord},
     node_summary::{LanAddress, NodeSummary},
     secret::SecretName,
@@ -19,8 +20,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::records::{
     Alert, AlertSilence, Amendment, Breach, CounterEntry, DataRecord, Discarded, Freeze, InviteId,
-    InviteRecord, MemberViews, MigrationStatus, RebalancePlan, SealedSecret, SnapshotVersion,
-    SpecVersion, TlsAuthority, UpdateFailure, UpdateRecord, VariableEntry, WrappedKey, WriterId,
+    InviteRecord, KeyUsageRecord, MemberViews, MigrationStatus, ModelKeyRecord, RebalancePlan,
+    SealedSecret, SnapshotVersion, SpecVersion, TlsAuthority, UpdateFailure, UpdateRecord,
+    VariableEntry, WrappedKey, WriterId,
 };
 
 /// Key of a node record.
@@ -220,6 +222,12 @@ pub enum SharedKey {
     TlsAuthority,
     /// Node that was given the private key of the authority with this [`TlsAuthority::id`].
     TlsKeyHolder(u64, NodeId),
+    /// Key for the models.
+    ModelKey(ModelKeyId),
+    /// Budget of a key for the models.
+    ModelBudget(ModelKeyId),
+    /// Usage of the keys for the models, as a node has counted it.
+    ModelKeyUsage(NodeId),
     /// Key that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -312,6 +320,12 @@ pub enum SharedValue {
     TlsAuthority(Arc<TlsAuthority>),
     /// Mark of a node that was given the private key of a certificate authority.
     TlsKeyHolder,
+    /// Key for the models.
+    ModelKey(Arc<ModelKeyRecord>),
+    /// Budget of a key for the models.
+    ModelBudget(Arc<TokenBudget>),
+    /// Usage of the keys for the models, as a node has counted it.
+    ModelKeyUsage(Arc<KeyUsageRecord>),
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),

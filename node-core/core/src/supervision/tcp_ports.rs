@@ -259,6 +259,11 @@ fn neighbours(me: NodeId, view: LocalView<'_>) -> BTreeSet<NodeId> {
     peers.filter(|node| view.membership.is_present(*node) && is_equal(node)).collect()
 }
 
+/// Returns `true` if `me` opens the ports that all nodes of its computer share.
+pub(crate) fn is_first_on_computer(me: NodeId, view: LocalView<'_>) -> bool {
+    neighbours(me, view).first().is_none_or(|neighbour| me < *neighbour)
+}
+
 /// Iterates over the addresses of a node's fabric without their ports.
 fn hosts_of(summary: Option<&NodeSummary>) -> impl Iterator<Item = &str> {
     let addresses = summary.into_iter().flat_map(|summary| &summary.addresses);

@@ -1,8 +1,13 @@
 //! Updates of the member list.
 
+use std::sync::Arc;
+
 use covey_types::{
+    account::Account,
     certificate::{Certificate, Role},
     hlc::Stamp,
+    ids::Name,
+    model_key::ModelKeyId,
     time::Wall,
 };
 use ed25519_dalek::SigningKey;
@@ -11,7 +16,7 @@ use super::watcher::{ME, Watcher, peer};
 use crate::{
     gossip::shared::SharedValues,
     membership::Roster,
-    records::{InviteId, InviteRecord, SharedKey, SharedValue},
+    records::{InviteId, InviteRecord, ModelKeyRecord, SharedKey, SharedValue},
 };
 
 #[test]
@@ -37,7 +42,7 @@ fn admin_writes_invites_only_in_its_own_name() {
     let key = SharedKey::Invite(InviteId([1; 16]));
     let stamp = Stamp { wall: Wall(4), counter: 0, node: ME };
     let invite_of = |creator| {
-        SharedValue::Invite(std::sync::Arc::new(InviteRecord {
+        SharedValue::Invite(Arc::new(InviteRecord {
             verifier: [1; 32],
             role: Role::Admin,
             expires: Wall(9),
@@ -63,6 +68,31 @@ fn only_an_admin_writes_the_certificate_authority() {
     }
 }
 
+#[test]
+fn member_counts_only_its_own_usage_of_keys() {
+    let mut roster = roster_of(1);
+    let stamp = Stamp { wall: Wall(4), counter: 0, node: ME };
+    let usage = SharedValue::ModelKeyUsage(Arc::default());
+
+    assert!(roster.permits(&SharedKey::ModelKeyUsage(ME), stamp, &usage));
+    assert!(!roster.permits(&SharedKey::ModelKeyUsage(peer(1)), stamp, &usage));
+}
+
+#[test]
+fn only_an_admin_writes_a_key_for_the_account_of_another_owner() {
+    let mut roster = roster_of(1);
+    let name = Name::new("phone").unwrap();
+    let record = ModelKeyRecord { name, hash: [1; 32], account: Account::Owner(ME) };
+    let key = SharedKey::ModelKey(ModelKeyId::of(&record.hash));
+    let stamp_of = |node| Stamp { wall: Wall(4), counter: 0, node };
+    assert_eq!([ME, peer(1)].map(|node| record.required_role(node)), [Role::Operator, Role::Admin]);
+
+    let value = SharedValue::ModelKey(Arc::new(record));
+
+    assert!(roster.permits(&key, stamp_of(ME), &value));
+    assert!(!roster.permits(&key, stamp_of(peer(1)), &value));
+}
+
 fn roster_of(peers: u8) -> Roster {
     let key = SigningKey::from_bytes(&[7; 32]);
     let own_certificate = Certificate::for_founder(&key, ME, Wall(1));
@@ -76,7 +106,7 @@ fn roster_of(peers: u8) -> Roster {
     for number in 1..=peers {
         let certificate =
             admin_certificate.issue(&admin, peer(number), Role::Worker, 1, Wall(1), None);
-        let value = SharedValue::Member(std::sync::Arc::new(certificate));
+        let value = SharedValue::Member(Arc::new(certificate));
         let stamp = Stamp { wall: Wall(2), counter: 0, node: ME };
         shared.merge(SharedKey::Member(peer(number)), stamp, value);
     }
