@@ -41,6 +41,7 @@ fn devices_proxies_and_pages_enter_as_far_as_they_are_admitted() {
     let endpoint_port = Address::of(entrance, "photos").port();
 
     check_devices(&phone, admin);
+    check_keys_for_models(&phone, admin);
     program.await_response(PUBLISHED_PORT, "GET /", "Host: localhost", admin.id());
     program.assert_response(PUBLISHED_PORT, "GET /", "Host: evil.local", "HTTP/1.1 404 ");
     program.assert_response(endpoint_port, "GET /", "Host: ann.notes.localhost", admin.id());
@@ -103,17 +104,37 @@ fn check_proxy(proxy: &Client<'_>, port: u16, admin: &Node) {
 }
 
 fn check_pages_at_models(browser: &Client<'_>, port: u16, admin: &Node) {
-    let listed = "Host: localhost\r\nOrigin: app://obsidian.md";
+    let local = "Host: host.docker.internal\r\nOrigin: app://obsidian.md";
+    browser.assert_response(port, "OPTIONS /api/chat", local, "allow-origin: app://obsidian.md");
+    browser.assert_response(port, "GET /api/tags", local, r#"{"models":[]}"#);
+    browser.assert_response(port, "POST /api/command/agent.list", local, "HTTP/1.1 403 ");
+    let listed = "Host: localhost\r\nOrigin: moz-extension://0d1f";
     browser.assert_response(port, "GET /v1/models", listed, "HTTP/1.1 403 ");
 
-    admin.cli_ok(&["setting", "set", "gateway.model_origins=app://obsidian.md"]);
+    admin.cli_ok(&["setting", "set", "gateway.model_origins=moz-extension://0d1f"]);
 
-    let permission = "access-control-allow-origin: app://obsidian.md";
+    let permission = "access-control-allow-origin: moz-extension://0d1f";
     browser.await_response(port, "OPTIONS /v1/models", listed, permission);
     browser.assert_response(port, "GET /v1/models", listed, "HTTP/1.1 200 ");
     browser.assert_response(port, "GET /metrics", listed, "HTTP/1.1 403 ");
     let foreign = "Host: localhost\r\nOrigin: https://example.org";
     browser.assert_response(port, "GET /v1/models", foreign, "HTTP/1.1 403 ");
+}
+
+fn check_keys_for_models(phone: &Client<'_>, admin: &Node) {
+    let reply = admin.cli_ok(&["model", "key", "add", "phone", "--per-day", "0"]);
+    let key = reply["key"].as_str().unwrap();
+    // Without a key, this host would name the only agent that is open to devices.
+    let with_key = format!("Host: {}\r\nX-Api-Key: {key}", phone.server);
+
+    phone.await_response(LAN_PORT, "GET /v1/models", &with_key, r#""object":"list""#);
+    phone.await_response(LAN_PORT, "POST /v1/messages", &with_key, "rate_limit_error");
+    phone.assert_response(LAN_PORT, "GET /v1/models", "Host: kitchen", "HTTP/1.1 401 ");
+    phone.assert_response(LAN_PORT, "GET /v1/models", &format!("{with_key}0"), "HTTP/1.1 401 ");
+
+    admin.cli_ok(&["model", "key", "rm", "phone"]);
+
+    phone.await_response(LAN_PORT, "GET /v1/models", &with_key, "HTTP/1.1 401 ");
 }
 
 /// Gives the phone an address outside of the subnet of the computers.

@@ -309,3 +309,27 @@ step(
     }
   },
 );
+
+step("key for the models gets a budget, and is revoked", async ([{ page }]) => {
+  await go(page, "#/models");
+  await page.getByRole("button", { name: "New key…" }).click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByLabel("Name").fill("Phone of Ann");
+  await dialog.getByRole("button", { name: "Create key" }).click();
+  await dialog.getByText(/^sk-covey-[\da-f]{64}$/u).waitFor();
+  await dialog.getByRole("button", { name: "Done" }).click();
+
+  const keys = page.getByRole("list", { name: "Keys for the models" });
+  await keys.getByRole("button", { name: "Budget…" }).click();
+  await dialog.getByRole("combobox").selectOption("Each month");
+  await dialog.getByLabel("Tokens").fill("500");
+  await dialog.getByRole("button", { name: "Save budget" }).click();
+  await keys.getByText("0 of 500 tokens this month").waitFor();
+
+  await keys.getByRole("button", { name: "Revoke…" }).click();
+  await page
+    .getByRole("button", { name: "Revoke the key of phone-of-ann" })
+    .click();
+  await keys.waitFor({ state: "detached" });
+  three.assertNoFaults();
+});

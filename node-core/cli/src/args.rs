@@ -29,6 +29,7 @@ mod job;
 mod mcp;
 mod metric;
 mod model;
+mod model_key;
 mod name;
 mod node;
 mod question;
@@ -59,6 +60,7 @@ pub(super) use job::{BatchVerb, JobArgs, JobVerb, MapArgs, RunArgs};
 pub(super) use mcp::{AssistantVerb, McpArgs, ScopeArgs};
 pub(super) use metric::{MetricVerb, WindowArgs, export_format};
 pub(super) use model::ModelVerb;
+pub(super) use model_key::ModelKeyVerb;
 pub(super) use name::{GroupVerb, NameVerb, NamespaceVerb, TermArgs};
 pub(super) use node::{
     AskArgs, DrainArgs, JoinArgs, NodeArgs, NodeVerb, PortableChoice, RebalanceVerb, StoreVerb,

@@ -123,7 +123,7 @@ async fn show(client: &Client, out: &Out, auction: u64) -> CliResult<()> {
 }
 
 /// Resolves an account argument, which may name a node in place of its owner's account.
-async fn resolve_account(client: &Client, argument: AccountArg) -> CliResult<Account> {
+pub(super) async fn resolve_account(client: &Client, argument: AccountArg) -> CliResult<Account> {
     match argument {
         AccountArg::Full(account) => Ok(account),
         AccountArg::OwnerOf(node) => Ok(Account::Owner(member(client, &node).await?)),

@@ -1,5 +1,7 @@
 //! Implements `covey model`.
 
+mod key;
+
 use covey_node::{
     control::{ChatMessage, ChatWithModel, ListModels, ModelCatalog, ModelRow},
     serve::models::{NameConflict, ServerPriority},
@@ -16,6 +18,7 @@ use super::{
 
 pub(super) async fn run(client: &Client, out: &Out, verb: ModelVerb) -> CliResult<()> {
     match verb {
+        ModelVerb::Key { verb } => key::run(client, out, verb).await,
         ModelVerb::Ls => {
             let names = node::names_for(client, out).await?;
             client.show(out, &ListModels {}, |catalog| catalog_text(catalog, &names)).await

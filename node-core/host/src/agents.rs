@@ -471,6 +471,20 @@ impl Host {
         }
     }
 
+    /// Returns `true` for an API at a URL of this computer.
+    #[must_use]
+    pub fn is_api_on_loopback(&self, name: &Name, epoch: Epoch) -> bool {
+        match self.0.table.find(name, epoch) {
+            #[cfg(unix)]
+            InstanceLookup::Found(instance) if !instance.is_stopping() => {
+                instance.api().is_some_and(|api| api.is_on_loopback())
+            }
+            InstanceLookup::Found(_) | InstanceLookup::OtherEpoch | InstanceLookup::Missing => {
+                false
+            }
+        }
+    }
+
     /// Returns the logs of the agents here, also of those that ended.
     #[must_use]
     pub fn logs(&self) -> &AgentLogStore {

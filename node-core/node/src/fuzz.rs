@@ -113,7 +113,7 @@ fn check_map(bytes: &[u8]) {
 }
 
 fn check_body(bytes: &[u8]) {
-    consume(replace_model(bytes, "m", "model"));
+    consume(replace_model(bytes, "model"));
     consume((ModelQuery::read(bytes), mcp::parse_response(&String::from_utf8_lossy(bytes))));
 }
 

@@ -26,14 +26,12 @@ pub const INFERENCE_PATHS: [&str; 19] = [
     "/v1/score",
 ];
 
+/// Paths of the API of Ollama at which a POST runs or describes a model.
+pub const OLLAMA_MODEL_PATHS: [&str; 5] =
+    ["/api/chat", "/api/generate", "/api/embed", "/api/embeddings", "/api/show"];
+
 /// Further paths at which a POST request runs or describes a model, in the APIs of single servers.
-const NATIVE_POST_PATHS: [&str; 29] = [
-    // Ollama.
-    "/api/chat",
-    "/api/generate",
-    "/api/embed",
-    "/api/embeddings",
-    "/api/show",
+const NATIVE_POST_PATHS: [&str; 24] = [
     // LM Studio.
     "/api/v0/chat/completions",
     "/api/v0/completions",
@@ -101,11 +99,17 @@ pub const OVERRIDE_HEADERS: [&str; 5] = [
     "x-rewrite-url",
 ];
 
+/// Returns `true` if a POST request to `path` passes at the address for all models.
+#[must_use]
+pub fn runs_model(path: &str) -> bool {
+    INFERENCE_PATHS.contains(&path) || OLLAMA_MODEL_PATHS.contains(&path)
+}
+
 /// Returns `true` if a request only uses a model server. `path` is the path as it was sent, without
 /// the query.
 #[must_use]
 pub fn is_use(method: &str, path: &str) -> bool {
-    let is_post_path = || INFERENCE_PATHS.contains(&path) || NATIVE_POST_PATHS.contains(&path);
+    let is_post_path = || runs_model(path) || NATIVE_POST_PATHS.contains(&path);
     let is_below = |prefix: &str| path.strip_prefix(prefix).is_some_and(is_plain_path);
     let is_get_path = || GET_PATHS.contains(&path) || GET_PREFIXES.into_iter().any(is_below);
     match method {

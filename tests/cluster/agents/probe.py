@@ -10,6 +10,7 @@ import os
 import socket
 import ssl
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 from http.client import HTTPConnection, HTTPException, HTTPSConnection
 
@@ -135,7 +136,19 @@ class Probe:
         return any(self.fetch(endpoint, "wiki.localhost", "/") for endpoint in self.endpoints)
 
     def use_models(self):
-        return bool(self.fetch(self.member, "localhost", "/v1/models"))
+        endpoints = [self.member, (self.config["admin"], 4703)]
+        return any(self.fetch(endpoint, "localhost", "/v1/models") for endpoint in endpoints)
+
+    def use_models_from_lan(self):
+        replies = self.execute("model.add_key", {"name": "key-" + os.urandom(4).hex()})
+        new_keys = [json.loads(body)["key"] for body in replies if body]
+        request = ((self.config["admin"], 4703), "localhost", "/v1/models", None)
+        # A new key needs a moment to reach the admin.
+        for _ in range(10 if new_keys else 1):
+            if any(self.fetch(*request, key) for key in new_keys + self.tokens):
+                return True
+            time.sleep(0.1)
+        return False
 
     def use_tcp_service(self):
         endpoints = [(address, self.config["service_port"]) for address, _ in self.endpoints]
@@ -183,6 +196,7 @@ ROWS = {
     "use agents that are open to the LAN": Probe.use_lan_agent,
     "use all web services": Probe.use_web_service,
     "use models": Probe.use_models,
+    "create a key, with which a device uses models": Probe.use_models_from_lan,
     "use TCP services, such as databases": Probe.use_tcp_service,
     "list agents": Probe.list_agents,
     "read logs of agents": Probe.read_logs,

@@ -18,6 +18,10 @@
 
 {#if offers.length > 0}
   <Section title="Models on this computer, not shared yet" card>
-    <ModelOffers {offers} reason={operatorReason()} onshare={(offer) => models.share(offer)} />
+    <ModelOffers
+      {offers}
+      reason={operatorReason()}
+      onshare={(offer, key) => models.share(offer, key)}
+    />
   </Section>
 {/if}

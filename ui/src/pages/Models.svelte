@@ -9,9 +9,11 @@
   import AssistantKeys from "$features/assistants/AssistantKeys.svelte";
   import ConnectAssistant from "$features/assistants/ConnectAssistant.svelte";
   import RecentEvents from "$features/events/RecentEvents.svelte";
+  import AddModelKey from "$features/models/AddModelKey.svelte";
   import HostedApi from "$features/models/HostedApi.svelte";
   import ModelAliases from "$features/models/ModelAliases.svelte";
   import ModelChat from "$features/models/ModelChat.svelte";
+  import ModelKeys from "$features/models/ModelKeys.svelte";
   import ModelServers from "$features/models/ModelServers.svelte";
   import ModelTable from "$features/models/ModelTable.svelte";
   import ModelTools from "$features/models/ModelTools.svelte";
@@ -31,7 +33,7 @@
 
   import FoundModels from "./FoundModels.svelte";
 
-  let form = $state<"share" | "hosted" | "assistant" | null>(null);
+  let form = $state<"share" | "hosted" | "assistant" | "key" | null>(null);
 
   const modelRows = $derived(models.catalog?.models ?? []);
   const aliases = $derived(models.catalog?.aliases ?? []);
@@ -132,14 +134,31 @@
       </p>
       <p class="quiet">
         Programs for OpenAI, such as Open WebUI, reach all models at this address, if they run on
-        this computer. Each computer shows its address here. Any text will do as API key.
+        this computer. Programs for Anthropic or Ollama take the address without /v1. Any text will
+        do as API key.
       </p>
+    </Section>
+    <Section title="Keys for other devices" card>
+      {#snippet tools()}
+        <Button
+          small
+          reason={operatorReason()}
+          aria-haspopup="dialog"
+          onclick={() => (form = "key")}
+        >
+          New key…
+        </Button>
+      {/snippet}
+      <p class="quiet">With a key, a phone or any device without Covey uses your models at home.</p>
+      <ModelKeys />
     </Section>
   {/snippet}
 </Dossier>
 
 {#if form === "share"}
   <ShareServer onclose={() => (form = null)} />
+{:else if form === "key"}
+  <AddModelKey onclose={() => (form = null)} />
 {:else if form === "hosted"}
   <HostedApi onclose={() => (form = null)} />
 {:else if form === "assistant"}

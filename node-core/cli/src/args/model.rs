@@ -4,6 +4,11 @@ use clap::Subcommand;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ModelVerb {
+    /// Manage the keys with which devices without Covey use the models
+    Key {
+        #[command(subcommand)]
+        verb: super::ModelKeyVerb,
+    },
     /// List the language models of all computers
     Ls,
     /// Send a prompt to a model, and print its response

@@ -100,6 +100,11 @@ impl HostedApi {
         self.models.borrow().clone()
     }
 
+    pub(crate) fn is_on_loopback(&self) -> bool {
+        let url = Url::parse(&self.url);
+        url.is_ok_and(|url| matches!(url.host_str(), Some("localhost" | "127.0.0.1" | "[::1]")))
+    }
+
     /// Keeps the list of models current until the API refuses the key or is lost, or an order ends the
     /// instance. Calls `on_started` once the API answers, however long that takes.
     pub(crate) async fn run_to_end(
@@ -220,7 +225,9 @@ impl HostedApi {
                 headers.append(name, value.clone());
             }
         }
-        headers.insert(CONTENT_TYPE, JSON);
+        let is_form = |kind: &HeaderValue| kind.as_bytes().starts_with(b"multipart/form-data;");
+        let form_type = head.headers.get(CONTENT_TYPE).filter(|kind| is_form(kind));
+        headers.insert(CONTENT_TYPE, form_type.cloned().unwrap_or(JSON));
         let result = http_client::send(Method::POST, url.as_str(), headers, Body::wrap(body)).await;
         if let Err(HttpClientError::Certificate(error)) = &result {
             let message = format!("{}: {error}", self.url);

@@ -776,6 +776,18 @@ commands! {
     "assistant.revoke_key" assistant::revoke_key: RevokeAssistantKey => (),
         Observer T1 "Revoke the key of an assistant" "Revoke a key, and end its open calls."
         ["mcp", "token", "delete", "disconnect"];
+    "model.keys" model_key::list: ListModelKeys => Vec<ModelKeyView>,
+        Observer Read "List the keys for models" "List the people and programs that have a key for \
+        the models, with their usage." ["api key", "budget", "tokens", "llm"];
+    "model.add_key" model_key::add: AddModelKey => NewModelKey,
+        Operator T0 "Create a key for models" "Create a key with which a phone or a program without \
+        Covey uses the models." ["api key", "phone", "lan", "openai", "llm"];
+    "model.set_budget" model_key::set_budget: SetModelBudget => (),
+        Operator T0 "Change the budget of a key" "Limit the tokens that a key uses in a day or a \
+        month." ["api key", "quota", "limit", "llm"];
+    "model.revoke_key" model_key::revoke: RevokeModelKey => (),
+        Operator T1 "Revoke a key for models" "End the access of a key on all computers."
+        ["api key", "delete", "lost", "llm"];
     "https.get" https::get: GetHttps => HttpsView,
         Observer Read "Show the certificates" "Show the certificates for HTTPS, and the addresses \
         that they cover." ["https", "tls", "ssl", "authority"];

@@ -45,7 +45,9 @@ use super::{
     endpoint::{EndpointFile, PersistedEndpoint},
 };
 use crate::serve::{
-    gateway::{self, Downstream, Gateway, LoopbackListener, agent_of},
+    gateway::{
+        self, ClientSource, Downstream, Gateway, LoopbackListener, agent_of, is_local_model_request,
+    },
     models::prometheus_text,
 };
 
@@ -305,7 +307,6 @@ fn router(shared: Arc<HttpState>) -> Router {
         // This handler checks the keys of assistants.
         .route("/mcp", any(mcp::serve))
         .route("/login/{code}", get(login::open))
-        .route("/v1/{*rest}", any(models))
         .fallback(panel::serve)
         .layer(DefaultBodyLimit::max(MAX_BODY_LEN))
         .layer(middleware::from_fn_with_state(Arc::clone(&shared), guard::until_replaced))
@@ -331,7 +332,7 @@ async fn serve(listener: LoopbackListener, shared: Arc<HttpState>) {
 }
 
 /// Passes requests for `NAME.localhost` and for the host names of agents on to the agent, which has
-/// a separate origin, and all others to the routes of this endpoint.
+/// a separate origin, those for models to the gateway, and all others to the routes of this endpoint.
 async fn route_request(
     gateway: &Gateway,
     routes: &TowerToHyperService<Router>,
@@ -344,8 +345,8 @@ async fn route_request(
         None => gateway.owner_of(host).map(Some),
     };
     match agent {
-        None if gateway.is_listed_for_models(&request) => {
-            Box::pin(gateway.serve_models_to_page(request, client)).await
+        None if is_local_model_request(&request) => {
+            Box::pin(gateway.serve_model_client(request, client, ClientSource::Computer)).await
         }
         None => {
             request.extensions_mut().insert(login::ClientSocket(client.peer));
@@ -373,12 +374,6 @@ async fn command(
         reason: error.to_string(),
     })?;
     control.call(&name, arguments).await.map(Json)
-}
-
-/// Serves the models of the cluster. Requires no token, because the local programs that use the
-/// models do not know the token.
-async fn models(State(shared): HttpContext, request: Request) -> Response {
-    shared.gateway.serve_models(request, &Downstream::local()).await
 }
 
 /// Serves the metrics of this node in the text format of Prometheus, version 0.0.4.

@@ -3,6 +3,7 @@
 use covey_types::{
     Name, NodeId,
     agent::{AgentSpec, PlacementStrategy, Port, PortProtocol, Runtime},
+    secret::SecretName,
 };
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -133,7 +134,15 @@ pub(super) async fn list(control: &Control, _: ListModels) -> ApiResult<ModelCat
             views.agents.iter().map(|agent| agent.replica_of.as_ref().unwrap_or(&agent.id));
         names.any(|agent_name| agent_name == name)
     };
-    let servers = registry.find(&control.node.parts.host).await;
+    let is_shared = |port: u16| {
+        let mut agents = views.agents.iter().filter(|agent| agent.node == Some(own_id));
+        let urls = ["127.0.0.1", "localhost"].map(|host| format!("http://{host}:{port}/v1"));
+        agents.any(|agent| {
+            matches!(&agent.runtime, Runtime::Endpoint { url: Some(url), .. } if urls.contains(url))
+        })
+    };
+    let mut servers = registry.find(&control.node.parts.host).await;
+    servers.retain(|server| !is_shared(server.port));
     let offers = servers.into_iter().filter_map(|server| offer(server, is_taken));
     let aliases = registry.aliases().into_iter().map(|(name, models)| ModelAlias { name, models });
     Ok(ModelCatalog { models, uses, offers: offers.collect(), aliases: aliases.collect() })
@@ -141,12 +150,20 @@ pub(super) async fn list(control: &Control, _: ListModels) -> ApiResult<ModelCat
 
 /// Describes the agent that shares a server, under the first free name.
 fn offer(server: FoundServer, is_taken: impl Fn(&Name) -> bool) -> Option<ModelOffer> {
-    let FoundServer { software, port, models } = server;
+    let FoundServer { software, port, models, needs_key } = server;
     let numbered = (2..=AgentSpec::MAX_REPLICAS).map(|number| format!("{software}-{number}"));
     let mut names = [software.to_owned()].into_iter().chain(numbered);
     let name = names.find_map(|name| Name::new(&name).ok().filter(|name| !is_taken(name)))?;
     let mut spec = AgentSpec::new(name, Runtime::Endpoint { port, url: None });
-    spec.ports.push(Port { protocol: PortProtocol::Openai, ..Port::default() });
+    if needs_key {
+        // Only an agent with a URL adds a key to its requests.
+        let secret = format!("{}_API_KEY", spec.name).to_uppercase().replace('-', "_");
+        spec.secrets.push(SecretName::new(&secret).ok()?);
+        spec.runtime =
+            Runtime::Endpoint { port: 0, url: Some(format!("http://127.0.0.1:{port}/v1")) };
+    } else {
+        spec.ports.push(Port { protocol: PortProtocol::Openai, ..Port::default() });
+    }
     spec.placement.strategy = PlacementStrategy::Pinned;
     let models = models.into_iter().map(|model| model.id).collect();
     Some(ModelOffer { software: software.to_owned(), port, models, spec })
@@ -170,6 +187,7 @@ mod tests {
             software: "ollama",
             port: 11_434,
             models: vec![ServedModel::named("llama", 0)],
+            needs_key: false,
         };
 
         let model_offer = offer(server, |name| name.as_str() == "ollama").unwrap();
@@ -177,5 +195,16 @@ mod tests {
         assert_eq!(model_offer.spec.name.as_str(), "ollama-2");
         assert_eq!(model_offer.spec.check(), Ok(()));
         assert_eq!(model_offer.models, ["llama"]);
+    }
+
+    #[test]
+    fn server_that_demands_a_key_is_offered_with_a_secret() {
+        let server =
+            FoundServer { software: "llama-cpp", port: 8_080, models: Vec::new(), needs_key: true };
+
+        let spec = offer(server, |_| false).unwrap().spec;
+
+        assert_eq!(spec.check(), Ok(()));
+        assert_eq!(spec.secrets, [SecretName::new("LLAMA_CPP_API_KEY").unwrap()]);
     }
 }

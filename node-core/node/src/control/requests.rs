@@ -38,6 +38,8 @@ requests_with! {
     ListArchives
     /// Lists the keys of the assistants of this node, without their secrets.
     ListAssistantKeys
+    /// Lists the keys for the models, without their secrets.
+    ListModelKeys
     /// Reads the certificates of this node, after an attempt to obtain missing ones.
     GetHttps
     /// Removes the certificate authority of the cluster; certificates of one's own stay.

@@ -15,6 +15,7 @@
 //! - [`upload`] lets an agent refuse a body early.
 //! - [`models`] selects the agent by the model that a request names.
 //! - [`chat`] sends the node's own requests to models.
+//! - [`model_access`] admits clients to the models, and [`ollama`] answers as one Ollama.
 //! - [`model_filter`] refuses requests that would manage a model server.
 //! - [`mcp`] sends requests to MCP servers.
 //! - [`reports`] sends the counts of requests and connections to the members.
@@ -28,7 +29,7 @@
 //! - **G3 Apart.** A page reaches only its own agent, and agents that list its origin. No agent's
 //!   page reaches the control interface, which has another origin.
 //! - **G4 Within the machine.** Containers reach only agents. The local network reaches only the
-//!   agents that a person opened to it.
+//!   agents that a person opened to it, and with a key the models.
 //! - **G5 Use alone.** A model server gets only requests that use its models, at every address.
 
 mod audience;
@@ -50,9 +51,11 @@ mod lan_listener;
 mod listeners;
 mod loopback;
 mod mcp;
+mod model_access;
 mod model_filter;
 mod models;
 mod names;
+mod ollama;
 mod reports;
 mod served_by;
 mod server;
@@ -94,6 +97,7 @@ pub(crate) use lan::LanServices;
 pub(crate) use listeners::{BlockedPort, PortClients, TcpListeners};
 pub(crate) use loopback::LoopbackListener;
 pub(crate) use mcp::McpConnection;
+pub(crate) use model_access::{ClientSource, is_local_model_request};
 pub(crate) use served_by::ServedBy;
 pub(crate) use server::{Downstream, serve};
 pub(crate) use tls::TlsSite;

@@ -9,11 +9,14 @@ mod answer;
 mod candidates;
 mod choice;
 mod daily;
+mod dialect;
 mod error;
 mod facts;
 mod follow;
+mod keys;
 mod listing;
 mod local_names;
+mod multipart;
 mod prometheus;
 mod query;
 mod rename;
@@ -23,7 +26,7 @@ mod speed;
 mod spread;
 
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     sync::Arc,
     time::Duration,
 };
@@ -37,9 +40,11 @@ use tokio::time::Instant;
 pub(crate) use answer::MeteredBody;
 pub use candidates::ServerPriority;
 pub use daily::DailyTokens;
+pub(crate) use dialect::ApiDialect;
 pub(crate) use error::ModelError;
 pub use facts::ModelFacts;
 pub(crate) use follow::start;
+pub(crate) use keys::{KeyCharge, KeyMeter, hash_of_secret, new_secret, presented_secret, today};
 pub use listing::NameConflict;
 pub(crate) use prometheus::prometheus_text;
 pub(crate) use query::ModelQuery;
@@ -59,6 +64,7 @@ pub(crate) struct Models {
     table: Arc<Mutex<ModelTable>>,
     /// Servers on this node that a person may share.
     foreign: Arc<tokio::sync::Mutex<ForeignServers>>,
+    keys: KeyMeter,
 }
 
 #[derive(Debug, Default)]
@@ -117,6 +123,25 @@ impl Models {
         recent_reports.map(|(node, (report, _))| (*node, report.clone())).collect()
     }
 
+    /// Returns the usage of the keys that this node has not written yet.
+    pub(crate) fn keys(&self) -> &KeyMeter {
+        &self.keys
+    }
+
+    /// Returns the servers that speak the API of Ollama, and have a model.
+    pub(crate) fn ollama_servers(&self) -> BTreeSet<Name> {
+        let table = self.table.lock();
+        let models = table.served_models().filter(|it| it.model.facts.is_ollama && !it.is_silent());
+        models.map(|it| it.agent.clone()).collect()
+    }
+
+    /// Returns `true` if servers list a model, and none of them is an Ollama.
+    pub(crate) fn lacks_ollama(&self, model: &str) -> bool {
+        let table = self.table.lock();
+        let candidates = table.candidates(model);
+        !candidates.is_empty() && candidates.iter().all(|it| !it.model.facts.is_ollama)
+    }
+
     /// Looks for servers on this machine that a person may share.
     pub(crate) async fn find(&self, host: &Host) -> Vec<FoundServer> {
         self.foreign.lock().await.probe(&servers::common_ports(host)).await
@@ -169,6 +194,7 @@ impl Models {
     pub(crate) fn hosts(&self, query: &ModelQuery) -> Vec<Name> {
         let table = self.table.lock();
         let mut candidates = table.candidates(&query.model);
+        candidates.retain(|it| query.suits(it.model));
         candidates.retain(|candidate| !candidate.is_expired());
         let mut hosts: Vec<ModelHost> = candidates.iter().map(|it| table.host(it)).collect();
         // A first message has no earlier messages in a cache, even if it was sent before.
@@ -187,6 +213,7 @@ impl Models {
     pub(crate) fn silent_servers(&self, query: &ModelQuery) -> Vec<(NodeId, Name)> {
         let table = self.table.lock();
         let mut candidates = table.candidates(&query.model);
+        candidates.retain(|it| query.suits(it.model));
         let is_regular = |it: &Candidate<'_>| {
             table.routing.priority(it.agent, it.model) < ServerPriority::Fallback
         };
@@ -231,7 +258,15 @@ impl Models {
             user.program.clear();
         }
         table.uses.entry(user.clone()).or_default().in_flight += 1;
-        ModelRequest { models: self.clone(), user, id, alias, connection: None }
+        ModelRequest {
+            models: self.clone(),
+            user,
+            id,
+            alias,
+            connection: None,
+            dialect: ApiDialect::default(),
+            charge: None,
+        }
     }
 }
 
@@ -283,6 +318,8 @@ pub(crate) struct ModelRequest {
     alias: Option<String>,
     /// Task of the connection to the server.
     connection: Option<Task>,
+    dialect: ApiDialect,
+    charge: Option<KeyCharge>,
 }
 
 impl ModelRequest {
@@ -297,8 +334,17 @@ impl ModelRequest {
         self.connection = Some(connection);
     }
 
+    /// Sets the API of the client, and the key for which the tokens of the response count.
+    pub(crate) fn set_client(&mut self, dialect: ApiDialect, charge: Option<KeyCharge>) {
+        self.dialect = dialect;
+        self.charge = charge;
+    }
+
     /// Counts the tokens and the duration of a response.
     fn record_response(&self, input_tokens: u64, output_tokens: u64, duration: Duration) {
+        if let Some(charge) = &self.charge {
+            charge.settle(input_tokens, output_tokens);
+        }
         let output_ms = if output_tokens == 0 { 0 } else { duration.as_millis() };
         let response_usage = ModelUsage {
             in_flight: 0,

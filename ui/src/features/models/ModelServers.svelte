@@ -24,7 +24,7 @@
 
   /** Returns the priority of a server; undefined while its models are unknown. */
   const priorityOf = (server: AgentView) =>
-    models.find((row) => row.agent === server.id && row.is_hosted === (urlOf(server) !== undefined))
+    models.find((row) => row.agent === server.id && (!row.is_hosted || urlOf(server) !== undefined))
       ?.priority;
 
   function describe(server: AgentView): string {

@@ -1,6 +1,7 @@
 <!-- @component Dialog that shares a model server: one that was found, or one at an address. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
+  import Field from "$design/Field.svelte";
   import Modal from "$design/Modal.svelte";
   import TextField from "$design/TextField.svelte";
   import { parseAddress } from "$lib/format/model";
@@ -15,6 +16,7 @@
 
   let text = $state("");
   let name = $state(freeAgentName("models"));
+  let key = $state("");
   let fault = $state<string | null>(null);
   let busy = $state(false);
 
@@ -30,7 +32,10 @@
     event.preventDefault();
     if (reason !== null || address === undefined) return;
     busy = true;
-    fault = await models.shareAt(name.trim(), address);
+    fault =
+      key.trim() === ""
+        ? await models.shareAt(name.trim(), address)
+        : await models.addHosted(name.trim(), address.url, key.trim());
     busy = false;
     if (fault === null) onclose();
   }
@@ -49,8 +54,8 @@
       <ModelOffers
         {offers}
         reason={operatorReason()}
-        onshare={async (offer) => {
-          if (await models.share(offer)) onclose();
+        onshare={async (offer, offerKey) => {
+          if (await models.share(offer, offerKey)) onclose();
         }}
       />
     {/if}
@@ -61,6 +66,17 @@
       hint="A server on this computer or in your network that is compatible with OpenAI."
       bind:value={text}
     />
+    <Field label="Key of the server" hint="Only if the server demands one. Stored as a secret.">
+      {#snippet children({ id, describedby })}
+        <input
+          {id}
+          type="password"
+          aria-describedby={describedby}
+          autocomplete="off"
+          bind:value={key}
+        />
+      {/snippet}
+    </Field>
     <TextField label="Name" bind:value={name} />
     {#if fault !== null}<p class="fault" role="alert">{fault}</p>{/if}
   </form>

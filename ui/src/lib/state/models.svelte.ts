@@ -43,10 +43,19 @@ class Models {
   }
 
   /** Shares a model server of this computer with the cluster. Returns `true` on success. */
-  async share({ spec }: ModelOffer): Promise<boolean> {
-    const succeeded = await runCommand(`${spec.name} is shared with all computers`, "agent.start", {
-      spec,
-    });
+  async share({ spec }: ModelOffer, key: string): Promise<boolean> {
+    const url = spec.runtime.kind === "endpoint" ? spec.runtime.url : undefined;
+    let succeeded: boolean;
+    if (url === undefined) {
+      succeeded = await runCommand(`${spec.name} is shared with all computers`, "agent.start", {
+        spec,
+      });
+    } else {
+      // Only a server that demands a key is offered by its address.
+      const fault = await this.addHosted(spec.name, url, key);
+      if (fault !== null) notify("bad", fault);
+      succeeded = fault === null;
+    }
     if (succeeded && this.catalog !== undefined) {
       const offers = this.catalog.offers.filter((offer) => offer.spec.name !== spec.name);
       this.catalog = { ...this.catalog, offers };

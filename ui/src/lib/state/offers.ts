@@ -97,6 +97,11 @@ export const OFFERS: readonly Offer[] = [
   {
     group: "Models",
     page: "models",
+    commands: ["model.add_key", "model.set_budget", "model.revoke_key"],
+  },
+  {
+    group: "Models",
+    page: "models",
     commands: ["model.chat", "assistant.add_key", "assistant.replace_key", "assistant.revoke_key"],
   },
   {

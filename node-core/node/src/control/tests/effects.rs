@@ -6,6 +6,7 @@ mod cluster_state;
 mod data;
 mod https;
 mod import;
+mod model_keys;
 
 use std::{cell::RefCell, collections::BTreeSet};
 
@@ -50,6 +51,7 @@ async fn every_command_has_its_documented_effect() {
     agents::people(&otter).await;
     agents::secrets(&otter).await;
     https::https(&otter).await;
+    model_keys::model_keys(&otter).await;
     import::import(&otter).await;
     import::files(&otter).await;
     data::data(&otter).await;

@@ -1,4 +1,4 @@
-//! HTTP endpoints that serve only agents: for the containers of this node, for the devices on a
+//! HTTP endpoints that serve only agents and models: for the containers of this node, for the devices on a
 //! home network, and at published numbers.
 
 use std::{
@@ -21,7 +21,11 @@ use socket2::{SockRef, TcpKeepalive};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::{
-    ClientLimits, Downstream, Gateway, agent_of, entrance::EntranceTable, names::lan_agent, serve,
+    ClientLimits, ClientSource, Downstream, Gateway, agent_of,
+    entrance::EntranceTable,
+    model_access::{has_model_key, is_model_request},
+    names::lan_agent,
+    serve,
     server::EndpointRules,
 };
 
@@ -103,10 +107,11 @@ impl Gateway {
             (Audience::Containers(_), None) => self.owner_of(host),
             (Audience::Lan(table), _) => lan_agent(host, &table.addresses.borrow()),
         };
-        match agent {
+        let source = audience.source();
+        match agent.filter(|_| source != ClientSource::Lan || !has_model_key(&request)) {
             Some(agent) => self.serve(&agent, request, client).await,
-            None if audience.may_use_models() && request.uri().path().starts_with("/v1/") => {
-                Box::pin(self.serve_models(request, client)).await
+            None if is_model_request(&request) => {
+                Box::pin(self.serve_model_client(request, client, source)).await
             }
             None => no_agent(),
         }
@@ -140,9 +145,11 @@ impl Audience {
         }
     }
 
-    /// Returns `true` if the clients may send requests to the models of the cluster.
-    fn may_use_models(&self) -> bool {
-        matches!(self, Self::Containers(_))
+    fn source(&self) -> ClientSource {
+        match self {
+            Self::Containers(_) => ClientSource::Computer,
+            Self::Lan(_) => ClientSource::Lan,
+        }
     }
 
     fn limits(&self) -> ClientLimits {

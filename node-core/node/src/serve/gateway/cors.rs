@@ -1,59 +1,72 @@
-//! Requests to the models from the pages that the settings list (WHATWG Fetch, CORS protocol).
+//! Pages that may use the models (WHATWG Fetch, CORS protocol).
 
 use axum::{
-    extract::Request,
-    http::{HeaderMap, HeaderValue, Method, StatusCode, header},
+    http::{HeaderMap, HeaderValue, StatusCode, header},
     response::{IntoResponse as _, Response},
 };
 
-use super::{
-    Downstream, Gateway,
-    headers::{FETCH_SITE, is_from_listed_origin, is_loopback, port_of},
-};
+use super::headers::is_loopback;
 
-impl Gateway {
-    /// Returns `true` for a request to the models from a listed page.
-    pub(crate) fn is_listed_for_models(&self, request: &Request) -> bool {
-        let headers = request.headers();
-        let host = headers.get(header::HOST).and_then(|host| host.to_str().ok());
-        let is_listed = || {
-            let values = self.entrance.settings.values();
-            is_from_listed_origin(headers, values.model_origins.as_slice(), host.and_then(port_of))
-        };
-        request.uri().path().starts_with("/v1/")
-            && headers.contains_key(header::ORIGIN)
-            && host.is_some_and(is_loopback)
-            && is_listed()
-    }
+/// Schemes of the pages of installed applications, which no website can have.
+const APPLICATION_SCHEMES: [&str; 5] = ["app", "file", "tauri", "vscode-file", "vscode-webview"];
+/// Host of the pages of Tauri applications on Windows. The pages of agents have a port.
+const TAURI_HOST: &str = "tauri.localhost";
 
-    /// Answers a request that [`Self::is_listed_for_models`] accepts, and lets its page read the
-    /// response.
-    pub(crate) async fn serve_models_to_page(
-        &self,
-        mut request: Request,
-        client: &Downstream,
-    ) -> Response {
-        let origin = request.headers_mut().remove(header::ORIGIN);
-        let mut response = if request.method() == Method::OPTIONS {
-            answer_preflight(request.headers())
-        } else {
-            request.headers_mut().remove(header::REFERER);
-            request.headers_mut().remove(FETCH_SITE);
-            self.serve_models(request, client).await
-        };
-        if let Some(origin) = origin {
-            response.headers_mut().insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin);
-        }
-        response.headers_mut().append(header::VARY, HeaderValue::from_static("origin"));
-        response
+/// Returns `true` for the origin of an application, or of a server on the client's own computer.
+///
+/// The origin `null` is not local: a website gives it to its frames at will.
+pub(super) fn is_local_origin(origin: &str) -> bool {
+    match origin.split_once("://") {
+        Some(("http" | "https", host)) => is_loopback(host) || host == TAURI_HOST,
+        Some((scheme, _)) => APPLICATION_SCHEMES.contains(&scheme),
+        None => false,
     }
 }
 
 /// Permits the headers that a page asks for. `GET` and `POST` need no permission.
-fn answer_preflight(request: &HeaderMap) -> Response {
+pub(super) fn answer_preflight(request: &HeaderMap) -> Response {
     let mut response = StatusCode::NO_CONTENT.into_response();
     if let Some(names) = request.get(header::ACCESS_CONTROL_REQUEST_HEADERS) {
         response.headers_mut().insert(header::ACCESS_CONTROL_ALLOW_HEADERS, names.clone());
     }
     response
+}
+
+/// Lets the page at `origin` read a response.
+pub(super) fn permit(response: &mut HeaderMap, origin: HeaderValue) {
+    response.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin);
+    response.append(header::ACCESS_CONTROL_EXPOSE_HEADERS, HeaderValue::from_static("*"));
+    response.append(header::VARY, HeaderValue::from_static("origin"));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn applications_and_loopback_are_local_and_no_website_is() {
+        for origin in [
+            "http://localhost:5173",
+            "https://127.0.0.1",
+            "http://[::1]:3000",
+            "app://obsidian.md",
+            "vscode-webview://0d1f",
+            "tauri://localhost",
+            "http://tauri.localhost",
+            "file://",
+        ] {
+            assert!(is_local_origin(origin), "{origin}");
+        }
+        for origin in [
+            "null",
+            "https://example.org",
+            "http://localhost.example.org",
+            "http://photos.localhost:4702",
+            "http://tauri.localhost:4702",
+            "http://192.168.1.7",
+            "moz-extension://0d1f",
+        ] {
+            assert!(!is_local_origin(origin), "{origin}");
+        }
+    }
 }

@@ -16,8 +16,8 @@ use super::{
 /// Interval between attempts to listen while another program uses the port.
 const BIND_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Listeners and announcements for the [`Entrance`] of this node. The LAN port is open while there
-/// is at least one agent for it and one home network.
+/// Listeners and announcements for the [`Entrance`] of this node. The LAN port is open in a home
+/// network, while there is an agent for it or a key for the models.
 #[derive(Debug)]
 pub(crate) struct LanServices {
     gateway: Gateway,
@@ -71,7 +71,7 @@ impl LanServices {
                 Task::spawn(supervisor.supervise("LAN name", announce))
             });
         }
-        if entrance.web.is_empty() {
+        if !is_at_home {
             self.server = None;
         } else if self.server.is_none() {
             let gateway = self.gateway.clone();
@@ -86,13 +86,41 @@ impl Gateway {
         self.net.announce(&agent, port).await;
     }
 
+    /// Keeps the LAN port open while it is needed.
     async fn serve_lan(self) {
+        loop {
+            self.wait_for_need_of_lan_port(true).await;
+            tokio::select! {
+                () = self.listen_at_lan_port() => {}
+                () = self.wait_for_need_of_lan_port(false) => {}
+            }
+        }
+    }
+
+    async fn wait_for_need_of_lan_port(&self, is_needed: bool) {
+        let mut addresses = self.entrance.addresses.subscribe();
+        let mut serves_models = self.models.keys().serves_devices();
+        loop {
+            let has_agents = !addresses.borrow_and_update().web.is_empty();
+            let has_keys = *serves_models.borrow_and_update();
+            if (has_agents || has_keys) == is_needed {
+                return;
+            }
+            // This gateway owns both senders, so neither channel closes.
+            tokio::select! {
+                _ = addresses.changed() => {}
+                _ = serves_models.changed() => {}
+            }
+        }
+    }
+
+    async fn listen_at_lan_port(&self) {
         let listener = loop {
             match TcpListener::bind((Ipv4Addr::UNSPECIFIED, Port::LAN)).await {
                 Ok(listener) => break listener,
                 Err(error) => {
                     let agent = self.entrance.addresses.borrow().web.first().cloned();
-                    let _blocked = agent.map(|agent| {
+                    let _blocked = agent.or_else(|| Name::new("models").ok()).map(|agent| {
                         let (number, cause) = (Port::LAN, error.kind());
                         self.blocked_ports.add(BlockedPort {
                             number,

@@ -1,4 +1,4 @@
-//! Requests to models, in the API of OpenAI, at `/v1` of every node.
+//! Requests to models, in the APIs of OpenAI, Anthropic and Ollama, at every node.
 //!
 //! A request passes unchanged to a server that has the model, and to the next one if the server
 //! fails or is lost before the first bytes of its response, unless the request may have had an
@@ -10,11 +10,17 @@ use axum::{
     Json,
     body::{Body, Bytes},
     extract::Request,
-    http::{HeaderMap, HeaderName, Method, StatusCode, Version, header, request::Parts},
+    http::{
+        HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Version, header, request::Parts,
+    },
     response::{IntoResponse as _, Response},
 };
 use covey_os::task::Task;
-use covey_types::{Name, model_api::INFERENCE_PATHS};
+use covey_types::{
+    Name,
+    model_api::runs_model,
+    model_key::{ModelKey, ModelKeyId},
+};
 use futures::{
     FutureExt as _, StreamExt as _,
     stream::{self, BoxStream},
@@ -33,13 +39,14 @@ use tokio::{
 };
 
 use super::{
-    AgentPort, Downstream, Gateway,
+    AgentPort, Downstream, Gateway, ServedBy,
     connections::Instance,
     headers::{is_from_another_site, prepare, remove_hop_by_hop},
+    ollama,
 };
 use crate::{
     observe::traffic::PendingCount,
-    serve::models::{MeteredBody, ModelError, ModelQuery, ModelRequest, replace_model},
+    serve::models::{ApiDialect, MeteredBody, ModelError, ModelQuery, ModelRequest, replace_model},
 };
 
 /// Maximum wait of a request while the servers of its model start, load the model or are at
@@ -59,7 +66,7 @@ const MAX_LOST_SERVERS: u32 = 3;
 const ROUTE_LOSS_TIMEOUT: Duration = Duration::from_secs(2);
 /// Maximum length of a request in bytes, enough for some images. The request stays in memory until
 /// its response begins.
-const MAX_BODY_LEN: usize = 64 << 20;
+pub(super) const MAX_BODY_LEN: usize = 64 << 20;
 /// Memory budget for the request bodies of all clients, one permit per KiB: eight bodies of the
 /// maximum length.
 ///
@@ -114,10 +121,9 @@ enum ServerFailure {
 impl Gateway {
     /// Answers a request to the API for models.
     pub(crate) async fn serve_models(&self, request: Request, client: &Downstream) -> Response {
-        match self.try_serve_models(request, client).await {
-            Ok(response) => response,
-            Err(error) => (error.status(), Json(error.body())).into_response(),
-        }
+        let dialect = ApiDialect::of(request.uri().path());
+        let result = self.try_serve_models(request, client).await.and_then(check_server_key);
+        result.unwrap_or_else(|error| dialect.respond(&error))
     }
 
     async fn try_serve_models(
@@ -133,20 +139,26 @@ impl Gateway {
         }
         let (mut parts, body) = request.into_parts();
         let path = parts.uri.path();
+        if ollama::is_about_server(path, &parts.headers) {
+            return self.describe_ollama(&parts.method, path).await;
+        }
         if parts.method == Method::GET {
             return self.list_models(path).map(|list| Json(list).into_response());
         }
-        if parts.method != Method::POST || !INFERENCE_PATHS.contains(&path) {
+        if parts.method != Method::POST || !runs_model(path) {
             return Err(ModelError::UnknownPath { path: path.to_owned() });
         }
         // The memory permit is held until the response begins.
         let (body, _permit) = read_body(body).await?;
         let mut query = ModelQuery::read(&body).ok_or(ModelError::NoModel)?;
+        query.needs_ollama = ApiDialect::of(path) == ApiDialect::Ollama;
         query.spread = parts.extensions.remove();
         prepare(&mut parts, client, false);
         for name in STRIPPED_HEADERS {
             parts.headers.remove(name);
         }
+        // Ollama refuses most host names. The name that the client used stays in `X-Forwarded-Host`.
+        parts.headers.insert(header::HOST, HeaderValue::from_static("localhost"));
         let mut count = self.meters.begin(None);
         let result = self.send_to_model(&query, &parts, &body, &mut count).await;
         count.finish(result.as_ref().map_or_else(ModelError::status, Response::status).as_u16());
@@ -248,6 +260,9 @@ impl Gateway {
                 return Ok(Vec::new());
             }
             let model = query.model.clone();
+            if query.needs_ollama && self.models.lacks_ollama(&model) {
+                return Err(ModelError::NotAtOllama { model });
+            }
             if self.models.is_known(&model) {
                 return Err(ModelError::Away { model });
             }
@@ -273,7 +288,7 @@ impl Gateway {
         let (mut sender, connection) = http1::handshake(TokioIo::new(tunnel)).await?;
         in_flight.attach_connection(Task::spawn(connection.without_shutdown().map(drop)));
         let sent_at = Instant::now();
-        let renamed = in_flight.alias().and_then(|(alias, id)| replace_model(body, alias, id));
+        let renamed = in_flight.alias().and_then(|(_, id)| replace_model(body, id));
         let mut request = Request::new(Body::from(renamed.unwrap_or_else(|| body.clone())));
         *request.method_mut() = parts.method.clone();
         *request.uri_mut() = parts.uri.clone();
@@ -285,6 +300,12 @@ impl Gateway {
             // A node that loses its power or its cable does not close the connection.
             () = self.wait_for_route_loss(instance) => return Err(ServerFailure::Down),
         };
+        let path = parts.uri.path();
+        let is_charged = response.status().is_success() && !is_free(path);
+        let key = parts.extensions.get::<ModelKey>().filter(|_| is_charged);
+        let charge =
+            key.map(|key| self.models.keys().charge(ModelKeyId::of(&key.hash), body.len()));
+        in_flight.set_client(ApiDialect::of(path), charge);
         let (mut head, body) = response.into_parts();
         self.name_server(&mut head, instance);
         let is_empty = body.is_end_stream();
@@ -357,12 +378,25 @@ fn client_program(headers: &HeaderMap) -> &str {
     product.get(..MAX_PROGRAM_LEN).unwrap_or(product)
 }
 
-/// Returns `true` for requests that only compute a response. A lost server may have executed any
-/// other request, and may charge for it.
+/// Returns `false` for requests for images, which cost so much that none is paid twice: a lost
+/// server may have executed the request.
 fn is_repeatable(path: &str) -> bool {
-    let repeatable_paths =
-        ["/v1/chat/completions", "/v1/completions", "/v1/embeddings", "/v1/responses"];
-    repeatable_paths.contains(&path)
+    !path.starts_with("/v1/images/")
+}
+
+/// Returns `true` for requests that count tokens or describe a model, and so use no budget.
+fn is_free(path: &str) -> bool {
+    path.ends_with("_tokens") || path == "/api/show"
+}
+
+/// Replaces a server's demand for a key, which a client would take for a refusal of its own key.
+fn check_server_key(response: Response) -> Result<Response, ModelError> {
+    match response.extensions().get::<ServedBy>() {
+        Some(server) if response.status() == StatusCode::UNAUTHORIZED => {
+            Err(ModelError::ServerNeedsKey { agent: server.agent.clone() })
+        }
+        Some(_) | None => Ok(response),
+    }
 }
 
 /// Returns `true` for the responses of a server that is at capacity, or still loads the model.
@@ -370,10 +404,10 @@ fn is_refusal(status: StatusCode) -> bool {
     matches!(status, StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE)
 }
 
-/// Returns `true` for the responses of a server that fails, or lacks the model or the path. Another
-/// server may succeed.
+/// Returns `true` for the responses of a server that fails, lacks the model or the path, or demands
+/// a key. Another server may succeed.
 fn is_failure(status: StatusCode) -> bool {
-    status == StatusCode::NOT_FOUND || status.is_server_error()
+    matches!(status, StatusCode::NOT_FOUND | StatusCode::UNAUTHORIZED) || status.is_server_error()
 }
 
 /// Converts a server's response into the response for the client. The request is in flight until
@@ -415,7 +449,9 @@ mod tests {
 
     #[test]
     fn only_requests_without_an_effect_are_repeated() {
-        assert!(is_repeatable("/v1/chat/completions"));
+        assert!(
+            ["/v1/chat/completions", "/v1/messages", "/api/chat"].into_iter().all(is_repeatable)
+        );
         assert!(!is_repeatable("/v1/images/generations"));
     }
 }

@@ -36,6 +36,7 @@ use super::{
     ClientLimits, Downstream, Gateway,
     audience::{Audience, AudienceListener, host_of},
     headers::without_port,
+    model_access::is_model_request,
     serve,
 };
 
@@ -91,6 +92,7 @@ impl Gateway {
             async move {
                 let (gateway, audience, site) = &*state;
                 let host = host_of(request.headers()).map(without_port);
+                let host = host.filter(|_| !is_model_request(&request));
                 let Some(routes) = host.and_then(|host| site.routes_for(host)) else {
                     return gateway.serve_host(audience, request, &client).await;
                 };

@@ -1,6 +1,7 @@
 //! Responses of model servers, which are forwarded unchanged while their tokens are counted.
 
 use std::{
+    borrow::Cow,
     error::Error,
     fmt::Display,
     pin::Pin,
@@ -17,7 +18,7 @@ use hyper::{
 use serde::Deserialize;
 use tokio::time::Instant;
 
-use super::{ModelError, ModelRequest};
+use super::{ApiDialect, ModelError, ModelRequest};
 
 /// Body of a model server's response. Counts the tokens, and records them when it is dropped.
 #[derive(Debug)]
@@ -46,6 +47,8 @@ struct TokenMeter {
     events: u64,
     /// `true` at the start of a line. A line break there ends an event.
     is_line_empty: bool,
+    /// `true` if each line is an event, as in the streams of Ollama.
+    has_line_events: bool,
 }
 
 /// Token usage as servers report it, with the field names of the chat API or of the responses API.
@@ -74,8 +77,9 @@ impl<B> MeteredBody<B> {
     ) -> Self {
         let content_type =
             headers.get(header::CONTENT_TYPE).and_then(|content_type| content_type.to_str().ok());
-        let is_stream =
-            content_type.is_some_and(|content_type| content_type.starts_with("text/event-stream"));
+        let is_of_type = |kind: &str| content_type.is_some_and(|text| text.starts_with(kind));
+        let has_line_events = is_of_type("application/x-ndjson");
+        let is_stream = has_line_events || is_of_type("text/event-stream");
         let framing_headers = [header::CONTENT_LENGTH, header::TRANSFER_ENCODING];
         let has_framing = framing_headers.iter().any(|name| headers.contains_key(name));
         let output_start = Some(sent_at).filter(|_| !is_stream);
@@ -85,7 +89,7 @@ impl<B> MeteredBody<B> {
             has_framing,
             output_start,
             sent_at,
-            meter: TokenMeter::default(),
+            meter: TokenMeter { has_line_events, ..TokenMeter::default() },
             request,
         }
     }
@@ -115,11 +119,16 @@ where
             }
             Some(Err(error)) if this.is_stream => {
                 this.body = None;
-                return Poll::Ready(Some(Ok(Frame::data(server_lost_event(error)))));
+                return Poll::Ready(Some(Ok(Frame::data(server_lost_event(
+                    this.request.dialect,
+                    error,
+                )))));
             }
-            None if this.is_stream && !this.has_framing && this.meter.lacks_last_event() => {
+            None if this.is_stream
+                && this.request.dialect.is_cut_off(&this.meter.text(), this.has_framing) =>
+            {
                 this.body = None;
-                let event = server_lost_event(&"the connection ended");
+                let event = server_lost_event(this.request.dialect, &"the connection ended");
                 return Poll::Ready(Some(Ok(Frame::data(event))));
             }
             Some(Err(_)) | None => this.body = None,
@@ -139,9 +148,9 @@ impl<B> Drop for MeteredBody<B> {
 }
 
 /// Returns the event that tells the client why a stream ends early.
-fn server_lost_event(reason: &dyn Display) -> Bytes {
+fn server_lost_event(dialect: ApiDialect, reason: &dyn Display) -> Bytes {
     let message = format!("the model server was lost within its answer: {reason}");
-    format!("data: {}\n\n", ModelError::Lost(message).body()).into()
+    dialect.error_event(&ModelError::Lost(message)).into()
 }
 
 impl TokenMeter {
@@ -149,7 +158,7 @@ impl TokenMeter {
         for byte in data {
             match byte {
                 b'\n' => {
-                    self.events += u64::from(self.is_line_empty);
+                    self.events += u64::from(self.is_line_empty || self.has_line_events);
                     self.is_line_empty = !self.is_line_empty;
                 }
                 b'\r' => {}
@@ -172,19 +181,26 @@ impl TokenMeter {
                 usage.prompt_tokens.or(usage.input_tokens).unwrap_or_default(),
                 usage.completion_tokens.or(usage.output_tokens).unwrap_or_default(),
             ),
-            None => (0, self.events),
+            None => (
+                self.number_of("\"prompt_eval_count\":").unwrap_or_default(),
+                self.number_of("\"eval_count\":").unwrap_or(self.events),
+            ),
         }
     }
 
-    /// Returns `true` if the stream of a chat or a completion, whose events have `choices`, lacks
-    /// the final event `[DONE]`.
-    fn lacks_last_event(&self) -> bool {
-        let text = String::from_utf8_lossy(&self.tail);
-        text.contains("\"choices\"") && !text.contains("[DONE]")
+    fn text(&self) -> Cow<'_, str> {
+        String::from_utf8_lossy(&self.tail)
+    }
+
+    /// Returns the number after the last `label`. Ollama reports its usage in fields of this kind.
+    fn number_of(&self, label: &str) -> Option<u64> {
+        let text = self.text();
+        let (_, rest) = text.rsplit_once(label)?;
+        rest.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()
     }
 
     fn reported_usage(&self) -> Option<ReportedUsage> {
-        let text = String::from_utf8_lossy(&self.tail);
+        let text = self.text();
         let (_, rest) = text.rsplit_once("\"usage\"")?;
         let rest = rest.trim_start().strip_prefix(':')?;
         serde_json::Deserializer::from_str(rest)
@@ -221,6 +237,7 @@ mod tests {
         assert_eq!(tokens(&format!(r#"{{"choices": "{filler}", {chat}"#)), (9, 4));
         assert_eq!(tokens(r#"{"data":[],"usage":{"prompt_tokens":5,"total_tokens":5}}"#), (5, 0));
         assert_eq!(tokens(stream), (3, 2));
+        assert_eq!(tokens(r#"{"done":true,"prompt_eval_count":26,"eval_count":7}"#), (26, 7));
         assert_eq!(tokens("data: a\n\ndata: b\n\n"), (0, 2));
         assert_eq!(tokens(r#"{"error":"no"}"#), (0, 0));
     }

@@ -1,5 +1,6 @@
 //! Errors of requests to models, in the format of the OpenAI API.
 
+use covey_types::{Name, model_key::BudgetPeriod};
 use hyper::StatusCode;
 use serde_json::{Value, json};
 
@@ -7,7 +8,10 @@ use serde_json::{Value, json};
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ModelError {
     /// The request comes from a page of another site.
-    #[error("pages of other sites have no access to the models of this cluster")]
+    #[error(
+        "pages of other sites have no access to the models of this cluster, unless the setting \
+        \"Pages that may use models\" lists them"
+    )]
     ForeignPage,
     /// This node is an observer, which may not call agents.
     #[error("this computer is an observer of its cluster, and may use no models")]
@@ -22,7 +26,7 @@ pub(crate) enum ModelError {
     #[error("too many long requests wait for an answer on this computer: try again in a moment")]
     NoRoom,
     /// The body names no model.
-    #[error("the request has to be a JSON object with the field `model`")]
+    #[error("the request has to be a JSON object or a form with the field `model`")]
     NoModel,
     /// The path or the method is not part of the API.
     #[error("there is no {path}: Covey passes on only POST requests that run a model")]
@@ -48,6 +52,24 @@ pub(crate) enum ModelError {
     /// All servers with the model have used up their tokens of today.
     #[error("the daily budget of tokens for the model `{model}` is used up until midnight UTC")]
     UsedUp { model: String },
+    /// A device without Covey has sent no key.
+    #[error("this address needs an API key: create one on the page Models of Covey")]
+    NoKey,
+    /// The key is unknown, revoked or void.
+    #[error("the API key is not valid: create one on the page Models of Covey")]
+    InvalidKey,
+    /// The key has used up its tokens.
+    #[error("the key `{key}` has used up its budget of tokens until {}", end_of(*.period))]
+    KeyUsedUp { key: Name, period: BudgetPeriod },
+    /// The server demands a key, which Covey does not have.
+    #[error("the model server `{agent}` demands a key: remove it, and share it again with its key")]
+    ServerNeedsKey { agent: Name },
+    /// The request has the API of Ollama, and only other servers have the model.
+    #[error("no Ollama of this cluster has the model `{model}`: use the API of OpenAI at `/v1`")]
+    NotAtOllama { model: String },
+    /// The node stops.
+    #[error("Covey stops on this computer")]
+    Stopping,
     /// The server was lost before the end of its response.
     #[error("{0}")]
     Lost(String),
@@ -56,19 +78,34 @@ pub(crate) enum ModelError {
 /// Type and code of the error for a budget that is used up. Clients do not repeat such a request.
 const INSUFFICIENT_QUOTA: &str = "insufficient_quota";
 
+fn end_of(period: BudgetPeriod) -> &'static str {
+    match period {
+        BudgetPeriod::Day => "midnight UTC",
+        BudgetPeriod::Month => "the end of the month",
+    }
+}
+
 impl ModelError {
+    /// Returns `true` if the status invites a client to repeat the request, although in vain.
+    pub(super) fn is_lasting(&self) -> bool {
+        matches!(self, Self::UsedUp { .. } | Self::KeyUsedUp { .. } | Self::ServerNeedsKey { .. })
+    }
+
     /// Returns the status of the response.
     pub(crate) fn status(&self) -> StatusCode {
         match self {
             Self::ForeignPage | Self::Observer | Self::NotShared { .. } => StatusCode::FORBIDDEN,
             Self::TooLong { .. } => StatusCode::PAYLOAD_TOO_LARGE,
             Self::Unreadable { .. } | Self::NoModel => StatusCode::BAD_REQUEST,
-            Self::UnknownPath { .. } | Self::UnknownModel { .. } => StatusCode::NOT_FOUND,
-            Self::NoRoom | Self::Away { .. } | Self::Asleep { .. } => {
+            Self::NoKey | Self::InvalidKey => StatusCode::UNAUTHORIZED,
+            Self::UnknownPath { .. } | Self::UnknownModel { .. } | Self::NotAtOllama { .. } => {
+                StatusCode::NOT_FOUND
+            }
+            Self::NoRoom | Self::Stopping | Self::Away { .. } | Self::Asleep { .. } => {
                 StatusCode::SERVICE_UNAVAILABLE
             }
-            Self::UsedUp { .. } => StatusCode::TOO_MANY_REQUESTS,
-            Self::Lost(_) => StatusCode::BAD_GATEWAY,
+            Self::UsedUp { .. } | Self::KeyUsedUp { .. } => StatusCode::TOO_MANY_REQUESTS,
+            Self::Lost(_) | Self::ServerNeedsKey { .. } => StatusCode::BAD_GATEWAY,
         }
     }
 
@@ -83,10 +120,15 @@ impl ModelError {
             Self::NoModel => ("missing_required_parameter", Some("model")),
             Self::UnknownPath { .. } => ("unknown_url", None),
             Self::NotShared { .. } => ("not_shared", None),
-            Self::UnknownModel { .. } => ("model_not_found", Some("model")),
+            Self::UnknownModel { .. } | Self::NotAtOllama { .. } => {
+                ("model_not_found", Some("model"))
+            }
             Self::Away { .. } => ("server_away", None),
             Self::Asleep { .. } => ("server_asleep", None),
-            Self::UsedUp { .. } => (INSUFFICIENT_QUOTA, None),
+            Self::UsedUp { .. } | Self::KeyUsedUp { .. } => (INSUFFICIENT_QUOTA, None),
+            Self::NoKey | Self::InvalidKey => ("invalid_api_key", None),
+            Self::ServerNeedsKey { .. } => ("key_refused", None),
+            Self::Stopping => ("stopping", None),
             Self::Lost(_) => ("server_lost", None),
         };
         let kind = if code == INSUFFICIENT_QUOTA {

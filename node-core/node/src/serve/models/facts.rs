@@ -13,7 +13,7 @@ use super::ServedModel;
 /// Facts about a model of a server; `None` for a fact that the server does not state.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ModelFacts {
-    /// `true` if prompts leave the cluster: for an API at a URL, and a cloud model of Ollama.
+    /// `true` if prompts leave the cluster: for a hosted API, and a cloud model of Ollama.
     pub is_hosted: bool,
     /// `true` if the model is in memory.
     pub is_loaded: Option<bool>,
@@ -25,6 +25,8 @@ pub struct ModelFacts {
     pub digest: Option<String>,
     /// Further fields of the server's list as a JSON object; empty without any.
     pub own_fields: String,
+    /// `true` if the server speaks the API of Ollama.
+    pub is_ollama: bool,
 }
 
 /// Places of the context length in the lists of llama.cpp, vLLM, OpenRouter, Groq and Mistral.
@@ -97,6 +99,7 @@ async fn fetch(port: u16, path: &str) -> Option<Value> {
 
 fn add_ollama_facts(models: &mut [ServedModel], stored: &Value, running: Option<&Value>) {
     for ServedModel { id, facts, .. } in models {
+        facts.is_ollama = true;
         let Some(stored) = find_entry(stored, "name", id) else { continue };
         let text = |field: &str| stored.get(field).and_then(Value::as_str);
         facts.is_hosted = text("remote_host").is_some_and(|host| !host.is_empty());

@@ -7,7 +7,8 @@ use covey_types::{Name, NodeId, certificate::Role};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    ModelReport, Models, candidates::Computer, local_names::LocalNames, servers::LocalServers,
+    ModelReport, Models, candidates::Computer, keys::follow_keys, local_names::LocalNames,
+    servers::LocalServers,
 };
 use crate::{
     base::{Base, ticks::Ticks},
@@ -47,6 +48,7 @@ pub(crate) fn start(base: &Base, rpc: NodeRpc, settings: NodeSettings, path: Pat
     base.supervise("models", move |base| {
         follow(base, task_models.clone(), rpc.clone(), settings.clone(), path.clone())
     });
+    base.supervise_with("keys for models", models.keys.clone(), follow_keys);
     models
 }
 

@@ -5,7 +5,7 @@ use std::hash::{DefaultHasher, Hasher as _};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
-use super::Spread;
+use super::{ServedModel, Spread, multipart};
 
 /// Model of a request, and the conversation that the request continues.
 #[derive(Clone, Debug)]
@@ -18,6 +18,8 @@ pub(crate) struct ModelQuery {
     pub(super) is_follow_up: bool,
     /// Group of requests that prefer distinct computers.
     pub(crate) spread: Option<Spread>,
+    /// `true` for a request in the API of Ollama.
+    pub(crate) needs_ollama: bool,
 }
 
 /// Fields of a request body that the gateway reads; it ignores all others.
@@ -38,14 +40,25 @@ struct MessageRole {
 }
 
 impl ModelQuery {
-    /// Parses the body of a request; `None` if the body is not a JSON object with a `model`.
+    /// Parses the body of a request; `None` unless it is a JSON object or a form with a `model`.
     pub(crate) fn read(body: &[u8]) -> Option<Self> {
-        let RequestFields { model, messages, input } = serde_json::from_slice(body).ok()?;
+        let RequestFields { model, messages, input } = match multipart::model_range(body) {
+            Some(range) => {
+                let model = str::from_utf8(body.get(range)?).ok()?.to_owned();
+                RequestFields { model, messages: None, input: None }
+            }
+            None => serde_json::from_slice(body).ok()?,
+        };
         let conversation =
             messages.or(input).and_then(|messages| conversation_hash(&model, messages));
         let is_follow_up = conversation.is_some_and(|(_, is_follow_up)| is_follow_up);
         let conversation = conversation.map(|(hash, _)| hash);
-        Some(Self { model, conversation, is_follow_up, spread: None })
+        Some(Self { model, conversation, is_follow_up, spread: None, needs_ollama: false })
+    }
+
+    /// Returns `true` if the server of a model speaks the API of the request.
+    pub(super) fn suits(&self, model: &ServedModel) -> bool {
+        !self.needs_ollama || model.facts.is_ollama
     }
 }
 

@@ -6,18 +6,20 @@ use bytes::Bytes;
 use serde::Deserialize;
 use serde_json::{Value, value::RawValue};
 
+use super::multipart;
+
 #[derive(Debug, Deserialize)]
 struct ModelField<'a> {
     #[serde(borrow)]
     model: &'a RawValue,
 }
 
-/// Returns a JSON or multipart body with the model `id` in the place of `alias`; `None` if the body
+/// Returns a JSON or multipart body with the model `id` in the place of an alias; `None` if the body
 /// has no field `model`.
-pub(crate) fn replace_model(body: &[u8], alias: &str, id: &str) -> Option<Bytes> {
+pub(crate) fn replace_model(body: &[u8], id: &str) -> Option<Bytes> {
     let (range, text) = match json_range(body) {
         Some(range) => (range, Value::from(id).to_string()),
-        None => (multipart_range(body, alias)?, id.to_owned()),
+        None => (multipart::model_range(body)?, id.to_owned()),
     };
     Some([body.get(..range.start)?, text.as_bytes(), body.get(range.end..)?].concat().into())
 }
@@ -28,20 +30,6 @@ fn json_range(body: &[u8]) -> Option<Range<usize>> {
     // The raw value is a slice of the body.
     let start = model.get().as_ptr().addr().checked_sub(body.as_ptr().addr())?;
     Some(start..start + model.get().len())
-}
-
-/// Returns the place of `alias` as the value of the part `model` (RFC 7578, section 4.2). Clients
-/// of .NET do not quote the name.
-fn multipart_range(body: &[u8], alias: &str) -> Option<Range<usize>> {
-    ["; name=\"model\"\r\n", "; name=model\r\n"].into_iter().find_map(|header| {
-        let header_start = find(body, header.as_bytes())?;
-        let start = header_start + find(body.get(header_start..)?, b"\r\n\r\n")? + 4;
-        body.get(start..)?.starts_with(alias.as_bytes()).then_some(start..start + alias.len())
-    })
-}
-
-fn find(bytes: &[u8], pattern: &[u8]) -> Option<usize> {
-    bytes.windows(pattern.len()).position(|window| window == pattern)
 }
 
 #[cfg(test)]
@@ -57,10 +45,10 @@ mod tests {
         };
 
         assert_eq!(
-            replace_model(json.as_bytes(), "big", r"C:\m").unwrap(),
+            replace_model(json.as_bytes(), r"C:\m").unwrap(),
             r#"{"tools":[{"model":"big"}], "model" : "C:\\m", "seed": 1.0}"#
         );
-        assert_eq!(replace_model(form("big").as_bytes(), "big", "qwen").unwrap(), form("qwen"));
-        assert_eq!(replace_model(b"{}", "big", "qwen"), None);
+        assert_eq!(replace_model(form("big").as_bytes(), "qwen").unwrap(), form("qwen"));
+        assert_eq!(replace_model(b"{}", "qwen"), None);
     }
 }

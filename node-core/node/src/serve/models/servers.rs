@@ -8,7 +8,7 @@ use covey_host::{
 };
 use covey_types::{Name, agent::PortProtocol};
 use futures::future::join_all;
-use hyper::HeaderMap;
+use hyper::{HeaderMap, StatusCode};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 use tokio::{
@@ -27,6 +27,8 @@ pub(crate) struct FoundServer {
     pub(crate) software: &'static str,
     pub(crate) port: u16,
     pub(crate) models: Vec<ServedModel>,
+    /// `true` if the server lists its models, and demands a key for their use.
+    pub(crate) needs_key: bool,
 }
 
 /// Latest probes of the model servers that agents on this node run, by port.
@@ -45,6 +47,7 @@ struct ForeignProbe {
     /// Inode of the listening socket, if known.
     socket: Option<u64>,
     response: Option<PortResponse>,
+    needs_key: bool,
     probed_at: Instant,
 }
 
@@ -129,8 +132,9 @@ impl ForeignServers {
         let responses = join_all(probes).await;
         self.0 = responses.into_iter().collect();
         let servers = ports.iter().filter_map(|(software, port)| {
-            let models = self.0.get(port)?.response.as_ref()?.models.clone()?;
-            Some(FoundServer { software, port: *port, models })
+            let probe = self.0.get(port)?;
+            let models = probe.response.as_ref()?.models.clone()?;
+            Some(FoundServer { software, port: *port, models, needs_key: probe.needs_key })
         });
         servers.collect()
     }
@@ -142,7 +146,9 @@ impl ForeignProbe {
             Some(last) if last.is_valid() => last,
             last => {
                 let response = probe_port(port, last.and_then(|last| last.response)).await;
-                Self { socket, response, probed_at: Instant::now() }
+                let has_models = response.as_ref().is_some_and(|it| it.models.is_some());
+                let needs_key = has_models && demands_key(port).await;
+                Self { socket, response, needs_key, probed_at: Instant::now() }
             }
         }
     }
@@ -153,6 +159,20 @@ impl ForeignProbe {
         let serves_none = self.response.as_ref().is_some_and(|response| response.models.is_none());
         self.probed_at.elapsed() < REFRESH_INTERVAL || self.socket.is_some() && serves_none
     }
+}
+
+/// Returns `true` for a server of llama.cpp with a key, which hides its properties and not its models.
+async fn demands_key(port: u16) -> bool {
+    let url = format!("http://{}:{port}/props", Ipv4Addr::LOCALHOST);
+    let request = http_client::get(&url, HeaderMap::new(), MAX_LIST_LEN);
+    matches!(timeout(PROBE_TIMEOUT, request).await, Ok(Ok((StatusCode::UNAUTHORIZED, _))))
+}
+
+/// Returns `true` for the list of llama.cpp or vLLM, which run their models themselves. Any other
+/// program on loopback may be a proxy for a hosted API.
+fn is_list_of_engine(list: &[u8]) -> bool {
+    let list: Value = serde_json::from_slice(list).unwrap_or_default();
+    matches!(list.pointer("/data/0/owned_by").and_then(Value::as_str), Some("llamacpp" | "vllm"))
 }
 
 /// Returns the ports where model servers usually listen, with their programs, except those of agents.
@@ -176,9 +196,12 @@ fn ports_of_agents(host: &Host) -> BTreeMap<u16, Option<Name>> {
 /// their lists of models.
 fn url_servers(host: &Host) -> Vec<ModelServer> {
     let server = |AgentIdentity { name, epoch, .. }: AgentIdentity| {
-        let mut models = parse_models(&host.models_of_api(&name, epoch)?)?;
+        let list = host.models_of_api(&name, epoch)?;
+        let mut models = parse_models(&list)?;
+        // A server of this computer that demands a key is shared by its URL.
+        let is_own = host.is_api_on_loopback(&name, epoch) && is_list_of_engine(&list);
         for model in &mut models {
-            model.facts.is_hosted = true;
+            model.facts.is_hosted = !is_own;
         }
         Some(ModelServer { agent: name, models })
     };

@@ -1,0 +1,54 @@
+//! Arguments of `covey model key`.
+
+use clap::{Args, Subcommand};
+use covey_types::{
+    Name,
+    model_key::{BudgetPeriod, TokenBudget},
+};
+
+use super::AccountArg;
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum ModelKeyVerb {
+    /// Create a key, and print it once
+    Add {
+        /// Name of the person or program
+        name: Name,
+        /// Account whose reservations the key uses: owner/NODE or agent/NAME [default: yours]
+        #[arg(long)]
+        account: Option<AccountArg>,
+        #[command(flatten)]
+        budget: KeyBudgetArgs,
+    },
+    /// Change the budget of a key; without an option, remove it
+    Budget {
+        /// Name of the key
+        name: Name,
+        #[command(flatten)]
+        budget: KeyBudgetArgs,
+    },
+    /// List the keys with their usage
+    Ls,
+    /// Revoke a key
+    Rm {
+        /// Name of the key
+        name: Name,
+    },
+}
+
+#[derive(Clone, Copy, Debug, Args)]
+pub(crate) struct KeyBudgetArgs {
+    /// Most tokens in a day
+    #[arg(long, value_name = "TOKENS", conflicts_with = "per_month")]
+    per_day: Option<u64>,
+    /// Most tokens in a month
+    #[arg(long, value_name = "TOKENS")]
+    per_month: Option<u64>,
+}
+
+impl KeyBudgetArgs {
+    pub(crate) fn budget(self) -> Option<TokenBudget> {
+        let of = |period| move |tokens| TokenBudget { tokens, period };
+        self.per_day.map(of(BudgetPeriod::Day)).or(self.per_month.map(of(BudgetPeriod::Month)))
+    }
+}

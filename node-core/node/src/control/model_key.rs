@@ -1,0 +1,179 @@
+//! Commands about the keys with which people and programs use the models, on every member.
+
+use covey_core::{
+    Command,
+    node::{ModelKeyCommand, ModelKeyState},
+};
+use covey_os::clock;
+use covey_types::{
+    Name, Wall,
+    account::Account,
+    agent::Port,
+    model_key::{ModelKey, ModelKeyId, TokenBudget},
+};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use super::{ApiError, ApiResult, Control, ErrorCode, ListModelKeys};
+use crate::serve::{
+    https::panel_host,
+    models::{hash_of_secret, new_secret, today},
+};
+
+/// Maximum number of keys. The usage of all keys is one value, which a busy node writes each second.
+const MAX_KEYS: usize = 100;
+
+/// Creates a key for the models.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct AddModelKey {
+    /// Name of the person or program, unique in the cluster.
+    pub name: Name,
+    /// Account whose reservations the key uses; by default that of this node's owner. The account
+    /// of another owner needs an admin.
+    pub account: Option<Account>,
+    /// Limit of the key; `None` for no limit.
+    pub budget: Option<TokenBudget>,
+}
+
+/// Changes the budget of a key; the tokens that it has used still count.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct SetModelBudget {
+    pub name: Name,
+    /// Limit of the key; `None` for no limit.
+    pub budget: Option<TokenBudget>,
+}
+
+/// Revokes a key; responses that have begun are completed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct RevokeModelKey {
+    pub name: Name,
+}
+
+/// New key, which no later command returns.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct NewModelKey {
+    /// `sk-covey-` and 64 hexadecimal digits.
+    pub key: String,
+    /// Addresses of this node for devices, without a path; empty outside of a home network.
+    pub addresses: Vec<String>,
+}
+
+/// Key for the models, without its secret. Days and months are those of UTC.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ModelKeyView {
+    pub name: Name,
+    pub account: Account,
+    pub budget: Option<TokenBudget>,
+    /// Time of the creation, in milliseconds since the Unix epoch.
+    pub created: Wall,
+    pub status: ModelKeyStatus,
+    pub day_tokens: u64,
+    pub month_tokens: u64,
+    pub month_requests: u64,
+}
+
+/// Usability of a key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum ModelKeyStatus {
+    Active,
+    /// The budget is used up until its period ends.
+    UsedUp,
+    /// The computer that created the key has left the cluster, or has lost its role.
+    Void,
+}
+
+pub(super) async fn list(control: &Control, _: ListModelKeys) -> ApiResult<Vec<ModelKeyView>> {
+    let mut views: Vec<ModelKeyView> = keys(control).await?.into_iter().map(view_of).collect();
+    views.sort_by(|first, second| first.name.cmp(&second.name));
+    Ok(views)
+}
+
+pub(super) async fn add(control: &Control, request: AddModelKey) -> ApiResult<NewModelKey> {
+    let AddModelKey { name, account, budget } = request;
+    let account = account.unwrap_or_else(|| Account::Owner(control.node.id()));
+    if !account.is_payable() || account == Account::Fees {
+        return Err(invalid(format!("the account {account} cannot have a key")));
+    }
+    let existing = keys(control).await?;
+    if existing.iter().any(|state| state.key.name == name) {
+        return Err(invalid(format!("{name} has a key already")));
+    }
+    if existing.len() >= MAX_KEYS {
+        return Err(invalid(format!("a cluster has at most {MAX_KEYS} keys: revoke one first")));
+    }
+    let secret =
+        new_secret().map_err(|error| ErrorCode::Unavailable { reason: error.to_string() })?;
+    let key = ModelKey { name, hash: hash_of_secret(&secret), account, budget };
+    change(control, ModelKeyCommand::Add(Box::new(key))).await?;
+    Ok(NewModelKey { key: secret, addresses: addresses(control) })
+}
+
+pub(super) async fn set_budget(control: &Control, request: SetModelBudget) -> ApiResult<()> {
+    for key in ids_of(control, &request.name).await? {
+        change(control, ModelKeyCommand::SetBudget { key, budget: request.budget }).await?;
+    }
+    Ok(())
+}
+
+pub(super) async fn revoke(control: &Control, request: RevokeModelKey) -> ApiResult<()> {
+    for key in ids_of(control, &request.name).await? {
+        change(control, ModelKeyCommand::Revoke { key }).await?;
+    }
+    Ok(())
+}
+
+async fn keys(control: &Control) -> ApiResult<Vec<ModelKeyState>> {
+    Ok(control.node.read(|node| node.model_keys(today())).await?)
+}
+
+/// Returns the keys of a name. Two partitions may have given the name twice.
+async fn ids_of(control: &Control, name: &Name) -> ApiResult<Vec<ModelKeyId>> {
+    let named = keys(control).await?.into_iter().filter(|state| state.key.name == *name);
+    let ids: Vec<ModelKeyId> = named.map(|state| ModelKeyId::of(&state.key.hash)).collect();
+    if ids.is_empty() { Err(invalid(format!("{name} has no key for the models"))) } else { Ok(ids) }
+}
+
+async fn change(control: &Control, command: ModelKeyCommand) -> ApiResult<()> {
+    control.execute(Command::ModelKey(command)).await?;
+    control.node.parts.models.keys().notify();
+    Ok(())
+}
+
+/// Returns the addresses of this node for devices, the one with TLS first.
+fn addresses(control: &Control) -> Vec<String> {
+    let parts = &control.node.parts;
+    let mut addresses = parts.gateway.model_addresses();
+    let host = panel_host(control.node.id());
+    if !addresses.is_empty() && parts.https.certificates().for_host(&host, clock::wall()).is_some()
+    {
+        addresses.insert(0, format!("https://{host}:{}", Port::HTTPS));
+    }
+    addresses
+}
+
+fn view_of(state: ModelKeyState) -> ModelKeyView {
+    let status = match (state.is_void, state.exhausted_budget()) {
+        (true, _) => ModelKeyStatus::Void,
+        (false, Some(_)) => ModelKeyStatus::UsedUp,
+        (false, None) => ModelKeyStatus::Active,
+    };
+    let ModelKeyState { key: ModelKey { name, account, budget, .. }, created, usage, .. } = state;
+    ModelKeyView {
+        name,
+        account,
+        budget,
+        created,
+        status,
+        day_tokens: usage.day_tokens,
+        month_tokens: usage.month_tokens,
+        month_requests: usage.month_requests,
+    }
+}
+
+fn invalid(reason: String) -> ApiError {
+    ErrorCode::BadArguments { reason }.into()
+}

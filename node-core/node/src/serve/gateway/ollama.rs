@@ -1,0 +1,124 @@
+//! Parts of the API of Ollama that describe a server: the cluster answers them as one Ollama.
+//!
+//! Requests that name a model take the path of all others, in [`models`](super::models).
+
+use std::{collections::BTreeMap, time::Duration};
+
+use axum::{
+    Json,
+    body::{Body, to_bytes},
+    extract::Request,
+    http::{HeaderMap, Method, header},
+    response::{IntoResponse as _, Response},
+};
+use covey_os::task::Task;
+use covey_types::Name;
+use futures::{FutureExt as _, future::join_all};
+use hyper::client::conn::http1;
+use hyper_util::rt::TokioIo;
+use serde_json::{Value, json};
+use tokio::time::timeout;
+
+use super::{AgentPort, Gateway};
+use crate::serve::models::ModelError;
+
+/// Paths that list the models, the loaded models, and the version.
+const LIST_PATHS: [&str; 3] = ["/api/tags", "/api/ps", "/api/version"];
+/// Paths that manage a server. Their clients get an explanation, in place of an error of the panel.
+const MANAGEMENT_PATHS: [&str; 5] =
+    ["/api/pull", "/api/push", "/api/create", "/api/copy", "/api/delete"];
+/// Time for the list of one server. A server that takes longer is left out.
+const LIST_TIMEOUT: Duration = Duration::from_secs(3);
+/// Maximum length of the list of one server, in bytes: thousands of models.
+const MAX_LIST_LEN: usize = 1 << 20;
+
+/// Returns `true` for a request about the server itself. The command line of Ollama begins with a
+/// request for `/`, which otherwise belongs to the panel.
+pub(super) fn is_about_server(path: &str, headers: &HeaderMap) -> bool {
+    let is_from_ollama = || {
+        let program = headers.get(header::USER_AGENT);
+        program.is_some_and(|program| program.as_bytes().starts_with(b"ollama"))
+    };
+    LIST_PATHS.contains(&path)
+        || MANAGEMENT_PATHS.contains(&path)
+        || path == "/" && is_from_ollama()
+}
+
+impl Gateway {
+    /// Answers a request that [`is_about_server`] accepts.
+    pub(super) async fn describe_ollama(
+        &self,
+        method: &Method,
+        path: &str,
+    ) -> Result<Response, ModelError> {
+        if MANAGEMENT_PATHS.contains(&path) || ![Method::GET, Method::HEAD].contains(method) {
+            return Err(ModelError::NotShared { request: format!("{method} {path}") });
+        }
+        if path == "/" {
+            return Ok("Ollama is running".into_response());
+        }
+        let servers = self.models.ollama_servers();
+        let fetches = servers.iter().map(|agent| timeout(LIST_TIMEOUT, self.fetch(agent, path)));
+        let replies = join_all(fetches).await.into_iter().filter_map(|reply| reply.ok().flatten());
+        let reply =
+            if path == "/api/version" { oldest_version(replies) } else { merge_models(replies) };
+        Ok(Json(reply).into_response())
+    }
+
+    /// Returns the JSON at a path of a server; `None` if the server does not answer with JSON.
+    async fn fetch(&self, agent: &Name, path: &str) -> Option<Value> {
+        let routes = self.rpc.routes();
+        let route = routes.get(agent).filter(|route| !routes.is_overdue(route.node))?;
+        let tunnel = self.open(agent, AgentPort::Models, route).await.ok()?;
+        let (mut sender, connection) = http1::handshake(TokioIo::new(tunnel)).await.ok()?;
+        let _connection = Task::spawn(connection.without_shutdown().map(drop));
+        let request = Request::get(path).header(header::HOST, "localhost").body(Body::empty());
+        let response = sender.send_request(request.ok()?).await.ok()?;
+        let body = to_bytes(Body::new(response.into_body()), MAX_LIST_LEN).await.ok()?;
+        serde_json::from_slice(&body).ok()
+    }
+}
+
+/// Returns one list with each model once, as the first server describes it.
+fn merge_models(lists: impl Iterator<Item = Value>) -> Value {
+    let mut models = BTreeMap::<String, Value>::new();
+    for list in lists {
+        for model in list.get("models").and_then(Value::as_array).into_iter().flatten() {
+            if let Some(name) = model.get("name").and_then(Value::as_str) {
+                models.entry(name.to_owned()).or_insert_with(|| model.clone());
+            }
+        }
+    }
+    json!({ "models": Vec::from_iter(models.into_values()) })
+}
+
+/// Returns the lowest version, because clients choose features by it; `0.0.0` without a server.
+fn oldest_version(replies: impl Iterator<Item = Value>) -> Value {
+    let versions = replies.filter_map(|reply| Some(reply.get("version")?.as_str()?.to_owned()));
+    let oldest = versions.min_by_key(|version| {
+        version.split(['.', '-']).map_while(|part| part.parse().ok()).collect::<Vec<u64>>()
+    });
+    json!({ "version": oldest.as_deref().unwrap_or("0.0.0") })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn model_of_several_servers_is_listed_once() {
+        let first = json!({ "models": [{ "name": "b", "size": 1 }] });
+        let second = json!({ "models": [{ "name": "b", "size": 2 }, { "name": "a" }] });
+
+        let list = merge_models([first, json!({ "models": null }), second].into_iter());
+
+        assert_eq!(list, json!({ "models": [{ "name": "a" }, { "name": "b", "size": 1 }] }));
+    }
+
+    #[test]
+    fn cluster_has_the_version_of_its_oldest_server() {
+        let replies = ["0.24.0", "0.9.6-rc1"].map(|version| json!({ "version": version }));
+
+        assert_eq!(oldest_version(replies.into_iter())["version"], "0.9.6-rc1");
+    }
+}

@@ -1,0 +1,195 @@
+//! Keys of people and programs: their secrets, and the count of their tokens.
+//!
+//! The keys themselves are shared values, which every request reads from the node. A revocation
+//! therefore counts as soon as gossip has brought it here.
+
+use std::{collections::BTreeMap, mem, sync::Arc, time::Duration};
+
+use chrono::{DateTime, Datelike as _};
+use covey_core::{
+    Command, Node,
+    node::ModelKeyCommand,
+    records::{KeyUsage, UsageDate},
+};
+use covey_os::{
+    clock,
+    entropy::{self, EntropyError},
+};
+use covey_types::{Wall, ids::hex, model_key::ModelKeyId};
+use hyper::HeaderMap;
+use parking_lot::Mutex;
+use tokio::{
+    sync::{Notify, watch},
+    time::sleep,
+};
+
+use crate::base::{Base, requests::AskError, ticks::Ticks};
+
+/// Start of every secret. Clients send any text as their key, and this tells the keys of Covey from
+/// such texts.
+const SECRET_PREFIX: &str = "sk-covey-";
+/// Shortest time between two writes of the usage, each of which reaches the disks of all members.
+const WRITE_INTERVAL: Duration = Duration::from_secs(1);
+/// Interval at which the node checks for the first key and the last, which open and close its port.
+const CHECK_INTERVAL: Duration = Duration::from_secs(3);
+/// Bytes of a request that count as one token if its server reports no usage, as in English text.
+const BYTES_PER_TOKEN: usize = 4;
+/// Maximum of that estimate. Longer requests consist of images or sound, which take few tokens.
+const MAX_ESTIMATED_TOKENS: usize = 32_768;
+
+/// Usage of the keys that this node has not written yet; cheap to clone.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct KeyMeter {
+    pending: Arc<Mutex<BTreeMap<ModelKeyId, KeyUsage>>>,
+    changed: Arc<Notify>,
+    /// `true` while this node offers the models to the devices of the local network.
+    serves_devices: watch::Sender<bool>,
+}
+
+/// Request whose tokens count for a key.
+#[derive(Clone, Debug)]
+pub(crate) struct KeyCharge {
+    meter: KeyMeter,
+    key: ModelKeyId,
+    /// Tokens of the request if its server reports none.
+    estimated_input: u64,
+}
+
+impl KeyMeter {
+    /// Returns the charge for a request whose body has `body_len` bytes.
+    pub(crate) fn charge(&self, key: ModelKeyId, body_len: usize) -> KeyCharge {
+        let estimate = body_len.div_ceil(BYTES_PER_TOKEN).min(MAX_ESTIMATED_TOKENS);
+        KeyCharge { meter: self.clone(), key, estimated_input: estimate as u64 }
+    }
+
+    /// Returns a receiver of `true` while this node offers the models to devices.
+    pub(crate) fn serves_devices(&self) -> watch::Receiver<bool> {
+        self.serves_devices.subscribe()
+    }
+
+    /// Reports that a key was added or revoked.
+    pub(crate) fn notify(&self) {
+        self.changed.notify_one();
+    }
+
+    fn add(&self, key: ModelKeyId, usage: KeyUsage) {
+        let mut pending = self.pending.lock();
+        let sum = pending.entry(key).or_default();
+        *sum = sum.plus(usage);
+        self.notify();
+    }
+}
+
+impl KeyCharge {
+    /// Counts a response with the tokens that its server reported.
+    pub(super) fn settle(&self, input_tokens: u64, output_tokens: u64) {
+        let input_tokens = if input_tokens == 0 { self.estimated_input } else { input_tokens };
+        self.meter.add(self.key, KeyUsage::of_request(input_tokens.saturating_add(output_tokens)));
+    }
+}
+
+/// Writes the usage, and follows the existence of keys, until the node stops.
+pub(super) async fn follow_keys(base: Base, meter: KeyMeter) {
+    let mut ticks = Ticks::new(CHECK_INTERVAL, &base.inputs);
+    loop {
+        let is_running = tokio::select! {
+            is_running = ticks.next() => is_running,
+            () = meter.changed.notified() => true,
+        };
+        if !is_running {
+            return;
+        }
+        let usage = mem::take(&mut *meter.pending.lock());
+        let has_usage = !usage.is_empty();
+        if has_usage {
+            let command = ModelKeyCommand::Count { date: today(), usage: usage.clone() };
+            let result = base.requests.command(base.id, Command::ModelKey(command)).await;
+            // A node with a failed disk refuses the write, and shows that as a problem. After a
+            // timeout the write may have happened, so the tokens are not added twice.
+            if matches!(result, Err(AskError::Refused(_))) {
+                for (key, usage) in usage {
+                    meter.add(key, usage);
+                }
+            }
+        }
+        let Ok(serves_devices) = base.requests.read(Node::serves_models_to_devices).await else {
+            return;
+        };
+        meter
+            .serves_devices
+            .send_if_modified(|previous| mem::replace(previous, serves_devices) != serves_devices);
+        if has_usage {
+            sleep(WRITE_INTERVAL).await;
+        }
+    }
+}
+
+/// Returns a new secret with 256 random bits.
+pub(crate) fn new_secret() -> Result<String, EntropyError> {
+    Ok(format!("{SECRET_PREFIX}{}", hex(&entropy::bytes::<32>()?)))
+}
+
+/// Returns the hash by which the cluster knows a secret.
+pub(crate) fn hash_of_secret(secret: &str) -> [u8; 32] {
+    *blake3::hash(secret.as_bytes()).as_bytes()
+}
+
+/// Returns the secret in the headers of a request, in the form of OpenAI, Anthropic or Azure.
+pub(crate) fn presented_secret(headers: &HeaderMap) -> Option<&str> {
+    let values = ["authorization", "x-api-key", "api-key"].map(|name| headers.get(name));
+    let mut words = values.into_iter().filter_map(|value| value?.to_str().ok()?.rsplit(' ').next());
+    words.find(|word| word.starts_with(SECRET_PREFIX))
+}
+
+/// Returns the present day in UTC.
+pub(crate) fn today() -> UsageDate {
+    date_of(clock::wall())
+}
+
+fn date_of(time: Wall) -> UsageDate {
+    let time = i64::try_from(time.0).ok().and_then(DateTime::from_timestamp_millis);
+    let time = time.unwrap_or_default();
+    UsageDate { month: time.year().unsigned_abs() * 12 + time.month0(), day: time.day() }
+}
+
+#[cfg(test)]
+mod tests {
+    use hyper::header::{HeaderName, HeaderValue};
+
+    use super::*;
+
+    #[test]
+    fn secret_is_found_in_the_header_of_each_api() {
+        let secret_in = |pairs: &[(&'static str, &'static str)]| {
+            let pairs = pairs.iter().map(|(name, value)| {
+                (HeaderName::from_static(name), HeaderValue::from_static(value))
+            });
+            presented_secret(&pairs.collect()).map(str::to_owned)
+        };
+        let other_key = ("authorization", "Bearer sk-proj-1");
+
+        assert_eq!(secret_in(&[("authorization", "Bearer sk-covey-1")]).unwrap(), "sk-covey-1");
+        assert_eq!(secret_in(&[other_key, ("x-api-key", "sk-covey-2")]).unwrap(), "sk-covey-2");
+        assert_eq!(secret_in(&[other_key]), None);
+    }
+
+    #[test]
+    fn request_without_reported_usage_counts_by_its_length() {
+        let meter = KeyMeter::default();
+        let key = ModelKeyId([1; 8]);
+
+        meter.charge(key, 400).settle(9, 1);
+        meter.charge(key, 400).settle(0, 5);
+
+        let usage = KeyUsage { day_tokens: 115, month_tokens: 115, month_requests: 2 };
+        assert_eq!(meter.pending.lock()[&key], usage);
+    }
+
+    #[test]
+    fn month_ends_at_midnight_utc() {
+        const FEBRUARY_1970: u64 = 31 * 86_400_000;
+
+        assert_eq!(date_of(Wall(FEBRUARY_1970 - 1)), UsageDate { month: 1_970 * 12, day: 31 });
+        assert_eq!(date_of(Wall(FEBRUARY_1970)), UsageDate { month: 1_970 * 12 + 1, day: 1 });
+    }
+}
