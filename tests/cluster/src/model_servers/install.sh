@@ -3,7 +3,7 @@ set -eu
 micromamba create -q -y -p "$PWD/llama" -c conda-forge 'llama.cpp=*=cpu*'
 micromamba create -q -y -p "$PWD/ollama" -c conda-forge 'ollama=0.24.0=cpu*'
 python3 -m venv venv
-venv/bin/pip install --quiet huggingface_hub 'anthropic==2.25.*' mcp==2.4.0 ollama 'openai==3.76.*'
+venv/bin/pip install --quiet huggingface_hub 'anthropic==2.25.*' mcp==2.4.0 'ollama==0.6.*' 'openai==3.76.*'
 
 venv/bin/python - <<'PYTHON'
 import json, pathlib, shutil
