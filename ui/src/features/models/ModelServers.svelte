@@ -22,10 +22,10 @@
 
   const urlOf = ({ runtime }: AgentView) => (runtime.kind === "endpoint" ? runtime.url : undefined);
 
-  /** Returns the priority of a server; undefined while its models are unknown. */
-  const priorityOf = (server: AgentView) =>
-    models.find((row) => row.agent === server.id && (!row.is_hosted || urlOf(server) !== undefined))
-      ?.priority;
+  /** Returns a model that shows the priority of a server: a local model, if the server has any. */
+  const rowOf = ({ id }: AgentView) =>
+    models.find((row) => row.agent === id && !row.is_hosted) ??
+    models.find((row) => row.agent === id);
 
   function describe(server: AgentView): string {
     const place =
@@ -53,7 +53,7 @@
 
 <ul>
   {#each servers as server (server.id)}
-    {@const priority = priorityOf(server)}
+    {@const row = rowOf(server)}
     <li>
       <StatusMark {...STATUSES[statusOf(server)]} bare />
       <a class="clip" href={agentHref(server.id)}>{server.id}</a>
@@ -71,11 +71,11 @@
         >
       {/if}
       <p class="quiet">{describe(server)}</p>
-      {#if priority !== undefined && servers.length > 1}
+      {#if row !== undefined && servers.length > 1}
         <PrioritySelect
           server={server.id}
-          {priority}
-          hosted={urlOf(server) !== undefined}
+          priority={row.priority}
+          hosted={row.is_hosted}
           {reason}
         />
       {/if}
