@@ -99,6 +99,8 @@ mod mcp_interop;
 #[cfg(test)]
 mod messages;
 #[cfg(test)]
+mod model_routing;
+#[cfg(test)]
 mod models;
 #[cfg(test)]
 mod name_leases;
@@ -118,6 +120,8 @@ mod problems;
 mod projects;
 #[cfg(test)]
 mod questions;
+#[cfg(test)]
+mod real_clients;
 #[cfg(test)]
 mod rebuild;
 #[cfg(test)]

@@ -277,7 +277,23 @@ step(
       ]);
       assert.deepEqual(await findSeriousFaults(kitchen.page), []);
 
+      await chat.getByText(/^hosted on /u).waitFor();
+
       const servers = page.getByRole("region", { name: "Servers and APIs" });
+      await servers.getByLabel("Use of hosted").selectOption("fallback");
+      await kitchen.page.waitForFunction(
+        (select) => select.value === "fallback",
+        await kitchen.page.getByLabel("Use of hosted").elementHandle(),
+      );
+      await page.getByRole("button", { name: "Add a name…" }).click();
+      await dialog.getByLabel("Name that programs use").fill("gpt-4o");
+      await dialog.getByLabel("llama").check();
+      await dialog.getByRole("button", { name: "Add name" }).click();
+      const names = page.getByRole("region", { name: "Other names" });
+      await names.getByText("gpt-4o stands for llama").waitFor();
+      await names.getByRole("button", { name: "Remove" }).click();
+      await names.getByRole("listitem").waitFor({ state: "detached" });
+
       for (const name of ["hosted", "models"]) {
         const item = servers
           .getByRole("listitem")
@@ -293,3 +309,27 @@ step(
     }
   },
 );
+
+step("key for the models gets a budget, and is revoked", async ([{ page }]) => {
+  await go(page, "#/models");
+  await page.getByRole("button", { name: "New key…" }).click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByLabel("Name").fill("Phone of Ann");
+  await dialog.getByRole("button", { name: "Create key" }).click();
+  await dialog.getByText(/^sk-covey-[\da-f]{64}$/u).waitFor();
+  await dialog.getByRole("button", { name: "Done" }).click();
+
+  const keys = page.getByRole("list", { name: "Keys for the models" });
+  await keys.getByRole("button", { name: "Budget…" }).click();
+  await dialog.getByRole("combobox").selectOption("Each month");
+  await dialog.getByLabel("Tokens").fill("500");
+  await dialog.getByRole("button", { name: "Save budget" }).click();
+  await keys.getByText("0 of 500 tokens this month").waitFor();
+
+  await keys.getByRole("button", { name: "Revoke…" }).click();
+  await page
+    .getByRole("button", { name: "Revoke the key of phone-of-ann" })
+    .click();
+  await keys.waitFor({ state: "detached" });
+  three.assertNoFaults();
+});

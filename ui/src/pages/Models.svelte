@@ -9,8 +9,11 @@
   import AssistantKeys from "$features/assistants/AssistantKeys.svelte";
   import ConnectAssistant from "$features/assistants/ConnectAssistant.svelte";
   import RecentEvents from "$features/events/RecentEvents.svelte";
+  import AddModelKey from "$features/models/AddModelKey.svelte";
   import HostedApi from "$features/models/HostedApi.svelte";
+  import ModelAliases from "$features/models/ModelAliases.svelte";
   import ModelChat from "$features/models/ModelChat.svelte";
+  import ModelKeys from "$features/models/ModelKeys.svelte";
   import ModelServers from "$features/models/ModelServers.svelte";
   import ModelTable from "$features/models/ModelTable.svelte";
   import ModelTools from "$features/models/ModelTools.svelte";
@@ -30,12 +33,13 @@
 
   import FoundModels from "./FoundModels.svelte";
 
-  let form = $state<"share" | "hosted" | "assistant" | null>(null);
+  let form = $state<"share" | "hosted" | "assistant" | "key" | null>(null);
 
   const modelRows = $derived(models.catalog?.models ?? []);
+  const aliases = $derived(models.catalog?.aliases ?? []);
   const uses = $derived(models.catalog?.uses ?? []);
   const servers = $derived(cluster.agents.filter(servesModels).map((agent) => ({ ...agent })));
-  const usable = $derived(chatModels(modelRows, servers));
+  const usable = $derived(chatModels(modelRows));
   const hasToolServers = $derived(cluster.agents.some(servesMcp));
   const calls = $derived(assistants.calls?.ok ? assistants.calls.value.events : []);
   const nodeName = (id: string) => cluster.nodeName(id);
@@ -61,7 +65,7 @@
   {#if models.fault !== null}<p role="alert">{models.fault}</p>{/if}
   <FoundModels />
   {#if usable.choices.length > 0 || chat.entries.length > 0}
-    <ModelChat models={usable.choices} preset={usable.preset} reason={workerReason()} />
+    <ModelChat models={usable.choices} preset={usable.preset} reason={workerReason()} {nodeName} />
   {:else if models.catalog}
     <Section title="Chat" card>
       <Empty
@@ -73,8 +77,7 @@
     <p class="quiet" role="status">Loading…</p>
   {/if}
   {#if modelRows.length > 0}
-    <Section title="All models" card><ModelTable models={modelRows} {servers} {nodeName} /></Section
-    >
+    <Section title="All models" card><ModelTable models={modelRows} {nodeName} /></Section>
   {/if}
   {#if uses.length > 0}
     <Section title="Usage" card><ModelUses {uses} {nodeName} /></Section>
@@ -94,6 +97,9 @@
       <Section title="Servers and APIs" card>
         <ModelServers {servers} models={modelRows} {nodeName} reason={operatorReason()} />
       </Section>
+    {/if}
+    {#if modelRows.length > 0 || aliases.length > 0}
+      <ModelAliases {aliases} models={usable.choices} reason={operatorReason()} />
     {/if}
     <Section title="Tools" card>
       {#snippet tools()}
@@ -128,14 +134,31 @@
       </p>
       <p class="quiet">
         Programs for OpenAI, such as Open WebUI, reach all models at this address, if they run on
-        this computer. Each computer shows its address here. Any text will do as API key.
+        this computer. Programs for Anthropic or Ollama take the address without /v1. Any text will
+        do as API key.
       </p>
+    </Section>
+    <Section title="Keys for other devices" card>
+      {#snippet tools()}
+        <Button
+          small
+          reason={operatorReason()}
+          aria-haspopup="dialog"
+          onclick={() => (form = "key")}
+        >
+          New key…
+        </Button>
+      {/snippet}
+      <p class="quiet">With a key, a phone or any device without Covey uses your models at home.</p>
+      <ModelKeys />
     </Section>
   {/snippet}
 </Dossier>
 
 {#if form === "share"}
   <ShareServer onclose={() => (form = null)} />
+{:else if form === "key"}
+  <AddModelKey onclose={() => (form = null)} />
 {:else if form === "hosted"}
   <HostedApi onclose={() => (form = null)} />
 {:else if form === "assistant"}

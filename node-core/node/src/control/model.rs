@@ -1,22 +1,15 @@
 //! Commands about models.
 
-use axum::{
-    body::{Body, to_bytes},
-    http::{Request, header},
-};
 use covey_types::{
     Name, NodeId,
     agent::{AgentSpec, PlacementStrategy, Port, PortProtocol, Runtime},
+    secret::SecretName,
 };
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use ts_rs::TS;
 
-use super::{ApiError, ApiResult, Control, ErrorCode, ListModels, to_json};
-use crate::serve::{
-    gateway::Downstream,
-    models::{FoundServer, ModelUsage, ModelUser},
-};
+use super::{ApiResult, Control, ErrorCode, ListModels, to_json};
+use crate::serve::models::{FoundServer, ModelUsage, ModelUser, NameConflict, ServerPriority};
 
 /// Models of the cluster, as this node knows them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -27,6 +20,14 @@ pub struct ModelCatalog {
     pub uses: Vec<ModelUse>,
     /// Servers on this computer that no agent shares.
     pub offers: Vec<ModelOffer>,
+    pub aliases: Vec<ModelAlias>,
+}
+
+/// Further name for one or more models, from the setting `models.aliases`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ModelAlias {
+    pub name: String,
+    pub models: Vec<String>,
 }
 
 /// Model of a server.
@@ -39,10 +40,18 @@ pub struct ModelRow {
     pub node: Option<NodeId>,
     /// Requests in flight.
     pub in_flight: u32,
-    /// Average speed of the responses; `None` without a measurement.
+    /// Recent speed, without the time to load the model; `None` without a measurement.
     pub tokens_per_s: Option<u64>,
     /// `true` if the server has used up its token budget for today.
     pub is_used_up: bool,
+    pub priority: ServerPriority,
+    /// `true` if prompts leave the cluster.
+    pub is_hosted: bool,
+    /// `true` if the model is in memory; `None` if the server does not state that.
+    pub is_loaded: Option<bool>,
+    /// Length of the context; `None` if the server does not state it.
+    pub context_tokens: Option<u32>,
+    pub conflict: Option<NameConflict>,
 }
 
 /// Requests of a program to a model.
@@ -64,6 +73,16 @@ pub struct ModelOffer {
     pub spec: AgentSpec,
 }
 
+/// Answer of a model.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ModelAnswer {
+    pub text: String,
+    /// Agent, or replica, of the server that answered.
+    pub agent: Name,
+    /// Node of that agent.
+    pub node: NodeId,
+}
+
 /// Sends a chat to a model, and waits for the whole response.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
@@ -82,9 +101,6 @@ pub struct ChatMessage {
     pub content: String,
 }
 
-/// Maximum length of the response to a chat in bytes, enough for a book.
-const MAX_RESPONSE_LEN: usize = 1 << 20;
-
 pub(super) async fn list(control: &Control, _: ListModels) -> ApiResult<ModelCatalog> {
     let own_id = control.node.id();
     let registry = &control.node.parts.models;
@@ -95,16 +111,21 @@ pub(super) async fn list(control: &Control, _: ListModels) -> ApiResult<ModelCat
     let uses = uses.collect();
     let mut models = Vec::new();
     for (model, (_, agents)) in registry.list() {
-        models.extend(agents.into_iter().map(|agent| {
-            let usage = registry.usage(&agent, &model);
-            ModelRow {
+        models.extend(agents.into_iter().filter_map(|agent| {
+            let standing = registry.standing(&agent, &model)?;
+            Some(ModelRow {
                 model: model.clone(),
                 node: control.node.lookup(&agent).map(|route| route.node),
                 is_used_up: registry.is_used_up(&agent),
                 agent,
-                in_flight: usage.in_flight,
-                tokens_per_s: usage.tokens_per_s(),
-            }
+                in_flight: standing.in_flight,
+                tokens_per_s: standing.tokens_per_s,
+                priority: standing.priority,
+                is_hosted: standing.facts.is_hosted,
+                is_loaded: standing.facts.is_loaded,
+                context_tokens: standing.facts.context_tokens,
+                conflict: standing.conflict,
+            })
         }));
     }
     let views = control.view_now().await?;
@@ -113,47 +134,46 @@ pub(super) async fn list(control: &Control, _: ListModels) -> ApiResult<ModelCat
             views.agents.iter().map(|agent| agent.replica_of.as_ref().unwrap_or(&agent.id));
         names.any(|agent_name| agent_name == name)
     };
-    let servers = registry.find(&control.node.parts.host).await;
+    let is_shared = |port: u16| {
+        let mut agents = views.agents.iter().filter(|agent| agent.node == Some(own_id));
+        let urls = ["127.0.0.1", "localhost"].map(|host| format!("http://{host}:{port}/v1"));
+        agents.any(|agent| {
+            matches!(&agent.runtime, Runtime::Endpoint { url: Some(url), .. } if urls.contains(url))
+        })
+    };
+    let mut servers = registry.find(&control.node.parts.host).await;
+    servers.retain(|server| !is_shared(server.port));
     let offers = servers.into_iter().filter_map(|server| offer(server, is_taken));
-    Ok(ModelCatalog { models, uses, offers: offers.collect() })
+    let aliases = registry.aliases().into_iter().map(|(name, models)| ModelAlias { name, models });
+    Ok(ModelCatalog { models, uses, offers: offers.collect(), aliases: aliases.collect() })
 }
 
 /// Describes the agent that shares a server, under the first free name.
 fn offer(server: FoundServer, is_taken: impl Fn(&Name) -> bool) -> Option<ModelOffer> {
-    let FoundServer { software, port, models } = server;
+    let FoundServer { software, port, models, needs_key } = server;
     let numbered = (2..=AgentSpec::MAX_REPLICAS).map(|number| format!("{software}-{number}"));
     let mut names = [software.to_owned()].into_iter().chain(numbered);
     let name = names.find_map(|name| Name::new(&name).ok().filter(|name| !is_taken(name)))?;
     let mut spec = AgentSpec::new(name, Runtime::Endpoint { port, url: None });
-    spec.ports.push(Port { protocol: PortProtocol::Openai, ..Port::default() });
+    if needs_key {
+        // Only an agent with a URL adds a key to its requests.
+        let secret = format!("{}_API_KEY", spec.name).to_uppercase().replace('-', "_");
+        spec.secrets.push(SecretName::new(&secret).ok()?);
+        spec.runtime =
+            Runtime::Endpoint { port: 0, url: Some(format!("http://127.0.0.1:{port}/v1")) };
+    } else {
+        spec.ports.push(Port { protocol: PortProtocol::Openai, ..Port::default() });
+    }
     spec.placement.strategy = PlacementStrategy::Pinned;
     let models = models.into_iter().map(|model| model.id).collect();
     Some(ModelOffer { software: software.to_owned(), port, models, spec })
 }
 
-pub(super) async fn chat(control: &Control, chat: ChatWithModel) -> ApiResult<String> {
-    let unavailable = |reason: String| ApiError::from(ErrorCode::Unavailable { reason });
-    let request = Request::post("/v1/chat/completions")
-        .header(header::HOST, "localhost")
-        .header(header::USER_AGENT, "Covey")
-        .header(header::CONTENT_TYPE, "application/json")
-        .body(Body::from(to_json(&chat).to_string()))
-        .map_err(|error| unavailable(error.to_string()))?;
-    let response = control
-        .node
-        .parts
-        .gateway
-        .with_own_connections()
-        .serve_models(request, &Downstream::local())
-        .await;
-    let response = to_bytes(response.into_body(), MAX_RESPONSE_LEN).await;
-    let response = response.map_err(|error| unavailable(error.to_string()))?;
-    let response: Value =
-        serde_json::from_slice(&response).map_err(|error| unavailable(error.to_string()))?;
-    let text_at = |pointer| response.pointer(pointer).and_then(Value::as_str).map(str::to_owned);
-    let error_message =
-        || text_at("/error/message").unwrap_or_else(|| "the answer has no text".to_owned());
-    text_at("/choices/0/message/content").ok_or_else(|| unavailable(error_message()))
+pub(super) async fn chat(control: &Control, chat: ChatWithModel) -> ApiResult<ModelAnswer> {
+    let gateway = control.node.parts.gateway.with_own_connections();
+    let reply = gateway.chat(&to_json(&chat), None).await;
+    let reply = reply.map_err(|error| ErrorCode::Unavailable { reason: error.to_string() })?;
+    Ok(ModelAnswer { text: reply.text, agent: reply.server.agent, node: reply.server.node })
 }
 
 #[cfg(test)]
@@ -166,7 +186,8 @@ mod tests {
         let server = FoundServer {
             software: "ollama",
             port: 11_434,
-            models: vec![ServedModel { id: "llama".to_owned(), created: 0 }],
+            models: vec![ServedModel::named("llama", 0)],
+            needs_key: false,
         };
 
         let model_offer = offer(server, |name| name.as_str() == "ollama").unwrap();
@@ -174,5 +195,16 @@ mod tests {
         assert_eq!(model_offer.spec.name.as_str(), "ollama-2");
         assert_eq!(model_offer.spec.check(), Ok(()));
         assert_eq!(model_offer.models, ["llama"]);
+    }
+
+    #[test]
+    fn server_that_demands_a_key_is_offered_with_a_secret() {
+        let server =
+            FoundServer { software: "llama-cpp", port: 8_080, models: Vec::new(), needs_key: true };
+
+        let spec = offer(server, |_| false).unwrap().spec;
+
+        assert_eq!(spec.check(), Ok(()));
+        assert_eq!(spec.secrets, [SecretName::new("LLAMA_CPP_API_KEY").unwrap()]);
     }
 }

@@ -8,16 +8,16 @@ use covey_host::{
 };
 use covey_types::{Name, agent::PortProtocol};
 use futures::future::join_all;
-use hyper::HeaderMap;
+use hyper::{HeaderMap, StatusCode};
 use serde::Deserialize;
-use serde_json::Value;
+use serde_json::{Map, Value};
 use tokio::{
     net::TcpStream,
     task::spawn_blocking,
     time::{Instant, timeout},
 };
 
-use super::{ModelServer, ServedModel};
+use super::{ModelFacts, ModelServer, ServedModel, facts};
 use crate::observe::doctor::tcp_listeners;
 
 /// Server on this machine that no agent shares.
@@ -27,6 +27,8 @@ pub(crate) struct FoundServer {
     pub(crate) software: &'static str,
     pub(crate) port: u16,
     pub(crate) models: Vec<ServedModel>,
+    /// `true` if the server lists its models, and demands a key for their use.
+    pub(crate) needs_key: bool,
 }
 
 /// Latest probes of the model servers that agents on this node run, by port.
@@ -45,6 +47,7 @@ struct ForeignProbe {
     /// Inode of the listening socket, if known.
     socket: Option<u64>,
     response: Option<PortResponse>,
+    needs_key: bool,
     probed_at: Instant,
 }
 
@@ -69,6 +72,8 @@ struct ListedModel {
     id: String,
     #[serde(default)]
     created: Value,
+    #[serde(flatten)]
+    fields: Map<String, Value>,
 }
 
 /// Ports at which common model servers listen.
@@ -127,8 +132,9 @@ impl ForeignServers {
         let responses = join_all(probes).await;
         self.0 = responses.into_iter().collect();
         let servers = ports.iter().filter_map(|(software, port)| {
-            let models = self.0.get(port)?.response.as_ref()?.models.clone()?;
-            Some(FoundServer { software, port: *port, models })
+            let probe = self.0.get(port)?;
+            let models = probe.response.as_ref()?.models.clone()?;
+            Some(FoundServer { software, port: *port, models, needs_key: probe.needs_key })
         });
         servers.collect()
     }
@@ -140,7 +146,9 @@ impl ForeignProbe {
             Some(last) if last.is_valid() => last,
             last => {
                 let response = probe_port(port, last.and_then(|last| last.response)).await;
-                Self { socket, response, probed_at: Instant::now() }
+                let has_models = response.as_ref().is_some_and(|it| it.models.is_some());
+                let needs_key = has_models && demands_key(port).await;
+                Self { socket, response, needs_key, probed_at: Instant::now() }
             }
         }
     }
@@ -151,6 +159,20 @@ impl ForeignProbe {
         let serves_none = self.response.as_ref().is_some_and(|response| response.models.is_none());
         self.probed_at.elapsed() < REFRESH_INTERVAL || self.socket.is_some() && serves_none
     }
+}
+
+/// Returns `true` for a server of llama.cpp with a key, which hides its properties and not its models.
+async fn demands_key(port: u16) -> bool {
+    let url = format!("http://{}:{port}/props", Ipv4Addr::LOCALHOST);
+    let request = http_client::get(&url, HeaderMap::new(), MAX_LIST_LEN);
+    matches!(timeout(PROBE_TIMEOUT, request).await, Ok(Ok((StatusCode::UNAUTHORIZED, _))))
+}
+
+/// Returns `true` for the list of llama.cpp or vLLM, which run their models themselves. Any other
+/// program on loopback may be a proxy for a hosted API.
+fn is_list_of_engine(list: &[u8]) -> bool {
+    let list: Value = serde_json::from_slice(list).unwrap_or_default();
+    matches!(list.pointer("/data/0/owned_by").and_then(Value::as_str), Some("llamacpp" | "vllm"))
 }
 
 /// Returns the ports where model servers usually listen, with their programs, except those of agents.
@@ -174,7 +196,13 @@ fn ports_of_agents(host: &Host) -> BTreeMap<u16, Option<Name>> {
 /// their lists of models.
 fn url_servers(host: &Host) -> Vec<ModelServer> {
     let server = |AgentIdentity { name, epoch, .. }: AgentIdentity| {
-        let models = parse_models(&host.models_of_api(&name, epoch)?)?;
+        let list = host.models_of_api(&name, epoch)?;
+        let mut models = parse_models(&list)?;
+        // A server of this computer that demands a key is shared by its URL.
+        let is_own = host.is_api_on_loopback(&name, epoch) && is_list_of_engine(&list);
+        for model in &mut models {
+            model.facts.is_hosted = !is_own;
+        }
         Some(ModelServer { agent: name, models })
     };
     host.active_agents().into_iter().filter_map(server).collect()
@@ -194,7 +222,7 @@ async fn probe_port(port: u16, last: Option<PortResponse>) -> Option<PortRespons
         return last.filter(|_| is_open);
     }
     let url = format!("http://{}:{port}/v1/models", Ipv4Addr::LOCALHOST);
-    let models = match timeout(
+    let mut models = match timeout(
         PROBE_TIMEOUT,
         http_client::get(&url, HeaderMap::new(), MAX_LIST_LEN),
     )
@@ -207,6 +235,11 @@ async fn probe_port(port: u16, last: Option<PortResponse>) -> Option<PortRespons
         Ok(Err(HttpClientError::Connect(_))) => return None,
         Ok(Ok(_) | Err(_)) => None,
     };
+    if let Some(models) = &mut models
+        && facts::complete(port, models).await.is_none()
+    {
+        return last;
+    }
     Some(PortResponse { models, received_at: Instant::now() })
 }
 
@@ -216,11 +249,13 @@ fn parse_models(body: &[u8]) -> Option<Vec<ServedModel>> {
     let is_list = list.object.map_or(list.data.is_some(), |object| object == "list");
     let models = list.data.unwrap_or_default().into_iter();
     let models = models.filter(|model| model.id.len() <= MAX_ID_LEN).take(MAX_MODELS);
-    let to_model = |ListedModel { id, created }| {
+    let to_model = |ListedModel { id, created, fields }| {
         let created = created.as_u64().unwrap_or_default();
-        ServedModel { id, created }
+        ServedModel { id, created, facts: ModelFacts::from_fields(fields) }
     };
-    is_list.then(|| models.map(to_model).collect())
+    let mut models: Vec<ServedModel> = models.map(to_model).collect();
+    facts::limit_own_fields(&mut models);
+    is_list.then_some(models)
 }
 
 #[cfg(test)]
