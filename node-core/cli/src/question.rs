@@ -87,12 +87,15 @@ fn question_table(questions: &[QuestionView], names: &NodeNameTable) -> String {
             QuestionState::Open => "open",
             QuestionState::Answered => "answered",
             QuestionState::Expired => "expired",
+            QuestionState::Withdrawn => "withdrawn",
         };
         let node = || names.of(question.by);
         let answer = match (&question.answer, question.state) {
             (Some(answer), _) => answer_text(answer),
             (None, QuestionState::Open) => choices(&question.form),
-            (None, QuestionState::Answered | QuestionState::Expired) => "none".to_owned(),
+            (None, QuestionState::Answered | QuestionState::Expired | QuestionState::Withdrawn) => {
+                "none".to_owned()
+            }
         };
         vec![
             question.id.to_string(),
@@ -105,7 +108,12 @@ fn question_table(questions: &[QuestionView], names: &NodeNameTable) -> String {
         ]
     };
     let rows: Vec<_> = questions.iter().map(row).collect();
-    table(&[">NUMBER", "STATE", "ASKED BY", "DEADLINE", "QUESTION", "ANSWER", "BY"], &rows)
+    let head = [">NUMBER", "STATE", "ASKED BY", "DEADLINE", "QUESTION", "ANSWER", "BY"];
+    let attachments = questions.iter().flat_map(|question| {
+        let texts = question.link.iter().chain(&question.details);
+        texts.map(move |text| format!("Question {}: {text}", question.id))
+    });
+    [table(&head, &rows)].into_iter().chain(attachments).collect::<Vec<_>>().join("\n\n")
 }
 
 /// Lists the possible answers to an open question.

@@ -267,7 +267,8 @@ pub enum EventKind {
     /// An agent or a program asked people a question.
     PersonAsked { question: u64, text: Excerpt, agent: Option<Name> },
     /// A question to people ended, either by the answer of a person or, with `in_time` set to
-    /// `false`, at its deadline. `answer` is the effective answer; the answer to a form is omitted.
+    /// `false`, at its deadline or by its withdrawal. `answer` is the effective answer; the answer
+    /// to a form is omitted.
     PersonAnswered { question: u64, answer: Option<Excerpt>, in_time: bool },
     /// All steps of a workflow have ended.
     WorkflowDone { workflow: Name },

@@ -9,6 +9,7 @@ use covey_state::{
         AnswerForm, PersonQuestion, QuestionCommand, QuestionError, QuestionPlan, QuestionResponse,
         QuestionState, QuestionView,
     },
+    request_key::IdempotencyKey,
 };
 use covey_types::{ClusterId, NodeId, certificate::Role};
 use serde::{Deserialize, Serialize};
@@ -66,21 +67,32 @@ pub struct ListQuestions {
 }
 
 /// Default time for an answer; long, because people are not always at a computer.
-const ANSWER_TIMEOUT_MS: u64 = 60 * 60 * 1_000;
+pub(super) const ANSWER_TIMEOUT_MS: u64 = 60 * 60 * 1_000;
 /// Maximum time between two checks of an open question. Polling is needed because a forced recovery
 /// replaces the Raft group that is being watched.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 pub(super) async fn ask(caller: &Caller, request: AskPerson) -> ApiResult<QuestionView> {
     let key = key(request.key.clone())?;
-    let command = QuestionCommand::Ask(Box::new(plan(caller, request).await?));
+    let plan = plan(caller, request).await?;
     let primitives = &caller.primitives.consensus;
+    let (cluster, question) = open_question(primitives, plan, key).await?;
+    wait_for_end(primitives, cluster, question).await
+}
+
+/// Asks a question. Returns the cluster, and the number of the question in that cluster.
+pub(super) async fn open_question(
+    primitives: &Primitives,
+    plan: QuestionPlan,
+    key: Option<IdempotencyKey>,
+) -> ApiResult<(ClusterId, u64)> {
     let group = primitives.wait_for_group().await?;
+    let command = QuestionCommand::Ask(Box::new(plan));
     let response = group.propose(command, key, PROPOSE_TIMEOUT).await?;
     let ApplyResponse::Questions(QuestionResponse::Asked { question }) = response else {
         return Err(ProposeError::Unknown.into());
     };
-    wait_for_end(primitives, group.cluster(), question).await
+    Ok((group.cluster(), question))
 }
 
 pub(super) async fn answer(control: &Control, request: AnswerQuestion) -> ApiResult<()> {
@@ -122,7 +134,7 @@ pub(super) async fn questions(
 }
 
 /// Waits until a question is answered on any node, or expires.
-async fn wait_for_end(
+pub(super) async fn wait_for_end(
     primitives: &Primitives,
     cluster: ClusterId,
     id: u64,
@@ -180,6 +192,8 @@ async fn plan(caller: &Caller, request: AskPerson) -> ApiResult<QuestionPlan> {
         node,
         timeout_ms: timeout_ms.unwrap_or(ANSWER_TIMEOUT_MS),
         default: default.map(|answer| answer.to_string()),
+        details: None,
+        link: None,
     })
 }
 

@@ -22,6 +22,8 @@ pub enum QuestionCommand {
     },
     /// Ends a question whose deadline has passed.
     Expire { question: u64 },
+    /// Ends a question without an answer. Only the node that asked may.
+    Withdraw { question: u64 },
 }
 
 /// Response to a command.
@@ -47,7 +49,7 @@ pub enum QuestionError {
         /// Node of that person.
         by: NodeId,
     },
-    /// The deadline has passed.
+    /// The deadline has passed, or the question was withdrawn.
     #[error("the deadline of question {question} has passed")]
     Late { question: u64 },
     /// The question is for the user of another node, or for a higher role.

@@ -28,7 +28,7 @@ impl Questions {
     /// asks again after each crash thus leaves room for others.
     pub const MAX_OPEN_PER_ASKER: usize = 20;
     /// Maximum number of ended questions, which are kept so that a restarted agent finds its
-    /// answer. With the open questions they take at most 4 MB of a Raft snapshot.
+    /// answer. With the open questions they take at most 8 MB of a Raft snapshot.
     pub const MAX_ENDED: usize = 200;
     /// Key that determines the steward.
     pub const STEWARD_KEY: &str = "questions";
@@ -64,6 +64,12 @@ impl Questions {
                     return Err(QuestionError::Early { question });
                 }
                 self.end(question, QuestionEnd::Expired, events)
+            }
+            QuestionCommand::Withdraw { question } => {
+                if self.find_open(question)?.by != context.by {
+                    return Err(QuestionError::NotAddressed { question });
+                }
+                self.end(question, QuestionEnd::Withdrawn, events)
             }
         }
     }
@@ -127,7 +133,7 @@ impl Questions {
         }
         Err(match self.get(question).and_then(|entry| entry.end.as_ref()) {
             Some(QuestionEnd::Answered { by, .. }) => QuestionError::Answered { question, by: *by },
-            Some(QuestionEnd::Expired) => QuestionError::Late { question },
+            Some(QuestionEnd::Expired | QuestionEnd::Withdrawn) => QuestionError::Late { question },
             None => QuestionError::Unknown { question },
         })
     }
@@ -141,8 +147,9 @@ impl Questions {
     ) -> Result<QuestionResponse, QuestionError> {
         let entry = self.open.remove(&question).ok_or(QuestionError::Unknown { question })?;
         debug_assert!(entry.end.is_none(), "Q1: question {question} ends twice");
-        let in_time = end != QuestionEnd::Expired;
-        let entry = PersonQuestion { end: Some(end), ..entry };
+        let in_time = matches!(end, QuestionEnd::Answered { .. });
+        let plan = QuestionPlan { details: None, link: None, ..entry.plan };
+        let entry = PersonQuestion { plan, end: Some(end), ..entry };
         // Every node stores events for a month, and a form may ask for personal data, so the event
         // omits the answer to a form.
         let is_public = !matches!(entry.plan.form, AnswerForm::Fields { .. });

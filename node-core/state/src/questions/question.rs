@@ -28,6 +28,13 @@ pub struct QuestionPlan {
     pub timeout_ms: u64,
     /// Answer as JSON that counts after the deadline; `None`: no answer.
     pub default: Option<String>,
+    /// Long text that people read before they answer. No event contains it, and it is deleted when
+    /// the question ends.
+    #[serde(default)]
+    pub details: Option<String>,
+    /// HTTP URL of a page that people open before they answer; deleted when the question ends.
+    #[serde(default)]
+    pub link: Option<String>,
 }
 
 /// Form of an answer.
@@ -72,6 +79,8 @@ pub enum QuestionEnd {
     },
     /// The deadline passed: the default answer counts, if there is one.
     Expired,
+    /// The asker needs no answer any more, and none counts.
+    Withdrawn,
 }
 
 impl AnswerForm {
@@ -105,6 +114,8 @@ impl QuestionPlan {
     pub const MAX_TEXT_BYTES: usize = 1_024;
     /// Maximum size of the options or the schema, and of an answer, in bytes.
     pub const MAX_FORM_BYTES: usize = 4_096;
+    /// Maximum length of the details in bytes: about ten pages, more than people check.
+    pub const MAX_DETAILS_BYTES: usize = 32 << 10;
     /// Minimum and maximum time for an answer in milliseconds; the maximum is 30 days.
     pub const TIMEOUT_RANGE_MS: (u64, u64) = (1_000, 30 * 24 * 60 * 60 * 1_000);
 
@@ -124,6 +135,10 @@ impl QuestionPlan {
             AnswerForm::Approval | AnswerForm::Fields { .. } => (min, min),
         };
         let default = self.default.as_deref();
+        let is_page = |link: &String| {
+            ["https://", "http://"].iter().any(|scheme| link.starts_with(scheme))
+                && link.len() <= Self::MAX_FORM_BYTES
+        };
         let problem = if self.text.trim().is_empty() || self.text.len() > Self::MAX_TEXT_BYTES {
             format!("its text has 1 to {} bytes", Self::MAX_TEXT_BYTES)
         } else if !(min..=max).contains(&option_count) || distinct_count < option_count {
@@ -137,6 +152,10 @@ impl QuestionPlan {
                 Self::TIMEOUT_RANGE_MS.0,
                 Self::TIMEOUT_RANGE_MS.1
             )
+        } else if self.details.as_ref().is_some_and(|text| text.len() > Self::MAX_DETAILS_BYTES) {
+            format!("its details have at most {} bytes", Self::MAX_DETAILS_BYTES)
+        } else if !self.link.as_ref().is_none_or(is_page) {
+            format!("its link is an HTTP URL of at most {} bytes", Self::MAX_FORM_BYTES)
         } else if default.is_some_and(|answer| !self.accepts(answer)) {
             "the default answer does not fit".to_owned()
         } else {
@@ -157,6 +176,7 @@ impl PersonQuestion {
         match self.end.as_ref()? {
             QuestionEnd::Answered { answer, .. } => Some(answer),
             QuestionEnd::Expired => self.plan.default.as_deref(),
+            QuestionEnd::Withdrawn => None,
         }
     }
 }

@@ -26,6 +26,20 @@ const KITCHEN: NodeId = NodeId([2; 32]);
 const ATTIC: NodeId = NodeId([3; 32]);
 const NANOS_PER_MS: u64 = 1_000_000;
 
+#[test]
+fn only_the_asker_withdraws_and_no_answer_or_detail_remains() {
+    let mut log = Log::default();
+    let question = log.ask(QuestionPlan { details: Some("private".to_owned()), ..plan() });
+
+    assert!(log.apply(KITCHEN, QuestionCommand::Withdraw { question }).is_err());
+    log.apply(ASKER, QuestionCommand::Withdraw { question }).unwrap();
+
+    assert!(log.answer(KITCHEN, question, "true").is_err());
+    assert_eq!(log.question(question).answer(), None);
+    assert_eq!(log.question(question).plan.details, None);
+    assert!(!format!("{:?}", log.events()).contains("private"));
+}
+
 /// Checks Q1 and Q2: two nodes answer and propose the expiry, at any moment and in any order.
 #[test]
 fn first_answer_before_the_deadline_counts_for_every_seed() {
@@ -128,6 +142,8 @@ fn invalid_questions_and_too_many_are_refused() {
         choice(&["red"]),
         choice(&["red", "blue", "red"]),
         QuestionPlan { timeout_ms: 1, ..plan() },
+        QuestionPlan { link: Some("javascript:alert(1)".to_owned()), ..plan() },
+        QuestionPlan { details: Some("a".repeat(QuestionPlan::MAX_DETAILS_BYTES + 1)), ..plan() },
         QuestionPlan { default: Some("1".to_owned()), ..plan() },
     ] {
         let result = log.apply(ASKER, QuestionCommand::Ask(Box::new(invalid_plan)));
@@ -232,5 +248,7 @@ fn plan() -> QuestionPlan {
         node: None,
         timeout_ms: 1_000,
         default: Some("false".to_owned()),
+        details: None,
+        link: None,
     }
 }

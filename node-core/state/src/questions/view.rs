@@ -22,6 +22,8 @@ pub enum QuestionState {
     Answered,
     /// The deadline passed without an answer of a person.
     Expired,
+    /// The asker needs no answer any more.
+    Withdrawn,
 }
 
 /// Open question to people, without its form.
@@ -63,6 +65,14 @@ pub struct QuestionView {
     pub answer: Option<Value>,
     /// Node of the person that answered.
     pub answered_by: Option<NodeId>,
+    /// Long text to read before answering; only while the question is open.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub details: Option<String>,
+    /// URL of a page to open before answering; only while the question is open.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub link: Option<String>,
 }
 
 impl From<&PersonQuestion> for OpenQuestionView {
@@ -79,6 +89,7 @@ impl From<&PersonQuestion> for QuestionView {
             None => (QuestionState::Open, None),
             Some(QuestionEnd::Answered { by, .. }) => (QuestionState::Answered, Some(*by)),
             Some(QuestionEnd::Expired) => (QuestionState::Expired, None),
+            Some(QuestionEnd::Withdrawn) => (QuestionState::Withdrawn, None),
         };
         Self {
             id: *id,
@@ -94,6 +105,8 @@ impl From<&PersonQuestion> for QuestionView {
             state,
             answer: question.answer().and_then(parse),
             answered_by,
+            details: plan.details.clone(),
+            link: plan.link.clone(),
         }
     }
 }

@@ -6,7 +6,7 @@
   import CircleQuestionMark from "@lucide/svelte/icons/circle-question-mark";
 
   import Button from "$design/Button.svelte";
-  import { formatAnswer, askerOf, describeDeadline } from "$lib/format/question";
+  import { formatAnswer, askerOf, describeDeadline, hostOf } from "$lib/format/question";
   import { toTitle } from "$lib/format/text";
   import { formatDateTime } from "$lib/format/time";
   import type { QuestionView } from "$lib/ipc/bindings";
@@ -48,6 +48,12 @@
       Asked by {askerOf(question, nodeName)}. {describeDeadline(question, now)}
     </p>
   </div>
+  {#if question.details !== undefined}<pre>{question.details}</pre>{/if}
+  {#if question.link !== undefined}
+    <a href={question.link} target="_blank" rel="noopener noreferrer">
+      Open {hostOf(question.link)}
+    </a>
+  {/if}
   {#if question.form === "approval"}
     <div class="answers">{@render choice(false)}{@render choice(true)}</div>
   {:else if "choice" in question.form}
@@ -88,6 +94,17 @@
     flex: 1 1 var(--size-card);
     flex-wrap: wrap;
     gap: 0 var(--space-2);
+    overflow-wrap: anywhere;
+  }
+
+  pre {
+    flex-basis: 100%;
+    min-width: 0;
+    margin: 0;
+    padding: var(--space-2) var(--space-3);
+    border-radius: var(--radius-small);
+    background: var(--color-sunken);
+    white-space: pre-wrap;
     overflow-wrap: anywhere;
   }
 

@@ -60,6 +60,15 @@ export function formatAnswer(answer: unknown): string {
   return JSON.stringify(answer);
 }
 
+/** Returns the host that a link really opens. */
+export function hostOf(link: string): string {
+  try {
+    return new URL(link).host;
+  } catch {
+    return link;
+  }
+}
+
 /** Asker of a question. */
 export function askerOf({ agent, by }: QuestionView, nodeName: (id: string) => string): string {
   return agent ?? `a program on ${nodeName(by)}`;
