@@ -66,7 +66,7 @@ pub(super) use node::{
 pub(super) use question::{QuestionArgs, QuestionVerb};
 pub(super) use schedule::{ScheduleArgs, ScheduleVerb};
 pub(super) use secret::SecretVerb;
-pub(super) use session::{SessionArgs, SessionVerb};
+pub(super) use session::{AskModelsArgs, SessionArgs, SessionVerb, SubjectArgs};
 pub(super) use setting::{ChangeArgs, IfArgs, SettingVerb};
 pub(super) use task::{BalancerVerb, SubmitArgs, TaskVerb, parse_key};
 pub(super) use trace::TraceVerb;
@@ -231,7 +231,9 @@ pub(super) enum Verb {
         #[command(subcommand)]
         verb: TaskVerb,
     },
-    /// Sessions: agents vote, negotiate and review by protocols
+    /// Ask the models of several computers, and print the answer of the majority
+    Ask(Box<AskModelsArgs>),
+    /// Sessions: agents, models and people vote, review and negotiate
     Session {
         #[command(subcommand)]
         verb: SessionVerb,

@@ -18,7 +18,7 @@ const SECTIONS: &[(&str, &[&str])] = &[
     ("Data and configuration", &["data", "secret", "setting"]),
     ("Other devices", &["https", "device"]),
     ("Monitoring", &["alert", "event", "metric", "trace"]),
-    ("Models and assistants", &["model", "mcp", "assistant", "question"]),
+    ("Models and assistants", &["ask", "model", "mcp", "assistant", "question"]),
     ("Messages and tasks", &["agent", "topic", "name", "guard", "task", "balancer"]),
     ("Sessions and market", &["session", "auction", "ledger"]),
     (

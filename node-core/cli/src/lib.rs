@@ -139,6 +139,7 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
         Verb::Agent { verb } => agent::run(&selector.client()?, out, verb).await,
         Verb::Data { verb } => data::run(&selector.client()?, out, verb).await,
         Verb::Task { verb } => task::run(&selector.client()?, out, verb).await,
+        Verb::Ask(args) => session::ask(&selector.client()?, out, *args).await,
         Verb::Session { verb } => session::run(&selector.client()?, out, verb).await,
         Verb::Auction { verb } => auction::run(&selector.client()?, out, verb).await,
         Verb::Event { verb } => event::run(&selector.client()?, out, verb).await,

@@ -1,10 +1,13 @@
-//! Implements `covey session`.
+//! Implements `covey session` and `covey ask`.
+
+mod subject;
 
 use std::time::Duration;
 
+use covey_host::JobStream;
 use covey_node::control::{
-    AnswerInSession, AssessParticipant, CancelSession, GetSession, ListProtocols, ListSessions,
-    StartSession, WaitForSession,
+    AnswerInSession, AskModels, AssessParticipant, CancelSession, GetSession, GetSessionSubject,
+    ListProtocols, ListSessions, StartSession, WaitForSession,
 };
 use covey_state::sessions::{
     FailurePolicy, NoteKind, NoteView, ProtocolView, SessionEnd, SessionRow, SessionState,
@@ -12,18 +15,23 @@ use covey_state::sessions::{
 };
 use covey_types::event::Excerpt;
 use serde_json::Value;
+use tokio::signal::ctrl_c;
 
 use super::{
     CliError, CliResult,
-    args::{SessionArgs, SessionVerb},
+    args::{AskModelsArgs, SessionArgs, SessionVerb},
     client::{Client, RESPONSE_TIMEOUT},
     node,
     out::{Out, table},
     text::{self, NodeNameTable},
 };
 
-/// Option of a vote that rejects the proposal.
-const REJECT: &str = "reject";
+/// Options of a vote that reject the proposal.
+const REJECTIONS: [&str; 2] = ["reject", "no"];
+/// Duration of one request that waits for the end of a session; the node allows an hour.
+const WAIT_STEP: Duration = Duration::from_mins(10);
+/// Exit code after Ctrl-C, as in a shell.
+const INTERRUPTED: u8 = 130;
 
 pub(super) async fn run(client: &Client, out: &Out, verb: SessionVerb) -> CliResult<()> {
     match verb {
@@ -32,6 +40,14 @@ pub(super) async fn run(client: &Client, out: &Out, verb: SessionVerb) -> CliRes
         SessionVerb::Show { session } => {
             let view = client.request(&GetSession { session }).await?;
             show(client, out, &view).await?;
+        }
+        SessionVerb::Subject { session } => {
+            let subject = client.request(&GetSessionSubject { session }).await?;
+            if out.json {
+                out.result(&subject, String::new);
+            } else {
+                out.job_output(JobStream::Stdout, subject.as_bytes());
+            }
         }
         SessionVerb::Wait { session, timeout } => {
             let request = WaitForSession { session, wait_ms: Some(text::millis(timeout)) };
@@ -69,9 +85,11 @@ async fn start(client: &Client, out: &Out, args: SessionArgs) -> CliResult<()> {
         (false, false) => FailurePolicy::Replace,
         (false, true) => FailurePolicy::Continue,
     };
+    let subject = subject::read(client, out, args.about, args.input).await?;
     let request = StartSession {
         protocol: args.protocol,
-        subject: args.about,
+        subject: subject.text,
+        stored_subject: subject.stored,
         options: args.options.into_iter().collect(),
         participants: args.with,
         capabilities: args.cap,
@@ -86,23 +104,102 @@ async fn start(client: &Client, out: &Out, args: SessionArgs) -> CliResult<()> {
         tags: args.tags,
         domain: args.domain,
         key: None,
-        wait_ms: args.wait.map(text::millis),
+        wait_ms: None,
     };
-    let limit = args.wait.unwrap_or_default() + RESPONSE_TIMEOUT;
-    let response = client.request_within(&request, limit).await?;
-    let Some(view) = &response.view else {
+    let response = client.request(&request).await?;
+    let wait = args.wait.or_else(|| subject.has_document.then_some(Duration::MAX));
+    let Some(wait) = wait.filter(|wait| !wait.is_zero()) else {
         out.result(&response, || response.session.to_string());
         return Ok(());
     };
-    show(client, out, view).await?;
+    let view = wait_or_cancel(client, out, response.session, wait).await?;
+    show(client, out, &view).await?;
     check_result(response.session, view.end.as_ref())
+}
+
+/// Prints the answer of the majority, and on standard error the response of each model.
+pub(super) async fn ask(client: &Client, out: &Out, args: AskModelsArgs) -> CliResult<()> {
+    let subject = subject::read(client, out, args.question, args.input).await?;
+    if subject.text.trim().is_empty() && subject.stored.is_none() {
+        return Err(CliError::Usage("state a question".to_owned()));
+    }
+    let request = AskModels {
+        question: subject.text,
+        stored_question: subject.stored,
+        models: args.models,
+        answers: args.answers,
+        all: Some(args.all),
+        timeout_ms: args.timeout.map(text::millis),
+        wait_ms: None,
+    };
+    let session = client.request(&request).await?.session;
+    let view = wait_or_cancel(client, out, session, Duration::MAX).await?;
+    let answer = view.text.as_ref().filter(|_| view.row.state == SessionState::Settled);
+    if out.json {
+        out.result(&view, String::new);
+    } else {
+        out.note(&responses_text(&view, &node::names_for(client, out).await?));
+        if let Some(answer) = answer {
+            out.line(&answer.text);
+        }
+    }
+    check_result(session, view.end.as_ref())
+}
+
+/// Waits at most `limit` for the end of a session that this command started. Ctrl-C cancels it.
+async fn wait_or_cancel(
+    client: &Client,
+    out: &Out,
+    session: u64,
+    limit: Duration,
+) -> CliResult<SessionView> {
+    let wait = async {
+        let mut rest = limit;
+        loop {
+            let step = rest.min(WAIT_STEP);
+            rest -= step;
+            let request = WaitForSession { session, wait_ms: Some(text::millis(step)) };
+            let view = client.request_within(&request, step + RESPONSE_TIMEOUT).await?;
+            if view.end.is_some() || rest.is_zero() {
+                return Ok::<_, CliError>(view);
+            }
+        }
+    };
+    tokio::select! {
+        view = wait => view,
+        Ok(()) = ctrl_c() => {
+            client.request(&CancelSession { session, reason: "interrupted".to_owned() }).await?;
+            out.note(&format!("cancelled session {session}"));
+            Err(CliError::Exit(INTERRUPTED))
+        }
+    }
+}
+
+/// Lists the response or the failure of each participant, and then the result.
+fn responses_text(view: &SessionView, names: &NodeNameTable) -> String {
+    let rows = view.participants.iter().map(|participant| {
+        let is_failure = |note: &&NoteView| {
+            note.kind == NoteKind::Failed && note.agent.as_ref() == Some(&participant.agent)
+        };
+        let response = match view.journal.iter().find(is_failure) {
+            Some(failure) => failure.text.clone(),
+            None if participant.remark.is_empty() => "not waited for".to_owned(),
+            None => participant.remark.replace('\n', " "),
+        };
+        let node = participant.node.map_or_else(String::new, |node| names.of(node));
+        vec![participant.agent.to_string(), node, response]
+    });
+    let rows: Vec<_> = rows.collect();
+    let responses = table(&["MODEL", "COMPUTER", "ANSWER"], &rows);
+    format!("{responses}\nsession {}: {}", view.row.id, view.row.summary)
 }
 
 /// Returns an error unless the session has ended with a decision other than a rejection.
 fn check_result(session: u64, end: Option<&SessionEnd>) -> CliResult<()> {
     let is_rejection = |result: &str| {
         let result: Value = serde_json::from_str(result).unwrap_or_default();
-        result.get("winner").is_some_and(|winner| winner == REJECT)
+        let winner = result.get("winner").and_then(Value::as_str).unwrap_or_default();
+        REJECTIONS.iter().any(|option| winner.eq_ignore_ascii_case(option))
     };
     match end {
         None => Err(CliError::TimedOut(format!("session {session} has not ended in time"))),
@@ -128,7 +225,7 @@ fn session_table(rows: &[SessionRow]) -> String {
             state_label(row.state).to_owned(),
             format!("{} of {}", row.answered, row.participants),
             text::span(Duration::from_millis(row.elapsed_ms)),
-            row.subject.clone(),
+            row.subject.lines().next().unwrap_or_default().to_owned(),
             row.summary.clone(),
         ]
     };
@@ -261,6 +358,7 @@ mod tests {
 
         assert_eq!(code(finished(true, r#"{"winner":"approve"}"#)), None);
         assert_eq!(code(finished(true, r#"{"winner":"reject"}"#)), Some(ExitCode::FAILURE));
+        assert_eq!(code(finished(true, r#"{"winner":"No"}"#)), Some(ExitCode::FAILURE));
         assert_eq!(code(finished(false, r#"{"winner":null}"#)), Some(ExitCode::FAILURE));
         assert_eq!(code(SessionEnd::Expired), Some(ExitCode::FAILURE));
     }

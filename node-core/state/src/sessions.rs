@@ -1,4 +1,4 @@
-//! Sessions: agents reach a common result by a protocol, as a replicated state machine.
+//! Sessions: agents, models and people reach a common result, as a replicated state machine.
 //!
 //! A session asks its participants in one or more rounds, collects the responses, and ends with a
 //! result. The log contains all input of the result: participants, options, responses with their
@@ -20,6 +20,8 @@
 //!   beyond a limit returns an error.
 //! - **K6 Within capacity.** An allocation never exceeds the capacity of a resource, and is max–min
 //!   fair.
+//! - **K7 People answer for themselves.** The response of a person is the answer to a question to
+//!   people, which is open exactly while the session awaits that person.
 //!
 //! Checked by `sessions/tests`, simulation `sessions`, and `tests/cluster/sessions.rs`.
 //!
@@ -39,15 +41,17 @@
 //!
 //! # Out of scope
 //!
-//! Questions are delivered to agents by `covey_node::decide::sessions`.
+//! Questions are delivered to agents and models by `covey_node::decide::sessions`.
 
 mod command;
 mod engine;
 mod error;
 mod history;
 mod machine;
+mod people;
 mod plan;
 mod protocol;
+mod request;
 mod schema;
 mod session;
 #[cfg(test)]
@@ -60,11 +64,12 @@ pub use command::{
 pub use error::{InvalidOption, SessionError};
 pub use history::{ParticipantHistory, ParticipantRecord, ParticipantRecordView, SessionFeedback};
 pub use machine::{SessionContext, Sessions};
-pub use plan::{FailurePolicy, SessionPlan, SessionPriority};
+pub use plan::{FailurePolicy, ParticipantKind, SessionPlan, SessionPriority, StoredSubject};
 use protocol::Run;
 pub use protocol::{
     PROTOCOLS, ProtocolDescription, RunTally, TallyRow, TextResult, Threshold, protocol,
 };
+pub use request::SessionRequest;
 pub use schema::{ProtocolOption, ProtocolOptionKind, SessionOptions};
 pub use session::{
     AgentInstance, JournalEntry, JournalEvent, Participant, ParticipantFailure, ParticipantState,

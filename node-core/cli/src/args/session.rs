@@ -1,6 +1,6 @@
 //! Arguments of `covey session`.
 
-use std::time::Duration;
+use std::{path::PathBuf, time::Duration};
 
 use clap::{Args, Subcommand};
 use covey_state::sessions::SessionPriority;
@@ -14,9 +14,11 @@ use crate::text::parse_span;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum SessionVerb {
-    /// Start a session: agents reach a result by a protocol
+    /// Start a session: agents, models and people reach a result by a protocol
     #[command(after_help = "Examples:
   covey session start vote --about 'deploy 2.4' --with ada,ben,cal,dan,eve --wait 30s
+  git diff | covey session start review --with model:qwen3,model:gemma3
+  git diff | covey session start vote --about 'Safe to merge?' --with model:qwen3,person:anyone
   covey session start vote --cap reviewer -o rule=unanimous
   covey session start contract_net --about 'render scene 7' --cap render -o limit=50
   covey session start allocation --with web,db -o 'resources=cpu=8, memory=64' --wait 1m")]
@@ -25,6 +27,11 @@ pub(crate) enum SessionVerb {
     Ls,
     /// Show participants, messages and the state or result
     Show {
+        /// Number of the session
+        session: u64,
+    },
+    /// Print the whole subject of a session
+    Subject {
         /// Number of the session
         session: u64,
     },
@@ -75,12 +82,20 @@ pub(crate) enum SessionVerb {
 pub(crate) struct SessionArgs {
     /// Protocol, from `covey session protocols`
     pub(crate) protocol: String,
-    /// Subject of the session
+    /// Subject of the session; a file or standard input is appended
     #[arg(long, value_name = "TEXT", default_value = "")]
     pub(crate) about: String,
-    /// Names of the participants
-    #[arg(long, value_name = "AGENT", value_delimiter = ',', required_unless_present = "cap")]
-    pub(crate) with: Option<Vec<Name>>,
+    #[command(flatten)]
+    pub(crate) input: SubjectArgs,
+    /// Participants: the name of an agent, `model:NAME`, `person:COMPUTER` or `person:anyone`; a
+    /// model may be listed several times
+    #[arg(
+        long,
+        value_name = "PARTICIPANT",
+        value_delimiter = ',',
+        required_unless_present = "cap"
+    )]
+    pub(crate) with: Option<Vec<String>>,
     /// All agents with this capability take part; if repeated, with all of them
     #[arg(long, value_name = "CAPABILITY", conflicts_with = "with")]
     pub(crate) cap: Option<Vec<String>>,
@@ -118,7 +133,45 @@ pub(crate) struct SessionArgs {
     /// Tag for searches
     #[arg(long = "tag", value_name = "WORD")]
     pub(crate) tags: Vec<String>,
-    /// Time to wait for the end of the session; the exit code is that of `covey session wait`
+    /// Time to wait for the end of the session; the exit code is that of `covey session wait`;
+    /// default: until the end with a file or standard input, and else 0s
     #[arg(long, value_name = "SPAN", value_parser = parse_span)]
     pub(crate) wait: Option<Duration>,
+}
+
+/// Source of the text that follows the subject.
+#[derive(Debug, Args)]
+pub(crate) struct SubjectArgs {
+    /// Text file to append, instead of standard input
+    #[arg(long, value_name = "FILE")]
+    pub(crate) file: Option<PathBuf>,
+    /// Leave standard input unread, as in a loop that reads it
+    #[arg(long, short, conflicts_with = "file")]
+    pub(crate) no_input: bool,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = "Examples:
+  covey ask 'Which planet is the largest?'
+  git diff | covey ask 'Does this patch change the API? Yes or no.' --model qwen3,gemma3
+
+Standard output gets the answer of the majority. The exit code is 1 without a majority.")]
+pub(crate) struct AskModelsArgs {
+    /// Question with a short answer; a file or standard input is appended
+    #[arg(default_value = "", hide_default_value = true)]
+    pub(crate) question: String,
+    #[command(flatten)]
+    pub(crate) input: SubjectArgs,
+    /// Models to ask; default: the most used chat model of each computer
+    #[arg(long = "model", short, value_name = "MODEL", value_delimiter = ',')]
+    pub(crate) models: Vec<String>,
+    /// Number of answers, at most 8; default: one for each of several models, and else 5
+    #[arg(long, value_name = "COUNT")]
+    pub(crate) answers: Option<u8>,
+    /// Wait for all answers, also once the majority is certain
+    #[arg(long)]
+    pub(crate) all: bool,
+    /// Time for the answers; default: 5m
+    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+    pub(crate) timeout: Option<Duration>,
 }

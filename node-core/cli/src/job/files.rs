@@ -101,7 +101,7 @@ pub(super) async fn with_command(
 
 /// Returns `true` if standard input is a pipe or a file, and no terminal or device.
 #[cfg(unix)]
-fn has_input() -> bool {
+pub(crate) fn has_input() -> bool {
     use std::os::{fd::AsFd as _, unix::fs::FileTypeExt as _};
 
     let input = io::stdin().as_fd().try_clone_to_owned().map(File::from);
@@ -111,6 +111,6 @@ fn has_input() -> bool {
 
 /// Returns `true` if standard input is not a terminal.
 #[cfg(not(unix))]
-fn has_input() -> bool {
+pub(crate) fn has_input() -> bool {
     !io::IsTerminal::is_terminal(&io::stdin())
 }

@@ -522,11 +522,17 @@ commands! {
         again." ["delete", "forget"];
 
     "session.start" session::start: StartSession => SessionStarted,
-        Worker T0 "Start a session" "Let agents vote, negotiate or share resources by a protocol."
+        Worker T0 "Start a session" "Let agents, models and people vote, review or negotiate."
         ["vote", "consensus", "negotiate", "allocate", "coordinate", "ballot"] Caller => Programs;
     "session.get" session::get: GetSession => SessionView,
         Observer Read "Show a session" "Show the participants, messages and result of a session."
         ["vote", "tally", "journal", "evidence"] Caller => Programs;
+    "session.ask" session::ask_models: AskModels => SessionStarted,
+        Worker T0 "Ask the models" "Ask the models of several computers the same question, and take \
+        the answer of the majority." ["second opinion", "ai", "llm", "majority"] Caller => Programs;
+    "session.subject" session::whole_subject: GetSessionSubject => String,
+        Worker Read "Read the subject of a session" "Return the whole text of a long subject."
+        ["document", "patch", "file"];
     "session.list" session::list: ListSessions => Vec<SessionRow>,
         Observer Read "List sessions" "List running and recent sessions." ["ls", "votes"];
     "session.wait" session::wait_for: WaitForSession => SessionView,

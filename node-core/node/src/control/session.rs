@@ -1,4 +1,7 @@
-//! Commands about sessions, in which agents vote, negotiate or share resources.
+//! Commands about sessions, in which agents, models and people vote, review or negotiate.
+
+mod ask;
+mod participants;
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -7,43 +10,55 @@ use covey_state::sessions::{
     SessionFeedback, SessionOptions, SessionPlan, SessionPriority, SessionResponse, SessionRow,
     SessionView, protocol,
 };
-use covey_types::{Name, agent::AgentSpec};
+use covey_types::{ContentId, Name, agent::AgentSpec, certificate::Role, event::Excerpt};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
+pub use self::ask::AskModels;
+pub(super) use self::ask::ask_models;
+use self::participants::NamedParticipant;
 use super::{
-    ApiResult, Control, ErrorCode, ListParticipantRecords, ListProtocols, ListSessions,
+    ApiError, ApiResult, Control, ErrorCode, ListParticipantRecords, ListProtocols, ListSessions,
     caller::Caller,
     core::{key, unexpected, wait_time},
 };
-use crate::handle::SessionClient;
+use crate::{
+    decide::sessions::subject::{self, SubjectError},
+    rpc::MAX_BODY_LEN,
+};
 
 /// Starts a session with either `participants` or `capabilities`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
 pub struct StartSession {
     /// Name of the protocol, as listed by `protocol.list`.
     pub protocol: String,
-    /// Subject of the session, for participants and people; at most 1,024 bytes.
+    /// Subject of the session, for participants and people. Of a subject with more than 1,024 bytes,
+    /// lists show the beginning, and `session.subject` returns the rest.
     #[serde(default)]
     #[ts(optional, as = "Option<String>")]
     pub subject: String,
+    /// Stored files with the file `subject`, in place of `subject`: a text of at most 8 MiB.
+    pub stored_subject: Option<ContentId>,
     /// Options of the protocol as text, by name.
     #[serde(default)]
     #[ts(optional, as = "Option<BTreeMap<String, String>>")]
     pub options: BTreeMap<String, String>,
-    /// Agents that participate.
-    pub participants: Option<Vec<Name>>,
+    /// Participants: the name of an agent, `model:NAME`, `person:COMPUTER` or `person:anyone`. A
+    /// model may be listed several times.
+    pub participants: Option<Vec<String>>,
     /// Capabilities: selects the agents that have all of them.
     pub capabilities: Option<Vec<String>>,
     /// Substitutes for failed participants; requires `on_failure` to be `replace`.
     #[serde(default)]
     #[ts(optional, type = "string[]")]
     pub spares: Vec<Name>,
-    /// Timeout for a response in milliseconds; default 10,000.
+    /// Timeout for a response in milliseconds; default 10,000, with a model 300,000, and with a
+    /// person 3,600,000.
     pub answer_timeout_ms: Option<u64>,
-    /// Timeout for the session in milliseconds; default 60,000.
+    /// Timeout for the session in milliseconds; default 60,000, and with a model or a person ten
+    /// times the timeout for a response.
     pub timeout_ms: Option<u64>,
     /// Percentage of participants that must respond for a result; default: that of the protocol.
     pub quorum_percent: Option<u8>,
@@ -79,6 +94,13 @@ pub struct SessionStarted {
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
 pub struct GetSession {
+    pub session: u64,
+}
+
+/// Reads the whole subject of a session.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct GetSessionSubject {
     pub session: u64,
 }
 
@@ -132,13 +154,23 @@ pub struct AssessParticipant {
 
 /// Maximum time for which a command waits for the end of a session.
 const MAX_WAIT: Duration = Duration::from_hours(1);
+/// Default timeout for the response of a model in milliseconds. A CPU loads a model and reads some
+/// pages in this time.
+const MODEL_TIMEOUT_MS: u64 = 5 * 60 * 1_000;
+/// Default timeout for the response of a person in milliseconds, as for any question.
+const PERSON_TIMEOUT_MS: u64 = 60 * 60 * 1_000;
+/// Number of rounds of the longest protocol: a review with five proposals.
+const MAX_ROUNDS: u64 = 10;
+/// Maximum length of a subject for agents, as JSON. The rest of a call is left for the texts of a
+/// review or a panel.
+const MAX_AGENT_SUBJECT_LEN: usize = MAX_BODY_LEN - (128 << 10);
 
 pub(super) async fn start(caller: &Caller, request: StartSession) -> ApiResult<SessionStarted> {
     let wait = wait_time("wait_ms", request.wait_ms.unwrap_or(0), MAX_WAIT)?;
     let key = key(request.key.clone())?;
     let sessions = &caller.session_client;
     let requester = caller.acting_name(request.session.clone())?;
-    let plan = SessionPlan { requester, ..build_plan(sessions, request).await? };
+    let plan = SessionPlan { requester, ..build_plan(caller, request).await? };
     let response = sessions.propose(SessionCommand::Start(Box::new(plan)), key).await?;
     let SessionResponse::Started { session } = response else { return Err(unexpected(&response)) };
     let view = if wait.is_zero() { None } else { sessions.session(session, wait).await? };
@@ -148,6 +180,19 @@ pub(super) async fn start(caller: &Caller, request: StartSession) -> ApiResult<S
 pub(super) async fn get(caller: &Caller, request: GetSession) -> ApiResult<SessionView> {
     let session = request.session;
     view_or_error(session, caller.session_client.session(session, Duration::ZERO).await?)
+}
+
+pub(super) async fn whole_subject(
+    control: &Control,
+    request: GetSessionSubject,
+) -> ApiResult<String> {
+    let caller = &control.caller;
+    let view = get(caller, GetSession { session: request.session }).await?;
+    let sessions = &caller.session_client;
+    let Some((stored, origin)) = sessions.stored_subject(request.session) else {
+        return Ok(view.row.subject);
+    };
+    subject::load(&sessions.content, stored.content, origin).await.map_err(subject_error)
 }
 
 pub(super) async fn wait_for(caller: &Caller, request: WaitForSession) -> ApiResult<SessionView> {
@@ -200,18 +245,12 @@ pub(super) async fn protocols(_: &Control, _: ListProtocols) -> ApiResult<Vec<Pr
 }
 
 /// Builds the plan of a session: resolves the participants, and fills in defaults.
-async fn build_plan(sessions: &SessionClient, request: StartSession) -> ApiResult<SessionPlan> {
-    let names = match (request.participants, request.capabilities) {
-        (Some(names), None) => names,
-        (None, Some(capabilities)) => {
-            let accepts_messages = |spec: &AgentSpec| !spec.accepts_no_messages();
-            sessions.messages().agents_with_capabilities(capabilities, accepts_messages).await?
-        }
-        (Some(_), Some(_)) | (None, None) => {
-            let reason = "either participants or capabilities".to_owned();
-            return Err(ErrorCode::BadArguments { reason }.into());
-        }
-    };
+async fn build_plan(caller: &Caller, request: StartSession) -> ApiResult<SessionPlan> {
+    let sessions = &caller.session_client;
+    let participants =
+        find_participants(caller, request.participants, request.capabilities).await?;
+    let agents = participants.iter().filter(|(_, kind)| kind.is_none());
+    let names: Vec<Name> = agents.map(|(name, _)| name.clone()).collect();
     let all_names = names.iter().chain(&request.spares).cloned().collect();
     if let Some(name) = sessions.find_unknown_agent(all_names).await? {
         return Err(ErrorCode::UnknownAgent { name }.into());
@@ -222,7 +261,7 @@ async fn build_plan(sessions: &SessionClient, request: StartSession) -> ApiResul
     if let Some(description) = priced_protocol
         && options.get("prices").is_none_or(String::is_empty)
     {
-        let prices = sessions.token_prices(names.clone()).await?;
+        let prices = sessions.token_prices(names).await?;
         let price_option = BTreeMap::from([("prices".to_owned(), prices)]);
         // The prices come from the metadata of the agents. Invalid prices fail the session only if
         // it has a budget (`credits`); otherwise they are left out.
@@ -232,16 +271,16 @@ async fn build_plan(sessions: &SessionClient, request: StartSession) -> ApiResul
             options.extend(price_option);
         }
     }
-    let instances: Vec<_> = names.iter().map(|name| sessions.agent_instance(name)).collect();
     let mut plan = SessionPlan::new(&request.protocol, Vec::new());
-    plan.participants = names.into_iter().zip(instances).collect();
-    plan.subject = request.subject;
+    for (name, kind) in participants {
+        let instance = sessions.agent_instance(&name).filter(|_| kind.is_none());
+        plan.kinds.extend(kind.map(|kind| (name.clone(), kind)));
+        plan.participants.push((name, instance));
+    }
     plan.options = options;
     plan.spares = request.spares;
-    plan.timeout_ms = request.timeout_ms.unwrap_or(plan.timeout_ms);
-    // The default timeout for a response is capped at the timeout of the session.
-    plan.answer_timeout_ms =
-        request.answer_timeout_ms.unwrap_or_else(|| plan.answer_timeout_ms.min(plan.timeout_ms));
+    set_timeouts(&mut plan, request.answer_timeout_ms, request.timeout_ms);
+    set_subject(caller, &mut plan, request.subject, request.stored_subject).await?;
     plan.quorum_percent = request.quorum_percent;
     plan.on_failure = request.on_failure.unwrap_or_default();
     plan.messages = request.max_messages;
@@ -249,6 +288,94 @@ async fn build_plan(sessions: &SessionClient, request: StartSession) -> ApiResul
     plan.tags = request.tags;
     plan.domain = request.domain.unwrap_or(plan.domain);
     Ok(plan)
+}
+
+async fn find_participants(
+    caller: &Caller,
+    texts: Option<Vec<String>>,
+    capabilities: Option<Vec<String>>,
+) -> ApiResult<Vec<NamedParticipant>> {
+    match (texts, capabilities) {
+        (Some(texts), None) => {
+            let mut members = Vec::new();
+            // Reading the members takes a step of the event loop, which sessions of agents avoid.
+            if texts.iter().any(|text| text.starts_with(participants::PERSON)) {
+                let views = caller.view_now().await?;
+                let workers = views.nodes.iter().filter(|node| node.role >= Role::Worker);
+                members.extend(workers.map(|node| (node.id, node.name.clone())));
+            }
+            participants::resolve(&texts, &members).map_err(bad_arguments)
+        }
+        (None, Some(capabilities)) => {
+            let accepts_messages = |spec: &AgentSpec| !spec.accepts_no_messages();
+            let names =
+                caller.messages().agents_with_capabilities(capabilities, accepts_messages).await?;
+            Ok(names.into_iter().map(|name| (name, None)).collect())
+        }
+        (Some(_), Some(_)) | (None, None) => {
+            Err(bad_arguments("either participants or capabilities".to_owned()))
+        }
+    }
+}
+
+/// Sets the timeouts; the defaults suit the slowest kind of participant.
+fn set_timeouts(plan: &mut SessionPlan, answer_ms: Option<u64>, session_ms: Option<u64>) {
+    if !plan.kinds.is_empty() {
+        let has_person = plan.kinds.keys().any(|name| plan.is_person(name));
+        plan.answer_timeout_ms = if has_person { PERSON_TIMEOUT_MS } else { MODEL_TIMEOUT_MS };
+        let all_rounds_ms = answer_ms.unwrap_or(plan.answer_timeout_ms).saturating_mul(MAX_ROUNDS);
+        plan.timeout_ms = all_rounds_ms.min(SessionPlan::TIMEOUT_RANGE_MS.1);
+    }
+    plan.timeout_ms = session_ms.unwrap_or(plan.timeout_ms);
+    // The default timeout for a response is capped at the timeout of the session.
+    plan.answer_timeout_ms =
+        answer_ms.unwrap_or_else(|| plan.answer_timeout_ms.min(plan.timeout_ms));
+}
+
+/// Sets the subject, and stores a text that is too long for the Raft log.
+async fn set_subject(
+    caller: &Caller,
+    plan: &mut SessionPlan,
+    text: String,
+    stored: Option<ContentId>,
+) -> ApiResult<()> {
+    let content = &caller.session_client.content;
+    let text = match stored {
+        None => text,
+        Some(id) if text.is_empty() => {
+            subject::load(content, id, caller.messages().node()).await.map_err(subject_error)?
+        }
+        Some(_) => return Err(bad_arguments("either a subject or stored files".to_owned())),
+    };
+    let Some(first_line) = text.lines().find(|line| !line.trim().is_empty()) else {
+        let reason = || bad_arguments("models and people need a subject".to_owned());
+        return if plan.kinds.is_empty() { Ok(()) } else { Err(reason()) };
+    };
+    if text.len() <= SessionPlan::MAX_SUBJECT_BYTES {
+        plan.subject = text;
+        return Ok(());
+    }
+    let has_agents = plan.participants.len() > plan.kinds.len() || !plan.spares.is_empty();
+    if has_agents
+        && serde_json::Value::from(text.as_str()).to_string().len() > MAX_AGENT_SUBJECT_LEN
+    {
+        let max_kib = MAX_AGENT_SUBJECT_LEN >> 10;
+        return Err(bad_arguments(format!("a subject for agents has at most {max_kib} KiB")));
+    }
+    plan.subject = Excerpt::new(first_line).into();
+    plan.stored_subject = Some(subject::store(content, text).await.map_err(subject_error)?);
+    Ok(())
+}
+
+fn subject_error(error: SubjectError) -> ApiError {
+    match error {
+        SubjectError::Unavailable(error) => error.into(),
+        SubjectError::TooLong | SubjectError::NotText => bad_arguments(error.to_string()),
+    }
+}
+
+fn bad_arguments(reason: String) -> ApiError {
+    ErrorCode::BadArguments { reason }.into()
 }
 
 fn view_or_error(session: u64, view: Option<SessionView>) -> ApiResult<SessionView> {

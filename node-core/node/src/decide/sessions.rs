@@ -2,9 +2,13 @@
 //!
 //! The replicated state machine is `covey_state::sessions`. The steward is stateless: a successor
 //! calls the participants without a logged response again, under the same idempotency keys, so an
-//! agent that has responded repeats its response without handling the call twice.
+//! agent that has responded repeats its response without handling the call twice. A model
+//! is asked again. People respond through questions, without the steward.
 
 mod follow;
+mod model;
+mod prompt;
 mod steward;
+pub(crate) mod subject;
 
 pub(crate) use follow::start;

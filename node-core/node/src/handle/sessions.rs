@@ -8,20 +8,25 @@ use covey_state::{
     request_key::IdempotencyKey,
     sessions::{
         AgentInstance, ParticipantRecordView, Session, SessionCommand, SessionResponse, SessionRow,
-        SessionView, Sessions,
+        SessionView, Sessions, StoredSubject,
     },
 };
-use covey_types::Name;
+use covey_types::{Name, NodeId};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::NodeHandle;
-use crate::{base::requests::AskError, work::messages::Messages};
+use crate::{
+    base::requests::AskError, content::Content, serve::models::Models, work::messages::Messages,
+};
 
 /// Starts and reads sessions through this node; cheap to clone, and does not keep the node running.
 #[derive(Clone, Debug)]
 pub struct SessionClient {
     consensus: ConsensusHandle,
     messages: Messages,
+    /// Store of long subjects.
+    pub(crate) content: Content,
+    pub(crate) models: Models,
 }
 
 /// Minimum interval between two checks of a waiting request: many requests may wait while thousands
@@ -34,7 +39,12 @@ impl NodeHandle {
     /// Returns the interface for sessions.
     #[must_use]
     pub fn session_client(&self) -> SessionClient {
-        SessionClient { consensus: self.parts.consensus.clone(), messages: self.messages() }
+        SessionClient {
+            consensus: self.parts.consensus.clone(),
+            messages: self.messages(),
+            content: self.parts.content.clone(),
+            models: self.parts.models.clone(),
+        }
     }
 }
 
@@ -109,6 +119,12 @@ impl SessionClient {
             }
             sleep_until(deadline.min(Instant::now() + MIN_CHECK_INTERVAL)).await;
         }
+    }
+
+    /// Returns the long subject of a session, with the node that stored it.
+    pub(crate) fn stored_subject(&self, id: u64) -> Option<(StoredSubject, NodeId)> {
+        let stored = |session: &Session| Some((session.plan.stored_subject?, session.by));
+        self.consensus.group()?.read_local(|state| state.sessions().get(id).and_then(stored)).0
     }
 
     /// Lists running sessions, then retained ended sessions, latest first.

@@ -108,14 +108,23 @@ impl RaftGroup {
         };
         let session_details = |state: &ClusterState| {
             let session = state.sessions().get(*session)?;
-            Some((session.call_key(round), session.participants.clone()))
+            let names = session.plan.kinds.keys();
+            let models: Vec<Name> =
+                names.filter(|name| session.plan.is_model(name)).cloned().collect();
+            Some((session.call_key(round), session.participants.clone(), models))
         };
         // The cluster state rejects responses to an unknown session.
-        let Some((key, participants)) = self.state.read(session_details) else { return true };
+        let Some((key, participants, models)) = self.state.read(session_details) else {
+            return true;
+        };
         responses.iter().all(|response| {
             let ParticipantAnswer::Answered { node, epoch, .. } = response.answer else {
                 return true;
             };
+            // A model server signs no response, so the report of the steward counts.
+            if models.contains(&response.agent) {
+                return true;
+            }
             // A participant may have stopped or moved since its response.
             let instance = Some(AgentInstance { node, epoch });
             let took_part = |participant: &Participant| {

@@ -203,14 +203,14 @@ impl Proposal {
             Self::Names(_) => &[StatePart::Names],
             Self::Settings(_) | Self::ResetRate(_) => &[StatePart::Settings],
             Self::Economics(_) => &[StatePart::Economics],
-            Self::Sessions(_) => &[StatePart::Sessions],
+            // The turn of a person in a session is a question.
+            Self::Sessions(_) | Self::Questions(_) => &[StatePart::Sessions, StatePart::Questions],
             // A completed task is paid, and the end of a scheduled task is recorded.
             Self::Tasks(command) if command.ends_tasks() => {
                 &[StatePart::Tasks, StatePart::Economics, StatePart::Schedules]
             }
             Self::Tasks(_) => &[StatePart::Tasks, StatePart::Economics],
             Self::Schedules(_) => &[StatePart::Schedules, StatePart::Tasks],
-            Self::Questions(_) => &[StatePart::Questions],
             // Workflows have no part of their own: their subscribers watch the tasks, whose ends
             // cause most changes of a workflow.
             Self::Workflows(_) => &[StatePart::Tasks],

@@ -227,20 +227,7 @@ impl ClusterState {
                 Ok(ApplyResponse::Economics(response))
             }
             Proposal::ResetRate(reset) => Ok(ApplyResponse::RateReset(self.quotas.reset(reset)?)),
-            Proposal::Sessions(command) => {
-                let actor = entry.actor;
-                let at = entry.at;
-                let context = sessions::SessionContext {
-                    revision: self.revision,
-                    actor,
-                    at,
-                    clock: self.clock,
-                };
-                let mut events = Vec::new();
-                let response = self.sessions.apply(context, command, &mut events)?;
-                self.change_log.record(actor, at, events);
-                Ok(ApplyResponse::Sessions(response))
-            }
+            Proposal::Sessions(command) => self.apply_session_command(context, command),
             Proposal::Tasks(command) => {
                 let number = self.revision;
                 let clock = self.clock;
@@ -255,6 +242,19 @@ impl ClusterState {
         }
     }
 
+    fn apply_session_command(
+        &mut self,
+        ApplyContext { clock, by: actor, at }: ApplyContext,
+        command: sessions::SessionCommand,
+    ) -> ApplyResult {
+        let context = sessions::SessionContext { revision: self.revision, actor, at, clock };
+        let mut events = Vec::new();
+        let response = self.sessions.apply(context, command, &mut events)?;
+        self.sessions.reconcile_questions(context, &mut self.questions, &mut events);
+        self.change_log.record(actor, at, events);
+        Ok(ApplyResponse::Sessions(response))
+    }
+
     fn apply_question_command(
         &mut self,
         context: ApplyContext,
@@ -262,7 +262,10 @@ impl ClusterState {
     ) -> ApplyResult {
         let mut events = Vec::new();
         let response = self.questions.apply(context, command, &mut events)?;
-        self.change_log.record(context.by, context.at, events);
+        let ApplyContext { clock, by: actor, at } = context;
+        let context = sessions::SessionContext { revision: self.revision, actor, at, clock };
+        self.sessions.reconcile_questions(context, &mut self.questions, &mut events);
+        self.change_log.record(actor, at, events);
         Ok(ApplyResponse::Questions(response))
     }
 }

@@ -31,6 +31,9 @@ impl Session {
         let unknown_protocol = || SessionError::UnknownProtocol { protocol: plan.protocol.clone() };
         let description = protocol::protocol(&plan.protocol).ok_or_else(unknown_protocol)?;
         plan.check(description.participant_range)?;
+        if description.agents_only && !plan.kinds.is_empty() {
+            return Err(SessionError::AgentsOnly { protocol: plan.protocol });
+        }
         let options = SessionOptions::new(description.options, &plan.options)?;
         let agents: Vec<Name> = plan.participants.iter().map(|(name, _)| name.clone()).collect();
         let table = ParticipantTable { agents: &agents, history, domain: &plan.domain };
@@ -128,6 +131,11 @@ impl Session {
         round: Option<u32>,
         answer: &SubmittedAnswer<'_>,
     ) -> Result<(), SessionError> {
+        // An agent may have the same name as a model or a person of the session.
+        if self.plan.kinds.contains_key(answer.agent) {
+            let agent = answer.agent.clone();
+            return Err(SessionError::NotParticipant { agent, session: self.id });
+        }
         let round = round.unwrap_or(self.round);
         self.record_answer(context, round, answer)?;
         self.advance(context);
@@ -147,10 +155,24 @@ impl Session {
         }
         let mut accepted = 0;
         for ParticipantResponse { agent, answer } in responses {
-            accepted += u32::from(self.apply_response(context, agent, answer));
+            // People respond only through their questions (K7).
+            if !self.plan.is_person(agent) {
+                accepted += u32::from(self.apply_response(context, agent, answer));
+            }
         }
         self.advance(context);
         Ok(accepted)
+    }
+
+    /// Applies the outcome of the question to a person.
+    pub(super) fn apply_person_response(
+        &mut self,
+        context: SessionContext,
+        person: &Name,
+        answer: &ParticipantAnswer,
+    ) {
+        self.apply_response(context, person, answer);
+        self.advance(context);
     }
 
     /// Ends the round if its deadline has passed: pending participants fail.
@@ -230,7 +252,10 @@ impl Session {
         let not_participant = || SessionError::NotParticipant { agent: agent(), session: self.id };
         let (index, participant) =
             self.find_participant(answer.agent).ok_or_else(not_participant)?;
-        check_instance(participant, answer.instance.node, answer.instance.epoch)?;
+        // A model or a person has no instance, and may respond on another node in each round.
+        if !self.plan.kinds.contains_key(answer.agent) {
+            check_instance(participant, answer.instance.node, answer.instance.epoch)?;
+        }
         if round != self.round {
             return Err(SessionError::WrongRound { round, current: self.round });
         }

@@ -41,8 +41,8 @@ pub enum SessionError {
     /// A participant is listed twice.
     #[error("the participant {agent} is listed twice")]
     DuplicateParticipant { agent: Name },
-    /// The subject, the options or the tags are too long.
-    #[error("the subject, the options or the tags are too long")]
+    /// The options, the tags, or a text of the plan are too long.
+    #[error("the options, the tags or the name of a model are too long")]
     TooLong,
     /// A timeout is out of range, or the timeout for a response exceeds that of the session.
     #[error("timeouts are {min_ms} to {max_ms} ms, and that of an answer is not the longer one")]
@@ -95,6 +95,9 @@ pub enum SessionError {
     /// The participant has already been rated.
     #[error("the agent {agent} is already assessed for session {session}")]
     AlreadyAssessed { agent: Name, session: u64 },
+    /// The protocol asks for offers or demands, which only agents have.
+    #[error("models and people cannot take part in the protocol {protocol}")]
+    AgentsOnly { protocol: String },
 }
 
 /// Reason why an option or a response is invalid.

@@ -9,10 +9,13 @@ use covey_types::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::sessions::{
-    AgentInstance, InvalidOption, ParticipantHistory, Session, SessionCommand, SessionEnd,
-    SessionError, SessionFeedback, SessionPlan, SessionResponse, SessionResult,
-    engine::SubmittedAnswer,
+use crate::{
+    questions::Questions,
+    sessions::{
+        AgentInstance, InvalidOption, ParticipantHistory, Session, SessionCommand, SessionEnd,
+        SessionError, SessionFeedback, SessionPlan, SessionResponse, SessionResult,
+        engine::SubmittedAnswer, people::PersonTurns,
+    },
 };
 
 /// Running sessions, recently ended sessions, and the records of participants.
@@ -27,6 +30,8 @@ pub struct Sessions {
     history: ParticipantHistory,
     /// Revision of the last change.
     step: u64,
+    #[serde(default)]
+    people: PersonTurns,
 }
 
 /// Revision, author and time of a command.
@@ -93,6 +98,20 @@ impl Sessions {
         self.step = context.revision;
         self.archive_ended(events);
         Ok(response)
+    }
+
+    /// Brings the sessions and their questions to people into agreement, after a change of either.
+    pub fn reconcile_questions(
+        &mut self,
+        context: SessionContext,
+        questions: &mut Questions,
+        events: &mut Vec<EventKind>,
+    ) {
+        self.people.reconcile(context, &mut self.running, questions, events);
+        if self.running.values().any(|session| session.step == context.revision) {
+            self.step = context.revision;
+            self.archive_ended(events);
+        }
     }
 
     /// Returns a running or ended session.

@@ -2,7 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use covey_types::ids::Name;
+use covey_types::{
+    ContentId,
+    ids::{Name, NodeId},
+};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -12,7 +15,7 @@ use crate::sessions::{AgentInstance, InvalidOption, Session, SessionError};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SessionPlan {
     pub protocol: String,
-    /// Subject, for participants and display.
+    /// Subject, for participants and display; with `stored_subject`, only its beginning.
     pub subject: String,
     /// Options of the protocol as text, by name.
     pub options: BTreeMap<String, String>,
@@ -37,6 +40,41 @@ pub struct SessionPlan {
     pub tags: Vec<String>,
     /// Field of knowledge, on which weights may depend.
     pub domain: Name,
+    /// Models and people among the participants, by name. All other participants are agents.
+    #[serde(default)]
+    pub kinds: BTreeMap<Name, ParticipantKind>,
+    /// Whole text of a subject that exceeds [`Self::MAX_SUBJECT_BYTES`].
+    #[serde(default)]
+    pub stored_subject: Option<StoredSubject>,
+}
+
+/// Participant that is no agent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum ParticipantKind {
+    /// Language model of the cluster, which the steward asks.
+    Model { model: String },
+    /// Person, who gets a question in each round.
+    Person {
+        /// Node of the person; `None`: any operator.
+        node: Option<NodeId>,
+    },
+}
+
+/// Long subject in the content store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StoredSubject {
+    /// Tree with the file [`Self::FILE`].
+    pub content: ContentId,
+    /// Length of the text in bytes.
+    pub bytes: u64,
+}
+
+impl StoredSubject {
+    /// Name of the file with the text, in UTF-8.
+    pub const FILE: &str = "subject";
+    /// Maximum length in bytes: about two million tokens, beyond the context of any model.
+    pub const MAX_BYTES: usize = 8 << 20;
 }
 
 /// Reaction to a participant that is lost, silent, or gives an invalid response.
@@ -81,8 +119,10 @@ impl SessionPriority {
 }
 
 impl SessionPlan {
-    /// Maximum length of the subject in bytes. Every participant receives the subject.
+    /// Maximum length of a subject in the Raft log, in bytes.
     pub const MAX_SUBJECT_BYTES: usize = 1_024;
+    /// Maximum length of the name of a model in bytes, enough for the path of a file.
+    pub const MAX_MODEL_BYTES: usize = 256;
     /// Maximum number of substitutes.
     pub const MAX_SPARES: usize = 10;
     /// Maximum number of tags.
@@ -123,6 +163,8 @@ impl SessionPlan {
             requester: None,
             tags: Vec::new(),
             domain: Name::new(Self::DOMAIN).expect("the domain is a name"),
+            kinds: BTreeMap::new(),
+            stored_subject: None,
         }
     }
 
@@ -134,6 +176,18 @@ impl SessionPlan {
     pub fn has_budget(&self) -> bool {
         let text = |option: &str| self.options.get(option).map_or("", |text| text.trim());
         ["tokens", "credits"].into_iter().any(|option| !text(option).is_empty())
+    }
+
+    /// Returns `true` if a participant is a person.
+    #[must_use]
+    pub fn is_person(&self, participant: &Name) -> bool {
+        matches!(self.kinds.get(participant), Some(ParticipantKind::Person { .. }))
+    }
+
+    /// Returns `true` if a participant is a model.
+    #[must_use]
+    pub fn is_model(&self, participant: &Name) -> bool {
+        matches!(self.kinds.get(participant), Some(ParticipantKind::Model { .. }))
     }
 
     /// Validates the plan, apart from the options of the protocol.
@@ -155,6 +209,7 @@ impl SessionPlan {
             });
         }
         self.check_names()?;
+        self.check_kinds()?;
         let is_too_long =
             self.options.iter().map(|(key, value)| key.len() + value.len()).sum::<usize>()
                 > Self::MAX_OPTIONS_BYTES
@@ -180,6 +235,21 @@ impl SessionPlan {
         if !may_replace && !self.spares.is_empty() {
             let option = "spares".to_owned();
             return Err(SessionError::Option { option, problem: InvalidOption::NoEffect });
+        }
+        Ok(())
+    }
+
+    fn check_kinds(&self) -> Result<(), SessionError> {
+        for (name, kind) in &self.kinds {
+            if self.participants.iter().all(|(participant, _)| participant != name) {
+                let option = "participants".to_owned();
+                return Err(SessionError::Option { option, problem: InvalidOption::Unknown });
+            }
+            if let ParticipantKind::Model { model } = kind
+                && model.len() > Self::MAX_MODEL_BYTES
+            {
+                return Err(SessionError::TooLong);
+            }
         }
         Ok(())
     }

@@ -6,6 +6,7 @@
 
 mod allocation;
 mod contract_net;
+mod majority;
 mod panel;
 mod review;
 mod text;
@@ -43,6 +44,8 @@ pub(super) trait Protocol: Sized {
     const NOTIFIES: bool;
     /// Maximum length of a response in bytes.
     const MAX_ANSWER: usize = Session::MAX_ANSWER_BYTES;
+    /// `true` if models and people cannot take part.
+    const AGENTS_ONLY: bool = false;
 
     /// Starts a run.
     ///
@@ -170,6 +173,7 @@ macro_rules! protocols {
             quorum: <$machine>::QUORUM,
             notifies: <$machine>::NOTIFIES,
             max_answer: <$machine>::MAX_ANSWER,
+            agents_only: <$machine>::AGENTS_ONLY,
             begin: |options, table| <$machine>::begin(options, table).map(Run::$name),
         }),*];
 
@@ -212,6 +216,7 @@ protocols! {
     Allocation(allocation::Allocation),
     Review(review::Review),
     Panel(panel::Panel),
+    Majority(majority::Majority),
 }
 
 /// Description of a protocol.
@@ -231,6 +236,8 @@ pub struct ProtocolDescription {
     pub notifies: bool,
     /// Maximum length of a response in bytes.
     pub max_answer: usize,
+    /// `true` if models and people cannot take part.
+    pub agents_only: bool,
     /// See [`Protocol::begin`].
     pub(super) begin: fn(&SessionOptions, &ParticipantTable<'_>) -> Result<Run, SessionError>,
 }

@@ -105,6 +105,9 @@ pub enum ParticipantFailure {
     /// The response was invalid.
     #[error("gave an answer that is invalid in this protocol: {problem}")]
     Malformed { problem: InvalidOption },
+    /// The request was not delivered, for example because the subject is too long for a model.
+    #[error("could not be asked: {reason}")]
+    NotAsked { reason: String },
 }
 
 /// Journal entry.

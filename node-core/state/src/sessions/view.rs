@@ -10,9 +10,9 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use crate::sessions::{
-    FailurePolicy, JournalEntry, JournalEvent, ParticipantState, ProtocolOptionKind, RunTally,
-    Session, SessionEnd, SessionFeedback, SessionPriority, TextResult,
-    protocol::ProtocolDescription,
+    FailurePolicy, JournalEntry, JournalEvent, ParticipantKind, ParticipantState,
+    ProtocolOptionKind, RunTally, Session, SessionEnd, SessionFeedback, SessionPriority,
+    TextResult, protocol::ProtocolDescription,
 };
 
 /// State of a session.
@@ -99,6 +99,10 @@ pub struct SessionView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub text: Option<TextResult>,
+    /// Length in bytes of a subject of which `row` has only the beginning.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub subject_bytes: Option<u64>,
 }
 
 /// Participant of a session.
@@ -111,6 +115,10 @@ pub struct ParticipantView {
     /// Note of the protocol.
     pub remark: String,
     pub assessed: Option<SessionFeedback>,
+    /// Model or person; `None` for an agent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub kind: Option<ParticipantKind>,
 }
 
 /// Journal entry.
@@ -167,6 +175,8 @@ pub struct ProtocolView {
     /// Default percentage of participants that must respond for a result.
     pub quorum_percent: u8,
     pub options: Vec<FieldView>,
+    /// `true` if models and people cannot take part.
+    pub agents_only: bool,
 }
 
 /// Option of a protocol.
@@ -240,6 +250,7 @@ impl Session {
                 state: participant.state,
                 remark: self.run.participant_note(index),
                 assessed: self.assessed.get(&participant.agent).copied(),
+                kind: self.plan.kinds.get(&participant.agent).cloned(),
             });
         SessionView {
             row: self.row(clock),
@@ -259,6 +270,7 @@ impl Session {
             journal: self.journal.iter().map(|entry| self.note_view(entry)).collect(),
             end: self.end.clone(),
             text: self.text_result(),
+            subject_bytes: self.plan.stored_subject.map(|stored| stored.bytes),
         }
     }
 
@@ -351,6 +363,7 @@ impl From<&ProtocolDescription> for ProtocolView {
             max_participants: count(description.participant_range.1),
             quorum_percent: description.quorum,
             options: description.options.iter().map(option).collect(),
+            agents_only: description.agents_only,
         }
     }
 }

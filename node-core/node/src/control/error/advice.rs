@@ -90,6 +90,7 @@ pub(super) fn session(reason: &SessionError) -> &'static str {
         SessionError::TooFewParticipants { .. } => "Add participants.",
         SessionError::TooManyParticipants { .. } => "Remove participants.",
         SessionError::DuplicateParticipant { .. } => "List each participant once.",
+        SessionError::AgentsOnly { .. } => "Choose agents, or another protocol.",
         SessionError::TooLong => "Shorten the texts.",
         SessionError::Timeouts { .. } => "Choose timeouts within the limits.",
         SessionError::Option { .. } => "Check the options of the protocol.",

@@ -1,6 +1,10 @@
 //! Task that starts and stops the stewards of sessions on this node.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 
 use covey_os::task::reap;
 use covey_raft::RaftGroup;
@@ -11,10 +15,15 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-use super::steward::{SessionContext, run_session};
+use super::{
+    steward::{SessionContext, SessionServices, run_session},
+    subject,
+};
 use crate::{
     base::{Base, stewardship::Stewardship},
+    content::Content,
     rpc::NodeRpc,
+    serve::gateway::Gateway,
 };
 
 /// Interval between stewardship checks while sessions run.
@@ -28,20 +37,22 @@ struct SessionJob {
 }
 
 /// Starts the stewards of sessions.
-pub(crate) fn start(base: &Base, rpc: NodeRpc) {
-    base.supervise_with("session steward", rpc, |base, rpc| {
-        follow(base.stewardship(StatePart::Sessions), rpc)
+pub(crate) fn start(base: &Base, rpc: NodeRpc, gateway: Gateway, content: Content) {
+    let services = SessionServices { rpc, gateway, content };
+    base.supervise_with("session steward", services, |base, services| {
+        follow(base.stewardship(StatePart::Sessions), services)
     });
 }
 
 /// Runs until the node stops.
-async fn follow(stewardship: Stewardship, rpc: NodeRpc) {
+async fn follow(stewardship: Stewardship, services: SessionServices) {
     let jobs = BTreeMap::new();
     let running = false;
     let mut follower = SessionFollower {
         stewardship,
-        rpc,
+        services,
         jobs,
+        copied: BTreeSet::new(),
         tasks: JoinSet::new(),
         group: None,
         last_check: None,
@@ -64,9 +75,11 @@ async fn follow(stewardship: Stewardship, rpc: NodeRpc) {
 /// State of the task that starts and stops the stewards of sessions.
 struct SessionFollower {
     stewardship: Stewardship,
-    rpc: NodeRpc,
+    services: SessionServices,
     jobs: BTreeMap<u64, SessionJob>,
-    /// Owner of the tasks in `jobs`.
+    /// Running sessions whose stored subject this node has begun to copy.
+    copied: BTreeSet<u64>,
+    /// Owner of the tasks in `jobs`, and of the copies.
     tasks: JoinSet<()>,
     group: Option<Arc<RaftGroup>>,
     /// Revision of the sessions at the last stewardship check, and the time of that check.
@@ -116,13 +129,28 @@ impl SessionFollower {
             if !self.jobs.contains_key(id) && is_steward() {
                 let (sender, changes) = watch::channel(*step);
                 let group = Arc::clone(&group);
-                let rpc = self.rpc.clone();
-                let task =
-                    self.tasks.spawn(run_session(SessionContext { group, rpc, id: *id }, changes));
+                let context = SessionContext { group, services: self.services.clone(), id: *id };
+                let task = self.tasks.spawn(run_session(context, changes));
                 self.jobs.insert(*id, SessionJob { step: sender, task });
             }
         }
         self.running = !running.is_empty();
+        self.copied.retain(|id| running.contains_key(id));
+        self.copy_subjects(&group);
+    }
+
+    /// Copies the stored subjects of running sessions, since any worker may become their steward.
+    fn copy_subjects(&mut self, group: &RaftGroup) {
+        let stored = |session: &Session| {
+            Some((session.id, session.plan.stored_subject?.content, session.by))
+        };
+        let (subjects, _): (Vec<_>, _) =
+            group.read_local(|state| state.sessions().iter_running().filter_map(stored).collect());
+        for (session, id, origin) in subjects {
+            if self.services.rpc.may_call() && self.copied.insert(session) {
+                self.tasks.spawn(subject::replicate(self.services.content.clone(), id, origin));
+            }
+        }
     }
 
     fn abort_all(&mut self) {

@@ -1,29 +1,39 @@
 //! Steward of a single session.
 
-use std::{collections::BTreeSet, future::pending, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeSet,
+    future::{pending, ready},
+    sync::Arc,
+    time::Duration,
+};
 
 use covey_raft::{PROPOSE_TIMEOUT, ProposeError, RaftGroup};
 use covey_state::{
     cluster_state::{ApplyError, ApplyResponse},
     sessions::{
-        InvalidOption, ParticipantAnswer, ParticipantFailure, ParticipantResponse, Session,
-        SessionCommand, SessionEnd, SessionError, protocol,
+        InvalidOption, ParticipantAnswer, ParticipantFailure, ParticipantKind, ParticipantResponse,
+        ParticipantState, Session, SessionCommand, SessionEnd, SessionError, SessionRequest,
+        protocol,
     },
 };
-use covey_types::{Epoch, Name};
+use covey_types::{ContentId, Epoch, Name, NodeId, event::Excerpt};
 use futures::{
     StreamExt as _,
     future::{BoxFuture, join_all},
     stream::FuturesUnordered,
 };
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::{
-    sync::watch,
+    sync::{OnceCell, watch},
     time::{Instant, sleep, sleep_until, timeout_at},
 };
 
-use super::follow::pause;
-use crate::rpc::{AgentCallError, CallReply, NodeRpc, RpcCall};
+use super::{follow::pause, model::ModelTurn, subject};
+use crate::{
+    content::Content,
+    rpc::{AgentCallError, CallReply, NodeRpc, RpcCall},
+    serve::{gateway::Gateway, models::Spread},
+};
 
 /// Time for which further responses are collected into one proposal. A remote agent responds in
 /// about half of this time, and a commit takes about as long.
@@ -37,10 +47,18 @@ const NOTIFY_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum length of a stored agent error, in bytes.
 const MAX_ERROR_LEN: usize = 200;
 
+/// Parts of the node through which stewards reach participants and subjects.
+#[derive(Clone)]
+pub(super) struct SessionServices {
+    pub(super) rpc: NodeRpc,
+    pub(super) gateway: Gateway,
+    pub(super) content: Content,
+}
+
 /// Id of a session, with the handles that its steward needs.
 pub(super) struct SessionContext {
     pub(super) group: Arc<RaftGroup>,
-    pub(super) rpc: NodeRpc,
+    pub(super) services: SessionServices,
     pub(super) id: u64,
 }
 
@@ -49,16 +67,33 @@ struct SessionProgress {
     round: u32,
     /// Idempotency key of the calls in this round.
     key: Arc<str>,
-    /// Participants without a response, each with the latest instance that may get the question.
-    pending: Vec<(Name, Option<Epoch>)>,
+    /// Agents and models without a response.
+    pending: Vec<(Name, Recipient)>,
+    /// Long subject, with the node that stored it.
+    stored_subject: Option<(ContentId, NodeId)>,
     has_budget: bool,
     method: &'static str,
-    params: serde_json::Value,
+    params: Value,
     /// Time until the deadline of the round.
     remaining: Duration,
     /// Maximum length of a response in bytes.
     max_answer_len: usize,
     is_over: bool,
+}
+
+/// Participant that the steward asks.
+enum Recipient {
+    /// Agent, with the latest instance that may get the question.
+    Agent(Option<Epoch>),
+    Model(String, SessionRequest),
+}
+
+/// State that the calls of a round share.
+#[derive(Default)]
+struct RoundCalls {
+    /// Text of a long subject, which the first call loads.
+    subject: Arc<OnceCell<String>>,
+    spread: Spread,
 }
 
 /// Call of a participant in progress; resolves to the round of the call and the response.
@@ -69,22 +104,26 @@ pub(super) async fn run_session(context: SessionContext, mut changes: watch::Rec
     let mut calls: FuturesUnordered<PendingQuestion> = FuturesUnordered::new();
     let mut called_agents = BTreeSet::new();
     let mut round = 0;
+    let mut shared = RoundCalls::default();
     let mut responses = Vec::new();
     loop {
         changes.mark_unchanged();
         let Some(progress) = context.progress() else { return };
         if progress.is_over {
+            // Ends the work of the models at once.
+            calls.clear();
             return context.notify_participants().await;
         }
         if round != progress.round {
             calls.clear();
             responses.clear();
             round = progress.round;
+            shared = RoundCalls::default();
         }
         let deadline = Instant::now() + progress.remaining;
-        for (agent, latest) in &progress.pending {
+        for (agent, recipient) in &progress.pending {
             if called_agents.insert((round, agent.clone())) {
-                calls.push(context.call_participant(&progress, agent.clone(), *latest, deadline));
+                calls.push(context.ask(&progress, &shared, agent.clone(), recipient, deadline));
             }
         }
         tokio::select! {
@@ -128,16 +167,27 @@ impl SessionContext {
         let to_progress = |session: &Session| {
             let (method, params) = session.question();
             let has_budget = session.plan.has_budget();
-            let pending = session.pending_participants().map(|participant| {
+            let pending = session.pending_participants().filter_map(|participant| {
                 // With a budget, a later instance must not get the question: it would spend the
                 // budget again.
                 let pinned_instance = participant.instance.filter(|_| has_budget);
-                (participant.agent.clone(), pinned_instance.map(|instance| instance.epoch))
+                let recipient = match session.plan.kinds.get(&participant.agent) {
+                    None => Recipient::Agent(pinned_instance.map(|instance| instance.epoch)),
+                    Some(ParticipantKind::Model { model }) => {
+                        Recipient::Model(model.clone(), session.request()?)
+                    }
+                    Some(ParticipantKind::Person { .. }) => return None,
+                };
+                Some((participant.agent.clone(), recipient))
             });
             SessionProgress {
                 round: session.round,
                 key: session.call_key(session.round).into(),
                 pending: pending.collect(),
+                stored_subject: session
+                    .plan
+                    .stored_subject
+                    .map(|stored| (stored.content, session.by)),
                 has_budget,
                 method,
                 params,
@@ -149,27 +199,81 @@ impl SessionContext {
         self.group.read_local(|state| state.sessions().get(self.id).map(to_progress)).0
     }
 
-    fn call_participant(
+    fn ask(
         &self,
         progress: &SessionProgress,
+        shared: &RoundCalls,
         agent: Name,
-        latest: Option<Epoch>,
+        recipient: &Recipient,
         deadline: Instant,
     ) -> PendingQuestion {
-        let call = RepeatedCall {
-            rpc: self.rpc.clone(),
-            key: Arc::clone(&progress.key),
-            method: progress.method,
-            params: progress.params.to_string().into(),
-            max_answer_len: progress.max_answer_len,
-            latest,
-            has_budget: progress.has_budget,
-            deadline,
-        };
+        let params = self.whole_params(progress, shared);
+        let name = agent.clone();
+        let answer: BoxFuture<'static, Result<ParticipantAnswer, ParticipantFailure>> =
+            match recipient {
+                Recipient::Agent(latest) => {
+                    let call = RepeatedCall {
+                        rpc: self.services.rpc.clone(),
+                        key: Arc::clone(&progress.key),
+                        method: progress.method,
+                        max_answer_len: progress.max_answer_len,
+                        latest: *latest,
+                        has_budget: progress.has_budget,
+                        deadline,
+                    };
+                    Box::pin(async move {
+                        let params = params.await?.to_string();
+                        Ok(call.answer(&name, params.into()).await)
+                    })
+                }
+                Recipient::Model(model, request) => {
+                    let turn = ModelTurn {
+                        gateway: self.services.gateway.clone(),
+                        spread: shared.spread.clone(),
+                        model: model.clone(),
+                        request: request.clone(),
+                        max_tokens: progress
+                            .params
+                            .pointer("/body/max_tokens")
+                            .and_then(Value::as_u64),
+                        max_answer_len: progress.max_answer_len,
+                    };
+                    Box::pin(async move {
+                        let params = params.await?;
+                        let subject =
+                            params.get("subject").and_then(Value::as_str).unwrap_or_default();
+                        let answer = timeout_at(deadline, turn.answer(&name, subject)).await;
+                        answer.map_err(|_| ParticipantFailure::Silent)
+                    })
+                }
+            };
         let round = progress.round;
         Box::pin(async move {
-            let answer = call.answer(&agent).await;
+            let answer = answer.await.unwrap_or_else(ParticipantAnswer::Failed);
             (round, ParticipantResponse { agent, answer })
+        })
+    }
+
+    /// Returns the parameters of the question, with the whole text of a long subject.
+    fn whole_params(
+        &self,
+        progress: &SessionProgress,
+        shared: &RoundCalls,
+    ) -> BoxFuture<'static, Result<Value, ParticipantFailure>> {
+        let mut params = progress.params.clone();
+        let Some((id, origin)) = progress.stored_subject else {
+            return Box::pin(ready(Ok(params)));
+        };
+        let (content, text) = (self.services.content.clone(), Arc::clone(&shared.subject));
+        Box::pin(async move {
+            let text = text.get_or_try_init(|| subject::load(&content, id, origin)).await;
+            let text = text.map_err(|error| ParticipantFailure::NotAsked {
+                reason: Excerpt::new(&error.to_string()).into(),
+            })?;
+            if let Some(subject) = params.get_mut("subject") {
+                *subject = text.as_str().into();
+            }
+            Ok(params)
         })
     }
 
@@ -231,22 +335,27 @@ impl SessionContext {
         self.group.propose(command, None, PROPOSE_TIMEOUT).await
     }
 
-    /// Notifies the participants of the result, if the protocol requires it. Delivery is best
-    /// effort.
+    /// Notifies the agents of the result, if the protocol requires it. After an end without a
+    /// result, notifies the agents that still work on a response. Delivery is best effort.
     async fn notify_participants(&self) {
         let to_notification = |session: &Session| {
-            let description = protocol(&session.plan.protocol)?;
-            let Some(SessionEnd::Finished { settled, summary, result }) = &session.end else {
-                return None;
+            let (settled, result, notifies_all) = match &session.end {
+                Some(SessionEnd::Finished { settled, result, .. }) => {
+                    protocol(&session.plan.protocol).filter(|description| description.notifies)?;
+                    (*settled, serde_json::from_str(result).unwrap_or_default(), true)
+                }
+                Some(_) | None => (false, Value::Null, false),
             };
-            let result: serde_json::Value = serde_json::from_str(result).unwrap_or_default();
             let params = json!({
                 "session": session.id, "protocol": session.plan.protocol,
-                "settled": settled, "summary": summary, "result": result,
+                "settled": settled, "summary": session.result_text(), "result": result,
             });
-            let names: Vec<_> =
-                session.participants.iter().map(|participant| participant.agent.clone()).collect();
-            description.notifies.then(|| (names, params.to_string(), session.call_key("end")))
+            let recipients = session.participants.iter().filter(|participant| {
+                !session.plan.kinds.contains_key(&participant.agent)
+                    && (notifies_all || participant.state == ParticipantState::Awaited)
+            });
+            let names: Vec<_> = recipients.map(|participant| participant.agent.clone()).collect();
+            Some((names, params.to_string(), session.call_key("end")))
         };
         let (notification, _) =
             self.group.read_local(|state| state.sessions().get(self.id).and_then(to_notification));
@@ -254,7 +363,11 @@ impl SessionContext {
         let key: Arc<str> = key.into();
         let notify = |name: Name| {
             let call = RpcCall::new(name, "session.ended", params.clone().into(), NOTIFY_TIMEOUT);
-            self.rpc.call(RpcCall { key: Some(Arc::clone(&key)), expects_response: false, ..call })
+            self.services.rpc.call(RpcCall {
+                key: Some(Arc::clone(&key)),
+                expects_response: false,
+                ..call
+            })
         };
         let results = join_all(names.into_iter().map(notify)).await;
         let lost = results.iter().filter(|result| result.is_err()).count();
@@ -273,7 +386,6 @@ struct RepeatedCall {
     rpc: NodeRpc,
     key: Arc<str>,
     method: &'static str,
-    params: bytes::Bytes,
     max_answer_len: usize,
     /// Latest instance that may get the call; `None`: any.
     latest: Option<Epoch>,
@@ -285,7 +397,7 @@ struct RepeatedCall {
 impl RepeatedCall {
     /// Returns the response; pending forever after the deadline, since the end of the round records
     /// missing responses.
-    async fn answer(&self, agent: &Name) -> ParticipantAnswer {
+    async fn answer(&self, agent: &Name, params: bytes::Bytes) -> ParticipantAnswer {
         let started_at = Instant::now();
         loop {
             let remaining = self.deadline.saturating_duration_since(Instant::now());
@@ -294,7 +406,7 @@ impl RepeatedCall {
             }
             let key = Some(Arc::clone(&self.key));
             let signed = true;
-            let call = RpcCall::new(agent.clone(), self.method, self.params.clone(), remaining);
+            let call = RpcCall::new(agent.clone(), self.method, params.clone(), remaining);
             match self.rpc.call(RpcCall { key, signed, latest: self.latest, ..call }).await {
                 Ok(reply) if reply.value.len() > self.max_answer_len => {
                     let problem = InvalidOption::TooLong { max: self.max_answer_len };

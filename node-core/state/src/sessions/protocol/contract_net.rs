@@ -68,6 +68,7 @@ impl Protocol for ContractNet {
     const PARTICIPANT_RANGE: (usize, usize) = (1, 50);
     const QUORUM: u8 = 0;
     const NOTIFIES: bool = true;
+    const AGENTS_ONLY: bool = true;
     const OPTIONS: &'static [ProtocolOption] = &[
         ProtocolOption {
             name: "award",

@@ -256,6 +256,14 @@ pub(super) async fn sessions(person: &Person<'_>) {
     person.await_value(session(&second_session), "/row/state", "cancelled").await;
     person.await_row("protocol.list", "name", "vote").await;
 
+    let subject = "a line of a patch\n".repeat(3_000);
+    let vote = json!({ "protocol": "vote", "participants": ["voter"], "subject": subject });
+    let long_session = json!({ "session": person.run("session.start", vote).await["session"] });
+    assert_eq!(person.run("session.subject", long_session.clone()).await, subject);
+    person.run("session.cancel", long_session).await;
+    let refusal = person.expect_error("session.ask", json!({ "question": "Why?" })).await;
+    assert!(matches!(refusal, ErrorCode::Unavailable { .. }), "no model: {refusal:?}");
+
     assert_eq!(person.run("guard.reset", voter.clone()).await["closed"], json!(["voter"]));
     person.run("agent.remove", voter).await;
 }

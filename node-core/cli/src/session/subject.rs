@@ -1,0 +1,88 @@
+//! Subject of a session, from the command line and a file or standard input.
+
+use std::{
+    fs::File,
+    io::{self, Read},
+    time::Duration,
+};
+
+use covey_state::sessions::StoredSubject;
+use covey_types::ContentId;
+use tar::Header;
+use tokio::{task::spawn_blocking, time::timeout};
+
+use crate::{
+    CliError, CliResult, args::SubjectArgs, client::Client, job::files::has_input, out::Out,
+};
+
+/// Maximum length of a subject within a command, in bytes. JSON makes a text up to six times as
+/// long, and a command has at most 2 MiB.
+const MAX_INLINE_LEN: usize = 256 << 10;
+/// Time after which a person learns that the command waits for standard input.
+const INPUT_NOTE_DELAY: Duration = Duration::from_secs(2);
+
+/// Subject in the form of a request: either `text` or `stored`.
+#[derive(Debug)]
+pub(super) struct Subject {
+    pub(super) text: String,
+    pub(super) stored: Option<ContentId>,
+    /// `true` if the subject includes a file or standard input.
+    pub(super) has_document: bool,
+}
+
+/// Appends the file or standard input to `about`, and uploads a long result.
+pub(super) async fn read(
+    client: &Client,
+    out: &Out,
+    about: String,
+    args: SubjectArgs,
+) -> CliResult<Subject> {
+    let document = read_document(out, args).await?;
+    let has_document = !document.is_empty();
+    let separator = if has_document && !about.is_empty() { "\n\n" } else { "" };
+    let text = format!("{about}{separator}{document}");
+    if text.len() <= MAX_INLINE_LEN {
+        return Ok(Subject { text, stored: None, has_document });
+    }
+    let upload = client.store_files(move |archive| {
+        let mut header = Header::new_gnu();
+        header.set_mode(0o600);
+        header.set_size(text.len() as u64);
+        archive.append_data(&mut header, StoredSubject::FILE, text.as_bytes())
+    });
+    Ok(Subject { text: String::new(), stored: Some(upload.await?.id), has_document })
+}
+
+async fn read_document(out: &Out, args: SubjectArgs) -> CliResult<String> {
+    let bytes = if let Some(path) = args.file {
+        let bytes = File::open(&path).and_then(read_bounded);
+        bytes
+            .map_err(|error| CliError::Usage(format!("cannot read {}: {error}", path.display())))?
+    } else if has_input() && !args.no_input {
+        let mut task = spawn_blocking(|| read_bounded(io::stdin().lock()));
+        let result = match timeout(INPUT_NOTE_DELAY, &mut task).await {
+            Ok(result) => result,
+            Err(_) => {
+                out.note("waiting for the end of standard input; `-n` sends none ...");
+                task.await
+            }
+        };
+        let read_error = |source| CliError::Io { what: "read standard input", source };
+        result.map_err(io::Error::other).flatten().map_err(read_error)?
+    } else {
+        Vec::new()
+    };
+    if bytes.len() > StoredSubject::MAX_BYTES {
+        let max_mib = StoredSubject::MAX_BYTES >> 20;
+        return Err(CliError::Usage(format!("the subject has more than {max_mib} MiB")));
+    }
+    let not_text = |_| CliError::Usage("the subject is not a text in UTF-8".to_owned());
+    String::from_utf8(bytes).map_err(not_text)
+}
+
+/// Reads at most one byte more than a subject may have.
+fn read_bounded(source: impl Read) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    source.take(StoredSubject::MAX_BYTES as u64 + 1).read_to_end(&mut bytes)?;
+    Ok(bytes)
+}

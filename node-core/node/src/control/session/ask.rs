@@ -1,0 +1,140 @@
+//! Question to the models of the cluster: a session of the protocol `majority`.
+
+use std::{cmp::Reverse, collections::BTreeMap};
+
+use covey_types::{ContentId, Name, NodeId, agent::Runtime};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use super::{SessionStarted, StartSession, participants::MODEL};
+use crate::control::{ApiResult, ErrorCode, caller::Caller};
+
+/// Asks models the same question independently, on distinct computers where possible. The answer of
+/// more than half wins.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct AskModels {
+    /// Question with its material, like the subject of `session.start`.
+    #[serde(default)]
+    #[ts(optional, as = "Option<String>")]
+    pub question: String,
+    /// Stored files with the question, in place of `question`; see `session.start`.
+    pub stored_question: Option<ContentId>,
+    /// Models to ask in turn; default: the most used chat model of each computer, and no hosted API.
+    #[serde(default)]
+    #[ts(optional, as = "Option<Vec<String>>")]
+    pub models: Vec<String>,
+    /// Number of answers, at most 8; default: one for each of several `models`, and else 5.
+    pub answers: Option<u8>,
+    /// `true` waits for all answers, also once the majority is certain; default `false`.
+    pub all: Option<bool>,
+    /// Timeout for the answers in milliseconds; default 300,000.
+    pub timeout_ms: Option<u64>,
+    /// Time to wait for the result, in milliseconds: default 0, at most 3,600,000.
+    pub wait_ms: Option<u64>,
+}
+
+/// Default number of answers: a majority remains after two wrong or missing answers.
+const DEFAULT_ANSWERS: usize = 5;
+/// Parts of the names of common models that cannot chat. The list of a server states no kinds.
+const OTHER_KINDS: [&str; 8] =
+    ["embed", "minilm", "bge-", "rerank", "whisper", "tts", "diffusion", "paraphrase"];
+
+/// Model of a server on a computer of the cluster.
+struct ModelCandidate {
+    node: NodeId,
+    model: String,
+    requests: u64,
+}
+
+pub(in crate::control) async fn ask_models(
+    caller: &Caller,
+    request: AskModels,
+) -> ApiResult<SessionStarted> {
+    let AskModels { question, stored_question, models, answers, all, timeout_ms, wait_ms } =
+        request;
+    let default_answers = if models.len() > 1 { models.len() } else { DEFAULT_ANSWERS };
+    let answers = answers.map_or(default_answers, usize::from);
+    if answers < models.len() {
+        let reason = format!("{answers} answers are too few for {} models", models.len());
+        return Err(ErrorCode::BadArguments { reason }.into());
+    }
+    let models = if models.is_empty() { choose(candidates(caller).await?) } else { models };
+    if models.is_empty() {
+        let reason = "no computer of the cluster shares a model for chats".to_owned();
+        return Err(ErrorCode::Unavailable { reason }.into());
+    }
+    let participants = models.iter().cycle().take(answers).map(|model| format!("{MODEL}{model}"));
+    let early = if all == Some(true) { "no" } else { "yes" };
+    let session = StartSession {
+        protocol: "majority".to_owned(),
+        subject: question,
+        stored_subject: stored_question,
+        options: BTreeMap::from([("early".to_owned(), early.to_owned())]),
+        participants: Some(participants.collect()),
+        answer_timeout_ms: timeout_ms,
+        wait_ms,
+        ..StartSession::default()
+    };
+    super::start(caller, session).await
+}
+
+/// Returns the models of all reachable servers, except those behind a URL, which may be hosted.
+async fn candidates(caller: &Caller) -> ApiResult<Vec<ModelCandidate>> {
+    let sessions = &caller.session_client;
+    let mut candidates: Vec<(Name, ModelCandidate)> = Vec::new();
+    for (model, (_, agents)) in sessions.models.list() {
+        for agent in agents {
+            let Some(instance) = sessions.agent_instance(&agent) else { continue };
+            let requests = sessions.models.usage(&agent, &model).requests;
+            let candidate = ModelCandidate { node: instance.node, model: model.clone(), requests };
+            candidates.push((agent, candidate));
+        }
+    }
+    let without_hosted = |node: &covey_core::Node| {
+        let is_local = |agent: &Name| {
+            let spec = node.spec(agent);
+            spec.is_some_and(|spec| !matches!(spec.runtime, Runtime::Endpoint { url: Some(_), .. }))
+        };
+        let local = candidates.into_iter().filter(|(agent, _)| is_local(agent));
+        local.map(|(_, candidate)| candidate).collect()
+    };
+    caller.read(without_hosted).await
+}
+
+/// Returns one chat model for each computer, so that no computer loads several. The most used model
+/// is probably loaded, and fits.
+fn choose(mut candidates: Vec<ModelCandidate>) -> Vec<String> {
+    candidates.retain(|candidate| {
+        let name = candidate.model.to_ascii_lowercase();
+        // Ollama passes requests for these models on to its hosted service.
+        !name.ends_with("cloud") && !OTHER_KINDS.iter().any(|kind| name.contains(kind))
+    });
+    candidates.sort_by_key(|candidate| (candidate.node, Reverse(candidate.requests)));
+    candidates.dedup_by_key(|candidate| candidate.node);
+    candidates.into_iter().map(|candidate| candidate.model).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_computer_answers_with_its_most_used_chat_model() {
+        let candidates = [
+            (1, "gemma", 2),
+            (2, "gemma", 0),
+            (1, "qwen", 7),
+            (1, "nomic-embed-text", 90),
+            (3, "gpt-oss:120b-cloud", 1),
+        ];
+        let candidates = candidates.map(|(node, model, requests)| ModelCandidate {
+            node: NodeId([node; 32]),
+            model: model.to_owned(),
+            requests,
+        });
+
+        assert_eq!(choose(candidates.into()), ["qwen", "gemma"]);
+    }
+}

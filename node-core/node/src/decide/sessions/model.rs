@@ -1,0 +1,179 @@
+//! Turn of a model in a session.
+//!
+//! Most servers refuse a prompt that exceeds their context. Ollama drops a part of it, and reports
+//! that only by the number of tokens. An answer to such a prompt must not count, so a suspicious
+//! number is checked by a second, longer chat: its number grows only if the prompt fits.
+
+use std::time::Duration;
+
+use axum::http::StatusCode;
+use covey_state::sessions::{ParticipantAnswer, ParticipantFailure, SessionRequest};
+use covey_types::{Epoch, Name, event::Excerpt};
+use serde_json::{Value, json};
+use tokio::time::sleep;
+
+use super::prompt;
+use crate::serve::{
+    gateway::{ChatError, ChatReply, Gateway},
+    models::Spread,
+};
+
+/// Number of attempts after a lost server. The gateway tries all servers in each attempt.
+const MAX_ATTEMPTS: u32 = 4;
+/// Pause between attempts: the interval at which members report their models.
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
+/// Upper bound of the tokens that a chat template adds to the messages.
+const TEMPLATE_TOKENS: u64 = 64;
+/// Maximum number of tokens of an answer under a budget. Many servers refuse a higher limit.
+const MAX_ANSWER_TOKENS: u64 = 4_096;
+/// Fewest tokens to which a server cuts a prompt: half of a context of 512.
+const MIN_CUT_TOKENS: u64 = 256;
+/// Number of bytes for each token above which a prompt may be cut. Prose has four to five.
+const MAX_BYTES_PER_TOKEN: u64 = 6;
+
+/// Request to one model in one round.
+pub(super) struct ModelTurn {
+    pub(super) gateway: Gateway,
+    /// Shared by the models of the round, which then prefer distinct computers.
+    pub(super) spread: Spread,
+    pub(super) model: String,
+    pub(super) request: SessionRequest,
+    /// Share of the budget, for prompt and answer.
+    pub(super) max_tokens: Option<u64>,
+    /// Maximum length of the response in bytes.
+    pub(super) max_answer_len: usize,
+}
+
+impl ModelTurn {
+    /// Asks the model. Dropping the future ends the work of the server.
+    pub(super) async fn answer(&self, participant: &Name, subject: &str) -> ParticipantAnswer {
+        self.try_answer(participant, subject).await.unwrap_or_else(ParticipantAnswer::Failed)
+    }
+
+    async fn try_answer(
+        &self,
+        participant: &Name,
+        subject: &str,
+    ) -> Result<ParticipantAnswer, ParticipantFailure> {
+        let mut chat = prompt::chat(&self.model, participant.as_str(), &self.request, subject);
+        let prompt_bytes = prompt_bytes(&chat);
+        if let Some(share) = self.max_tokens {
+            // A prompt has at most one token for each byte.
+            let rest = share.saturating_sub(prompt_bytes + TEMPLATE_TOKENS);
+            if rest == 0 {
+                let reason = format!("{share} tokens are too few for {prompt_bytes} bytes");
+                return Err(ParticipantFailure::NotAsked { reason });
+            }
+            set(&mut chat, "max_tokens", rest.min(MAX_ANSWER_TOKENS).into());
+        }
+        let reply = self.send(&chat).await.map_err(|error| declined(&error.to_string()))?;
+        let mut tokens = reply.input_tokens.saturating_add(reply.output_tokens);
+        if may_be_cut(prompt_bytes, reply.input_tokens) {
+            tokens = tokens.saturating_add(self.check_prompt_fits(chat, &reply).await?);
+        }
+        let tokens = (tokens > 0).then_some(tokens);
+        match prompt::response(&self.request, &reply.text, tokens, self.max_answer_len) {
+            Ok(response) => {
+                let node = reply.server.node;
+                Ok(ParticipantAnswer::Answered { epoch: Epoch(0), node, response, signature: None })
+            }
+            Err(_) if reply.is_truncated => Err(declined("the answer ends at the limit of tokens")),
+            Err(problem) => Err(ParticipantFailure::Malformed { problem }),
+        }
+    }
+
+    async fn send(&self, chat: &Value) -> Result<ChatReply, ChatError> {
+        for _ in 1..MAX_ATTEMPTS {
+            match self.gateway.chat(chat, Some(&self.spread)).await {
+                Err(error) if is_transient(&error) => sleep(RETRY_PAUSE).await,
+                result => return result,
+            }
+        }
+        self.gateway.chat(chat, Some(&self.spread)).await
+    }
+
+    /// Continues the chat by two messages, and fails unless the server then counts more tokens than
+    /// for `reply`. Returns the tokens that the check used.
+    async fn check_prompt_fits(
+        &self,
+        mut chat: Value,
+        reply: &ChatReply,
+    ) -> Result<u64, ParticipantFailure> {
+        set(&mut chat, "max_tokens", 1.into());
+        if let Some(messages) = chat.get_mut("messages").and_then(Value::as_array_mut) {
+            messages.push(json!({ "role": "assistant", "content": "{}" }));
+            messages.push(json!({ "role": "user", "content": "Again." }));
+        }
+        let mut tokens = 0_u64;
+        for _ in 0..MAX_ATTEMPTS {
+            // Without a spread, the conversation stays with its server unless that is much busier.
+            let longer = match self.gateway.chat(&chat, None).await {
+                Ok(longer) => longer,
+                Err(error) if is_transient(&error) => continue,
+                // This server refuses chats, and so would have refused a prompt that is too long.
+                Err(_) => return Ok(tokens),
+            };
+            tokens = tokens.saturating_add(longer.input_tokens).saturating_add(1);
+            let growth = longer.input_tokens.saturating_sub(reply.input_tokens);
+            if (1..=TEMPLATE_TOKENS).contains(&growth) {
+                return Ok(tokens);
+            }
+            if longer.server == reply.server {
+                break;
+            }
+        }
+        let reason = format!(
+            "the subject is too long for the model, which read only {} tokens",
+            reply.input_tokens
+        );
+        Err(ParticipantFailure::NotAsked { reason })
+    }
+}
+
+/// Returns `true` if a prompt has too few tokens for its length, or about as many as a usual
+/// context or its half, to which Ollama cuts a prompt.
+fn may_be_cut(bytes: u64, tokens: u64) -> bool {
+    let is_near_multiple = |step: u64| tokens.saturating_add(2) % step <= 6;
+    tokens >= MIN_CUT_TOKENS
+        && (bytes / tokens >= MAX_BYTES_PER_TOKEN || is_near_multiple(256) || is_near_multiple(500))
+}
+
+/// Returns `true` if the server was lost, or this node does not know the model yet.
+fn is_transient(error: &ChatError) -> bool {
+    const STATUSES: [StatusCode; 3] =
+        [StatusCode::NOT_FOUND, StatusCode::BAD_GATEWAY, StatusCode::SERVICE_UNAVAILABLE];
+    matches!(error, ChatError::Unreadable { .. })
+        || matches!(error, ChatError::Refused { status, .. } if STATUSES.contains(status))
+}
+
+fn prompt_bytes(chat: &Value) -> u64 {
+    let messages = chat.get("messages").and_then(Value::as_array).into_iter().flatten();
+    let texts = messages.filter_map(|message| message.get("content")?.as_str());
+    texts.map(|text| text.len() as u64).sum()
+}
+
+fn set(chat: &mut Value, field: &str, value: Value) {
+    if let Some(fields) = chat.as_object_mut() {
+        fields.insert(field.to_owned(), value);
+    }
+}
+
+fn declined(message: &str) -> ParticipantFailure {
+    ParticipantFailure::Declined { message: Excerpt::new(message).into() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn prompt_is_checked_only_if_its_tokens_look_like_a_context() {
+        // The context, one token less, and half of the context with the tokens that Ollama keeps.
+        for tokens in [2_048, 4_095, 2_050, 10_000] {
+            assert!(may_be_cut(tokens * 4, tokens), "{tokens}");
+        }
+        assert!(may_be_cut(50_000, 3_333), "too few tokens");
+        assert!(!may_be_cut(50_000, 12_345));
+        assert!(!may_be_cut(50_000, 0), "the server states no usage");
+    }
+}

@@ -1,0 +1,98 @@
+//! Long subjects of sessions, which the content store holds in place of the Raft log.
+
+use std::path::Path;
+
+use covey_content::{ContentError, ContentStore, FileChunk};
+use covey_state::sessions::StoredSubject;
+use covey_types::{ContentId, NodeId};
+
+use crate::content::{Content, ContentFetchError};
+
+/// Reason why a stored subject cannot be read. Nothing changed.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum SubjectError {
+    /// The files are on no reachable member, or the store failed.
+    #[error(transparent)]
+    Unavailable(#[from] ContentFetchError),
+    /// The text exceeds [`StoredSubject::MAX_BYTES`]: divide it among several sessions.
+    #[error("the subject has more than {} MiB", StoredSubject::MAX_BYTES >> 20)]
+    TooLong,
+    /// The files are no subject.
+    #[error("the subject is not a text in UTF-8")]
+    NotText,
+}
+
+impl From<ContentError> for SubjectError {
+    fn from(error: ContentError) -> Self {
+        Self::Unavailable(error.into())
+    }
+}
+
+/// Stores a subject on this node, and offers it to the members.
+pub(crate) async fn store(content: &Content, text: String) -> Result<StoredSubject, SubjectError> {
+    if text.len() > StoredSubject::MAX_BYTES {
+        return Err(SubjectError::TooLong);
+    }
+    let bytes = text.len() as u64;
+    let id =
+        content.run(move |store| store.put_bytes(StoredSubject::FILE, text.as_bytes())).await?;
+    content.provide(id);
+    Ok(StoredSubject { content: id, bytes })
+}
+
+/// Returns the text of a stored subject, which is fetched from `origin` or any other holder.
+pub(crate) async fn load(
+    content: &Content,
+    id: ContentId,
+    origin: NodeId,
+) -> Result<String, SubjectError> {
+    let _guard = content.store().guard();
+    content.fetch(id, &[origin]).await?;
+    content.run(move |store| Ok(read(store, id))).await?
+}
+
+/// Copies a subject to this node, so that the session outlasts the loss of `origin`.
+pub(super) async fn replicate(content: Content, id: ContentId, origin: NodeId) {
+    match content.fetch(id, &[origin]).await {
+        Ok(()) => content.provide(id),
+        Err(error) => tracing::debug!(%error, "the subject of a session is not copied"),
+    }
+}
+
+fn read(store: &ContentStore, id: ContentId) -> Result<String, SubjectError> {
+    // The id of a data folder is public, and must not open its files to the starter of a session.
+    let root = store.object(&id.into())?.ok_or(ContentError::Missing(id))?;
+    if ContentStore::agent_of(&root).is_some() {
+        return Err(SubjectError::NotText);
+    }
+    let mut bytes = Vec::new();
+    for chunk in store.file_chunks(id, Path::new(StoredSubject::FILE))? {
+        bytes.extend(match chunk {
+            FileChunk::Inline(part) => part,
+            FileChunk::Object(object) => store.object(&object)?.ok_or(ContentError::Missing(id))?,
+        });
+        if bytes.len() > StoredSubject::MAX_BYTES {
+            return Err(SubjectError::TooLong);
+        }
+    }
+    String::from_utf8(bytes).map_err(|_| SubjectError::NotText)
+}
+
+#[cfg(test)]
+mod tests {
+    use covey_types::Name;
+
+    use super::*;
+
+    #[test]
+    fn subject_is_read_whole_but_never_from_a_data_folder() {
+        let folder = tempfile::tempdir().unwrap();
+        let store = ContentStore::open(folder.path().join("content"), 1 << 30).unwrap();
+        let text = "ä line of a patch\n".repeat(40_000);
+        let id = store.put_bytes(StoredSubject::FILE, text.as_bytes()).unwrap();
+        let data = store.put_as_data(&Name::new("db").unwrap(), id).unwrap().content;
+
+        assert_eq!(read(&store, id).unwrap(), text);
+        assert!(matches!(read(&store, data), Err(SubjectError::NotText)));
+    }
+}
