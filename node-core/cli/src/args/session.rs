@@ -162,7 +162,7 @@ pub(crate) struct AskModelsArgs {
     pub(crate) question: String,
     #[command(flatten)]
     pub(crate) input: SubjectArgs,
-    /// Models to ask; default: the most used chat model of each computer
+    /// Models to ask; default: one chat model of each computer, and no hosted API
     #[arg(long = "model", short, value_name = "MODEL", value_delimiter = ',')]
     pub(crate) models: Vec<String>,
     /// Number of answers, at most 8; default: one for each of several models, and else 5

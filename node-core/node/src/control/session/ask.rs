@@ -1,13 +1,17 @@
 //! Question to the models of the cluster: a session of the protocol `majority`.
 
-use std::{cmp::Reverse, collections::BTreeMap};
+use std::collections::BTreeMap;
 
-use covey_types::{ContentId, Name, NodeId, agent::Runtime};
+use covey_types::{ContentId, NodeId};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{SessionStarted, StartSession, participants::MODEL};
-use crate::control::{ApiResult, ErrorCode, caller::Caller};
+use crate::{
+    control::{ApiResult, ErrorCode, caller::Caller},
+    handle::SessionClient,
+    serve::models::ModelFacts,
+};
 
 /// Asks models the same question independently, on distinct computers where possible. The answer of
 /// more than half wins.
@@ -21,7 +25,7 @@ pub struct AskModels {
     pub question: String,
     /// Stored files with the question, in place of `question`; see `session.start`.
     pub stored_question: Option<ContentId>,
-    /// Models to ask in turn; default: the most used chat model of each computer, and no hosted API.
+    /// Models to ask in turn; default: one chat model of each computer, and no hosted API.
     #[serde(default)]
     #[ts(optional, as = "Option<Vec<String>>")]
     pub models: Vec<String>,
@@ -45,7 +49,9 @@ const OTHER_KINDS: [&str; 8] =
 struct ModelCandidate {
     node: NodeId,
     model: String,
-    requests: u64,
+    facts: ModelFacts,
+    /// `true` if the model has answered before.
+    is_used: bool,
 }
 
 pub(in crate::control) async fn ask_models(
@@ -60,7 +66,8 @@ pub(in crate::control) async fn ask_models(
         let reason = format!("{answers} answers are too few for {} models", models.len());
         return Err(ErrorCode::BadArguments { reason }.into());
     }
-    let models = if models.is_empty() { choose(candidates(caller).await?) } else { models };
+    let models =
+        if models.is_empty() { choose(candidates(&caller.session_client)) } else { models };
     if models.is_empty() {
         let reason = "no computer of the cluster shares a model for chats".to_owned();
         return Err(ErrorCode::Unavailable { reason }.into());
@@ -80,38 +87,30 @@ pub(in crate::control) async fn ask_models(
     super::start(caller, session).await
 }
 
-/// Returns the models of all reachable servers, except those behind a URL, which may be hosted.
-async fn candidates(caller: &Caller) -> ApiResult<Vec<ModelCandidate>> {
-    let sessions = &caller.session_client;
-    let mut candidates: Vec<(Name, ModelCandidate)> = Vec::new();
+/// Returns the models of all reachable servers.
+fn candidates(sessions: &SessionClient) -> Vec<ModelCandidate> {
+    let mut candidates = Vec::new();
     for (model, (_, agents)) in sessions.models.list() {
-        for agent in agents {
-            let Some(instance) = sessions.agent_instance(&agent) else { continue };
-            let requests = sessions.models.usage(&agent, &model).requests;
-            let candidate = ModelCandidate { node: instance.node, model: model.clone(), requests };
-            candidates.push((agent, candidate));
-        }
+        candidates.extend(agents.iter().filter_map(|agent| {
+            let node = sessions.agent_instance(agent)?.node;
+            let standing = sessions.models.standing(agent, &model)?;
+            let is_used = standing.tokens_per_s.is_some();
+            Some(ModelCandidate { node, model: model.clone(), facts: standing.facts, is_used })
+        }));
     }
-    let without_hosted = |node: &covey_core::Node| {
-        let is_local = |agent: &Name| {
-            let spec = node.spec(agent);
-            spec.is_some_and(|spec| !matches!(spec.runtime, Runtime::Endpoint { url: Some(_), .. }))
-        };
-        let local = candidates.into_iter().filter(|(agent, _)| is_local(agent));
-        local.map(|(_, candidate)| candidate).collect()
-    };
-    caller.read(without_hosted).await
+    candidates
 }
 
-/// Returns one chat model for each computer, so that no computer loads several. The most used model
-/// is probably loaded, and fits.
+/// Returns one chat model for each computer, so that no computer loads several: a loaded one, else
+/// one that was used before, else the smallest.
 fn choose(mut candidates: Vec<ModelCandidate>) -> Vec<String> {
     candidates.retain(|candidate| {
         let name = candidate.model.to_ascii_lowercase();
-        // Ollama passes requests for these models on to its hosted service.
-        !name.ends_with("cloud") && !OTHER_KINDS.iter().any(|kind| name.contains(kind))
+        !candidate.facts.is_hosted && !OTHER_KINDS.iter().any(|kind| name.contains(kind))
     });
-    candidates.sort_by_key(|candidate| (candidate.node, Reverse(candidate.requests)));
+    candidates.sort_by_key(|ModelCandidate { node, facts, is_used, .. }| {
+        (*node, facts.is_loaded == Some(false), !is_used, facts.size_mib)
+    });
     candidates.dedup_by_key(|candidate| candidate.node);
     candidates.into_iter().map(|candidate| candidate.model).collect()
 }
@@ -121,18 +120,25 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_computer_answers_with_its_most_used_chat_model() {
+    fn each_computer_answers_with_one_chat_model_and_no_hosted_one() {
+        let stored = |is_loaded, size_mib| ModelFacts {
+            is_loaded: Some(is_loaded),
+            size_mib: Some(size_mib),
+            ..ModelFacts::default()
+        };
         let candidates = [
-            (1, "gemma", 2),
-            (2, "gemma", 0),
-            (1, "qwen", 7),
-            (1, "nomic-embed-text", 90),
-            (3, "gpt-oss:120b-cloud", 1),
+            (1, "nomic-embed-text", stored(true, 1)),
+            (1, "gemma", stored(false, 2)),
+            (1, "qwen", stored(true, 9)),
+            (2, "huge", stored(false, 40)),
+            (2, "gemma", stored(false, 2)),
+            (3, "gpt", ModelFacts { is_hosted: true, ..ModelFacts::default() }),
         ];
-        let candidates = candidates.map(|(node, model, requests)| ModelCandidate {
+        let candidates = candidates.map(|(node, model, facts)| ModelCandidate {
             node: NodeId([node; 32]),
             model: model.to_owned(),
-            requests,
+            facts,
+            is_used: false,
         });
 
         assert_eq!(choose(candidates.into()), ["qwen", "gemma"]);
