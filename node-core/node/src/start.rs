@@ -218,7 +218,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
 
     market::start(&base, sealed_bids.clone());
     questions::start(&base);
-    sessions::start(&base, rpc.clone(), gateway.clone(), content.clone());
+    sessions::start(&base, rpc.clone(), gateway.clone(), models.clone(), content.clone());
 
     let Base { net, host, consensus, supervisor, tasks, .. } = base;
     Ok(NodeParts {

@@ -170,6 +170,7 @@ impl Models {
         let table = self.table.lock();
         let mut candidates = table.candidates(&query.model);
         candidates.retain(|candidate| !candidate.is_expired());
+        candidates.retain(|it| query.spread.as_ref().is_none_or(|spread| spread.admits(it.agent)));
         let mut hosts: Vec<ModelHost> = candidates.iter().map(|it| table.host(it)).collect();
         // A first message has no earlier messages in a cache, even if it was sent before.
         let key = query.conversation.filter(|_| query.is_follow_up);

@@ -23,7 +23,7 @@ use crate::{
     base::{Base, stewardship::Stewardship},
     content::Content,
     rpc::NodeRpc,
-    serve::gateway::Gateway,
+    serve::{gateway::Gateway, models::Models},
 };
 
 /// Interval between stewardship checks while sessions run.
@@ -37,8 +37,8 @@ struct SessionJob {
 }
 
 /// Starts the stewards of sessions.
-pub(crate) fn start(base: &Base, rpc: NodeRpc, gateway: Gateway, content: Content) {
-    let services = SessionServices { rpc, gateway, content };
+pub(crate) fn start(base: &Base, rpc: NodeRpc, gateway: Gateway, models: Models, content: Content) {
+    let services = SessionServices { rpc, gateway, models, content };
     base.supervise_with("session steward", services, |base, services| {
         follow(base.stewardship(StatePart::Sessions), services)
     });

@@ -15,7 +15,7 @@ use tokio::time::sleep;
 use super::prompt;
 use crate::serve::{
     gateway::{ChatError, ChatReply, Gateway},
-    models::Spread,
+    models::{Models, Spread},
 };
 
 /// Number of attempts after a lost server. The gateway tries all servers in each attempt.
@@ -34,6 +34,7 @@ const MAX_BYTES_PER_TOKEN: u64 = 6;
 /// Request to one model in one round.
 pub(super) struct ModelTurn {
     pub(super) gateway: Gateway,
+    pub(super) models: Models,
     /// Shared by the models of the round, which then prefer distinct computers.
     pub(super) spread: Spread,
     pub(super) model: String,
@@ -66,9 +67,10 @@ impl ModelTurn {
             }
             set(&mut chat, "max_tokens", rest.min(MAX_ANSWER_TOKENS).into());
         }
-        let reply = self.send(&chat).await.map_err(|error| declined(&error.to_string()))?;
+        let reply =
+            self.send(&chat, &self.spread).await.map_err(|error| declined(&error.to_string()))?;
         let mut tokens = reply.input_tokens.saturating_add(reply.output_tokens);
-        if may_be_cut(prompt_bytes, reply.input_tokens) {
+        if may_be_cut(prompt_bytes, reply.input_tokens, self.context_tokens(&reply.server.agent)) {
             tokens = tokens.saturating_add(self.check_prompt_fits(chat, &reply).await?);
         }
         let tokens = (tokens > 0).then_some(tokens);
@@ -82,14 +84,14 @@ impl ModelTurn {
         }
     }
 
-    async fn send(&self, chat: &Value) -> Result<ChatReply, ChatError> {
+    async fn send(&self, chat: &Value, spread: &Spread) -> Result<ChatReply, ChatError> {
         for _ in 1..MAX_ATTEMPTS {
-            match self.gateway.chat(chat, Some(&self.spread)).await {
+            match self.gateway.chat(chat, Some(spread)).await {
                 Err(error) if is_transient(&error) => sleep(RETRY_PAUSE).await,
                 result => return result,
             }
         }
-        self.gateway.chat(chat, Some(&self.spread)).await
+        self.gateway.chat(chat, Some(spread)).await
     }
 
     /// Continues the chat by two messages, and fails unless the server then counts more tokens than
@@ -104,38 +106,41 @@ impl ModelTurn {
             messages.push(json!({ "role": "assistant", "content": "{}" }));
             messages.push(json!({ "role": "user", "content": "Again." }));
         }
-        let mut tokens = 0_u64;
-        for _ in 0..MAX_ATTEMPTS {
-            // Without a spread, the conversation stays with its server unless that is much busier.
-            let longer = match self.gateway.chat(&chat, None).await {
-                Ok(longer) => longer,
-                Err(error) if is_transient(&error) => continue,
-                // This server refuses chats, and so would have refused a prompt that is too long.
-                Err(_) => return Ok(tokens),
-            };
-            tokens = tokens.saturating_add(longer.input_tokens).saturating_add(1);
-            let growth = longer.input_tokens.saturating_sub(reply.input_tokens);
-            if (1..=TEMPLATE_TOKENS).contains(&growth) {
-                return Ok(tokens);
+        let same_server = Spread::confined_to(reply.server.agent.clone());
+        let reason = match self.send(&chat, &same_server).await {
+            Ok(longer) if longer.input_tokens > reply.input_tokens => {
+                return Ok(longer.input_tokens.saturating_add(longer.output_tokens));
             }
-            if longer.server == reply.server {
-                break;
+            Ok(_) => format!(
+                "the subject is too long for the model, which read only {} tokens",
+                reply.input_tokens
+            ),
+            Err(error) if is_transient(&error) => {
+                format!("the server was lost before it confirmed the whole subject: {error}")
             }
-        }
-        let reason = format!(
-            "the subject is too long for the model, which read only {} tokens",
-            reply.input_tokens
-        );
-        Err(ParticipantFailure::NotAsked { reason })
+            // This server refuses chats, and so would have refused a prompt that is too long.
+            Err(_) => return Ok(0),
+        };
+        Err(ParticipantFailure::NotAsked { reason: Excerpt::new(&reason).into() })
+    }
+
+    /// Returns the length of the model's context on a server, if the server states it.
+    fn context_tokens(&self, server: &Name) -> Option<u64> {
+        let ids = [self.model.clone(), format!("{}:latest", self.model)];
+        let standing = ids.iter().find_map(|id| self.models.standing(server, id))?;
+        standing.facts.context_tokens.map(u64::from)
     }
 }
 
-/// Returns `true` if a prompt has too few tokens for its length, or about as many as a usual
-/// context or its half, to which Ollama cuts a prompt.
-fn may_be_cut(bytes: u64, tokens: u64) -> bool {
-    let is_near_multiple = |step: u64| tokens.saturating_add(2) % step <= 6;
+/// Returns `true` if a prompt has too few tokens for its length, or about as many as the context or
+/// its half, to which Ollama cuts a prompt. Ollama states a context only some seconds after it has
+/// loaded the model, so all round numbers count as well.
+fn may_be_cut(bytes: u64, tokens: u64, context: Option<u64>) -> bool {
+    let is_near_multiple =
+        |step: u64| tokens.saturating_add(2).checked_rem(step).is_some_and(|rest| rest <= 6);
+    let mut steps = [256, 500].into_iter().chain(context.map(|context| context / 2));
     tokens >= MIN_CUT_TOKENS
-        && (bytes / tokens >= MAX_BYTES_PER_TOKEN || is_near_multiple(256) || is_near_multiple(500))
+        && (bytes / tokens >= MAX_BYTES_PER_TOKEN || steps.any(is_near_multiple))
 }
 
 /// Returns `true` if the server was lost, or this node does not know the model yet.
@@ -170,10 +175,11 @@ mod tests {
     fn prompt_is_checked_only_if_its_tokens_look_like_a_context() {
         // The context, one token less, and half of the context with the tokens that Ollama keeps.
         for tokens in [2_048, 4_095, 2_050, 10_000] {
-            assert!(may_be_cut(tokens * 4, tokens), "{tokens}");
+            assert!(may_be_cut(tokens * 4, tokens, None), "{tokens}");
         }
-        assert!(may_be_cut(50_000, 3_333), "too few tokens");
-        assert!(!may_be_cut(50_000, 12_345));
-        assert!(!may_be_cut(50_000, 0), "the server states no usage");
+        assert!(may_be_cut(50_000, 3_333, None), "too few tokens");
+        assert!(may_be_cut(14_000, 3_333, Some(3_333)));
+        assert!(!may_be_cut(50_000, 12_345, Some(32_768)));
+        assert!(!may_be_cut(50_000, 0, None), "the server states no usage");
     }
 }

@@ -32,7 +32,10 @@ use super::{follow::pause, model::ModelTurn, subject};
 use crate::{
     content::Content,
     rpc::{AgentCallError, CallReply, NodeRpc, RpcCall},
-    serve::{gateway::Gateway, models::Spread},
+    serve::{
+        gateway::Gateway,
+        models::{Models, Spread},
+    },
 };
 
 /// Time for which further responses are collected into one proposal. A remote agent responds in
@@ -52,6 +55,7 @@ const MAX_ERROR_LEN: usize = 200;
 pub(super) struct SessionServices {
     pub(super) rpc: NodeRpc,
     pub(super) gateway: Gateway,
+    pub(super) models: Models,
     pub(super) content: Content,
 }
 
@@ -229,6 +233,7 @@ impl SessionContext {
                 Recipient::Model(model, request) => {
                     let turn = ModelTurn {
                         gateway: self.services.gateway.clone(),
+                        models: self.services.models.clone(),
                         spread: shared.spread.clone(),
                         model: model.clone(),
                         request: request.clone(),

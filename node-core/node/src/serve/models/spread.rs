@@ -2,24 +2,38 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use covey_types::NodeId;
+use covey_types::{Name, NodeId};
 use parking_lot::Mutex;
 
 /// Number of the requests of a group that each computer got; clones share the numbers.
 ///
 /// The key `None` stands for this node.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Spread(Arc<Mutex<BTreeMap<Option<NodeId>, u32>>>);
+pub(crate) struct Spread {
+    counts: Arc<Mutex<BTreeMap<Option<NodeId>, u32>>>,
+    /// Only server that may get the requests; `None`: any.
+    server: Option<Name>,
+}
 
 impl Spread {
+    /// Creates a group whose requests go to one server, or fail.
+    pub(crate) fn confined_to(server: Name) -> Self {
+        Self { server: Some(server), ..Self::default() }
+    }
+
+    /// Returns `true` if a server may get the requests of this group.
+    pub(super) fn admits(&self, server: &Name) -> bool {
+        self.server.as_ref().is_none_or(|only| only == server)
+    }
+
     /// Returns the number of requests that a computer got.
     pub(super) fn requests_to(&self, node: Option<NodeId>) -> u32 {
-        self.0.lock().get(&node).copied().unwrap_or_default()
+        self.counts.lock().get(&node).copied().unwrap_or_default()
     }
 
     /// Counts a request to a computer.
     pub(super) fn count(&self, node: Option<NodeId>) {
-        let mut counts = self.0.lock();
+        let mut counts = self.counts.lock();
         let count = counts.entry(node).or_default();
         *count = count.saturating_add(1);
     }
