@@ -4,6 +4,8 @@ mod allocation;
 mod contract_net;
 mod engine;
 mod errors;
+mod majority;
+mod people;
 mod seeds;
 mod texts;
 mod votes;

@@ -119,7 +119,7 @@ fn outcome_is_independent_of_the_response_order_for_every_seed() {
 }
 
 /// Protocols with options, from which each seed picks one.
-const SCENARIOS: [(&str, &[(&str, &str)]); 8] = [
+const SCENARIOS: [(&str, &[(&str, &str)]); 9] = [
     ("vote", &[]),
     ("vote", &[("rule", "unanimous")]),
     ("vote", &[("early", "no"), ("rule", "plurality")]),
@@ -128,6 +128,7 @@ const SCENARIOS: [(&str, &[(&str, &str)]); 8] = [
     ("allocation", &[("resources", "cpu=7, memory=12")]),
     ("review", &[]),
     ("panel", &[("judges", "d, e")]),
+    ("majority", &[]),
 ];
 
 /// Returns a response to the current request of the session.
