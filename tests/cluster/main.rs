@@ -107,6 +107,8 @@ mod name_leases;
 #[cfg(test)]
 mod network_status;
 #[cfg(test)]
+mod opinions;
+#[cfg(test)]
 mod outages;
 #[cfg(test)]
 mod panel;
@@ -122,6 +124,8 @@ mod projects;
 mod questions;
 #[cfg(test)]
 mod real_clients;
+#[cfg(test)]
+mod real_sessions;
 #[cfg(test)]
 mod rebuild;
 #[cfg(test)]
