@@ -5,6 +5,7 @@ import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 
 import { setUpPanel } from "./support/harness.mjs";
+import { serveModel } from "./support/models.mjs";
 import { LONG_DURATION_MS, startAgents } from "./support/seed.mjs";
 
 const { real, replay } = setUpPanel({
@@ -135,6 +136,49 @@ test("session is started with the options of its protocol, cancelled, and repeat
       await dialog.getByRole("checkbox", { name: "scout" }).isChecked(),
     );
   });
+});
+
+test("models answer about a file, and a person votes", async () => {
+  const server = await serveModel("sage");
+  await real({}, async ({ page, node, go }) => {
+    const spec = {
+      name: "models",
+      runtime: { kind: "endpoint", port: server.port },
+      ports: [{ protocol: "openai" }],
+      placement: { strategy: "pinned" },
+    };
+    await node.call("agent.start", { spec });
+    await go("#/sessions?do=ask");
+    const dialog = page.getByRole("dialog");
+    await dialog.getByLabel("Question").fill("Which planet?");
+    const buffer = Buffer.from(
+      `${"A line of notes.\n".repeat(99)}The last line.`,
+    );
+    const file = { name: "notes.txt", mimeType: "text/plain", buffer };
+    await dialog.locator("input[type=file]").setInputFiles(file);
+    await dialog.getByText("notes.txt").waitFor();
+    await dialog.getByLabel("Model", { exact: true }).selectOption("sage");
+    await dialog.getByRole("button", { name: "Ask", exact: true }).click();
+
+    await page.getByText(/^[345] of 5 answers agree\.$/).waitFor();
+    await page.getByRole("button", { name: "Show the whole subject" }).click();
+    await page.getByText("The last line.").waitFor();
+    await node.call("agent.remove", { name: "models" });
+
+    await go("#/sessions?do=start");
+    await dialog.getByLabel("Question").fill("Pizza?");
+    await dialog.getByRole("checkbox", { name: "Any person" }).check();
+    await dialog.getByRole("button", { name: "Start session" }).click();
+    await page.getByRole("heading", { name: "Pizza?", level: 1 }).waitFor();
+    const [{ id: session }] = await node.call("session.list");
+    await go("#/");
+    await page.getByRole("button", { name: "No", exact: true }).click();
+    await page
+      .getByRole("heading", { name: `Session ${session}: Pizza?` })
+      .waitFor({ state: "detached" });
+    await go(`#/sessions/${session}`);
+    await page.getByText("The answer is “no”, with 1 of 1 vote.").waitFor();
+  }).finally(() => server.close());
 });
 
 test("participants are searched among many agents", async () => {

@@ -1,4 +1,4 @@
-// Runs a server with the API of OpenAI, whose only model answers in Markdown.
+// Runs a server with the API of OpenAI, whose only model answers in Markdown, or by a schema.
 
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -22,8 +22,10 @@ export async function serveModel(model, key) {
       return reply(401, { error: { message: "wrong key" } });
     if (request.method === "GET")
       return reply(200, { object: "list", data: [{ id: model }] });
-    const { messages } = await json(request);
-    const content = `**${model} read ${messages.length}**\n\n${TRAPS}`;
+    const { messages, response_format } = await json(request);
+    const content = response_format
+      ? JSON.stringify({ analysis: "It is known.", answer: "Jupiter" })
+      : `**${model} read ${messages.length}**\n\n${TRAPS}`;
     return reply(200, {
       choices: [{ message: { role: "assistant", content } }],
     });

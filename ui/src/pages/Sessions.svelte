@@ -1,4 +1,4 @@
-<!-- @component Sessions of agents, or the page of one session. -->
+<!-- @component Sessions, or the page of one session. -->
 <script lang="ts">
   import Plus from "@lucide/svelte/icons/plus";
 
@@ -7,12 +7,14 @@
   import Empty from "$design/Empty.svelte";
   import FilterBar from "$design/FilterBar.svelte";
   import Segments from "$design/Segments.svelte";
+  import AskModels from "$features/sessions/AskModels.svelte";
   import Records from "$features/sessions/Records.svelte";
   import SessionPage from "$features/sessions/SessionPage.svelte";
   import SessionsTable from "$features/sessions/SessionsTable.svelte";
   import StartSession from "$features/sessions/StartSession.svelte";
   import { count } from "$lib/format/number";
   import {
+    candidatesOf,
     canTakePart,
     describeProtocol,
     presetOf,
@@ -21,8 +23,10 @@
     type SessionPreset,
     STATES,
   } from "$lib/format/session";
+  import type { SessionView } from "$lib/ipc/bindings";
   import { operatorReason, workerReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
+  import { models } from "$lib/state/models.svelte";
   import { notify } from "$lib/state/notices.svelte";
   import { inspect, pageHref, route, setQuery, takeIntent } from "$lib/state/route.svelte";
   import { sessions } from "$lib/state/sessions.svelte";
@@ -38,9 +42,12 @@
 
   /** Initial values of the form for a new session; null while it is closed. */
   let formPreset = $state.raw<SessionPreset | "new" | null>(null);
+  let isAsking = $state(false);
   $effect(() => {
     if (takeIntent("start")) formPreset = "new";
+    else if (takeIntent("ask")) isAsking = true;
   });
+  $effect(() => (isAsking || formPreset !== null ? models.start() : undefined));
 
   const VIEWS = [
     { value: "all", label: "All", hint: "Running and ended sessions" },
@@ -77,6 +84,18 @@
     Object.is(sessions.missing?.session, sessionId) ? sessions.missing?.why : undefined,
   );
   const agents = $derived(cluster.agents.filter(canTakePart));
+  const modelNames = $derived([...new Set(models.catalog?.models.map(({ model }) => model))]);
+  const candidates = $derived(candidatesOf(agents, modelNames, cluster.nodes));
+
+  async function repeatSession(session: SessionView) {
+    const subject = await sessions.subjectOf(session);
+    if (subject !== undefined) formPreset = presetOf(session, subject, cluster.nodes);
+  }
+
+  function openStarted(result: Awaited<ReturnType<typeof sessions.begin>>) {
+    if (result.ok) inspect(String(result.value.session));
+    return result;
+  }
 
   async function importFile(file: File | undefined) {
     if (file === undefined) return;
@@ -111,9 +130,11 @@
       permitted={id !== FILE_ROUTE_ID && operatorReason() === null}
       oncancel={() => sessions.cancel(selectedSession.row.id)}
       onrate={(...rating) => sessions.assess(selectedSession.row.id, ...rating)}
-      onrepeat={workerReason() === null
-        ? () => (formPreset = presetOf(selectedSession))
+      onrepeat={workerReason() === null &&
+      (id !== FILE_ROUTE_ID || selectedSession.subject_bytes === undefined)
+        ? () => repeatSession(selectedSession)
         : undefined}
+      onsubject={() => sessions.subjectOf(selectedSession)}
     />
   {/key}
 {:else if id !== null}
@@ -152,6 +173,9 @@
           }}
         />
         <Button onclick={() => picker?.click()}>Open file…</Button>
+        <Button reason={workerReason()} aria-haspopup="dialog" onclick={() => (isAsking = true)}>
+          Ask the models…
+        </Button>
         <Button
           look="primary"
           reason={workerReason()}
@@ -169,7 +193,7 @@
     {:else if sessions.rows.length === 0}
       <Empty
         title="No sessions yet"
-        text="In a session, agents vote, review a text or share resources, and you read who said what. People and language models cannot take part."
+        text="In a session, language models, people and agents answer a question, vote or review a text, and you read who said what."
       >
         <div class="ways">
           {#if agents.length === 0}
@@ -205,16 +229,19 @@
 {#if formPreset !== null}
   <StartSession
     protocols={sessions.protocols}
-    {agents}
+    {candidates}
     preset={formPreset === "new" ? undefined : formPreset}
-    onbegin={async (plan) => {
-      const result = await sessions.begin(plan);
-      if (result.ok) inspect(String(result.value.session));
-      return result;
-    }}
+    onbegin={async (plan) => openStarted(await sessions.begin(plan))}
     onsamples={startSamples}
     {samplesReason}
     onclose={() => (formPreset = null)}
+  />
+{/if}
+{#if isAsking}
+  <AskModels
+    models={modelNames}
+    onask={async (request) => openStarted(await sessions.ask(request))}
+    onclose={() => (isAsking = false)}
   />
 {/if}
 

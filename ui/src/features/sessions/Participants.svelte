@@ -1,36 +1,36 @@
-<!-- @component Participants of a session, with a search if there are many agents. -->
+<!-- @component Participants of a session, with a search if there are many. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Field from "$design/Field.svelte";
   import { count } from "$lib/format/number";
-  import type { AgentView } from "$lib/ipc/bindings";
+  import type { Candidate } from "$lib/format/session";
 
   type Props = {
-    /** The agents that may take part. */
-    agents: readonly Pick<AgentView, "id" | "capabilities">[];
+    /** The agents, models and people that may take part. */
+    candidates: readonly Candidate[];
     invited: readonly string[];
     onchange: (invited: readonly string[]) => void;
   };
-  const { agents, invited, onchange }: Props = $props();
+  const { candidates, invited, onchange }: Props = $props();
 
-  /** Number of agents that are found at a glance. */
+  /** Number of candidates that are found at a glance. */
   const MAX_WITHOUT_SEARCH = 8;
 
   let query = $state("");
 
-  const matchingAgents = $derived.by(() => {
+  const matches = $derived.by(() => {
     const text = query.trim().toLowerCase();
     const matchesQuery = (label: string) => label.toLowerCase().includes(text);
-    return agents
-      .filter(({ id, capabilities }) => [id, ...capabilities].some(matchesQuery))
-      .map(({ id }) => id);
+    return candidates.filter(({ label, capabilities }) =>
+      [label, ...capabilities].some(matchesQuery),
+    );
   });
 
   const setInvited = (agent: string, on: boolean) =>
     onchange(on ? [...invited, agent] : invited.filter((invitee) => invitee !== agent));
 </script>
 
-{#if agents.length > MAX_WITHOUT_SEARCH}
+{#if candidates.length > MAX_WITHOUT_SEARCH}
   <div class="find">
     <Field label="Find participants">
       {#snippet children({ id, describedby })}
@@ -47,8 +47,8 @@
         />
       {/snippet}
     </Field>
-    <Button onclick={() => onchange([...new Set([...invited, ...matchingAgents])])}>
-      Select {count(matchingAgents.length)}
+    <Button onclick={() => onchange([...new Set([...invited, ...matches.map(({ id }) => id)])])}>
+      Select {count(matches.length)}
     </Button>
     <Button
       reason={invited.length === 0 ? "No participant selected." : null}
@@ -58,7 +58,7 @@
 {/if}
 <fieldset>
   <legend>Participants</legend>
-  {#each matchingAgents as agent (agent)}
+  {#each matches as { id: agent, label } (agent)}
     <label>
       <input
         type="checkbox"
@@ -67,16 +67,18 @@
           setInvited(agent, event.currentTarget.checked);
         }}
       />
-      {agent}
+      {label}
     </label>
   {:else}
     <p class="quiet">
-      {agents.length > 0 ? "No suitable agent matches." : "No agent that can take part is running."}
+      {candidates.length > 0
+        ? "No participant matches."
+        : "No agent that can take part is running."}
     </p>
   {/each}
 </fieldset>
 <p class="quiet">
-  Only programs written for sessions can take part. People and language models cannot.
+  Agents can take part if they are written for sessions. People answer on their page Home.
   {#if invited.some((agent) => agent.startsWith("sample-"))}
     Sample agents ignore the question: they pick the first answer while their computer is less than
     half busy, and else the last. They stay until you remove them on the page Agents.

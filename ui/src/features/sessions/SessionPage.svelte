@@ -18,6 +18,7 @@
   import Lanes from "./Lanes.svelte";
   import Rate from "./Rate.svelte";
   import TallyBars from "./TallyBars.svelte";
+  import WholeSubject from "./WholeSubject.svelte";
 
   type Props = {
     session: SessionView;
@@ -29,15 +30,26 @@
     oncancel: () => unknown;
     onrate: (agent: string, accuracy: number, efficiency: number) => unknown;
     /** Opens the form for a similar session; undefined if the user may not start sessions. */
-    onrepeat: (() => void) | undefined;
+    onrepeat: (() => unknown) | undefined;
+    /** Returns the whole subject. */
+    onsubject: () => Promise<string | undefined>;
   };
-  const { session, nodeName, exported, permitted, oncancel, onrate, onrepeat }: Props = $props();
+  const { session, nodeName, exported, permitted, oncancel, onrate, onrepeat, onsubject }: Props =
+    $props();
 
   /** Number of turns that the replay shows; undefined follows the newest. */
   let shownTurns = $state<number>();
 
   const row = $derived(session.row);
   const hasEnded = $derived(row.state !== "running");
+  /** Size of a subject that the title does not show whole. An export lacks a stored subject. */
+  const subjectBytes = $derived(
+    row.subject.includes("\n")
+      ? new TextEncoder().encode(row.subject).length
+      : exported
+        ? undefined
+        : session.subject_bytes,
+  );
   const turns = $derived(turnsOf(session));
   const unratedAgents = $derived(
     session.participants
@@ -80,6 +92,9 @@
       {/each}
     {/if}
   </Verdict>
+  {#if subjectBytes !== undefined}
+    <WholeSubject sizeBytes={subjectBytes} onload={onsubject} />
+  {/if}
   <Conversation turns={turns.slice(0, shownTurns)} {nodeName} />
 
   {#snippet side()}

@@ -11,23 +11,26 @@
   import TextField from "$design/TextField.svelte";
   import { count } from "$lib/format/number";
   import {
+    answerSeconds,
+    type Candidate,
     describeProtocol,
     formatDoc,
     protocolLabel,
     type SessionPreset,
+    wholeSubject,
   } from "$lib/format/session";
   import { sessionLine } from "$lib/format/shell";
   import { withSpaces, toTitle } from "$lib/format/text";
-  import type { AgentView, ProtocolView } from "$lib/ipc/bindings";
+  import type { ProtocolView } from "$lib/ipc/bindings";
   import type { Args } from "$lib/ipc/protocol";
 
   import Participants from "./Participants.svelte";
+  import SubjectFile from "./SubjectFile.svelte";
 
   type Outcome = { ok: true } | { ok: false; text: string };
   type Props = {
     protocols: readonly ProtocolView[];
-    /** The agents that may take part. */
-    agents: readonly Pick<AgentView, "id" | "capabilities">[];
+    candidates: readonly Candidate[];
     /** Initial values of the form. */
     preset: SessionPreset | undefined;
     onbegin: (plan: Args<"session.start">) => Promise<Outcome>;
@@ -37,10 +40,13 @@
     samplesReason: string | null;
     onclose: () => void;
   };
-  const { protocols, agents, preset, onbegin, onsamples, samplesReason, onclose }: Props = $props();
+  const { protocols, candidates, preset, onbegin, onsamples, samplesReason, onclose }: Props =
+    $props();
 
   /** Options of a vote from this form: a yes-or-no question on which every agent is heard. */
   const VOTE_OPTIONS = { options: "yes, no", early: "no" };
+  /** Longest time of a session: a day. */
+  const MAX_TIMEOUT_MS = 86_400_000;
   /** Labels of the options whose names are not plain words. */
   const LABELS: Record<string, string> = {
     options: "Possible answers",
@@ -52,7 +58,9 @@
   const initial = untrack(() => preset) ?? { protocol: "vote" };
   let selectedProtocol = $state(initial.protocol);
   let subject = $state(initial.subject ?? "");
-  let timeoutSeconds = $state("10");
+  let document = $state.raw(initial.document);
+  /** Time to answer; undefined follows the slowest participant. */
+  let enteredSeconds = $state<string>();
   let optionInputs = $state<Record<string, string>>({
     ...(initial.options ?? defaultsOf(initial.protocol)),
   });
@@ -61,11 +69,15 @@
   let fault = $state<string>();
   let busy = $state(false);
 
-  /** Chosen agents that run. Sample agents join once they have started. */
-  const invited = $derived(chosen.filter((name) => agents.some(({ id }) => id === name)));
   const protocol = $derived(
     protocols.find(({ name }) => name === selectedProtocol) ?? protocols[0],
   );
+  const eligible = $derived(
+    candidates.filter(({ kind }) => kind === "agent" || !protocol?.agents_only),
+  );
+  /** Chosen participants that are available. Sample agents join once they have started. */
+  const invited = $derived(chosen.filter((name) => eligible.some(({ id }) => id === name)));
+  const timeoutSeconds = $derived(enteredSeconds ?? String(answerSeconds(invited)));
   const isVote = $derived(protocol?.name === "vote");
   /** Options that have an effect. The percentage of a vote belongs to one rule. */
   const options = $derived(
@@ -102,13 +114,13 @@
     });
     return {
       protocol: protocol.name,
-      subject: subject.trim(),
+      subject: wholeSubject(subject, document),
       options: Object.fromEntries(filledOptions),
       participants: [...invited],
       spares: [],
       tags: [],
       answer_timeout_ms: responseTimeoutMs,
-      timeout_ms: responseTimeoutMs * 6,
+      timeout_ms: Math.min(responseTimeoutMs * 6, MAX_TIMEOUT_MS),
     };
   });
 
@@ -141,6 +153,7 @@
       maxlength={200}
       bind:value={subject}
     />
+    <SubjectFile bind:document />
     {#if isVote}
       <TextField
         label="Possible answers"
@@ -149,8 +162,8 @@
         bind:value={() => optionInputs["options"] ?? "", (text) => (optionInputs["options"] = text)}
       />
     {/if}
-    <Participants {agents} {invited} onchange={(agents) => (chosen = agents)} />
-    {#if agents.length === 0 && chosen.length === 0}
+    <Participants candidates={eligible} {invited} onchange={(agents) => (chosen = agents)} />
+    {#if candidates.every(({ kind }) => kind !== "agent") && chosen.length === 0}
       <div>
         <Button reason={samplesReason} onclick={async () => (chosen = await onsamples())}>
           Add sample agents
@@ -164,7 +177,11 @@
           options={protocolChoices}
           bind:value={() => protocol?.name ?? "", selectProtocol}
         />
-        <TextField label="Time to answer (s)" inputmode="decimal" bind:value={timeoutSeconds} />
+        <TextField
+          label="Time to answer (s)"
+          inputmode="decimal"
+          bind:value={() => timeoutSeconds, (text) => (enteredSeconds = text)}
+        />
       </Columns>
       <Columns>
         {#each foldedOptions as option (option.name)}
@@ -194,7 +211,10 @@
           {/if}
         {/each}
       </Columns>
-      {#if plan}<CommandLine line={sessionLine(plan)} open />{/if}
+      {#if plan}<CommandLine
+          line={sessionLine({ ...plan, subject: subject.trim() }, document?.name)}
+          open
+        />{/if}
     </Folded>
     {#if fault}<p role="alert">{fault}</p>{/if}
   </form>

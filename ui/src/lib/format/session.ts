@@ -2,6 +2,7 @@
 
 import type {
   AgentView,
+  NodeView,
   ParticipantRecordView,
   SessionRow,
   SessionState,
@@ -40,18 +41,20 @@ const PROTOCOLS: Record<string, string> = {
   allocation: "Fair shares",
   review: "Review",
   panel: "Best answer",
+  majority: "Majority of answers",
 };
 
 export const protocolLabel = (protocol: string): string => PROTOCOLS[protocol] ?? toTitle(protocol);
 
 /** Purposes of the protocols in plain words. */
 const PURPOSES: Record<string, string> = {
-  vote: "Each agent picks one of the possible answers, and the votes are counted.",
-  weighted: "Each agent says how much it agrees. Agents with a good record count more.",
+  vote: "Each participant picks one of the possible answers, and the votes are counted.",
+  weighted: "Each participant says how much it agrees. Those with a good record count more.",
   contract_net: "Agents name their price for a task, and the best offer gets it.",
   allocation: "Agents say how much they need of something scarce, and each gets a fair share.",
-  review: "One agent writes a text, and improves it until the others accept it.",
-  panel: "Agents answer a question on their own, and then score the answers of the others.",
+  review: "One participant writes a text, and improves it until the others accept it.",
+  panel: "Participants answer a question on their own, and then score the answers of the others.",
+  majority: "Participants give a short answer on their own, and the answer of more than half wins.",
 };
 
 export const describeProtocol = (protocol: string, doc: string): string =>
@@ -71,6 +74,56 @@ export function canTakePart({ node, runtime }: Pick<AgentView, "node" | "runtime
   return runtime.kind !== "builtin" || runtime.agent === "delegate";
 }
 
+/** Agent, model or person that may take part. The node knows it as `id`. */
+export type Candidate = {
+  id: string;
+  label: string;
+  kind: "agent" | "model" | "person";
+  capabilities: readonly string[];
+};
+
+type Computer = Pick<NodeView, "id" | "name" | "role">;
+
+/** Returns the participant for the user of a computer: by its name, unless that is ambiguous. */
+function personAt(node: string | null, computers: readonly Computer[]): string {
+  if (node === null) return "person:anyone";
+  const name = computers.find(({ id }) => id === node)?.name ?? node;
+  const namesakes = computers.filter((other) => other.name.toLowerCase() === name.toLowerCase());
+  return `person:${namesakes.length > 1 || name === "anyone" ? node : name}`;
+}
+
+/** Lists the agents, models and people that may take part. */
+export function candidatesOf(
+  agents: readonly Pick<AgentView, "id" | "capabilities">[],
+  models: readonly string[],
+  computers: readonly Computer[],
+): Candidate[] {
+  const other = (kind: Candidate["kind"], id: string, label: string): Candidate => ({
+    ...{ id, label, kind },
+    capabilities: [],
+  });
+  const people = computers.filter(({ role }) => role !== "observer");
+  return [
+    ...agents.map(({ id, capabilities }) => ({ ...other("agent", id, id), capabilities })),
+    ...models.map((model) => other("model", `model:${model}`, `Model ${model}`)),
+    ...people.map(({ id, name }) => other("person", personAt(id, people), `Person at ${name}`)),
+    other("person", personAt(null, people), "Any person"),
+  ];
+}
+
+/** Returns the default time to answer in seconds, which suits the slowest participant. */
+export function answerSeconds(participants: readonly string[]): number {
+  const has = (prefix: string) => participants.some((id) => id.startsWith(prefix));
+  return has("person:") ? 3_600 : has("model:") ? 300 : 10;
+}
+
+/** Text that follows the subject of a session. */
+export type SubjectDocument = { name: string; text: string };
+
+/** Appends a document to a subject, as the command line does. */
+export const wholeSubject = (subject: string, document: SubjectDocument | undefined): string =>
+  [subject.trim(), document?.text ?? ""].filter((text) => text !== "").join("\n\n");
+
 /** Describes the progress or the outcome of a session. */
 export function describeSession(row: SessionRow): string {
   if (row.state === "no_quorum") {
@@ -89,6 +142,10 @@ export function describeResult({ row, end, tally, text }: SessionView): string {
     if (votes)
       return `The answer is “${winner}”, with ${count(votes.amount)} of ${pluralize(votes.max, "vote")}.`;
   }
+  const [leader] = tally.rows;
+  if (row.state === "settled" && row.protocol === "majority" && leader) {
+    return `${count(leader.amount)} of ${pluralize(leader.max, "answer")} agree.`;
+  }
   if (row.state === "settled" && row.protocol === "review" && text?.author) {
     return `The reviewers accepted the text of ${text.author}.`;
   }
@@ -97,7 +154,10 @@ export function describeResult({ row, end, tally, text }: SessionView): string {
 
 /** Explains in a sentence how a session reaches its result. */
 export function describeRules({ row, options, participants, tally }: SessionView): string {
-  const agents = pluralize(row.participants, "agent");
+  const agents = pluralize(
+    row.participants,
+    participants.some(({ kind }) => kind !== undefined) ? "participant" : "agent",
+  );
   const rules: Record<string, string> = {
     vote: `Vote of ${agents}. An answer wins with ${tally.threshold ? `${tally.threshold.label} of the votes` : "the most votes"}.`,
     weighted: `Weighted vote of ${agents}. It passes with ${tally.threshold?.label ?? "enough support"}.`,
@@ -105,33 +165,47 @@ export function describeRules({ row, options, participants, tally }: SessionView
     allocation: `Resources are shared fairly among ${agents}.`,
     review: `${participants[0]?.agent ?? "One agent"} writes, and every reviewer must accept. At most ${pluralize(Number(options["rounds"] ?? 1), "round")}.`,
     panel: `${agents} answer and judge. The best score wins.`,
+    majority: `Independent answers of ${agents}. An answer wins with more than half.`,
   };
   return rules[row.protocol] ?? `${protocolLabel(row.protocol)} with ${agents}.`;
 }
 
-/** Returns the subject of a session, or else its kind and the time of its start. */
+/** Returns the first line of the subject of a session, or else its kind and the time of its start. */
 export const sessionTitle = ({
   subject,
   protocol,
   at,
 }: Pick<SessionRow, "subject" | "protocol" | "at">): string =>
-  subject === "" ? `${protocolLabel(protocol)} of ${dayOfYear(at)}, ${minuteOfDay(at)}` : subject;
+  subject === ""
+    ? `${protocolLabel(protocol)} of ${dayOfYear(at)}, ${minuteOfDay(at)}`
+    : (subject.trim().split("\n")[0] ?? "");
 
 /** Initial values for a new session. The user chooses the missing values. */
 export type SessionPreset = {
   protocol: string;
   subject?: string;
+  document?: SubjectDocument;
   options?: Readonly<Record<string, string>>;
   participants?: readonly string[];
 };
 
-/** Returns the values that repeat a session. */
-export const presetOf = ({ row, options, participants }: SessionView): SessionPreset => ({
-  protocol: row.protocol,
-  subject: row.subject,
-  options,
-  participants: participants.map(({ agent }) => agent),
-});
+/** Returns the values that repeat a session, whose whole subject is `subject`. */
+export function presetOf(
+  { row, options, participants }: SessionView,
+  subject: string,
+  computers: readonly Computer[],
+): SessionPreset {
+  const isLine = subject === row.subject && !subject.includes("\n");
+  return {
+    protocol: row.protocol,
+    ...(isLine ? { subject } : { document: { name: `session-${row.id}.txt`, text: subject } }),
+    options,
+    participants: participants.map(({ agent, kind }) => {
+      if (kind === undefined) return agent;
+      return "model" in kind ? `model:${kind.model.model}` : personAt(kind.person.node, computers);
+    }),
+  };
+}
 
 /** Parses an exported session; undefined if the text is invalid. */
 export function readSession(text: string): SessionView | undefined {

@@ -59,6 +59,7 @@ const LINES = {
   "rebalance.resume": `covey node rebalance resume`,
   "rebalance.abort": `covey node rebalance abort`,
   "session.start": `covey session start PROTOCOL --with AGENTS`,
+  "session.ask": `covey ask QUESTION`,
   "session.cancel": `covey session cancel NUMBER`,
   "session.assess": `covey session assess NUMBER NAME --accuracy PERCENT --efficiency PERCENT`,
   "person.answer": `covey question answer NUMBER ANSWER`,
@@ -132,11 +133,12 @@ export function commandLineOf(id: CommandLineId, ...words: readonly (string | nu
 }
 
 /** Returns the command line that is equivalent to the form for a new session. */
-export function sessionLine(plan: Args<"session.start">): string {
+export function sessionLine(plan: Args<"session.start">, file?: string): string {
   const { protocol, subject = "", participants = [], options = {}, answer_timeout_ms } = plan;
   return [
     commandLineOf("session.start", protocol, participants.join(",")),
     ...(subject === "" ? [] : ["--about", shellQuote(subject)]),
+    ...(file === undefined ? [] : ["--file", shellQuote(file)]),
     ...Object.entries(options).flatMap(([name, value]) => ["-o", shellQuote(`${name}=${value}`)]),
     ...(answer_timeout_ms === undefined ? [] : ["--answer", spanArgument(answer_timeout_ms)]),
   ].join(" ");

@@ -74,6 +74,7 @@ export const OFFERS: readonly Offer[] = [
     query: { do: "start" },
     commands: ["session.start"],
   },
+  { group: "Sessions", page: "sessions", query: { do: "ask" }, commands: ["session.ask"] },
   {
     group: "Sessions",
     page: "sessions",

@@ -71,6 +71,22 @@ class Sessions {
     return result;
   }
 
+  /** Asks the models, and returns the number of the session. */
+  async ask(request: Args<"session.ask">): Promise<Result<{ session: number }>> {
+    const result = await tryCommand("session.ask", request);
+    if (result.ok) notify("ok", "Session started");
+    return result;
+  }
+
+  /** Returns the whole subject of a session; undefined after an error, which becomes a notice. */
+  async subjectOf({ row, subject_bytes }: SessionView): Promise<string | undefined> {
+    if (subject_bytes === undefined) return row.subject;
+    const result = await tryCommand("session.subject", { session: row.id });
+    if (result.ok) return result.value;
+    notifyError(result);
+    return undefined;
+  }
+
   /** Starts sample agents that take part in sessions, and returns the names of those started. */
   async startSamples(): Promise<string[]> {
     const names: string[] = [];
