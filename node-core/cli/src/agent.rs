@@ -22,7 +22,7 @@ use covey_node::control::{
 use covey_os::clock;
 use covey_types::{
     Name, Wall,
-    agent::{AgentPhase, Port, Runtime},
+    agent::{AgentKind, AgentPhase, Port, Runtime},
 };
 
 use super::{
@@ -192,6 +192,9 @@ async fn addresses(client: &Client, name: &Name) -> CliResult<Vec<String>> {
     let addresses = addresses_at(client, name, &agent.ports)?;
     if addresses.is_empty() {
         return Err(CliError::Failed(match agent.runtime {
+            Runtime::Endpoint { .. } if agent.kind == AgentKind::Mcp => {
+                format!("{name} has no address of its own; assistants use `covey mcp {name}`")
+            }
             Runtime::Endpoint { .. } => format!(
                 "{name} has no address of its own; programs use its models at \
                  http://localhost:4702/v1"

@@ -10,8 +10,8 @@ use std::{
 use covey_content::append_files;
 use covey_import::SERVER_START_MS;
 use covey_types::agent::{
-    AgentLimits, AgentSpec, Container, HealthCheck, Port, PortProtocol, PortReach, Program,
-    Runtime, SpecError, SpecFile, Stdio, relative_program,
+    AgentLimits, AgentSpec, Container, HealthCheck, McpOptions, Port, PortProtocol, PortReach,
+    Program, Runtime, SpecError, SpecFile, Stdio, relative_program,
 };
 use serde_json::Value;
 
@@ -56,6 +56,10 @@ pub(super) fn from_args(args: &StartArgs) -> CliResult<AgentSpec> {
     spec.placement.os.extend(args.os.iter().cloned());
     spec.placement.arch.extend(args.arch.iter().cloned());
     spec.placement.labels.extend(args.label.iter().cloned());
+    let mcp = McpOptions { approve: args.reach.approve.clone(), header: args.reach.header.clone() };
+    if (args.reach.mcp && args.url.is_some()) || mcp != McpOptions::default() {
+        spec.mcp = Some(mcp);
+    }
     args.place.apply(&mut spec);
     if let Some(policy) = args.restart {
         spec.restart.policy = policy;
@@ -142,7 +146,7 @@ fn program_spec(args: &StartArgs) -> CliResult<AgentSpec> {
         let protocol = PortProtocol::Tcp;
         spec.ports.push(Port { name, protocol, number: fixed_number(number), ..Port::default() });
     }
-    if !spec.ports.is_empty() {
+    if !spec.ports.is_empty() || args.reach.mcp {
         spec.limits.start_ms = SERVER_START_MS;
     }
     with_clients(spec, args)

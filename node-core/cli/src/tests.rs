@@ -445,6 +445,19 @@ fn image_makes_the_agent_a_container() {
     assert!(spec::from_args(&start(&["--image", "search:1", "--mcp", "--port", "80"])).is_ok());
 }
 
+#[test]
+fn mcp_server_gets_a_minute_to_start_and_may_be_remote() {
+    let spec = |args: &[&str]| spec::from_args(&start(args));
+
+    let local = spec(&["--mcp", "--approve", "delete_*", "--", "server"]).unwrap();
+    let remote = spec(&["--mcp", "--url", "https://a.example/mcp"]).unwrap();
+
+    assert_eq!(local.limits.start_ms, 60_000);
+    assert!(local.mcp.unwrap().needs_approval("delete_file"));
+    assert!(remote.is_remote_mcp() && !remote.serves_models());
+    assert!(spec(&["--mcp", "--header", "X-Key", "--", "server"]).is_err());
+}
+
 /// Tests run in the folder of their package.
 #[test]
 fn files_with_relative_paths_in_a_command_are_sent_along() {

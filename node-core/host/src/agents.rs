@@ -167,6 +167,12 @@ impl Host {
                 InstanceRuntime::Endpoint(EndpointServer::Port(LocalPort::new(&spec_port, *port)))
             }
             #[cfg(unix)]
+            Runtime::Endpoint { url: Some(url), .. } if spec.is_remote_mcp() => {
+                let node = Arc::clone(&self.0.programs.agent_api);
+                let server = mcp::remote::RemoteServer::new(url, &spec, node);
+                InstanceRuntime::Endpoint(EndpointServer::Mcp(Arc::new(server)))
+            }
+            #[cfg(unix)]
             Runtime::Endpoint { url: Some(url), .. } => {
                 let api = hosted_api::HostedApi::new(url, &spec.secrets, &self.0.programs);
                 InstanceRuntime::Endpoint(EndpointServer::Api(Arc::new(api)))
@@ -358,7 +364,9 @@ impl Host {
             // Boxed, because this future is large and would otherwise enlarge the future of every
             // call.
             #[cfg(unix)]
-            DeliveryState::Tool => Box::pin(mcp::call_tool(&instance, &call)).await,
+            DeliveryState::Tool => {
+                Box::pin(mcp::call_tool(&instance, &self.0.programs.agent_api, &call)).await
+            }
         };
         if let Some(method) = metered_method {
             instance.meter.count(&method, start_time.elapsed(), &result);
@@ -412,7 +420,9 @@ impl Host {
             InstanceRuntime::Builtin(_) => Vec::new(),
             InstanceRuntime::Endpoint(EndpointServer::Port(port)) => vec![number(port)],
             #[cfg(unix)]
-            InstanceRuntime::Endpoint(EndpointServer::Api(_)) => Vec::new(),
+            InstanceRuntime::Endpoint(EndpointServer::Api(_) | EndpointServer::Mcp(_)) => {
+                Vec::new()
+            }
             #[cfg(unix)]
             InstanceRuntime::Process(_) => {
                 instance.ports().iter().map(|port| number(&port.local)).collect()
@@ -433,7 +443,8 @@ impl Host {
                 if !instance.is_stopping() && instance.mcp.is_some() =>
             {
                 let (client_end, server_end) = tokio::io::duplex(PIPE_LEN);
-                self.0.tasks.spawn(mcp::serve(instance, server_end));
+                let node = Arc::clone(&self.0.programs.agent_api);
+                self.0.tasks.spawn(mcp::serve(instance, node, server_end));
                 Some(client_end)
             }
             InstanceLookup::Found(_) | InstanceLookup::OtherEpoch | InstanceLookup::Missing => None,
@@ -563,13 +574,7 @@ impl Host {
             InstanceRuntime::Endpoint(server) => {
                 let log = self.0.logs.open(&name);
                 let on_started = || start_event.emit_if_ready(&instance);
-                let reason = match server {
-                    EndpointServer::Port(port) => {
-                        port.run_to_end(&mut orders, &log, on_started).await
-                    }
-                    #[cfg(unix)]
-                    EndpointServer::Api(api) => api.run_to_end(&mut orders, &log, on_started).await,
-                };
+                let reason = server.run_to_end(&instance, &mut orders, &log, on_started).await;
                 AgentExit { reason, tail: Vec::new(), handling: false }
             }
         };

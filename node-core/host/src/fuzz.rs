@@ -4,7 +4,11 @@ use covey_sim::fuzz::{Parser, consume, must, seeds_of};
 use futures::FutureExt as _;
 
 use crate::{
-    runtime::{lines::Lines, mcp::http::ResponseMessages, message},
+    runtime::{
+        lines::Lines,
+        mcp::{http::ResponseMessages, oauth::challenge_parameter},
+        message,
+    },
     sampler::gpu,
 };
 
@@ -13,6 +17,9 @@ pub const PARSERS: &[Parser] = &[
     Parser::new("program-output", check_output, || seeds_of(OUTPUTS)),
     Parser::new("event-stream", check_stream, || {
         seeds_of(&[": hello\r\n\r\nevent: message\r\ndata: {\"a\":\r\ndata: 1}\n\n"])
+    }),
+    Parser::new("www-authenticate", check_challenge, || {
+        seeds_of(&[r#"Bearer realm=a, scope="read write""#])
     }),
     Parser::new("nvidia-smi", check_gpus, || seeds_of(&["0, RTX 3060, 41, 512, 12288, [N/A]\n"])),
 ];
@@ -43,6 +50,10 @@ fn check_stream(bytes: &[u8]) {
         bytes.chunks(packet_len).flat_map(|packet| must(decoder.add(packet))).collect::<Vec<_>>()
     };
     assert_eq!(decode(1), decode(bytes.len() + 1));
+}
+
+fn check_challenge(bytes: &[u8]) {
+    consume(challenge_parameter(&String::from_utf8_lossy(bytes), "scope"));
 }
 
 fn check_gpus(bytes: &[u8]) {

@@ -120,7 +120,8 @@ pub async fn get(
     Ok((head.status, read(body, limit).await?))
 }
 
-async fn read(body: Body, limit: usize) -> Result<Bytes, HttpClientError> {
+/// Reads a body of at most `limit` bytes.
+pub(crate) async fn read(body: Body, limit: usize) -> Result<Bytes, HttpClientError> {
     let body = Limited::new(body, limit).collect().await;
     Ok(body.map_err(|error| HttpClientError::Body(root_cause(&*error)))?.to_bytes())
 }
@@ -129,7 +130,9 @@ impl Transport {
     fn for_request(url: &Url, headers: &HeaderMap) -> Self {
         let is_plain = url.scheme() == "http";
         let is_local = url.host_str().is_some_and(is_loopback);
-        let has_key = headers.contains_key(AUTHORIZATION) || url.password().is_some();
+        let has_key = headers.contains_key(AUTHORIZATION)
+            || headers.values().any(HeaderValue::is_sensitive)
+            || url.password().is_some();
         if is_local && is_plain {
             Self::Loopback
         } else if is_local || is_plain && has_key {

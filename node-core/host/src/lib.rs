@@ -61,7 +61,9 @@ pub use identity::{JobIdentity, ProgramIdentity};
 pub use job::{JobError, JobMeasure, JobProgram, JobSpool, JobStream, MissingProgram, OutputFrame};
 pub use log::AgentLogStore;
 pub use methods::MethodMeasure;
-pub use node_api::{AgentIdentity, AgentSecrets, FetchError, NodeApi, NodeApiError, NodeApiResult};
+pub use node_api::{
+    AgentIdentity, AgentSecrets, FetchError, HostQuestion, NodeApi, NodeApiError, NodeApiResult,
+};
 pub use requirement_check::RequirementCheck;
 pub use sampler::{MachineMeasure, SampleError, Sampler};
 pub use sandbox::can_confine;

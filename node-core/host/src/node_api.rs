@@ -3,6 +3,7 @@
 use std::{fmt, path::PathBuf};
 
 use bytes::Bytes;
+use covey_state::questions::AnswerForm;
 use covey_types::{
     ContentId, Epoch, Name, NodeId,
     agent::DataStart,
@@ -41,6 +42,30 @@ pub trait NodeApi: fmt::Debug + Send + Sync + 'static {
     /// Writes the stored files of an agent that starts to `folder`, which does not exist yet. The
     /// error names the cause and the remedy.
     fn files(&self, tree: ContentId, folder: PathBuf) -> BoxFuture<'_, Result<(), String>>;
+
+    /// Asks people in the name of an agent. Returns the answer as JSON; `None` if nobody answered in
+    /// time. Dropping the future withdraws the question.
+    fn ask(&self, question: HostQuestion) -> BoxFuture<'_, Result<Option<String>, String>>;
+
+    /// Returns the tokens that [`Self::store_sign_in`] has stored for an agent on this node.
+    fn sign_in(&self, agent: Name) -> BoxFuture<'_, Option<SecretValue>>;
+
+    /// Stores the OAuth tokens of an agent as a secret of this node. The error names the cause.
+    fn store_sign_in(&self, agent: Name, tokens: SecretValue) -> BoxFuture<'_, Result<(), String>>;
+}
+
+/// Question of the host to operators and admins, about an agent.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HostQuestion {
+    pub agent: Name,
+    pub text: String,
+    pub form: AnswerForm,
+    /// Long text that people read before they answer.
+    pub details: Option<String>,
+    /// URL of a page that people open before they answer.
+    pub link: Option<String>,
+    /// Time for an answer in milliseconds.
+    pub timeout_ms: u64,
 }
 
 /// Reason why the files of a snapshot are not on this node, with the cause as text.

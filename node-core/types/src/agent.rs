@@ -13,6 +13,7 @@ pub mod image;
 mod kind;
 mod lineage;
 mod log;
+mod mcp;
 mod placement;
 mod port;
 mod project;
@@ -40,6 +41,7 @@ pub use lineage::{
     SnapshotId, Version,
 };
 pub use log::{LogFilter, LogLine, LogPosition, LogStream};
+pub use mcp::McpOptions;
 pub use placement::{Placement, PlacementStrategy, ProgramPolicy};
 pub use port::{HealthCheck, Port, PortProtocol, PortReach};
 pub use project::{

@@ -23,6 +23,12 @@ pub const STATELESS_REVISION: &str = "2026-07-28";
 /// more.
 pub const MAX_PAGES: usize = 100;
 
+/// Address to which a browser returns after the sign-in to a remote server. The port is the default
+/// of the control interface.
+pub const SIGN_IN_CALLBACK: &str = "http://localhost:4702/oauth/callback";
+/// Field of the answer to a sign-in, with the whole address to which the browser has returned.
+pub const SIGN_IN_FIELD: &str = "address";
+
 /// Member of the parameters with the metadata of a request.
 pub const META: &str = "_meta";
 /// Metadata with the revision of a request.

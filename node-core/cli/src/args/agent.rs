@@ -136,6 +136,7 @@ Examples:
   covey start notes --image nginx:1 --port 80 --volume notes:/usr/share/nginx/html
   covey start journal --keep-data -- python3 journal.py
   covey start hosted --url https://api.example.com/v1 --secret API_TOKEN
+  covey start issues --mcp --url https://mcp.example.com/mcp --approve 'delete_*'
   covey start adder --builtin counter
   covey start sorter --spec sorter.json --on kitchen"
 )]
@@ -149,9 +150,9 @@ pub(crate) struct StartArgs {
     /// Specification as JSON; its files may be paths relative to it
     #[arg(long, value_name = "FILE", group = "what")]
     pub(crate) spec: Option<PathBuf>,
-    /// Address of a hosted API for language models, such as `https://api.example.com/v1`; `--secret`
-    /// names its key
-    #[arg(long, group = "what", conflicts_with_all = ["image", "file", "env", "folder", "port", "tcp", "mcp", "messages", "memory", "start_timeout", "stop_timeout"])]
+    /// Address of a hosted API for language models, such as `https://api.example.com/v1`, or with
+    /// `--mcp` of a remote MCP server; `--secret` names its key
+    #[arg(long, group = "what", conflicts_with_all = ["image", "file", "env", "folder", "port", "tcp", "messages", "memory", "start_timeout", "stop_timeout"])]
     pub(crate) url: Option<String>,
     /// Program and arguments; files named by relative paths are sent with the agent
     #[arg(last = true, value_name = "PROGRAM", group = "what")]
@@ -226,7 +227,7 @@ pub(crate) struct StartArgs {
     #[arg(long, value_parser = choice::<RestartPolicy>(RESTARTS))]
     pub(crate) restart: Option<RestartPolicy>,
     /// Maximum time until the program listens on its port, or answers `initialize`; default: 60s
-    /// with `--port` or `--tcp`, otherwise 10s
+    /// with `--port`, `--tcp` or `--mcp`, otherwise 10s
     #[arg(long, value_name = "SPAN", value_parser = parse_span, conflicts_with = "builtin")]
     pub(crate) start_timeout: Option<Duration>,
     /// Time for the program to end after the request to stop, before it is killed; default: 30s, or
@@ -287,10 +288,16 @@ pub(crate) struct ReachArgs {
     /// computer then has them at `http://localhost:4702/v1`
     #[arg(long, requires = "port")]
     pub(crate) models: bool,
-    /// The program is an MCP server: on its standard input and output, or with `--port` at the path
-    /// `/mcp`; `--image` needs `--port`
+    /// The program is an MCP server: on its standard input and output, with `--port` at the path
+    /// `/mcp`, or at `--url`; `--image` needs `--port`
     #[arg(long, conflicts_with_all = ["builtin", "spec", "messages", "models"])]
     pub(crate) mcp: bool,
+    /// Tool whose calls wait for the approval of a person; `*` at the end stands for any text
+    #[arg(long, value_name = "TOOL", requires = "mcp")]
+    pub(crate) approve: Vec<String>,
+    /// Header in which a remote MCP server gets the secret; default: `Authorization: Bearer SECRET`
+    #[arg(long, value_name = "NAME", requires = "mcp")]
+    pub(crate) header: Option<String>,
     /// Further page that may use the ports from a browser: the name of an agent, or an origin such
     /// as `http://localhost:3000`
     #[arg(long, value_name = "PAGE", conflicts_with_all = ["builtin", "spec"])]

@@ -17,7 +17,7 @@ use tokio::sync::{mpsc, watch};
 #[cfg(unix)]
 use super::container::project::ProjectContainers;
 use super::{builtin::Builtins, handoff::HandOffState, local_port::LocalPort};
-use crate::{meter::InstanceMeter, node_api::AgentIdentity};
+use crate::{log::InstanceLog, meter::InstanceMeter, node_api::AgentIdentity};
 
 /// One run of an agent, fenced by its epoch.
 #[derive(Debug)]
@@ -74,6 +74,34 @@ pub(crate) enum EndpointServer {
     /// API at a URL.
     #[cfg(unix)]
     Api(Arc<super::hosted_api::HostedApi>),
+    /// MCP server at a URL.
+    #[cfg(unix)]
+    Mcp(Arc<super::mcp::remote::RemoteServer>),
+}
+
+impl EndpointServer {
+    /// Follows the server until it is unusable, or an order ends the instance. Calls `on_started`
+    /// once the server answers.
+    pub(crate) async fn run_to_end(
+        &self,
+        instance: &Instance,
+        orders: &mut mpsc::Receiver<TerminateOrder>,
+        log: &InstanceLog,
+        on_started: impl FnOnce() + Send,
+    ) -> ExitReason {
+        #[cfg(not(unix))]
+        let _unused_without_programs = instance;
+        match self {
+            Self::Port(port) => port.run_to_end(orders, log, on_started).await,
+            #[cfg(unix)]
+            Self::Api(api) => api.run_to_end(orders, log, on_started).await,
+            // Boxed, because this future would enlarge that of every instance.
+            #[cfg(unix)]
+            Self::Mcp(server) => {
+                Box::pin(server.run_to_end(instance, orders, log, on_started)).await
+            }
+        }
+    }
 }
 
 /// Order to terminate an instance.
@@ -171,7 +199,7 @@ impl Instance {
     pub(crate) fn api(&self) -> Option<&Arc<super::hosted_api::HostedApi>> {
         match &self.body {
             InstanceRuntime::Endpoint(EndpointServer::Api(api)) => Some(api),
-            InstanceRuntime::Endpoint(EndpointServer::Port(_))
+            InstanceRuntime::Endpoint(EndpointServer::Port(_) | EndpointServer::Mcp(_))
             | InstanceRuntime::Builtin(_)
             | InstanceRuntime::Process(_) => None,
         }

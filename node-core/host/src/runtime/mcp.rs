@@ -3,7 +3,10 @@
 //! Clients connect from any node, as [`serve`] describes. A client that closes its connection
 //! cancels its request. [`call_tool`] exposes the tools of the server as methods of the agent.
 
+mod approval;
 pub(crate) mod http;
+pub(crate) mod oauth;
+pub(crate) mod remote;
 mod stdio;
 
 use std::{io, pin::pin, sync::Arc};
@@ -21,7 +24,11 @@ use tokio::{
     time::timeout_at,
 };
 
-use self::{http::HttpSession, stdio::StdioSession};
+use self::{
+    approval::Approvals,
+    http::{HttpSession, HttpTarget},
+    stdio::StdioSession,
+};
 use super::{
     instance::{EndpointServer, Instance, InstanceRuntime},
     lines::Lines,
@@ -29,7 +36,7 @@ use super::{
 };
 use crate::{
     call::{LocalCall, LocalCallError},
-    node_api::{NodeApiError, NodeApiResult},
+    node_api::{NodeApi, NodeApiError, NodeApiResult},
 };
 
 pub(crate) use stdio::{read, write};
@@ -40,6 +47,7 @@ pub(crate) struct McpServer {
     transport: McpTransport,
     /// Notifications that concern no request, as lines.
     notices: broadcast::Sender<Bytes>,
+    approvals: Approvals,
 }
 
 /// Connection of the node to an MCP server.
@@ -47,7 +55,7 @@ pub(crate) struct McpServer {
 enum McpTransport {
     /// Standard streams of the program.
     Stdio(StdioSession),
-    /// Streamable HTTP, at the agent's first port whose protocol is MCP.
+    /// Streamable HTTP, at a URL or at the agent's first port whose protocol is MCP.
     Http(HttpSession),
 }
 
@@ -74,30 +82,40 @@ impl McpServer {
     pub(crate) fn new(spec: &AgentSpec) -> Option<Self> {
         let transport = if spec.runtime.stdio() == Stdio::Mcp {
             McpTransport::Stdio(StdioSession::default())
-        } else if spec.runtime.serves_mcp(&spec.ports) {
+        } else if spec.serves_mcp() {
             McpTransport::Http(HttpSession::default())
         } else {
             return None;
         };
-        Some(Self { transport, notices: broadcast::Sender::new(NOTIFICATION_CAPACITY) })
+        let notices = broadcast::Sender::new(NOTIFICATION_CAPACITY);
+        Some(Self { transport, notices, approvals: Approvals::new(spec) })
     }
 
     /// Returns the result of `initialize` or `server/discover`.
     async fn describe(&self, instance: &Instance) -> NodeApiResult {
         match &self.transport {
             McpTransport::Stdio(session) => session.description(),
-            McpTransport::Http(session) => session.description(port(instance)?).await,
+            McpTransport::Http(session) => session.description(&target(instance)?).await,
         }
     }
 
-    /// Sends a request, and waits for the response. Dropping the future cancels the request.
-    async fn request(&self, instance: &Instance, request: McpRequest<'_>) -> NodeApiResult {
+    /// Sends a request, after its approval if that is needed, and waits for the response. Dropping
+    /// the future cancels the request.
+    async fn request(
+        &self,
+        instance: &Instance,
+        node: &Arc<dyn NodeApi>,
+        request: McpRequest<'_>,
+    ) -> NodeApiResult {
+        if let Err(reason) = self.approvals.check(node, &request).await {
+            return Ok(approval::refusal(&reason));
+        }
         match (&self.transport, &instance.body) {
             (McpTransport::Stdio(session), InstanceRuntime::Process(mailbox)) => {
                 session.request(mailbox, request).await
             }
             (McpTransport::Stdio(_), _) => Err(starting_error()),
-            (McpTransport::Http(session), _) => session.request(port(instance)?, request).await,
+            (McpTransport::Http(session), _) => session.request(&target(instance)?, request).await,
         }
     }
 }
@@ -110,12 +128,20 @@ impl McpServer {
 ///
 /// If the server ends, the connection closes without a response. An error without an id means that
 /// the server never got the request.
-pub(crate) async fn serve(instance: Arc<Instance>, client: impl AsyncRead + AsyncWrite) {
+pub(crate) async fn serve(
+    instance: Arc<Instance>,
+    node: Arc<dyn NodeApi>,
+    client: impl AsyncRead + AsyncWrite,
+) {
     // I/O errors are ignored, because either side may close the connection at any time.
-    let _closed = serve_client(&instance, client).await;
+    let _closed = serve_client(&instance, &node, client).await;
 }
 
-async fn serve_client(instance: &Instance, client: impl AsyncRead + AsyncWrite) -> io::Result<()> {
+async fn serve_client(
+    instance: &Instance,
+    node: &Arc<dyn NodeApi>,
+    client: impl AsyncRead + AsyncWrite,
+) -> io::Result<()> {
     let Some(server) = &instance.mcp else { return Ok(()) };
     let (reader, mut writer) = split(client);
     let mut notices = server.notices.subscribe();
@@ -142,7 +168,7 @@ async fn serve_client(instance: &Instance, client: impl AsyncRead + AsyncWrite) 
     }
     let (progress, mut progress_receiver) = mpsc::channel(NOTIFICATION_CAPACITY);
     let request = McpRequest { method: &method, params: &params, progress };
-    let mut response = pin!(server.request(instance, request));
+    let mut response = pin!(server.request(instance, node, request));
     let mut client_closed = pin!(lines.next());
     let response = loop {
         tokio::select! {
@@ -173,6 +199,7 @@ async fn refuse(client: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
 /// there is any, otherwise its text, otherwise all of its content.
 pub(crate) async fn call_tool(
     instance: &Instance,
+    node: &Arc<dyn NodeApi>,
     call: &LocalCall,
 ) -> Result<Bytes, LocalCallError> {
     let Some(server) = &instance.mcp else { return Err(LocalCallError::Unknown) };
@@ -184,7 +211,7 @@ pub(crate) async fn call_tool(
     let request = McpRequest { method: "tools/call", params: params.get().as_bytes(), progress };
     let deadline = call.begin();
     let response = async {
-        let response = server.request(instance, request);
+        let response = server.request(instance, node, request);
         match deadline {
             Some(deadline) => timeout_at(deadline, response).await.ok(),
             None => Some(response.await),
@@ -253,15 +280,18 @@ fn tool_value(result: &[u8]) -> Result<Bytes, LocalCallError> {
     Ok(Bytes::copy_from_slice(value.get().as_bytes()))
 }
 
-/// Returns the port of an HTTP server.
-fn port(instance: &Instance) -> Result<u16, NodeApiError> {
+/// Returns the address of an HTTP server.
+fn target(instance: &Instance) -> Result<HttpTarget, NodeApiError> {
     if let InstanceRuntime::Endpoint(EndpointServer::Port(port)) = &instance.body {
-        return Ok(port.number);
+        return Ok(HttpTarget::Port(port.number));
+    }
+    if let InstanceRuntime::Endpoint(EndpointServer::Mcp(server)) = &instance.body {
+        return Ok(HttpTarget::Remote(Arc::clone(server)));
     }
     let mut ports = instance.ports().iter().map(|port| &port.local);
     ports
         .find(|port| port.protocol == PortProtocol::Mcp)
-        .map(|port| port.number)
+        .map(|port| HttpTarget::Port(port.number))
         .ok_or_else(starting_error)
 }
 
@@ -302,6 +332,9 @@ fn api_error(error: LocalCallError) -> NodeApiError {
 }
 
 #[cfg(test)]
+mod fake_node;
+
+#[cfg(test)]
 mod tests {
     use std::time::Duration;
 
@@ -311,7 +344,7 @@ mod tests {
     };
     use tokio::io::{AsyncReadExt as _, duplex};
 
-    use super::*;
+    use super::{fake_node::FakeNode, *};
     use crate::runtime::program::mailbox::Mailbox;
 
     #[tokio::test]
@@ -325,7 +358,7 @@ mod tests {
         client.write_all(request.as_bytes()).await.unwrap();
         instance.stop(Duration::ZERO);
 
-        serve(instance, server).await;
+        serve(instance, Arc::new(FakeNode::default()), server).await;
 
         let mut responses = String::new();
         client.read_to_string(&mut responses).await.unwrap();

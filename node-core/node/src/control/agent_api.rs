@@ -1,12 +1,20 @@
 //! Agent API: the commands of the table that agents of this node may execute.
 
+mod people;
+
 use std::{path::PathBuf, sync::OnceLock};
 
 use bytes::Bytes;
 use covey_core::Node;
-use covey_host::{AgentIdentity, AgentSecrets, FetchError, NodeApi, NodeApiError, NodeApiResult};
+use covey_host::{
+    AgentIdentity, AgentSecrets, FetchError, HostQuestion, NodeApi, NodeApiError, NodeApiResult,
+};
+use covey_os::task::TaskSet;
 use covey_types::{
-    ContentId, Name, NodeId, agent::DataStart, secret::SecretName, trace::TraceContext,
+    ContentId, Name, NodeId,
+    agent::DataStart,
+    secret::{SecretName, SecretValue},
+    trace::TraceContext,
 };
 use futures::future::BoxFuture;
 
@@ -25,6 +33,8 @@ pub(crate) struct AgentApi {
     /// Caller for the node's user, set before the first agent runs. It cannot be passed to `new`,
     /// because it needs the host, and the host needs this API.
     user: OnceLock<Caller>,
+    /// Tasks that withdraw questions.
+    tasks: TaskSet,
 }
 
 impl NodeApi for AgentApi {
@@ -70,11 +80,29 @@ impl NodeApi for AgentApi {
     fn files(&self, tree: ContentId, folder: PathBuf) -> BoxFuture<'_, Result<(), String>> {
         Box::pin(self.write_files(tree, folder))
     }
+
+    fn ask(&self, question: HostQuestion) -> BoxFuture<'_, Result<Option<String>, String>> {
+        Box::pin(async move {
+            let user = self.user.get().ok_or("the node is starting")?;
+            people::ask(user, &self.tasks, question).await.map_err(|error| error.to_string())
+        })
+    }
+
+    fn sign_in(&self, agent: Name) -> BoxFuture<'_, Option<SecretValue>> {
+        Box::pin(async move { people::sign_in(self.user.get()?, &agent).await.ok()? })
+    }
+
+    fn store_sign_in(&self, agent: Name, tokens: SecretValue) -> BoxFuture<'_, Result<(), String>> {
+        Box::pin(async move {
+            let user = self.user.get().ok_or("the node is starting")?;
+            people::store_sign_in(user, &agent, tokens).await.map_err(|error| error.to_string())
+        })
+    }
 }
 
 impl AgentApi {
     pub(crate) fn new(guard: Guard, content: Content) -> Self {
-        Self { guard, content, user: OnceLock::new() }
+        Self { guard, content, user: OnceLock::new(), tasks: TaskSet::default() }
     }
 
     /// Opens the API for the agents of `node`; later calls have no effect.

@@ -10,6 +10,7 @@ mod jobs;
 mod login;
 mod mcp;
 mod panel;
+mod sign_in;
 mod socket;
 
 pub use content::StoredTree;
@@ -305,6 +306,7 @@ fn router(shared: Arc<HttpState>) -> Router {
         // This handler checks the keys of assistants.
         .route("/mcp", any(mcp::serve))
         .route("/login/{code}", get(login::open))
+        .route("/oauth/callback", get(sign_in::finish))
         .route("/v1/{*rest}", any(models))
         .fallback(panel::serve)
         .layer(DefaultBodyLimit::max(MAX_BODY_LEN))

@@ -2,7 +2,7 @@
 
 use covey_types::{
     Epoch,
-    agent::{AgentSpec, Runtime, Stdio},
+    agent::{AgentSpec, McpOptions, Runtime, Stdio},
 };
 use serde_json::{Value, json};
 use tokio::{
@@ -65,6 +65,20 @@ async fn client_that_leaves_cancels_only_its_own_request() {
 
     eventually("the request is cancelled", || has_logged("cancelled one")).await;
     assert!(!has_logged("cancelled other"));
+}
+
+#[tokio::test]
+async fn rejected_call_reaches_the_server_by_no_route() {
+    let mut world = World::new();
+    let mcp = Some(McpOptions { approve: vec!["ec*".to_owned()], header: None });
+    world.run(&AgentSpec { mcp, ..server_spec() }).await;
+    let mut client = connect(&world).await;
+
+    request(&mut client, "echo", "a").await;
+    let error = world.call("tools", "echo", "{}").await.unwrap_err();
+
+    assert_eq!(read_message(&mut client).await["result"]["isError"], true);
+    assert!(error.to_string().contains("a person has rejected the call"), "{error}");
 }
 
 fn server_spec() -> AgentSpec {

@@ -9,8 +9,8 @@ use std::{
 use bytes::Bytes;
 use covey_content::ContentStore;
 use covey_host::{
-    AgentIdentity, AgentSecrets, GuardProgram, Host, HostConfig, HostEvent, LocalCall,
-    LocalCallError, NodeApi, NodeApiError, NodeApiResult,
+    AgentIdentity, AgentSecrets, GuardProgram, Host, HostConfig, HostEvent, HostQuestion,
+    LocalCall, LocalCallError, NodeApi, NodeApiError, NodeApiResult,
 };
 use covey_types::{
     ContentId, Epoch, Name, NodeId, Wall,
@@ -130,7 +130,7 @@ pub(crate) fn config(work_dir: PathBuf) -> HostConfig {
     }
 }
 
-/// Echoes the requests of agents, and declines unknown methods.
+/// Echoes the requests of agents, declines unknown methods, and rejects all questions.
 #[derive(Debug)]
 struct Echo;
 
@@ -150,6 +150,18 @@ impl NodeApi for Echo {
             _ => Err(NodeApiError::unknown(method)),
         };
         Box::pin(async move { result })
+    }
+
+    fn ask(&self, _: HostQuestion) -> BoxFuture<'_, Result<Option<String>, String>> {
+        Box::pin(async { Ok(Some("false".to_owned())) })
+    }
+
+    fn sign_in(&self, _: Name) -> BoxFuture<'_, Option<SecretValue>> {
+        Box::pin(async { None })
+    }
+
+    fn store_sign_in(&self, _: Name, _: SecretValue) -> BoxFuture<'_, Result<(), String>> {
+        Box::pin(async { Ok(()) })
     }
 
     /// Provides only the secret `API_TOKEN`.

@@ -6,7 +6,7 @@ impl AgentSpec {
     /// Returns `true` if the agent serves language models.
     #[must_use]
     pub fn serves_models(&self) -> bool {
-        matches!(self.runtime, Runtime::Endpoint { url: Some(_), .. })
+        matches!(self.runtime, Runtime::Endpoint { url: Some(_), .. }) && !self.is_remote_mcp()
             || self.ports.iter().any(|port| port.protocol == PortProtocol::Openai)
     }
 
@@ -36,7 +36,7 @@ impl AgentSpec {
             (
                 !is_api || self.ports.is_empty(),
                 "ports",
-                "a server on the computer: an API at a URL is reached by its models alone",
+                "a server on the computer: an API at a URL has no address in the cluster",
             ),
             (
                 !is_api || self.secrets.len() <= 1,

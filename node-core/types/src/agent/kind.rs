@@ -46,7 +46,7 @@ impl AgentSpec {
     pub fn kind(&self) -> AgentKind {
         if self.serves_models() {
             AgentKind::Model
-        } else if self.runtime.serves_mcp(&self.ports) {
+        } else if self.serves_mcp() {
             AgentKind::Mcp
         } else if self.ports.iter().any(|port| port.protocol.is_http()) {
             AgentKind::Web
@@ -64,7 +64,7 @@ impl AgentSpec {
     /// Returns `true` if a call can reach the agent: as a message, or as the call of an MCP tool.
     #[must_use]
     pub fn accepts_calls(&self) -> bool {
-        !self.accepts_no_messages() || self.runtime.serves_mcp(&self.ports)
+        !self.accepts_no_messages() || self.serves_mcp()
     }
 }
 

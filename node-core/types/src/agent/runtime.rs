@@ -25,7 +25,7 @@ pub enum Runtime {
         /// Number of its port on loopback; 0 for an API at `url`.
         #[serde(default)]
         port: u16,
-        /// URL of an API for language models; the secret of the agent is the API key.
+        /// URL of an API for language models, or of an MCP server; the secret of the agent is the key.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[ts(optional)]
         url: Option<String>,
@@ -117,7 +117,7 @@ impl Runtime {
     /// Returns `true` for a server of the Model Context Protocol, on its standard streams or at one of
     /// its `ports`.
     #[must_use]
-    pub fn serves_mcp(&self, ports: &[Port]) -> bool {
+    pub(super) fn serves_mcp(&self, ports: &[Port]) -> bool {
         self.stdio() == Stdio::Mcp || ports.iter().any(|port| port.protocol == PortProtocol::Mcp)
     }
 }

@@ -7,9 +7,9 @@ use ts_rs::TS;
 
 use crate::{
     agent::{
-        Confinement, Container, DataFolder, Dependency, Handoff, PartitionClass, Placement,
-        PlacementStrategy, Port, PortProtocol, Program, RestartPolicy, RestartRule, Runtime,
-        RuntimeKind, Stdio, SupervisionGroup, relative_program,
+        Confinement, Container, DataFolder, Dependency, Handoff, McpOptions, PartitionClass,
+        Placement, PlacementStrategy, Port, PortProtocol, Program, RestartPolicy, RestartRule,
+        Runtime, RuntimeKind, Stdio, SupervisionGroup, relative_program,
     },
     ids::Name,
     metadata::{self, Metadata, MetadataError},
@@ -60,6 +60,10 @@ pub struct AgentSpec {
     /// Folder that the program keeps, also on other nodes.
     #[serde(default)]
     pub data: Option<DataFolder>,
+    /// Options of an MCP server.
+    #[serde(default)]
+    #[ts(optional = nullable)]
+    pub mcp: Option<McpOptions>,
 }
 
 fn default_replicas() -> u32 {
@@ -227,6 +231,7 @@ impl AgentSpec {
             ports: Vec::new(),
             secrets: Vec::new(),
             data: None,
+            mcp: None,
         }
     }
 
@@ -245,6 +250,7 @@ impl AgentSpec {
         self.check_ports()?;
         self.check_secrets()?;
         self.check_data()?;
+        self.check_mcp()?;
         self.check_cpu_limit()?;
         let bounds = [
             (

@@ -1,4 +1,4 @@
-//! Session with an MCP server at a port of its program (Streamable HTTP).
+//! Session with an MCP server at a port of its program or at a URL (Streamable HTTP).
 
 use std::{
     collections::BTreeMap,
@@ -16,7 +16,7 @@ use covey_os::task::TaskSet;
 use covey_types::mcp::{self, McpLifecycle, Members, headers};
 use http_body_util::BodyExt as _;
 use hyper::{
-    Method, Response, StatusCode,
+    HeaderMap, Method, Response, StatusCode,
     header::{ACCEPT, CONTENT_TYPE, HOST, HeaderName, HeaderValue},
 };
 use reqwest::Body;
@@ -28,7 +28,10 @@ use tokio::{
     time::timeout,
 };
 
-use super::{MAX_MESSAGE_LEN, McpRequest, SERVER_LOST, answer_as_client, api_error, failure};
+use super::{
+    MAX_MESSAGE_LEN, McpRequest, SERVER_LOST, answer_as_client, api_error, failure,
+    remote::RemoteServer,
+};
 use crate::{
     http_client::{self, HttpClientError},
     node_api::{NodeApiError, NodeApiResult},
@@ -41,13 +44,22 @@ use crate::{
 /// Path of the endpoint; the default of the MCP libraries.
 const PATH: &str = "/mcp";
 /// Timeout for opening a session, for listing the schemas of all tools, and for posting a message
-/// that has no result. These are quick, because the program is running already.
+/// that has no result. These are quick, because the server is running already.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
 
 const REVISION_HEADER: HeaderName = HeaderName::from_static("mcp-protocol-version");
 const SESSION_HEADER: HeaderName = HeaderName::from_static("mcp-session-id");
 
-/// Session with a server at a port; opened by the first request.
+/// Address of a server.
+#[derive(Clone, Debug)]
+pub(super) enum HttpTarget {
+    /// Port on loopback.
+    Port(u16),
+    /// URL, with its credentials.
+    Remote(Arc<RemoteServer>),
+}
+
+/// Session with a server over HTTP; opened by the first request.
 #[derive(Debug, Default)]
 pub(super) struct HttpSession {
     open: Mutex<Option<Arc<OpenSession>>>,
@@ -56,7 +68,7 @@ pub(super) struct HttpSession {
 
 #[derive(Clone, Debug)]
 struct OpenSession {
-    port: u16,
+    target: HttpTarget,
     /// Description of the server.
     description: Bytes,
     lifecycle: McpLifecycle,
@@ -118,17 +130,21 @@ pub(crate) struct ResponseMessages {
 }
 
 impl HttpSession {
-    pub(super) async fn description(&self, port: u16) -> NodeApiResult {
-        Ok(self.open(port).await?.description.clone())
+    pub(super) async fn description(&self, target: &HttpTarget) -> NodeApiResult {
+        Ok(self.open(target).await?.description.clone())
     }
 
     /// Sends a request, and waits for the response; see [`McpServer::request`](super::McpServer).
-    pub(super) async fn request(&self, port: u16, request: McpRequest<'_>) -> NodeApiResult {
-        let result = self.attempt(port, &request).await;
+    pub(super) async fn request(
+        &self,
+        target: &HttpTarget,
+        request: McpRequest<'_>,
+    ) -> NodeApiResult {
+        let result = self.attempt(target, &request).await;
         if !matches!(&result, Err(error) if error.code == headers::MISMATCH) {
             return result;
         }
-        let session = self.open(port).await?;
+        let session = self.open(target).await?;
         // A server with sessions may use this code for any failure of a tool. The request is not
         // retried, because the tool must not run twice.
         if session.lifecycle == McpLifecycle::Session {
@@ -140,19 +156,20 @@ impl HttpSession {
         let Ok(Ok(schemas)) = schemas_result else { return result };
         let session = OpenSession { schemas, ..OpenSession::clone(&session) };
         *self.open.lock().await = Some(Arc::new(session));
-        self.attempt(port, &request).await
+        self.attempt(target, &request).await
     }
 
-    async fn attempt(&self, port: u16, request: &McpRequest<'_>) -> NodeApiResult {
+    async fn attempt(&self, target: &HttpTarget, request: &McpRequest<'_>) -> NodeApiResult {
         let McpRequest { method, params, progress } = request;
         let id = self.last_id.fetch_add(1, Ordering::Relaxed) + 1;
-        let mut in_flight = HttpRequest { session: self.open(port).await?, id, is_answered: false };
+        let mut in_flight =
+            HttpRequest { session: self.open(target).await?, id, is_answered: false };
         let (mut response, mut token) = in_flight.session.send(method, params, id).await?;
         if in_flight.session.is_session_lost(response.status()) {
             // The server has forgotten the session and has not handled the request, so a retry in a
             // new session is safe.
             self.open.lock().await.take_if(|current| Arc::ptr_eq(current, &in_flight.session));
-            in_flight.session = self.open(port).await?;
+            in_flight.session = self.open(target).await?;
             (response, token) = in_flight.session.send(method, params, id).await?;
         }
         let progress = token.map(|token| (token, progress.clone()));
@@ -161,12 +178,12 @@ impl HttpSession {
         result
     }
 
-    async fn open(&self, port: u16) -> Result<Arc<OpenSession>, NodeApiError> {
+    async fn open(&self, target: &HttpTarget) -> Result<Arc<OpenSession>, NodeApiError> {
         let mut cached_session = self.open.lock().await;
         if let Some(session) = &*cached_session {
             return Ok(Arc::clone(session));
         }
-        let session = Arc::new(OpenSession::begin(port).await?);
+        let session = Arc::new(OpenSession::begin(target).await?);
         *cached_session = Some(Arc::clone(&session));
         Ok(session)
     }
@@ -175,9 +192,9 @@ impl HttpSession {
 impl OpenSession {
     /// Opens a session. First tries `server/discover`, which a stateless server supports, and falls
     /// back to `initialize`.
-    async fn begin(port: u16) -> Result<Self, NodeApiError> {
+    async fn begin(target: &HttpTarget) -> Result<Self, NodeApiError> {
         let stateless = Self {
-            port,
+            target: target.clone(),
             description: Bytes::new(),
             lifecycle: McpLifecycle::Stateless,
             revision: Some(HeaderValue::from_static(mcp::STATELESS_REVISION)),
@@ -275,24 +292,22 @@ impl OpenSession {
         body: Vec<u8>,
     ) -> Result<Response<Body>, NodeApiError> {
         let fixed_headers = [
-            (
-                HOST,
-                HeaderValue::try_from(format!("localhost:{}", self.port))
-                    .map_err(connection_lost)?,
-            ),
             (ACCEPT, HeaderValue::from_static("application/json, text/event-stream")),
             (CONTENT_TYPE, HeaderValue::from_static("application/json")),
         ];
         let revision = self.revision.clone().map(|revision| (REVISION_HEADER, revision));
         let session = self.id.clone().map(|id| (SESSION_HEADER, id));
-        let headers =
+        let mut headers: HeaderMap =
             fixed_headers.into_iter().chain(headers).chain(revision).chain(session).collect();
-        let url = format!("http://{}:{}{PATH}", Ipv4Addr::LOCALHOST, self.port);
-        match http_client::send(Method::POST, &url, headers, body.into()).await {
-            Err(HttpClientError::Connect(cause)) => {
-                Err(failure(&format!("the server accepts no connection: {cause}")))
+        match &self.target {
+            HttpTarget::Port(port) => {
+                let host = HeaderValue::try_from(format!("localhost:{port}"));
+                headers.insert(HOST, host.map_err(connection_lost)?);
+                let url = format!("http://{}:{port}{PATH}", Ipv4Addr::LOCALHOST);
+                post_to(&url, headers, body.into()).await
             }
-            result => result.map_err(connection_lost),
+            // Boxed, because this future would enlarge that of every call.
+            HttpTarget::Remote(server) => Box::pin(server.post(headers, body.into())).await,
         }
     }
 
@@ -387,6 +402,24 @@ impl Drop for HttpRequest {
     }
 }
 
+/// Posts a message. The error tells a request that was not sent from a request that is lost.
+pub(super) async fn post_to(
+    url: &str,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Result<Response<Body>, NodeApiError> {
+    let result = http_client::send(Method::POST, url, headers, body.into()).await;
+    result.map_err(|error| match &error {
+        HttpClientError::Connect(cause) => {
+            failure(&format!("the server accepts no connection: {cause}"))
+        }
+        HttpClientError::Invalid(_) | HttpClientError::Certificate(_) => {
+            failure(&error.to_string())
+        }
+        HttpClientError::Broken(_) | HttpClientError::Body(_) => connection_lost(&error),
+    })
+}
+
 fn notification(name: &str, params: &str) -> Vec<u8> {
     let method = format!("notifications/{name}");
     message::finish_notice(message::begin(&method, params.as_bytes()))
@@ -456,7 +489,7 @@ mod tests {
     async fn ping_within_a_response_is_answered() {
         let server = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
         let session = OpenSession {
-            port: server.local_addr().unwrap().port(),
+            target: HttpTarget::Port(server.local_addr().unwrap().port()),
             description: Bytes::new(),
             lifecycle: McpLifecycle::Session,
             revision: None,
@@ -498,7 +531,7 @@ mod tests {
     #[tokio::test]
     async fn refused_call_is_repeated_with_the_header_of_its_argument() {
         let server = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
-        let port = server.local_addr().unwrap().port();
+        let target = HttpTarget::Port(server.local_addr().unwrap().port());
         let tools = r#"[{"name":"a","inputSchema":{"properties":{"b":{"x-mcp-header":"B"}}}}]"#;
         let responses = [
             r#""id":0,"result":{}"#,
@@ -516,7 +549,7 @@ mod tests {
         let session = HttpSession::default();
         let progress = mpsc::channel(1).0;
         let params = br#"{"name":"a","arguments":{"b":7}}"#;
-        let call = session.request(port, McpRequest { method: "tools/call", params, progress });
+        let call = session.request(&target, McpRequest { method: "tools/call", params, progress });
 
         let (response, last_request) = tokio::join!(call, serve);
 
@@ -527,7 +560,7 @@ mod tests {
     #[tokio::test]
     async fn failed_call_of_a_server_with_sessions_is_not_repeated() {
         let server = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
-        let port = server.local_addr().unwrap().port();
+        let target = HttpTarget::Port(server.local_addr().unwrap().port());
         let serve = async {
             for response in [
                 r#""id":0,"error":{"code":-32601,"message":"there is no such method"}"#,
@@ -544,7 +577,7 @@ mod tests {
         let request = McpRequest { method: "tools/call", params: br#"{"name":"a"}"#, progress };
 
         let response = tokio::select! {
-            response = session.request(port, request) => response,
+            response = session.request(&target, request) => response,
             extra_request = serve => panic!("a further request: {extra_request}"),
         };
 
@@ -554,7 +587,7 @@ mod tests {
     #[tokio::test]
     async fn server_that_closes_the_connection_within_a_call_is_lost() {
         let server = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
-        let port = server.local_addr().unwrap().port();
+        let target = HttpTarget::Port(server.local_addr().unwrap().port());
         let serve = async {
             drop(reply(&server, r#""id":0,"result":{}"#).await);
             let (mut stream, _) = server.accept().await.unwrap();
@@ -564,7 +597,7 @@ mod tests {
         let progress = mpsc::channel(1).0;
         let request = McpRequest { method: "tools/call", params: br#"{"name":"a"}"#, progress };
 
-        let (response, ()) = tokio::join!(session.request(port, request), serve);
+        let (response, ()) = tokio::join!(session.request(&target, request), serve);
 
         assert_eq!(response.unwrap_err().code, SERVER_LOST);
     }

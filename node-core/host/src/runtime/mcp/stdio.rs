@@ -89,7 +89,8 @@ pub(crate) async fn read(
     log: InstanceLog,
     signals: mpsc::Sender<Signal>,
 ) {
-    let Some(McpServer { transport: McpTransport::Stdio(session), notices }) = &instance.mcp else {
+    let Some(McpServer { transport: McpTransport::Stdio(session), notices, .. }) = &instance.mcp
+    else {
         return;
     };
     let InstanceRuntime::Process(mailbox) = &instance.body else { return };

@@ -159,7 +159,7 @@ impl McpServers {
 fn mcp_agents(node: &Node) -> BTreeSet<Name> {
     let should_run = |name: Name| node.agent(&name).is_some_and(|agent| agent.should_run);
     node.specs()
-        .filter(|spec| spec.runtime.serves_mcp(&spec.ports) && spec.instances().any(should_run))
+        .filter(|spec| spec.serves_mcp() && spec.instances().any(should_run))
         .map(|spec| spec.name.clone())
         .collect()
 }

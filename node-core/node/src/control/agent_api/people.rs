@@ -1,0 +1,140 @@
+//! Questions of the host to people, and the tokens that their sign-ins yield.
+
+use covey_core::{Command, Node};
+use covey_host::HostQuestion;
+use covey_os::task::TaskSet;
+use covey_raft::{PROPOSE_TIMEOUT, Primitives};
+use covey_state::{
+    cluster_state::ClusterState,
+    questions::{QuestionCommand, QuestionPlan},
+};
+use covey_types::{
+    ClusterId, Name, NodeId,
+    audience::Audience,
+    certificate::Role,
+    ids::hex,
+    secret::{SecretName, SecretValue},
+};
+use tokio::runtime::Handle;
+
+use crate::control::{
+    ApiResult, ErrorCode,
+    caller::Caller,
+    person::{open_question, wait_for_end},
+};
+
+/// Withdraws a question on drop, unless the question has ended.
+struct QuestionWithdrawal<'a> {
+    primitives: &'a Primitives,
+    tasks: &'a TaskSet,
+    /// Cluster and number of the question; `None` after its end.
+    question: Option<(ClusterId, u64)>,
+}
+
+/// Asks operators and admins, and returns the answer as JSON; `None` without an answer. Dropping
+/// the future withdraws the question, by a task in `tasks`.
+pub(super) async fn ask(
+    user: &Caller,
+    tasks: &TaskSet,
+    question: HostQuestion,
+) -> ApiResult<Option<String>> {
+    let HostQuestion { agent, text, form, details, link, timeout_ms } = question;
+    let primitives = &user.primitives.consensus;
+    if link.is_some() {
+        withdraw_stale_links(primitives, user.messages().node(), &agent).await?;
+    }
+    let plan = QuestionPlan {
+        text,
+        form,
+        agent: Some(agent),
+        role: Role::Operator,
+        node: None,
+        timeout_ms,
+        default: None,
+        details,
+        link,
+    };
+    let (cluster, id) = open_question(primitives, plan, None).await?;
+    let mut withdrawal = QuestionWithdrawal { primitives, tasks, question: Some((cluster, id)) };
+    let view = wait_for_end(primitives, cluster, id).await?;
+    withdrawal.disarm();
+    Ok(view.answer.map(|answer| answer.to_string()))
+}
+
+/// Returns the tokens of an agent on this node.
+pub(super) async fn sign_in(user: &Caller, agent: &Name) -> ApiResult<Option<SecretValue>> {
+    let name = own_secret(user, agent).await?;
+    let secrets = user.read(move |node: &Node| node.open_secrets(&[name]).ok()).await?;
+    Ok(secrets.and_then(|mut secrets| secrets.pop()).map(|(_, value)| value))
+}
+
+/// Stores the tokens of an agent as a secret that only this node reads. Two nodes with the same
+/// refresh token would revoke it by using it twice.
+pub(super) async fn store_sign_in(
+    user: &Caller,
+    agent: &Name,
+    value: SecretValue,
+) -> ApiResult<()> {
+    let name = own_secret(user, agent).await?;
+    let audience = Some(Audience::Only([user.messages().node()].into()));
+    user.command(Command::SetSecret { name, value, audience }).await.map(drop)
+}
+
+/// Returns the name of the secret with the tokens. Fails if a different node has taken that name,
+/// because the owner of a secret reads its values.
+async fn own_secret(user: &Caller, agent: &Name) -> ApiResult<SecretName> {
+    let me = user.messages().node();
+    let suffix: String = hex(&me.0).chars().take(8).collect();
+    let text = format!("{agent}/SIGN_IN_{suffix}");
+    let name = SecretName::new(&text).map_err(|_| ErrorCode::bad_value("name", text.clone()))?;
+    let secrets = user.read(Node::secrets).await?;
+    if secrets.iter().any(|secret| secret.name == name && secret.owner != me) {
+        let reason = format!("the secret {name} belongs to a different computer");
+        return Err(ErrorCode::BadArguments { reason }.into());
+    }
+    Ok(name)
+}
+
+/// Withdraws the sign-ins that an agent left open when this node ended. No answer can complete them.
+async fn withdraw_stale_links(primitives: &Primitives, me: NodeId, agent: &Name) -> ApiResult<()> {
+    let group = primitives.wait_for_group().await?;
+    let find = |state: &ClusterState| -> Vec<u64> {
+        let stale = state.questions().iter_open().filter(|open| {
+            open.by == me && open.plan.link.is_some() && open.plan.agent.as_ref() == Some(agent)
+        });
+        stale.map(|open| open.id).collect()
+    };
+    let (questions, _) = group.read_linearizable(PROPOSE_TIMEOUT, find).await?;
+    for question in questions {
+        withdraw(primitives, group.cluster(), question).await;
+    }
+    Ok(())
+}
+
+/// Withdraws a question. After a failure, the question ends at its deadline.
+async fn withdraw(primitives: &Primitives, cluster: ClusterId, question: u64) {
+    let Ok(group) = primitives.wait_for_group().await else { return };
+    let command = QuestionCommand::Withdraw { question };
+    // In a different cluster, the number belongs to a different question.
+    if group.cluster() == cluster
+        && let Err(error) = group.propose(command, None, PROPOSE_TIMEOUT).await
+    {
+        tracing::debug!(question, %error, "a question was not withdrawn");
+    }
+}
+
+impl QuestionWithdrawal<'_> {
+    fn disarm(&mut self) {
+        self.question = None;
+    }
+}
+
+impl Drop for QuestionWithdrawal<'_> {
+    fn drop(&mut self) {
+        if let (Some((cluster, question)), Ok(runtime)) = (self.question, Handle::try_current()) {
+            let primitives = self.primitives.clone();
+            let withdrawal = async move { withdraw(&primitives, cluster, question).await };
+            self.tasks.spawn_on(withdrawal, &runtime);
+        }
+    }
+}

@@ -1,0 +1,45 @@
+//! Page to which a browser returns after the sign-in to a remote MCP server.
+//!
+//! The page needs no token. It answers only an open question whose link has the same `state`, a
+//! random value that pages, programs and further users of the computer cannot read.
+
+use axum::{
+    extract::State,
+    http::{StatusCode, Uri},
+};
+use covey_types::mcp::{SIGN_IN_CALLBACK, SIGN_IN_FIELD};
+use serde_json::json;
+
+use super::HttpContext;
+use crate::control::{AnswerQuestion, ListQuestions, person};
+
+const DONE: &str = "Covey has received the result of the sign-in. You can close this page.\n";
+const UNKNOWN: &str =
+    "This sign-in has ended. The page Home of Covey shows a new question if it needs one.\n";
+
+/// Answers the question of a sign-in with the address of this request, as the user of this node.
+pub(super) async fn finish(State(shared): HttpContext, uri: Uri) -> (StatusCode, String) {
+    let control = &shared.control;
+    let address = format!("{SIGN_IN_CALLBACK}?{}", uri.query().unwrap_or_default());
+    let questions = person::questions(control, ListQuestions { question: None }).await;
+    let question = questions.unwrap_or_default().into_iter().find(|question| {
+        let state = question.link.as_deref().and_then(state_of);
+        state.is_some() && state == state_of(&address)
+    });
+    let Some(question) = question else { return (StatusCode::NOT_FOUND, UNKNOWN.to_owned()) };
+    let answer = json!({ SIGN_IN_FIELD: address });
+    match person::answer(control, AnswerQuestion { question: question.id, answer }).await {
+        Ok(()) => (StatusCode::OK, DONE.to_owned()),
+        Err(error) => {
+            let remedy =
+                "Paste the address of this page into the question, on an operator or admin.";
+            (StatusCode::CONFLICT, format!("{error}\n\n{remedy}\n"))
+        }
+    }
+}
+
+/// Returns the last parameter `state` of a URL. The host appends its own to the address that a
+/// server has named.
+fn state_of(url: &str) -> Option<&str> {
+    url.split_once('?')?.1.rsplit('&').find_map(|pair| pair.strip_prefix("state="))
+}
