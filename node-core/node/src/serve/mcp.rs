@@ -17,6 +17,7 @@ use covey_types::{
     agent::is_callers_mistake,
     mcp::{Members, encode, object},
 };
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use tokio::sync::{mpsc, watch};
@@ -27,13 +28,15 @@ use crate::serve::{
 };
 
 pub use scope::{McpAccess, McpGrant, McpScope, McpScopeError};
-pub(crate) use tools::{McpTool, find_tools, prefix};
+pub(crate) use tools::{McpTool, find_tools, prefix, prefixed_name};
 
 /// MCP servers of the cluster; cheap to clone.
 #[derive(Clone, Debug)]
 pub(crate) struct McpServers {
     gateway: Gateway,
     lists: Arc<watch::Sender<ServerLists>>,
+    /// Text for models of each server that has any.
+    instructions: Arc<Mutex<BTreeMap<Name, String>>>,
 }
 
 /// Keys of the assistants that connect to this node by HTTP.
@@ -83,7 +86,13 @@ const MAX_ATTEMPTS: u32 = 3;
 
 impl McpServers {
     fn new(gateway: Gateway) -> Self {
-        Self { gateway, lists: Arc::new(watch::Sender::new(ServerLists::new())) }
+        let lists = Arc::new(watch::Sender::new(ServerLists::new()));
+        Self { gateway, lists, instructions: Arc::default() }
+    }
+
+    /// Returns the instructions for models of each server that has any.
+    pub(crate) fn instructions(&self) -> BTreeMap<Name, String> {
+        self.instructions.lock().clone()
     }
 
     /// Returns the lists of all servers, also of those that do not run at the moment.

@@ -15,7 +15,10 @@ use tokio::sync::mpsc;
 use super::{audit::CallRecord, own, revision::revisions, string_param};
 use crate::{
     control::Control,
-    serve::mcp::{McpError, McpList, McpResult, McpScope, McpServers, McpTool, prefix},
+    serve::mcp::{
+        McpError, McpList, McpResult, McpScope, McpServers, McpTool, ServerLists, prefix,
+        prefixed_name,
+    },
 };
 
 /// MCP server of the cluster, as one client sees it; cheap to clone.
@@ -27,7 +30,7 @@ pub(in crate::control) struct ClusterServer {
     pub(super) scope: McpScope,
 }
 
-/// Text that models read about the server.
+/// Text that models read about the server, before the instructions of the agents.
 const INSTRUCTIONS: &str = "Tools of the computers in a Covey cluster. A tool AGENT__NAME belongs \
                             to the agent AGENT, whichever computer runs it.";
 /// Error code for a resource that does not exist, in revisions with sessions.
@@ -85,7 +88,7 @@ impl ClusterServer {
         match (method, lifecycle) {
             ("initialize", McpLifecycle::Session) => {
                 let revision = negotiate(&string_param(&params, "protocolVersion")?);
-                Ok(description([
+                Ok(self.description([
                     ("protocolVersion", encode(revision)),
                     ("serverInfo", encode(&info())),
                 ]))
@@ -94,7 +97,7 @@ impl ClusterServer {
             ("server/discover", McpLifecycle::Stateless) => {
                 let meta = json!({ "io.modelcontextprotocol/serverInfo": info() });
                 let revisions = encode(&revisions());
-                Ok(description([("supportedVersions", revisions), ("_meta", encode(&meta))]))
+                Ok(self.description([("supportedVersions", revisions), ("_meta", encode(&meta))]))
             }
             ("subscriptions/listen", McpLifecycle::Stateless) => {
                 self.listen(id, &params, sender).await;
@@ -111,6 +114,21 @@ impl ClusterServer {
             ("completion/complete", _) => self.complete(params, sender).await,
             (method, _) => Err(McpError::unknown_method(method)),
         }
+    }
+
+    /// Encodes the description of the server, with two members that depend on the revision.
+    fn description(&self, [first, second]: [(&str, Box<RawValue>); 2]) -> Box<RawValue> {
+        let changes = json!({ "listChanged": true });
+        let capabilities = json!({
+            "tools": changes, "prompts": changes, "resources": changes, "completions": {},
+        });
+        let instructions = encode(&instructions(&self.scope, self.servers().instructions()));
+        object([
+            first,
+            second,
+            ("capabilities", encode(&capabilities)),
+            ("instructions", instructions),
+        ])
     }
 
     /// Sends a notification whenever a list changes, until the client disconnects.
@@ -197,7 +215,12 @@ impl ClusterServer {
                     continue;
                 }
                 if is_prefixed {
-                    entry.insert("name".to_owned(), encode(&(prefix(agent) + &name)));
+                    let name = if list == McpList::Tools {
+                        prefixed_name(agent, &name)
+                    } else {
+                        prefix(agent) + &name
+                    };
+                    entry.insert("name".to_owned(), encode(&name));
                 }
                 entries.push(encode(&entry));
             }
@@ -242,7 +265,9 @@ impl ClusterServer {
             |agent: &Name| Some((agent.clone(), name.strip_prefix(&prefix(agent))?.to_owned()));
         let target = match self.scope.only_agent() {
             Some(agent) => Some((agent.clone(), name.clone())),
-            None => lists.keys().find_map(strip_agent_prefix),
+            None => {
+                lists.keys().find_map(strip_agent_prefix).or_else(|| find_shortened(&lists, &name))
+            }
         };
         let (agent, own_name) = target
             .filter(|(agent, own_name)| self.is_in_scope(list, agent, own_name))
@@ -338,18 +363,26 @@ fn info() -> serde_json::Value {
     json!({ "name": "covey", "title": "Covey", "version": env!("CARGO_PKG_VERSION") })
 }
 
-/// Encodes the description of the server, with two members that depend on the revision.
-fn description([first, second]: [(&str, Box<RawValue>); 2]) -> Box<RawValue> {
-    let changes = json!({ "listChanged": true });
-    let capabilities = json!({
-        "tools": changes, "prompts": changes, "resources": changes, "completions": {},
+/// Returns the agent and the own name of the tool whose shortened name is `name`.
+fn find_shortened(lists: &ServerLists, name: &str) -> Option<(Name, String)> {
+    lists.iter().find_map(|(agent, lists)| {
+        let tools = lists.get(&McpList::Tools)?.iter();
+        let mut tools = tools.filter_map(|tool| serde_json::from_str::<McpTool>(tool).ok());
+        let tool = tools.find(|tool| prefixed_name(agent, &tool.name) == name)?;
+        Some((agent.clone(), tool.name))
+    })
+}
+
+/// Joins the instructions of the servers in a scope. Those of a single server stay unchanged.
+fn instructions(scope: &McpScope, mut by_agent: BTreeMap<Name, String>) -> String {
+    if let Some(agent) = scope.only_agent() {
+        return by_agent.remove(agent).unwrap_or_default();
+    }
+    let sections = by_agent.into_iter().filter(|(agent, _)| scope.uses_server(agent));
+    let sections = sections.map(|(agent, text)| {
+        format!("# Instructions of {agent}, for the tools {}NAME\n\n{text}", prefix(&agent))
     });
-    object([
-        first,
-        second,
-        ("capabilities", encode(&capabilities)),
-        ("instructions", encode(INSTRUCTIONS)),
-    ])
+    [INSTRUCTIONS.to_owned()].into_iter().chain(sections).collect::<Vec<_>>().join("\n\n")
 }
 
 /// Encodes a notification, of the subscription `id` if there is one.
@@ -377,4 +410,39 @@ fn add_stateless_members(result: Box<RawValue>, is_cacheable: bool) -> Box<RawVa
         members.entry("cacheScope".to_owned()).or_insert_with(|| encode("private"));
     }
     encode(&members)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+
+    #[test]
+    fn client_gets_the_instructions_of_its_servers_alone() {
+        let text = |grants: &[&str]| {
+            let grants = grants.iter().map(|grant| grant.parse().unwrap()).collect();
+            let by_agent = ["dice", "files", "shell"]
+                .map(|agent| (Name::new(agent).unwrap(), format!("Use {agent}.")));
+            instructions(&McpScope { grants, ..McpScope::default() }, by_agent.into())
+        };
+
+        let joined = text(&["dice", "files:read"]);
+
+        assert_eq!(text(&["dice"]), "Use dice.");
+        assert!(joined.contains("dice__NAME\n\nUse dice.") && joined.contains("Use files."));
+        assert!(!joined.contains("shell"), "{joined}");
+    }
+
+    #[test]
+    fn shortened_name_leads_to_its_tool() {
+        let (agent, tool) = (Name::new("files").unwrap(), "a".repeat(60));
+        let entry = json!({ "name": tool, "inputSchema": {} }).to_string();
+        let tools = Arc::new(BTreeMap::from([(McpList::Tools, vec![entry])]));
+        let lists = ServerLists::from([(agent.clone(), tools)]);
+
+        let target = find_shortened(&lists, &prefixed_name(&agent, &tool));
+
+        assert_eq!(target, Some((agent, tool)));
+    }
 }

@@ -39,6 +39,7 @@ const POLL_PAUSE: Duration = Duration::from_secs(1);
 struct McpDescription {
     #[serde(default)]
     capabilities: Members,
+    instructions: Option<String>,
 }
 
 /// Starts to follow the MCP servers of the cluster. `names` changes when an agent starts or ends.
@@ -55,6 +56,7 @@ impl McpServers {
         let mut followers: BTreeMap<Name, Task> = BTreeMap::new();
         while let Ok(servers) = base.requests.read(mcp_agents).await {
             followers.retain(|agent, _| servers.contains(agent));
+            self.instructions.lock().retain(|agent, _| servers.contains(agent));
             self.lists.send_if_modified(|lists| {
                 let previous_len = lists.len();
                 lists.retain(|agent, _| servers.contains(agent));
@@ -79,7 +81,9 @@ impl McpServers {
     async fn follow_server(self, agent: Name) {
         loop {
             if let Ok(Some((mut connection, description))) = self.connect(&agent).await {
-                let description = serde_json::from_str(description.get()).unwrap_or_default();
+                let mut description: McpDescription =
+                    serde_json::from_str(description.get()).unwrap_or_default();
+                self.set_instructions(&agent, description.instructions.take());
                 let result = timeout(REFRESH_INTERVAL, self.read_lists(&agent, description)).await;
                 let timeout_error =
                     |_| Err(McpError::failed("the server does not answer".to_owned()));
@@ -99,6 +103,12 @@ impl McpServers {
             }
             sleep(POLL_PAUSE).await;
         }
+    }
+
+    fn set_instructions(&self, agent: &Name, text: Option<String>) {
+        let mut instructions = self.instructions.lock();
+        instructions.remove(agent);
+        instructions.extend(text.filter(|text| !text.is_empty()).map(|text| (agent.clone(), text)));
     }
 
     fn set_lists(&self, agent: &Name, new_lists: BTreeMap<McpList, Vec<McpEntry>>) {

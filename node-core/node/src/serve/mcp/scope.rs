@@ -96,6 +96,11 @@ impl McpScope {
             || self.grants.iter().any(|grant| grant.agent == *agent && grant.tool.is_none())
     }
 
+    /// Returns `true` if the scope has the server of `agent`, or any of its tools.
+    pub(crate) fn uses_server(&self, agent: &Name) -> bool {
+        self.all_servers || self.grants.iter().any(|grant| grant.agent == *agent)
+    }
+
     /// Returns `true` if the scope has a tool of `agent`, by the name that the server uses.
     pub(crate) fn has_tool(&self, agent: &Name, tool: &str) -> bool {
         let names_tool =

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use covey_types::Name;
+use covey_types::{Name, ids::hex};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
@@ -17,6 +17,31 @@ pub(crate) struct McpTool {
     pub(crate) description: Option<String>,
     /// JSON Schema of the arguments.
     pub(crate) input_schema: Box<RawValue>,
+}
+
+/// Maximum length of a tool's name. The APIs of models accept 64 characters, and Claude Code puts
+/// `mcp__covey__` in front.
+const MAX_NAME_LEN: usize = 52;
+/// Characters of the agent's name that a shortened name keeps at least.
+const MIN_AGENT_LEN: usize = 8;
+
+/// Returns the cluster-wide name of a tool.
+///
+/// A name that is too long for models becomes `AGENTXHASH__TOOL`, with the beginnings of both
+/// names. No [`prefix`] has a capital `X`.
+pub(crate) fn prefixed_name(agent: &Name, tool: &str) -> String {
+    let prefix = prefix(agent);
+    let whole = format!("{prefix}{tool}");
+    if whole.chars().count() <= MAX_NAME_LEN {
+        return whole;
+    }
+    let hash: String = hex(blake3::hash(whole.as_bytes()).as_bytes()).chars().take(8).collect();
+    let mark = format!("X{hash}__");
+    let room = MAX_NAME_LEN - mark.len();
+    let tool: String = tool.chars().take(room - MIN_AGENT_LEN).collect();
+    let agent: String =
+        prefix.trim_end_matches("__").chars().take(room - tool.chars().count()).collect();
+    format!("{agent}{mark}{tool}")
 }
 
 /// Returns the prefix of the cluster-wide names of an agent's tools and prompts. No tool of another
@@ -75,6 +100,19 @@ mod tests {
         assert_eq!(names("Folder file"), ["list", "read"]);
         assert_eq!(names(""), ["read", "list"]);
         assert_eq!(names("weather"), [""; 0]);
+    }
+
+    #[test]
+    fn long_names_are_shortened_and_stay_distinct() {
+        let agent = Name::new("awslabs.aws-documentation-mcp-server").unwrap();
+        let name = |tool: &str| prefixed_name(&agent, tool);
+        let long_tool = "a".repeat(60);
+
+        assert_eq!(name("read"), format!("{}read", prefix(&agent)));
+        assert!(name("search_documentation").ends_with("__search_documentation"));
+        assert_eq!(name("search_documentation").len(), MAX_NAME_LEN);
+        assert_eq!(name(&long_tool).len(), MAX_NAME_LEN);
+        assert_ne!(name(&long_tool), name(&format!("{long_tool}b")));
     }
 
     #[test]
