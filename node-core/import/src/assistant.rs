@@ -1,4 +1,6 @@
-//! Configurations of assistants, such as `.mcp.json`: each MCP server that they start becomes an agent.
+//! Configurations of assistants, such as `.mcp.json`: each of their MCP servers becomes an agent.
+
+mod remote;
 
 use std::{collections::BTreeMap, path::Path};
 
@@ -39,6 +41,8 @@ struct ConfiguredServer {
     cwd: Option<String>,
     #[serde(alias = "serverUrl", alias = "httpUrl")]
     url: Option<String>,
+    #[serde(default, deserialize_with = "texts_by_name")]
+    headers: BTreeMap<String, String>,
     #[serde(default)]
     disabled: bool,
     #[serde(flatten)]
@@ -72,8 +76,8 @@ fn omission(server: &ConfiguredServer) -> Option<String> {
     if server.disabled {
         return Some("it is disabled in the configuration".to_owned());
     }
-    if let Some(url) = &server.url {
-        return Some(format!("it runs at {url} already; keep its entry in the configuration"));
+    if server.url.is_some() {
+        return remote::omission(server).map(str::to_owned);
     }
     if server.command.is_empty() {
         return Some("it has no command".to_owned());
@@ -108,16 +112,20 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
             notes.add(ImportNoteKind::LeftOut, Some(&name), reason);
             continue;
         }
+        for key in server.others.keys().filter(|key| *key != "type") {
+            let note = format!("{key}: it has no counterpart");
+            notes.add(ImportNoteKind::NotTakenOver, Some(&name), note);
+        }
+        if let Some(url) = &server.url {
+            agents.push(remote::agent(source, &name, url, &server, &mut variables, &mut notes)?);
+            continue;
+        }
         for text in server.args.iter_mut().chain([&mut server.command]).chain(&mut server.cwd) {
             *text = expand(text, &mut variables).map_err(|error| format!("{name}: {error}"))?;
         }
         let secrets = take_inputs(&mut server.env, &name, &mut notes)?;
         for value in server.env.values_mut() {
             *value = expand(value, &mut variables).map_err(|error| format!("{name}: {error}"))?;
-        }
-        for key in server.others.keys().filter(|key| *key != "type") {
-            let note = format!("{key}: it has no counterpart");
-            notes.add(ImportNoteKind::NotTakenOver, Some(&name), note);
         }
         let sources = server.env.keys().map(|name| (name.clone(), "env".to_owned())).collect();
         let agent = agent_name(source.options.prefix.as_ref(), &name)?;

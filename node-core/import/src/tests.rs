@@ -71,7 +71,7 @@ fn configuration_of_an_assistant_is_read_as_editors_read_it() {
         "mcpServers": {
             "hub": { "command": "hub", "env": { "RETRIES": 3 }, "disabled": false, },
             /* Not in use. */ "old": { "command": "old", "disabled": true },
-            "far": { "serverUrl": "https://example.org/mcp" },
+            "far": { "serverUrl": "https://example.org/mcp?key=7" },
         },
     }"#;
     let name = Path::new("mcp.json");
@@ -282,6 +282,25 @@ fn credentials_become_secrets_of_their_agent() {
     );
     let Runtime::Project(project) = &agent.spec.runtime else { panic!() };
     assert_eq!(project.services["db"].env.keys().collect::<Vec<_>>(), ["B", "KEPT_KEY"]);
+}
+
+#[test]
+fn header_of_a_remote_server_becomes_a_secret() {
+    let text = r#"{ "mcpServers": {
+        "a": { "url": "https://a.example/mcp", "headers": { "Authorization": "Bearer horse" } },
+        "b": { "url": "https://b.example/mcp", "headers": { "X-Key": "${input:key}" } },
+        "c": { "url": "https://c.example/mcp" }
+    } }"#;
+
+    let plan =
+        plan_text(Path::new("mcp.json"), text.to_owned(), &ImportOptions::default()).unwrap();
+
+    let [bearer, asked, open] = &*plan.agents else { panic!("{plan:?}") };
+    assert!(plan.agents.iter().all(|agent| agent.spec.is_remote_mcp()));
+    assert_eq!(bearer.secrets[0].value.reveal(), "horse");
+    assert_eq!(asked.spec.mcp.as_ref().unwrap().header.as_deref(), Some("X-Key"));
+    assert_eq!(asked.spec.secrets[0].as_str(), "b/KEY");
+    assert!(asked.secrets.is_empty() && open.spec.secrets.is_empty());
 }
 
 #[test]

@@ -135,7 +135,7 @@ fn agent_rows(agent: &ImportedAgent) -> Vec<Vec<String>> {
         },
         Runtime::Container(container) => container.image.clone(),
         Runtime::Builtin { .. } => "-".to_owned(),
-        Runtime::Endpoint { port, .. } => format!("port {port}"),
+        Runtime::Endpoint { port, url } => url.clone().unwrap_or_else(|| format!("port {port}")),
         Runtime::Project(project) => {
             let rows = project.services.iter().map(|(name, service)| {
                 let is_own = |port: &&Port| service.ports.iter().any(|link| link.name == port.name);
