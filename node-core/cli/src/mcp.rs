@@ -215,7 +215,8 @@ pub(super) async fn tools(
         let row = |tool: &ToolView| {
             let text = tool.description.as_deref().or(tool.title.as_deref()).unwrap_or_default();
             let line = text.lines().next().unwrap_or_default();
-            vec![tool.agent.to_string(), tool.name.clone(), line.to_owned()]
+            let mark = if tool.needs_approval { "(needs approval) " } else { "" };
+            vec![tool.agent.to_string(), tool.name.clone(), format!("{mark}{line}")]
         };
         table(&["AGENT", "TOOL", "DESCRIPTION"], &tools.iter().map(row).collect::<Vec<_>>())
     });

@@ -16,6 +16,7 @@
   import ModelTable from "$features/models/ModelTable.svelte";
   import ModelTools from "$features/models/ModelTools.svelte";
   import ModelUses from "$features/models/ModelUses.svelte";
+  import RemoteTools from "$features/models/RemoteTools.svelte";
   import ShareServer from "$features/models/ShareServer.svelte";
   import { servesMcp } from "$lib/format/agent";
   import { foldOf } from "$lib/format/fold";
@@ -31,7 +32,7 @@
 
   import FoundModels from "./FoundModels.svelte";
 
-  let form = $state<"share" | "hosted" | "assistant" | null>(null);
+  let form = $state<"share" | "hosted" | "remote" | "assistant" | null>(null);
 
   const modelRows = $derived(models.catalog?.models ?? []);
   const aliases = $derived(models.catalog?.aliases ?? []);
@@ -102,6 +103,12 @@
     <Section title="Tools" card>
       {#snippet tools()}
         <Button small reason={operatorReason()} onclick={() => openSheet("create")}>Add…</Button>
+        <Button
+          small
+          reason={operatorReason()}
+          aria-haspopup="dialog"
+          onclick={() => (form = "remote")}>Remote server…</Button
+        >
       {/snippet}
       {#if !hasToolServers}
         <p class="quiet">
@@ -142,6 +149,8 @@
   <ShareServer onclose={() => (form = null)} />
 {:else if form === "hosted"}
   <HostedApi onclose={() => (form = null)} />
+{:else if form === "remote"}
+  <RemoteTools onclose={() => (form = null)} />
 {:else if form === "assistant"}
   <Modal title="Connect an assistant" onclose={() => (form = null)}><ConnectAssistant /></Modal>
 {/if}

@@ -11,8 +11,12 @@ mod revision;
 mod screening;
 mod server;
 
+use std::collections::BTreeMap;
+
+use covey_core::Node;
 use covey_types::{
     Name,
+    agent::McpOptions,
     mcp::{Members, encode, object},
 };
 use serde::{Deserialize, Deserializer, Serialize};
@@ -49,6 +53,10 @@ pub struct ToolView {
     /// JSON Schema of the arguments. It is kept as text, because forms follow the order of its
     /// members.
     pub schema: String,
+    /// `true` if a call waits for the approval of a person.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(optional, as = "Option<bool>")]
+    pub needs_approval: bool,
 }
 
 /// JSON-RPC message of a client. The command line also uses this type for messages of the node.
@@ -100,6 +108,10 @@ fn members_or_null<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Members
 
 pub(super) async fn tools(control: &Control, request: ListTools) -> ApiResult<Vec<ToolView>> {
     let ListTools { name, search } = request;
+    let options_by_agent = |node: &Node| -> BTreeMap<Name, McpOptions> {
+        node.specs().filter_map(|spec| Some((spec.name.clone(), spec.mcp.clone()?))).collect()
+    };
+    let options = control.node.read(options_by_agent).await?;
     let lists = control.node.parts.mcp.lists().borrow().clone();
     let lists = lists.iter().filter(|(agent, _)| name.as_ref().is_none_or(|name| name == *agent));
     let tools = lists.flat_map(|(agent, lists)| {
@@ -109,7 +121,10 @@ pub(super) async fn tools(control: &Control, request: ListTools) -> ApiResult<Ve
     let matches = find_tools(tools.collect(), search.as_deref().unwrap_or_default());
     let view = |(agent, tool): (Name, McpTool)| {
         let McpTool { name, title, description, input_schema } = tool;
-        ToolView { agent, name, title, description, schema: input_schema.get().to_owned() }
+        let needs_approval =
+            options.get(&agent).is_some_and(|options| options.needs_approval(&name));
+        let schema = input_schema.get().to_owned();
+        ToolView { agent, name, title, description, schema, needs_approval }
     };
     Ok(matches.into_iter().map(view).collect())
 }

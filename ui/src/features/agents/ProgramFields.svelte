@@ -7,12 +7,13 @@
   import SelectField from "$design/SelectField.svelte";
   import TextField from "$design/TextField.svelte";
   import PathField from "$features/files/PathField.svelte";
+  import { APPROVAL_HINT, KEY_HEADER_HINT } from "$lib/format/assistant";
   import { FILE_SERVER } from "$lib/format/program";
   import type { PortProtocol, Stdio } from "$lib/ipc/bindings";
 
   import type { Faults } from "./faults";
   import Rows from "./Rows.svelte";
-  import { type Draft, defaultStartTimeoutMs, newPort } from "./spec";
+  import { type Draft, defaultStartTimeoutMs, hasTools, newPort } from "./spec";
 
   type Props = {
     draft: Draft;
@@ -80,7 +81,19 @@
   </Field>
 {:else if draft.template === "endpoint"}
   {#if draft.endpointPort === 0}
-    <TextField label="Address of the API" code bind:value={draft.url} />
+    <TextField
+      label="Address of the {draft.isRemoteMcp ? 'server' : 'API'}"
+      code
+      bind:value={draft.url}
+    />
+    {#if draft.isRemoteMcp}
+      <TextField
+        label="Header of the key"
+        hint={KEY_HEADER_HINT}
+        code
+        bind:value={draft.keyHeader}
+      />
+    {/if}
   {:else}
     <NumberField label="Port of the server" min={1} max={65_535} bind:value={draft.endpointPort} />
   {/if}
@@ -195,4 +208,13 @@
       {/snippet}
     </Rows>
   {/if}
+{/if}
+{#if hasTools(draft)}
+  <TextField
+    label="Tools that need approval"
+    hint={APPROVAL_HINT}
+    placeholder="e.g. send_email, delete_*"
+    code
+    bind:value={draft.approve}
+  />
 {/if}

@@ -28,7 +28,9 @@
   <dl>
     {#each result.value as tool (tool.name)}
       <div>
-        <dt class="clip">{tool.title ?? tool.name}</dt>
+        <dt class="clip">
+          {tool.title ?? tool.name}{tool.needs_approval ? " (needs approval)" : ""}
+        </dt>
         <dd class="quiet clip" title={tool.description}>{tool.description}</dd>
       </div>
     {/each}

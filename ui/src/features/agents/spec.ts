@@ -53,6 +53,12 @@ export type Draft = {
   /** URL of a hosted API; empty for a server at `endpointPort`. */
   url: string;
   endpointPort: number;
+  /** True if `url` is the address of an MCP server. */
+  isRemoteMcp: boolean;
+  /** Header with the key of a remote MCP server; empty for a bearer token. */
+  keyHeader: string;
+  /** Tools whose calls wait for the approval of a person, as a list. */
+  approve: string;
   /** Protocol of the port; empty: the program has no port. */
   protocol: PortProtocol | "";
   /** Port number; null: any free port. */
@@ -170,6 +176,9 @@ export function emptyDraft(template: Template): Draft {
     volumes: [],
     url: "",
     endpointPort: 0,
+    isRemoteMcp: false,
+    keyHeader: "",
+    approve: "",
     protocol,
     port: null,
     lan: false,
@@ -278,7 +287,18 @@ export function toSpec(draft: Draft): SpecDraft {
     data: draft.data
       ? { copy_every_s: 5, exclude: [], takeover_after_s: 30, max_loss_s: 60, unattended: false }
       : null,
+    ...mcpField(draft),
   };
+}
+
+/** Returns `true` if the form describes an MCP server. */
+export const hasTools = ({ stdio, protocol, isRemoteMcp, morePorts }: Draft): boolean =>
+  isRemoteMcp || [stdio, protocol, ...morePorts.map((port) => port.protocol)].includes("mcp");
+
+function mcpField(draft: Draft): Pick<SpecDraft, "mcp"> {
+  const approve = hasTools(draft) ? splitList(draft.approve) : [];
+  if (approve.length === 0 && !draft.isRemoteMcp) return {};
+  return { mcp: { approve, header: draft.keyHeader.trim() || null } };
 }
 
 /** Returns `true` if the agent exports its state. Only agents that accept messages can. */

@@ -61,6 +61,7 @@ export function workloadOf({ runtime }: AgentSpec): string {
     return Object.values(runtime.services)
       .map(({ image }) => image)
       .join(", ");
+  if (runtime.kind === "endpoint") return runtime.url ?? "";
   if (runtime.kind !== "program") return "";
   const [shell, option, line] = runtime.command;
   return shell === "sh" && option === "-c" ? (line ?? "") : runtime.command.join(" ");

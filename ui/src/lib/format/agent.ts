@@ -107,8 +107,12 @@ export function acceptsMessages(runtime: Runtime): boolean {
 }
 
 /** Returns `true` for servers of the Model Context Protocol, whose methods are tools. */
-export function servesMcp({ runtime, ports }: Pick<AgentView, "runtime" | "ports">): boolean {
-  const isServer = runtime.kind === "program" && runtime.stdio === "mcp";
+export function servesMcp({
+  kind,
+  runtime,
+  ports,
+}: Pick<AgentView, "runtime" | "ports"> & Partial<Pick<AgentView, "kind">>): boolean {
+  const isServer = kind === "mcp" || (runtime.kind === "program" && runtime.stdio === "mcp");
   return isServer || ports.some(({ protocol }) => protocol === "mcp");
 }
 

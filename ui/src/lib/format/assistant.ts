@@ -29,6 +29,10 @@ export const ACCESS_OPTIONS = {
   },
 } as const satisfies Record<McpAccess, unknown>;
 
+export const APPROVAL_HINT =
+  "Each call of these waits until a person allows it, on any computer or paired device. A star alone means all tools.";
+export const KEY_HEADER_HINT = "Only if the provider names a header, such as X-API-Key.";
+
 /** Returns the address for assistants that connect by HTTP. */
 export const mcpUrl = (): string => modelsUrl().replace(/v1$/u, "mcp");
 

@@ -10,8 +10,12 @@ export function modelsUrl(port = String(globalThis.coveyPort ?? location.port)):
 }
 
 /** Returns `true` for a model server or a hosted API. */
-export function servesModels({ runtime, ports }: Pick<AgentView, "runtime" | "ports">): boolean {
-  const isApi = runtime.kind === "endpoint" && runtime.url !== undefined;
+export function servesModels({
+  kind,
+  runtime,
+  ports,
+}: Pick<AgentView, "kind" | "runtime" | "ports">): boolean {
+  const isApi = kind !== "mcp" && runtime.kind === "endpoint" && runtime.url !== undefined;
   return isApi || ports.some(({ protocol }) => protocol === "openai");
 }
 
