@@ -123,6 +123,8 @@ mod questions;
 #[cfg(test)]
 mod real_clients;
 #[cfg(test)]
+mod real_mcp;
+#[cfg(test)]
 mod rebuild;
 #[cfg(test)]
 mod requirements;

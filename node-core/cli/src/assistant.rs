@@ -5,7 +5,7 @@ use covey_node::{
         AddAssistantKey, AssistantKeyView, EventQuery, EventView, ListAgents, ListAssistantKeys,
         NewAssistantKey, ReplaceAssistantKey, RevokeAssistantKey,
     },
-    serve::mcp::{McpAccess, McpScope},
+    serve::mcp::{McpAccess, McpAdviser, McpScope},
 };
 use covey_types::{Name, event::EventKind};
 
@@ -39,7 +39,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: AssistantVerb) -> CliR
 /// Converts arguments into a scope. An unknown agent gets a note and no error, because the agent
 /// may be started later.
 pub(super) async fn scope_of(client: &Client, out: &Out, args: ScopeArgs) -> CliResult<McpScope> {
-    let ScopeArgs { grants, all, covey, search } = args;
+    let ScopeArgs { grants, all, covey, ask, search } = args;
     if !grants.is_empty() {
         let agents = client.request(&ListAgents {}).await?;
         let exists = |name: &Name| {
@@ -49,7 +49,7 @@ pub(super) async fn scope_of(client: &Client, out: &Out, args: ScopeArgs) -> Cli
             out.note(&format!("no agent is named {} yet", grant.agent));
         }
     }
-    Ok(McpScope { grants, all_servers: all, covey: covey.unwrap_or_default(), search })
+    Ok(McpScope { grants, all_servers: all, covey: covey.unwrap_or_default(), search, ask })
 }
 
 fn print_key(client: &Client, out: &Out, reply: &NewAssistantKey) -> CliResult<()> {
@@ -112,8 +112,13 @@ fn arguments_of(scope: &McpScope) -> String {
         McpAccess::Read => Some("--covey read"),
         McpAccess::Change => Some("--covey change"),
     };
-    let options =
-        [scope.all_servers.then_some("--all"), access, scope.search.then_some("--search")];
+    let options = [
+        scope.all_servers.then_some("--all"),
+        access,
+        scope.ask.contains(&McpAdviser::Person).then_some("--ask person"),
+        scope.ask.contains(&McpAdviser::Models).then_some("--ask models"),
+        scope.search.then_some("--search"),
+    ];
     let grants = scope.grants.iter().map(ToString::to_string);
     grants.chain(options.into_iter().flatten().map(str::to_owned)).collect::<Vec<_>>().join(" ")
 }

@@ -124,7 +124,13 @@ fn help_has_examples_and_lists_the_exit_codes() {
 
 #[test]
 fn assistant_gets_no_tools_without_a_choice() {
-    for line in ["mcp dice files:read", "mcp --all", "mcp --covey read", "assistant add a dice"] {
+    for line in [
+        "mcp dice files:read",
+        "mcp --all",
+        "mcp --covey read",
+        "mcp --ask person,models",
+        "assistant add a dice",
+    ] {
         assert!(parse(line).is_ok(), "{line}");
     }
     for line in ["mcp", "mcp --search", "mcp dice --all", "mcp files:", "assistant add a"] {

@@ -29,6 +29,10 @@ pub(crate) const MCP_ACCESS: Choices = &[
     ("read", "Lists agents, and reads logs, events and the output of jobs"),
     ("change", "Also starts, stops, moves and calls agents, and runs commands on all computers"),
 ];
+pub(crate) const MCP_ADVISERS: Choices = &[
+    ("person", "A person, who answers on any computer or paired device"),
+    ("models", "The models of several computers, for a second opinion"),
+];
 pub(crate) const PROGRAMS: Choices = &[
     ("own", "Programs that this node's own user started"),
     ("cluster", "Programs that any operator or admin of the cluster started"),

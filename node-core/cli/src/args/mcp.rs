@@ -1,15 +1,16 @@
 //! Arguments of `covey mcp` and `covey assistant`.
 
 use clap::{Args, Subcommand};
-use covey_node::serve::mcp::{McpAccess, McpGrant};
+use covey_node::serve::mcp::{McpAccess, McpAdviser, McpGrant};
 use covey_types::Name;
 
-use super::choices::{MCP_ACCESS, choice};
+use super::choices::{MCP_ACCESS, MCP_ADVISERS, choice};
 
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:
   claude mcp add covey -- covey mcp dice files
   covey mcp files:read_text_file     one tool of a server
+  covey mcp --ask person,models      questions to people, and second opinions
   covey mcp --all --covey read       all servers, and the lists, logs and events of Covey")]
 pub(crate) struct McpArgs {
     /// Name of the assistant in the record of its calls
@@ -22,7 +23,7 @@ pub(crate) struct McpArgs {
 #[derive(Debug, Args)]
 pub(crate) struct ScopeArgs {
     /// MCP servers that the assistant may use; AGENT:TOOL names a single tool
-    #[arg(value_name = "AGENT", required_unless_present_any = ["all", "covey"])]
+    #[arg(value_name = "AGENT", required_unless_present_any = ["all", "covey", "ask"])]
     pub(crate) grants: Vec<McpGrant>,
     /// Offer all MCP servers, also those that are started later
     #[arg(long, conflicts_with = "grants")]
@@ -30,6 +31,9 @@ pub(crate) struct ScopeArgs {
     /// Also offer tools of Covey itself
     #[arg(long, value_name = "ACCESS", value_parser = choice::<McpAccess>(MCP_ACCESS))]
     pub(crate) covey: Option<McpAccess>,
+    /// Also offer a tool that asks a person, or the models of the cluster
+    #[arg(long, value_name = "WHOM", value_delimiter = ',', value_parser = choice::<McpAdviser>(MCP_ADVISERS))]
+    pub(crate) ask: Vec<McpAdviser>,
     /// Offer two tools that find and call the others, for assistants with room for few
     #[arg(long)]
     pub(crate) search: bool,

@@ -5,6 +5,7 @@
 //! server. List requests are served from memory, so they never wait for a server. The endpoints are
 //! in `http/mcp.rs`.
 
+mod advice;
 mod audit;
 mod own;
 mod revision;

@@ -133,6 +133,18 @@ pub(super) async fn questions(
     Ok(group.read_local(views).0)
 }
 
+/// Withdraws a question. After a failure, the question ends at its deadline.
+pub(super) async fn withdraw(primitives: &Primitives, cluster: ClusterId, question: u64) {
+    let Ok(group) = primitives.wait_for_group().await else { return };
+    let command = QuestionCommand::Withdraw { question };
+    // In a different cluster, the number belongs to a different question.
+    if group.cluster() == cluster
+        && let Err(error) = group.propose(command, None, PROPOSE_TIMEOUT).await
+    {
+        tracing::debug!(question, %error, "a question was not withdrawn");
+    }
+}
+
 /// Waits until a question is answered on any node, or expires.
 pub(super) async fn wait_for_end(
     primitives: &Primitives,

@@ -27,7 +27,7 @@ use crate::serve::{
     keys::{ClientKey, KeyFile, KeyScope},
 };
 
-pub use scope::{McpAccess, McpGrant, McpScope, McpScopeError};
+pub use scope::{McpAccess, McpAdviser, McpGrant, McpScope, McpScopeError};
 pub(crate) use tools::{McpTool, find_tools, prefix, prefixed_name};
 
 /// MCP servers of the cluster; cheap to clone.

@@ -30,6 +30,7 @@
     all_servers: false,
     covey: "none",
     search: false,
+    ask: [],
   });
   let choice = $state<Choice>("claude-code");
   let name = $state("");

@@ -4,14 +4,16 @@
   import Folded from "$design/Folded.svelte";
   import SelectField from "$design/SelectField.svelte";
   import { servesMcp } from "$lib/format/agent";
-  import { ACCESS_OPTIONS, hasTool, withTools } from "$lib/format/assistant";
+  import { ACCESS_OPTIONS, ADVISERS, hasTool, withTools } from "$lib/format/assistant";
   import { pluralize } from "$lib/format/number";
-  import type { McpScope } from "$lib/ipc/bindings";
+  import type { McpAdviser, McpScope } from "$lib/ipc/bindings";
   import { cluster } from "$lib/state/cluster.svelte";
   import { models } from "$lib/state/models.svelte";
 
   type Props = { scope: McpScope };
   let { scope = $bindable() }: Props = $props();
+
+  const ADVISER_ORDER: readonly McpAdviser[] = ["person", "models"];
 
   const servers = $derived([
     ...new Set(cluster.agents.filter(servesMcp).map(({ id, replica_of }) => replica_of ?? id)),
@@ -37,6 +39,11 @@
       .map(({ name }) => name)
       .filter((name) => (name === tool ? isChosen : hasTool(scope.grants, server, name)));
     scope = { ...scope, grants: withTools(scope.grants, server, chosen) };
+  }
+
+  function chooseAdviser(adviser: McpAdviser, isChosen: boolean) {
+    const rest = scope.ask.filter((chosen) => chosen !== adviser);
+    scope = { ...scope, ask: isChosen ? [...rest, adviser] : rest };
   }
 
   $effect(() => models.followTools());
@@ -75,6 +82,12 @@
     () => scope.all_servers, (all_servers) => (scope = { ...scope, all_servers, grants: [] })
   }
 />
+{#each ADVISER_ORDER as adviser (adviser)}
+  <CheckField
+    {...ADVISERS[adviser]}
+    bind:checked={() => scope.ask.includes(adviser), (on) => chooseAdviser(adviser, on)}
+  />
+{/each}
 <SelectField
   label="Covey itself"
   options={ACCESS_OPTIONS}

@@ -4,7 +4,7 @@ import type { McpScope } from "$lib/ipc/bindings";
 
 import { configurationOf, describeScope, hasTool, isEmptyScope, withTools } from "./assistant";
 
-const EMPTY: McpScope = { grants: [], all_servers: false, covey: "none", search: false };
+const EMPTY: McpScope = { grants: [], all_servers: false, covey: "none", search: false, ask: [] };
 const grants = withTools(withTools([], "dice", [null]), "files", ["read"]);
 
 test("scope has only the chosen servers and tools", () => {
@@ -25,6 +25,13 @@ test("configuration states the scope", () => {
   expect(JSON.parse(configurationOf("cursor", { ...EMPTY, all_servers: true }))).toEqual({
     mcpServers: { covey: { command: "covey", args: ["mcp", "--all", "--name", "cursor"] } },
   });
+});
+
+test("advisers alone are a scope", () => {
+  const scope: McpScope = { ...EMPTY, ask: ["person"] };
+
+  expect(isEmptyScope(scope)).toBe(false);
+  expect(configurationOf("claude-code", scope)).toContain("covey mcp --ask person");
 });
 
 test("name of a tool cannot run a command in the terminal", () => {

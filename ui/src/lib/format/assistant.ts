@@ -1,6 +1,6 @@
 // Scopes of assistants: their editing, their description, and the configurations that state them.
 
-import type { McpAccess, McpGrant, McpScope } from "$lib/ipc/bindings";
+import type { McpAccess, McpAdviser, McpGrant, McpScope } from "$lib/ipc/bindings";
 
 import { modelsUrl } from "./model";
 import { shellQuote } from "./shell";
@@ -29,6 +29,17 @@ export const ACCESS_OPTIONS = {
   },
 } as const satisfies Record<McpAccess, unknown>;
 
+export const ADVISERS = {
+  person: {
+    label: "Ask a person",
+    hint: "The question appears on Home, on every computer and paired device.",
+  },
+  models: {
+    label: "Ask the other models",
+    hint: "The models of your computers give a second opinion. No hosted API is asked.",
+  },
+} as const satisfies Record<McpAdviser, unknown>;
+
 export const APPROVAL_HINT =
   "Each call of these waits until a person allows it, on any computer or paired device. A star alone means all tools.";
 export const KEY_HEADER_HINT = "Only if the provider names a header, such as X-API-Key.";
@@ -36,8 +47,8 @@ export const KEY_HEADER_HINT = "Only if the provider names a header, such as X-A
 /** Returns the address for assistants that connect by HTTP. */
 export const mcpUrl = (): string => modelsUrl().replace(/v1$/u, "mcp");
 
-export const isEmptyScope = ({ grants, all_servers, covey }: McpScope): boolean =>
-  grants.length === 0 && !all_servers && covey === "none";
+export const isEmptyScope = ({ grants, all_servers, covey, ask }: McpScope): boolean =>
+  grants.length === 0 && !all_servers && covey === "none" && ask.length === 0;
 
 /** Returns `true` if the grants have a tool, singly or with its whole server. */
 export const hasTool = (grants: readonly McpGrant[], agent: string, tool: string): boolean =>
@@ -54,12 +65,13 @@ export function withTools(
 }
 
 /** Describes a scope in words: `dice, read of files, reading Covey`. */
-export function describeScope({ grants, all_servers, covey }: McpScope): string {
+export function describeScope({ grants, all_servers, covey, ask }: McpScope): string {
   const access = { none: [], read: ["reading Covey"], change: ["reading and changing Covey"] };
   return [
     ...(all_servers ? ["all servers"] : []),
     ...grants.map(({ agent, tool }) => (tool === null ? agent : `${tool} of ${agent}`)),
     ...access[covey],
+    ...ask.map((adviser) => (adviser === "person" ? "asking people" : "asking models")),
   ].join(", ");
 }
 
@@ -70,6 +82,7 @@ export function configurationOf(assistant: Assistant, scope: McpScope): string {
     ...scope.grants.map(({ agent, tool }) => (tool === null ? agent : `${agent}:${tool}`)),
     ...(scope.all_servers ? ["--all"] : []),
     ...(scope.covey === "none" ? [] : ["--covey", scope.covey]),
+    ...scope.ask.flatMap((adviser) => ["--ask", adviser]),
     ...(scope.search ? ["--search"] : []),
     ...["--name", assistant],
   ];

@@ -4,10 +4,7 @@ use covey_core::{Command, Node};
 use covey_host::HostQuestion;
 use covey_os::task::TaskSet;
 use covey_raft::{PROPOSE_TIMEOUT, Primitives};
-use covey_state::{
-    cluster_state::ClusterState,
-    questions::{QuestionCommand, QuestionPlan},
-};
+use covey_state::{cluster_state::ClusterState, questions::QuestionPlan};
 use covey_types::{
     ClusterId, Name, NodeId,
     audience::Audience,
@@ -20,7 +17,7 @@ use tokio::runtime::Handle;
 use crate::control::{
     ApiResult, ErrorCode,
     caller::Caller,
-    person::{open_question, wait_for_end},
+    person::{open_question, wait_for_end, withdraw},
 };
 
 /// Withdraws a question on drop, unless the question has ended.
@@ -109,18 +106,6 @@ async fn withdraw_stale_links(primitives: &Primitives, me: NodeId, agent: &Name)
         withdraw(primitives, group.cluster(), question).await;
     }
     Ok(())
-}
-
-/// Withdraws a question. After a failure, the question ends at its deadline.
-async fn withdraw(primitives: &Primitives, cluster: ClusterId, question: u64) {
-    let Ok(group) = primitives.wait_for_group().await else { return };
-    let command = QuestionCommand::Withdraw { question };
-    // In a different cluster, the number belongs to a different question.
-    if group.cluster() == cluster
-        && let Err(error) = group.propose(command, None, PROPOSE_TIMEOUT).await
-    {
-        tracing::debug!(question, %error, "a question was not withdrawn");
-    }
 }
 
 impl QuestionWithdrawal<'_> {

@@ -123,7 +123,8 @@ pub(super) fn search_tools() -> Vec<Box<RawValue>> {
     ]
 }
 
-fn definition(
+/// Encodes a tool for `tools/list`; `arguments` has a JSON Schema for each argument.
+pub(super) fn definition(
     name: &str,
     description: &str,
     arguments: &Value,
@@ -184,7 +185,7 @@ fn search(server: &ClusterServer, query: &str) -> String {
 }
 
 /// Encodes the result of a tool call that consists of one text.
-fn text_result(text: &str, is_error: bool) -> Box<RawValue> {
+pub(super) fn text_result(text: &str, is_error: bool) -> Box<RawValue> {
     let part = json!({ "type": "text", "text": text });
     object([("content", encode(&[part])), ("isError", encode(&is_error))])
 }

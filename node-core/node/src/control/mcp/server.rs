@@ -12,7 +12,7 @@ use covey_types::{
 use serde_json::{json, value::RawValue};
 use tokio::sync::mpsc;
 
-use super::{audit::CallRecord, own, revision::revisions, string_param};
+use super::{advice, audit::CallRecord, own, revision::revisions, string_param};
 use crate::{
     control::Control,
     serve::mcp::{
@@ -197,6 +197,7 @@ impl ClusterServer {
     /// Returns the tools of the scope, those of Covey first.
     pub(super) fn tools(&self) -> Vec<Box<RawValue>> {
         let mut tools = own::tools(self.scope.covey);
+        tools.extend(advice::tools(&self.scope));
         tools.extend(self.server_entries(McpList::Tools));
         tools
     }
@@ -243,6 +244,10 @@ impl ClusterServer {
         if own::has_tool(self, &name) {
             let record = CallRecord::begin(self, None, &name);
             return record.finish(own::call(self, &name, &params).await);
+        }
+        if let Some(adviser) = advice::adviser_of(&self.scope, &name) {
+            let record = CallRecord::begin(self, None, &name);
+            return record.finish(Ok(Box::pin(advice::call(self, adviser, &params)).await));
         }
         let target = self.resolve(McpList::Tools, params);
         let (agent, params) = target.inspect_err(|_| self.record_refusal(&name))?;

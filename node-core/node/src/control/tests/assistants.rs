@@ -130,6 +130,33 @@ async fn each_call_is_recorded_with_client_tool_and_outcome() {
     }
 }
 
+#[tokio::test]
+async fn assistant_gets_the_answer_of_a_person_and_no_answer_by_a_guessed_ticket() {
+    let (_site, control) = lone_node().await;
+    let endpoint = open(&control).await;
+    let key = add_key(&control, "editor", json!({ "ask": ["person"] })).await;
+    let answer = async {
+        let question = eventually(&control, async || {
+            let questions = control.call("person.questions", json!({})).await.ok()?;
+            questions.get(0).cloned()
+        })
+        .await;
+        let arguments = json!({ "question": question["id"], "answer": { "answer": "teal" } });
+        control.call("person.answer", arguments).await.unwrap();
+        question
+    };
+
+    let asking = call(&endpoint, &key, "covey_ask_person", json!({ "question": "Which colour?" }));
+    let (response, question) = tokio::join!(asking, answer);
+
+    let guess = call(&endpoint, &key, "covey_ask_person", json!({ "ticket": "1-0" })).await;
+    let models = call(&endpoint, &key, "covey_ask_models", json!({ "question": "Why?" })).await;
+    assert_eq!(question["text"], "Assistant editor asks: Which colour?");
+    assert!(response.contains("teal"), "{response}");
+    assert!(guess.contains("the ticket is unknown"), "{guess}");
+    assert!(models.contains("does not offer covey_ask_models"), "{models}");
+}
+
 async fn add_key(control: &Control, name: &str, scope: Value) -> String {
     let arguments = json!({ "name": name, "scope": scope });
     let reply = control.call("assistant.add_key", arguments).await.unwrap();

@@ -21,6 +21,18 @@ pub struct McpScope {
     pub covey: McpAccess,
     /// `true` to list only two tools, which search for and call the tools of the scope.
     pub search: bool,
+    /// Advisers that the assistant may ask.
+    pub ask: Vec<McpAdviser>,
+}
+
+/// Party that an assistant asks by a tool of Covey.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum McpAdviser {
+    /// Operators and admins, by a question to people.
+    Person,
+    /// Models of the cluster, without hosted APIs.
+    Models,
 }
 
 /// Server or tool in a scope; as text, `AGENT` or `AGENT:TOOL`.
@@ -71,7 +83,7 @@ impl McpScope {
     pub fn check(&self) -> Result<(), McpScopeError> {
         match (self.all_servers, self.grants.is_empty()) {
             (true, false) => Err(McpScopeError::Ambiguous),
-            (false, true) if self.covey == McpAccess::None => Err(McpScopeError::Empty),
+            (false, true) if !self.has_own_tools() => Err(McpScopeError::Empty),
             (true, true) | (false, _) => Ok(()),
         }
     }
@@ -112,7 +124,11 @@ impl McpScope {
     pub(crate) fn only_agent(&self) -> Option<&Name> {
         let agent = &self.grants.first()?.agent;
         let is_only = self.grants.iter().all(|grant| grant.agent == *agent);
-        (is_only && self.covey == McpAccess::None).then_some(agent)
+        (is_only && !self.has_own_tools()).then_some(agent)
+    }
+
+    fn has_own_tools(&self) -> bool {
+        self.covey != McpAccess::None || !self.ask.is_empty()
     }
 }
 
