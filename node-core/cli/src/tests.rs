@@ -124,7 +124,13 @@ fn help_has_examples_and_lists_the_exit_codes() {
 
 #[test]
 fn assistant_gets_no_tools_without_a_choice() {
-    for line in ["mcp dice files:read", "mcp --all", "mcp --covey read", "assistant add a dice"] {
+    for line in [
+        "mcp dice files:read",
+        "mcp --all",
+        "mcp --covey read",
+        "mcp --ask person,models",
+        "assistant add a dice",
+    ] {
         assert!(parse(line).is_ok(), "{line}");
     }
     for line in ["mcp", "mcp --search", "mcp dice --all", "mcp files:", "assistant add a"] {
@@ -443,6 +449,19 @@ fn image_makes_the_agent_a_container() {
     let error = spec::from_args(&start(&["--image", "search:1", "--mcp"])).unwrap_err();
     assert!(error.to_string().contains("--port"), "{error}");
     assert!(spec::from_args(&start(&["--image", "search:1", "--mcp", "--port", "80"])).is_ok());
+}
+
+#[test]
+fn mcp_server_gets_a_minute_to_start_and_may_be_remote() {
+    let spec = |args: &[&str]| spec::from_args(&start(args));
+
+    let local = spec(&["--mcp", "--approve", "delete_*", "--", "server"]).unwrap();
+    let remote = spec(&["--mcp", "--url", "https://a.example/mcp"]).unwrap();
+
+    assert_eq!(local.limits.start_ms, 60_000);
+    assert!(local.mcp.unwrap().needs_approval("delete_file"));
+    assert!(remote.is_remote_mcp() && !remote.serves_models());
+    assert!(spec(&["--mcp", "--header", "X-Key", "--", "server"]).is_err());
 }
 
 /// Tests run in the folder of their package.
