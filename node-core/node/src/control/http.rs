@@ -10,6 +10,7 @@ mod jobs;
 mod login;
 mod mcp;
 mod panel;
+mod sign_in;
 mod socket;
 
 pub use content::StoredTree;
@@ -307,6 +308,7 @@ fn router(shared: Arc<HttpState>) -> Router {
         // This handler checks the keys of assistants.
         .route("/mcp", any(mcp::serve))
         .route("/login/{code}", get(login::open))
+        .route("/oauth/callback", get(sign_in::finish))
         .fallback(panel::serve)
         .layer(DefaultBodyLimit::max(MAX_BODY_LEN))
         .layer(middleware::from_fn_with_state(Arc::clone(&shared), guard::until_replaced))
