@@ -121,6 +121,8 @@ mod questions;
 #[cfg(test)]
 mod real_clients;
 #[cfg(test)]
+mod real_copies;
+#[cfg(test)]
 mod rebuild;
 #[cfg(test)]
 mod requirements;

@@ -3,6 +3,9 @@
 // then shares models.
 
 import assert from "node:assert/strict";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 
 import { go, findSeriousFaults } from "./support/harness.mjs";
 import { serveModel } from "./support/models.mjs";
@@ -290,6 +293,38 @@ step(
     } finally {
       local.close();
       hosted.close();
+    }
+  },
+);
+
+step(
+  "model file is copied to another computer",
+  async ([{ page }, kitchen]) => {
+    const folder = await mkdtemp(join(tmpdir(), "covey-model-"));
+    try {
+      const file = join(folder, "tiny.gguf");
+      await writeFile(file, "GGUF weights");
+      await go(page, "#/models");
+      await page.getByRole("button", { name: "Copy a model" }).click();
+      const dialog = page.getByRole("dialog");
+      const select = (name) =>
+        dialog.getByRole("combobox", { name, exact: true });
+      await select("Model").selectOption("A GGUF file of this computer");
+      await dialog.getByRole("textbox", { name: "File" }).fill(file);
+      await select("To").selectOption("kitchen");
+      await dialog.getByRole("button", { name: "Copy model" }).click();
+
+      await go(kitchen.page, "#/models");
+      const copies = kitchen.page.getByRole("region", { name: "Copies" });
+      const copy = await copies.locator("code").innerText();
+      assert.deepEqual(await findSeriousFaults(kitchen.page), []);
+      await copies.getByRole("button", { name: "Dismiss" }).click();
+      await copies.waitFor({ state: "detached" });
+
+      assert.equal(await readFile(copy, "utf8"), "GGUF weights");
+      three.assertNoFaults();
+    } finally {
+      await rm(folder, { recursive: true });
     }
   },
 );

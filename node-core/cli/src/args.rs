@@ -58,7 +58,7 @@ pub(super) use import::ImportArgs;
 pub(super) use job::{BatchVerb, JobArgs, JobVerb, MapArgs, RunArgs};
 pub(super) use mcp::{AssistantVerb, McpArgs, ScopeArgs};
 pub(super) use metric::{MetricVerb, WindowArgs, export_format};
-pub(super) use model::ModelVerb;
+pub(super) use model::{ModelCopyArgs, ModelVerb};
 pub(super) use name::{GroupVerb, NameVerb, NamespaceVerb, TermArgs};
 pub(super) use node::{
     AskArgs, DrainArgs, JoinArgs, NodeArgs, NodeVerb, PortableChoice, RebalanceVerb, StoreVerb,
@@ -292,7 +292,7 @@ pub(super) enum Verb {
         #[command(subcommand)]
         verb: Option<BalancerVerb>,
     },
-    /// Language models of all computers: list, chat
+    /// Language models of all computers: list, chat, copy
     Model {
         #[command(subcommand)]
         verb: ModelVerb,

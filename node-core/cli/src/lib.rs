@@ -28,6 +28,7 @@ mod job;
 mod mcp;
 mod metric;
 mod model;
+mod model_copy;
 mod moves;
 mod name;
 mod node;

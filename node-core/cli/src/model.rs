@@ -6,7 +6,7 @@ use super::{
     CliResult,
     args::ModelVerb,
     client::{Client, MAX_TIMEOUT},
-    node,
+    model_copy, node,
     out::{Out, table},
     text::NodeNameTable,
 };
@@ -17,6 +17,9 @@ pub(super) async fn run(client: &Client, out: &Out, verb: ModelVerb) -> CliResul
             let names = node::names_for(client, out).await?;
             client.show(out, &ListModels {}, |catalog| catalog_text(catalog, &names)).await
         }
+        ModelVerb::Copy(args) => Box::pin(model_copy::copy(client, out, args)).await,
+        ModelVerb::Copies => model_copy::list(client, out).await,
+        ModelVerb::Cancel { model, to } => model_copy::cancel(client, out, model, to).await,
         ModelVerb::Chat { model, prompt } => {
             let messages = vec![ChatMessage { role: "user".to_owned(), content: prompt }];
             let request = ChatWithModel { model, messages };

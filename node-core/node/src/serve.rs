@@ -4,5 +4,6 @@ pub(crate) mod gateway;
 pub mod https;
 pub(crate) mod keys;
 pub mod mcp;
+pub(crate) mod model_copies;
 pub mod models;
 pub mod wake;

@@ -36,7 +36,7 @@ use crate::{
     guard::{self, Guard, Rules},
     observe::{change_events, doctor::DoctorConfig, inspect, log_copies, monitor, traces},
     rpc::{HostedAgents, NodeRpc, Routes, Rpc},
-    serve::{gateway, https, mcp, models, wake::WakeOnLan},
+    serve::{gateway, https, mcp, model_copies, models, wake::WakeOnLan},
     settings::{self, NodeSettings, SettingsFile},
     work::{
         balancer, batches, catalogs, exec, images, jobs, messages::Messages, power, preflight,
@@ -168,6 +168,7 @@ pub async fn start(mut options: StartOptions) -> Result<NodeHandle, StartError> 
 }
 
 /// Starts the features in the order of their dependencies.
+#[expect(clippy::too_many_lines, reason = "one line for each feature")]
 fn start_features(options: &StartOptions, foundation: Foundation) -> Result<NodeParts, StartError> {
     let Foundation { base, store, rpc, content, settings, sampler, cpus, names } = foundation;
     // The steps that can fail come first, so that a failed start leaves no task behind.
@@ -187,6 +188,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     let traces = traces::start(&base, &rpc, settings.clone());
 
     let models = models::start(&base, rpc.clone());
+    let model_copies = model_copies::start(&base, &rpc, &options.data_dir);
     let wake = WakeOnLan::new(base.requests.clone());
     let gateway = gateway::start(
         &base,
@@ -242,6 +244,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         mcp,
         mcp_keys: mcp::McpKeys::open(options.path("assistants.json")),
         messages,
+        model_copies,
         models,
         listen: options.listen.as_slice().into(),
         wake,

@@ -47,7 +47,7 @@ const READS = [
   ...["guard.get", "batch.list", "ledger.accounts", "ledger.costs"],
   ...["metrics.now", "model.list", "node.links", "rebalance.get"],
   ...["rebalance.preview", "schedule.list", "session.list", "session.records"],
-  ...["assistant.keys", "secret.list"],
+  ...["assistant.keys", "model.copies", "secret.list"],
   ...["setting.history", "setting.list", "task.list", "trace.list"],
   "workflow.list",
   "metrics.load",

@@ -9,8 +9,10 @@
   import AssistantKeys from "$features/assistants/AssistantKeys.svelte";
   import ConnectAssistant from "$features/assistants/ConnectAssistant.svelte";
   import RecentEvents from "$features/events/RecentEvents.svelte";
+  import CopyModel from "$features/models/CopyModel.svelte";
   import HostedApi from "$features/models/HostedApi.svelte";
   import ModelChat from "$features/models/ModelChat.svelte";
+  import ModelCopies from "$features/models/ModelCopies.svelte";
   import ModelServers from "$features/models/ModelServers.svelte";
   import ModelTable from "$features/models/ModelTable.svelte";
   import ModelTools from "$features/models/ModelTools.svelte";
@@ -18,19 +20,20 @@
   import ShareServer from "$features/models/ShareServer.svelte";
   import { servesMcp } from "$lib/format/agent";
   import { foldOf } from "$lib/format/fold";
-  import { chatModels, modelsUrl, servesModels } from "$lib/format/model";
+  import { chatModels, isHosted, modelsUrl, servesModels } from "$lib/format/model";
   import { operatorReason, workerReason } from "$lib/state/actions";
   import { assistants } from "$lib/state/assistants.svelte";
   import { chat } from "$lib/state/chat.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
+  import { copies } from "$lib/state/copies.svelte";
   import { models } from "$lib/state/models.svelte";
   import { takeIntent } from "$lib/state/route.svelte";
   import { openSheet } from "$lib/state/ui.svelte";
 
   import FoundModels from "./FoundModels.svelte";
 
-  let form = $state<"share" | "hosted" | "assistant" | null>(null);
+  let form = $state<"share" | "hosted" | "copy" | "assistant" | null>(null);
 
   const modelRows = $derived(models.catalog?.models ?? []);
   const uses = $derived(models.catalog?.uses ?? []);
@@ -43,8 +46,10 @@
   $effect(() => {
     if (takeIntent("share")) form = "share";
     else if (takeIntent("hosted")) form = "hosted";
+    else if (takeIntent("copy")) form = "copy";
   });
   $effect(() => (hasToolServers ? models.followTools() : undefined));
+  $effect(() => copies.start());
   $effect(() => assistants.followCalls());
 </script>
 
@@ -56,10 +61,25 @@
     <Button reason={operatorReason()} aria-haspopup="dialog" onclick={() => (form = "hosted")}>
       Add a hosted API
     </Button>
+    {#if !cluster.alone}
+      <Button reason={operatorReason()} aria-haspopup="dialog" onclick={() => (form = "copy")}>
+        Copy a model
+      </Button>
+    {/if}
   {/snippet}
 
   {#if models.fault !== null}<p role="alert">{models.fault}</p>{/if}
   <FoundModels />
+  {#if copies.rows.length > 0}
+    <Section title="Copies" card>
+      <ModelCopies
+        copies={copies.rows}
+        {nodeName}
+        reason={operatorReason()}
+        oncancel={(copy) => copies.cancel(copy)}
+      />
+    </Section>
+  {/if}
   {#if usable.choices.length > 0 || chat.entries.length > 0}
     <ModelChat models={usable.choices} preset={usable.preset} reason={workerReason()} />
   {:else if models.catalog}
@@ -138,6 +158,11 @@
   <ShareServer onclose={() => (form = null)} />
 {:else if form === "hosted"}
   <HostedApi onclose={() => (form = null)} />
+{:else if form === "copy"}
+  <CopyModel
+    models={modelRows.filter((row) => !isHosted(row, servers))}
+    onclose={() => (form = null)}
+  />
 {:else if form === "assistant"}
   <Modal title="Connect an assistant" onclose={() => (form = null)}><ConnectAssistant /></Modal>
 {/if}

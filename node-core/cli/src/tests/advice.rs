@@ -87,6 +87,7 @@ fn remedy_is_a_valid_command_line_and_a_known_command() {
         Remedy::change_roles(),
         Remedy::view_network(),
         Remedy::view_alerts(),
+        Remedy::view_model_copies(),
         Remedy::view_logs(&name),
         Remedy::view_placement(&name),
         Remedy::restart_agent(&name),

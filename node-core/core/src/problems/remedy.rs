@@ -127,6 +127,12 @@ impl Remedy {
         Self::open("View certificates", "https", "settings?tab=devices")
     }
 
+    /// Shows the copies of models.
+    #[must_use]
+    pub fn view_model_copies() -> Self {
+        Self::open("View copies", "model copies", "models")
+    }
+
     /// Shows the alerts.
     #[must_use]
     pub fn view_alerts() -> Self {

@@ -441,6 +441,7 @@ fn http_status(cause: &ErrorCode) -> StatusCode {
         | ErrorCode::NotRunning { .. }
         | ErrorCode::CannotPlace { .. }
         | ErrorCode::ExecRejected { .. }
+        | ErrorCode::CopyRejected { .. }
         | ErrorCode::WakeRejected { .. }
         | ErrorCode::DataRejected { .. }
         | ErrorCode::TooManyNames { .. }

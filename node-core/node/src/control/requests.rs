@@ -77,6 +77,8 @@ requests_with! {
     ListLinks
     /// Lists the models of the cluster, and the model servers that this computer could share.
     ListModels
+    /// Lists the copies of models to all reachable computers.
+    ListModelCopies
     /// Withdraws the join request of this node.
     Withdraw
     /// Confirms that both nodes show the same code, in answer to an offer of the membership.

@@ -20,6 +20,7 @@ use crate::{
         gateway::Gateway,
         https::Https,
         mcp::{McpKeys, McpServers},
+        model_copies::CopyQueue,
         models::Models,
         wake::WakeOnLan,
     },
@@ -51,6 +52,7 @@ pub(crate) struct NodeParts {
     pub(crate) mcp: McpServers,
     pub(crate) mcp_keys: McpKeys,
     pub(crate) messages: Messages,
+    pub(crate) model_copies: CopyQueue,
     pub(crate) models: Models,
     /// Addresses at which the node listens.
     pub(crate) listen: Arc<[IpAddr]>,

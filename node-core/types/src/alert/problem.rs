@@ -131,6 +131,8 @@ kinds! {
     HttpsFailing "https_failing" Warning;
     /// The other nodes lack the program, a folder or an image of an agent.
     NoFailover "no_failover" Notice;
+    /// The copy of a model to this node has failed.
+    ModelCopyFailed "model_copy_failed" Warning;
 }
 
 impl ProblemKind {

@@ -53,6 +53,8 @@ const LONG_COMMANDS: readonly CommandName[] = [
   "lease.watch",
   "member.revoke",
   "model.chat",
+  "model.copy",
+  "model.copy_file",
   "name.wait",
   "node.retire",
   "person.ask",

@@ -286,6 +286,11 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
             format!("{}.", risks.join(". ")),
             "Fix the cause first, or accept the risk.",
         ),
+        ErrorCode::CopyRejected { reason } => (
+            "The request about the copy has failed.",
+            sentence(reason),
+            "Check both computers, and try again.",
+        ),
         ErrorCode::ExecRejected { reason } => (
             "The command was not started.",
             sentence(reason),

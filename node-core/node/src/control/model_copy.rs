@@ -1,0 +1,135 @@
+//! Commands that copy models between computers.
+
+use std::path::Path;
+
+use covey_types::NodeId;
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use super::{ApiError, ApiResult, Control, ErrorCode, ListModelCopies, ListModels, model};
+use crate::serve::model_copies::{
+    CancelCopyQuery, CopiesQuery, CopySource, SourceItem, StartCopyQuery,
+};
+pub use crate::serve::model_copies::{ModelCopyState, ModelCopyView};
+
+/// Starts to copy the model of a shared Ollama or llama.cpp. The same request continues a copy that
+/// has failed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct CopyModel {
+    /// Name as in `model.list`; the tag `:latest` may be omitted.
+    pub model: String,
+    /// Source; default: the first computer that can send the model.
+    pub from: Option<NodeId>,
+    /// Receiver; default: this computer.
+    pub to: Option<NodeId>,
+}
+
+/// Starts to copy a GGUF file of this computer, with all parts of a split model.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct CopyModelFile {
+    /// Absolute path.
+    pub path: String,
+    pub to: NodeId,
+}
+
+/// Ends a copy, and removes it from the list. A complete model stays.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct CancelModelCopy {
+    /// Name as in `model.copies`.
+    pub model: String,
+    /// Receiver; default: this computer.
+    #[ts(optional)]
+    pub to: Option<NodeId>,
+}
+
+/// Copies of models, as their receivers report them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ModelCopyList {
+    pub copies: Vec<ModelCopyView>,
+    /// Computers that have answered. The copies to all further computers are missing.
+    pub nodes: Vec<NodeId>,
+}
+
+pub(super) async fn copy(control: &Control, request: CopyModel) -> ApiResult<ModelCopyView> {
+    let CopyModel { model: name, from, to } = request;
+    let to = to.unwrap_or_else(|| control.node.id());
+    let tagged_name = format!("{name}:latest");
+    let rows = model::list(control, ListModels {}).await?.models.into_iter();
+    let mut sources: Vec<CopySource> = rows
+        .filter(|row| row.model == name || row.model == tagged_name)
+        .filter_map(|row| {
+            let node = row.node.filter(|node| from.is_none_or(|from| from == *node))?;
+            let item = SourceItem::Served { agent: row.agent, model: row.model };
+            Some(CopySource { node, item })
+        })
+        .collect();
+    if sources.is_empty() {
+        let place = if from.is_some() { " on the sending computer" } else { "" };
+        return Err(rejection(format!("no reachable server{place} has the model {name}")));
+    }
+    sources.retain(|source| source.node != to);
+    if sources.is_empty() {
+        return Err(rejection(format!("the receiving computer has {name} already")));
+    }
+    start(control, to, sources).await
+}
+
+pub(super) async fn copy_file(
+    control: &Control,
+    request: CopyModelFile,
+) -> ApiResult<ModelCopyView> {
+    let CopyModelFile { path, to } = request;
+    let node = control.node.id();
+    if !Path::new(&path).is_absolute() {
+        let reason = "the file needs its whole path".to_owned();
+        return Err(ErrorCode::BadArguments { reason }.into());
+    }
+    if to == node {
+        return Err(rejection("the file is on the receiving computer already".to_owned()));
+    }
+    let offered = control.node.parts.model_copies.offer(to, path.clone()).await;
+    offered.map_err(|error| rejection(error.to_string()))?;
+    start(control, to, vec![CopySource { node, item: SourceItem::File { path } }]).await
+}
+
+pub(super) async fn list(control: &Control, _: ListModelCopies) -> ApiResult<ModelCopyList> {
+    let parts = &control.node.parts;
+    let mut list =
+        ModelCopyList { copies: parts.model_copies.views(), nodes: vec![control.node.id()] };
+    for (node, copies) in parts.rpc.query_all(&parts.rpc.peers(), &CopiesQuery).await {
+        if let Some(copies) = copies {
+            list.nodes.push(node);
+            list.copies.extend(copies.into_iter().filter(|copy| copy.to == node));
+        }
+    }
+    Ok(list)
+}
+
+pub(super) async fn cancel(control: &Control, request: CancelModelCopy) -> ApiResult<()> {
+    let to = request.to.unwrap_or_else(|| control.node.id());
+    let query = CancelCopyQuery { model: request.model };
+    let response = control.node.parts.rpc.query(to, &query).await.ok_or_else(silent_receiver)?;
+    response.map_err(|error| rejection(error.to_string()))
+}
+
+async fn start(
+    control: &Control,
+    to: NodeId,
+    sources: Vec<CopySource>,
+) -> ApiResult<ModelCopyView> {
+    let query = StartCopyQuery { sources };
+    let response = control.node.parts.rpc.query(to, &query).await.ok_or_else(silent_receiver)?;
+    response.map_err(|error| rejection(error.to_string()))
+}
+
+fn silent_receiver() -> ApiError {
+    rejection("the receiving computer does not answer".to_owned())
+}
+
+fn rejection(reason: String) -> ApiError {
+    ErrorCode::CopyRejected { reason }.into()
+}

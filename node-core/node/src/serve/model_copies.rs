@@ -1,0 +1,63 @@
+//! Copies of models between members: models of Ollama, and GGUF files.
+//!
+//! The receiver keeps a queue of copies, and reads each model from its source through tunnels. The
+//! bytes go from the source's file to their final place, past the content store.
+//!
+//! # Invariants
+//!
+//! - **K1 Verified.** A model gets its name only after all its bytes were checked against hashes.
+//! - **K2 No replacement.** A copy never changes a model or a file that the receiver has.
+//! - **K3 Only models.** A source sends only the files of a shared server's model, and the GGUF
+//!   files that its user has offered to the receiver.
+
+#[cfg(any(test, feature = "fuzz"))]
+mod fuzz;
+mod gguf;
+mod layers;
+mod message;
+mod pull;
+mod queue;
+mod reader;
+mod registry;
+mod runner;
+mod server;
+mod source;
+#[cfg(test)]
+mod tests;
+
+use std::{future::ready, path::Path};
+
+pub(crate) use self::message::{
+    CancelCopyQuery, CopiesQuery, CopySource, ModelFilesRequest, SourceItem, StartCopyQuery,
+};
+pub use self::message::{ModelCopyState, ModelCopyView};
+pub(crate) use self::queue::CopyQueue;
+#[cfg(any(test, feature = "fuzz"))]
+pub(crate) use self::{
+    fuzz::{SEEDS, check_parsers},
+    message::{FileRequest, ListingResponse},
+};
+use crate::{base::Base, rpc::NodeRpc};
+
+/// Serves the models of this node, and continues the copies that its data folder records.
+pub(crate) fn start(base: &Base, rpc: &NodeRpc, data_dir: &Path) -> CopyQueue {
+    let queue = CopyQueue::open(data_dir.join("model-copies.json"), data_dir.join("models"));
+    let (host, offers) = (base.host.clone(), queue.clone());
+    base.tunnels.register(move |from, ModelFilesRequest(item), tunnel| {
+        source::serve(host.clone(), offers.clone(), from, item, tunnel)
+    });
+    let receiver = runner::CopyRunner::new(base, queue.clone());
+    base.supervise_with("model copies", receiver.clone(), runner::run);
+    rpc.register(move |from, query: StartCopyQuery| {
+        let receiver = receiver.clone();
+        async move { Some(receiver.accept(from, query.sources).await) }
+    });
+    let listed = queue.clone();
+    rpc.register(move |_, CopiesQuery| ready(Some(listed.views())));
+    let cancelled = queue.clone();
+    rpc.register(move |_, CancelCopyQuery { model }| {
+        let queue = cancelled.clone();
+        async move { Some(queue.remove(&model).await) }
+    });
+    queue
+}

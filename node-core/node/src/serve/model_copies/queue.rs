@@ -1,0 +1,297 @@
+//! Copies that this node receives, and the files that it offers; both outlast a restart.
+
+use std::{
+    fs,
+    io::{self, ErrorKind},
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
+
+use covey_os::{clock, volume};
+use covey_types::{NodeId, Wall};
+use serde::{Deserialize, Serialize};
+use tokio::{
+    sync::{Mutex, watch},
+    task::spawn_blocking,
+};
+
+use super::message::{
+    CopyError, CopySource, ModelCopyState, ModelCopyView, ModelListing, SourceItem,
+};
+
+/// Maximum number of copies. A further copy displaces the oldest complete copy, or is refused.
+const MAX_COPIES: usize = 32;
+/// Maximum number of offers; a further offer displaces the oldest.
+const MAX_OFFERS: usize = 256;
+/// Time for which a receiver may read an offered file: a week, for a laptop that is seldom on.
+const OFFER_TTL: Duration = Duration::from_hours(7 * 24);
+/// Number of attempts without progress after which a copy fails: at least a day of running.
+const MAX_STALLS: u32 = 17_280;
+/// Folder of incomplete files, within the folder of the models.
+const DRAFTS: &str = "incomplete";
+
+/// Copies and offers of this node; cheap to clone.
+#[derive(Clone, Debug)]
+pub(crate) struct CopyQueue {
+    /// Notifies only of added and removed copies.
+    table: watch::Sender<CopyTable>,
+    /// File of the table; the lock orders the writes.
+    file: Arc<Mutex<PathBuf>>,
+    /// Folder of the received GGUF files.
+    pub(super) folder: Arc<Path>,
+}
+
+/// Contents of the queue's file.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct CopyTable {
+    /// Copies, the oldest first.
+    copies: Vec<CopyRecord>,
+    offers: Vec<FileOffer>,
+}
+
+/// Request for a copy, and its state.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct CopyRecord {
+    pub(super) view: ModelCopyView,
+    pub(super) item: SourceItem,
+    /// Member that asked for the copy.
+    pub(super) requester: NodeId,
+    /// Contents to which `view.done_bytes` refers. It is not stored, so that all blocks are
+    /// verified again after a crash.
+    #[serde(skip)]
+    listing: Option<ModelListing>,
+    /// Number of attempts in a row without progress.
+    #[serde(skip)]
+    stalls: u32,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct FileOffer {
+    to: NodeId,
+    path: String,
+    expires: Wall,
+}
+
+impl CopyRecord {
+    pub(super) fn new(view: ModelCopyView, item: SourceItem, requester: NodeId) -> Self {
+        Self { view, item, requester, listing: None, stalls: 0 }
+    }
+
+    pub(super) fn source(&self) -> CopySource {
+        CopySource { node: self.view.from, item: self.item.clone() }
+    }
+
+    /// Returns `true` if both records stand for the same request.
+    fn is_for(&self, other: &Self) -> bool {
+        (self.view.from, &self.item, self.requester)
+            == (other.view.from, &other.item, other.requester)
+    }
+
+    fn is_pending(&self) -> bool {
+        !matches!(self.view.state, ModelCopyState::Done | ModelCopyState::Failed)
+    }
+}
+
+impl CopyQueue {
+    /// Reads the table in `file`. A damaged table is replaced, as it holds only requests.
+    pub(super) fn open(file: PathBuf, folder: PathBuf) -> Self {
+        let read = || io::Result::Ok(serde_json::from_slice::<CopyTable>(&fs::read(&file)?)?);
+        let mut table = read().unwrap_or_else(|error| {
+            if error.kind() != ErrorKind::NotFound {
+                tracing::warn!(%error, "cannot read the copies of models");
+            }
+            CopyTable::default()
+        });
+        for copy in table.copies.iter_mut().filter(|copy| copy.is_pending()) {
+            copy.view.state = ModelCopyState::Queued;
+            copy.view.reason = None;
+        }
+        let table = watch::Sender::new(table);
+        Self { table, file: Arc::new(Mutex::new(file)), folder: folder.into() }
+    }
+
+    /// Returns the copies, the oldest first.
+    pub(crate) fn views(&self) -> Vec<ModelCopyView> {
+        self.table.borrow().copies.iter().map(|copy| copy.view.clone()).collect()
+    }
+
+    /// Lets the member `to` read the GGUF file at `path`.
+    pub(crate) async fn offer(&self, to: NodeId, path: String) -> Result<(), CopyError> {
+        let now = clock::wall();
+        self.edit(|table| {
+            table.offers.retain(|offer| offer.expires > now);
+            if table.offers.len() >= MAX_OFFERS {
+                table.offers.remove(0);
+            }
+            table.offers.push(FileOffer { to, path, expires: now + OFFER_TTL });
+        });
+        self.save().await
+    }
+
+    pub(super) fn is_offered(&self, to: NodeId, path: &str) -> bool {
+        let now = clock::wall();
+        let table = self.table.borrow();
+        table.offers.iter().any(|offer| offer.to == to && offer.path == path && offer.expires > now)
+    }
+
+    /// Adds a copy, and returns its state. The same request joins a pending copy, and any other
+    /// request replaces the copy of its name.
+    pub(super) async fn add(&self, record: CopyRecord) -> Result<ModelCopyView, CopyError> {
+        let mut result = Ok(record.view.clone());
+        self.table.send_modify(|CopyTable { copies, .. }| {
+            let is_same = |copy: &&CopyRecord| copy.is_pending() && copy.is_for(&record);
+            if let Some(copy) = copies.iter().find(is_same) {
+                result = Ok(copy.view.clone());
+                return;
+            }
+            copies.retain(|copy| copy.view.model != record.view.model);
+            if copies.len() >= MAX_COPIES {
+                let is_done = |copy: &CopyRecord| copy.view.state == ModelCopyState::Done;
+                let Some(oldest) = copies.iter().position(is_done) else {
+                    result = Err(CopyError::refused("the receiving computer has too many copies"));
+                    return;
+                };
+                copies.remove(oldest);
+            }
+            copies.push(record);
+        });
+        if result.is_ok() {
+            self.save_or_warn().await;
+        }
+        result
+    }
+
+    /// Ends and forgets the copy of `model`. A complete model stays.
+    pub(super) async fn remove(&self, model: &str) -> Result<(), CopyError> {
+        let is_removed = self.table.send_if_modified(|table| {
+            let index = table.copies.iter().position(|copy| copy.view.model == model);
+            index.map(|index| table.copies.remove(index)).is_some()
+        });
+        if !is_removed {
+            return Err(CopyError::Refused(format!("the computer has no copy of {model}")));
+        }
+        self.save().await
+    }
+
+    /// Returns a receiver that notices added and removed copies.
+    pub(super) fn changes(&self) -> watch::Receiver<CopyTable> {
+        self.table.subscribe()
+    }
+
+    pub(super) fn pending(&self) -> Vec<CopyRecord> {
+        self.table.borrow().copies.iter().filter(|copy| copy.is_pending()).cloned().collect()
+    }
+
+    /// Waits until `record` is removed or replaced.
+    pub(super) async fn withdrawn(&self, record: &CopyRecord) {
+        let mut changes = self.changes();
+        let is_withdrawn = |table: &CopyTable| !table.copies.iter().any(|copy| copy.is_for(record));
+        // Waiting cannot fail, because this queue holds the sender.
+        drop(changes.wait_for(is_withdrawn).await);
+    }
+
+    /// Starts an attempt, and returns the bytes that earlier attempts got of the same contents.
+    pub(super) fn begin(&self, record: &CopyRecord, listing: &ModelListing, total: u64) -> u64 {
+        let mut done = 0;
+        self.update(record, |copy| {
+            if copy.listing.as_ref() == Some(listing) {
+                done = copy.view.done_bytes;
+            }
+            copy.listing = Some(listing.clone());
+            copy.view.state = ModelCopyState::Copying;
+            copy.view.reason = None;
+            copy.view.done_bytes = done;
+            copy.view.total_bytes = total;
+        });
+        done
+    }
+
+    pub(super) fn set_progress(&self, record: &CopyRecord, done_bytes: u64) {
+        self.update(record, |copy| copy.view.done_bytes = done_bytes.min(copy.view.total_bytes));
+    }
+
+    /// Records the result of an attempt that began with `record`: the path of a GGUF file, if any.
+    pub(super) async fn settle(
+        &self,
+        record: &CopyRecord,
+        result: Result<Option<String>, CopyError>,
+    ) {
+        let mut has_ended = false;
+        self.update(record, |copy| {
+            let has_progress = copy.view.done_bytes > record.view.done_bytes;
+            copy.stalls = if has_progress { 0 } else { copy.stalls + 1 };
+            copy.view.reason = result.as_ref().err().map(ToString::to_string);
+            copy.view.state = match result {
+                Ok(path) => {
+                    copy.view.path = path;
+                    copy.view.done_bytes = copy.view.total_bytes;
+                    ModelCopyState::Done
+                }
+                Err(CopyError::Interrupted(_)) if copy.stalls < MAX_STALLS => {
+                    ModelCopyState::Waiting
+                }
+                Err(_) => ModelCopyState::Failed,
+            };
+            has_ended = !copy.is_pending();
+        });
+        if has_ended {
+            self.save_or_warn().await;
+        }
+    }
+
+    /// Returns the folder for the incomplete files of `model`.
+    pub(super) fn drafts(&self, model: &str) -> PathBuf {
+        self.folder.join(DRAFTS).join(blake3::hash(model.as_bytes()).to_hex().as_str())
+    }
+
+    /// Deletes the incomplete files of copies that are complete or cancelled.
+    pub(super) async fn sweep(&self) {
+        let unfinished = self.views().into_iter().filter(|copy| copy.state != ModelCopyState::Done);
+        let kept: Vec<PathBuf> = unfinished.map(|copy| self.drafts(&copy.model)).collect();
+        let drafts = self.folder.join(DRAFTS);
+        let sweep = move || {
+            let folders = fs::read_dir(drafts).into_iter().flatten().flatten();
+            for folder in folders.map(|entry| entry.path()).filter(|path| !kept.contains(path)) {
+                if let Err(error) = fs::remove_dir_all(folder) {
+                    tracing::warn!(%error, "cannot delete an incomplete model");
+                }
+            }
+        };
+        drop(spawn_blocking(sweep).await);
+    }
+
+    fn update(&self, record: &CopyRecord, change: impl FnOnce(&mut CopyRecord)) {
+        self.edit(|table| {
+            if let Some(copy) = table.copies.iter_mut().find(|copy| copy.is_for(record)) {
+                change(copy);
+            }
+        });
+    }
+
+    /// Changes the table without a notification.
+    fn edit(&self, change: impl FnOnce(&mut CopyTable)) {
+        self.table.send_if_modified(|table| {
+            change(table);
+            false
+        });
+    }
+
+    /// Saves the table. After a failure the copies continue, until the node stops.
+    async fn save_or_warn(&self) {
+        if let Err(error) = self.save().await {
+            tracing::warn!(%error, "cannot save the copies of models");
+        }
+    }
+
+    async fn save(&self) -> Result<(), CopyError> {
+        let file = Arc::clone(&self.file).lock_owned().await;
+        let table = self.table.clone();
+        let write = move || {
+            let bytes = serde_json::to_vec(&*table.borrow())?;
+            volume::replace_private(&file, &bytes)
+        };
+        let result = spawn_blocking(write).await.map_err(io::Error::other).flatten();
+        result.map_err(|error| CopyError::Refused(format!("the change cannot be saved: {error}")))
+    }
+}

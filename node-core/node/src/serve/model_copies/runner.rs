@@ -1,0 +1,180 @@
+//! Receiver of copies: checks requests, and works through the queue, one copy at a time.
+
+use std::time::Duration;
+
+use covey_host::Host;
+use covey_net::Net;
+use covey_types::{NodeId, agent::ProgramPolicy, certificate::Role};
+use tokio::time::{sleep, timeout};
+
+use super::{
+    gguf::{self, GgufDownload},
+    layers,
+    message::{CopyError, CopySource, ModelCopyState, ModelCopyView, ModelListing, SourceItem},
+    pull::{self, OllamaPull},
+    queue::{CopyQueue, CopyRecord},
+    reader::{SourceReader, unreachable_source},
+};
+use crate::base::{Base, requests::RequestQueue};
+
+/// Pause before the next attempt of an interrupted copy.
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+/// Timeout for the checks of a request, which is below that of the request itself.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(20);
+/// Maximum length of the name of a copy in bytes, as for the models in a list.
+const MAX_NAME_LEN: usize = 256;
+
+/// Parts of the node that a copy needs; cheap to clone.
+#[derive(Clone, Debug)]
+pub(super) struct CopyRunner {
+    net: Net,
+    host: Host,
+    requests: RequestQueue,
+    queue: CopyQueue,
+}
+
+/// Works on the pending copies, until the node stops.
+pub(super) async fn run(base: Base, runner: CopyRunner) {
+    tokio::select! {
+        () = base.inputs.closed() => {}
+        () = runner.work() => {}
+    }
+}
+
+impl CopyRunner {
+    pub(super) fn new(base: &Base, queue: CopyQueue) -> Self {
+        Self {
+            net: base.net.clone(),
+            host: base.host.clone(),
+            requests: base.requests.clone(),
+            queue,
+        }
+    }
+
+    /// Queues a copy from the first of `sources` that passes all checks. The error is that of the
+    /// first source.
+    pub(super) async fn accept(
+        &self,
+        requester: NodeId,
+        sources: Vec<CopySource>,
+    ) -> Result<ModelCopyView, CopyError> {
+        let search = async {
+            let mut first_error = None;
+            for source in sources {
+                match self.check(requester, source).await {
+                    Ok(record) => return Ok(record),
+                    Err(error) => first_error = first_error.or(Some(error)),
+                }
+            }
+            Err(first_error.unwrap_or_else(unreachable_source))
+        };
+        let record = timeout(CHECK_TIMEOUT, Box::pin(search)).await;
+        self.queue.add(record.map_err(|_| unreachable_source())??).await
+    }
+
+    async fn check(&self, requester: NodeId, source: CopySource) -> Result<CopyRecord, CopyError> {
+        let model = source.item.name().to_owned();
+        if model.len() > MAX_NAME_LEN {
+            return Err(CopyError::refused("the name of the model is too long"));
+        }
+        let (_, listing, total_bytes) = self.open(requester, &source).await?;
+        if let ModelListing::Ollama { manifest } = &listing {
+            pull::has_model(pull::find_ollama(&self.host).await?, &model, manifest).await?;
+        }
+        let view = ModelCopyView {
+            model,
+            from: source.node,
+            to: self.net.node(),
+            state: ModelCopyState::Queued,
+            done_bytes: 0,
+            total_bytes,
+            reason: None,
+            path: None,
+        };
+        Ok(CopyRecord::new(view, source.item, requester))
+    }
+
+    /// Connects to a source, and checks its model and the rights of `requester`. Also returns the
+    /// size of the model in bytes.
+    async fn open(
+        &self,
+        requester: NodeId,
+        source: &CopySource,
+    ) -> Result<(SourceReader, ModelListing, u64), CopyError> {
+        let (reader, listing) = SourceReader::open(&self.net, source).await?;
+        let views = self.requests.view_now().await;
+        let views = views.map_err(|_| CopyError::interrupted("the receiving computer stops"))?;
+        let member = views.nodes.iter().find(|node| node.id == requester);
+        let member = member.filter(|node| node.role >= Role::Operator).ok_or_else(|| {
+            CopyError::refused("the computer that asked for the copy is no longer an operator")
+        })?;
+        let sizes: Vec<u64> = match (&listing, &source.item) {
+            (ModelListing::Gguf(files), _) => {
+                gguf::check_names(files)?;
+                files.iter().map(|file| file.size).collect()
+            }
+            (ModelListing::Ollama { .. }, SourceItem::File { .. }) => return Err(gguf::not_gguf()),
+            (ModelListing::Ollama { manifest }, SourceItem::Served { .. }) => {
+                // Adding a model manages the server, which sharing alone does not permit.
+                let mut own = views.nodes.iter().filter(|node| node.this);
+                if !member.this && !own.any(|node| node.programs == ProgramPolicy::Cluster) {
+                    return Err(CopyError::refused(
+                        "the receiving computer does not let other computers run programs, or \
+                         change its Ollama; start the copy on that computer",
+                    ));
+                }
+                layers::parse(manifest)?.iter().map(|layer| layer.size).collect()
+            }
+        };
+        Ok((reader, listing, sizes.into_iter().fold(0, u64::saturating_add)))
+    }
+
+    async fn work(&self) {
+        let mut changes = self.queue.changes();
+        loop {
+            changes.mark_unchanged();
+            self.queue.sweep().await;
+            for record in self.queue.pending() {
+                tokio::select! {
+                    biased;
+                    () = self.queue.withdrawn(&record) => {}
+                    result = Box::pin(self.attempt(&record)) => {
+                        self.queue.settle(&record, result).await;
+                    }
+                }
+                self.queue.sweep().await;
+            }
+            let is_waiting = !self.queue.pending().is_empty();
+            tokio::select! {
+                _ = changes.changed() => {}
+                () = sleep(RETRY_INTERVAL), if is_waiting => {}
+            }
+        }
+    }
+
+    /// Copies a model until it is complete or a step fails. Returns the path of a GGUF file.
+    async fn attempt(&self, record: &CopyRecord) -> Result<Option<String>, CopyError> {
+        let source = record.source();
+        let (reader, listing, total_bytes) = self.open(record.requester, &source).await?;
+        let verified = self.queue.begin(record, &listing, total_bytes);
+        let progress = |done_bytes: u64| self.queue.set_progress(record, done_bytes);
+        match &listing {
+            ModelListing::Ollama { manifest } => {
+                drop(reader);
+                let ollama = pull::find_ollama(&self.host).await?;
+                let net = &self.net;
+                let pull =
+                    OllamaPull { ollama, net, source: &source, manifest, progress: &progress };
+                pull.run().await.map(|()| None)
+            }
+            ModelListing::Gguf(files) => {
+                let folder = &*self.queue.folder;
+                let drafts = self.queue.drafts(&record.view.model);
+                let download =
+                    GgufDownload { reader, folder, drafts: &drafts, verified, progress: &progress };
+                download.run(files).await?;
+                Ok(files.first().map(|file| folder.join(&file.name).display().to_string()))
+            }
+        }
+    }
+}

@@ -1,0 +1,203 @@
+//! Source of a copy: finds the files of a model, and sends parts of them.
+
+use std::{
+    collections::BTreeMap,
+    fs::{self, Metadata},
+    io::{self, ErrorKind, Read as _, SeekFrom},
+    path::{Path, PathBuf},
+    time::UNIX_EPOCH,
+};
+
+use axum::http::Method;
+use cap_std::{ambient_authority, fs::Dir};
+use covey_host::Host;
+use covey_net::Tunnel;
+use covey_types::{Name, NodeId};
+use serde_json::{Value, json};
+use tokio::{
+    fs::File,
+    io::{AsyncReadExt as _, AsyncSeekExt as _, BufReader, copy_buf},
+    task::spawn_blocking,
+    time::timeout,
+};
+
+use super::{
+    gguf, layers,
+    message::{
+        CopyError, FileRequest, GgufFile, ListingResponse, ModelListing, SILENCE_TIMEOUT,
+        SourceItem,
+    },
+    queue::CopyQueue,
+    server::ServerClient,
+};
+use crate::base::tunnel;
+
+/// Maximum length of a manifest in bytes: about 200 layers, where models have fewer than ten.
+const MAX_MANIFEST_LEN: u64 = 32 << 10;
+
+/// Model whose files are open.
+pub(super) struct OpenModel {
+    listing: ModelListing,
+    /// Files by their listed name, each with its modification time at the opening.
+    files: BTreeMap<String, (File, u64)>,
+}
+
+/// Serves the model `item` to the member `from`, until that member closes the tunnel.
+pub(super) async fn serve(
+    host: Host,
+    queue: CopyQueue,
+    from: NodeId,
+    item: SourceItem,
+    tunnel: Tunnel,
+) {
+    let model = match item {
+        SourceItem::Served { agent, model } => open_served(&host, &agent, model).await,
+        SourceItem::File { path } if queue.is_offered(from, &path) => {
+            blocking(move || open_gguf(Path::new(&path))).await
+        }
+        SourceItem::File { .. } => {
+            Err(CopyError::refused("the sending computer no longer offers the file"))
+        }
+    };
+    // Every exchange ends with an error, as the receiver closes the tunnel when it is done.
+    drop(send(model, tunnel).await);
+}
+
+/// Sends the listing of a model, and answers requests for its files.
+pub(super) async fn send(
+    model: Result<OpenModel, CopyError>,
+    mut tunnel: Tunnel,
+) -> io::Result<()> {
+    let (listing, mut files): (ListingResponse, _) = match model {
+        Ok(OpenModel { listing, files }) => (Ok(listing), files),
+        Err(error) => (Err(error), BTreeMap::new()),
+    };
+    tunnel::write(&mut tunnel, &listing).await?;
+    loop {
+        let request: FileRequest = timeout(SILENCE_TIMEOUT, tunnel::read(&mut tunnel)).await??;
+        let (FileRequest::Read(range) | FileRequest::Checksum(range)) = &request;
+        let (file, opened_us) = files.get_mut(&range.name).ok_or(ErrorKind::NotFound)?;
+        if matches!(request, FileRequest::Read(_)) {
+            send_bytes(file, range.offset, range.length, &mut tunnel).await?;
+        } else {
+            let hash = gguf::checksum(file, range).await?;
+            // The hashes of one tunnel have to describe one version of the file.
+            if modified_us(&file.metadata().await?) != *opened_us {
+                return Err(ErrorKind::InvalidData.into());
+            }
+            tunnel::write(&mut tunnel, &hash).await?;
+        }
+    }
+}
+
+async fn send_bytes(
+    file: &mut File,
+    offset: u64,
+    length: u64,
+    tunnel: &mut Tunnel,
+) -> io::Result<()> {
+    file.seek(SeekFrom::Start(offset)).await?;
+    let mut bytes = BufReader::with_capacity(gguf::BUFFER_LEN, file.take(length));
+    let sent = copy_buf(&mut bytes, tunnel).await?;
+    if sent == length { Ok(()) } else { Err(ErrorKind::UnexpectedEof.into()) }
+}
+
+/// Asks the server of `agent` where it keeps `model`, and opens the files.
+async fn open_served(host: &Host, agent: &Name, model: String) -> Result<OpenModel, CopyError> {
+    let server = ServerClient::all(host).into_iter().find(|(name, _)| name == agent);
+    let (_, server) = server.ok_or_else(|| {
+        CopyError::Interrupted(format!(
+            "{agent} is no running model server on the sending computer"
+        ))
+    })?;
+    if server.is_ollama().await? {
+        let shown = server.call(Method::POST, "/api/show", Some(json!({ "model": model }))).await?;
+        let store = shown.get("modelfile").and_then(Value::as_str).and_then(layers::store_of);
+        let (store, manifest) = store.zip(layers::manifest_path(&model)).ok_or_else(|| {
+            CopyError::refused("Ollama has no GGUF weights for the model on the sending computer")
+        })?;
+        return blocking(move || open_layers(&store, &manifest)).await;
+    }
+    let (status, properties) = server.exchange(Method::GET, "/props", None).await?;
+    if status.is_server_error() {
+        return Err(CopyError::Interrupted(format!("{agent} is loading its model")));
+    }
+    let path = properties.get("model_path").and_then(Value::as_str).map(PathBuf::from);
+    let path = path.filter(|path| path.is_absolute()).ok_or_else(|| {
+        CopyError::Refused(format!(
+            "{agent} does not report the whole path of its model; choose the GGUF file on the \
+             computer that has it"
+        ))
+    })?;
+    blocking(move || open_gguf(&path)).await
+}
+
+/// Opens the layers of the model whose manifest is at `manifest` in the store of Ollama.
+///
+/// The server names the store, and may be a confined program. Links that leave the folder of the
+/// layers are therefore refused: they could lead to any file of the node's user.
+pub(super) fn open_layers(store: &Path, manifest: &Path) -> Result<OpenModel, CopyError> {
+    let error = |error: io::Error| read_error(store, &error);
+    let mut text = String::new();
+    let manifest = open_regular(&store.join(manifest)).map_err(error)?;
+    manifest.take(MAX_MANIFEST_LEN).read_to_string(&mut text).map_err(error)?;
+    let blobs = Dir::open_ambient_dir(store.join("blobs"), ambient_authority()).map_err(error)?;
+    let mut files = BTreeMap::new();
+    for layer in layers::parse(&text)? {
+        let name = layer.digest.replace(':', "-");
+        let metadata = blobs.metadata(&name).map_err(error)?;
+        if !metadata.is_file() || metadata.len() != layer.size {
+            return Err(CopyError::refused("the model is damaged on the sending computer"));
+        }
+        let file = blobs.open(&name).map_err(error)?.into_std();
+        let modified = modified_us(&file.metadata().map_err(error)?);
+        files.insert(layer.digest, (File::from_std(file), modified));
+    }
+    Ok(OpenModel { listing: ModelListing::Ollama { manifest: text }, files })
+}
+
+/// Opens a GGUF file, or all parts of a split model. Files of any other format are refused.
+pub(super) fn open_gguf(path: &Path) -> Result<OpenModel, CopyError> {
+    let mut listed = Vec::new();
+    let mut files = BTreeMap::new();
+    for (name, path) in gguf::parts(path)? {
+        let error = |error: io::Error| read_error(&path, &error);
+        let mut file = open_regular(&path).map_err(error)?;
+        let mut magic = [0; 4];
+        if file.read_exact(&mut magic).is_err() || magic != *b"GGUF" {
+            return Err(gguf::not_gguf());
+        }
+        let metadata = file.metadata().map_err(error)?;
+        let modified_us = modified_us(&metadata);
+        listed.push(GgufFile { name: name.clone(), size: metadata.len(), modified_us });
+        files.insert(name, (File::from_std(file), modified_us));
+    }
+    Ok(OpenModel { listing: ModelListing::Gguf(listed), files })
+}
+
+/// Opens a regular file. The opening of a named pipe would block.
+fn open_regular(path: &Path) -> io::Result<fs::File> {
+    if fs::metadata(path)?.is_file() {
+        fs::File::open(path)
+    } else {
+        Err(io::Error::other("not a regular file"))
+    }
+}
+
+fn modified_us(metadata: &Metadata) -> u64 {
+    let age = metadata.modified().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok());
+    age.and_then(|age| age.as_micros().try_into().ok()).unwrap_or_default()
+}
+
+fn read_error(path: &Path, error: &io::Error) -> CopyError {
+    CopyError::Refused(format!(
+        "Covey on the sending computer cannot read {}: {error}",
+        path.display()
+    ))
+}
+
+async fn blocking(
+    open: impl FnOnce() -> Result<OpenModel, CopyError> + Send + 'static,
+) -> Result<OpenModel, CopyError> {
+    spawn_blocking(open).await.map_err(|_| CopyError::interrupted("the sending computer stops"))?
+}
