@@ -32,6 +32,7 @@ mod model;
 mod name;
 mod node;
 mod question;
+mod reservation;
 mod schedule;
 mod secret;
 mod session;
@@ -64,6 +65,7 @@ pub(super) use node::{
     AskArgs, DrainArgs, JoinArgs, NodeArgs, NodeVerb, PortableChoice, RebalanceVerb, StoreVerb,
 };
 pub(super) use question::{QuestionArgs, QuestionVerb};
+pub(super) use reservation::{OfferArgs, ReservationVerb};
 pub(super) use schedule::{ScheduleArgs, ScheduleVerb};
 pub(super) use secret::SecretVerb;
 pub(super) use session::{SessionArgs, SessionVerb};
@@ -301,6 +303,11 @@ pub(super) enum Verb {
     Question {
         #[command(subcommand)]
         verb: QuestionVerb,
+    },
+    /// Reservations: auction the time of a computer or a model
+    Reservation {
+        #[command(subcommand)]
+        verb: ReservationVerb,
     },
     /// Credits: accounts, statements, transfers, holds
     Ledger {

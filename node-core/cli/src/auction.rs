@@ -1,6 +1,7 @@
 //! Implements `covey auction`.
 
 pub(super) mod ledger;
+pub(super) mod reservation;
 mod tables;
 
 use covey_node::{

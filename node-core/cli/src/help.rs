@@ -20,7 +20,7 @@ const SECTIONS: &[(&str, &[&str])] = &[
     ("Monitoring", &["alert", "event", "metric", "trace"]),
     ("Models and assistants", &["model", "mcp", "assistant", "question"]),
     ("Messages and tasks", &["agent", "topic", "name", "guard", "task", "balancer"]),
-    ("Sessions and market", &["session", "auction", "ledger"]),
+    ("Sessions and market", &["session", "auction", "reservation", "ledger"]),
     (
         "Coordination",
         &[

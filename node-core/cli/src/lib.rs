@@ -154,6 +154,9 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
         Verb::Name { verb } => name::run(&selector.client()?, out, verb).await,
         Verb::Guard { verb } => guard::run(&selector.client()?, out, verb).await,
         Verb::Balancer { verb } => task::balancer(&selector.client()?, out, verb).await,
+        Verb::Reservation { verb } => {
+            auction::reservation::run(&selector.client()?, out, verb).await
+        }
         Verb::Ledger { verb } => auction::ledger::run(&selector.client()?, out, verb).await,
         Verb::Topic { verb } => agent::message::topic(&selector.client()?, out, verb).await,
         Verb::Primitive(verb) => coordination::run_primitive(&selector.client()?, out, verb).await,

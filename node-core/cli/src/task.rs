@@ -271,6 +271,7 @@ fn stuck_reason_text(reason: Stuck) -> &'static str {
         Stuck::AllOverloaded => "all agents are at their limits",
         Stuck::NoBids => "no bids: agents are being probed, or their nodes accept no work",
         Stuck::TooExpensive => "every ask exceeds the maximum price",
+        Stuck::Reserved => "all suitable computers are reserved for others",
     }
 }
 

@@ -5,4 +5,5 @@ pub mod https;
 pub(crate) mod keys;
 pub mod mcp;
 pub mod models;
+pub(crate) mod reservations;
 pub mod wake;

@@ -43,6 +43,7 @@ mod queue;
 mod random;
 mod ranked;
 mod record;
+mod reserved;
 mod signature;
 mod strategy;
 mod task;

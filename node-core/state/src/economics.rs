@@ -1,4 +1,4 @@
-//! Ledger and auctions of the cluster, replicated through the Raft log.
+//! Ledger, auctions and reservations of the cluster, replicated through the Raft log.
 //!
 //! [`Economics`] is a deterministic state machine: nodes that applied the same entries hold the
 //! same balances, holds, open auctions and outcomes.
@@ -9,11 +9,14 @@
 //!   [`Account::Issue`](covey_types::account::Account::Issue) is negative, by the amount issued.
 //! - **$2 Holds are covered.** The balance of
 //!   [`Account::Escrow`](covey_types::account::Account::Escrow) equals the sum of the open holds.
-//!   Each hold ends at a deadline, or with the auction or task that it belongs to.
-//! - **$3 One outcome.** An auction ends once, in one entry, which also makes the payments.
+//!   Each hold ends at a deadline, or with the auction, reservation or task that it belongs to.
+//! - **$3 One outcome.** An auction ends once, in one entry, which also makes the payments. The
+//!   price of a reservation stays on hold.
 //! - **$4 Sealed.** Before its reveal, a sealed bid is known here only by its commitment.
 //! - **$5 Own accounts only.** A node spends from its owner's account and from those of its agents.
 //!   Only the node of an agent's latest known instance acts for the agent.
+//! - **$6 Paid as served.** The holder of a reservation pays for the reported part of the span in
+//!   which the target was available, and for a rest that the holder gives up.
 //!
 //! Checked by `economics/tests` against models with random seeds, and by the simulation `market`.
 //!
@@ -32,11 +35,13 @@
 //! - Secrets: the amount and nonce of a sealed bid stay with the bidder until the reveal.
 #![deny(clippy::arithmetic_side_effects, clippy::float_arithmetic)]
 
+pub mod allowance;
 pub mod auction;
 mod command;
 mod due;
 pub mod ledger;
 mod machine;
+pub mod reservation;
 #[cfg(test)]
 mod tests;
 

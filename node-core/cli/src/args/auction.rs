@@ -131,6 +131,21 @@ pub(crate) enum LedgerVerb {
         #[arg(value_parser = credits)]
         amount: Credits,
     },
+    /// Issue credits to an account now and at regular intervals
+    ///
+    /// An account can save up three payments.
+    Allow {
+        /// Account to credit
+        to: AccountArg,
+        /// Credits of each payment; 0 ends the allowance
+        #[arg(value_parser = credits)]
+        amount: Credits,
+        /// Interval between two payments
+        #[arg(long, value_name = "SPAN", value_parser = parse_span, default_value = "7d")]
+        every: Duration,
+    },
+    /// List the allowances and their next payments
+    Allowances,
     /// Transfer credits of this node's user to another account
     Transfer {
         /// Account to credit
@@ -218,7 +233,7 @@ impl std::str::FromStr for AccountArg {
 }
 
 /// Parses an option of an auction, `name=number`.
-fn option(text: &str) -> Result<(String, u64), String> {
+pub(super) fn option(text: &str) -> Result<(String, u64), String> {
     let parts = text.split_once('=').and_then(|(name, value)| Some((name, value.parse().ok()?)));
     let (name, value) = parts.ok_or("expected name=number")?;
     Ok((name.to_owned(), value))

@@ -2,7 +2,7 @@
 
 use covey_node::control::{
     AuditLedger, CaptureHold, ExportLedger, GetStatement, GetStatus, HoldCredits, IssueCredits,
-    ListAccounts, ListHolds, ReleaseHold, TransferCredits,
+    ListAccounts, ListAllowances, ListHolds, ReleaseHold, SetAllowance, TransferCredits,
 };
 use covey_state::economics::ledger::{PostingView, csv};
 use covey_types::account::Account;
@@ -31,6 +31,17 @@ pub(crate) async fn run(client: &Client, out: &Out, verb: LedgerVerb) -> CliResu
             let to = resolve_account(client, to).await?;
             let receipt = client.request(&IssueCredits { to, amount, key: None }).await?;
             out.result(&receipt, || format!("issued, as posting {}", receipt.posting));
+        }
+        LedgerVerb::Allow { to, amount, every } => {
+            let to = resolve_account(client, to).await?;
+            let request = SetAllowance { to, amount, interval_ms: text::millis(every) };
+            let state = if amount.is_zero() { "has ended" } else { "is set" };
+            return client.show(out, &request, |()| format!("the allowance {state}")).await;
+        }
+        LedgerVerb::Allowances => {
+            let allowances = client.request(&ListAllowances { stale: false }).await?;
+            let names = node::names_for(client, out).await?;
+            out.result(&allowances, || tables::allowances(&allowances, &names));
         }
         LedgerVerb::Transfer { to, amount } => {
             let to = resolve_account(client, to).await?;

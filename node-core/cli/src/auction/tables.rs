@@ -1,11 +1,17 @@
 //! Formats accounts and auctions.
 
-use covey_state::economics::{
-    auction::{
-        AuctionBidsView, AuctionKindView, AuctionOutcome, AuctionUnit, AuctionView, BidRow,
-        BidState, PaymentReason,
+use std::time::Duration;
+
+use covey_state::{
+    economics::{
+        allowance::AllowanceView,
+        auction::{
+            AuctionBidsView, AuctionKindView, AuctionOutcome, AuctionUnit, AuctionView, BidRow,
+            BidState, PaymentReason,
+        },
+        ledger::{AccountView, CreditHoldView, LedgerAudit, Statement},
     },
-    ledger::{AccountView, CreditHoldView, LedgerAudit, Statement},
+    settings::write_span,
 };
 use covey_types::account::Account;
 
@@ -220,6 +226,23 @@ pub(super) fn holds(holds: &[CreditHoldView], names: &NodeNameTable) -> String {
     };
     let rows: Vec<_> = holds.iter().map(row).collect();
     table(&["HOLD", "FROM", "FOR", "CREDITS", "ENDS"], &rows)
+}
+
+pub(super) fn allowances(allowances: &[AllowanceView], names: &NodeNameTable) -> String {
+    if allowances.is_empty() {
+        return "No allowances. Set one with `covey ledger allow`.".to_owned();
+    }
+    let row = |view: &AllowanceView| {
+        vec![
+            account(&view.account, names),
+            view.amount.to_string(),
+            write_span(Duration::from_millis(view.interval_ms)),
+            format_span(Some(view.next_in_ms)),
+            view.limit.to_string(),
+        ]
+    };
+    let rows: Vec<_> = allowances.iter().map(row).collect();
+    table(&["ACCOUNT", "CREDITS", "EVERY", "NEXT IN", "UP TO"], &rows)
 }
 
 /// Names the auction or task that a hold or posting belongs to.

@@ -22,8 +22,10 @@ use covey_raft::{AgentLeaseView, CoordinationView, RecoveryPreview};
 use covey_state::{
     balancer::{BalancerView, JobView, PreviewView, TaskPage, TaskView, TasksWaited},
     economics::{
+        allowance::AllowanceView,
         auction::{AuctionKindView, AuctionView},
         ledger::{AccountView, CostView, CreditHoldView, LedgerAudit, PostingView, Statement},
+        reservation::ReservationView,
     },
     guard::GuardView,
     questions::QuestionView,
@@ -644,6 +646,24 @@ commands! {
     "auction.kinds" market::kinds: ListAuctionKinds => Vec<AuctionKindView>,
         Observer Read "List kinds of auctions" "List the kinds of auctions with their rules and \
         options." ["market", "rules", "options"] Caller => Agents;
+    "reservation.offer" market::offer_reservations: OfferReservations => ReservationsOffered,
+        Operator T0 "Offer time" "Auction time slots of a computer or a model."
+        ["reserve", "book", "gpu", "calendar", "share"];
+    "reservation.release" market::release_reservation: ReleaseReservation => (),
+        Worker T1 "Give up a reservation" "End a reservation of this computer's user, without a \
+        refund." ["free", "return", "calendar"];
+    "reservation.cancel" market::cancel_reservation: CancelReservation => (),
+        Operator T1 "Cancel a reservation" "End a reservation, and refund the rest of its time."
+        ["refund", "free", "calendar"];
+    "reservation.list" market::reservations: ListReservations => Vec<ReservationView>,
+        Observer Read "List reservations" "List offered, sold and recently ended reservations."
+        ["calendar", "booked", "gpu"];
+    "allowance.set" market::set_allowance: SetAllowance => (),
+        Admin T1 "Set an allowance" "Issue credits to an account at regular intervals."
+        ["income", "weekly", "credits"];
+    "allowance.list" market::allowances: ListAllowances => Vec<AllowanceView>,
+        Observer Read "List allowances" "List the credits that accounts get at regular intervals."
+        ["income", "credits"];
     "ledger.accounts" market::accounts: ListAccounts => Vec<AccountView>,
         Observer Read "List accounts" "List all accounts and balances."
         ["balance", "money", "credits"];

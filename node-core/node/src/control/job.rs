@@ -164,10 +164,13 @@ pub(super) async fn get(control: &Control, request: GetJob) -> ApiResult<JobView
         && view.reason.is_none()
         && let Ok(NewTask { queue, .. }) = NewTask::job(&view.spec, view.by)
     {
-        let candidates = control.caller.messages().task_candidates(vec![queue]).await?;
+        let mut candidates = control.caller.messages().task_candidates(vec![queue]).await?;
+        let blocked_queues = control.caller.task_client.apply_reservations(&mut candidates)?;
         let is_busy = candidates.values().any(|candidates| !candidates.is_empty());
         let reason = if is_busy {
             "all computers that may run it are busy"
+        } else if !blocked_queues.is_empty() {
+            "all computers that may run it are reserved for others"
         } else if !view.spec.secrets.is_empty() {
             "no computer may run it: check that the submitter and a computer that runs its \
              programs may read its secrets, and check the labels"

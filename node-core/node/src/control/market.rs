@@ -1,7 +1,9 @@
-//! Commands about credits and auctions.
+//! Commands about credits, auctions and reservations.
 
 mod auction;
 mod ledger;
+mod reservation;
 
 pub use auction::*;
 pub use ledger::*;
+pub use reservation::*;

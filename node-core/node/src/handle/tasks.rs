@@ -1,12 +1,15 @@
 //! Tasks of the cluster.
 
-use std::time::Duration;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use covey_raft::{ConsensusHandle, PROPOSE_TIMEOUT, ProposeError};
 use covey_state::{
     balancer::{
-        BalancerView, LoadLimits, NewTask, PreviewView, Queue, StrategyKind, TaskCommand,
-        TaskError, TaskFilter, TaskPage, TaskResponse, TaskView, Tasks, TasksWaited,
+        BalancerView, LoadLimits, NewTask, PreviewView, Queue, StrategyKind, Stuck, TaskCandidate,
+        TaskCommand, TaskError, TaskFilter, TaskPage, TaskResponse, TaskView, Tasks, TasksWaited,
     },
     cluster_state::{ApplyError, ApplyResponse, ClusterState},
 };
@@ -14,7 +17,9 @@ use covey_types::Name;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::NodeHandle;
-use crate::{settings::NodeSettings, work::messages::Messages};
+use crate::{
+    serve::reservations::active_reservations, settings::NodeSettings, work::messages::Messages,
+};
 
 /// Submits and reads tasks through this node; cheap to clone, and does not keep the node running.
 #[derive(Clone, Debug)]
@@ -160,8 +165,25 @@ impl TaskClient {
     /// See [`ProposeError`]; if the node has stopped, the result lists no candidates.
     pub async fn balancer_view(&self) -> Result<BalancerView, ProposeError> {
         let queues = self.read_tasks(|tasks, _| tasks.queues())?;
-        let candidates = self.messages.task_candidates(queues).await.unwrap_or_default();
-        self.read_tasks(|tasks, clock| tasks.balancer_view(clock, &candidates, self.limits()))
+        let mut candidates = self.messages.task_candidates(queues).await.unwrap_or_default();
+        let blocked_queues = self.apply_reservations(&mut candidates)?;
+        let blocked_names: BTreeSet<String> = blocked_queues.iter().map(Queue::to_string).collect();
+        let mut view =
+            self.read_tasks(|tasks, clock| tasks.balancer_view(clock, &candidates, self.limits()))?;
+        for queue in view.queues.iter_mut().filter(|queue| blocked_names.contains(&queue.queue)) {
+            queue.stuck = queue.stuck.and(Some(Stuck::Reserved));
+        }
+        Ok(view)
+    }
+
+    /// Removes the computers that are reserved for others from the candidates, and returns the
+    /// queues that thereby lost their last candidate.
+    pub(crate) fn apply_reservations(
+        &self,
+        candidates: &mut BTreeMap<Queue, Vec<TaskCandidate>>,
+    ) -> Result<BTreeSet<Queue>, ProposeError> {
+        let reservations = active_reservations(&self.consensus);
+        self.read_tasks(|tasks, _| tasks.apply_reservations(&reservations, candidates))
     }
 
     /// Simulates the distribution of a burst of tasks by each strategy.

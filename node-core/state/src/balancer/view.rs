@@ -152,6 +152,8 @@ pub enum Stuck {
     NoBids,
     /// All capable agents ask for more than the maximum price.
     TooExpensive,
+    /// All suitable computers are reserved for others.
+    Reserved,
 }
 
 /// Agent with past, current or possible tasks.

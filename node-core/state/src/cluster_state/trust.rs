@@ -80,9 +80,10 @@ impl Proposal {
             economics::EconomicsCommand::Close { agent, owner } => {
                 Some(Assertion::Owned { agent: agent.clone(), owner: *owner })
             }
-            economics::EconomicsCommand::Ledger(_) | economics::EconomicsCommand::Auction(_) => {
-                None
-            }
+            economics::EconomicsCommand::Ledger(_)
+            | economics::EconomicsCommand::Auction(_)
+            | economics::EconomicsCommand::Reservation(_)
+            | economics::EconomicsCommand::Allowance(_) => None,
         }
     }
 
@@ -110,6 +111,9 @@ impl Proposal {
                     |task: &Task| task.spec.queue.is_job() && task.is_assigned_to(&node);
                 let task_ids = settlements.iter().map(|end| end.task);
                 queue_keys(&mut task_ids.filter(|id| !open_task(*id).is_some_and(is_own_job)))
+            }
+            Self::Economics(economics::EconomicsCommand::Reservation(command)) => {
+                command.steward_key().into_iter().collect()
             }
             Self::Schedules(command) if command.is_planned() => {
                 [Schedules::STEWARD_KEY.to_owned()].into()

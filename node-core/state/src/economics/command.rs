@@ -9,7 +9,11 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::economics::{auction, ledger};
+use crate::economics::{
+    allowance::AllowanceCommand,
+    auction, ledger,
+    reservation::{ReservationCommand, ReservationError},
+};
 
 /// Command for the ledger or an auction.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,6 +29,10 @@ pub enum EconomicsCommand {
         /// Node of the user who started the agent; verified by the leader.
         owner: NodeId,
     },
+    /// Command about reservations.
+    Reservation(ReservationCommand),
+    /// Command about allowances.
+    Allowance(AllowanceCommand),
 }
 
 impl EconomicsCommand {
@@ -32,9 +40,15 @@ impl EconomicsCommand {
     #[must_use]
     pub fn required_role(&self) -> Role {
         match self {
-            Self::Ledger(ledger::LedgerCommand::Issue { .. }) => Role::Admin,
-            Self::Close { .. } => Role::Operator,
-            Self::Ledger(_) | Self::Auction(_) => Role::Worker,
+            Self::Ledger(ledger::LedgerCommand::Issue { .. })
+            | Self::Allowance(AllowanceCommand::Set { .. }) => Role::Admin,
+            Self::Close { .. }
+            | Self::Reservation(ReservationCommand::Offer(_) | ReservationCommand::Cancel { .. }) => {
+                Role::Operator
+            }
+            Self::Ledger(_) | Self::Auction(_) | Self::Reservation(_) | Self::Allowance(_) => {
+                Role::Worker
+            }
         }
     }
 
@@ -60,7 +74,9 @@ impl EconomicsCommand {
             }
             Self::Ledger(Ledger::Issue { .. } | Ledger::Expire { .. })
             | Self::Auction(Auction::Proceed { .. } | Auction::Asked { .. })
-            | Self::Close { .. } => Vec::new(),
+            | Self::Close { .. }
+            | Self::Reservation(_)
+            | Self::Allowance(_) => Vec::new(),
         }
     }
 }
@@ -72,6 +88,10 @@ pub enum EconomicsResponse {
     Ledger(ledger::LedgerResponse),
     /// Auction response.
     Auction(auction::AuctionResponse),
+    /// Numbers of the offered reservations, and of their auctions.
+    Reservations(Vec<u64>),
+    /// The change of a reservation or an allowance was recorded.
+    Recorded,
 }
 
 /// Error of a command. Every node computes the same error, and the state is unchanged.
@@ -84,6 +104,9 @@ pub enum EconomicsError {
     /// Auction error.
     #[error(transparent)]
     Auction(#[from] auction::AuctionError),
+    /// Error of a reservation.
+    #[error(transparent)]
+    Reservation(#[from] ReservationError),
 }
 
 /// Result of a command; an error leaves the state unchanged.
@@ -116,7 +139,7 @@ pub struct ProposalOrigin {
     pub number: u64,
     /// Proposing node.
     pub by: NodeId,
-    /// Wall clock of that node, for display.
+    /// Wall clock of that node, for display and for the spans of reservations.
     pub at: Wall,
     /// Raft clock in nanoseconds, for deadlines.
     pub clock: u64,
@@ -126,4 +149,6 @@ from_commands! {
     EconomicsCommand:
     Ledger(ledger::LedgerCommand),
     Auction(auction::AuctionCommand),
+    Reservation(ReservationCommand),
+    Allowance(AllowanceCommand),
 }

@@ -1,6 +1,6 @@
 //! Proposals that are due at a deadline.
 
-use crate::economics::{Economics, EconomicsCommand, auction, ledger};
+use crate::economics::{Economics, EconomicsCommand, allowance::AllowanceCommand, auction, ledger};
 
 /// Due proposals, and the time of the next one.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -13,7 +13,7 @@ pub struct DueProposals {
 
 impl Economics {
     /// Returns the proposals that end the auction phases and holds whose deadline has passed at
-    /// `clock`.
+    /// `clock`, and that pay the due allowances.
     #[must_use]
     pub fn due(&self, clock: u64) -> DueProposals {
         let (auctions, next_auction) = expired_numbers(self.auctions().schedule(), clock);
@@ -29,8 +29,17 @@ impl Economics {
         };
         let commands =
             auctions.into_iter().filter_map(proceed).chain(holds.into_iter().map(expire));
-        let next = next_auction.into_iter().chain(next_hold).min();
-        DueProposals { proposals: commands.collect(), next }
+        let mut proposals: Vec<(String, EconomicsCommand)> = commands.collect();
+        let mut next = next_auction.into_iter().chain(next_hold).min();
+        for (at, account) in self.allowances().schedule() {
+            if at > clock {
+                next = Some(next.map_or(at, |next| next.min(at)));
+            } else {
+                let command = AllowanceCommand::Pay { to: account.clone() };
+                proposals.push((format!("allowance/{account}"), command.into()));
+            }
+        }
+        DueProposals { proposals, next }
     }
 }
 

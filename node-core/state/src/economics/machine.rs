@@ -4,14 +4,19 @@ use covey_types::{account::Account, event::EventKind};
 use serde::{Deserialize, Serialize};
 
 use crate::economics::{
-    Auctions, EconomicsCommand, EconomicsResponse, EconomicsResult, Ledger, ProposalOrigin, ledger,
+    Auctions, EconomicsCommand, EconomicsResponse, EconomicsResult, Ledger, ProposalOrigin,
+    allowance::Allowances, ledger, reservation::Reservations,
 };
 
-/// Replicated state: ledger and auctions.
+/// Replicated state: ledger, auctions, reservations and allowances.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Economics {
     ledger: Ledger,
     auctions: Auctions,
+    #[serde(default)]
+    reservations: Reservations,
+    #[serde(default)]
+    allowances: Allowances,
 }
 
 impl Economics {
@@ -30,14 +35,31 @@ impl Economics {
             EconomicsCommand::Ledger(command) => {
                 Ok(EconomicsResponse::Ledger(self.ledger.apply(origin, command, events)?))
             }
-            EconomicsCommand::Auction(command) => Ok(EconomicsResponse::Auction(
-                self.auctions.apply(&mut self.ledger, origin, command, events)?,
-            )),
+            EconomicsCommand::Auction(command) => {
+                let number = command.auction();
+                let response = self.auctions.apply(&mut self.ledger, origin, command, events)?;
+                if let Some(number) = number {
+                    self.reservations.follow_auction(&self.auctions, &self.ledger, origin, number);
+                }
+                Ok(EconomicsResponse::Auction(response))
+            }
+            EconomicsCommand::Reservation(command) => self.reservations.apply(
+                &mut self.auctions,
+                &mut self.ledger,
+                origin,
+                command,
+                events,
+            ),
+            EconomicsCommand::Allowance(command) => {
+                self.allowances.apply(&mut self.ledger, origin, command, events)?;
+                Ok(EconomicsResponse::Recorded)
+            }
             EconomicsCommand::Close { agent, owner } => {
                 let account = Account::Agent(agent);
                 let heir = Account::Owner(owner);
                 self.ledger.close(origin, &account, &heir)?;
                 self.auctions.change_seller(&account, &heir);
+                self.allowances.remove(&account);
                 Ok(EconomicsResponse::Ledger(ledger::LedgerResponse::Posted {
                     posting: self.ledger.last_posting(),
                 }))
@@ -45,13 +67,14 @@ impl Economics {
         }
     }
 
-    /// Returns `true` if an account has credits, or may receive some from a hold or an open
-    /// auction.
+    /// Returns `true` if an account has credits, or may receive some from a hold, an open
+    /// auction or an allowance.
     #[must_use]
     pub fn has_stake(&self, account: &Account) -> bool {
         self.ledger.balance(account) > 0
             || self.ledger.holds().any(|(_, hold)| hold.involves(account))
             || self.auctions.open().any(|(_, auction)| auction.seller == *account)
+            || self.allowances.contains(account)
     }
 
     /// Returns the ledger.
@@ -69,5 +92,17 @@ impl Economics {
     #[must_use]
     pub fn auctions(&self) -> &Auctions {
         &self.auctions
+    }
+
+    /// Returns the reservations.
+    #[must_use]
+    pub fn reservations(&self) -> &Reservations {
+        &self.reservations
+    }
+
+    /// Returns the allowances.
+    #[must_use]
+    pub fn allowances(&self) -> &Allowances {
+        &self.allowances
     }
 }

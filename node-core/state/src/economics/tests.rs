@@ -1,9 +1,11 @@
 //! Tests of accounts and auctions: single commands, and random runs against a model.
 #![expect(clippy::arithmetic_side_effects, reason = "a test that overflows fails")]
 
+mod allowances;
 mod auctions;
 mod ledger;
 mod parties;
+mod reservations;
 mod sealed;
 mod seeds;
 
@@ -48,6 +50,8 @@ struct Log {
     state: Economics,
     number: u64,
     clock: u64,
+    /// Milliseconds that the wall clock is ahead of the number of entries.
+    wall: u64,
     events: Vec<EventKind>,
 }
 
@@ -63,7 +67,12 @@ impl Log {
 
     fn next_origin(&mut self, by: NodeId) -> ProposalOrigin {
         self.number += 1;
-        ProposalOrigin { number: self.number, by, at: Wall(self.number), clock: self.clock }
+        ProposalOrigin {
+            number: self.number,
+            by,
+            at: Wall(self.wall + self.number),
+            clock: self.clock,
+        }
     }
 
     fn apply(
@@ -88,8 +97,13 @@ impl Log {
             if let CreditHoldEnd::At { clock, .. } = hold.end { Some(clock) } else { None }
         };
         let hold_deadlines = ledger.holds().filter_map(deadline_of);
-        let deadlines: Vec<u64> =
-            auctions.open().map(|(_, auction)| auction.due()).chain(hold_deadlines).collect();
+        let payments = self.state.allowances().schedule().map(|(at, _)| at);
+        let deadlines: Vec<u64> = auctions
+            .open()
+            .map(|(_, auction)| auction.due())
+            .chain(hold_deadlines)
+            .chain(payments)
+            .collect();
         let due = self.state.due(self.clock);
         assert_eq!(due.proposals.len(), deadlines.iter().filter(|at| **at <= self.clock).count());
         assert_eq!(due.next, deadlines.iter().copied().filter(|at| *at > self.clock).min());

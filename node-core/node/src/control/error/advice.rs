@@ -3,7 +3,7 @@
 use covey_state::{
     balancer::TaskError,
     coordination::CoordinationError,
-    economics::{self, auction, ledger},
+    economics::{self, auction, ledger, reservation::ReservationError},
     guard::{GuardError, Shortage},
     questions::QuestionError,
     schedules::ScheduleError,
@@ -14,7 +14,7 @@ use covey_state::{
 
 use crate::serve::wake::WakeError;
 
-/// Returns the remedy for an error of the ledger or an auction.
+/// Returns the remedy for an error of the ledger, an auction or a reservation.
 pub(super) fn market(error: &economics::EconomicsError) -> &'static str {
     use auction::AuctionError as Auction;
     let error = match error {
@@ -23,6 +23,7 @@ pub(super) fn market(error: &economics::EconomicsError) -> &'static str {
             return ledger_remedy(error);
         }
         economics::EconomicsError::Auction(error) => error,
+        economics::EconomicsError::Reservation(error) => return reservation_remedy(error),
     };
     match error {
         Auction::Ledger(error) => ledger_remedy(error),
@@ -56,12 +57,27 @@ pub(super) fn market(error: &economics::EconomicsError) -> &'static str {
     }
 }
 
+fn reservation_remedy(error: &ReservationError) -> &'static str {
+    match error {
+        ReservationError::ModelName { .. }
+        | ReservationError::SpanCount { .. }
+        | ReservationError::Length => "Choose another value.",
+        ReservationError::Start | ReservationError::Taken { .. } => "Choose another time.",
+        ReservationError::SpansOverlap => "Shorten the slots, or repeat them less often.",
+        ReservationError::UnknownReservation { .. } => "Check the calendar.",
+        ReservationError::NotSold { .. } => "Its seller can cancel the auction.",
+        ReservationError::NotHolder { .. } => "An operator can cancel the reservation.",
+        ReservationError::Full { .. } => "Try again when other reservations have ended.",
+    }
+}
+
 fn ledger_remedy(error: &ledger::LedgerError) -> &'static str {
     use ledger::LedgerError as Ledger;
     match error {
-        Ledger::ZeroAmount | Ledger::ExceedsHold { .. } | Ledger::Duration { .. } => {
-            "Choose another value."
-        }
+        Ledger::ZeroAmount
+        | Ledger::ExceedsHold { .. }
+        | Ledger::Duration { .. }
+        | Ledger::Interval => "Choose another value.",
         Ledger::Insufficient { .. } => "Ask an admin for credits, or choose a lower amount.",
         Ledger::IssueFull { .. } => "Issue fewer credits.",
         Ledger::NotPayable { .. } | Ledger::SameAccount { .. } => "Choose another account.",

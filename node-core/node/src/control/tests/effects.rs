@@ -58,6 +58,7 @@ async fn every_command_has_its_documented_effect() {
     cluster_state::rates(&otter).await;
     cluster_state::credits(&otter).await;
     cluster_state::auctions(&otter).await;
+    cluster_state::reservations(&otter).await;
     cluster::names(&otter).await;
     cluster::groups(&otter).await;
     cluster::events(&otter).await;

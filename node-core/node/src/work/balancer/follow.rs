@@ -27,6 +27,7 @@ use tokio::{
 use super::{attempt, results::propose_results};
 use crate::{
     base::{Base, stewardship::Stewardship},
+    serve::reservations::active_reservations,
     settings::NodeSettings,
     work::messages::Messages,
 };
@@ -128,8 +129,11 @@ impl TaskSteward {
         let clock = self.handles.stewardship.clock();
         let limits = LoadLimits::from(&*self.handles.settings.values());
         let dispatcher = &mut self.dispatcher;
-        let dispatch =
-            |state: &ClusterState| dispatcher.round(state.tasks(), clock, &candidates, limits);
+        let reservations = active_reservations(&self.handles.consensus);
+        let dispatch = |state: &ClusterState| {
+            state.tasks().apply_reservations(&reservations, &mut candidates);
+            dispatcher.round(state.tasks(), clock, &candidates, limits)
+        };
         let round = self.handles.stewardship.read_local(dispatch)?;
         let has_stuck_tasks = !round.stuck.is_empty();
         let until_next_round =

@@ -42,6 +42,18 @@ impl AuctionCommand {
     /// Maximum number of offers in a command. The limit keeps log entries small, and suffices
     /// because a node asks only a few dozen agents at a time.
     pub const MAX_OFFERS: usize = 128;
+
+    /// Returns the number of the auction that the command changes; `None` for a new auction.
+    pub(in crate::economics) fn auction(&self) -> Option<u64> {
+        match self {
+            Self::Create { .. } => None,
+            Self::Offer { auction, .. }
+            | Self::Proceed { auction, .. }
+            | Self::Close { auction, .. }
+            | Self::Cancel { auction, .. }
+            | Self::Asked { auction, .. } => Some(*auction),
+        }
+    }
 }
 
 /// Terms of an auction.

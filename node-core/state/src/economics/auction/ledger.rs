@@ -14,7 +14,8 @@ pub struct AuctionLedger<'a> {
     pub(super) ledger: &'a mut Ledger,
     pub(super) origin: &'a ProposalOrigin,
     pub(super) auction: u64,
-    pub(super) seller: &'a Account,
+    /// Recipient of the price; `None` for a reservation, whose price stays on hold.
+    pub(super) seller: Option<&'a Account>,
 }
 
 impl AuctionLedger<'_> {
@@ -98,13 +99,19 @@ impl AuctionLedger<'_> {
         }
     }
 
-    /// Sells the lot: pays the price from the hold to the seller, and releases the rest.
+    /// Sells the lot: pays the price from the hold to the seller, and releases the rest. The price
+    /// of a reservation stays on hold for [`Account::Fees`].
     pub fn sell(&mut self, outcome: &mut AuctionOutcome, hold: u64, bid: Credits, price: Credits) {
         let Some(winner) = self.ledger.hold(hold).map(|hold| hold.from.clone()) else { return };
 
-        let seller = self.seller.clone();
-        let paid =
-            self.ledger.capture(self.origin, hold, PostingReason::Captured, seller.clone(), price);
+        let (seller, paid) = if let Some(seller) = self.seller {
+            let reason = PostingReason::Captured;
+            (seller.clone(), self.ledger.capture(self.origin, hold, reason, seller.clone(), price))
+        } else {
+            let price = price.min(self.held_credits(hold));
+            self.replace_hold(hold, price);
+            (Account::Fees, price)
+        };
         let from = winner.clone();
         let reason = PaymentReason::Payment;
         outcome.payments.push(AuctionPayment { from, to: seller, amount: paid, reason });

@@ -10,7 +10,10 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::economics::auction::{AuctionOutcome, Rules};
+use crate::economics::{
+    auction::{AuctionOutcome, Rules},
+    reservation::ReservationTerms,
+};
 
 /// Open or closed auction.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,6 +40,9 @@ pub struct Auction {
     pub outcome: Option<AuctionOutcome>,
     /// Reason of the cancellation.
     pub reason: Option<String>,
+    /// Reservation that is the lot. Its seller earns nothing, and may therefore bid.
+    #[serde(default)]
+    pub reservation: Option<ReservationTerms>,
 }
 
 /// Phase of an auction.

@@ -20,6 +20,7 @@ use crate::economics::{
         AuctionOutcome, AuctionPhase, AuctionQualification, AuctionResponse, AuctionTally,
         AuctionTerms, KINDS, OfferTaken, Rules, ledger::AuctionLedger, open::OpenAuctions,
     },
+    reservation::ReservationTerms,
 };
 
 /// Replicated state: open auctions, and the most recently closed ones.
@@ -64,7 +65,8 @@ impl Auctions {
     ) -> Result<AuctionResponse, AuctionError> {
         match command {
             AuctionCommand::Create { seller, terms } => {
-                self.create(ledger, origin, &seller, terms, events)
+                let auction = self.create(ledger, origin, &seller, terms, None, events)?;
+                Ok(AuctionResponse::Opened { auction })
             }
             AuctionCommand::Offer { auction, offers } => {
                 if offers.len() > AuctionCommand::MAX_OFFERS {
@@ -143,14 +145,16 @@ impl Auctions {
         self.closed.iter().map(|(number, auction)| (*number, auction))
     }
 
-    fn create(
+    /// Opens an auction, and returns its number.
+    pub(in crate::economics) fn create(
         &mut self,
         ledger: &mut Ledger,
         origin: &ProposalOrigin,
         seller: &Party,
         terms: AuctionTerms,
+        reservation: Option<ReservationTerms>,
         events: &mut Vec<EventKind>,
-    ) -> Result<AuctionResponse, AuctionError> {
+    ) -> Result<u64, AuctionError> {
         let kind = check_terms(&terms)?;
         let account = ledger.account_of(origin.by, seller)?;
         if self.open.len() >= Self::CAPACITY {
@@ -183,9 +187,10 @@ impl Auctions {
             rules,
             outcome: None,
             reason: None,
+            reservation,
         };
         self.open.insert(auction, new_auction);
-        Ok(AuctionResponse::Opened { auction })
+        Ok(auction)
     }
 
     fn submit_offer(
@@ -201,10 +206,12 @@ impl Auctions {
         let Some(auction) = self.open.get(number) else {
             return Err(self.offer_error(number, offer));
         };
-        if auction.seller == bidder {
+        let is_reservation = auction.reservation.is_some();
+        if auction.seller == bidder && !is_reservation {
             return Err(AuctionError::OwnAuction { auction: number, account: bidder });
         }
-        if !auction.qualification.admits(&bidder) {
+        // Jobs belong to computers, so an agent could not use a reservation.
+        if !auction.qualification.admits(&bidder) || (is_reservation && *party != Party::Owner) {
             return Err(AuctionError::NotQualified { auction: number, account: bidder });
         }
         let rules = auction.rules.mechanism();
@@ -213,6 +220,7 @@ impl Auctions {
         }
         let result = self.open.update(number, |auction| {
             let Auction { seller, rules, .. } = auction;
+            let seller = (!is_reservation).then_some(&*seller);
             let mut ledger = AuctionLedger { ledger, origin, auction: number, seller };
             rules.mechanism_mut().apply_offer(&mut ledger, &bidder, offer)
         });
@@ -226,7 +234,7 @@ impl Auctions {
     }
 
     /// Ends the current phase, and returns the next.
-    fn end_phase(
+    pub(in crate::economics) fn end_phase(
         &mut self,
         ledger: &mut Ledger,
         origin: &ProposalOrigin,
@@ -234,7 +242,8 @@ impl Auctions {
         events: &mut Vec<EventKind>,
     ) -> AuctionPhase {
         let outcome = self.open.update(number, |auction| {
-            let Auction { seller, rules, phase, .. } = auction;
+            let Auction { seller, rules, phase, reservation, .. } = auction;
+            let seller = reservation.is_none().then_some(&*seller);
             let mut ledger = AuctionLedger { ledger, origin, auction: number, seller };
             let outcome = rules.mechanism_mut().end_phase(&mut ledger);
             *phase = rules.mechanism().phase();
@@ -260,7 +269,7 @@ impl Auctions {
             return Err(AuctionError::UnknownAuction { auction: number });
         };
         let account = auction.seller.clone();
-        let mut ledger = AuctionLedger { ledger, origin, auction: number, seller: &account };
+        let mut ledger = AuctionLedger { ledger, origin, auction: number, seller: Some(&account) };
         auction.outcome = Some(auction.rules.mechanism_mut().refund(&mut ledger));
         auction.phase = AuctionPhase::Cancelled;
         auction.ended = origin.clock;

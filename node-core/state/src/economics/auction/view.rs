@@ -4,9 +4,12 @@ use covey_types::{account::Account, credits::Credits, ids::NodeId, time::Wall};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::economics::auction::{
-    Auction, AuctionKind, AuctionOptionSpec, AuctionOutcome, AuctionPhase, AuctionQualification,
-    AuctionTally, AuctionUnit, KINDS,
+use crate::economics::{
+    auction::{
+        Auction, AuctionKind, AuctionOptionSpec, AuctionOutcome, AuctionPhase,
+        AuctionQualification, AuctionTally, AuctionUnit, KINDS,
+    },
+    reservation::ReservationTerms,
 };
 
 /// Auction, for display.
@@ -44,6 +47,10 @@ pub struct AuctionView {
     pub outcome: Option<AuctionOutcome>,
     /// Reason of the cancellation.
     pub reason: Option<String>,
+    /// Reservation that is the lot.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub reservation: Option<ReservationTerms>,
 }
 
 /// Bids of an auction, for display.
@@ -210,6 +217,7 @@ impl Auction {
             bidding: with_details.then(|| rules.view(end)),
             outcome,
             reason: self.reason.clone(),
+            reservation: self.reservation.clone(),
         }
     }
 }

@@ -82,4 +82,7 @@ pub enum LedgerError {
         /// Maximum number.
         capacity: usize,
     },
+    /// The interval of an allowance is out of range.
+    #[error("the interval of an allowance is from a minute to 31 days")]
+    Interval,
 }

@@ -1,0 +1,86 @@
+//! Sale of a reservation, and the metering of the time that was served.
+
+use std::time::Duration;
+
+use covey_types::{DurationExt as _, credits::Credits, ids::NodeId, time::Wall};
+use serde::{Deserialize, Serialize};
+
+use super::ReservationTerms;
+
+/// Number of reports in a span. An outage is thus measured to a hundredth of the price at each end.
+const REPORTS_PER_SPAN: u64 = 100;
+/// Minimum interval between two reports, in milliseconds.
+const MIN_REPORT_INTERVAL_MS: u64 = 1_000;
+/// Maximum interval between two reports, in milliseconds.
+const MAX_REPORT_INTERVAL_MS: u64 = 60_000;
+/// Delay of a report that still counts as no outage. Replacing a lost steward and a lost leader
+/// takes less time.
+const MAX_REPORT_DELAY: Duration = Duration::from_secs(30);
+
+/// Holder and price of a sold reservation, and the time that was served so far.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Booking {
+    pub(super) holder: NodeId,
+    pub(super) price: Credits,
+    /// Number of the hold of the price.
+    pub(super) hold: u64,
+    /// End of the part of the span that is accounted for.
+    metered_until: Wall,
+    served_ms: u64,
+    /// `true` if the target was available at the latest report.
+    was_available: bool,
+}
+
+impl Booking {
+    /// Creates the booking for a sale at the time `at`. A part of the span before the sale is not
+    /// served.
+    pub(super) fn new(
+        terms: &ReservationTerms,
+        holder: NodeId,
+        price: Credits,
+        hold: u64,
+        at: Wall,
+    ) -> Self {
+        let metered_until = at.max(terms.start).min(terms.end);
+        Self { holder, price, hold, metered_until, served_ms: 0, was_available: true }
+    }
+
+    /// Returns the time at which the next report is due.
+    pub(super) fn next_report(&self, terms: &ReservationTerms) -> Wall {
+        let interval_ms = terms.length().saturating_millis() / REPORTS_PER_SPAN;
+        let interval_ms = interval_ms.clamp(MIN_REPORT_INTERVAL_MS, MAX_REPORT_INTERVAL_MS);
+        Wall(self.metered_until.0.saturating_add(interval_ms)).min(terms.end)
+    }
+
+    /// Accounts for the time up to a report. The time is served if the report is not late, and the
+    /// target was available at both ends.
+    pub(super) fn meter(&mut self, terms: &ReservationTerms, at: Wall, is_available: bool) {
+        if at <= self.metered_until {
+            return;
+        }
+        let is_late = at.since(self.next_report(terms)) > MAX_REPORT_DELAY;
+        self.advance(at.min(terms.end), self.was_available && is_available && !is_late);
+        self.was_available = is_available;
+    }
+
+    /// Accounts for the rest of the span, which the holder gives up. The rest is paid unless the
+    /// target is unavailable: otherwise a high bid could keep out all rivals at no cost.
+    pub(super) fn give_up(&mut self, terms: &ReservationTerms) {
+        self.advance(terms.end, self.was_available);
+    }
+
+    /// Returns the share of the price for the time that was served, rounded down.
+    pub(super) fn earned(&self, terms: &ReservationTerms) -> Credits {
+        let product = u128::from(self.price.get()).saturating_mul(u128::from(self.served_ms));
+        let share = product.checked_div(terms.length().as_millis()).unwrap_or_default();
+        u64::try_from(share).ok().and_then(|share| Credits::new(share).ok()).unwrap_or(self.price)
+    }
+
+    fn advance(&mut self, until: Wall, is_served: bool) {
+        if is_served {
+            let elapsed_ms = until.since(self.metered_until).saturating_millis();
+            self.served_ms = self.served_ms.saturating_add(elapsed_ms);
+        }
+        self.metered_until = until;
+    }
+}

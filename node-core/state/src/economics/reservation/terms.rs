@@ -1,0 +1,86 @@
+//! Target and span of a reservation, and the rule that keeps out requests to models.
+
+use std::time::Duration;
+
+use covey_types::{account::Account, ids::NodeId, time::Wall};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+/// Reserved resource.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum ReservationTarget {
+    /// Job slots and model servers of a computer.
+    Computer(NodeId),
+    /// Model with this name, on all computers.
+    Model(String),
+}
+
+/// Target and span of a reservation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ReservationTerms {
+    pub target: ReservationTarget,
+    /// Start of the span, in milliseconds since 1970.
+    pub start: Wall,
+    /// First millisecond after the span.
+    pub end: Wall,
+}
+
+/// Sold reservation during its span.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ActiveReservation {
+    pub target: ReservationTarget,
+    /// Node of the account that won the auction.
+    pub holder: NodeId,
+    pub end: Wall,
+}
+
+impl ReservationTarget {
+    /// Returns `true` if the target is the model with this name. Ollama lets clients omit the tag
+    /// `:latest`.
+    #[must_use]
+    pub fn is_model(&self, name: &str) -> bool {
+        matches!(self, Self::Model(model) if without_default_tag(model) == without_default_tag(name))
+    }
+
+    fn is_same(&self, other: &Self) -> bool {
+        match other {
+            Self::Computer(_) => self == other,
+            Self::Model(model) => self.is_model(model),
+        }
+    }
+}
+
+impl ReservationTerms {
+    /// Returns the length of the span.
+    #[must_use]
+    pub fn length(&self) -> Duration {
+        self.end.since(self.start)
+    }
+
+    /// Returns `true` if both terms claim the same target at some time.
+    pub(super) fn overlaps(&self, other: &Self) -> bool {
+        self.start < other.end && other.start < self.end && self.target.is_same(&other.target)
+    }
+}
+
+/// Returns the reservation that keeps `account` from `model` on the computer `node`.
+///
+/// The reservation of a computer covers all models there, and precedes that of a model.
+#[must_use]
+pub fn blocking<'a>(
+    active: &'a [ActiveReservation],
+    account: &Account,
+    node: NodeId,
+    model: &str,
+) -> Option<&'a ActiveReservation> {
+    let computer = ReservationTarget::Computer(node);
+    let of_computer = active.iter().find(|reservation| reservation.target == computer);
+    of_computer
+        .or_else(|| active.iter().find(|reservation| reservation.target.is_model(model)))
+        .filter(|reservation| *account != Account::Owner(reservation.holder))
+}
+
+fn without_default_tag(model: &str) -> &str {
+    model.strip_suffix(":latest").unwrap_or(model)
+}
