@@ -245,3 +245,40 @@ test("budget that runs out is marked, and costs name their purpose", async () =>
     await ownRow.filter({ hasText: "Tasks" }).getByText("120").waitFor();
   });
 });
+
+test("time of a computer is offered, won and given up in the calendar", async () => {
+  await real({}, async ({ page, node, go }) => {
+    await go("#/auctions?view=calendar");
+    await page.getByRole("button", { name: "Set allowance" }).click();
+    await rowOf(page, node.name).getByText("100 every 7 d").waitFor();
+
+    await page.getByRole("button", { name: "Offer time" }).click();
+    const dialog = page.getByRole("dialog", { name: "Offer time" });
+    const day = new Date(Date.now() + 3 * 86_400_000)
+      .toISOString()
+      .slice(0, 10);
+    await dialog
+      .getByLabel("Computer or model")
+      .selectOption(`computer/${node.id}`);
+    await dialog.getByLabel("Start", { exact: true }).fill(`${day}T18:00`);
+    await dialog.getByRole("button", { name: "Start bidding" }).click();
+    const slot = page.getByRole("article", {
+      name: `${node.name}, 18:00 to 19:00`,
+    });
+    await slot.getByRole("button", { name: "Bid…" }).click();
+    await page.getByLabel("Your bid").fill("30");
+    await page.getByRole("button", { name: "Bid", exact: true }).click();
+    await page.getByText("You lead with 30 credits.").waitFor();
+    await page.getByRole("button", { name: "Close now…" }).click();
+    await page.getByRole("button", { name: "Close auction" }).click();
+    await page
+      .getByText("won with the highest bid, and pays 30 credits.")
+      .waitFor();
+
+    await go("#/auctions?view=calendar");
+    await slot.getByText(`${node.name} for 30 credits`).waitFor();
+    await slot.getByRole("button", { name: "Give up…" }).click();
+    await page.getByRole("button", { name: "Give up reservation" }).click();
+    await slot.getByText("Given up").waitFor();
+  });
+});

@@ -47,6 +47,7 @@ const READS = [
   ...["guard.get", "batch.list", "ledger.accounts", "ledger.costs"],
   ...["metrics.now", "model.list", "node.links", "rebalance.get"],
   ...["rebalance.preview", "schedule.list", "session.list", "session.records"],
+  ...["allowance.list", "reservation.list"],
   ...["assistant.keys", "secret.list"],
   ...["setting.history", "setting.list", "task.list", "trace.list"],
   "workflow.list",

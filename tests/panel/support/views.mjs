@@ -67,6 +67,7 @@ export const VIEWS = {
     ...SESSIONS,
     "#/models",
     "#/auctions",
+    "#/auctions?view=calendar",
     "#/auctions?view=costs",
     ...AUCTIONS,
     "#/auctions?view=ledger",

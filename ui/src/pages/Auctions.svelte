@@ -12,16 +12,19 @@
   import AccountsTable from "$features/market/AccountsTable.svelte";
   import Auctions from "$features/market/Auctions.svelte";
   import AuctionPage from "$features/market/AuctionPage.svelte";
+  import Calendar from "$features/market/Calendar.svelte";
   import CostsTable from "$features/market/CostsTable.svelte";
   import CreateAuction from "$features/market/CreateAuction.svelte";
+  import OfferTime from "$features/market/OfferTime.svelte";
   import PayForm from "$features/market/PayForm.svelte";
   import StatementSheet from "$features/market/StatementSheet.svelte";
   import { kindLabel } from "$lib/format/auction";
   import { formatAccount, biddersOf, describePurpose } from "$lib/format/market";
   import { count } from "$lib/format/number";
-  import { adminReason, workerReason } from "$lib/state/actions";
+  import { adminReason, operatorReason, workerReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { market } from "$lib/state/market.svelte";
+  import { reservations } from "$lib/state/reservations.svelte";
   import {
     follow,
     go,
@@ -34,10 +37,17 @@
 
   const VIEWS = [
     { value: "auctions", label: "Auctions", hint: "Open and past auctions" },
+    { value: "calendar", label: "Calendar", hint: "Reservations of computers and models" },
     { value: "ledger", label: "Accounts", hint: "Credits of all computers and agents" },
     { value: "costs", label: "Costs", hint: "Payments by account and purpose" },
   ] as const;
-  const TITLES = { auctions: "Auctions", ledger: "Accounts", costs: "Costs" };
+  const TITLES = { auctions: "Auctions", calendar: "Calendar", ledger: "Accounts", costs: "Costs" };
+  const PLACEHOLDERS = {
+    auctions: "Item, kind or seller",
+    calendar: "Computer, model or holder",
+    ledger: "Account",
+    costs: "Account",
+  };
   /** Accounts that only mirror the issued and the held credits of the holders. */
   const BOOKKEEPING_ACCOUNTS = ["issue", "escrow"];
   const HOUR_S = 3_600;
@@ -61,10 +71,12 @@
 
   $effect(() => {
     if (view === "auctions") return;
+    if (view === "calendar") return reservations.start();
     return market.followCosts(view === "costs" ? span.seconds : HOUR_S);
   });
 
   let creating = $state(false);
+  let offering = $state(false);
   $effect(() => {
     if (takeIntent("start")) creating = true;
   });
@@ -93,6 +105,7 @@
   );
   const counts = $derived({
     auctions: auctions.length,
+    calendar: reservations.rows?.length ?? 0,
     ledger: accounts.length,
     costs: costs.length,
   });
@@ -134,7 +147,7 @@
         title={TITLES[view]}
         note={count(counts[view])}
         text={route().query["q"] ?? ""}
-        placeholder={view === "auctions" ? "Item, kind or seller" : "Account"}
+        placeholder={PLACEHOLDERS[view]}
         ontext={(q) => setQuery({ q })}
         onclear={text === "" ? undefined : () => setQuery({ q: null })}
       >
@@ -156,20 +169,41 @@
           />
         {/if}
         {#snippet tools()}
-          <Button
-            look="primary"
-            reason={workerReason()}
-            aria-haspopup="dialog"
-            onclick={() => (creating = true)}
-          >
-            <Plus aria-hidden="true" />Start an auction
-          </Button>
+          {#if view === "calendar"}
+            <Button
+              look="primary"
+              reason={operatorReason()}
+              aria-haspopup="dialog"
+              onclick={() => (offering = true)}
+            >
+              <Plus aria-hidden="true" />Offer time
+            </Button>
+          {:else}
+            <Button
+              look="primary"
+              reason={workerReason()}
+              aria-haspopup="dialog"
+              onclick={() => (creating = true)}
+            >
+              <Plus aria-hidden="true" />Start an auction
+            </Button>
+          {/if}
         {/snippet}
       </FilterBar>
       {#if market.fault !== null && market.auctions === undefined}
         <p class="quiet note" role="status">{market.fault}</p>
       {:else if market.auctions === undefined}
         <p class="quiet note" role="status">Loading…</p>
+      {:else if view === "calendar"}
+        <Calendar
+          {text}
+          nodes={cluster.nodes}
+          me={ownId}
+          {nodeName}
+          onchoose={(auction) => {
+            go({ page: "auctions", id: String(auction) });
+          }}
+        />
       {:else if view === "ledger"}
         <PayForm
           nodes={cluster.nodes}
@@ -230,6 +264,10 @@
       {/if}
     {/snippet}
   </Split>
+{/if}
+
+{#if offering}
+  <OfferTime nodes={cluster.nodes} onclose={() => (offering = false)} />
 {/if}
 
 {#if creating}

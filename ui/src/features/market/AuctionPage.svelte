@@ -13,6 +13,7 @@
     PHASES,
   } from "$lib/format/market";
   import { count, pluralize } from "$lib/format/number";
+  import { slotDate } from "$lib/format/reservation";
   import { commandLineOf } from "$lib/format/shell";
   import { formatTime, span } from "$lib/format/time";
   import type { AuctionView } from "$lib/ipc/bindings";
@@ -52,11 +53,12 @@
     if (bidding?.kind !== "descending") return bidding?.rows ?? [];
     return bidding.winning_bid ? [bidding.winning_bid] : [];
   });
-  /** A seller cannot bid, and an agent seals its bids itself. */
+  /** A seller cannot bid, and an agent seals its bids itself. All users bid for a reservation. */
   const eligible = $derived(
-    bidders.filter(
-      ({ account, agent }) =>
-        account !== auction.seller && (agent === null || bidding?.kind !== "sealed"),
+    bidders.filter(({ account, agent }) =>
+      auction.reservation
+        ? agent === null
+        : account !== auction.seller && (agent === null || bidding?.kind !== "sealed"),
     ),
   );
   const working = $derived(workOutPrice(auction, nodeName));
@@ -72,7 +74,7 @@
 </script>
 
 <Dossier
-  title={auction.lot}
+  title={auction.reservation ? `${auction.lot}, ${slotDate(auction.reservation)}` : auction.lot}
   lead="{kindLabel(auction.kind)}. Offered by {seller} at {formatTime(auction.at, now())}."
   parent={{ label: "Auctions", href: pageHref("auctions") }}
 >
@@ -141,6 +143,8 @@
     <Section title="Rules" card>
       <p class="quiet">
         {auction.rule}
+        {#if auction.reservation}The price is held until the reservation ends. Time in which it
+          could not be used is refunded.{/if}
         {#if auction.qualification.capability}Only agents that offer “{auction.qualification
             .capability}” may bid.{/if}
         {#if invited > 0}

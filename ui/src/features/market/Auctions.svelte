@@ -6,6 +6,7 @@
   import { kindLabel } from "$lib/format/auction";
   import { formatAccount, describeAuction, PHASES } from "$lib/format/market";
   import { count } from "$lib/format/number";
+  import { slotDate } from "$lib/format/reservation";
   import type { AuctionView } from "$lib/ipc/bindings";
 
   type Props = {
@@ -35,7 +36,9 @@
         <tr data-phase={auction.phase}>
           <th scope="row">
             <RowName
-              name={auction.lot}
+              name={auction.reservation
+                ? `${auction.lot}, ${slotDate(auction.reservation)}`
+                : auction.lot}
               onchoose={() => {
                 onchoose(auction.auction);
               }}

@@ -68,6 +68,8 @@ const LINES = {
   "auction.commit": `covey auction seal NUMBER CREDITS`,
   "auction.close": `covey auction close NUMBER`,
   "auction.cancel": `covey auction cancel NUMBER`,
+  "reservation.release": `covey reservation release NUMBER`,
+  "reservation.cancel": `covey reservation cancel NUMBER`,
   "ledger.issue": `covey ledger issue ACCOUNT CREDITS`,
   "ledger.transfer": `covey ledger transfer ACCOUNT CREDITS`,
   "task.submit": `covey task submit --cap CAPABILITY METHOD`,

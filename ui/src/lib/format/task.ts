@@ -18,6 +18,7 @@ export const STUCK_LABELS = {
   all_overloaded: "All suitable agents are busy.",
   no_bids: "No bids yet: agents are being tested, or their computers accept no work.",
   too_expensive: "All suitable agents cost more than the budget.",
+  reserved: "All suitable computers are reserved for others.",
 } as const satisfies Record<Stuck, string>;
 
 /** Formats the price of a task with its maximum; empty for an unpaid task. */

@@ -144,7 +144,7 @@ export const ACTIONS: readonly Action[] = [
   goTo("computers", "Computers", "g c", "nodes machines members cluster"),
   goTo("sessions", "Sessions", "g s", "votes negotiation allocation protocols"),
   goTo("models", "Models", "g m", "ai llm chat ollama openai tokens mcp tools"),
-  goTo("auctions", "Auctions", "g u", "market credits ledger bids money budgets"),
+  goTo("auctions", "Auctions", "g u", "market credits ledger bids money budgets calendar reserve"),
   goTo(
     "load",
     "Load",

@@ -139,6 +139,12 @@ export const OFFERS: readonly Offer[] = [
     commands: ["ledger.issue", "ledger.transfer"],
   },
   {
+    group: "Auctions",
+    page: "auctions",
+    query: { view: "calendar" },
+    commands: ["reservation.offer", "reservation.release", "reservation.cancel", "allowance.set"],
+  },
+  {
     group: "Load",
     page: "load",
     query: { tab: "alerts" },
