@@ -217,6 +217,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     }
 
     market::start(&base, sealed_bids.clone());
+    market::reservations::start(&base, gateway.clone());
     questions::start(&base);
     sessions::start(&base, rpc.clone());
 

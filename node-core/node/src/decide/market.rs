@@ -7,6 +7,7 @@
 
 mod bidders;
 mod exchange;
+pub(crate) mod reservations;
 mod sealed_bids;
 mod steward;
 

@@ -16,6 +16,7 @@
 //! - [`models`] selects the agent by the model that a request names.
 //! - [`chat`] sends the node's own requests to models.
 //! - [`model_filter`] refuses requests that would manage a model server.
+//! - [`reserved`] keeps requests from the servers that are reserved for others.
 //! - [`mcp`] sends requests to MCP servers.
 //! - [`reports`] sends the counts of requests and connections to the members.
 //!
@@ -54,6 +55,7 @@ mod model_filter;
 mod models;
 mod names;
 mod reports;
+mod reserved;
 mod served_by;
 mod server;
 mod tls;
@@ -69,6 +71,7 @@ use std::{
 use covey_host::Host;
 use covey_net::{Net, Tunnel};
 use covey_os::task::TaskSet;
+use covey_raft::ConsensusHandle;
 use covey_types::{Name, agent::Port};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
@@ -105,6 +108,7 @@ pub(crate) struct Gateway {
     host: Host,
     rpc: NodeRpc,
     requests: RequestQueue,
+    consensus: ConsensusHandle,
     connections: Connections,
     blocked_ports: BlockedPorts,
     entrance: EntranceTable,
@@ -156,6 +160,9 @@ pub(crate) enum ConnectError {
     /// The agent has no such port: add one to its specification.
     #[error("{0} has no such port")]
     NoPort(Name),
+    /// The agent is a model server that is reserved for another account: wait for the end.
+    #[error("this model server is reserved for another user until {until}")]
+    Reserved { until: String },
 }
 
 /// Failure of one attempt.
@@ -191,6 +198,7 @@ pub(crate) fn start(
         host,
         rpc,
         requests,
+        consensus: base.consensus.clone(),
         connections,
         blocked_ports: BlockedPorts::default(),
         entrance: EntranceTable::new(settings),
@@ -253,7 +261,7 @@ impl Gateway {
         }
         loop {
             let mut last_failure = None;
-            for (instance, route) in self.instances(agent) {
+            for (instance, route) in self.unreserved_instances(agent, port)? {
                 let in_flight = self.connections.begin(&instance);
                 let opened = tokio::select! {
                     biased;

@@ -45,7 +45,8 @@ class Reservations {
   /** Returns the names of the models that can be reserved. */
   async readModelNames(): Promise<string[]> {
     const result = await tryCommand("model.list", {});
-    const names = result.ok ? result.value.models.map(({ model }) => model) : [];
+    const rows = result.ok ? result.value.models : [];
+    const names = rows.filter(({ is_hosted }) => !is_hosted).map(({ model }) => model);
     return names.filter((name, index) => names.indexOf(name) === index);
   }
 

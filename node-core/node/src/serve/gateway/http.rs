@@ -319,7 +319,9 @@ impl GatewayError {
                 StatusCode::NOT_FOUND
             }
             Self::Connect(ConnectError::Agent(AgentCallError::Refused)) => StatusCode::FORBIDDEN,
-            Self::Connect(ConnectError::Agent(_)) => StatusCode::SERVICE_UNAVAILABLE,
+            Self::Connect(ConnectError::Agent(_) | ConnectError::Reserved { .. }) => {
+                StatusCode::SERVICE_UNAVAILABLE
+            }
             Self::Broken(_) => StatusCode::BAD_GATEWAY,
         };
         (status, format!("Covey: {self}.\n")).into_response()

@@ -186,6 +186,7 @@ impl Gateway {
         let mut is_waking = false;
         loop {
             let mut agents = self.available_servers(query, &mut is_waking).await?;
+            self.drop_reserved(&mut agents, &query.model, parts)?;
             agents.retain(|agent| !failed_agents.contains(agent));
             for agent in &agents {
                 count.assign(Some(agent.clone()));

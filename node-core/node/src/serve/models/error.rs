@@ -45,6 +45,9 @@ pub(crate) enum ModelError {
         try again in a minute, or start it"
     )]
     Asleep { model: String },
+    /// All servers with the model are reserved for other accounts.
+    #[error("the model `{model}` is reserved for another user until {until}")]
+    Reserved { model: String, until: String },
     /// All servers with the model have used up their tokens of today.
     #[error("the daily budget of tokens for the model `{model}` is used up until midnight UTC")]
     UsedUp { model: String },
@@ -64,7 +67,7 @@ impl ModelError {
             Self::TooLong { .. } => StatusCode::PAYLOAD_TOO_LARGE,
             Self::Unreadable { .. } | Self::NoModel => StatusCode::BAD_REQUEST,
             Self::UnknownPath { .. } | Self::UnknownModel { .. } => StatusCode::NOT_FOUND,
-            Self::NoRoom | Self::Away { .. } | Self::Asleep { .. } => {
+            Self::NoRoom | Self::Away { .. } | Self::Asleep { .. } | Self::Reserved { .. } => {
                 StatusCode::SERVICE_UNAVAILABLE
             }
             Self::UsedUp { .. } => StatusCode::TOO_MANY_REQUESTS,
@@ -84,6 +87,7 @@ impl ModelError {
             Self::UnknownPath { .. } => ("unknown_url", None),
             Self::NotShared { .. } => ("not_shared", None),
             Self::UnknownModel { .. } => ("model_not_found", Some("model")),
+            Self::Reserved { .. } => ("reserved", None),
             Self::Away { .. } => ("server_away", None),
             Self::Asleep { .. } => ("server_asleep", None),
             Self::UsedUp { .. } => (INSUFFICIENT_QUOTA, None),

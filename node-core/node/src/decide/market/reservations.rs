@@ -1,0 +1,89 @@
+//! Steward of reservations: reports the availability of their targets at the times that the
+//! replicated state demands.
+
+use std::time::Duration;
+
+use covey_core::Node;
+use covey_os::clock;
+use covey_state::{
+    cluster_state::{ClusterState, StatePart},
+    economics::{
+        EconomicsCommand,
+        reservation::{ReservationCommand, ReservationTarget, ReservationView, Reservations},
+    },
+};
+use tokio::time::sleep;
+
+use crate::{
+    base::{Base, stewardship::Stewardship},
+    serve::gateway::Gateway,
+};
+
+/// Pause after a round of reports, in which this node applies them, or the Raft group recovers.
+const REPORT_PAUSE: Duration = Duration::from_millis(250);
+/// Maximum time between two checks while a report is planned. The wall clock may jump, and a timer
+/// does not run while its computer sleeps.
+const MAX_CHECK_INTERVAL: Duration = Duration::from_secs(10);
+/// Delay that batches further changes into one check.
+const BATCH_DELAY: Duration = Duration::from_millis(50);
+
+/// Starts the steward of reservations.
+pub(crate) fn start(base: &Base, gateway: Gateway) {
+    base.supervise_with("reservation steward", gateway, run);
+}
+
+/// Runs the steward until the node stops.
+async fn run(base: Base, gateway: Gateway) {
+    let mut stewardship = base.stewardship(StatePart::Economics);
+    loop {
+        let pause = report_due(&base, &stewardship, &gateway).await;
+        tokio::select! {
+            is_running = stewardship.changed() => if !is_running { return },
+            () = sleep(pause.unwrap_or_default()), if pause.is_some() => {}
+        }
+        sleep(BATCH_DELAY).await;
+    }
+}
+
+/// Makes the due reports, and returns the time until the next check; `None` if no report is planned.
+async fn report_due(base: &Base, stewardship: &Stewardship, gateway: &Gateway) -> Option<Duration> {
+    let read_schedule = |state: &ClusterState| {
+        state.economics().reservations().schedule(state.economics().auctions())
+    };
+    let Some(mut schedule) = stewardship.read_local(read_schedule) else {
+        // The end of a replay of the log signals no change.
+        return Some(MAX_CHECK_INTERVAL);
+    };
+    schedule
+        .retain(|(_, view)| stewardship.is_steward(&Reservations::steward_key(view.reservation)));
+    let now = clock::wall();
+    for (at, view) in &schedule {
+        if *at > now {
+            continue;
+        }
+        let is_available = is_available(base, stewardship, gateway, view).await;
+        let report = ReservationCommand::Report { reservation: view.reservation, is_available };
+        if let Err(error) = stewardship.propose(EconomicsCommand::from(report), None).await {
+            tracing::debug!(reservation = view.reservation, %error, "report was not committed");
+        }
+    }
+    let next = schedule.iter().map(|(at, _)| *at).min()?;
+    Some(if next <= now { REPORT_PAUSE } else { next.since(now).min(MAX_CHECK_INTERVAL) })
+}
+
+/// Returns `true` if the holder can use the target now.
+async fn is_available(
+    base: &Base,
+    stewardship: &Stewardship,
+    gateway: &Gateway,
+    view: &ReservationView,
+) -> bool {
+    let target = &view.terms.target;
+    let ReservationTarget::Computer(id) = *target else {
+        return view.holder.as_ref().is_some_and(|holder| gateway.serves_holder(target, holder));
+    };
+    let takes_jobs = move |node: &Node| {
+        node.nodes().iter().any(|member| member.id == id && member.scheduling.is_none())
+    };
+    stewardship.can_run_programs(id) && base.requests.read(takes_jobs).await.unwrap_or(false)
+}
