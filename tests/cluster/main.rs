@@ -127,6 +127,8 @@ mod rebuild;
 #[cfg(test)]
 mod requirements;
 #[cfg(test)]
+mod reservations;
+#[cfg(test)]
 mod restart;
 #[cfg(test)]
 mod rolling;
