@@ -6,4 +6,5 @@ pub(crate) mod keys;
 pub mod mcp;
 pub(crate) mod model_copies;
 pub mod models;
+pub(crate) mod reservations;
 pub mod wake;

@@ -17,6 +17,7 @@
 //! - [`chat`] sends the node's own requests to models.
 //! - [`model_access`] admits clients to the models, and [`ollama`] answers as one Ollama.
 //! - [`model_filter`] refuses requests that would manage a model server.
+//! - [`reserved`] keeps requests from the servers that are reserved for others.
 //! - [`mcp`] sends requests to MCP servers.
 //! - [`reports`] sends the counts of requests and connections to the members.
 //!
@@ -57,6 +58,7 @@ mod models;
 mod names;
 mod ollama;
 mod reports;
+mod reserved;
 mod served_by;
 mod server;
 mod tls;
@@ -72,6 +74,7 @@ use std::{
 use covey_host::Host;
 use covey_net::{Net, Tunnel};
 use covey_os::task::TaskSet;
+use covey_raft::ConsensusHandle;
 use covey_types::{Name, agent::Port};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
@@ -109,6 +112,7 @@ pub(crate) struct Gateway {
     host: Host,
     rpc: NodeRpc,
     requests: RequestQueue,
+    consensus: ConsensusHandle,
     connections: Connections,
     blocked_ports: BlockedPorts,
     entrance: EntranceTable,
@@ -160,6 +164,9 @@ pub(crate) enum ConnectError {
     /// The agent has no such port: add one to its specification.
     #[error("{0} has no such port")]
     NoPort(Name),
+    /// The agent is a model server that is reserved for another account: wait for the end.
+    #[error("this model server is reserved for another user until {until}")]
+    Reserved { until: String },
 }
 
 /// Failure of one attempt.
@@ -195,6 +202,7 @@ pub(crate) fn start(
         host,
         rpc,
         requests,
+        consensus: base.consensus.clone(),
         connections,
         blocked_ports: BlockedPorts::default(),
         entrance: EntranceTable::new(settings),
@@ -257,7 +265,7 @@ impl Gateway {
         }
         loop {
             let mut last_failure = None;
-            for (instance, route) in self.instances(agent) {
+            for (instance, route) in self.unreserved_instances(agent, port)? {
                 let in_flight = self.connections.begin(&instance);
                 let opened = tokio::select! {
                     biased;

@@ -49,6 +49,9 @@ pub(crate) enum ModelError {
         try again in a minute, or start it"
     )]
     Asleep { model: String },
+    /// All servers with the model are reserved for other accounts.
+    #[error("the model `{model}` is reserved for another user until {until}")]
+    Reserved { model: String, until: String },
     /// All servers with the model have used up their tokens of today.
     #[error("the daily budget of tokens for the model `{model}` is used up until midnight UTC")]
     UsedUp { model: String },
@@ -101,7 +104,7 @@ impl ModelError {
             Self::UnknownPath { .. } | Self::UnknownModel { .. } | Self::NotAtOllama { .. } => {
                 StatusCode::NOT_FOUND
             }
-            Self::NoRoom | Self::Stopping | Self::Away { .. } | Self::Asleep { .. } => {
+            Self::NoRoom | Self::Stopping | Self::Away { .. } | Self::Asleep { .. } | Self::Reserved { .. } => {
                 StatusCode::SERVICE_UNAVAILABLE
             }
             Self::UsedUp { .. } | Self::KeyUsedUp { .. } => StatusCode::TOO_MANY_REQUESTS,
@@ -123,6 +126,7 @@ impl ModelError {
             Self::UnknownModel { .. } | Self::NotAtOllama { .. } => {
                 ("model_not_found", Some("model"))
             }
+            Self::Reserved { .. } => ("reserved", None),
             Self::Away { .. } => ("server_away", None),
             Self::Asleep { .. } => ("server_asleep", None),
             Self::UsedUp { .. } | Self::KeyUsedUp { .. } => (INSUFFICIENT_QUOTA, None),
