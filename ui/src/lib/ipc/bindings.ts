@@ -38,6 +38,15 @@ agent?: string,
 key?: string, };
 
 /**
+ * Accepts a member as the successor of lost admins, on this node alone.
+ */
+export type AcceptSuccessor = { 
+/**
+ * This node, or a member that has made itself an admin.
+ */
+node: string, };
+
+/**
  * Account of the ledger, written as `issue`, `fees`, `escrow`, `owner/NODE` or `agent/NAME`.
  */
 export type Account = string;
@@ -103,6 +112,19 @@ wait_ms?: number,
  * Idempotency key: a repeated request returns the first response. Requires `session`.
  */
 key?: string, };
+
+/**
+ * Creates a key for `/mcp`.
+ */
+export type AddAssistantKey = { 
+/**
+ * Name of the assistant, unique on this node.
+ */
+name: string, 
+/**
+ * Servers and tools that the key opens.
+ */
+scope: McpScope, };
 
 /**
  * Adds a schedule, whose work starts at each planned time.
@@ -645,7 +667,11 @@ max: number, } | { "code": "forbidden",
 /**
  * Least role that may execute the command.
  */
-required_role: Role, } | { "code": "agent_exists", name: string, } | { "code": "unknown_agent", name: string, } | { "code": "cannot_place", name: string, node: string, 
+required_role: Role, } | { "code": "forbidden_to_program", 
+/**
+ * Missing right, as a sentence without a full stop.
+ */
+reason: string, } | { "code": "agent_exists", name: string, } | { "code": "unknown_agent", name: string, } | { "code": "cannot_place", name: string, node: string, 
 /**
  * Violated constraints, as sentences.
  */
@@ -673,7 +699,7 @@ agent: string | null, } | { "code": "timed_out", name: string, } | { "code": "to
 /**
  * Maximum number of waiting requests.
  */
-max: number, } | { "code": "draining" } | { "code": "no_quorum", have: number, need: number, } | { "code": "no_leader" } | { "code": "recovery_impossible", reason: string, } | { "code": "coordination_rejected", reason: CoordinationError, } | { "code": "guard_rejected", reason: GuardError, } | { "code": "settings_rejected", reason: SettingsError, } | { "code": "market_rejected", reason: EconomicsError, } | { "code": "task_rejected", reason: TaskError, } | { "code": "session_rejected", reason: SessionError, } | { "code": "bad_query", reason: string, } | { "code": "bad_metadata", reason: string, } | { "code": "too_many_names", 
+max: number, } | { "code": "draining" } | { "code": "no_quorum", have: number, need: number, } | { "code": "no_leader" } | { "code": "recovery_impossible", reason: string, } | { "code": "succession_rejected", reason: string, } | { "code": "coordination_rejected", reason: CoordinationError, } | { "code": "guard_rejected", reason: GuardError, } | { "code": "settings_rejected", reason: SettingsError, } | { "code": "market_rejected", reason: EconomicsError, } | { "code": "task_rejected", reason: TaskError, } | { "code": "session_rejected", reason: SessionError, } | { "code": "bad_query", reason: string, } | { "code": "bad_metadata", reason: string, } | { "code": "too_many_names", 
 /**
  * Maximum number of names.
  */
@@ -728,7 +754,7 @@ class?: EventClass,
  */
 batch?: BatchPlace, 
 /**
- * Agent that published the event; `None` for people and other programs.
+ * Agent that published the event, or a job as `job/NUMBER`; `None` for people.
  */
 source?: string, };
 
@@ -857,6 +883,20 @@ accuracy: number,
  * Efficiency in percent: higher for less effort.
  */
 efficiency: number, };
+
+/**
+ * Key of an assistant, without its secret.
+ */
+export type AssistantKeyView = { name: string, scope: McpScope, 
+/**
+ * Time of the creation or the latest replacement, in milliseconds since the Unix epoch.
+ */
+created: number, };
+
+/**
+ * Outcome of a call of an assistant.
+ */
+export type AssistantOutcome = "succeeded" | "failed" | "refused" | "cancelled";
 
 /**
  * Bids of an auction, for display.
@@ -1118,6 +1158,12 @@ outcome: AuctionOutcome | null,
  * Reason of the cancellation.
  */
 reason: string | null, };
+
+/**
+ * Members that an owner trusts. Only the owner's choice and the roles that admins grant count, so
+ * no member enters an audience by its own statement.
+ */
+export type Audience = "operators" | { "only": Array<string> };
 
 /**
  * Audits the ledger: recomputes every balance and reports discrepancies.
@@ -1773,6 +1819,20 @@ series: Array<SeriesView>,
 workloads: Array<Workload> | null, };
 
 /**
+ * Confinement of a program, which then reads only the installed software, and writes only to its
+ * own folders. The lists name further folders and files of the computer, as absolute paths.
+ */
+export type Confinement = { 
+/**
+ * Paths that the program may read and execute.
+ */
+read: Array<string>, 
+/**
+ * Paths that the program may also change.
+ */
+write: Array<string>, };
+
+/**
  * Confirms that both nodes show the same code, in answer to an offer of the membership.
  */
 export type ConfirmCode = Record<symbol, never>;
@@ -2366,7 +2426,11 @@ to: number, };
 /**
  * Content of an event.
  */
-export type EventKind = { "kind": "node_started", version: string, } | { "kind": "node_renamed", old: string, new: string, } | { "kind": "programs_allowed", cluster: boolean, } | { "kind": "labels_set", labels: Array<string>, } | { "kind": "member_admitted", node: string, name: string, role: Role, } | { "kind": "member_revoked", node: string, } | { "kind": "role_changed", node: string, role: Role, } | { "kind": "member_up", node: string, } | { "kind": "member_suspected", node: string, } | { "kind": "member_down", node: string, cause: DownCause, } | { "kind": "member_left", node: string, } | { "kind": "member_sleeping", node: string, } | { "kind": "join_requested", node: string, name: string, code: string, } | { "kind": "join_refused", node: string, } | { "kind": "invite_created", role: Role, } | { "kind": "agent_start_requested", name: string, } | { "kind": "agent_stop_requested", name: string, } | { "kind": "agent_restart_requested", name: string, } | { "kind": "agent_move_requested", name: string, to: string, } | { "kind": "agent_removed", name: string, } | { "kind": "agent_placed", name: string, reason: PlacementReason, } | { "kind": "agent_started", name: string, } | { "kind": "agent_exited", name: string, reason: ExitReason, next: AgentPhase, } | { "kind": "agent_handed_over", name: string, to: string, } | { "kind": "hand_over_failed", name: string, to: string, reason: string, } | { "kind": "state_restored", name: string, snapshot_node: string, } | { "kind": "state_lost", name: string, snapshot_node: string, } | { "kind": "node_cordoned", node: string, cordoned: boolean, } | { "kind": "drain_requested", node: string, until: number, } | { "kind": "drained", moved: number, } | { "kind": "rebalance_set", phase: PlanPhase, moves: number, } | { "kind": "claim_lost", name: string, winner: string, reason: Precedence, lost: { [key in string]: string | string[] }, won: { [key in string]: string | string[] }, } | { "kind": "namespace_set", namespace: string, backend: NameBackend, } | { "kind": "namespace_cleaned", namespace: string, } | { "kind": "clock_ahead", node: string, } | { "kind": "reported" } & AppEvent | { "kind": "setting_changed", key: string, layer: SettingLayer, node: string | null, old: string | null, new: string | null, version: number | null, } | { "kind": "settings_queued", change: string, } | { "kind": "settings_dropped", change: string, reason: string, } | { "kind": "store_quarantined", path: string, } | { "kind": "group_recovered", revision: number, } | { "kind": "lease_granted", lock: LockKey, holder: LeaseHolder, token: number, } | { "kind": "lease_ended", lock: LockKey, holder: LeaseHolder, token: number, reason: ReleaseReason, } | { "kind": "barrier_ended", barrier: string, generation: number, parties: number, outcome: BarrierOutcome, } | { "kind": "counter_created", counter: string, } | { "kind": "counter_removed", counter: string, value: string, } | { "kind": "variable_changed", variable: string, old: Excerpt | null, new: Excerpt | null, old_version: number, version: number, } | { "kind": "question_settled", question: string, answer: Excerpt, } | { "kind": "question_reopened", question: string, answer: Excerpt, } | { "kind": "changes_omitted", name: string | null, count: number | null, } | { "kind": "events_lost", from: number, to: number, } | { "kind": "cluster_entered", from: string, agents: number, } | { "kind": "breaker_changed", name: string, to: BreakerTransition, } | { "kind": "rate_reset", operation: string, actor: string | null, } | { "kind": "counter_changed", counter: string, by: number, value: string, } | { "kind": "variable_written", variable: string, scope: ReplicationScope, old: Excerpt | null, new: Excerpt | null, removed: boolean, } | { "kind": "events_omitted", name: string | null, count: number | null, } | { "kind": "agent_conflicted", name: string, } | { "kind": "credits_issued", to: Account, amount: Credits, } | { "kind": "auction_opened", auction: number, auction_kind: string, lot: Excerpt, seller: Account, } | { "kind": "auction_closed", auction: number, auction_kind: string, lot: Excerpt, seller: Account, winner: Account | null, price: Credits | null, } | { "kind": "auction_cancelled", auction: number, auction_kind: string, lot: Excerpt, reason: Excerpt, } | { "kind": "session_started", session: number, protocol: string, participants: number, subject: Excerpt, } | { "kind": "session_ended", session: number, protocol: string, outcome: SessionOutcome, summary: Excerpt, } | { "kind": "alert_raised", rule: AlertRule, subject: Subject, severity: AlertSeverity, value: number | null, episode: number, } | { "kind": "alert_cleared", rule: AlertRule, subject: Subject, raised: number, episode: number, } | { "kind": "alert_muted", rule: AlertRule, subject: Subject, until: number | null, } | { "kind": "alert_unmuted", rule: AlertRule, subject: Subject, } | { "kind": "alert_acknowledged", rule: AlertRule, subject: Subject, } | { "kind": "secret_set", name: string, } | { "kind": "secret_removed", name: string, } | { "kind": "schedule_failed", schedule: string, planned: number, task: number | null, reason: Excerpt, } | { "kind": "schedule_missed", schedule: string, planned: number, count: number, } | { "kind": "data_restored", name: string, node: string, age_ms: number, } | { "kind": "data_conflicted", name: string, snapshot: string, } | { "kind": "placement_frozen", frozen: boolean, } | { "kind": "person_asked", question: number, text: Excerpt, agent: string | null, } | { "kind": "person_answered", question: number, answer: Excerpt | null, in_time: boolean, } | { "kind": "workflow_done", workflow: string, } | { "kind": "workflow_failed", workflow: string, reason: Excerpt, } | { "kind": "data_discarded", name: string, snapshot: string, } | { "kind": "data_loss_accepted", name: string, node: string, } | { "kind": "agent_moved", name: string, from: string, to: string, cause: MoveCause, downtime_ms: number | null, };
+export type EventKind = { "kind": "node_started", version: string, } | { "kind": "node_renamed", old: string, new: string, } | { "kind": "programs_allowed", cluster: boolean, 
+/**
+ * `true` if programs of other nodes must be confined, or containers.
+ */
+confined?: boolean, } | { "kind": "labels_set", labels: Array<string>, } | { "kind": "member_admitted", node: string, name: string, role: Role, } | { "kind": "member_revoked", node: string, } | { "kind": "role_changed", node: string, role: Role, } | { "kind": "member_up", node: string, } | { "kind": "member_suspected", node: string, } | { "kind": "member_down", node: string, cause: DownCause, } | { "kind": "member_left", node: string, } | { "kind": "member_sleeping", node: string, } | { "kind": "join_requested", node: string, name: string, code: string, } | { "kind": "join_refused", node: string, } | { "kind": "invite_created", role: Role, } | { "kind": "agent_start_requested", name: string, } | { "kind": "agent_stop_requested", name: string, } | { "kind": "agent_restart_requested", name: string, } | { "kind": "agent_move_requested", name: string, to: string, } | { "kind": "agent_removed", name: string, } | { "kind": "agent_placed", name: string, reason: PlacementReason, } | { "kind": "agent_started", name: string, } | { "kind": "agent_exited", name: string, reason: ExitReason, next: AgentPhase, } | { "kind": "agent_handed_over", name: string, to: string, } | { "kind": "hand_over_failed", name: string, to: string, reason: string, } | { "kind": "state_restored", name: string, snapshot_node: string, } | { "kind": "state_lost", name: string, snapshot_node: string, } | { "kind": "node_cordoned", node: string, cordoned: boolean, } | { "kind": "drain_requested", node: string, until: number, } | { "kind": "drained", moved: number, } | { "kind": "rebalance_set", phase: PlanPhase, moves: number, } | { "kind": "claim_lost", name: string, winner: string, reason: Precedence, lost: { [key in string]: string | string[] }, won: { [key in string]: string | string[] }, } | { "kind": "namespace_set", namespace: string, backend: NameBackend, } | { "kind": "namespace_cleaned", namespace: string, } | { "kind": "clock_ahead", node: string, } | { "kind": "reported" } & AppEvent | { "kind": "setting_changed", key: string, layer: SettingLayer, node: string | null, old: string | null, new: string | null, version: number | null, } | { "kind": "settings_queued", change: string, } | { "kind": "settings_dropped", change: string, reason: string, } | { "kind": "store_quarantined", path: string, } | { "kind": "group_recovered", revision: number, } | { "kind": "lease_granted", lock: LockKey, holder: LeaseHolder, token: number, } | { "kind": "lease_ended", lock: LockKey, holder: LeaseHolder, token: number, reason: ReleaseReason, } | { "kind": "barrier_ended", barrier: string, generation: number, parties: number, outcome: BarrierOutcome, } | { "kind": "counter_created", counter: string, } | { "kind": "counter_removed", counter: string, value: string, } | { "kind": "variable_changed", variable: string, old: Excerpt | null, new: Excerpt | null, old_version: number, version: number, } | { "kind": "question_settled", question: string, answer: Excerpt, } | { "kind": "question_reopened", question: string, answer: Excerpt, } | { "kind": "changes_omitted", name: string | null, count: number | null, } | { "kind": "events_lost", from: number, to: number, } | { "kind": "cluster_entered", from: string, agents: number, } | { "kind": "breaker_changed", name: string, to: BreakerTransition, } | { "kind": "rate_reset", operation: string, actor: string | null, } | { "kind": "counter_changed", counter: string, by: number, value: string, } | { "kind": "variable_written", variable: string, scope: ReplicationScope, old: Excerpt | null, new: Excerpt | null, removed: boolean, } | { "kind": "events_omitted", name: string | null, count: number | null, } | { "kind": "agent_conflicted", name: string, } | { "kind": "credits_issued", to: Account, amount: Credits, } | { "kind": "auction_opened", auction: number, auction_kind: string, lot: Excerpt, seller: Account, } | { "kind": "auction_closed", auction: number, auction_kind: string, lot: Excerpt, seller: Account, winner: Account | null, price: Credits | null, } | { "kind": "auction_cancelled", auction: number, auction_kind: string, lot: Excerpt, reason: Excerpt, } | { "kind": "session_started", session: number, protocol: string, participants: number, subject: Excerpt, } | { "kind": "session_ended", session: number, protocol: string, outcome: SessionOutcome, summary: Excerpt, } | { "kind": "alert_raised", rule: AlertRule, subject: Subject, severity: AlertSeverity, value: number | null, episode: number, } | { "kind": "alert_cleared", rule: AlertRule, subject: Subject, raised: number, episode: number, } | { "kind": "alert_muted", rule: AlertRule, subject: Subject, until: number | null, } | { "kind": "alert_unmuted", rule: AlertRule, subject: Subject, } | { "kind": "alert_acknowledged", rule: AlertRule, subject: Subject, } | { "kind": "secret_set", name: string, } | { "kind": "secret_removed", name: string, } | { "kind": "secret_shared", name: string, } | { "kind": "schedule_failed", schedule: string, planned: number, task: number | null, reason: Excerpt, } | { "kind": "schedule_missed", schedule: string, planned: number, count: number, } | { "kind": "data_restored", name: string, node: string, age_ms: number, } | { "kind": "data_conflicted", name: string, snapshot: string, } | { "kind": "placement_frozen", frozen: boolean, } | { "kind": "person_asked", question: number, text: Excerpt, agent: string | null, } | { "kind": "person_answered", question: number, answer: Excerpt | null, in_time: boolean, } | { "kind": "workflow_done", workflow: string, } | { "kind": "workflow_failed", workflow: string, reason: Excerpt, } | { "kind": "data_discarded", name: string, snapshot: string, } | { "kind": "data_loss_accepted", name: string, node: string, } | { "kind": "agent_moved", name: string, from: string, to: string, cause: MoveCause, downtime_ms: number | null, } | { "kind": "assistant_called", client: string, agent: string | null, tool: Excerpt, outcome: AssistantOutcome, };
 
 /**
  * Replication lag of a member.
@@ -2714,6 +2778,57 @@ events: number,
 secrets: Array<string>, };
 
 /**
+ * Contents of a member's disk, and results of its rights, as far as this node can tell.
+ */
+export type Exposure = { 
+/**
+ * Name of the member.
+ */
+name: string, 
+/**
+ * `true` if the member has been removed.
+ */
+is_removed: boolean, 
+/**
+ * Secrets whose present value the member could read.
+ */
+secrets: Array<string>, 
+/**
+ * Agents, also removed ones, of whose data folder the member may have a copy.
+ */
+data: Array<HeldCopy>, 
+/**
+ * Agents of whose log the member may have a copy.
+ */
+logs: Array<HeldCopy>, 
+/**
+ * Agents whose specifications contain environment variables, which are not encrypted.
+ */
+variables: Array<string>, 
+/**
+ * Agents whose specifications the member wrote. They stay after its removal.
+ */
+agents: Array<string>, 
+/**
+ * Other members whose role the member granted, itself or through admins that it made.
+ */
+admitted: Array<string>, };
+
+/**
+ * Consequences of the loss of a member's disk.
+ */
+export type ExposureView = { held: Exposure, 
+/**
+ * Schedules that the member added. They stay after its removal.
+ */
+schedules: Array<string>, 
+/**
+ * Members that did not confirm just now that they know of the removal, and may still accept
+ * the member. Empty before the removal.
+ */
+uninformed: Array<string>, };
+
+/**
  * Fail-over target of an agent.
  */
 export type FailoverTargetView = { agent: string, 
@@ -3018,6 +3133,11 @@ event: string, };
 export type GetEventStatistics = Record<symbol, never>;
 
 /**
+ * Lists what a present or former member held, and the members that have not heard of its removal.
+ */
+export type GetExposure = { node: string, };
+
+/**
  * Reads the circuit breakers, bulkheads and rate limits of this node.
  */
 export type GetGuard = Record<symbol, never>;
@@ -3169,6 +3289,11 @@ stale?: boolean, };
  * Reads the topic `status` once.
  */
 export type GetStatus = Record<symbol, never>;
+
+/**
+ * Reads whether a successor of lost admins can be accepted, and who awaits a confirmation.
+ */
+export type GetSuccession = Record<symbol, never>;
 
 /**
  * Reads a task.
@@ -3409,6 +3534,15 @@ step_s: number, steps: number,
 rows: Array<HeatRow>, };
 
 /**
+ * Copy of an agent's data or log that a member may have.
+ */
+export type HeldCopy = { agent: string, 
+/**
+ * `true` if the member is known to have the copy.
+ */
+is_certain: boolean, };
+
+/**
  * Holds credits of the requesting party in escrow for another account, which may capture them
  * until the hold expires.
  */
@@ -3448,6 +3582,19 @@ text?: string, };
  * Agents of one node that a rebalance cannot move, for one reason.
  */
 export type ImmovableAgents = { node: string, agents: number, reason: string, };
+
+/**
+ * Access of an imported agent to something outside its image and its file.
+ */
+export type ImportAccess = { "kind": "user_files" } | { "kind": "path", path: string, is_writable: boolean, } | { "kind": "volume", name: string, is_writable: boolean, } | { "kind": "command", line: string, } | { "kind": "port", address: string, } | { "kind": "secret", name: string, } | { "kind": "variable", name: string, 
+/**
+ * File or variables that supply the value; `None` if the imported file states it.
+ */
+source: string | null, 
+/**
+ * `false` if the value stays in the specification, which every member can read.
+ */
+is_secret: boolean, };
 
 /**
  * Starts the agents of an export with their data.
@@ -3541,7 +3688,15 @@ ends_first: boolean,
 /**
  * Keys of the file that the specification contains.
  */
-taken_over: Array<string>, };
+taken_over: Array<string>, 
+/**
+ * Access that the agent gets with the user's consent to the plan.
+ */
+access: Array<ImportAccess>, 
+/**
+ * Secrets that the import sets before the first agent starts.
+ */
+secrets: Array<ImportedSecret>, };
 
 /**
  * Agent that starts from an export.
@@ -3555,6 +3710,15 @@ taken: number,
  * Secrets that the agent needs and that this cluster lacks. Exports never contain secrets.
  */
 missing_secrets: Array<string>, };
+
+/**
+ * Variable of a file as a secret.
+ */
+export type ImportedSecret = { 
+/**
+ * Name, with the agent's name as its scope.
+ */
+name: string, value: string, };
 
 /**
  * Reason why an option or a response is invalid.
@@ -3582,19 +3746,24 @@ max: number, } } | "not_amount" | "duplicate" | "no_effect" | "missing" | { "too
 max: number, } } | { "invalid_json": { reason: string, } };
 
 /**
- * Creates a single-use invite.
+ * Creates an invite.
  */
 export type Invite = { 
 /**
  * Role of the new member; default
  * [`StatusView::default_role`](covey_core::node::StatusView::default_role), or operator while
- * another invite admits an admin.
+ * another invite admits an admin. The default for a join key is worker.
  */
 role?: Role, 
 /**
- * Lifetime in milliseconds: default `invites.age`, at most `invites.max_age`.
+ * Lifetime in milliseconds: default `invites.age`, or a day for a join key; at most
+ * `invites.max_age`.
  */
-ttl_ms?: number, };
+ttl_ms?: number, 
+/**
+ * `true` creates a join key, which admits any number of nodes; default `false`.
+ */
+reusable?: boolean, };
 
 /**
  * New invite; no other reply contains the link.
@@ -3624,7 +3793,11 @@ export type InviteView = {
 /**
  * Identifier of the invite, which does not reveal the secret.
  */
-id: string, role: Role, expires: number, };
+id: string, role: Role, expires: number, 
+/**
+ * `true` for a join key, which admits any number of nodes.
+ */
+reusable: boolean, };
 
 /**
  * Issues new credits.
@@ -3745,7 +3918,11 @@ arguments?: string | null,
 /**
  * Time after which the program is ended, in milliseconds; `None`: 30 days.
  */
-timeout_ms?: number, };
+timeout_ms?: number, 
+/**
+ * Confinement; `None`: the program has the rights of the node's user.
+ */
+confinement?: Confinement | null, };
 
 /**
  * Job.
@@ -3861,11 +4038,6 @@ decisions: Listed,
  * agents of other nodes can read them.
  */
 secrets: Listed, };
-
-/**
- * Comparison of a nearby node's join key with the join key of this node.
- */
-export type KeyMatch = "none" | "same" | "other";
 
 /**
  * Replaces the labels of this node.
@@ -4083,6 +4255,11 @@ export type ListAlerts = Record<symbol, never>;
  * Lists the archives of this node, one for each cluster that the node left.
  */
 export type ListArchives = Record<symbol, never>;
+
+/**
+ * Lists the keys of the assistants of this node, without their secrets.
+ */
+export type ListAssistantKeys = Record<symbol, never>;
 
 /**
  * Lists the kinds of auctions with their options.
@@ -4442,6 +4619,45 @@ name: string,
  * Default `false`.
  */
 linearizable: boolean, };
+
+/**
+ * Rights of an assistant to use Covey itself. Each includes the earlier rights.
+ */
+export type McpAccess = "none" | "read" | "change";
+
+/**
+ * Server or tool in a scope; as text, `AGENT` or `AGENT:TOOL`.
+ */
+export type McpGrant = { 
+/**
+ * Agent with the server.
+ */
+agent: string, 
+/**
+ * Tool, by the name that the server uses; `None` for all tools, prompts and resources.
+ */
+tool: string | null, };
+
+/**
+ * Servers and tools that an assistant may use. The default permits nothing.
+ */
+export type McpScope = { 
+/**
+ * Servers, and single tools of servers.
+ */
+grants: Array<McpGrant>, 
+/**
+ * `true` for every server of the cluster, also for later servers, in place of `grants`.
+ */
+all_servers: boolean, 
+/**
+ * Tools of Covey itself.
+ */
+covey: McpAccess, 
+/**
+ * `true` to list only two tools, which search for and call the tools of the scope.
+ */
+search: boolean, };
 
 /**
  * Member with its agents.
@@ -4918,10 +5134,6 @@ admits: boolean, version: string,
  */
 os: string, discovered_by: DiscoveryMethod, 
 /**
- * Comparison of its join key with the join key of this node.
- */
-join_key: KeyMatch, 
-/**
  * Time of the latest hello.
  */
 seen: number, 
@@ -4942,6 +5154,15 @@ name: string,
  * `true` for a home network, the only kind that agents are served to.
  */
 home: boolean, };
+
+/**
+ * New key, which no later command returns.
+ */
+export type NewAssistantKey = { 
+/**
+ * Bearer token of 64 hexadecimal digits.
+ */
+key: string, };
 
 /**
  * Event to append.
@@ -5273,7 +5494,7 @@ words: Array<string>,
  */
 phase: OwnRequestPhase, 
 /**
- * `true` if the host offered the membership: a user of this node must confirm the code.
+ * `true` until a user of this node has confirmed the code; `false` with an invite.
  */
 unconfirmed: boolean, };
 
@@ -5465,7 +5686,12 @@ spread_by: string | null,
  * `true` if a joining node takes over its share of the agents; only agents with state hand-off
  * are moved.
  */
-redistribute: boolean, };
+redistribute: boolean, 
+/**
+ * Members that may store snapshots and copies of the log. An agent that keeps data or state
+ * runs only on these.
+ */
+keepers?: Audience, };
 
 /**
  * Reason to start an agent on a node.
@@ -5514,7 +5740,11 @@ prefix?: string,
 /**
  * Profiles of services to include.
  */
-profiles?: Array<string>, };
+profiles?: Array<string>, 
+/**
+ * Names of the variables that do not become secrets.
+ */
+plain?: Array<string>, };
 
 /**
  * Phase of a rebalance plan.
@@ -5569,7 +5799,12 @@ name: string, protocol: PortProtocol,
  * Port number, which the program gets as `PORT` and `PORT_NAME`; `None`: a free port. A TCP
  * port keeps its first number permanently.
  */
-number: number | null, health: HealthCheck, reach?: PortReach, };
+number: number | null, health: HealthCheck, reach?: PortReach, 
+/**
+ * Further pages that may send requests to the port from a browser, at most 16: the name of an
+ * agent, or an origin such as `http://localhost:3000` (RFC 6454).
+ */
+origins?: Array<string>, };
 
 /**
  * Protocol of a port.
@@ -5698,7 +5933,7 @@ spread_percent: number, };
 /**
  * Kind of a problem.
  */
-export type ProblemKind = "duplicate_identity" | "disk_full" | "disk_read_only" | "disk_failing" | "store_damaged" | "group_damaged" | "group_unusable" | "group_filling" | "no_quorum" | "no_leader" | "cut_off" | "node_down" | "node_disk" | "clock_ahead" | "agent_failed" | "agent_restarting" | "agent_unhealthy" | "agent_unplaced" | "schedule_failed" | "schedule_hung" | "schedule_missed" | "threshold" | "one_admin" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "killed_at_stop" | "unknown_network" | "snapshot_damaged" | "internal_error";
+export type ProblemKind = "duplicate_identity" | "disk_full" | "disk_read_only" | "disk_failing" | "store_damaged" | "group_damaged" | "group_unusable" | "group_filling" | "no_quorum" | "no_leader" | "cut_off" | "node_down" | "node_disk" | "clock_ahead" | "agent_failed" | "agent_restarting" | "agent_unhealthy" | "agent_unplaced" | "schedule_failed" | "schedule_hung" | "schedule_missed" | "threshold" | "one_admin" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "killed_at_stop" | "unknown_network" | "snapshot_damaged" | "internal_error" | "port_blocked" | "secret_exposed" | "admin_claimed";
 
 /**
  * Severity of a problem, the most severe first.
@@ -5763,13 +5998,17 @@ folder?: string,
  * Tree in the content store that is written to the working folder before the start; an
  * alternative to `files`.
  */
-tree?: string, };
+tree?: string, 
+/**
+ * Confinement; default: the program has the rights of the node's user.
+ */
+confinement?: Confinement, };
 
 /**
  * Policy on whose programs a node runs. The owner of the node sets the policy, and every node
  * respects it.
  */
-export type ProgramPolicy = "own" | "cluster";
+export type ProgramPolicy = "own" | "cluster" | "confined";
 
 /**
  * Proposes an answer to a question; the first committed answer is final.
@@ -6167,7 +6406,7 @@ unconfirmed: number, };
 /**
  * Reason for the refusal of a lobby request.
  */
-export type Refusal = "refused" | "expired" | "bad_reveal" | "bad_proof" | "bad_certificate" | "revoked" | "busy" | "cannot_admit" | "no_request" | "version" | "member" | "cluster_changed";
+export type Refusal = "refused" | "expired" | "bad_reveal" | "bad_proof" | "bad_certificate" | "revoked" | "busy" | "cannot_admit" | "no_request" | "version" | "member" | "cluster_changed" | "unconfirmed" | "not_creator";
 
 /**
  * Refuses a join request.
@@ -6360,6 +6599,16 @@ since: number,
 names?: Array<string>, };
 
 /**
+ * Replaces a key by a new key with the same scope; the open calls of the old key end.
+ */
+export type ReplaceAssistantKey = { name: string, };
+
+/**
+ * Replaces the access token of this node, and ends all that the former token has open.
+ */
+export type ReplaceToken = Record<symbol, never>;
+
+/**
  * Replays an archive: creates the archived items that the cluster lacks.
  */
 export type ReplayArchive = { 
@@ -6434,6 +6683,11 @@ agent?: string, };
 export type RequestJoin = { node: string, };
 
 /**
+ * Decisions about a join request so far. The second decision admits the node.
+ */
+export type RequestProgress = "open" | "accepted" | "confirmed";
+
+/**
  * Join request of a node.
  */
 export type RequestView = { node: string, name: string, 
@@ -6452,7 +6706,7 @@ words: Array<string>, expires: number,
 /**
  * Admin that received the request; `None` for this node.
  */
-host: string | null, };
+host: string | null, progress: RequestProgress, };
 
 /**
  * Closes the circuit breaker of an agent, or all of them, on this node and on reachable nodes.
@@ -6622,13 +6876,22 @@ export type Revision = {
 revision: number, };
 
 /**
- * Revokes an invite.
+ * Revokes a key; its open calls end.
+ */
+export type RevokeAssistantKey = { name: string, };
+
+/**
+ * Revokes an invite or a join key, or all of them.
  */
 export type RevokeInvite = { 
 /**
  * Id of the invite; see [`InviteCreated::id`].
  */
-id: string, };
+id?: string, 
+/**
+ * `true` instead of `id` revokes all invites and join keys of the cluster.
+ */
+all?: boolean, };
 
 /**
  * Revokes a lease; the next client in the queue acquires it.
@@ -6650,7 +6913,12 @@ export type RevokeMember = { node: string,
 /**
  * `true` proceeds even if data would be lost or stranded; default `false`.
  */
-force?: boolean, };
+force?: boolean, 
+/**
+ * `true` for a computer that is lost or stolen: it is removed without a hand-over, and all
+ * invites and join keys are revoked; default `false`.
+ */
+lost?: boolean, };
 
 /**
  * Role of a member; includes the permissions of all preceding roles.
@@ -6696,10 +6964,6 @@ name?: string,
  * Number of attempts that may end with the loss of the computer: default 1, at most 100.
  */
 attempts?: number, 
-/**
- * Job whose program submits these jobs: they do not wait for its CPU.
- */
-parent?: number, 
 /**
  * Position of the first job in its batch; the other jobs follow in order.
  */
@@ -6869,7 +7133,7 @@ drain: DrainView | null, };
  */
 export type SecretView = { name: string, 
 /**
- * Node whose user set the value.
+ * Node whose user may change the secret and its audience, besides the admins.
  */
 owner: string, 
 /**
@@ -6877,11 +7141,15 @@ owner: string,
  */
 at: number, 
 /**
- * Members that can read the value.
+ * Members that may read the value.
+ */
+audience: Audience, 
+/**
+ * Members of the audience that have the key.
  */
 readers: Array<string>, 
 /**
- * Names of former members that could read the value, which should be changed therefore.
+ * Names of former readers that could read the value, which should be changed therefore.
  */
 exposed_to: Array<string>, 
 /**
@@ -7162,13 +7430,18 @@ export type SetRole = { node: string, role: Role, };
  */
 export type SetSecret = { 
 /**
- * Name of the secret and of the environment variable: letters, digits and `_`.
+ * Name of the environment variable, of letters, digits and `_`; a scope such as `db/` may
+ * precede it.
  */
 name: string, 
 /**
  * Value of at most [`SecretValue::MAX_LEN`] bytes.
  */
-value: string, };
+value: string, 
+/**
+ * Readers; default: the present ones, or all operators and admins for a new secret.
+ */
+audience?: Audience, };
 
 /**
  * Writes a variable.
@@ -7409,6 +7682,11 @@ first: boolean,
 decision: DecisionView | null, };
 
 /**
+ * Chooses the readers of a secret. Only its owner and admins may.
+ */
+export type ShareSecret = { name: string, audience: Audience, };
+
+/**
  * Share of an agent in a burst.
  */
 export type ShareView = { agent: string, node: string, in_flight: number, 
@@ -7562,10 +7840,15 @@ node?: string, env: Record<string, string>,
 /**
  * Secrets that the jobs get as environment variables.
  */
-secrets: Array<string>, };
+secrets: Array<string>, 
+/**
+ * Confinement of the jobs; default: they have the rights of the user of their computer.
+ */
+confinement?: Confinement, };
 
 /**
- * Starts the agents of a plan in order, also if the client disconnects. Stops at the first failure.
+ * Sets the secrets of a plan, and starts its agents in order, also if the client disconnects. Stops
+ * at the first failure.
  */
 export type StartImport = { agents: Array<ImportedAgent>, 
 /**
@@ -7687,11 +7970,7 @@ steps: { [key in string]: WorkflowStep },
 /**
  * Idempotency key: a repeated request starts no other workflow.
  */
-key?: string, 
-/**
- * Job whose program starts the workflow: the commands do not wait for its CPU.
- */
-parent?: number, };
+key?: string, };
 
 /**
  * Starts the workflow of a YAML or JSON file on this computer.
@@ -7969,6 +8248,23 @@ kinds?: Array<string>,
 agent?: string, };
 
 /**
+ * State of the succession of admins, as one node sees it.
+ */
+export type SuccessionView = { 
+/**
+ * `true` if no admin is reachable, so that this node can accept a successor.
+ */
+is_possible: boolean, 
+/**
+ * Members that made themselves admins, and that this node's user has not confirmed.
+ */
+claimants: Array<string>, 
+/**
+ * Members, other than admins, whose users have not confirmed the succession of this node.
+ */
+unconfirmed: Array<string>, };
+
+/**
  * Supervision group of an agent, as in Erlang/OTP.
  */
 export type SupervisionGroup = { 
@@ -8192,6 +8488,15 @@ cost_thousandths?: number, };
  * Labelled threshold.
  */
 export type Threshold = { label: string, amount: number, };
+
+/**
+ * Access token that replaced the former one.
+ */
+export type TokenReplaced = { 
+/**
+ * 64 hexadecimal digits.
+ */
+token: string, };
 
 /**
  * Tool of an MCP server. A call of the agent with the name as method runs the tool.
@@ -8818,16 +9123,19 @@ export type Commands = {
   "lobby.dial": { args: Dial; reply: Dialled };
   "invite.create": { args: Invite; reply: InviteCreated };
   "invite.revoke": { args: RevokeInvite; reply: null };
-  "cluster.join": { args: Join; reply: null };
+  "cluster.join": { args: Join; reply: Dialled };
   "cluster.leave": { args: LeaveCluster; reply: null };
   "cluster.plan": { args: GetJoinPlan; reply: JoinPlan };
   "archive.list": { args: ListArchives; reply: Array<ArchiveRow> };
   "archive.get": { args: GetArchive; reply: Archive };
   "archive.replay": { args: ReplayArchive; reply: Replayed };
   "member.revoke": { args: RevokeMember; reply: null };
+  "member.exposure": { args: GetExposure; reply: ExposureView };
   "node.retirement": { args: GetRetirement; reply: RetirementView };
   "node.retire": { args: RetireNode; reply: null };
   "member.role": { args: SetRole; reply: null };
+  "succession.get": { args: GetSuccession; reply: SuccessionView };
+  "succession.accept": { args: AcceptSuccessor; reply: null };
   "node.get": { args: GetNode; reply: MemberDetails };
   "node.links": { args: ListLinks; reply: Array<NodeLinks> };
   "node.what_if": { args: WhatIfLost; reply: Array<FailoverTargetView> };
@@ -8837,6 +9145,7 @@ export type Commands = {
   "node.programs": { args: SetPrograms; reply: null };
   "node.portable": { args: SetPortable; reply: null };
   "node.home": { args: SetHome; reply: null };
+  "token.replace": { args: ReplaceToken; reply: TokenReplaced };
   "node.stop": { args: StopNode; reply: null };
   "node.cordon": { args: CordonNode; reply: null };
   "node.drain": { args: DrainNode; reply: null };
@@ -8951,6 +9260,7 @@ export type Commands = {
   "alert.unmute": { args: UnmuteAlert; reply: null };
   "alert.acknowledge": { args: AcknowledgeAlert; reply: null };
   "secret.set": { args: SetSecret; reply: null };
+  "secret.share": { args: ShareSecret; reply: null };
   "secret.list": { args: ListSecrets; reply: Array<SecretView> };
   "secret.remove": { args: RemoveSecret; reply: null };
   "trace.list": { args: ListTraces; reply: TraceList };
@@ -8965,6 +9275,10 @@ export type Commands = {
   "person.questions": { args: ListQuestions; reply: Array<QuestionView> };
   "model.list": { args: ListModels; reply: ModelCatalog };
   "model.chat": { args: ChatWithModel; reply: string };
+  "assistant.keys": { args: ListAssistantKeys; reply: Array<AssistantKeyView> };
+  "assistant.add_key": { args: AddAssistantKey; reply: NewAssistantKey };
+  "assistant.replace_key": { args: ReplaceAssistantKey; reply: NewAssistantKey };
+  "assistant.revoke_key": { args: RevokeAssistantKey; reply: null };
   "workflow.start": { args: StartWorkflow; reply: null };
   "workflow.start_file": { args: StartWorkflowFile; reply: WorkflowStarted };
   "workflow.get": { args: GetWorkflow; reply: WorkflowView };
@@ -9048,22 +9362,25 @@ export const COMMANDS = [
   {"description":"List nearby computers, join requests and invites.","keywords":["nearby","requests","invites"],"name":"pairing.get","role":"observer","tier":"read","title":"Show pairing"},
   {"description":"Request to join the cluster of a nearby computer, or offer a lone computer the membership.","keywords":["join","pair","connect"],"name":"pairing.request","role":"observer","tier":"t0","title":"Request to join"},
   {"description":"Cancel the join request of this computer.","keywords":["cancel"],"name":"pairing.withdraw","role":"observer","tier":"t0","title":"Cancel the join request"},
-  {"description":"Confirm that the computer that invites this one shows the same code.","keywords":["compare","pair","digits","match"],"name":"pairing.confirm","role":"observer","tier":"t0","title":"Confirm the code"},
+  {"description":"Confirm that the computer that this one asked to join shows the same code.","keywords":["compare","pair","digits","match"],"name":"pairing.confirm","role":"observer","tier":"t0","title":"Confirm the code"},
   {"description":"Accept a join request; by default the second computer becomes an admin, and others operators.","keywords":["admit","pair","allow"],"name":"pairing.accept","role":"admin","tier":"t0","title":"Accept a computer"},
   {"description":"Decline a join request.","keywords":["deny","ignore","reject"],"name":"pairing.refuse","role":"admin","tier":"t0","title":"Decline a computer"},
   {"description":"Contact the computer at an address.","keywords":["connect","ip","address"],"name":"lobby.dial","role":"observer","tier":"t0","title":"Find a computer by its address"},
-  {"description":"Create a link that admits one computer, once, for a short time.","keywords":["link","share"],"name":"invite.create","role":"admin","tier":"t0","title":"Create an invite"},
-  {"description":"Revoke an invite link.","keywords":["cancel","link"],"name":"invite.revoke","role":"admin","tier":"t0","title":"Revoke an invite"},
+  {"description":"Create a link that admits one computer, or a join key that admits any number, for a limited time.","keywords":["link","share","join key","unattended"],"name":"invite.create","role":"admin","tier":"t0","title":"Create an invite"},
+  {"description":"Revoke an invite or a join key, or all of them.","keywords":["cancel","link","join key"],"name":"invite.revoke","role":"admin","tier":"t0","title":"Revoke an invite"},
   {"description":"Join the cluster of an invite link.","keywords":["link","paste","pair"],"name":"cluster.join","role":"observer","tier":"t1","title":"Join with an invite"},
   {"description":"Leave the cluster and start a new one with the agents of this computer's user.","keywords":["quit","exit","alone","split"],"name":"cluster.leave","role":"observer","tier":"t2","title":"Leave the cluster"},
   {"description":"List what moves with this computer to another cluster, and what is archived.","keywords":["join","merge","leave","conflict"],"name":"cluster.plan","role":"observer","tier":"read","title":"Preview a join"},
   {"description":"List the archives of clusters that this computer left.","keywords":["old cluster","left","history"],"name":"archive.list","role":"observer","tier":"read","title":"List archives"},
   {"description":"Show the settings, locks, counters, variables and more of a former cluster.","keywords":["old cluster","export"],"name":"archive.get","role":"observer","tier":"read","title":"Show an archive"},
   {"description":"Restore the contents of an archive that this cluster lacks, and list conflicts.","keywords":["restore","import","merge","conflict"],"name":"archive.replay","role":"operator","tier":"t1","title":"Restore an archive"},
-  {"description":"Remove a computer from the cluster for good.","keywords":["evict","ban","kick","remove"],"name":"member.revoke","role":"admin","tier":"t2","title":"Remove a member"},
+  {"description":"Remove a computer from the cluster for good.","keywords":["evict","ban","kick","remove","lost","stolen","theft"],"name":"member.revoke","role":"admin","tier":"t2","title":"Remove a member"},
+  {"description":"List the secrets, data, logs and admitted members of a computer, also after its removal.","keywords":["lost","stolen","theft"],"name":"member.exposure","role":"operator","tier":"read","title":"Show what a lost computer held"},
   {"description":"List the agents, snapshots and duties that still depend on a computer.","keywords":["remove","plan","decommission"],"name":"node.retirement","role":"operator","tier":"read","title":"Preview a retirement"},
   {"description":"Move all agents and snapshots off a computer, and then remove it from the cluster.","keywords":["remove","sell","replace","decommission"],"name":"node.retire","role":"operator","tier":"t2","title":"Retire a computer"},
   {"description":"Change the permissions of a member.","keywords":["admin","operator","worker","observer","promote","demote","permission"],"name":"member.role","role":"admin","tier":"t1","title":"Change the role of a member"},
+  {"description":"List the computers that made themselves admins, and those that have not confirmed it.","keywords":["lost","last admin"],"name":"succession.get","role":"observer","tier":"read","title":"Show the succession of admins"},
+  {"description":"Make this computer an admin after all admins are lost, or confirm another one.","keywords":["last admin","take over","recover","successor","stolen"],"name":"succession.accept","role":"observer","tier":"t2","title":"Replace a lost admin"},
   {"description":"Show one member with its agents.","keywords":["member","details","inspect","describe"],"name":"node.get","role":"observer","tier":"read","title":"Show a computer"},
   {"description":"List the links between all members, as each of them measures its own.","keywords":["latency","round trip","network","wifi"],"name":"node.links","role":"observer","tier":"read","title":"List links"},
   {"description":"List the new computer of each agent if this computer were lost, or the reason for none.","keywords":["what if","failover","plan","refuge"],"name":"node.what_if","role":"observer","tier":"read","title":"Preview the loss of a computer"},
@@ -9073,6 +9390,7 @@ export const COMMANDS = [
   {"description":"Choose between agents of this computer's user and agents of all operators.","keywords":["allow","trust","permission"],"name":"node.programs","role":"observer","tier":"t1","title":"Allow agents from other computers"},
   {"description":"Declare this computer portable or fixed.","keywords":["laptop","battery","travel","fixed"],"name":"node.portable","role":"observer","tier":"t0","title":"Mark this computer as portable"},
   {"description":"Name the current network as a home of this computer, or forget it.","keywords":["away","trust","router","wifi"],"name":"node.home","role":"observer","tier":"t1","title":"Mark this network as home"},
+  {"description":"Sign out all other browsers and programs that control this computer.","keywords":["rotate","new","password","leak","sign out"],"name":"token.replace","role":"observer","tier":"t1","title":"Replace the access token"},
   {"description":"Stop Covey on this computer gracefully; its agents move.","keywords":["quit","shutdown","exit"],"name":"node.stop","role":"observer","tier":"t1","title":"Stop Covey here"},
   {"description":"Exclude a computer from new placements, or include it again.","keywords":["schedule","maintenance","cordon","uncordon"],"name":"node.cordon","role":"operator","tier":"t1","title":"Close a computer to new agents"},
   {"description":"Move all agents off a computer before a deadline.","keywords":["drain","evacuate","maintenance","empty"],"name":"node.drain","role":"operator","tier":"t1","title":"Move all agents off a computer"},
@@ -9187,6 +9505,7 @@ export const COMMANDS = [
   {"description":"Resume the notifications of a rule for one subject.","keywords":["loud"],"name":"alert.unmute","role":"operator","tier":"t0","title":"Unmute an alert"},
   {"description":"Acknowledge an alert; every member sees the acknowledgement.","keywords":["ack","own"],"name":"alert.acknowledge","role":"operator","tier":"t0","title":"Acknowledge an alert"},
   {"description":"Set or change a value that agents get as an environment variable.","keywords":["token","password","key","credentials"],"name":"secret.set","role":"operator","tier":"t0","title":"Set a secret"},
+  {"description":"Choose the computers that can read a secret, and run the agents that use it.","keywords":["readers","token","password","access"],"name":"secret.share","role":"operator","tier":"t0","title":"Choose who reads a secret"},
   {"description":"List all secrets without their values.","keywords":["token","password","key","credentials"],"name":"secret.list","role":"observer","tier":"read","title":"List secrets"},
   {"description":"Remove a secret; running agents keep their variable.","keywords":["delete","token","password","key"],"name":"secret.remove","role":"operator","tier":"t1","title":"Remove a secret"},
   {"description":"List the newest traced requests, with their duration and errors.","keywords":["request","latency","span","slow"],"name":"trace.list","role":"observer","tier":"read","title":"List traces"},
@@ -9201,6 +9520,10 @@ export const COMMANDS = [
   {"description":"List open and recent questions with their answers.","keywords":["approval","waiting","human"],"name":"person.questions","role":"observer","tier":"read","title":"List questions to people"},
   {"description":"List the models of the cluster, and the model servers that this computer could share.","keywords":["ai","llm","chat","ollama","openai"],"name":"model.list","role":"observer","tier":"read","title":"List models"},
   {"description":"Send a chat to a model, and wait for the answer.","keywords":["ai","llm","ask","ollama","openai"],"name":"model.chat","role":"worker","tier":"t0","title":"Chat with a model"},
+  {"description":"List the assistants that have a key for this computer, with their tools.","keywords":["mcp","token","access"],"name":"assistant.keys","role":"observer","tier":"read","title":"List the keys of assistants"},
+  {"description":"Create a key that opens chosen servers and tools on this computer.","keywords":["mcp","token","connect","http"],"name":"assistant.add_key","role":"operator","tier":"t0","title":"Create a key for an assistant"},
+  {"description":"Replace a key by a new one for the same tools.","keywords":["mcp","token","rotate","leaked"],"name":"assistant.replace_key","role":"operator","tier":"t1","title":"Replace the key of an assistant"},
+  {"description":"Revoke a key, and end its open calls.","keywords":["mcp","token","delete","disconnect"],"name":"assistant.revoke_key","role":"observer","tier":"t1","title":"Revoke the key of an assistant"},
   {"description":"Run commands and tasks that depend on each other, and undo them after a failure.","keywords":["job","steps","pipeline","saga","graph"],"name":"workflow.start","role":"worker","tier":"t0","title":"Start a workflow"},
   {"description":"Start the workflow of a YAML or JSON file on this computer.","keywords":["job","steps","pipeline","yaml"],"name":"workflow.start_file","role":"operator","tier":"t0","title":"Start a workflow from a file"},
   {"description":"Show the steps of a workflow and their progress.","keywords":["job","steps","pipeline","saga","graph"],"name":"workflow.get","role":"observer","tier":"read","title":"Show a workflow"},
