@@ -380,7 +380,7 @@ commands! {
         namespace." ["find", "query", "filter", "select"] Caller => Programs;
     "name.count" name::count: CountNames => NameCount,
         Observer Read "Count names" "Count the names that match a search." ["how many", "total"]
-        Caller;
+        Caller => Programs;
     "name.wait" name::wait: WaitForName => NameHolder,
         Observer Read "Wait for a name" "Wait until any computer registers a name."
         ["await", "until", "ready"] => Programs;
