@@ -30,6 +30,7 @@ const SUBSTITUTIONS: &[(&str, &str, &str)] = &[
         REASON_PRINTED_NUMBER,
     ),
     ("192.168.1.7", "$KITCHEN", "the address of the other computer"),
+    ("successor kitchen --yes", "successor kitchen --yes || [ $? = 1 ]", "no admin is lost"),
     ("accept 407915", "accept attic", "the node that asked"),
     ("covey barrier wait", "thrice covey barrier wait", "it returns when three wait"),
     (
