@@ -21,7 +21,7 @@ pub(super) fn is_authorised(
     let role = view.roster.role(sender);
     let is_host = role >= Some(Role::Worker);
     let runs_on = |node: NodeId, name: &Name| status_of(view.gossip, node, name).is_some();
-    // A node that has just started may lack the agent or the summary. A refusal for that reason
+    // A node that has started recently may lack the agent or the summary. A refusal for that reason
     // could cost an agent its state. The owner's choice of keepers needs no summary.
     let may_hold = |name: &Name| {
         let is_excluded = desired_state(view.gossip, name).is_some_and(|desired| {

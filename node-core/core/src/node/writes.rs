@@ -22,7 +22,7 @@ impl Node {
         else {
             return;
         };
-        // A write that is no longer current may belong to the cluster that this node just left.
+        // A write that is no longer current may belong to the cluster that this node has left.
         let shared = self.gossip.shared();
         writes.retain(|write| {
             write.signature.is_some()

@@ -22,7 +22,7 @@ pub struct ExposureView {
     pub held: Exposure,
     /// Schedules that the member added. They stay after its removal.
     pub schedules: Vec<Name>,
-    /// Members that did not confirm just now that they know of the removal, and may still accept
+    /// Members that have not confirmed that they know of the removal, and may still accept
     /// the member. Empty before the removal.
     pub uninformed: Vec<NodeId>,
 }
