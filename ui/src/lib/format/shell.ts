@@ -99,6 +99,7 @@ const LINES = {
   "coordination.recover": `covey coordination recover --yes`,
   "archive.replay": `covey coordination replay ID`,
   "secret.set": `covey secret set NAME`,
+  "secret.share": `covey secret share NAME --for NODE`,
   "secret.remove": `covey secret rm NAME`,
   "assistant.add_key": `covey assistant add NAME AGENT`,
   "assistant.replace_key": `covey assistant replace NAME`,

@@ -97,7 +97,7 @@ export const OFFERS: readonly Offer[] = [
     group: "Agents",
     page: "settings",
     query: { tab: "secrets" },
-    commands: ["secret.set", "secret.remove"],
+    commands: ["secret.set", "secret.share", "secret.remove"],
   },
   {
     group: "Sessions",
