@@ -69,6 +69,13 @@
     gap: var(--space-2);
   }
 
+  .folder label {
+    display: flex;
+    align-items: center;
+    gap: var(--space-1);
+    height: var(--size-control);
+  }
+
   .fault {
     color: var(--color-text-bad);
   }

@@ -71,6 +71,7 @@
           Until a computer has been connected to the others, it may still accept {name}.
         {/if}
       </p>
+      <p>Unless its disk is encrypted, its finder can read the following.</p>
     {/if}
     {#if view}
       {@const { held, schedules } = view}
