@@ -106,6 +106,7 @@ const LINES = {
   "coordination.recover": `covey coordination recover --yes`,
   "archive.replay": `covey coordination replay ID`,
   "secret.set": `covey secret set NAME`,
+  "secret.share": `covey secret share NAME --for NODE`,
   "secret.remove": `covey secret rm NAME`,
   "https.create": `covey https on`,
   "https.remove": `covey https off`,
