@@ -104,9 +104,11 @@ impl ModelError {
             Self::UnknownPath { .. } | Self::UnknownModel { .. } | Self::NotAtOllama { .. } => {
                 StatusCode::NOT_FOUND
             }
-            Self::NoRoom | Self::Stopping | Self::Away { .. } | Self::Asleep { .. } | Self::Reserved { .. } => {
-                StatusCode::SERVICE_UNAVAILABLE
-            }
+            Self::NoRoom
+            | Self::Stopping
+            | Self::Away { .. }
+            | Self::Asleep { .. }
+            | Self::Reserved { .. } => StatusCode::SERVICE_UNAVAILABLE,
             Self::UsedUp { .. } | Self::KeyUsedUp { .. } => StatusCode::TOO_MANY_REQUESTS,
             Self::Lost(_) | Self::ServerNeedsKey { .. } => StatusCode::BAD_GATEWAY,
         }
