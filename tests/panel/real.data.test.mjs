@@ -1,5 +1,5 @@
 // Tests data on real nodes through the panel: a folder is imported, a deleted file is restored the
-// next day, and a new cluster continues from an export.
+// next day, a new cluster continues from an export, and an agent returns to an earlier version.
 
 import assert from "node:assert/strict";
 import {
@@ -17,6 +17,7 @@ import { after, before, test } from "node:test";
 import { launch, open } from "./support/browser.mjs";
 import { Cluster } from "./support/cluster.mjs";
 import { go } from "./support/harness.mjs";
+import { findAgent } from "./support/seed.mjs";
 import { until } from "./support/webdriver.mjs";
 
 const TIMEOUT_MS = 60_000;
@@ -112,6 +113,41 @@ test("deleted file comes back the next day, and a new cluster continues from an 
   await waitForFile("todo.txt", "milk");
   await waitForFile("diary.txt", "Monday, Tuesday");
   assert.deepEqual(atticWindow.faults, []);
+});
+
+test("versions of an agent show their difference, and the first one comes back", async (t) => {
+  const cluster = new Cluster();
+  t.after(() => cluster.end());
+  const cellar = await cluster.start("cellar");
+  const script = `echo "$MODE" > ${resolvePath("mode")}; exec sleep 900`;
+  const command = ["sh", "-c", script];
+  await cellar.covey("start", "shop", "--env", "MODE=slow", "--", ...command);
+  const runsIn = (mode) =>
+    until(
+      `shop runs in the mode ${mode}`,
+      async () =>
+        readFileSync(resolvePath("mode"), "utf8") === `${mode}\n` &&
+        (await findAgent(cellar, "shop"))?.phase === "running",
+      TIMEOUT_MS,
+    );
+  await runsIn("slow");
+  await cellar.covey("agent", "set", "shop", "--env", "MODE=fast");
+  await runsIn("fast");
+  const { page, faults } = await open(browser, cellar.panel);
+  page.setDefaultTimeout(TIMEOUT_MS);
+  const version = (number) =>
+    page.getByRole("listitem", { name: `Version ${number}` });
+
+  await go(page, "#/agents/shop?tab=versions");
+  await version(2).getByText("In use").waitFor();
+  await version(2).getByText("runtime.env.MODE slow → fast").waitFor();
+  await version(1).getByRole("button", { name: "Roll back…" }).click();
+  await page.getByRole("button", { name: "Roll back", exact: true }).click();
+
+  await version(3).getByText("runtime.env.MODE fast → slow").waitFor();
+  await runsIn("slow");
+  assert.deepEqual(faults, []);
+  await page.close();
 });
 
 /** Waits until the folder of the running program has a file with this text. */
