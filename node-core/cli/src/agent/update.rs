@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use covey_core::node::{SpecVersionState, SpecVersionView};
+use covey_core::node::{AgentView, SpecVersionState, SpecVersionView};
 use covey_node::control::{
     GetAgentHistory, GetAgentSpec, PullAgentImages, RollBackAgent, UpdateAgent,
 };

@@ -100,7 +100,7 @@ impl ContainerOutput {
 
 #[cfg(test)]
 mod tests {
-    use covey_types::{Name, NodeId, Wall};
+    use covey_types::{Name, NodeId};
 
     use super::*;
     use crate::log::AgentLogStore;
