@@ -24,7 +24,7 @@
   import ShareServer from "$features/models/ShareServer.svelte";
   import { servesMcp } from "$lib/format/agent";
   import { foldOf } from "$lib/format/fold";
-  import { chatModels, isHosted, modelsUrl, servesModels } from "$lib/format/model";
+  import { chatModels, modelsUrl, servesModels } from "$lib/format/model";
   import { operatorReason, workerReason } from "$lib/state/actions";
   import { assistants } from "$lib/state/assistants.svelte";
   import { chat } from "$lib/state/chat.svelte";
@@ -191,10 +191,7 @@
 {:else if form === "remote"}
   <RemoteTools onclose={() => (form = null)} />
 {:else if form === "copy"}
-  <CopyModel
-    models={modelRows.filter((row) => !isHosted(row, servers))}
-    onclose={() => (form = null)}
-  />
+  <CopyModel models={modelRows.filter((row) => !row.is_hosted)} onclose={() => (form = null)} />
 {:else if form === "assistant"}
   <Modal title="Connect an assistant" onclose={() => (form = null)}><ConnectAssistant /></Modal>
 {/if}

@@ -60,7 +60,7 @@ pub(super) async fn copy(control: &Control, request: CopyModel) -> ApiResult<Mod
     let tagged_name = format!("{name}:latest");
     let rows = model::list(control, ListModels {}).await?.models.into_iter();
     let mut sources: Vec<CopySource> = rows
-        .filter(|row| row.model == name || row.model == tagged_name)
+        .filter(|row| !row.is_hosted && (row.model == name || row.model == tagged_name))
         .filter_map(|row| {
             let node = row.node.filter(|node| from.is_none_or(|from| from == *node))?;
             let item = SourceItem::Served { agent: row.agent, model: row.model };
