@@ -246,13 +246,14 @@ fn client_uses_a_server_behind_oauth_after_a_sign_in_and_an_approval_elsewhere()
 
 /// Waits for a question that has `field`, which only open questions have.
 fn await_question(node: &Node, field: &str) -> Value {
-    eventually("people are asked", TIMEOUT, || {
+    let (question, _) = eventually("people are asked", TIMEOUT, || {
         let questions = node.get("person.questions", &json!({}));
         let mut all = questions.as_array().unwrap().iter();
         all.find(|question| question[field].is_string())
             .cloned()
             .ok_or_else(|| questions.to_string())
-    })
+    });
+    question
 }
 
 #[test]

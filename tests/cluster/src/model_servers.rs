@@ -41,8 +41,6 @@ pub struct RealServer {
 impl ModelSoftware {
     /// Name of the chat model, which has 135 million parameters and a context of 2,048 tokens.
     pub const CHAT_MODEL: &str = "smol";
-    /// Name of the model for embeddings, which have 384 dimensions.
-    pub const EMBEDDING_MODEL: &str = "minilm";
 
     /// Returns the installation, and creates it first if necessary.
     ///

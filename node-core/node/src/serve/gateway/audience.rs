@@ -1,5 +1,5 @@
-//! HTTP endpoints that serve only agents and models: for the containers of this node, for the devices on a
-//! home network, and at published numbers.
+//! HTTP endpoints that serve only agents and models: for the containers of this node, for the
+//! devices on a home network, and at published numbers.
 
 use std::{
     future::pending,

@@ -24,7 +24,7 @@ use super::{
     message::{CopyError, CopySource, FileRange},
     reader,
     registry::{LoopbackRegistry, NAMESPACE, RegistryModel},
-    server::{ServerClient, ServerResponse, refusal, silent_server},
+    server::{PendingResponse, ServerClient, refusal, silent_server},
 };
 
 /// Time for which Ollama may be silent. It reports no progress while it verifies a layer, which
@@ -115,7 +115,7 @@ impl OllamaPull<'_> {
         // Without `insecure`, Ollama would speak TLS to the registry on loopback.
         let request = Body::from(json!({ "model": name, "insecure": true }).to_string());
         let response = timeout(WORK_TIMEOUT, self.ollama.send(Method::POST, "/api/pull", request));
-        let ServerResponse { status, body, connection: _connection } =
+        let PendingResponse { status, body, connection: _connection } =
             response.await.map_err(|_| silent_server())??;
         let mut lines = StreamReader::new(body.into_data_stream().map_err(io::Error::other));
         let mut line = Vec::new();

@@ -29,7 +29,7 @@ const MAX_ERROR_CHARS: usize = 300;
 pub(super) struct ServerClient(u16);
 
 /// Response whose body is still arriving; dropping it cancels the request.
-pub(super) struct ServerResponse {
+pub(super) struct PendingResponse {
     pub(super) status: StatusCode,
     pub(super) body: Body,
     pub(super) connection: Task,
@@ -82,7 +82,7 @@ impl ServerClient {
         method: Method,
         path: &str,
         body: Body,
-    ) -> Result<ServerResponse, CopyError> {
+    ) -> Result<PendingResponse, CopyError> {
         let request = Request::builder()
             .method(method)
             .uri(path)
@@ -97,11 +97,11 @@ impl ServerClient {
         let connection = Task::spawn(connection.map(drop));
         let response = sender.send_request(request).await.map_err(|_| silent_server())?;
         let status = response.status();
-        Ok(ServerResponse { status, body: Body::new(response.into_body()), connection })
+        Ok(PendingResponse { status, body: Body::new(response.into_body()), connection })
     }
 }
 
-impl ServerResponse {
+impl PendingResponse {
     /// Reads the whole response; a body that is not JSON becomes `null`.
     pub(super) async fn json(self) -> Result<(StatusCode, Value), CopyError> {
         let Self { status, body, connection: _connection } = self;
