@@ -48,6 +48,7 @@ fn winner_is_served_first_and_gets_half_back_when_the_computer_is_lost() {
     let waiting_jobs = [(); 5].map(|()| submit(rival, studio, "true"));
     await_job(winner, submit(winner, studio, "true"), "done");
     assert_eq!(count_answers([rival, winner, studio]), [0, REQUESTS, 0]);
+    assert_eq!([rival, winner, studio].map(is_session_refused), [true, false, true]);
     let request = "GET /v1/models HTTP/1.1\r\nConnection: close\r\n";
     let refusal = Address::of(rival, "gpu").exchange(request, read_to_end).unwrap();
     assert!(refusal.contains("is reserved"), "at the own address of the server: {refusal}");
@@ -117,6 +118,15 @@ fn await_job(node: &Node, job: u64, state: &str) -> Value {
         if view["state"] == state { Ok(view) } else { Err(view.to_string()) }
     });
     view
+}
+
+/// Returns `true` if a reservation keeps a session of `node` from the model, on any steward.
+fn is_session_refused(node: &Node) -> bool {
+    let question =
+        json!({ "question": "Why?", "models": ["llama"], "answers": 1, "wait_ms": 60_000 });
+    let view = node.ask_within("session.ask", &question, TIMEOUT).unwrap()["view"].take();
+    assert_ne!(view["row"]["state"], "running", "{view}");
+    view["journal"].to_string().contains("is reserved")
 }
 
 /// Sends requests from all nodes at once, and counts the answers of each. Every other response must

@@ -2,6 +2,7 @@
 
 use covey_types::{
     Name, NodeId,
+    account::Account,
     agent::{AgentSpec, PlacementStrategy, Port, PortProtocol, Runtime},
     secret::SecretName,
 };
@@ -171,7 +172,7 @@ fn offer(server: FoundServer, is_taken: impl Fn(&Name) -> bool) -> Option<ModelO
 
 pub(super) async fn chat(control: &Control, chat: ChatWithModel) -> ApiResult<ModelAnswer> {
     let gateway = control.node.parts.gateway.with_own_connections();
-    let reply = gateway.chat(&to_json(&chat), None).await;
+    let reply = gateway.chat(&to_json(&chat), Account::Owner(control.node.id()), None).await;
     let reply = reply.map_err(|error| ErrorCode::Unavailable { reason: error.to_string() })?;
     Ok(ModelAnswer { text: reply.text, agent: reply.server.agent, node: reply.server.node })
 }

@@ -5,18 +5,22 @@ use std::{sync::Arc, time::Duration};
 use covey_raft::{ConsensusHandle, PROPOSE_TIMEOUT, ProposeError, RaftGroup};
 use covey_state::{
     cluster_state::ApplyResponse,
+    economics::reservation::blocking,
     request_key::IdempotencyKey,
     sessions::{
         AgentInstance, ParticipantRecordView, Session, SessionCommand, SessionResponse, SessionRow,
         SessionView, Sessions, StoredSubject,
     },
 };
-use covey_types::{Name, NodeId};
+use covey_types::{Name, NodeId, account::Account};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::NodeHandle;
 use crate::{
-    base::requests::AskError, content::Content, serve::models::Models, work::messages::Messages,
+    base::requests::AskError,
+    content::Content,
+    serve::{models::Models, reservations::active_reservations},
+    work::messages::Messages,
 };
 
 /// Starts and reads sessions through this node; cheap to clone, and does not keep the node running.
@@ -119,6 +123,12 @@ impl SessionClient {
             }
             sleep_until(deadline.min(Instant::now() + MIN_CHECK_INTERVAL)).await;
         }
+    }
+
+    /// Returns `true` if a reservation keeps the sessions of this node from a model on `node`.
+    pub(crate) fn is_reserved(&self, node: NodeId, model: &str) -> bool {
+        let account = Account::Owner(self.messages.node());
+        blocking(&active_reservations(&self.consensus), &account, node, model).is_some()
     }
 
     /// Returns the long subject of a session, with the node that stored it.

@@ -52,6 +52,8 @@ struct ModelCandidate {
     facts: ModelFacts,
     /// `true` if the model has answered before.
     is_used: bool,
+    /// `true` if the model is reserved for a different account.
+    is_reserved: bool,
 }
 
 pub(in crate::control) async fn ask_models(
@@ -94,8 +96,13 @@ fn candidates(sessions: &SessionClient) -> Vec<ModelCandidate> {
         candidates.extend(agents.iter().filter_map(|agent| {
             let node = sessions.agent_instance(agent)?.node;
             let standing = sessions.models.standing(agent, &model)?;
-            let is_used = standing.tokens_per_s.is_some();
-            Some(ModelCandidate { node, model: model.clone(), facts: standing.facts, is_used })
+            Some(ModelCandidate {
+                node,
+                model: model.clone(),
+                is_used: standing.tokens_per_s.is_some(),
+                is_reserved: sessions.is_reserved(node, &model),
+                facts: standing.facts,
+            })
         }));
     }
     candidates
@@ -108,6 +115,10 @@ fn choose(mut candidates: Vec<ModelCandidate>) -> Vec<String> {
         let name = candidate.model.to_ascii_lowercase();
         !candidate.facts.is_hosted && !OTHER_KINDS.iter().any(|kind| name.contains(kind))
     });
+    // If all models are reserved, their refusals name the end of the reservation.
+    if candidates.iter().any(|candidate| !candidate.is_reserved) {
+        candidates.retain(|candidate| !candidate.is_reserved);
+    }
     candidates.sort_by_key(|ModelCandidate { node, facts, is_used, .. }| {
         (*node, facts.is_loaded == Some(false), !is_used, facts.size_mib)
     });
@@ -120,7 +131,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_computer_answers_with_one_chat_model_and_no_hosted_one() {
+    fn each_computer_answers_with_one_chat_model_and_no_hosted_or_reserved_one() {
         let stored = |is_loaded, size_mib| ModelFacts {
             is_loaded: Some(is_loaded),
             size_mib: Some(size_mib),
@@ -133,12 +144,14 @@ mod tests {
             (2, "huge", stored(false, 40)),
             (2, "gemma", stored(false, 2)),
             (3, "gpt", ModelFacts { is_hosted: true, ..ModelFacts::default() }),
+            (4, "reserved", stored(true, 1)),
         ];
         let candidates = candidates.map(|(node, model, facts)| ModelCandidate {
             node: NodeId([node; 32]),
             model: model.to_owned(),
             facts,
             is_used: false,
+            is_reserved: model == "reserved",
         });
 
         assert_eq!(choose(candidates.into()), ["qwen", "gemma"]);

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use covey_state::sessions::{ParticipantAnswer, ParticipantFailure, SessionRequest};
-use covey_types::{Epoch, Name, event::Excerpt};
+use covey_types::{Epoch, Name, account::Account, event::Excerpt};
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
@@ -37,6 +37,8 @@ pub(super) struct ModelTurn {
     pub(super) models: Models,
     /// Shared by the models of the round, which then prefer distinct computers.
     pub(super) spread: Spread,
+    /// Account that started the session, whose reservations count.
+    pub(super) account: Account,
     pub(super) model: String,
     pub(super) request: SessionRequest,
     /// Share of the budget, for prompt and answer.
@@ -86,12 +88,12 @@ impl ModelTurn {
 
     async fn send(&self, chat: &Value, spread: &Spread) -> Result<ChatReply, ChatError> {
         for _ in 1..MAX_ATTEMPTS {
-            match self.gateway.chat(chat, Some(spread)).await {
+            match self.gateway.chat(chat, self.account.clone(), Some(spread)).await {
                 Err(error) if is_transient(&error) => sleep(RETRY_PAUSE).await,
                 result => return result,
             }
         }
-        self.gateway.chat(chat, Some(spread)).await
+        self.gateway.chat(chat, self.account.clone(), Some(spread)).await
     }
 
     /// Continues the chat by two messages, and fails unless the server then counts more tokens than

@@ -16,7 +16,7 @@ use covey_state::{
         protocol,
     },
 };
-use covey_types::{ContentId, Epoch, Name, NodeId, event::Excerpt};
+use covey_types::{ContentId, Epoch, Name, NodeId, account::Account, event::Excerpt};
 use futures::{
     StreamExt as _,
     future::{BoxFuture, join_all},
@@ -73,8 +73,9 @@ struct SessionProgress {
     key: Arc<str>,
     /// Agents and models without a response.
     pending: Vec<(Name, Recipient)>,
-    /// Long subject, with the node that stored it.
-    stored_subject: Option<(ContentId, NodeId)>,
+    /// Node that started the session, and stored a long subject.
+    starter: NodeId,
+    stored_subject: Option<ContentId>,
     has_budget: bool,
     method: &'static str,
     params: Value,
@@ -188,10 +189,8 @@ impl SessionContext {
                 round: session.round,
                 key: session.call_key(session.round).into(),
                 pending: pending.collect(),
-                stored_subject: session
-                    .plan
-                    .stored_subject
-                    .map(|stored| (stored.content, session.by)),
+                starter: session.by,
+                stored_subject: session.plan.stored_subject.map(|stored| stored.content),
                 has_budget,
                 method,
                 params,
@@ -235,6 +234,7 @@ impl SessionContext {
                         gateway: self.services.gateway.clone(),
                         models: self.services.models.clone(),
                         spread: shared.spread.clone(),
+                        account: Account::Owner(progress.starter),
                         model: model.clone(),
                         request: request.clone(),
                         max_tokens: progress
@@ -266,9 +266,8 @@ impl SessionContext {
         shared: &RoundCalls,
     ) -> BoxFuture<'static, Result<Value, ParticipantFailure>> {
         let mut params = progress.params.clone();
-        let Some((id, origin)) = progress.stored_subject else {
-            return Box::pin(ready(Ok(params)));
-        };
+        let Some(id) = progress.stored_subject else { return Box::pin(ready(Ok(params))) };
+        let origin = progress.starter;
         let (content, text) = (self.services.content.clone(), Arc::clone(&shared.subject));
         Box::pin(async move {
             let text = text.get_or_try_init(|| subject::load(&content, id, origin)).await;

@@ -8,6 +8,7 @@ use axum::{
     extract::Request,
     http::{HeaderValue, Method, StatusCode, Uri, header},
 };
+use covey_types::account::Account;
 use serde_json::Value;
 
 use super::{Downstream, Gateway, ServedBy};
@@ -46,13 +47,15 @@ pub(crate) enum ChatError {
 
 impl Gateway {
     /// Sends `body` to `/v1/chat/completions`, and waits for the whole answer. The body must not
-    /// ask for a stream. Chats that share a `spread` prefer distinct computers.
+    /// ask for a stream. Reservations rank the chat by `account`. Chats that share a `spread` prefer
+    /// distinct computers.
     ///
     /// There is no timeout. Dropping the future closes the connection, which ends the work of the
     /// server.
     pub(crate) async fn chat(
         &self,
         body: &Value,
+        account: Account,
         spread: Option<&Spread>,
     ) -> Result<ChatReply, ChatError> {
         let mut request = Request::new(Body::from(body.to_string()));
@@ -63,6 +66,7 @@ impl Gateway {
             (header::USER_AGENT, HeaderValue::from_static("Covey")),
             (header::CONTENT_TYPE, HeaderValue::from_static("application/json")),
         ]);
+        request.extensions_mut().insert(account);
         if let Some(spread) = spread {
             request.extensions_mut().insert(spread.clone());
         }

@@ -29,8 +29,7 @@ impl Gateway {
         if active.is_empty() {
             return Ok(());
         }
-        let key = parts.extensions.get::<ModelKey>();
-        let account = key.map_or_else(|| self.own_account(), |key| key.account.clone());
+        let account = self.account_of(parts);
         let mut ends = Vec::new();
         for candidate in self.models.own_candidates(model) {
             if agents.contains(&candidate.agent)
@@ -102,6 +101,14 @@ impl Gateway {
     ) -> Option<Wall> {
         let node = self.rpc.routes().get(&model.agent)?.node;
         blocking(active, account, node, &model.id).map(|reservation| reservation.end)
+    }
+
+    /// Returns the account of a request: that of its key, that which [`Self::chat`] has stated, or
+    /// else that of this computer.
+    fn account_of(&self, parts: &Parts) -> Account {
+        let of_key = parts.extensions.get::<ModelKey>().map(|key| &key.account);
+        let stated = of_key.or_else(|| parts.extensions.get::<Account>());
+        stated.cloned().unwrap_or_else(|| self.own_account())
     }
 
     fn own_account(&self) -> Account {
