@@ -91,7 +91,13 @@ fn end_of(period: BudgetPeriod) -> &'static str {
 impl ModelError {
     /// Returns `true` if the status invites a client to repeat the request, although in vain.
     pub(super) fn is_lasting(&self) -> bool {
-        matches!(self, Self::UsedUp { .. } | Self::KeyUsedUp { .. } | Self::ServerNeedsKey { .. })
+        matches!(
+            self,
+            Self::UsedUp { .. }
+                | Self::KeyUsedUp { .. }
+                | Self::Reserved { .. }
+                | Self::ServerNeedsKey { .. }
+        )
     }
 
     /// Returns the status of the response.
