@@ -3,7 +3,7 @@
 mod disk;
 mod https;
 mod leader;
-mod model_copies;
+mod models;
 mod panics;
 mod ports;
 mod schedules;
@@ -47,7 +47,9 @@ impl ShellProblems {
         problems.extend(panics::problem(me, &parts.supervisor.recent_panics()));
         problems.extend(ports::problem(me, &parts.gateway.blocked_ports()));
         problems.extend(https::problem(me, &parts.https.faults()));
-        problems.extend(model_copies::problem(me, &parts.model_copies.views()));
+        problems.extend(models::failed_copies(me, &parts.model_copies.views()));
+        let (names, copies) = (parts.models.save_error(), parts.model_copies.save_error());
+        problems.extend(models::unsaved_files(me, names, copies));
         self.duplicate.take_if(|(_, at)| at.elapsed() >= Self::DUPLICATE_TTL);
         problems.extend(self.duplicate.iter().map(|(address, _)| {
             let text = format!("Duplicate identity at {address}");

@@ -133,6 +133,8 @@ kinds! {
     NoFailover "no_failover" Notice;
     /// The copy of a model to this node has failed.
     ModelCopyFailed "model_copy_failed" Warning;
+    /// This node cannot write the names of local models, or its copies of models.
+    ModelsNotSaved "models_not_saved" Warning;
 }
 
 impl ProblemKind {

@@ -3,6 +3,7 @@
 use std::{
     fs,
     io::{self, ErrorKind},
+    mem,
     path::{Path, PathBuf},
     sync::Arc,
     time::Duration,
@@ -34,7 +35,7 @@ const DRAFTS: &str = "incomplete";
 /// Copies and offers of this node; cheap to clone.
 #[derive(Clone, Debug)]
 pub(crate) struct CopyQueue {
-    /// Notifies only of added and removed copies.
+    /// Notifies only of added and removed copies, and of a write that begins to fail.
     table: watch::Sender<CopyTable>,
     /// File of the table; the lock orders the writes.
     file: Arc<Mutex<PathBuf>>,
@@ -48,6 +49,9 @@ pub(super) struct CopyTable {
     /// Copies, the oldest first.
     copies: Vec<CopyRecord>,
     offers: Vec<FileOffer>,
+    /// Reason why the file is out of date.
+    #[serde(skip)]
+    save_error: Option<String>,
 }
 
 /// Request for a copy, and its state.
@@ -116,6 +120,11 @@ impl CopyQueue {
         self.table.borrow().copies.iter().map(|copy| copy.view.clone()).collect()
     }
 
+    /// Returns the reason why the latest change is not stored.
+    pub(crate) fn save_error(&self) -> Option<String> {
+        self.table.borrow().save_error.clone()
+    }
+
     /// Lets the member `to` read the GGUF file at `path`.
     pub(crate) async fn offer(&self, to: NodeId, path: String) -> Result<(), CopyError> {
         let now = clock::wall();
@@ -157,7 +166,7 @@ impl CopyQueue {
             copies.push(record);
         });
         if result.is_ok() {
-            self.save_or_warn().await;
+            self.try_save().await;
         }
         result
     }
@@ -236,7 +245,7 @@ impl CopyQueue {
             has_ended = !copy.is_pending();
         });
         if has_ended {
-            self.save_or_warn().await;
+            self.try_save().await;
         }
     }
 
@@ -277,11 +286,9 @@ impl CopyQueue {
         });
     }
 
-    /// Saves the table. After a failure the copies continue, until the node stops.
-    async fn save_or_warn(&self) {
-        if let Err(error) = self.save().await {
-            tracing::warn!(%error, "cannot save the copies of models");
-        }
+    /// Saves the table. After a failure the copies continue, and [`Self::save_error`] has the cause.
+    pub(super) async fn try_save(&self) {
+        drop(self.save().await);
     }
 
     async fn save(&self) -> Result<(), CopyError> {
@@ -292,6 +299,11 @@ impl CopyQueue {
             volume::replace_private(&file, &bytes)
         };
         let result = spawn_blocking(write).await.map_err(io::Error::other).flatten();
+        let error = result.as_ref().err().map(ToString::to_string);
+        // The first failure wakes the runner, which repeats the write.
+        self.table.send_if_modified(|table| {
+            mem::replace(&mut table.save_error, error).is_none() && result.is_err()
+        });
         result.map_err(|error| CopyError::Refused(format!("the change cannot be saved: {error}")))
     }
 }

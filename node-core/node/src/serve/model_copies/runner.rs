@@ -144,7 +144,10 @@ impl CopyRunner {
                 }
                 self.queue.sweep().await;
             }
-            let is_waiting = !self.queue.pending().is_empty();
+            if self.queue.save_error().is_some() {
+                self.queue.try_save().await;
+            }
+            let is_waiting = !self.queue.pending().is_empty() || self.queue.save_error().is_some();
             tokio::select! {
                 _ = changes.changed() => {}
                 () = sleep(RETRY_INTERVAL), if is_waiting => {}

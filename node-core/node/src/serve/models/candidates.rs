@@ -43,6 +43,8 @@ pub(super) struct Routing {
     pub(super) own_node: Option<NodeId>,
     pub(super) computers: BTreeMap<NodeId, Computer>,
     pub(super) local_names: LocalNames,
+    /// Reason why the file of `local_names` is out of date.
+    pub(super) save_error: Option<String>,
     /// Records by server and by the server's id of the model.
     pub(super) speeds: BTreeMap<Name, BTreeMap<String, SpeedRecord>>,
 }

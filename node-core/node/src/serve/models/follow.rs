@@ -59,7 +59,7 @@ async fn follow(base: Base, models: Models, rpc: NodeRpc, settings: NodeSettings
     let mut servers = LocalServers::default();
     let mut round = 0_usize;
     let mut has_servers = false;
-    let mut stored_names = models.table.lock().routing.local_names.clone();
+    let mut last_names = models.table.lock().routing.local_names.clone();
     let mut ticks = Ticks::new(REPORT_INTERVAL, &inputs);
     while ticks.next().await {
         models.table.lock().routing.settings = settings.values();
@@ -77,11 +77,9 @@ async fn follow(base: Base, models: Models, rpc: NodeRpc, settings: NodeSettings
             models.set_budgets(limits.collect());
             models.set_local(servers.probe(&host).await);
             let names = models.note_servers(|agent| budgets.contains_key(agent));
-            if names != stored_names {
-                match names.write(path.clone()).await {
-                    Ok(()) => stored_names = names,
-                    Err(error) => tracing::warn!(%error, "cannot store the names of local models"),
-                }
+            if names != last_names || models.save_error().is_some() {
+                models.save_names(&names, path.clone()).await;
+                last_names = names;
             }
         }
         if has_servers {

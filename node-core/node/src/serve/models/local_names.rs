@@ -35,7 +35,7 @@ impl LocalNames {
     }
 
     /// Replaces the file.
-    pub(super) async fn write(&self, path: PathBuf) -> io::Result<()> {
+    async fn write(&self, path: PathBuf) -> io::Result<()> {
         let bytes = serde_json::to_vec(self)?;
         spawn_blocking(move || volume::replace_private(&path, &bytes)).await?
     }
@@ -46,6 +46,17 @@ impl LocalNames {
 }
 
 impl Models {
+    /// Returns the reason why the names of local models are not stored.
+    pub(crate) fn save_error(&self) -> Option<String> {
+        self.table.lock().routing.save_error.clone()
+    }
+
+    /// Writes `names` to the file at `path`, and keeps the error until the next attempt.
+    pub(super) async fn save_names(&self, names: &LocalNames, path: PathBuf) {
+        let error = names.write(path).await.err().map(|error| error.to_string());
+        self.table.lock().routing.save_error = error;
+    }
+
     /// Notes the models of the running servers, and forgets the agents that are no longer servers.
     /// Returns the names to store.
     pub(super) fn note_servers(&self, is_server: impl Fn(&Name) -> bool) -> LocalNames {

@@ -1,6 +1,6 @@
 //! Tests of the choice of a server over many requests.
 
-use std::{sync::Arc, time::Duration};
+use std::{fs, sync::Arc, time::Duration};
 
 use covey_state::settings::Values;
 use covey_types::{Name, NodeId};
@@ -126,12 +126,27 @@ async fn names_of_local_models_outlast_a_restart() {
     let path = folder.path().join("models.json");
     let [before, after] = [(); 2].map(|()| Models::default());
     before.set_local(vec![local("ollama", "m")]);
-    before.note_servers(|_| true).write(path.clone()).await.unwrap();
+    before.save_names(&before.note_servers(|_| true), path.clone()).await;
 
     after.table.lock().routing.local_names = LocalNames::read(&path);
     after.set_local(vec![hosted("api", "m")]);
 
     assert!(order(&after, &query("m", 1)).is_empty());
+}
+
+#[tokio::test]
+async fn failed_write_of_the_names_is_reported_until_a_write_succeeds() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("models.json");
+    let (models, names) = (Models::default(), LocalNames::default());
+    fs::create_dir(&path).unwrap();
+
+    models.save_names(&names, path.clone()).await;
+    assert!(models.save_error().is_some());
+
+    fs::remove_dir(&path).unwrap();
+    models.save_names(&names, path).await;
+    assert_eq!(models.save_error(), None);
 }
 
 #[tokio::test(start_paused = true)]
