@@ -1,7 +1,6 @@
 <!-- @component Choice of the requests that a model server or a hosted API gets. -->
 <script lang="ts">
   import type { ServerPriority } from "$lib/ipc/bindings";
-  import { notifyError } from "$lib/state/commands";
   import { notify } from "$lib/state/notices.svelte";
   import { setPriority } from "$lib/state/routing";
 
@@ -29,10 +28,10 @@
 
   async function choose(select: HTMLSelectElement) {
     const chosen = select.value as ServerPriority;
-    const result = await setPriority(server, chosen);
-    if (result.ok) return notify("ok", `${server}: ${LABELS[chosen]}`);
+    const fault = await setPriority(server, chosen);
+    if (fault === null) return notify("ok", `${server}: ${LABELS[chosen]}`);
     select.value = priority;
-    notifyError(result);
+    notify("bad", fault);
   }
 </script>
 

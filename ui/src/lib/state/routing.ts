@@ -1,22 +1,25 @@
 // Changes of the settings that choose the server of a model.
 
 import { changeFor } from "$lib/format/setting";
-import type { ServerPriority } from "$lib/ipc/bindings";
+import type { ServerPriority, SettingsView } from "$lib/ipc/bindings";
 
 import { type Result, tryCommand } from "./commands";
 
 /** New values of settings, by key, computed from their current values. */
 type Edits = Record<string, (current: string) => string>;
 
-/** Edits settings of the cluster in one step. Fails if a setting changes concurrently. */
-async function edit(edits: Edits): Promise<Result<unknown>> {
-  const list = await tryCommand("setting.list", {});
-  if (!list.ok) return list;
+/** Edits settings of the cluster in one step. Fails if a setting has changed since `view`. */
+function applyEdits(view: SettingsView, edits: Edits): Promise<Result<unknown>> {
   const changes = Object.entries(edits).map(([key, change]) => {
-    const value = change(list.value.settings.find((setting) => setting.key === key)?.value ?? "");
+    const value = change(view.settings.find((setting) => setting.key === key)?.value ?? "");
     return changeFor(key, "cluster", value === "" ? null : value);
   });
-  return tryCommand("setting.change", { changes, queue: false, expected: list.value.version });
+  return tryCommand("setting.change", { changes, queue: false, expected: view.version });
+}
+
+async function edit(edits: Edits): Promise<Result<unknown>> {
+  const list = await tryCommand("setting.list", {});
+  return list.ok ? applyEdits(list.value, edits) : list;
 }
 
 const entries = (text: string, separator: string) =>
@@ -25,14 +28,41 @@ const entries = (text: string, separator: string) =>
     .map((entry) => entry.trim())
     .filter((entry) => entry !== "");
 
-/** Sets the priority of a model server or a hosted API. */
-export function setPriority(server: string, priority: ServerPriority): Promise<Result<unknown>> {
+/** Returns the entry of a list that selects `server` with others: a prefix, or its replicas. */
+function sharedEntry(list: string, server: string): string | undefined {
+  const parent = /^(.+)\.\d+$/u.exec(server)?.[1];
+  const isPrefix = (entry: string) => entry.endsWith("*") && server.startsWith(entry.slice(0, -1));
+  return entries(list, ",").find((entry) => entry === parent || isPrefix(entry));
+}
+
+/** Settings that would override each priority. A fallback precedes a first choice. */
+const OVERRIDING_KEYS: Record<ServerPriority, readonly string[]> = {
+  fallback: [],
+  preferred: ["models.fallback"],
+  normal: ["models.fallback", "models.prefer"],
+  separate: ["models.fallback", "models.prefer"],
+};
+
+/** Sets the priority of a model server or a hosted API. Returns the error message, or null. */
+export async function setPriority(
+  server: string,
+  priority: ServerPriority,
+): Promise<string | null> {
+  const list = await tryCommand("setting.list", {});
+  if (!list.ok) return list.text;
+  for (const { key, title, value } of list.value.settings) {
+    const entry = OVERRIDING_KEYS[priority].includes(key) ? sharedEntry(value, server) : undefined;
+    if (entry !== undefined)
+      return `Nothing was changed: “${entry}” in the setting “${title}” includes ${server}. Edit that entry on the page Settings.`;
+  }
   const listIf = (listed: ServerPriority) => (current: string) =>
     [
       ...entries(current, ",").filter((name) => name !== server),
       ...(priority === listed ? [server] : []),
     ].join(", ");
-  return edit({ "models.prefer": listIf("preferred"), "models.fallback": listIf("fallback") });
+  const edits = { "models.prefer": listIf("preferred"), "models.fallback": listIf("fallback") };
+  const result = await applyEdits(list.value, edits);
+  return result.ok ? null : result.text;
 }
 
 const aliasesWithout = (current: string, name: string) =>
