@@ -74,7 +74,9 @@ async fn read_document(out: &Out, args: SubjectArgs) -> CliResult<String> {
     };
     if bytes.len() > StoredSubject::MAX_BYTES {
         let max_mib = StoredSubject::MAX_BYTES >> 20;
-        return Err(CliError::Usage(format!("the subject has more than {max_mib} MiB")));
+        return Err(CliError::Usage(format!(
+            "the subject has more than {max_mib} MiB: divide it among several sessions"
+        )));
     }
     let not_text = |_| CliError::Usage("the subject is not a text in UTF-8".to_owned());
     String::from_utf8(bytes).map_err(not_text)

@@ -15,7 +15,10 @@ pub(crate) enum SubjectError {
     #[error(transparent)]
     Unavailable(#[from] ContentFetchError),
     /// The text exceeds [`StoredSubject::MAX_BYTES`]: divide it among several sessions.
-    #[error("the subject has more than {} MiB", StoredSubject::MAX_BYTES >> 20)]
+    #[error(
+        "the subject has more than {} MiB: divide it among several sessions",
+        StoredSubject::MAX_BYTES >> 20
+    )]
     TooLong,
     /// The files are no subject.
     #[error("the subject is not a text in UTF-8")]
