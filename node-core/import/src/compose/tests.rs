@@ -58,7 +58,7 @@ fn reading_equals_that_of_compose_or_the_plan_names_the_difference() {
                     Some(actual) => assert_eq!(*actual, simplify(key, value), "{context}"),
                     None if key == "networks" => {}
                     None => {
-                        assert!(is_named || plan.agents[0].taken_over.contains(key), "{context}")
+                        assert!(is_named || plan.agents[0].taken_over.contains(key), "{context}");
                     }
                 }
             }

@@ -57,7 +57,7 @@ fn split_command(line: &str) -> Option<Vec<String>> {
                     'n' => '\n',
                     't' => '\t',
                     escaped => escaped,
-                })
+                });
             }
             (None | Some('`'), '`') => {
                 quote = quote.xor(Some(c));

@@ -125,9 +125,7 @@ fn child_of(parent: &JobIdentity, spec: JobSpec) -> Result<JobSpec, String> {
 
 #[cfg(test)]
 mod tests {
-    use covey_types::agent::Confinement;
-
-    use covey_types::NodeId;
+    use covey_types::{NodeId, agent::Confinement};
 
     use super::*;
 

@@ -293,7 +293,7 @@ impl Spare {
             }
             SpareStage::Finishing(until) if now.at < until => {}
             SpareStage::Starting | SpareStage::Finishing(_) | SpareStage::Stopping => {
-                self.stop(out)
+                self.stop(out);
             }
         }
     }
