@@ -171,7 +171,7 @@ impl RecoveryFileWriter {
                 *content
             }
             FoundRecoveryFile::Damaged if database_exists => {
-                tracing::warn!(path = %file.display(), "damaged recovery file is replaced");
+                tracing::warn!(path = %file.display(), "recovery file cannot be read");
                 RecoveryFile::default()
             }
             FoundRecoveryFile::Intact(_) | FoundRecoveryFile::Damaged => {
