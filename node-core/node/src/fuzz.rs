@@ -106,7 +106,7 @@ fn check_body(bytes: &[u8]) {
 
 fn check_configuration(bytes: &[u8]) {
     with_file(StartOptions::FILE, bytes, |folder| {
-        consume(StartOptions::in_folder(folder.to_owned()))
+        consume(StartOptions::in_folder(folder.to_owned()));
     });
 }
 
