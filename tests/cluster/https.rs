@@ -153,7 +153,7 @@ fn send(node: &Node, request: &Value) -> Result<String, String> {
     request["address"] = json!(Lan::address(node.host()).to_string());
     let mut command = Command::new("python3");
     command.args(["-c", include_str!("agents/phone.py")]).arg(request.to_string());
-    let output = node.lan().inside(PHONE_HOST, || command.output()).unwrap();
+    let output = node.lan().inside(PHONE_HOST, || command.output()).map_err(|e| e.to_string())?;
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     if output.status.success() { Ok(text(&output.stdout)) } else { Err(text(&output.stderr)) }
 }

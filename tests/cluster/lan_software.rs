@@ -116,7 +116,8 @@ impl Visit<'_> {
     /// Runs a script on a host, with the address of the entrance as `TO`, and returns its output.
     fn run_on(&self, host: u8, script: &str) -> Result<String, String> {
         let mut command = self.shell(script);
-        let output = self.entrance.lan().inside(host, || command.output()).unwrap();
+        let output =
+            self.entrance.lan().inside(host, || command.output()).map_err(|e| e.to_string())?;
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
         if output.status.success() {
             return Ok(text);

@@ -9,7 +9,8 @@
 #[cfg_attr(not(target_os = "linux"), path = "proxy/no_channel.rs")]
 mod channel;
 mod server;
-#[cfg(all(test, target_os = "linux"))]
+#[cfg(test)]
+#[cfg(target_os = "linux")]
 mod tests;
 
 use std::{

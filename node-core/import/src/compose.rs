@@ -81,7 +81,7 @@ fn read(source: &ImportSource<'_>, variables: &mut Variables) -> Result<ImportPl
     let origins = VariableOrigins { references: variables, sources: [].into(), plain };
     let mut agents = Vec::new();
     if !parts.project.services.is_empty() {
-        agents.push(project_agent(name.clone(), parts, &extension, &origins, &mut notes)?);
+        agents.push(project_agent(&name, parts, &extension, &origins, &mut notes)?);
     } else if extension.has_project() && root.pairs_of("services").is_empty() {
         return Err("x-covey: `project` needs `services`".to_owned());
     }
@@ -129,7 +129,7 @@ fn active_services<'r>(
 
 /// Returns the agent that runs the services.
 fn project_agent(
-    name: Name,
+    name: &Name,
     parts: ProjectParts,
     extension: &Extension,
     origins: &VariableOrigins<'_>,

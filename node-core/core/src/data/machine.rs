@@ -469,6 +469,7 @@ impl Evaluation<'_> {
                 local.is_standby |= is_head;
                 let snapshot = tip.clone();
                 let sources = lineage.sources(&tip.version);
+                let snapshot = Box::new(snapshot);
                 let operation = DataOperation::Fetch { snapshot, sources, is_standby: is_head };
                 out.effect(Effect::Data { name: self.name.clone(), operation });
             }

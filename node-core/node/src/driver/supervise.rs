@@ -1,12 +1,8 @@
 //! Supervision of the event loop, and cleanup after its end.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use covey_core::Command;
+use covey_core::{Command, outbox::Entrance};
 use covey_os::task::catch_panic;
 use tokio::{sync::watch, task::spawn_blocking, time::Instant};
 
@@ -81,7 +77,7 @@ async fn supervise(mut driver: Driver, inputs: DriverInputs, commands: Vec<Comma
     let result = catch_panic("event loop", driver.run(inputs, commands)).await;
     driver.listeners.set(BTreeMap::new()).await;
     driver.container_listeners.set(BTreeMap::new()).await;
-    driver.lan_services.set(BTreeSet::new());
+    driver.lan_services.set(Entrance::default()).await;
     let NodeParts { net, store, host, rpc, consensus, supervisor, tasks, .. } =
         driver.parts.clone();
     drop(driver);

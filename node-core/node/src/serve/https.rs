@@ -102,3 +102,12 @@ impl Https {
         faults
     }
 }
+
+/// Returns the algorithms for TLS.
+#[expect(
+    deprecated,
+    reason = "`ring` lacks post-quantum key exchange, but needs no further C library"
+)]
+fn crypto_provider() -> rustls::crypto::CryptoProvider {
+    rustls::crypto::ring::default_provider()
+}

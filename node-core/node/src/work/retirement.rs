@@ -133,6 +133,7 @@ async fn read_response(tunnel: &mut Tunnel) -> Option<bool> {
 async fn store(host: &Host, copy: SnapshotCopy) -> bool {
     let SnapshotCopy { agent, snapshot, source } = copy;
     let version = snapshot.version.clone();
+    let snapshot = Box::new(snapshot);
     let fetch = DataOperation::Fetch { snapshot, sources: vec![source], is_standby: false };
     host.operate_on_data(agent.clone(), fetch).await;
     host.catalog(&agent).snapshot(&version).is_some()

@@ -126,7 +126,7 @@ impl From<&DataStart> for AgentState {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DataOperation {
     /// Fetches and stores a snapshot. With `is_standby`, the host also keeps its files ready.
-    Fetch { snapshot: DataSnapshot, sources: Vec<NodeId>, is_standby: bool },
+    Fetch { snapshot: Box<DataSnapshot>, sources: Vec<NodeId>, is_standby: bool },
     /// Records a later holder.
     RecordHolder(Holder),
     /// Takes the last snapshot of the folder that this holder left open.

@@ -233,7 +233,7 @@ impl World {
         let folder = self.catalog(machine, name).folder.clone().filter(|_| !is_used);
         match operation {
             DataOperation::Fetch { snapshot, sources, .. } => {
-                return self.fetch(machine, name, snapshot, &sources);
+                return self.fetch(machine, name, *snapshot, &sources);
             }
             DataOperation::Close(holder)
                 if folder.as_ref().is_some_and(|folder| folder.holder == holder) =>

@@ -205,7 +205,7 @@ mod tests {
     fn verify(host: &str, at: Wall) -> Result<(), webpki::Error> {
         let [root, leaf] = chain_for(host);
         let anchors = [webpki::anchor_from_trusted_cert(&root)?];
-        let algorithms = rustls::crypto::ring::default_provider().signature_verification_algorithms;
+        let algorithms = crate::serve::https::crypto_provider().signature_verification_algorithms;
         let time = UnixTime::since_unix_epoch(Duration::from_millis(at.0));
         let leaf = EndEntityCert::try_from(&leaf)?;
         let usage = KeyUsage::server_auth();

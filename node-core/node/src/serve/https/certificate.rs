@@ -9,7 +9,6 @@ use std::{
 use covey_core::records::TlsAuthority;
 use covey_types::{Wall, secret::SecretName};
 use rustls::{
-    crypto::ring,
     pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, UnixTime, pem::PemObject as _},
     sign::CertifiedKey,
 };
@@ -85,7 +84,7 @@ impl ServerCertificate {
         if hosts.is_empty() {
             return Err(CertificateError::NoHost);
         }
-        let key = CertifiedKey::from_der(chain, key, &ring::default_provider());
+        let key = CertifiedKey::from_der(chain, key, &super::crypto_provider());
         Ok(Self { hosts, expires, key: Arc::new(key.map_err(|_| CertificateError::WrongKey)?) })
     }
 

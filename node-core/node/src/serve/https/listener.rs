@@ -7,7 +7,6 @@ use covey_os::{clock, task::Task};
 use covey_types::{Name, agent::Port};
 use rustls::{
     ServerConfig,
-    crypto::ring,
     server::{ClientHello, ResolvesServerCert},
     sign::CertifiedKey,
 };
@@ -91,7 +90,7 @@ async fn serve((https, gateway): (Https, Gateway)) {
 }
 
 fn server_config(https: &Https) -> Result<ServerConfig, rustls::Error> {
-    let mut config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    let mut config = ServerConfig::builder_with_provider(Arc::new(super::crypto_provider()))
         .with_safe_default_protocol_versions()?
         .with_no_client_auth()
         .with_cert_resolver(Arc::new(CertificateChoice(https.certificates.subscribe())));

@@ -137,6 +137,7 @@ fn create_certificate(folder: &Path) -> io::Result<(String, TlsConnector)> {
     let mut roots = RootCertStore::empty();
     let certificate = CertificateDer::from_pem_slice(chain.as_bytes()).map_err(io::Error::other)?;
     roots.add(certificate).map_err(io::Error::other)?;
+    #[expect(deprecated, reason = "the node uses the same algorithms")]
     let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()));
     let builder = builder.with_safe_default_protocol_versions().map_err(io::Error::other)?;
     let config = builder.with_root_certificates(roots).with_no_client_auth();
