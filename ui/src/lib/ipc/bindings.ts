@@ -127,6 +127,15 @@ name: string,
 scope: McpScope, };
 
 /**
+ * Stores a certificate of one's own as a secret. It replaces a certificate with the same first name.
+ */
+export type AddCertificate = { 
+/**
+ * Certificate, intermediate certificates and unencrypted private key, in PEM; at most 32 KiB.
+ */
+pem: string, };
+
+/**
  * Adds a schedule, whose work starts at each planned time.
  */
 export type AddSchedule = { name: string, 
@@ -248,7 +257,11 @@ tokens_per_day?: number | null,
  * Maximum time from the request to stop until the end of the program, in milliseconds; `None`:
  * 30 seconds, or five for the classes `exclusive` and `majority_only`.
  */
-stop_ms?: number | null, };
+stop_ms?: number | null, 
+/**
+ * CPU time in percent of one CPU, to which the agent is throttled; `None`: no limit.
+ */
+cpu_percent?: number | null, };
 
 /**
  * Agent with past, current or possible tasks.
@@ -465,7 +478,11 @@ group?: SupervisionGroup,
 /**
  * Agents that must run first.
  */
-depends_on?: Array<string>, };
+depends_on?: Array<string>, 
+/**
+ * Time at which the version in effect was written; `None` if it came without an update.
+ */
+updated?: number, };
 
 /**
  * Acknowledgement of an alert.
@@ -671,7 +688,11 @@ required_role: Role, } | { "code": "forbidden_to_program",
 /**
  * Missing right, as a sentence without a full stop.
  */
-reason: string, } | { "code": "agent_exists", name: string, } | { "code": "unknown_agent", name: string, } | { "code": "cannot_place", name: string, node: string, 
+reason: string, } | { "code": "forbidden_to_device", 
+/**
+ * Title of the command.
+ */
+title: string, } | { "code": "agent_exists", name: string, } | { "code": "unknown_agent", name: string, } | { "code": "cannot_place", name: string, node: string, 
 /**
  * Violated constraints, as sentences.
  */
@@ -731,7 +752,7 @@ max: number, } | { "code": "no_answer" } | { "code": "stopping" } | { "code": "s
 /**
  * Endangered data, as sentences.
  */
-risks: Array<string>, } | { "code": "wake_rejected", reason: WakeError, } | { "code": "data_rejected", reason: BackupError, });
+risks: Array<string>, } | { "code": "exec_rejected", reason: string, } | { "code": "wake_rejected", reason: WakeError, } | { "code": "data_rejected", reason: BackupError, });
 
 /**
  * Application event.
@@ -1169,6 +1190,35 @@ export type Audience = "operators" | { "only": Array<string> };
  * Audits the ledger: recomputes every balance and reports discrepancies.
  */
 export type AuditLedger = Record<symbol, never>;
+
+/**
+ * Certificate authority of the cluster.
+ */
+export type AuthorityView = { 
+/**
+ * Name that devices show.
+ */
+name: string, 
+/**
+ * Domains beyond which the authority is not valid.
+ */
+domains: Array<string>, 
+/**
+ * Time of the creation, in milliseconds since the Unix epoch.
+ */
+created: number, 
+/**
+ * SHA-256 hash of the certificate: 32 pairs of hexadecimal digits, separated by spaces.
+ */
+fingerprint: string, 
+/**
+ * Certificate in PEM.
+ */
+pem: string, 
+/**
+ * Page of this node from which a device installs the certificate.
+ */
+link: string, };
 
 /**
  * Reason why a command about data failed. The data of the agent is unchanged.
@@ -1752,6 +1802,24 @@ export type CleanNamespace = { namespace: string, };
 export type CloseAuction = { auction: number, };
 
 /**
+ * Ends a command, if it still runs.
+ */
+export type CloseExec = { id: string, };
+
+/**
+ * File that describes a cluster.
+ */
+export type ClusterFile = { 
+/**
+ * Compose file in YAML.
+ */
+text: string, 
+/**
+ * Sentences on all that a new cluster needs besides the file, which has them as comments.
+ */
+omissions: Array<string>, };
+
+/**
  * Entry of the command table, which the command palette, permissions and documentation read.
  */
 export type CommandEntry = { 
@@ -1796,6 +1864,11 @@ opening?: BidOpening,
  * Idempotency key: a repeated request returns the first response.
  */
 key?: string, };
+
+/**
+ * Compares a plan with the cluster, and changes nothing.
+ */
+export type CompareImport = { plan: ImportPlan, };
 
 /**
  * Load of one member.
@@ -1899,7 +1972,12 @@ user?: string,
 /**
  * Absolute path of the working folder in the container; `None`: the one of the image.
  */
-folder?: string, };
+folder?: string, 
+/**
+ * Digest that fixes the image on all computers, as `sha256:` and 64 hexadecimal digits. The
+ * node of the agent's owner adds it after the first start.
+ */
+digest?: string, };
 
 /**
  * Error of a coordination command; nothing changed. For replicated state, every node returns the
@@ -2091,6 +2169,19 @@ solicit?: boolean,
 key?: string, };
 
 /**
+ * Creates the certificate authority of the cluster.
+ */
+export type CreateAuthority = { 
+/**
+ * Domains that the authority covers besides `local`, `home.arpa` and `internal`; at most 16.
+ */
+domains: Array<string>, 
+/**
+ * `true` to replace the present authority; all devices then have to install the new one.
+ */
+replace: boolean, };
+
+/**
  * Hold, for display.
  */
 export type CreditHoldView = { hold: number, from: Account, 
@@ -2257,6 +2348,33 @@ export type DeregisterMatching = {
  * Terms that a name must match; at least one.
  */
 terms: Array<NameTerm>, };
+
+/**
+ * Link that pairs a device. No later command returns it.
+ */
+export type DeviceLink = { 
+/**
+ * Address of the panel, with the code in the fragment: `https://HOST:4704/#pair=CODE`.
+ */
+link: string, 
+/**
+ * End of the validity, in milliseconds since the Unix epoch.
+ */
+expires: number, };
+
+/**
+ * Rights of a paired device. The role of its computer limits them further.
+ */
+export type DeviceRole = "observer" | "responder" | "operator";
+
+/**
+ * Paired device, without its key.
+ */
+export type DeviceView = { name: string, role: DeviceRole, 
+/**
+ * Time of the pairing, in milliseconds since the Unix epoch.
+ */
+paired: number, };
 
 /**
  * Dials an address to find the node there.
@@ -2430,7 +2548,7 @@ export type EventKind = { "kind": "node_started", version: string, } | { "kind":
 /**
  * `true` if programs of other nodes must be confined, or containers.
  */
-confined?: boolean, } | { "kind": "labels_set", labels: Array<string>, } | { "kind": "member_admitted", node: string, name: string, role: Role, } | { "kind": "member_revoked", node: string, } | { "kind": "role_changed", node: string, role: Role, } | { "kind": "member_up", node: string, } | { "kind": "member_suspected", node: string, } | { "kind": "member_down", node: string, cause: DownCause, } | { "kind": "member_left", node: string, } | { "kind": "member_sleeping", node: string, } | { "kind": "join_requested", node: string, name: string, code: string, } | { "kind": "join_refused", node: string, } | { "kind": "invite_created", role: Role, } | { "kind": "agent_start_requested", name: string, } | { "kind": "agent_stop_requested", name: string, } | { "kind": "agent_restart_requested", name: string, } | { "kind": "agent_move_requested", name: string, to: string, } | { "kind": "agent_removed", name: string, } | { "kind": "agent_placed", name: string, reason: PlacementReason, } | { "kind": "agent_started", name: string, } | { "kind": "agent_exited", name: string, reason: ExitReason, next: AgentPhase, } | { "kind": "agent_handed_over", name: string, to: string, } | { "kind": "hand_over_failed", name: string, to: string, reason: string, } | { "kind": "state_restored", name: string, snapshot_node: string, } | { "kind": "state_lost", name: string, snapshot_node: string, } | { "kind": "node_cordoned", node: string, cordoned: boolean, } | { "kind": "drain_requested", node: string, until: number, } | { "kind": "drained", moved: number, } | { "kind": "rebalance_set", phase: PlanPhase, moves: number, } | { "kind": "claim_lost", name: string, winner: string, reason: Precedence, lost: { [key in string]: string | string[] }, won: { [key in string]: string | string[] }, } | { "kind": "namespace_set", namespace: string, backend: NameBackend, } | { "kind": "namespace_cleaned", namespace: string, } | { "kind": "clock_ahead", node: string, } | { "kind": "reported" } & AppEvent | { "kind": "setting_changed", key: string, layer: SettingLayer, node: string | null, old: string | null, new: string | null, version: number | null, } | { "kind": "settings_queued", change: string, } | { "kind": "settings_dropped", change: string, reason: string, } | { "kind": "store_quarantined", path: string, } | { "kind": "group_recovered", revision: number, } | { "kind": "lease_granted", lock: LockKey, holder: LeaseHolder, token: number, } | { "kind": "lease_ended", lock: LockKey, holder: LeaseHolder, token: number, reason: ReleaseReason, } | { "kind": "barrier_ended", barrier: string, generation: number, parties: number, outcome: BarrierOutcome, } | { "kind": "counter_created", counter: string, } | { "kind": "counter_removed", counter: string, value: string, } | { "kind": "variable_changed", variable: string, old: Excerpt | null, new: Excerpt | null, old_version: number, version: number, } | { "kind": "question_settled", question: string, answer: Excerpt, } | { "kind": "question_reopened", question: string, answer: Excerpt, } | { "kind": "changes_omitted", name: string | null, count: number | null, } | { "kind": "events_lost", from: number, to: number, } | { "kind": "cluster_entered", from: string, agents: number, } | { "kind": "breaker_changed", name: string, to: BreakerTransition, } | { "kind": "rate_reset", operation: string, actor: string | null, } | { "kind": "counter_changed", counter: string, by: number, value: string, } | { "kind": "variable_written", variable: string, scope: ReplicationScope, old: Excerpt | null, new: Excerpt | null, removed: boolean, } | { "kind": "events_omitted", name: string | null, count: number | null, } | { "kind": "agent_conflicted", name: string, } | { "kind": "credits_issued", to: Account, amount: Credits, } | { "kind": "auction_opened", auction: number, auction_kind: string, lot: Excerpt, seller: Account, } | { "kind": "auction_closed", auction: number, auction_kind: string, lot: Excerpt, seller: Account, winner: Account | null, price: Credits | null, } | { "kind": "auction_cancelled", auction: number, auction_kind: string, lot: Excerpt, reason: Excerpt, } | { "kind": "session_started", session: number, protocol: string, participants: number, subject: Excerpt, } | { "kind": "session_ended", session: number, protocol: string, outcome: SessionOutcome, summary: Excerpt, } | { "kind": "alert_raised", rule: AlertRule, subject: Subject, severity: AlertSeverity, value: number | null, episode: number, } | { "kind": "alert_cleared", rule: AlertRule, subject: Subject, raised: number, episode: number, } | { "kind": "alert_muted", rule: AlertRule, subject: Subject, until: number | null, } | { "kind": "alert_unmuted", rule: AlertRule, subject: Subject, } | { "kind": "alert_acknowledged", rule: AlertRule, subject: Subject, } | { "kind": "secret_set", name: string, } | { "kind": "secret_removed", name: string, } | { "kind": "secret_shared", name: string, } | { "kind": "schedule_failed", schedule: string, planned: number, task: number | null, reason: Excerpt, } | { "kind": "schedule_missed", schedule: string, planned: number, count: number, } | { "kind": "data_restored", name: string, node: string, age_ms: number, } | { "kind": "data_conflicted", name: string, snapshot: string, } | { "kind": "placement_frozen", frozen: boolean, } | { "kind": "person_asked", question: number, text: Excerpt, agent: string | null, } | { "kind": "person_answered", question: number, answer: Excerpt | null, in_time: boolean, } | { "kind": "workflow_done", workflow: string, } | { "kind": "workflow_failed", workflow: string, reason: Excerpt, } | { "kind": "data_discarded", name: string, snapshot: string, } | { "kind": "data_loss_accepted", name: string, node: string, } | { "kind": "agent_moved", name: string, from: string, to: string, cause: MoveCause, downtime_ms: number | null, } | { "kind": "assistant_called", client: string, agent: string | null, tool: Excerpt, outcome: AssistantOutcome, };
+confined?: boolean, } | { "kind": "labels_set", labels: Array<string>, } | { "kind": "member_admitted", node: string, name: string, role: Role, } | { "kind": "member_revoked", node: string, } | { "kind": "role_changed", node: string, role: Role, } | { "kind": "member_up", node: string, } | { "kind": "member_suspected", node: string, } | { "kind": "member_down", node: string, cause: DownCause, } | { "kind": "member_left", node: string, } | { "kind": "member_sleeping", node: string, } | { "kind": "join_requested", node: string, name: string, code: string, } | { "kind": "join_refused", node: string, } | { "kind": "invite_created", role: Role, } | { "kind": "agent_start_requested", name: string, } | { "kind": "agent_stop_requested", name: string, } | { "kind": "agent_restart_requested", name: string, } | { "kind": "agent_move_requested", name: string, to: string, } | { "kind": "agent_removed", name: string, } | { "kind": "agent_placed", name: string, reason: PlacementReason, } | { "kind": "agent_started", name: string, } | { "kind": "agent_exited", name: string, reason: ExitReason, next: AgentPhase, } | { "kind": "agent_handed_over", name: string, to: string, } | { "kind": "hand_over_failed", name: string, to: string, reason: string, } | { "kind": "state_restored", name: string, snapshot_node: string, } | { "kind": "state_lost", name: string, snapshot_node: string, } | { "kind": "node_cordoned", node: string, cordoned: boolean, } | { "kind": "drain_requested", node: string, until: number, } | { "kind": "drained", moved: number, } | { "kind": "rebalance_set", phase: PlanPhase, moves: number, } | { "kind": "claim_lost", name: string, winner: string, reason: Precedence, lost: { [key in string]: string | string[] }, won: { [key in string]: string | string[] }, } | { "kind": "namespace_set", namespace: string, backend: NameBackend, } | { "kind": "namespace_cleaned", namespace: string, } | { "kind": "clock_ahead", node: string, } | { "kind": "reported" } & AppEvent | { "kind": "setting_changed", key: string, layer: SettingLayer, node: string | null, old: string | null, new: string | null, version: number | null, } | { "kind": "settings_queued", change: string, } | { "kind": "settings_dropped", change: string, reason: string, } | { "kind": "store_quarantined", path: string, } | { "kind": "group_recovered", revision: number, } | { "kind": "lease_granted", lock: LockKey, holder: LeaseHolder, token: number, } | { "kind": "lease_ended", lock: LockKey, holder: LeaseHolder, token: number, reason: ReleaseReason, } | { "kind": "barrier_ended", barrier: string, generation: number, parties: number, outcome: BarrierOutcome, } | { "kind": "counter_created", counter: string, } | { "kind": "counter_removed", counter: string, value: string, } | { "kind": "variable_changed", variable: string, old: Excerpt | null, new: Excerpt | null, old_version: number, version: number, } | { "kind": "question_settled", question: string, answer: Excerpt, } | { "kind": "question_reopened", question: string, answer: Excerpt, } | { "kind": "changes_omitted", name: string | null, count: number | null, } | { "kind": "events_lost", from: number, to: number, } | { "kind": "cluster_entered", from: string, agents: number, } | { "kind": "breaker_changed", name: string, to: BreakerTransition, } | { "kind": "rate_reset", operation: string, actor: string | null, } | { "kind": "counter_changed", counter: string, by: number, value: string, } | { "kind": "variable_written", variable: string, scope: ReplicationScope, old: Excerpt | null, new: Excerpt | null, removed: boolean, } | { "kind": "events_omitted", name: string | null, count: number | null, } | { "kind": "agent_conflicted", name: string, } | { "kind": "credits_issued", to: Account, amount: Credits, } | { "kind": "auction_opened", auction: number, auction_kind: string, lot: Excerpt, seller: Account, } | { "kind": "auction_closed", auction: number, auction_kind: string, lot: Excerpt, seller: Account, winner: Account | null, price: Credits | null, } | { "kind": "auction_cancelled", auction: number, auction_kind: string, lot: Excerpt, reason: Excerpt, } | { "kind": "session_started", session: number, protocol: string, participants: number, subject: Excerpt, } | { "kind": "session_ended", session: number, protocol: string, outcome: SessionOutcome, summary: Excerpt, } | { "kind": "alert_raised", rule: AlertRule, subject: Subject, severity: AlertSeverity, value: number | null, episode: number, } | { "kind": "alert_cleared", rule: AlertRule, subject: Subject, raised: number, episode: number, } | { "kind": "alert_muted", rule: AlertRule, subject: Subject, until: number | null, } | { "kind": "alert_unmuted", rule: AlertRule, subject: Subject, } | { "kind": "alert_acknowledged", rule: AlertRule, subject: Subject, } | { "kind": "secret_set", name: string, } | { "kind": "secret_removed", name: string, } | { "kind": "secret_shared", name: string, } | { "kind": "schedule_failed", schedule: string, planned: number, task: number | null, reason: Excerpt, } | { "kind": "schedule_missed", schedule: string, planned: number, count: number, } | { "kind": "data_restored", name: string, node: string, age_ms: number, } | { "kind": "data_conflicted", name: string, snapshot: string, } | { "kind": "placement_frozen", frozen: boolean, } | { "kind": "person_asked", question: number, text: Excerpt, agent: string | null, } | { "kind": "person_answered", question: number, answer: Excerpt | null, in_time: boolean, } | { "kind": "workflow_done", workflow: string, } | { "kind": "workflow_failed", workflow: string, reason: Excerpt, } | { "kind": "data_discarded", name: string, snapshot: string, } | { "kind": "data_loss_accepted", name: string, node: string, } | { "kind": "agent_moved", name: string, from: string, to: string, cause: MoveCause, downtime_ms: number | null, } | { "kind": "assistant_called", client: string, agent: string | null, tool: Excerpt, outcome: AssistantOutcome, } | { "kind": "agent_update_requested", name: string, } | { "kind": "agent_updated", name: string, } | { "kind": "agent_update_failed", name: string, reason: Excerpt, };
 
 /**
  * Replication lag of a member.
@@ -2658,6 +2776,33 @@ more: boolean, };
 export type Excerpt = string;
 
 /**
+ * Input of a command.
+ */
+export type ExecInput = { "stdin": { base64: string, } } | { "resize": TerminalSize } | "end";
+
+/**
+ * Started command.
+ */
+export type ExecOpened = { 
+/**
+ * Id for the further requests, which is valid on this computer alone.
+ */
+id: string, };
+
+/**
+ * Output of a command. The last one is `Exit` or `Aborted`.
+ */
+export type ExecOutput = { "stdout": { base64: string, } } | { "stderr": { base64: string, } } | { "exit": { 
+/**
+ * Exit status as a shell reports it: the exit code, or 128 plus the number of a signal.
+ */
+status: number, } } | { "aborted": { 
+/**
+ * Cause, as a fragment such as `the agent has ended`.
+ */
+reason: string, } };
+
+/**
  * Reason for the exit of an agent instance.
  */
 export type ExitReason = { "kind": "stopped" } | { "kind": "exited", code: number, } | { "kind": "killed", signal: number, } | { "kind": "cannot_run", 
@@ -2682,6 +2827,11 @@ export type ExplainAgent = {
  * Name of the agent.
  */
 name: string, };
+
+/**
+ * Describes all agents and schedules as a compose file.
+ */
+export type ExportCluster = Record<symbol, never>;
 
 /**
  * Writes the newest snapshot and the specification of an agent below a folder.
@@ -2823,7 +2973,7 @@ export type ExposureView = { held: Exposure,
  */
 schedules: Array<string>, 
 /**
- * Members that did not confirm just now that they know of the removal, and may still accept
+ * Members that have not confirmed that they know of the removal, and may still accept
  * the member. Empty before the removal.
  */
 uninformed: Array<string>, };
@@ -2854,6 +3004,24 @@ export type Fence = {
  * Lock, semaphore or election of the lease.
  */
 lock: LockKey, token: number, };
+
+/**
+ * Field that differs between two specifications.
+ */
+export type FieldChange = { 
+/**
+ * Path of the field, such as `runtime.env.MODE`. An entry of a list appears under its name or
+ * path, as in `ports.web.number`.
+ */
+field: string, 
+/**
+ * Earlier value as text; `None` if the field was absent or empty.
+ */
+before: string | null, 
+/**
+ * New value as text; `None` if the field is absent or empty.
+ */
+after: string | null, };
 
 /**
  * Differences between two snapshots.
@@ -3033,6 +3201,15 @@ rejected_by_breaker: number,
 rejected_by_bulkhead: number, };
 
 /**
+ * Lists the kept versions of an agent's specification, the latest first.
+ */
+export type GetAgentHistory = { 
+/**
+ * Name of the agent, or of one of its replicas.
+ */
+name: string, };
+
+/**
  * Reads the fencing token and the remaining lease of an exclusive agent.
  */
 export type GetAgentLease = { 
@@ -3045,6 +3222,15 @@ name: string, };
  * Reads the calls of each method of an agent.
  */
 export type GetAgentMethods = { 
+/**
+ * Name of the agent.
+ */
+name: string, };
+
+/**
+ * Reads the status of each service of a project.
+ */
+export type GetAgentServices = { 
 /**
  * Name of the agent.
  */
@@ -3158,6 +3344,11 @@ span_s?: number,
  * See [`GetMetrics::step_s`].
  */
 step_s?: number, };
+
+/**
+ * Reads the certificates of this node, after an attempt to obtain missing ones.
+ */
+export type GetHttps = Record<symbol, never>;
 
 /**
  * Reads a job.
@@ -3566,6 +3757,23 @@ duration_ms: number,
 key?: string, };
 
 /**
+ * State of HTTPS on this node.
+ */
+export type HttpsView = { authority: AuthorityView | null, 
+/**
+ * Certificates of one's own that this node can read.
+ */
+certificates: Array<OwnCertificateView>, 
+/**
+ * Addresses of the agents for which this node has a certificate; a host may begin with `*.`.
+ */
+addresses: Array<string>, 
+/**
+ * Host names of agents that are open to the local network, and have no certificate here.
+ */
+uncovered: Array<string>, };
+
+/**
  * Recognizes a file or a folder.
  */
 export type IdentifyFile = { 
@@ -3586,7 +3794,7 @@ export type ImmovableAgents = { node: string, agents: number, reason: string, };
 /**
  * Access of an imported agent to something outside its image and its file.
  */
-export type ImportAccess = { "kind": "user_files" } | { "kind": "path", path: string, is_writable: boolean, } | { "kind": "volume", name: string, is_writable: boolean, } | { "kind": "command", line: string, } | { "kind": "port", address: string, } | { "kind": "secret", name: string, } | { "kind": "variable", name: string, 
+export type ImportAccess = { "kind": "user_files" } | { "kind": "path", path: string, is_writable: boolean, } | { "kind": "volume", name: string, is_writable: boolean, } | { "kind": "command", line: string, } | { "kind": "port", address: string, is_on_lan: boolean, } | { "kind": "privilege", name: string, } | { "kind": "secret", name: string, } | { "kind": "variable", name: string, 
 /**
  * File or variables that supply the value; `None` if the imported file states it.
  */
@@ -3595,6 +3803,28 @@ source: string | null,
  * `false` if the value stays in the specification, which every member can read.
  */
 is_secret: boolean, };
+
+/**
+ * Action of a step.
+ */
+export type ImportAction = "add" | "change" | "replace" | "keep" | "remove";
+
+/**
+ * Steps that make a cluster equal a plan, and the reasons against them.
+ */
+export type ImportComparison = { 
+/**
+ * Steps in order: the agents, the schedules, and then the removals.
+ */
+steps: Array<ImportStep>, 
+/**
+ * Sentences on all that prevents the steps, except missing secrets.
+ */
+obstacles: Array<string>, 
+/**
+ * Secrets that the plan needs, and that neither the cluster nor the file has.
+ */
+missing_secrets: Array<string>, };
 
 /**
  * Starts the agents of an export with their data.
@@ -3647,11 +3877,11 @@ export type ImportNoteKind = "left_out" | "to_do" | "changed" | "not_taken_over"
 export type ImportNotes = Array<ImportNote>;
 
 /**
- * Outcome of the start of one agent. The agents after a failure have no outcome.
+ * Outcome of one step that changes something. The steps after a failure have no outcome.
  */
-export type ImportOutcome = { name: string, 
+export type ImportOutcome = { name: string, subject: ImportSubject, action: ImportAction, 
 /**
- * Cause of the failure; `None` if the agent runs or has done its work.
+ * Cause of the failure; `None` if the step has succeeded.
  */
 error: string | null, };
 
@@ -3662,21 +3892,56 @@ export type ImportPlan = {
 /**
  * Agents in start order: each comes after the agents that it waits for.
  */
-agents: Array<ImportedAgent>, notes: ImportNotes, };
+agents: Array<ImportedAgent>, schedules: Array<ImportedSchedule>, scope: ImportScope, notes: ImportNotes, };
 
 /**
  * Plan of a file, or the reason why the file has no plan.
  */
-export type ImportPreview = { plan: ImportPlan | null, error: ImportError | null, };
+export type ImportPreview = { plan: ImportPlan | null, 
+/**
+ * Comparison of the plan with the cluster.
+ */
+comparison: ImportComparison | null, error: ImportError | null, };
 
 /**
- * Service of a file as an agent.
+ * Agents and schedules of a cluster that belong to a file, which may change and remove them.
+ */
+export type ImportScope = { "kind": "listed" } | { "kind": "file", origin: string, namespace: string | null, } | { "kind": "cluster" };
+
+/**
+ * Step for one agent or schedule.
+ */
+export type ImportStep = { name: string, subject: ImportSubject, action: ImportAction, 
+/**
+ * Fields that differ. A secret appears without its values.
+ */
+changes: Array<FieldChange>, 
+/**
+ * `true` if the existing agent has a data folder.
+ */
+has_data: boolean, };
+
+/**
+ * Subject of a step.
+ */
+export type ImportSubject = "agent" | "schedule";
+
+/**
+ * Agent that a file describes.
  */
 export type ImportedAgent = { 
 /**
  * Name in the file.
  */
 service: string, spec: AgentSpec, 
+/**
+ * Name of the preferred computer; `None` leaves the present choice.
+ */
+on: string | null, 
+/**
+ * `true` if the agent must not run.
+ */
+is_stopped: boolean, 
 /**
  * Agents that start earlier, in addition to the dependencies.
  */
@@ -3712,6 +3977,27 @@ taken: number,
 missing_secrets: Array<string>, };
 
 /**
+ * Schedule of a file. Its work is either a job or a task.
+ */
+export type ImportedSchedule = { name: string, 
+/**
+ * Cron line: minute, hour, day of the month, month, day of the week; optionally seconds first.
+ */
+cron: string, 
+/**
+ * Name of the time zone; `None`: the present one, or that of the applying computer.
+ */
+zone: string | null, missed: MissedRule, overlap: OverlapRule, alone: AloneRule, 
+/**
+ * Name of the computer that runs the job; `None`: the least busy one.
+ */
+on: string | null, 
+/**
+ * Command of each run, without the id of a computer.
+ */
+job: JobSpec | null, task: ImportedTask | null, };
+
+/**
  * Variable of a file as a secret.
  */
 export type ImportedSecret = { 
@@ -3719,6 +4005,32 @@ export type ImportedSecret = {
  * Name, with the agent's name as its scope.
  */
 name: string, value: string, };
+
+/**
+ * Task that a schedule submits to an agent.
+ */
+export type ImportedTask = { 
+/**
+ * Capabilities that the agent must have, sorted.
+ */
+capabilities: Array<string>, method: string, params: unknown, priority: TaskPriority, 
+/**
+ * Time until an unfinished task expires, in milliseconds; `None`: never.
+ */
+ttl_ms: number | null, 
+/**
+ * Timeout of one attempt, in milliseconds.
+ */
+timeout_ms: number, attempts: number, 
+/**
+ * JSON Schema for the response.
+ */
+check: unknown, };
+
+/**
+ * Outcome of writing to a command.
+ */
+export type InputOutcome = "accepted" | "full" | "closed";
 
 /**
  * Reason why an option or a response is invalid.
@@ -3819,7 +4131,7 @@ key?: string, };
 /**
  * Way in which the program of a job ended.
  */
-export type JobExit = { "code": number } | { "signal": number } | { "timeout": number };
+export type JobExit = { "code": number } | { "signal": number } | { "timeout": number } | { "over_memory": number };
 
 /**
  * Output of a program: text, or base64 if a terminal would not show the bytes as they are.
@@ -3922,7 +4234,16 @@ timeout_ms?: number,
 /**
  * Confinement; `None`: the program has the rights of the node's user.
  */
-confinement?: Confinement | null, };
+confinement?: Confinement | null, 
+/**
+ * Resident memory of the process group in MiB, above which the job is killed; `None`: no
+ * limit.
+ */
+memory_mib?: number | null, 
+/**
+ * CPU time in percent of one CPU, to which the job is throttled; `None`: no limit.
+ */
+cpu_percent?: number | null, };
 
 /**
  * Job.
@@ -4314,6 +4635,11 @@ path?: string,
  * Maximum number of files: default 1,000, at most [`MAX_LISTED_FILES`].
  */
 limit?: number, };
+
+/**
+ * Lists the devices that are paired with this node.
+ */
+export type ListDevices = Record<symbol, never>;
 
 /**
  * Lists a folder of this computer.
@@ -5442,6 +5768,27 @@ deposit: Credits, } } | "revealed";
 export type OnLoss = "ignore" | "stop" | "restart";
 
 /**
+ * Starts a command in a running agent. The command ends after two minutes without a request for it.
+ */
+export type OpenExec = { 
+/**
+ * Agent; for an agent with replicas, any running replica.
+ */
+name: string, 
+/**
+ * Program and arguments, at most 32 KiB; default: a shell.
+ */
+command?: Array<string>, 
+/**
+ * Service of a project; needed if the project has several.
+ */
+service?: string, 
+/**
+ * Size of the terminal; default: pipes instead of a terminal.
+ */
+terminal?: TerminalSize, };
+
+/**
  * Open question to people, without its form.
  */
 export type OpenQuestionView = { id: number, 
@@ -5467,6 +5814,19 @@ export type OverlapRule = "skip" | "wait";
  * Changes settings of this node until the node stops, all or none.
  */
 export type OverrideSettings = { changes: Array<SettingOverride>, };
+
+/**
+ * Certificate of one's own.
+ */
+export type OwnCertificateView = { 
+/**
+ * Secret that holds the certificate and its key; removing it removes the certificate.
+ */
+secret: string, hosts: Array<string>, 
+/**
+ * End of the validity, in milliseconds since the Unix epoch.
+ */
+expires: number, };
 
 /**
  * Progress of a join request.
@@ -5521,6 +5881,15 @@ export type PackedPath = { path: string,
  * Name in the working folder; an empty name puts the contents of a folder there.
  */
 name: string, };
+
+/**
+ * Creates a link that pairs one browser with this node, within ten minutes.
+ */
+export type PairDevice = { 
+/**
+ * Name of the device, unique on this node.
+ */
+name: string, role: DeviceRole, };
 
 /**
  * State of pairing, shown on the page Computers above the members.
@@ -5696,7 +6065,7 @@ keepers?: Audience, };
 /**
  * Reason to start an agent on a node.
  */
-export type PlacementReason = "unplaced" | "node_down" | "restart" | "requested" | "relation";
+export type PlacementReason = "unplaced" | "node_down" | "restart" | "requested" | "relation" | "update" | "spare";
 
 /**
  * Strategy that selects a node among those permitted. All but the first two depend on existing
@@ -5802,9 +6171,23 @@ name: string, protocol: PortProtocol,
 number: number | null, health: HealthCheck, reach?: PortReach, 
 /**
  * Further pages that may send requests to the port from a browser, at most 16: the name of an
- * agent, or an origin such as `http://localhost:3000` (RFC 6454).
+ * agent, or an origin such as `http://localhost:3000` or `moz-extension://*` (RFC 6454).
  */
-origins?: Array<string>, };
+origins?: Array<string>, 
+/**
+ * Further host names of the first HTTP port, at most 16, in lower case: `photos.example.org`,
+ * or `*.example.org` for all names below. No other agent of the cluster has the same one.
+ */
+hosts?: Array<string>, 
+/**
+ * `true` if a client address keeps its replica while that replica runs (session affinity).
+ */
+affinity?: boolean, 
+/**
+ * Port number at which every member also serves the first HTTP port without the agent's name:
+ * at `localhost`, and with the reach `lan` at its address in the local network.
+ */
+published?: number | null, };
 
 /**
  * Protocol of a port.
@@ -5933,7 +6316,7 @@ spread_percent: number, };
 /**
  * Kind of a problem.
  */
-export type ProblemKind = "duplicate_identity" | "disk_full" | "disk_read_only" | "disk_failing" | "store_damaged" | "group_damaged" | "group_unusable" | "group_filling" | "no_quorum" | "no_leader" | "cut_off" | "node_down" | "node_disk" | "clock_ahead" | "agent_failed" | "agent_restarting" | "agent_unhealthy" | "agent_unplaced" | "schedule_failed" | "schedule_hung" | "schedule_missed" | "threshold" | "one_admin" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "killed_at_stop" | "unknown_network" | "snapshot_damaged" | "internal_error" | "port_blocked" | "secret_exposed" | "admin_claimed";
+export type ProblemKind = "duplicate_identity" | "disk_full" | "disk_read_only" | "disk_failing" | "store_damaged" | "group_damaged" | "group_unusable" | "group_filling" | "no_quorum" | "no_leader" | "cut_off" | "node_down" | "node_disk" | "clock_ahead" | "agent_failed" | "agent_restarting" | "agent_unhealthy" | "agent_unplaced" | "schedule_failed" | "schedule_hung" | "schedule_missed" | "threshold" | "one_admin" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "killed_at_stop" | "unknown_network" | "snapshot_damaged" | "internal_error" | "port_blocked" | "secret_exposed" | "admin_claimed" | "update_failed" | "tls_key_exposed" | "https_failing" | "no_failover";
 
 /**
  * Severity of a problem, the most severe first.
@@ -6009,6 +6392,142 @@ confinement?: Confinement, };
  * respects it.
  */
 export type ProgramPolicy = "own" | "cluster" | "confined";
+
+/**
+ * Containers that start, stop and move together. Their names and ports are private to the project.
+ *
+ * The rest of the specification applies as follows; [`Project::into_spec`] fills it in:
+ * - `ports` are the published ports. Each leads to one service: [`ProjectService::ports`]. The
+ *   engine publishes it on loopback, at its `number` or else at a free one.
+ * - `secrets` are those of all services; a service gets only its own.
+ * - `data` holds the named volumes.
+ * - `limits.memory_mib` applies to each service without a limit of its own. `limits.start_ms` and
+ *   `limits.stop_ms` bound the start and the stop of the whole project.
+ * - A service that exits restarts alone, after `restart.backoff_ms` and then after growing delays.
+ *   The project fails once a service has kept exiting for `limits.start_ms`; a run of
+ *   `restart.window_ms` ends that count.
+ */
+export type Project = { 
+/**
+ * Services by name: letters, digits, `.`, `_` and `-`.
+ */
+services: { [key in string]: ProjectService }, 
+/**
+ * Names of volumes that exist in the engine already, and stay on their computer. All other
+ * named volumes are in the data folder.
+ */
+external_volumes: Array<string>, };
+
+/**
+ * Service of a project: one container. An empty value leaves the default of the image or engine.
+ */
+export type ProjectService = { 
+/**
+ * Name of the image, such as `postgres:16`; an engine without the image pulls it.
+ */
+image: string, 
+/**
+ * Digest that fixes the image on all computers, as `sha256:` and 64 hexadecimal digits.
+ */
+digest: string | null, 
+/**
+ * Program and first arguments that replace the entry point of the image.
+ */
+entrypoint: Array<string>, 
+/**
+ * Arguments that replace the default arguments of the image.
+ */
+command: Array<string>, 
+/**
+ * Environment variables in addition to those of the image.
+ */
+env: { [key in string]: string }, 
+/**
+ * Secrets that this service gets as environment variables; each is also in the `secrets` of
+ * the specification.
+ */
+secrets: Array<string>, 
+/**
+ * User that runs the program, as in `1000:1000`.
+ */
+user: string | null, 
+/**
+ * Absolute path of the working folder in the container.
+ */
+folder: string | null, 
+/**
+ * Named volumes (`NAME:/PATH`) and folders of the node (`/FOLDER:/PATH`), with `:ro` if they
+ * are read-only.
+ */
+volumes: Array<string>, 
+/**
+ * Folders in memory, as `/PATH` or with options of the mount, as `/PATH:size=64m`.
+ */
+tmpfs: Array<string>, 
+/**
+ * `true` if the files of the image are read-only.
+ */
+read_only: boolean, network: ServiceNetwork, 
+/**
+ * Names of the service in the network of the project, in addition to its own.
+ */
+aliases: Array<string>, 
+/**
+ * Host name that the container sees as its own.
+ */
+hostname: string | null, 
+/**
+ * Further host names, as `NAME:ADDRESS`; the address `host-gateway` stands for the computer.
+ */
+extra_hosts: Array<string>, 
+/**
+ * Addresses of name servers.
+ */
+dns: Array<string>, 
+/**
+ * Ports of the agent that lead to this service.
+ */
+ports: Array<PublishedPort>, udp_ports: Array<UdpPort>, 
+/**
+ * Services that must meet a condition before this one starts, and that stop after it.
+ */
+depends_on: { [key in string]: ServiceCondition }, health: ServiceCheck, 
+/**
+ * Exits after which the service starts again, while the other services keep running.
+ */
+restart: RestartPolicy, 
+/**
+ * Signal that requests a stop, such as `SIGINT`.
+ */
+stop_signal: string | null, 
+/**
+ * Time from that signal until the service is killed, in milliseconds; `None`: ten seconds.
+ */
+stop_ms: number | null, 
+/**
+ * `true` if the first process is an init of the engine, which forwards signals.
+ */
+init: boolean, 
+/**
+ * Memory limit in MiB; `None`: `limits.memory_mib` of the agent.
+ */
+memory_mib: number | null, 
+/**
+ * CPU limit in thousandths of a core.
+ */
+cpu_millis: number | null, 
+/**
+ * Size of `/dev/shm` in MiB.
+ */
+shm_mib: number | null, 
+/**
+ * Resource limits by their name in `ulimit`, such as `nofile`.
+ */
+ulimits: { [key in string]: ServiceUlimit }, 
+/**
+ * Labels of the container; names that begin with `covey.` are reserved.
+ */
+labels: { [key in string]: string }, privileges: ServicePrivileges, };
 
 /**
  * Proposes an answer to a question; the first committed answer is final.
@@ -6095,6 +6614,28 @@ delivered: number,
  * Subscribers without the message, with the reasons.
  */
 failed: Array<TargetOutcome>, };
+
+/**
+ * Link from a port of the agent to a TCP port of a service.
+ */
+export type PublishedPort = { 
+/**
+ * Name of the port in the specification.
+ */
+name: string, 
+/**
+ * Number at which the service listens.
+ */
+target: number, };
+
+/**
+ * Pulls the images of a running agent on its node, and updates the agent if they have changed.
+ */
+export type PullAgentImages = { 
+/**
+ * Name of the agent, or of one of its replicas.
+ */
+name: string, };
 
 /**
  * Replaces the files of an agent by a copy of a folder.
@@ -6313,6 +6854,12 @@ export type ReadDecision = { question: string,
 stale?: boolean, };
 
 /**
+ * Takes the next output of a command, and waits up to ten seconds for some. Output is delivered
+ * once, so a client whose request fails has to close the command.
+ */
+export type ReadExec = { id: string, };
+
+/**
  * Reads the newest log lines of a node, since its start.
  */
 export type ReadNodeLog = { node: string, 
@@ -6524,6 +7071,11 @@ export type RemoveAgent = { name: string,
  * `true` proceeds even if data would be lost or stranded; default `false`.
  */
 force?: boolean, };
+
+/**
+ * Removes the certificate authority of the cluster; certificates of one's own stay.
+ */
+export type RemoveAuthority = Record<symbol, never>;
 
 /**
  * Removes a counter with scope `cluster`, whose value is then zero.
@@ -6881,6 +7433,11 @@ revision: number, };
 export type RevokeAssistantKey = { name: string, };
 
 /**
+ * Revokes a device, or its unused link; its open requests and subscriptions end.
+ */
+export type RevokeDevice = { name: string, };
+
+/**
  * Revokes an invite or a join key, or all of them.
  */
 export type RevokeInvite = { 
@@ -6924,6 +7481,16 @@ lost?: boolean, };
  * Role of a member; includes the permissions of all preceding roles.
  */
 export type Role = "observer" | "worker" | "operator" | "admin";
+
+/**
+ * Updates an agent to an earlier specification, which becomes its latest version. The data of the
+ * agent stays as it is, unless the update to the present version has not ended.
+ */
+export type RollBackAgent = { name: string, 
+/**
+ * Number of the version; default: the one that was in effect before the latest.
+ */
+version?: number, };
 
 /**
  * Rolls all settings back to a version, in one step.
@@ -7007,12 +7574,12 @@ port: number,
 /**
  * URL of an API for language models; the secret of the agent is the API key.
  */
-url?: string, };
+url?: string, } | { "kind": "project" } & Project;
 
 /**
  * Kind of a runtime.
  */
-export type RuntimeKind = "builtin" | "program" | "container" | "endpoint";
+export type RuntimeKind = "builtin" | "program" | "container" | "endpoint" | "project";
 
 /**
  * Sale of a lot.
@@ -7183,6 +7750,117 @@ mean: Array<number | null>,
  * Maximum of each step.
  */
 max: Array<number | null>, };
+
+/**
+ * Health check of a service: a command in its container that exits with 0. Absent values are those
+ * of the image, or else the defaults of Docker.
+ */
+export type ServiceCheck = { 
+/**
+ * `["CMD", PROGRAM, ARGUMENT…]`, `["CMD-SHELL", LINE]`, or `["NONE"]` for no check.
+ */
+test: Array<string>, 
+/**
+ * Interval of the checks, in milliseconds; default: 30 seconds.
+ */
+every_ms: number | null, 
+/**
+ * Timeout of one check, in milliseconds; default: 30 seconds.
+ */
+timeout_ms: number | null, 
+/**
+ * Failed checks in a row until the service is unhealthy; default: 3.
+ */
+failures: number | null, 
+/**
+ * Time after the start in which failed checks do not count, in milliseconds; default: 0.
+ */
+start_period_ms: number | null, };
+
+/**
+ * Condition that a service meets before the services that depend on it start.
+ */
+export type ServiceCondition = "started" | "healthy" | "completed";
+
+/**
+ * NVIDIA GPUs of a service. GPUs of other makers are devices, such as `/dev/dri`.
+ */
+export type ServiceGpus = "all" | { "count": number } | { "ids": Array<string> };
+
+/**
+ * Network of a service.
+ */
+export type ServiceNetwork = "project" | "host" | "none" | { "service": string };
+
+/**
+ * Phase of a service.
+ */
+export type ServicePhase = "waiting" | "starting" | "running" | "unhealthy" | "backing_off" | "finished";
+
+/**
+ * Access of a service to its computer, beyond that of an ordinary container.
+ */
+export type ServicePrivileges = { 
+/**
+ * `true` for all capabilities and devices.
+ */
+privileged: boolean, 
+/**
+ * `true` if the service sees the processes of the computer.
+ */
+host_pid: boolean, 
+/**
+ * Linux capabilities to add, such as `NET_ADMIN`.
+ */
+cap_add: Array<string>, 
+/**
+ * Linux capabilities to remove, or `ALL`.
+ */
+cap_drop: Array<string>, 
+/**
+ * Options of the engine's security modules, such as `no-new-privileges:true`.
+ */
+security_opt: Array<string>, 
+/**
+ * Further groups of the user, by name or number.
+ */
+group_add: Array<string>, 
+/**
+ * Kernel parameters of the container's namespaces.
+ */
+sysctls: { [key in string]: string }, 
+/**
+ * Devices, as `/DEVICE[:/PATH][:rwm]`, or by their name in the Container Device Interface,
+ * such as `nvidia.com/gpu=all`.
+ */
+devices: Array<string>, gpus: ServiceGpus | null, };
+
+/**
+ * Status of a service in the current instance of its project.
+ */
+export type ServiceStatus = { phase: ServicePhase, 
+/**
+ * Restarts since the start of the project.
+ */
+restarts: number, 
+/**
+ * Last exit or failed health check of a service that is not ready, such as "exited with code 1".
+ */
+fault: string | null, 
+/**
+ * Memory in use, in KiB; `None` if not measured.
+ */
+memory_kib: number | null, };
+
+/**
+ * Soft and hard value of a resource limit; -1 is unlimited.
+ */
+export type ServiceUlimit = { soft: number, hard: number, };
+
+/**
+ * Service of a running project.
+ */
+export type ServiceView = { name: string, status: ServiceStatus, };
 
 /**
  * End of a session.
@@ -7509,7 +8187,7 @@ min: string,
 /**
  * Maximum.
  */
-max: string, } | { "kind": "choice", choices: Array<string>, } | { "kind": "rates" } | { "kind": "names" } | { "kind": "server" } | { "kind": "alert_rules" } | { "kind": "alert_targets" } | { "kind": "mail_server" } | { "kind": "text", 
+max: string, } | { "kind": "choice", choices: Array<string>, } | { "kind": "rates" } | { "kind": "names" } | { "kind": "server" } | { "kind": "alert_rules" } | { "kind": "alert_targets" } | { "kind": "mail_server" } | { "kind": "subnets" } | { "kind": "origins" } | { "kind": "text", 
 /**
  * Maximum number of characters.
  */
@@ -7565,7 +8243,7 @@ max: string, } } | { "too_long": {
 /**
  * Maximum length in bytes.
  */
-max: number, } } | "not_server" | { "not_alert_rules": { reason: string, } } | "not_alert_targets" | "not_mail_server";
+max: number, } } | "not_server" | { "not_alert_rules": { reason: string, } } | "not_alert_targets" | "not_mail_server" | "not_subnets" | "not_origins";
 
 /**
  * Scope in which a setting can be set.
@@ -7787,6 +8465,40 @@ contents: string,
 executable: boolean, };
 
 /**
+ * State of a version.
+ */
+export type SpecVersionState = { "kind": "current" } | { "kind": "updating", 
+/**
+ * Agent or replicas that have not passed their trial.
+ */
+pending: Array<string>, } | { "kind": "failed", 
+/**
+ * Agent or replica that failed its trial.
+ */
+instance: string, reason: string, } | { "kind": "abandoned" } | { "kind": "earlier" };
+
+/**
+ * Version of the specification of an agent.
+ */
+export type SpecVersionView = { 
+/**
+ * Number of the version, counted from 1.
+ */
+number: number, 
+/**
+ * Number of the version that was in effect before; `None` for the first one.
+ */
+previous: number | null, 
+/**
+ * Node whose user wrote the version.
+ */
+author: string, at: number, 
+/**
+ * Differences from the previous version; empty if that is no longer kept.
+ */
+changes: Array<FieldChange>, state: SpecVersionState, };
+
+/**
  * Starts an agent.
  */
 export type StartAgent = { spec: SpecDraft, 
@@ -7795,7 +8507,8 @@ export type StartAgent = { spec: SpecDraft,
  */
 pin?: string, 
 /**
- * Replaces an agent of the same name; default `false`.
+ * Updates an agent of the same name; default `false`. An agent that runs with this
+ * specification stays as it is.
  */
 replace?: boolean, 
 /**
@@ -7844,21 +8557,29 @@ secrets: Array<string>,
 /**
  * Confinement of the jobs; default: they have the rights of the user of their computer.
  */
-confinement?: Confinement, };
+confinement?: Confinement, 
+/**
+ * Memory limit of each job in MiB; default: none.
+ */
+memory_mib?: number, 
+/**
+ * CPU limit of each job in percent of one CPU; default: none.
+ */
+cpu_percent?: number, };
 
 /**
- * Sets the secrets of a plan, and starts its agents in order, also if the client disconnects. Stops
- * at the first failure.
+ * Takes the steps of a plan's comparison in order, also if the client disconnects. Stops at the
+ * first failure.
  */
-export type StartImport = { agents: Array<ImportedAgent>, 
+export type StartImport = { plan: ImportPlan, 
 /**
- * Folders of this computer to create first.
+ * Replaces agents of the same names that do not belong to the file; default `false`.
  */
-folders?: Array<string>, 
+replace?: boolean, 
 /**
- * Replaces agents of the same names; default `false`.
+ * Agents and schedules to remove, of those that the file no longer has; default: none.
  */
-replace?: boolean, };
+remove?: Array<string>, };
 
 /**
  * Starts planned migrations; replaces an earlier plan.
@@ -8454,6 +9175,11 @@ tasks: Array<TaskView>,
 evicted: Array<number>, };
 
 /**
+ * Size of a terminal in characters.
+ */
+export type TerminalSize = { columns: number, rows: number, };
+
+/**
  * Sends a test from this node to every destination of the setting `alerts.notify`.
  */
 export type TestAlertTargets = Record<symbol, never>;
@@ -8616,6 +9342,23 @@ amount: Credits,
 key?: string, };
 
 /**
+ * UDP port, which the engine publishes only on the computer that runs the project.
+ */
+export type UdpPort = { 
+/**
+ * Number on the computer.
+ */
+number: number, 
+/**
+ * Number at which the service listens.
+ */
+target: number, 
+/**
+ * `lan`: all addresses of the computer; `cluster`: its loopback.
+ */
+reach: PortReach, };
+
+/**
  * Key unknown to this version of Covey: set by a newer node, and without effect here.
  */
 export type UnknownSettingView = { key: string, target: SettingTarget, value: string, };
@@ -8654,6 +9397,11 @@ export type UnsubscribeEvents = {
  * Name of the agent; agents that unsubscribe themselves may omit the name.
  */
 agent?: string, };
+
+/**
+ * Updates an agent to a specification, and keeps its pin. A stopped agent stays stopped.
+ */
+export type UpdateAgent = { spec: SpecDraft, };
 
 /**
  * Rule for the values of a variable, all of which are text.
@@ -9023,6 +9771,15 @@ memory_bytes: number | null, };
 export type WorkloadKind = "agent" | "job";
 
 /**
+ * Sends input to a command, and waits up to ten seconds for room.
+ */
+export type WriteExec = { id: string, 
+/**
+ * Input; without it, the request only keeps the command running.
+ */
+input?: ExecInput, };
+
+/**
  * Files of a snapshot that were written to a folder.
  */
 export type WrittenSnapshot = { snapshot: SnapshotView, 
@@ -9061,7 +9818,13 @@ export type Commands = {
   "agent.pack": { args: PackAgentFiles; reply: PackedFiles };
   "import.identify": { args: IdentifyFile; reply: FileIdentity };
   "import.plan": { args: PlanImport; reply: ImportPreview };
+  "import.compare": { args: CompareImport; reply: ImportComparison };
   "import.start": { args: StartImport; reply: Array<ImportOutcome> };
+  "cluster.export": { args: ExportCluster; reply: ClusterFile };
+  "agent.update": { args: UpdateAgent; reply: Array<FieldChange> };
+  "agent.history": { args: GetAgentHistory; reply: Array<SpecVersionView> };
+  "agent.rollback": { args: RollBackAgent; reply: Array<FieldChange> };
+  "agent.pull": { args: PullAgentImages; reply: Array<FieldChange> };
   "agent.stop": { args: StopAgent; reply: null };
   "agent.resume": { args: ResumeAgent; reply: null };
   "agent.restart": { args: RestartAgent; reply: null };
@@ -9077,9 +9840,14 @@ export type Commands = {
   "agent.spec": { args: GetAgentSpec; reply: AgentSpec };
   "agent.lease": { args: GetAgentLease; reply: AgentLeaseView | null };
   "agent.methods": { args: GetAgentMethods; reply: Array<MethodProfile> };
+  "agent.services": { args: GetAgentServices; reply: Array<ServiceView> };
   "agent.tools": { args: ListTools; reply: Array<ToolView> };
   "agent.state": { args: GetAgentState; reply: AgentStateText };
   "agent.list": { args: ListAgents; reply: Array<AgentView> };
+  "exec.open": { args: OpenExec; reply: ExecOpened };
+  "exec.write": { args: WriteExec; reply: InputOutcome };
+  "exec.read": { args: ReadExec; reply: Array<ExecOutput> };
+  "exec.close": { args: CloseExec; reply: null };
   "data.list": { args: ListData; reply: Array<DataHistory> };
   "data.history": { args: GetDataHistory; reply: DataHistory };
   "data.files": { args: ListDataFiles; reply: FileListing };
@@ -9279,6 +10047,13 @@ export type Commands = {
   "assistant.add_key": { args: AddAssistantKey; reply: NewAssistantKey };
   "assistant.replace_key": { args: ReplaceAssistantKey; reply: NewAssistantKey };
   "assistant.revoke_key": { args: RevokeAssistantKey; reply: null };
+  "https.get": { args: GetHttps; reply: HttpsView };
+  "https.create": { args: CreateAuthority; reply: HttpsView };
+  "https.remove": { args: RemoveAuthority; reply: null };
+  "https.add": { args: AddCertificate; reply: OwnCertificateView };
+  "device.list": { args: ListDevices; reply: Array<DeviceView> };
+  "device.pair": { args: PairDevice; reply: DeviceLink };
+  "device.revoke": { args: RevokeDevice; reply: null };
   "workflow.start": { args: StartWorkflow; reply: null };
   "workflow.start_file": { args: StartWorkflowFile; reply: WorkflowStarted };
   "workflow.get": { args: GetWorkflow; reply: WorkflowView };
@@ -9306,7 +10081,13 @@ export const COMMANDS = [
   {"description":"Combine files and folders of this computer for the specification of a program.","keywords":["upload","folder","files"],"name":"agent.pack","role":"operator","tier":"t0","title":"Pack the files of an agent"},
   {"description":"Recognize a compose file, a Procfile, an MCP configuration, a workflow or a folder.","keywords":["drop","format"],"name":"import.identify","role":"operator","tier":"read","title":"Show the kind of a file"},
   {"description":"List the agents of a compose file, a Procfile or an MCP configuration, and all that differs.","keywords":["docker","compose","procfile","mcp"],"name":"import.plan","role":"operator","tier":"read","title":"Preview an import"},
-  {"description":"Start the agents of a compose file, a Procfile or an MCP configuration in order.","keywords":["docker","compose","procfile","mcp","yaml"],"name":"import.start","role":"operator","tier":"t1","title":"Import a file"},
+  {"description":"List the agents and schedules that a plan would add, change and remove.","keywords":["diff","dry run","apply"],"name":"import.compare","role":"operator","tier":"read","title":"Compare a file with the cluster"},
+  {"description":"Add and change the agents and schedules of a compose file, a Procfile or an MCP configuration.","keywords":["apply","docker","compose","procfile","mcp","yaml"],"name":"import.start","role":"operator","tier":"t1","title":"Import a file"},
+  {"description":"Describe all agents and schedules as a compose file.","keywords":["save","git","yaml","apply"],"name":"cluster.export","role":"observer","tier":"read","title":"Export agents and schedules"},
+  {"description":"Change the specification of an agent; the previous version returns if the new one fails.","keywords":["set","change","upgrade","scale"],"name":"agent.update","role":"operator","tier":"t1","title":"Update an agent"},
+  {"description":"List the last ten specifications of an agent, with their differences.","keywords":["revisions","changes","diff"],"name":"agent.history","role":"observer","tier":"read","title":"List the versions of an agent"},
+  {"description":"Return to an earlier version of an agent, with its present data.","keywords":["undo","revert","previous"],"name":"agent.rollback","role":"operator","tier":"t1","title":"Roll an agent back"},
+  {"description":"Pull the newest images under the tags of an agent, and update it to them.","keywords":["upgrade","docker","latest","digest"],"name":"agent.pull","role":"operator","tier":"t1","title":"Update the images of an agent"},
   {"description":"Stop an agent and keep its specification.","keywords":["halt","end","pause","suspend"],"name":"agent.stop","role":"operator","tier":"t1","title":"Stop an agent"},
   {"description":"Start a stopped agent again, with the state that it exported.","keywords":["continue","start","wake"],"name":"agent.resume","role":"operator","tier":"t0","title":"Resume an agent"},
   {"description":"Restart an agent, or start one that stopped or failed.","keywords":["again","reset","resume"],"name":"agent.restart","role":"operator","tier":"t1","title":"Restart an agent"},
@@ -9322,9 +10103,14 @@ export const COMMANDS = [
   {"description":"Return the specification of an agent, with its files.","keywords":["definition","configuration","export"],"name":"agent.spec","role":"observer","tier":"read","title":"Show an agent's specification"},
   {"description":"Show the fencing token and the lease of an exclusive agent.","keywords":["exclusive","token","lease","fencing"],"name":"agent.lease","role":"observer","tier":"read","title":"Show an agent's lease"},
   {"description":"Show the calls, errors and response times of each method of an agent.","keywords":["profile","latency","messages","slow"],"name":"agent.methods","role":"observer","tier":"read","title":"Show an agent's methods"},
+  {"description":"Show the state, restarts and memory of each service of a project.","keywords":["compose","containers","stack","health"],"name":"agent.services","role":"observer","tier":"read","title":"Show a project's services"},
   {"description":"List or search the tools of MCP servers, with their arguments.","keywords":["mcp","assistant","schema","methods"],"name":"agent.tools","role":"observer","tier":"read","title":"List the tools of MCP servers"},
   {"description":"Show the state that an agent exports, without secrets.","keywords":["inspect","memory","snapshot"],"name":"agent.state","role":"operator","tier":"read","title":"Show an agent's state"},
   {"description":"List all agents of the cluster.","keywords":["ls","show"],"name":"agent.list","role":"observer","tier":"read","title":"List agents"},
+  {"description":"Open a terminal, or run a command, with the folder and the variables of a running agent.","keywords":["shell","console","ssh","terminal"],"name":"exec.open","role":"operator","tier":"t0","title":"Run a command in an agent"},
+  {"description":"Send input to a command in an agent, or resize its terminal.","keywords":["stdin","type"],"name":"exec.write","role":"operator","tier":"t0","title":"Send input to a command"},
+  {"description":"Take the next output of a command in an agent.","keywords":["stdout","exit code"],"name":"exec.read","role":"operator","tier":"read","title":"Read the output of a command"},
+  {"description":"End a command in an agent.","keywords":["hang up","kill"],"name":"exec.close","role":"operator","tier":"t0","title":"End a command"},
   {"description":"List the newest snapshot and the conflicts of each agent, also of removed ones.","keywords":["backup","folder","removed"],"name":"data.list","role":"observer","tier":"read","title":"List the data of agents"},
   {"description":"List the snapshots of an agent's data on all computers.","keywords":["backup","history","conflict"],"name":"data.history","role":"observer","tier":"read","title":"List snapshots"},
   {"description":"List one folder of a snapshot.","keywords":["backup","browse","ls"],"name":"data.files","role":"operator","tier":"read","title":"List the files of a snapshot"},
@@ -9524,6 +10310,13 @@ export const COMMANDS = [
   {"description":"Create a key that opens chosen servers and tools on this computer.","keywords":["mcp","token","connect","http"],"name":"assistant.add_key","role":"operator","tier":"t0","title":"Create a key for an assistant"},
   {"description":"Replace a key by a new one for the same tools.","keywords":["mcp","token","rotate","leaked"],"name":"assistant.replace_key","role":"operator","tier":"t1","title":"Replace the key of an assistant"},
   {"description":"Revoke a key, and end its open calls.","keywords":["mcp","token","delete","disconnect"],"name":"assistant.revoke_key","role":"observer","tier":"t1","title":"Revoke the key of an assistant"},
+  {"description":"Show the certificates for HTTPS, and the addresses that they cover.","keywords":["https","tls","ssl","authority"],"name":"https.get","role":"observer","tier":"read","title":"Show the certificates"},
+  {"description":"Create or replace the certificate of the cluster, which devices install once.","keywords":["tls","ssl","authority","ca","phone"],"name":"https.create","role":"admin","tier":"t1","title":"Turn on HTTPS"},
+  {"description":"End HTTPS with the certificate of the cluster, also for paired devices.","keywords":["tls","ssl","authority","off"],"name":"https.remove","role":"admin","tier":"t1","title":"Remove the certificate of the cluster"},
+  {"description":"Serve HTTPS with a certificate that you have for a host name.","keywords":["tls","ssl","pem","renew"],"name":"https.add","role":"operator","tier":"t0","title":"Add your own certificate"},
+  {"description":"List the devices that may open the panel of this computer.","keywords":["phone","tablet","browser"],"name":"device.list","role":"observer","tier":"read","title":"List paired devices"},
+  {"description":"Create a QR code with which a phone or tablet opens the panel of this computer.","keywords":["phone","tablet","remote","mobile"],"name":"device.pair","role":"observer","tier":"t0","title":"Pair a device"},
+  {"description":"End the access of a device to the panel at once.","keywords":["phone","lost","sign out","unpair"],"name":"device.revoke","role":"observer","tier":"t1","title":"Revoke a device"},
   {"description":"Run commands and tasks that depend on each other, and undo them after a failure.","keywords":["job","steps","pipeline","saga","graph"],"name":"workflow.start","role":"worker","tier":"t0","title":"Start a workflow"},
   {"description":"Start the workflow of a YAML or JSON file on this computer.","keywords":["job","steps","pipeline","yaml"],"name":"workflow.start_file","role":"operator","tier":"t0","title":"Start a workflow from a file"},
   {"description":"Show the steps of a workflow and their progress.","keywords":["job","steps","pipeline","saga","graph"],"name":"workflow.get","role":"observer","tier":"read","title":"Show a workflow"},
