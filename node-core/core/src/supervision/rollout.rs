@@ -100,11 +100,19 @@ impl DecisionInputs<'_> {
         let phase = hosted.status.phase;
         let is_leaving_node = phase == AgentPhase::Migrating
             || phase == AgentPhase::Stopping && hosted.restart_reason.is_none();
-        // Without an update, the generation of the intent brings the change.
-        if is_leaving_node || Update::of(self.view.gossip, &desired.spec.name).is_none() {
+        if is_leaving_node {
             return Decision::Nothing;
         }
         let is_outdated = needs_restart(&hosted.spec, &wanted);
+        if Update::of(self.view.gossip, &desired.spec.name).is_none() {
+            // The generation of the intent brings a restart. A first digest is adopted now, or the
+            // next one would pass for the first.
+            return if is_outdated {
+                Decision::Nothing
+            } else {
+                Decision::Update(UpdateStep::Adopt(wanted))
+            };
+        }
         let runs = phase == AgentPhase::Running;
         if is_outdated && is_on_trial && runs && self.awaits_turn(desired) {
             return Decision::Wait;
