@@ -160,7 +160,7 @@ fn access_text(access: &ImportAccess) -> String {
         ImportAccess::Volume { name, is_writable } => {
             format!("{} the volume {name}", mode(*is_writable))
         }
-        ImportAccess::Command { line } => format!("runs {line}"),
+        ImportAccess::Command { line } => format!("runs {}", line.replace('\n', "\\n")),
         ImportAccess::Port { address, is_on_lan } => {
             let lan = if *is_on_lan { ", and to the local network" } else { "" };
             format!("opens {address} on every computer{lan}")
