@@ -66,6 +66,9 @@ const SUBSTITUTIONS: &[(&str, &str, &str)] = &[
     ("--data-from my-notes", "--data-from $(notes)", "a folder that is there"),
     ("notes yesterday", "notes newest", "the test of backups moves the clock"),
     ("/mnt/backup", "backup", "a folder of the test"),
+    ("covey agent pull", ": covey agent pull", "the test has no internet"),
+    ("covey agent set shop", ": covey agent set shop", "the test of projects has their images"),
+    ("covey https add", "certificate; covey https add", "files that are there"),
     ("covey data import", ": covey data import", "the test of backups has a new cluster"),
     (
         "1795855512000",
@@ -111,6 +114,10 @@ auction() { covey auction ls | awk -v kind="$1" '$0 ~ kind { print $1 }' | sort 
 version() { covey setting history | awk '/^[0-9]/ { print $1; exit }'; }
 question() { until covey question ls | awk '/ open / { print $1 }' | grep .; do :; done; }
 notes() { mkdir my-notes; echo milk > my-notes/todo.txt; echo my-notes; }
+certificate() {
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=shop \
+        -addext subjectAltName=DNS:shop.example.org -keyout privkey.pem -out fullchain.pem
+}
 set -x
 "#;
 
