@@ -222,7 +222,9 @@ impl Podman {
 /// Returns the name of an image as the engine stores it, with its registry.
 fn stored_name(image: &str) -> String {
     match image.split_once('/') {
-        Some((registry, _)) if registry.contains('.') => image.to_owned(),
+        Some((registry, _)) if registry.contains('.') || registry == "localhost" => {
+            image.to_owned()
+        }
         Some(_) => format!("docker.io/{image}"),
         None => format!("docker.io/library/{image}"),
     }
