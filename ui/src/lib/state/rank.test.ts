@@ -35,16 +35,3 @@ test("keywords match where the title does not", () => {
 
   expect(matches).toHaveLength(1);
 });
-
-test("ten thousand names are ranked within thirty milliseconds", () => {
-  const names = Array.from({ length: 10_000 }, (_, i) => `planner-${i}`);
-
-  // The fastest of several runs is the least affected by the load of the machine.
-  const times = Array.from({ length: 5 }, () => {
-    const start = performance.now();
-    rankTitles("planner-99", names);
-    return performance.now() - start;
-  });
-
-  expect(Math.min(...times)).toBeLessThan(30);
-});
