@@ -84,6 +84,8 @@ export const OFFERS: readonly Offer[] = [
     group: "Agents",
     page: "agents",
     commands: [
+      "agent.rollback",
+      "agent.pull",
       "data.start",
       "data.get",
       "data.put",
