@@ -152,6 +152,28 @@ fn data_that_a_completed_update_wrote_outlasts_a_later_failure() {
     assert_eq!(world.call(0, &agent), Some(2));
 }
 
+/// The second replica may take its turn days later, if its computer sleeps.
+#[test]
+fn replica_that_has_passed_keeps_its_data_when_a_later_one_fails() {
+    let database = |command| AgentSpec { data: Some(DataFolder::default()), ..service(command, 2) };
+    let [early, late] = ["site.1", "site.2"].map(name);
+    let mut world = cluster_with(1, &database("first"));
+    let [host, full_host] = [&early, &late].map(|replica| machine_of(&world, replica));
+    assert_ne!(host, full_host);
+    world.full_disks.insert(full_host);
+    assert_eq!(world.call(0, &late), Some(1));
+    world.writing_at_start.insert(early.clone());
+
+    replace(&mut world, 0, database("second"));
+    assert!(world.run_until(TAKEOVER_TIME, |world| world.writes().len() == 2));
+    world.writing_at_start.clear();
+
+    assert!(world.run_until(TAKEOVER_TIME, reports_failure));
+    world.run_for(UPDATE_TIME);
+    assert!(all_run(&mut world, std::slice::from_ref(&early), TAKEOVER_TIME));
+    assert_eq!(world.folder(machine_of(&world, &early), &early), [1]);
+}
+
 #[test]
 fn unchanged_instances_keep_running() {
     let mut world = cluster_with(1, &service("first", 2));

@@ -479,8 +479,8 @@ impl Evaluation<'_> {
 
     /// Returns the operation that ends a passed trial, after which its first files may be deleted.
     fn end_of_trial(&self, catalog: &Catalog) -> Option<DataOperation> {
-        let (trial, desired) = catalog.trial.zip(self.desired.as_ref())?;
-        is_data_final(self.view.gossip, &desired.spec.name, self.name, trial.update)
+        let trial = catalog.trial?;
+        is_data_final(self.view.gossip, self.name, trial.update)
             .then_some(DataOperation::EndTrial(trial.update))
     }
 

@@ -109,11 +109,13 @@ impl<'a> Update<'a> {
 
     /// Returns `true` if the changes that an instance made during the update `trial` are undone.
     fn undoes(&self, instance: &Name, trial: Stamp) -> bool {
+        if is_data_final(self.gossip, instance, trial) {
+            return false;
+        }
         if trial == self.id {
             return self.failure().is_some();
         }
         self.record.unfinished_since.is_some_and(|since| (since..self.id).contains(&trial))
-            && last_pass(self.gossip, instance) < Some(trial)
     }
 
     /// Returns the verdict that an instance has failed its trial.
@@ -149,14 +151,10 @@ fn last_pass(gossip: &GossipState, instance: &Name) -> Option<Stamp> {
 }
 
 /// Returns `true` once the changes of an instance during the update `trial` can no longer be undone.
-pub(crate) fn is_data_final(
-    gossip: &GossipState,
-    agent: &Name,
-    instance: &Name,
-    trial: Stamp,
-) -> bool {
+///
+/// Its own pass decides, because another replica may fail its trial days later.
+pub(crate) fn is_data_final(gossip: &GossipState, instance: &Name, trial: Stamp) -> bool {
     last_pass(gossip, instance) >= Some(trial)
-        && Update::of(gossip, agent).is_none_or(|update| update.id != trial || update.is_complete())
 }
 
 /// Returns `true` unless an instance of `running` serves as one of `wanted`.
