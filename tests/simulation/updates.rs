@@ -175,6 +175,29 @@ fn replica_that_has_passed_keeps_its_data_when_a_later_one_fails() {
 }
 
 #[test]
+fn previous_version_never_runs_on_the_data_of_a_trial_that_filled_the_disk() {
+    let database = |command| AgentSpec { data: Some(DataFolder::default()), ..service(command, 1) };
+    let agent = name("site");
+    let mut world = cluster_with(1, &database("first"));
+    assert_eq!(world.call(0, &agent), Some(1));
+    let host = machine_of(&world, &agent);
+    let before = world.folder(host, &agent);
+    world.writing_at_start.insert(agent.clone());
+
+    replace(&mut world, 0, database("hang"));
+    assert!(world.run_until(TAKEOVER_TIME, |world| world.writes().len() == 2));
+    world.writing_at_start.clear();
+    world.full_disks.insert(host);
+    assert!(world.run_until(TAKEOVER_TIME, reports_failure));
+    world.run_for(UPDATE_TIME);
+    world.full_disks.clear();
+
+    // A node that could not run an agent is left out for ten minutes.
+    assert!(all_run(&mut world, std::slice::from_ref(&agent), Duration::from_mins(15)));
+    assert_eq!(world.folder(machine_of(&world, &agent), &agent), before);
+}
+
+#[test]
 fn unchanged_instances_keep_running() {
     let mut world = cluster_with(1, &service("first", 2));
 

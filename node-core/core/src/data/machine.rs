@@ -162,6 +162,15 @@ impl DataService {
                     .publish(out);
                 return out.internal_event(released);
             }
+            // The changes of a failed trial are in no snapshot, so they cannot be set aside yet.
+            // The host refuses an undo without a snapshot.
+            let own_trial = self.agents.get(name).and_then(|local| local.catalog.trial);
+            if lineage.gate() != DataGate::Open
+                && own_trial.is_some_and(|trial| update.undoes(name, trial.update))
+            {
+                start.snapshot = None;
+                start.undoes_trial = true;
+            }
         }
         let is_lost = |holder: &Holder| {
             matches!(holder.state, HolderState::Open | HolderState::Lost(_))

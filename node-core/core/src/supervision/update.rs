@@ -108,7 +108,7 @@ impl<'a> Update<'a> {
     }
 
     /// Returns `true` if the changes that an instance made during the update `trial` are undone.
-    fn undoes(&self, instance: &Name, trial: Stamp) -> bool {
+    pub(crate) fn undoes(&self, instance: &Name, trial: Stamp) -> bool {
         if is_data_final(self.gossip, instance, trial) {
             return false;
         }

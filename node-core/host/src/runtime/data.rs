@@ -170,8 +170,12 @@ impl InstanceFolder {
         name: &Name,
         start: DataStart,
     ) -> Result<DataStart, FetchError> {
-        if start.trial_to_undo().is_none() {
+        if !start.undoes_trial {
             return Ok(start);
+        }
+        if start.trial_to_undo().is_none() {
+            let reason = "it has the changes of a failed update, and their snapshot fails";
+            return Err(FetchError::Store(reason.to_owned()));
         }
         let name = name.clone();
         let result = host.on_disk(move |folders| folders.undo_trial(&name, start)).await;

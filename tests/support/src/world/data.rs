@@ -159,8 +159,13 @@ impl World {
         if !self.has_data(machine, &name, epoch) {
             return;
         }
-        let start = &self.undo_trial(machine, &name, start);
         let boot_count = self.machine(machine).boot_count;
+        if start.undoes_trial && start.trial_to_undo().is_none() {
+            let reason = ExitReason::CannotRun { error: FULL_STORE_ERROR.to_owned() };
+            self.after(0, SimEvent::Ended { machine, boot_count, name, epoch, reason });
+            return;
+        }
+        let start = &self.undo_trial(machine, &name, start);
         let old_catalog = self.catalog(machine, &name);
         if !old_catalog.has_folder_for(start) {
             let fetch = |snapshot: &DataSnapshot| {
