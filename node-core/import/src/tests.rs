@@ -238,6 +238,15 @@ fn misspelled_field_of_the_extension_is_refused() {
 }
 
 #[test]
+fn misspelled_volume_is_refused() {
+    let text = "services: { db: { image: x, volumes: ['dta:/data'] } }\nvolumes: { data: {} }";
+
+    let message = compose(text, &ImportOptions::default()).unwrap_err().message;
+
+    assert!(message.contains("dta is not among"), "{message}");
+}
+
+#[test]
 fn export_keeps_texts_that_yaml_or_compose_would_change() {
     let texts =
         ["", "${PORT}", "$$", "a: b # c", "null", "On", "022", "1e3", "a\n\t\"\\\u{85}é", "- x"];

@@ -89,6 +89,10 @@ impl ServiceReader<'_> {
     /// engine, or the folder that the volume stands for.
     fn named_volume(&mut self, name: &str, key: &str, options: &[&str]) -> Result<String, String> {
         let definition = self.root.get("volumes").and_then(|volumes| volumes.get(key));
+        // A misspelled name would give the service an empty volume in place of its data.
+        if definition.is_none() && !self.root.pairs_of("volumes").is_empty() {
+            return Err(format!("{key} is not among the `volumes` at the top of the file"));
+        }
         let definition = definition.unwrap_or(&Yaml::Null);
         // Older versions of the file format put the name under `external`.
         let external = definition.get("external").filter(|value| value.text() != Some("false"));
