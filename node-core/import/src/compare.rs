@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use covey_types::{
     Name,
     agent::{
-        AgentSpec, Port, PortProtocol,
+        AgentSpec, Port, PortProtocol, Runtime,
         difference::{self, FieldChange},
     },
     secret::{SecretName, SecretValue},
@@ -141,6 +141,11 @@ impl ClusterContents {
         let step = |action| ImportStep::new(&agent.spec.name, ImportSubject::Agent, action);
         let Some(old) = self.agent(&agent.spec.name) else { return step(ImportAction::Add) };
         let mut changes = difference::between(&old.spec, &self.complete(&agent.spec));
+        let volumes = data_volumes(&agent.spec);
+        for volume in data_volumes(&old.spec).difference(&volumes) {
+            let after = "no service gets its data any more";
+            changes.push(change(&format!("volume {volume}"), Some("in use"), Some(after)));
+        }
         if agent.on.is_some() && agent.on != old.on {
             changes.push(change("on", old.on.as_deref(), agent.on.as_deref()));
         }
@@ -269,6 +274,15 @@ impl ImportScope {
             }
             Self::Cluster => true,
         }
+    }
+}
+
+/// Returns the volumes in the data folder of a project; none for other agents.
+fn data_volumes(spec: &AgentSpec) -> BTreeSet<&str> {
+    if let Runtime::Project(project) = &spec.runtime {
+        project.data_volumes()
+    } else {
+        BTreeSet::new()
     }
 }
 

@@ -247,6 +247,19 @@ fn misspelled_volume_is_refused() {
 }
 
 #[test]
+fn comparison_names_the_volume_that_a_renamed_service_leaves_behind() {
+    let plan = |service: &str| {
+        let text = format!("name: a\nservices: {{ {service}: {{ image: x, volumes: [/data] }} }}");
+        compose(&text, &ImportOptions::default()).unwrap()
+    };
+
+    let comparison = cluster_of(&plan("db")).compare(&plan("store"));
+
+    let changes = &comparison.steps[0].changes;
+    assert!(changes.iter().any(|change| change.field == "volume db-data"), "{changes:?}");
+}
+
+#[test]
 fn export_keeps_texts_that_yaml_or_compose_would_change() {
     let texts =
         ["", "${PORT}", "$$", "a: b # c", "null", "On", "022", "1e3", "a\n\t\"\\\u{85}é", "- x"];
