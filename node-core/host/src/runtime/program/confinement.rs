@@ -1,12 +1,19 @@
 //! Choice of the paths that a confined program may use.
 
 use std::{
-    env, fs, io,
+    env, fs,
+    io::{self, ErrorKind},
+    os::unix::fs::{FileTypeExt as _, MetadataExt as _},
     path::{Path, PathBuf},
 };
 
 use covey_os::folder;
 use covey_types::agent::{Confinement, Program};
+use rustix::{
+    fs::{Access, access},
+    io::Errno,
+    process::geteuid,
+};
 use tokio::{process::Command, task};
 
 use super::files::{PreparedProgram, ProgramStartError};
@@ -102,6 +109,12 @@ fn plan(
     }
     let mut write: Vec<PathBuf> =
         DEVICES.iter().filter_map(|device| Path::new(device).canonicalize().ok()).collect();
+    for path in paths.own.iter().filter(|path| path.is_dir()) {
+        if let Some(device) = find_device(path)? {
+            let error = format!("a confined program cannot get the device {}", device.display());
+            return Err(ProgramStartError::CannotRun(error));
+        }
+    }
     for path in paths.own.iter().chain([&paths.scratch]) {
         write.push(path.canonicalize()?);
     }
@@ -115,6 +128,39 @@ fn plan(
         return Err(ProgramStartError::CannotRun(error));
     }
     Ok(Sandbox { read, write })
+}
+
+/// Returns a device file below `root` that the user of the node could reach.
+///
+/// A container may have left one in a data folder, such as that of the disk. The engine keeps the
+/// container from opening it, but Landlock admits every file of an allowed folder.
+fn find_device(root: &Path) -> io::Result<Option<PathBuf>> {
+    let mut folders = vec![root.to_owned()];
+    while let Some(folder) = folders.pop() {
+        let entries = match fs::read_dir(&folder) {
+            Ok(entries) => entries,
+            Err(error) if error.kind() == ErrorKind::NotFound || is_closed(&folder) => continue,
+            Err(error) => return Err(error),
+        };
+        for entry in entries {
+            let entry = entry?;
+            let kind = entry.file_type()?;
+            if kind.is_block_device() || kind.is_char_device() {
+                return Ok(Some(entry.path()));
+            }
+            if kind.is_dir() {
+                folders.push(entry.path());
+            }
+        }
+    }
+    Ok(None)
+}
+
+/// Returns `true` for a folder that the user of the node can neither enter nor make accessible.
+fn is_closed(folder: &Path) -> bool {
+    let is_foreign =
+        fs::symlink_metadata(folder).is_ok_and(|metadata| metadata.uid() != geteuid().as_raw());
+    is_foreign && access(folder, Access::EXEC_OK) == Err(Errno::ACCESS)
 }
 
 /// Adds `path` to `paths`; if `path` contains `home`, adds everything around `home` instead. Landlock
@@ -178,6 +224,24 @@ mod tests {
 
         paths.sort();
         assert_eq!(paths, [root.join("apps/editor"), root.join("photos")]);
+    }
+
+    #[test]
+    fn own_folder_with_a_device_is_refused() {
+        let (_root, root, home) = root_with_home();
+        symlink("/dev", root.join("photos/link")).unwrap();
+        let plan_with = |folder: PathBuf| {
+            let paths = RunPaths {
+                home: home.clone(),
+                scratch: root.join("scratch"),
+                own: vec![folder],
+                stated_folder: None,
+            };
+            plan(&Confinement::default(), &paths, Path::new("/bin/sh"))
+        };
+
+        assert!(plan_with(root.join("photos")).is_ok());
+        assert!(matches!(plan_with(PathBuf::from("/dev")), Err(ProgramStartError::CannotRun(_))));
     }
 
     fn root_with_home() -> (tempfile::TempDir, PathBuf, PathBuf) {
