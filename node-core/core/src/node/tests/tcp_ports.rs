@@ -95,6 +95,24 @@ fn node_serves_agents_to_the_lan_if_their_port_is_shared() {
 }
 
 #[test]
+fn update_opens_a_port_to_the_lan_only_after_its_trial() {
+    let mut node = TestNode::start();
+    let site = |reach| AgentSpec {
+        ports: vec![Port { reach, ..Port::default() }],
+        ..server("photos", None)
+    };
+    node.command(start(site(PortReach::Cluster), false));
+    node.report_started("photos");
+
+    node.command(start(site(PortReach::Lan), true));
+    assert_eq!(node.entrance.web, BTreeSet::new(), "the previous version still answers");
+
+    node.report_started("photos");
+    node.run_for_ms(20_000);
+    assert_eq!(node.entrance.web, BTreeSet::from([Name::new("photos").unwrap()]));
+}
+
+#[test]
 fn tcp_port_for_devices_is_closed_while_its_program_starts() {
     let mut node = TestNode::start();
     let mut spec = server("broker", Some(1_883));

@@ -14,7 +14,7 @@ use super::{ListenerConsent, TcpPorts, loopback_ports, would_run_here};
 use crate::{
     gossip::GossipState,
     outbox::{Effect, Entrance, Outbox},
-    supervision::{LocalView, ReportingNodes, desired_state, spec_of, specs},
+    supervision::{LocalView, ReportingNodes, Update, desired_state, spec_of, specs},
 };
 
 /// This node on its computer.
@@ -33,6 +33,22 @@ pub(super) fn has_further_address(port: &Port) -> bool {
         || port.affinity
         || port.published.is_some()
         || !port.hosts.is_empty()
+}
+
+/// Returns `true` if devices may reach this port of `spec` now.
+///
+/// A port that an update opens stays closed until all instances have passed their trial. The previous
+/// version answers meanwhile, and may lack the password or the confinement of the new one.
+fn is_open_to_lan(spec: &AgentSpec, port: &Port, gossip: &GossipState) -> bool {
+    let previous = || {
+        Update::of(gossip, &spec.name)
+            .filter(|update| update.failure().is_none() && !update.pending().is_empty())?
+            .fallback()
+    };
+    let was_open =
+        |old: &Port| old.reach == PortReach::Lan && old.tcp_number() == port.tcp_number();
+    port.reach == PortReach::Lan
+        && previous().is_none_or(|version| version.spec.ports.iter().any(was_open))
 }
 
 impl TcpPorts {
@@ -88,7 +104,7 @@ impl TcpPorts {
             is_on_computer || requested.contains(&number) || would_run_here(name, me, gossip)
         };
         let mut service_port = None;
-        for port in spec.ports.iter().rev().filter(|port| port.reach == PortReach::Lan) {
+        for port in spec.ports.iter().rev().filter(|port| is_open_to_lan(spec, port, gossip)) {
             let Some(number) = port.tcp_number() else { continue };
             service_port = Some(number);
             // Like the port for containers, this one is closed while a program starts here, which
@@ -99,7 +115,7 @@ impl TcpPorts {
             }
         }
         if let Some(port) = Port::first_http(&spec.ports) {
-            let is_on_lan = port.reach == PortReach::Lan;
+            let is_on_lan = is_open_to_lan(spec, port, gossip);
             if is_on_lan {
                 service_port = Some(Port::LAN);
             }
