@@ -142,6 +142,11 @@ fn project_agent(
             let note = format!("depends_on: {on} is left out");
             notes.add(ImportNoteKind::NotTakenOver, Some(service), note);
         }
+        // Compose keeps a stopped container, and with it the volumes that its image declares.
+        if value.volumes.is_empty() {
+            let note = "without a volume in this file, all written files are deleted at each stop";
+            notes.add(ImportNoteKind::Changed, Some(service), note.to_owned());
+        }
     }
     let ties = ties_to_computer(&project);
     let mut spec = project.into_spec(name.clone(), ports);
