@@ -111,7 +111,9 @@ impl World {
         state: Option<AgentState>,
     ) {
         match state.as_ref().and_then(DataStart::from_state) {
-            Some(start) => self.schedule_data_step(machine, name, DataStep::Open(epoch, start)),
+            Some(start) => {
+                self.schedule_data_step(machine, name, DataStep::Open(epoch, Box::new(start)));
+            }
             None => self.pass_state_to_host(machine, name, epoch, state),
         }
     }

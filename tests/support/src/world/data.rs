@@ -70,7 +70,7 @@ enum Stage {
 /// Step of a host that takes time.
 #[derive(Debug)]
 pub(crate) enum DataStep {
-    Open(Epoch, DataStart),
+    Open(Epoch, Box<DataStart>),
     Operate(DataOperation),
 }
 
@@ -147,7 +147,7 @@ impl World {
             return;
         }
         match step {
-            DataStep::Open(epoch, start) => self.open_folder(machine, name, epoch, start),
+            DataStep::Open(epoch, start) => self.open_folder(machine, name, epoch, *start),
             DataStep::Operate(operation) => {
                 let outcome = self.operate(machine, &name, operation);
                 self.report(machine, name, outcome);
