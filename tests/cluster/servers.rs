@@ -96,7 +96,7 @@ const PROJECTS: [&str; 5] = [
 #[test]
 fn services_of_compose_files_answer_and_reach_their_database_wherever_they_run() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
-    let engines = [0, 1].map(|index| Podman::beside(&cluster.nodes[index]));
+    let engines = [0, 1].map(|index| Podman::with_networks(&cluster.nodes[index]));
     check_services_reach_database(&cluster);
     cluster.nodes[0].cli_ok(&["agent", "rm", "web"]);
     for project in PROJECTS {
