@@ -25,7 +25,7 @@ async fn cluster_setting_survives_a_restart_and_local_override_does_not() {
     let setting = node.setting("locks.lease").await;
     assert_eq!([&setting["value"], &setting["layer"]], ["5s", "runtime"]);
 
-    let node = node.restart().await;
+    let node = Box::pin(node.restart()).await;
 
     // Reads at once, without waiting for the Raft group.
     let setting = node.setting("locks.lease").await;
@@ -105,7 +105,7 @@ async fn each_change_is_one_event() {
         event("logs.lines", (SettingLayer::Runtime, Some(me)), (None, Some("30")), None),
     ];
     assert_eq!(events, expected);
-    let node = node.restart().await;
+    let node = Box::pin(node.restart()).await;
     assert_eq!(node.events().await.len(), expected.len(), "reported once");
     node.node.stop("test").await;
 }
