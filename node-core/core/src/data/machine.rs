@@ -162,6 +162,15 @@ impl DataService {
                     .publish(out);
                 return out.internal_event(released);
             }
+            // The changes of a failed trial are in no snapshot, so they cannot be set aside yet.
+            // The host refuses an undo without a snapshot.
+            let own_trial = self.agents.get(name).and_then(|local| local.catalog.trial);
+            if lineage.gate() != DataGate::Open
+                && own_trial.is_some_and(|trial| update.undoes(name, trial.update))
+            {
+                start.snapshot = None;
+                start.undoes_trial = true;
+            }
         }
         let is_lost = |holder: &Holder| {
             matches!(holder.state, HolderState::Open | HolderState::Lost(_))
@@ -469,6 +478,7 @@ impl Evaluation<'_> {
                 local.is_standby |= is_head;
                 let snapshot = tip.clone();
                 let sources = lineage.sources(&tip.version);
+                let snapshot = Box::new(snapshot);
                 let operation = DataOperation::Fetch { snapshot, sources, is_standby: is_head };
                 out.effect(Effect::Data { name: self.name.clone(), operation });
             }
@@ -478,8 +488,8 @@ impl Evaluation<'_> {
 
     /// Returns the operation that ends a passed trial, after which its first files may be deleted.
     fn end_of_trial(&self, catalog: &Catalog) -> Option<DataOperation> {
-        let (trial, desired) = catalog.trial.zip(self.desired.as_ref())?;
-        is_data_final(self.view.gossip, &desired.spec.name, self.name, trial.update)
+        let trial = catalog.trial?;
+        is_data_final(self.view.gossip, self.name, trial.update)
             .then_some(DataOperation::EndTrial(trial.update))
     }
 

@@ -70,7 +70,7 @@ enum Stage {
 /// Step of a host that takes time.
 #[derive(Debug)]
 pub(crate) enum DataStep {
-    Open(Epoch, DataStart),
+    Open(Epoch, Box<DataStart>),
     Operate(DataOperation),
 }
 
@@ -147,7 +147,7 @@ impl World {
             return;
         }
         match step {
-            DataStep::Open(epoch, start) => self.open_folder(machine, name, epoch, start),
+            DataStep::Open(epoch, start) => self.open_folder(machine, name, epoch, *start),
             DataStep::Operate(operation) => {
                 let outcome = self.operate(machine, &name, operation);
                 self.report(machine, name, outcome);
@@ -159,8 +159,13 @@ impl World {
         if !self.has_data(machine, &name, epoch) {
             return;
         }
-        let start = &self.undo_trial(machine, &name, start);
         let boot_count = self.machine(machine).boot_count;
+        if start.undoes_trial && start.trial_to_undo().is_none() {
+            let reason = ExitReason::CannotRun { error: FULL_STORE_ERROR.to_owned() };
+            self.after(0, SimEvent::Ended { machine, boot_count, name, epoch, reason });
+            return;
+        }
+        let start = &self.undo_trial(machine, &name, start);
         let old_catalog = self.catalog(machine, &name);
         if !old_catalog.has_folder_for(start) {
             let fetch = |snapshot: &DataSnapshot| {
@@ -233,7 +238,7 @@ impl World {
         let folder = self.catalog(machine, name).folder.clone().filter(|_| !is_used);
         match operation {
             DataOperation::Fetch { snapshot, sources, .. } => {
-                return self.fetch(machine, name, snapshot, &sources);
+                return self.fetch(machine, name, *snapshot, &sources);
             }
             DataOperation::Close(holder)
                 if folder.as_ref().is_some_and(|folder| folder.holder == holder) =>
