@@ -41,7 +41,7 @@ pub struct SpecVersionView {
 pub enum SpecVersionState {
     /// The version is in effect.
     Current,
-    /// An update to the version goes on.
+    /// An update to the version is in progress.
     Updating {
         /// Agent or replicas that have not passed their trial.
         pending: Vec<Name>,

@@ -72,7 +72,7 @@ impl<'a> Update<'a> {
         self.fallback().is_some_and(|fallback| needs_restart(fallback.spec, self.spec))
     }
 
-    /// Returns `true` if the update goes on, and an instance has not passed its trial yet.
+    /// Returns `true` if the update is in progress, and an instance has not passed its trial.
     pub(crate) fn is_on_trial(&self, instance: &Name) -> bool {
         !self.has_passed(instance) && self.failure().is_none() && self.has_trial()
     }

@@ -53,7 +53,7 @@ pub(crate) enum ExecPlace {
     Services(BTreeMap<String, InstanceContainer>),
 }
 
-/// One command, before its start.
+/// Command before its start.
 #[derive(Debug)]
 pub(crate) struct ExecSession {
     instance: Arc<Instance>,

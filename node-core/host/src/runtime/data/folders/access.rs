@@ -17,7 +17,7 @@ use covey_types::{ContentId, Name};
 use super::{DataFolders, STAGED};
 
 /// Name of an empty file in the directory of an agent whose folder may have files of other users.
-/// It is on the disk because a folder is also read while no specification is known.
+/// Stored on the disk, because a folder is also read while no specification is known.
 const FOREIGN: &str = "foreign";
 
 /// Users who own the files of a data folder.
