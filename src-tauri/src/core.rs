@@ -81,7 +81,7 @@ impl Core {
                 };
                 let node = endpoints.node.clone();
                 drop(ready_sender.send(Ok(endpoints)));
-                Some(serve(node, resources).await)
+                Some(Box::pin(serve(node, resources)).await)
             });
             if let Some(end) = end {
                 on_end(end);

@@ -54,6 +54,7 @@ use std::{env, ffi::OsString, process::ExitCode};
 use clap::{FromArgMatches as _, Parser as _};
 
 use args::{AgentVerb, Covey, EverydayVerb, Verb};
+use auction::reservation;
 use error::{CliError, CliResult};
 use out::Out;
 
@@ -156,9 +157,7 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
         Verb::Name { verb } => name::run(&selector.client()?, out, verb).await,
         Verb::Guard { verb } => guard::run(&selector.client()?, out, verb).await,
         Verb::Balancer { verb } => task::balancer(&selector.client()?, out, verb).await,
-        Verb::Reservation { verb } => {
-            auction::reservation::run(&selector.client()?, out, verb).await
-        }
+        Verb::Reservation { verb } => reservation::run(&selector.client()?, out, verb).await,
         Verb::Ledger { verb } => auction::ledger::run(&selector.client()?, out, verb).await,
         Verb::Topic { verb } => agent::message::topic(&selector.client()?, out, verb).await,
         Verb::Primitive(verb) => coordination::run_primitive(&selector.client()?, out, verb).await,

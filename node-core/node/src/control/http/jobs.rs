@@ -75,7 +75,7 @@ async fn serve(shared: Arc<HttpState>, control: Control, socket: WebSocket) {
         () = access_ended, if has_node_token => {}
         () = shared.closed() => {}
     }
-    jobs.cancel().await;
+    Box::pin(jobs.cancel()).await;
 }
 
 impl ClientJobs {
