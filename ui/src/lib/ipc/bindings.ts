@@ -136,6 +136,24 @@ export type AddCertificate = {
 pem: string, };
 
 /**
+ * Creates a key for the models.
+ */
+export type AddModelKey = { 
+/**
+ * Name of the person or program, unique in the cluster.
+ */
+name: string, 
+/**
+ * Account whose reservations the key uses; by default that of this node's owner. The account
+ * of another owner needs an admin.
+ */
+account: Account | null, 
+/**
+ * Limit of the key; `None` for no limit.
+ */
+budget: TokenBudget | null, };
+
+/**
  * Adds a schedule, whose work starts at each planned time.
  */
 export type AddSchedule = { name: string, 
@@ -359,7 +377,11 @@ secrets: Array<string>,
 /**
  * Folder that the program keeps, also on other nodes.
  */
-data: DataFolder | null, };
+data: DataFolder | null, 
+/**
+ * Options of an MCP server.
+ */
+mcp?: McpOptions | null, };
 
 /**
  * Exported state of an agent, as text for people.
@@ -620,6 +642,23 @@ export type AlertTargetOutcome = { target: string,
 error: string | null, };
 
 /**
+ * Allowance, for display.
+ */
+export type AllowanceView = { account: Account, amount: Credits, 
+/**
+ * Interval between two payments, in milliseconds.
+ */
+interval_ms: number, 
+/**
+ * Time until the next payment, in milliseconds.
+ */
+next_in_ms: number, 
+/**
+ * Credits of the account, with its holds, beyond which the allowance adds none.
+ */
+limit: Credits, };
+
+/**
  * Behaviour of a schedule in a cluster of two computers, on the one that remains without a
  * majority after the other is lost.
  */
@@ -752,7 +791,7 @@ max: number, } | { "code": "no_answer" } | { "code": "stopping" } | { "code": "s
 /**
  * Endangered data, as sentences.
  */
-risks: Array<string>, } | { "code": "exec_rejected", reason: string, } | { "code": "wake_rejected", reason: WakeError, } | { "code": "data_rejected", reason: BackupError, });
+risks: Array<string>, } | { "code": "exec_rejected", reason: string, } | { "code": "copy_rejected", reason: string, } | { "code": "wake_rejected", reason: WakeError, } | { "code": "data_rejected", reason: BackupError, });
 
 /**
  * Application event.
@@ -852,6 +891,40 @@ variables: Array<VariableView>, decisions: Array<DecisionView>, };
  * holders are gone.
  */
 export type ArchivedKind = "setting" | "counter" | "variable" | "decision";
+
+/**
+ * Asks models the same question independently, on distinct computers where possible. The answer of
+ * more than half wins.
+ */
+export type AskModels = { 
+/**
+ * Question with its material, like the subject of `session.start`.
+ */
+question?: string, 
+/**
+ * Stored files with the question, in place of `question`; see `session.start`.
+ */
+stored_question?: string, 
+/**
+ * Models to ask in turn; default: one chat model of each computer, and no hosted API.
+ */
+models?: Array<string>, 
+/**
+ * Number of answers, at most 8; default: one for each of several `models`, and else 5.
+ */
+answers?: number, 
+/**
+ * `true` waits for all answers, also once the majority is certain; default `false`.
+ */
+all?: boolean, 
+/**
+ * Timeout for the answers in milliseconds; default 300,000.
+ */
+timeout_ms?: number, 
+/**
+ * Time to wait for the result, in milliseconds: default 0, at most 3,600,000.
+ */
+wait_ms?: number, };
 
 /**
  * Asks people, and waits for an answer or the deadline. Without `options` and `schema` the answer is
@@ -1178,7 +1251,11 @@ outcome: AuctionOutcome | null,
 /**
  * Reason of the cancellation.
  */
-reason: string | null, };
+reason: string | null, 
+/**
+ * Reservation that is the lot.
+ */
+reservation?: ReservationTerms, };
 
 /**
  * Members that an owner trusts. Only the owner's choice and the roles that admins grant count, so
@@ -1535,6 +1612,11 @@ session?: string,
 notice?: boolean, };
 
 /**
+ * Calendar period in UTC after which a budget is full again.
+ */
+export type BudgetPeriod = "day" | "month";
+
+/**
  * Built-in agents.
  */
 export type Builtin = "echo" | "counter" | "ticker" | "bidder" | "delegate";
@@ -1621,6 +1703,29 @@ export type CancelBatch = {
  * Id of the batch.
  */
 batch: number, };
+
+/**
+ * Ends a copy, and removes it from the list. A complete model stays.
+ */
+export type CancelModelCopy = { 
+/**
+ * Name as in `model.copies`.
+ */
+model: string, 
+/**
+ * Receiver; default: this computer.
+ */
+to?: string, };
+
+/**
+ * Ends a sold reservation, and refunds the rest of its time unless it is that of this node's
+ * user.
+ */
+export type CancelReservation = { 
+/**
+ * Number of the reservation.
+ */
+reservation: number, };
 
 /**
  * Cancels a session, which then has no result.
@@ -2071,6 +2176,33 @@ decisions: Array<DecisionView>,
 names: Array<NameLeaseView>, };
 
 /**
+ * Starts to copy the model of a shared Ollama or llama.cpp. The same request continues a copy that
+ * has failed.
+ */
+export type CopyModel = { 
+/**
+ * Name as in `model.list`; the tag `:latest` may be omitted.
+ */
+model: string, 
+/**
+ * Source; default: the first computer that can send the model.
+ */
+from?: string, 
+/**
+ * Receiver; default: this computer.
+ */
+to?: string, };
+
+/**
+ * Starts to copy a GGUF file of this computer, with all parts of a split model.
+ */
+export type CopyModelFile = { 
+/**
+ * Absolute path.
+ */
+path: string, to: string, };
+
+/**
  * Cordons or uncordons a node.
  */
 export type CordonNode = { node: string, 
@@ -2512,7 +2644,7 @@ failed: Array<MigrationFailure>, };
 /**
  * Error of a command. Every node computes the same error, and the state is unchanged.
  */
-export type EconomicsError = { "ledger": LedgerError } | { "auction": AuctionError };
+export type EconomicsError = { "ledger": LedgerError } | { "auction": AuctionError } | { "reservation": ReservationError };
 
 /**
  * Result of the verification.
@@ -3462,6 +3594,11 @@ export type GetRetirement = { node: string, };
  * Reads a session.
  */
 export type GetSession = { session: number, };
+
+/**
+ * Reads the whole subject of a session.
+ */
+export type GetSessionSubject = { session: number, };
 
 /**
  * Reads the balance of an account and the postings that explain it.
@@ -4483,7 +4620,7 @@ max_ms: number, } } | { "full": {
 /**
  * Maximum number.
  */
-capacity: number, } };
+capacity: number, } } | "interval";
 
 /**
  * Inconsistency in the ledger.
@@ -4571,6 +4708,15 @@ export type ListAlertRules = Record<symbol, never>;
  * Lists the latest alert of each rule and subject, active alerts first.
  */
 export type ListAlerts = Record<symbol, never>;
+
+/**
+ * Lists the allowances.
+ */
+export type ListAllowances = { 
+/**
+ * Allows a stale read from the local replica, without a quorum; default `false`.
+ */
+stale?: boolean, };
 
 /**
  * Lists the archives of this node, one for each cluster that the node left.
@@ -4689,6 +4835,16 @@ export type ListMembers = { group: string, };
 export type ListMetrics = Record<symbol, never>;
 
 /**
+ * Lists the copies of models to all reachable computers.
+ */
+export type ListModelCopies = Record<symbol, never>;
+
+/**
+ * Lists the keys for the models, without their secrets.
+ */
+export type ListModelKeys = Record<symbol, never>;
+
+/**
  * Lists the models of the cluster, and the model servers that this computer could share.
  */
 export type ListModels = Record<symbol, never>;
@@ -4730,6 +4886,15 @@ export type ListQuestions = {
  * Only question to list; default: all.
  */
 question?: number, };
+
+/**
+ * Lists the offered, sold and recently ended reservations by their start.
+ */
+export type ListReservations = { 
+/**
+ * Allows a stale read from the local replica, without a quorum; default `false`.
+ */
+stale?: boolean, };
 
 /**
  * Lists schedules with their latest runs.
@@ -4952,6 +5117,11 @@ linearizable: boolean, };
 export type McpAccess = "none" | "read" | "change";
 
 /**
+ * Party that an assistant asks by a tool of Covey.
+ */
+export type McpAdviser = "person" | "models";
+
+/**
  * Server or tool in a scope; as text, `AGENT` or `AGENT:TOOL`.
  */
 export type McpGrant = { 
@@ -4963,6 +5133,19 @@ agent: string,
  * Tool, by the name that the server uses; `None` for all tools, prompts and resources.
  */
 tool: string | null, };
+
+/**
+ * Options of an MCP server. An endpoint at a URL with these options is a remote MCP server.
+ */
+export type McpOptions = { 
+/**
+ * Tools whose calls wait for the approval of a person. A `*` at the end stands for any text.
+ */
+approve: Array<string>, 
+/**
+ * Header whose value is the secret of a remote server; `None`: `Authorization: Bearer SECRET`.
+ */
+header: string | null, };
 
 /**
  * Servers and tools that an assistant may use. The default permits nothing.
@@ -4983,7 +5166,11 @@ covey: McpAccess,
 /**
  * `true` to list only two tools, which search for and call the tools of the scope.
  */
-search: boolean, };
+search: boolean, 
+/**
+ * Advisers that the assistant may ask.
+ */
+ask: Array<McpAdviser>, };
 
 /**
  * Member with its agents.
@@ -5159,6 +5346,24 @@ export type MigrationFailure = { name: string, reason: string, };
 export type MissedRule = "run" | "skip";
 
 /**
+ * Further name for one or more models, from the setting `models.aliases`.
+ */
+export type ModelAlias = { name: string, models: Array<string>, };
+
+/**
+ * Answer of a model.
+ */
+export type ModelAnswer = { text: string, 
+/**
+ * Agent, or replica, of the server that answered.
+ */
+agent: string, 
+/**
+ * Node of that agent.
+ */
+node: string, };
+
+/**
  * Models of the cluster, as this node knows them.
  */
 export type ModelCatalog = { 
@@ -5173,7 +5378,52 @@ uses: Array<ModelUse>,
 /**
  * Servers on this computer that no agent shares.
  */
-offers: Array<ModelOffer>, };
+offers: Array<ModelOffer>, aliases: Array<ModelAlias>, };
+
+/**
+ * Copies of models, as their receivers report them.
+ */
+export type ModelCopyList = { copies: Array<ModelCopyView>, 
+/**
+ * Computers that have answered. The copies to all further computers are missing.
+ */
+nodes: Array<string>, };
+
+/**
+ * State of a copy.
+ */
+export type ModelCopyState = "queued" | "copying" | "waiting" | "done" | "failed";
+
+/**
+ * Copy of a model to one computer.
+ */
+export type ModelCopyView = { 
+/**
+ * Name of the model, or of the file. A receiver has one copy for each name.
+ */
+model: string, from: string, to: string, state: ModelCopyState, done_bytes: number, total_bytes: number, 
+/**
+ * Cause of the states `waiting` and `failed`, as a fragment of a sentence.
+ */
+reason: string | null, 
+/**
+ * Path of a complete GGUF file on the receiver; for a split model, that of the first part.
+ */
+path: string | null, };
+
+/**
+ * Usability of a key.
+ */
+export type ModelKeyStatus = "active" | "used_up" | "void";
+
+/**
+ * Key for the models, without its secret. Days and months are those of UTC.
+ */
+export type ModelKeyView = { name: string, account: Account, budget: TokenBudget | null, 
+/**
+ * Time of the creation, in milliseconds since the Unix epoch.
+ */
+created: number, status: ModelKeyStatus, day_tokens: number, month_tokens: number, month_requests: number, };
 
 /**
  * Model server on this computer that `agent.start` with `spec` shares with the cluster.
@@ -5201,13 +5451,25 @@ node: string | null,
  */
 in_flight: number, 
 /**
- * Average speed of the responses; `None` without a measurement.
+ * Recent speed, without the time to load the model; `None` without a measurement.
  */
 tokens_per_s: number | null, 
 /**
  * `true` if the server has used up its token budget for today.
  */
-is_used_up: boolean, };
+is_used_up: boolean, priority: ServerPriority, 
+/**
+ * `true` if prompts leave the cluster.
+ */
+is_hosted: boolean, 
+/**
+ * `true` if the model is in memory; `None` if the server does not state that.
+ */
+is_loaded: boolean | null, 
+/**
+ * Length of the context; `None` if the server does not state it.
+ */
+context_tokens: number | null, conflict: NameConflict | null, };
 
 /**
  * Requests since the start of the node, and their tokens.
@@ -5282,6 +5544,11 @@ duration_ms?: number, };
  * Backend of a namespace.
  */
 export type NameBackend = "local" | "replicated" | "consensus";
+
+/**
+ * Consequence of another server that has a model of the same name.
+ */
+export type NameConflict = "shadowed" | "differs";
 
 /**
  * Number of names that match a query.
@@ -5510,6 +5777,19 @@ correlation?: string,
  * Event that caused this event.
  */
 parent?: string, };
+
+/**
+ * New key, which no later command returns.
+ */
+export type NewModelKey = { 
+/**
+ * `sk-covey-` and 64 hexadecimal digits.
+ */
+key: string, 
+/**
+ * Addresses of this node for devices, without a path; empty outside of a home network.
+ */
+addresses: Array<string>, };
 
 /**
  * Task to submit.
@@ -5746,6 +6026,36 @@ duration_us: number, };
 export type NotifyAgent = CallAgent;
 
 /**
+ * Opens an auction for each of one or more time slots of a computer or a model.
+ */
+export type OfferReservations = { target: ReservationTarget, 
+/**
+ * Start of the first slot: a time by RFC 3339; `2027-01-31 18:00` or `18:00` in the zone of
+ * this computer; or a span from now, such as `2h`.
+ */
+start: string, 
+/**
+ * Length of each slot, in milliseconds.
+ */
+length_ms: number, 
+/**
+ * Number of slots, at most 100; default 1.
+ */
+count?: number, 
+/**
+ * Time from the start of a slot to that of the next, in milliseconds; default `length_ms`.
+ */
+every_ms?: number, 
+/**
+ * Name of the kind of the auctions, as listed by `auction.kinds`; default `english`.
+ */
+kind?: string, 
+/**
+ * Options of the kind by name; missing options have their defaults.
+ */
+options?: { [key in string]: number }, };
+
+/**
  * Response to an accepted offer.
  */
 export type OfferTaken = { "leads": { 
@@ -5907,7 +6217,16 @@ own_request: OwnRequestView | null, invites: Array<InviteView>, };
 /**
  * Reason why a participant failed.
  */
-export type ParticipantFailure = "silent" | "gone" | { "declined": { message: string, } } | { "malformed": { problem: InvalidOption, } };
+export type ParticipantFailure = "silent" | "gone" | { "declined": { message: string, } } | { "malformed": { problem: InvalidOption, } } | { "not_asked": { reason: string, } };
+
+/**
+ * Participant that is no agent.
+ */
+export type ParticipantKind = { "model": { model: string, } } | { "person": { 
+/**
+ * Node of the person; `None`: any operator.
+ */
+node: string | null, } };
 
 /**
  * Record of one agent, for display.
@@ -5954,7 +6273,11 @@ node: string | null, state: ParticipantState,
 /**
  * Note of the protocol.
  */
-remark: string, assessed: SessionFeedback | null, };
+remark: string, assessed: SessionFeedback | null, 
+/**
+ * Model or person; `None` for an agent.
+ */
+kind?: ParticipantKind, };
 
 /**
  * Behaviour of an agent during a network partition.
@@ -6316,7 +6639,7 @@ spread_percent: number, };
 /**
  * Kind of a problem.
  */
-export type ProblemKind = "duplicate_identity" | "disk_full" | "disk_read_only" | "disk_failing" | "store_damaged" | "group_damaged" | "group_unusable" | "group_filling" | "no_quorum" | "no_leader" | "cut_off" | "node_down" | "node_disk" | "clock_ahead" | "agent_failed" | "agent_restarting" | "agent_unhealthy" | "agent_unplaced" | "schedule_failed" | "schedule_hung" | "schedule_missed" | "threshold" | "one_admin" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "killed_at_stop" | "unknown_network" | "snapshot_damaged" | "internal_error" | "port_blocked" | "secret_exposed" | "admin_claimed" | "update_failed" | "tls_key_exposed" | "https_failing" | "no_failover";
+export type ProblemKind = "duplicate_identity" | "disk_full" | "disk_read_only" | "disk_failing" | "store_damaged" | "group_damaged" | "group_unusable" | "group_filling" | "no_quorum" | "no_leader" | "cut_off" | "node_down" | "node_disk" | "clock_ahead" | "agent_failed" | "agent_restarting" | "agent_unhealthy" | "agent_unplaced" | "schedule_failed" | "schedule_hung" | "schedule_missed" | "threshold" | "one_admin" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "killed_at_stop" | "unknown_network" | "snapshot_damaged" | "internal_error" | "port_blocked" | "secret_exposed" | "admin_claimed" | "update_failed" | "tls_key_exposed" | "https_failing" | "no_failover" | "model_copy_failed" | "models_not_saved";
 
 /**
  * Severity of a problem, the most severe first.
@@ -6582,7 +6905,11 @@ max_participants: number,
 /**
  * Default percentage of participants that must respond for a result.
  */
-quorum_percent: number, options: Array<ProtocolOption>, };
+quorum_percent: number, options: Array<ProtocolOption>, 
+/**
+ * `true` if models and people cannot take part.
+ */
+agents_only: boolean, };
 
 /**
  * Publishes a message on a topic.
@@ -6672,7 +6999,7 @@ capacity: number, } };
 /**
  * State of a question to people.
  */
-export type QuestionState = "open" | "answered" | "expired";
+export type QuestionState = "open" | "answered" | "expired" | "withdrawn";
 
 /**
  * Question to people.
@@ -6713,7 +7040,15 @@ answer: unknown,
 /**
  * Node of the person that answered.
  */
-answered_by: string | null, };
+answered_by: string | null, 
+/**
+ * Long text to read before answering; only while the question is open.
+ */
+details?: string, 
+/**
+ * URL of a page to open before answering; only while the question is open.
+ */
+link?: string, };
 
 /**
  * Queue.
@@ -7034,6 +7369,15 @@ key?: string, };
 export type ReleaseReason = "released" | "expired" | "revoked";
 
 /**
+ * Gives up a reservation of this node's user, who pays for the rest of its time.
+ */
+export type ReleaseReservation = { 
+/**
+ * Number of the reservation.
+ */
+reservation: number, };
+
+/**
  * Step against a problem.
  */
 export type Remedy = { 
@@ -7261,6 +7605,65 @@ words: Array<string>, expires: number,
 host: string | null, progress: RequestProgress, };
 
 /**
+ * Error of a command about reservations. Every node computes the same error, and the state is
+ * unchanged.
+ */
+export type ReservationError = { "model_name": { max: number, } } | { "span_count": { max: number, } } | "length" | "start" | "spans_overlap" | { "taken": { reservation: number, } } | { "unknown_reservation": { reservation: number, } } | { "not_sold": { reservation: number, } } | { "not_holder": { reservation: number, } } | { "full": { capacity: number, } };
+
+/**
+ * Phase of a reservation.
+ */
+export type ReservationPhase = "offered" | "booked" | "active" | "ended" | "released" | "cancelled";
+
+/**
+ * Reserved resource.
+ */
+export type ReservationTarget = { "computer": string } | { "model": string };
+
+/**
+ * Target and span of a reservation.
+ */
+export type ReservationTerms = { target: ReservationTarget, 
+/**
+ * Start of the span, in milliseconds since 1970.
+ */
+start: number, 
+/**
+ * First millisecond after the span.
+ */
+end: number, };
+
+/**
+ * Reservation, for display.
+ */
+export type ReservationView = { 
+/**
+ * Number of the reservation, and of its auction.
+ */
+reservation: number, terms: ReservationTerms, phase: ReservationPhase, 
+/**
+ * Winner of the auction; `None` before the sale.
+ */
+holder: Account | null, 
+/**
+ * Price of the whole span; `None` before the sale.
+ */
+price: Credits | null, 
+/**
+ * Part of the price that was returned; `None` before the end.
+ */
+refund: Credits | null, };
+
+/**
+ * Offered reservations.
+ */
+export type ReservationsOffered = { 
+/**
+ * Numbers of the reservations, which are also those of their auctions.
+ */
+reservations: Array<number>, };
+
+/**
  * Closes the circuit breaker of an agent, or all of them, on this node and on reachable nodes.
  */
 export type ResetGuard = { 
@@ -7478,6 +7881,11 @@ force?: boolean,
 lost?: boolean, };
 
 /**
+ * Revokes a key; responses that have begun are completed.
+ */
+export type RevokeModelKey = { name: string, };
+
+/**
  * Role of a member; includes the permissions of all preceding roles.
  */
 export type Role = "observer" | "worker" | "operator" | "admin";
@@ -7572,7 +7980,7 @@ export type Runtime = { "kind": "builtin", agent: Builtin, } | { "kind": "progra
  */
 port: number, 
 /**
- * URL of an API for language models; the secret of the agent is the API key.
+ * URL of an API for language models, or of an MCP server; the secret of the agent is the key.
  */
 url?: string, } | { "kind": "project" } & Project;
 
@@ -7752,6 +8160,11 @@ mean: Array<number | null>,
 max: Array<number | null>, };
 
 /**
+ * Rank of a server among the servers of a model, the first choice first.
+ */
+export type ServerPriority = "preferred" | "normal" | "fallback" | "separate";
+
+/**
  * Health check of a service: a command in its container that exits with 0. Absent values are those
  * of the image, or else the defaults of Docker.
  */
@@ -7910,7 +8323,7 @@ max_ms: number, } } | { "option": { option: string, problem: InvalidOption, } } 
 /**
  * Last known node of the agent.
  */
-node: string, } } | { "stale_instance": { agent: string, } } | { "malformed": { agent: string, problem: InvalidOption, } } | "too_early" | { "still_running": { session: number, } } | { "already_assessed": { agent: string, session: number, } };
+node: string, } } | { "stale_instance": { agent: string, } } | { "malformed": { agent: string, problem: InvalidOption, } } | "too_early" | { "still_running": { session: number, } } | { "already_assessed": { agent: string, session: number, } } | { "agents_only": { protocol: string, } };
 
 /**
  * Rating of a participant by a person or a program, in percent.
@@ -8046,7 +8459,25 @@ end: SessionEnd | null,
 /**
  * Result as text, for protocols whose participants write text.
  */
-text?: TextResult, };
+text?: TextResult, 
+/**
+ * Length in bytes of a subject of which `row` has only the beginning.
+ */
+subject_bytes?: number, };
+
+/**
+ * Sets the credits that an account is issued at regular intervals. A new allowance is paid at
+ * once.
+ */
+export type SetAllowance = { to: Account, 
+/**
+ * Credits of each payment; 0 ends the allowance.
+ */
+amount: Credits, 
+/**
+ * Interval between two payments, in milliseconds.
+ */
+interval_ms: number, };
 
 /**
  * Sets the strategy that distributes tasks.
@@ -8069,6 +8500,15 @@ export type SetHome = {
  * `false` to forget the network.
  */
 home: boolean, };
+
+/**
+ * Changes the budget of a key; the tokens that it has used still count.
+ */
+export type SetModelBudget = { name: string, 
+/**
+ * Limit of the key; `None` for no limit.
+ */
+budget: TokenBudget | null, };
 
 /**
  * Replaces the metadata of a name of this node.
@@ -8191,7 +8631,7 @@ max: string, } | { "kind": "choice", choices: Array<string>, } | { "kind": "rate
 /**
  * Maximum number of characters.
  */
-max: number, };
+max: number, } | { "kind": "model_aliases" };
 
 /**
  * Source of the value of a setting; later layers override earlier layers.
@@ -8243,7 +8683,7 @@ max: string, } } | { "too_long": {
 /**
  * Maximum length in bytes.
  */
-max: number, } } | "not_server" | { "not_alert_rules": { reason: string, } } | "not_alert_targets" | "not_mail_server" | "not_subnets" | "not_origins";
+max: number, } } | "not_server" | { "not_alert_rules": { reason: string, } } | "not_alert_targets" | "not_mail_server" | "not_subnets" | "not_origins" | "not_model_aliases";
 
 /**
  * Scope in which a setting can be set.
@@ -8603,15 +9043,21 @@ export type StartSession = {
  */
 protocol: string, 
 /**
- * Subject of the session, for participants and people; at most 1,024 bytes.
+ * Subject of the session, for participants and people. Of a subject with more than 1,024 bytes,
+ * lists show the beginning, and `session.subject` returns the rest.
  */
 subject?: string, 
+/**
+ * Stored files with the file `subject`, in place of `subject`: a text of at most 8 MiB.
+ */
+stored_subject?: string, 
 /**
  * Options of the protocol as text, by name.
  */
 options?: { [key in string]: string }, 
 /**
- * Agents that participate.
+ * Participants: the name of an agent, `model:NAME`, `person:COMPUTER` or `person:anyone`. A
+ * model may be listed several times.
  */
 participants?: Array<string>, 
 /**
@@ -8623,11 +9069,13 @@ capabilities?: Array<string>,
  */
 spares?: string[], 
 /**
- * Timeout for a response in milliseconds; default 10,000.
+ * Timeout for a response in milliseconds; default 10,000, with a model 300,000, and with a
+ * person 3,600,000.
  */
 answer_timeout_ms?: number, 
 /**
- * Timeout for the session in milliseconds; default 60,000.
+ * Timeout for the session in milliseconds; default 60,000, and with a model or a person ten
+ * times the timeout for a response.
  */
 timeout_ms?: number, 
 /**
@@ -8912,7 +9360,7 @@ description: string, };
 /**
  * Reason why no agent is selected.
  */
-export type Stuck = "no_suitable_agent" | "all_overloaded" | "no_bids" | "too_expensive";
+export type Stuck = "no_suitable_agent" | "all_overloaded" | "no_bids" | "too_expensive" | "reserved";
 
 /**
  * Subject of a measurement, an alert or a problem.
@@ -9216,6 +9664,11 @@ cost_thousandths?: number, };
 export type Threshold = { label: string, amount: number, };
 
 /**
+ * Number of tokens, of requests and responses together, that a key may use in each period.
+ */
+export type TokenBudget = { tokens: number, period: BudgetPeriod, };
+
+/**
  * Access token that replaced the former one.
  */
 export type TokenReplaced = { 
@@ -9232,7 +9685,11 @@ export type ToolView = { agent: string, name: string, title?: string, descriptio
  * JSON Schema of the arguments. It is kept as text, because forms follow the order of its
  * members.
  */
-schema: string, };
+schema: string, 
+/**
+ * `true` if a call waits for the approval of a person.
+ */
+needs_approval?: boolean, };
 
 /**
  * Reads the oldest events with a correlation id, in causal order.
@@ -9965,6 +10422,8 @@ export type Commands = {
   "decision.reopen": { args: ReopenDecision; reply: null };
   "session.start": { args: StartSession; reply: SessionStarted };
   "session.get": { args: GetSession; reply: SessionView };
+  "session.ask": { args: AskModels; reply: SessionStarted };
+  "session.subject": { args: GetSessionSubject; reply: string };
   "session.list": { args: ListSessions; reply: Array<SessionRow> };
   "session.wait": { args: WaitForSession; reply: SessionView };
   "session.answer": { args: AnswerInSession; reply: null };
@@ -10002,6 +10461,12 @@ export type Commands = {
   "auction.list": { args: ListAuctions; reply: Array<AuctionView> };
   "auction.get": { args: GetAuction; reply: AuctionView };
   "auction.kinds": { args: ListAuctionKinds; reply: Array<AuctionKindView> };
+  "reservation.offer": { args: OfferReservations; reply: ReservationsOffered };
+  "reservation.release": { args: ReleaseReservation; reply: null };
+  "reservation.cancel": { args: CancelReservation; reply: null };
+  "reservation.list": { args: ListReservations; reply: Array<ReservationView> };
+  "allowance.set": { args: SetAllowance; reply: null };
+  "allowance.list": { args: ListAllowances; reply: Array<AllowanceView> };
   "ledger.accounts": { args: ListAccounts; reply: Array<AccountView> };
   "ledger.statement": { args: GetStatement; reply: Statement };
   "ledger.issue": { args: IssueCredits; reply: PostingMade };
@@ -10042,11 +10507,19 @@ export type Commands = {
   "person.answer": { args: AnswerQuestion; reply: null };
   "person.questions": { args: ListQuestions; reply: Array<QuestionView> };
   "model.list": { args: ListModels; reply: ModelCatalog };
-  "model.chat": { args: ChatWithModel; reply: string };
+  "model.copy": { args: CopyModel; reply: ModelCopyView };
+  "model.copy_file": { args: CopyModelFile; reply: ModelCopyView };
+  "model.copies": { args: ListModelCopies; reply: ModelCopyList };
+  "model.cancel_copy": { args: CancelModelCopy; reply: null };
+  "model.chat": { args: ChatWithModel; reply: ModelAnswer };
   "assistant.keys": { args: ListAssistantKeys; reply: Array<AssistantKeyView> };
   "assistant.add_key": { args: AddAssistantKey; reply: NewAssistantKey };
   "assistant.replace_key": { args: ReplaceAssistantKey; reply: NewAssistantKey };
   "assistant.revoke_key": { args: RevokeAssistantKey; reply: null };
+  "model.keys": { args: ListModelKeys; reply: Array<ModelKeyView> };
+  "model.add_key": { args: AddModelKey; reply: NewModelKey };
+  "model.set_budget": { args: SetModelBudget; reply: null };
+  "model.revoke_key": { args: RevokeModelKey; reply: null };
   "https.get": { args: GetHttps; reply: HttpsView };
   "https.create": { args: CreateAuthority; reply: HttpsView };
   "https.remove": { args: RemoveAuthority; reply: null };
@@ -10226,8 +10699,10 @@ export const COMMANDS = [
   {"description":"Propose an answer; the first committed one is final.","keywords":["consensus","decide","once"],"name":"decision.propose","role":"worker","tier":"t0","title":"Propose a decision"},
   {"description":"Read the answer to a question.","keywords":["consensus","decided"],"name":"decision.get","role":"observer","tier":"read","title":"Read a decision"},
   {"description":"Delete the answer, so that the question can be decided again.","keywords":["delete","forget"],"name":"decision.reopen","role":"operator","tier":"t1","title":"Reopen a question"},
-  {"description":"Let agents vote, negotiate or share resources by a protocol.","keywords":["vote","consensus","negotiate","allocate","coordinate","ballot"],"name":"session.start","role":"worker","tier":"t0","title":"Start a session"},
+  {"description":"Let agents, models and people vote, review or negotiate.","keywords":["vote","consensus","negotiate","allocate","coordinate","ballot"],"name":"session.start","role":"worker","tier":"t0","title":"Start a session"},
   {"description":"Show the participants, messages and result of a session.","keywords":["vote","tally","journal","evidence"],"name":"session.get","role":"observer","tier":"read","title":"Show a session"},
+  {"description":"Ask the models of several computers the same question, and take the answer of the majority.","keywords":["second opinion","ai","llm","majority"],"name":"session.ask","role":"worker","tier":"t0","title":"Ask the models"},
+  {"description":"Return the whole text of a long subject.","keywords":["document","patch","file"],"name":"session.subject","role":"worker","tier":"read","title":"Read the subject of a session"},
   {"description":"List running and recent sessions.","keywords":["ls","votes"],"name":"session.list","role":"observer","tier":"read","title":"List sessions"},
   {"description":"Wait until a session ends.","keywords":["result","await"],"name":"session.wait","role":"observer","tier":"read","title":"Wait for a session"},
   {"description":"Send a message to a session as an agent of this computer.","keywords":["vote","ballot","bid","answer"],"name":"session.answer","role":"worker","tier":"t0","title":"Answer in a session"},
@@ -10265,6 +10740,12 @@ export const COMMANDS = [
   {"description":"List open and recent auctions.","keywords":["market","ls","show"],"name":"auction.list","role":"observer","tier":"read","title":"List auctions"},
   {"description":"Show an auction with its bids and outcome.","keywords":["market","show","bids","outcome"],"name":"auction.get","role":"observer","tier":"read","title":"Show an auction"},
   {"description":"List the kinds of auctions with their rules and options.","keywords":["market","rules","options"],"name":"auction.kinds","role":"observer","tier":"read","title":"List kinds of auctions"},
+  {"description":"Auction time slots of a computer or a model.","keywords":["reserve","book","gpu","calendar","share"],"name":"reservation.offer","role":"operator","tier":"t0","title":"Offer time"},
+  {"description":"End a reservation of this computer's user, without a refund.","keywords":["free","return","calendar"],"name":"reservation.release","role":"worker","tier":"t1","title":"Give up a reservation"},
+  {"description":"End a reservation, and refund the rest of its time.","keywords":["refund","free","calendar"],"name":"reservation.cancel","role":"operator","tier":"t1","title":"Cancel a reservation"},
+  {"description":"List offered, sold and recently ended reservations.","keywords":["calendar","booked","gpu"],"name":"reservation.list","role":"observer","tier":"read","title":"List reservations"},
+  {"description":"Issue credits to an account at regular intervals.","keywords":["income","weekly","credits"],"name":"allowance.set","role":"admin","tier":"t1","title":"Set an allowance"},
+  {"description":"List the credits that accounts get at regular intervals.","keywords":["income","credits"],"name":"allowance.list","role":"observer","tier":"read","title":"List allowances"},
   {"description":"List all accounts and balances.","keywords":["balance","money","credits"],"name":"ledger.accounts","role":"observer","tier":"read","title":"List accounts"},
   {"description":"Show the opening balance and the postings of an account.","keywords":["account","credits","history"],"name":"ledger.statement","role":"observer","tier":"read","title":"Show a statement"},
   {"description":"Issue new credits to an account.","keywords":["mint","fund","grant"],"name":"ledger.issue","role":"admin","tier":"t1","title":"Issue credits"},
@@ -10305,11 +10786,19 @@ export const COMMANDS = [
   {"description":"Answer a question of an agent or a program; the first answer counts.","keywords":["approve","reject","choose","form"],"name":"person.answer","role":"worker","tier":"t0","title":"Answer a question"},
   {"description":"List open and recent questions with their answers.","keywords":["approval","waiting","human"],"name":"person.questions","role":"observer","tier":"read","title":"List questions to people"},
   {"description":"List the models of the cluster, and the model servers that this computer could share.","keywords":["ai","llm","chat","ollama","openai"],"name":"model.list","role":"observer","tier":"read","title":"List models"},
+  {"description":"Bring a model of Ollama or llama.cpp to a further computer, without a download from the internet.","keywords":["ollama","gguf","pull","transfer"],"name":"model.copy","role":"operator","tier":"t0","title":"Copy a model"},
+  {"description":"Bring a GGUF file of this computer to a further computer.","keywords":["gguf","llama","send","transfer"],"name":"model.copy_file","role":"operator","tier":"t0","title":"Copy a model file"},
+  {"description":"List the copies between computers, with their progress.","keywords":["transfer","download"],"name":"model.copies","role":"observer","tier":"read","title":"List the copies of models"},
+  {"description":"End a copy, and remove it from the list; a complete model stays.","keywords":["abort","dismiss","transfer"],"name":"model.cancel_copy","role":"operator","tier":"t1","title":"Cancel the copy of a model"},
   {"description":"Send a chat to a model, and wait for the answer.","keywords":["ai","llm","ask","ollama","openai"],"name":"model.chat","role":"worker","tier":"t0","title":"Chat with a model"},
   {"description":"List the assistants that have a key for this computer, with their tools.","keywords":["mcp","token","access"],"name":"assistant.keys","role":"observer","tier":"read","title":"List the keys of assistants"},
   {"description":"Create a key that opens chosen servers and tools on this computer.","keywords":["mcp","token","connect","http"],"name":"assistant.add_key","role":"operator","tier":"t0","title":"Create a key for an assistant"},
   {"description":"Replace a key by a new one for the same tools.","keywords":["mcp","token","rotate","leaked"],"name":"assistant.replace_key","role":"operator","tier":"t1","title":"Replace the key of an assistant"},
   {"description":"Revoke a key, and end its open calls.","keywords":["mcp","token","delete","disconnect"],"name":"assistant.revoke_key","role":"observer","tier":"t1","title":"Revoke the key of an assistant"},
+  {"description":"List the people and programs that have a key for the models, with their usage.","keywords":["api key","budget","tokens","llm"],"name":"model.keys","role":"observer","tier":"read","title":"List the keys for models"},
+  {"description":"Create a key with which a phone or a program without Covey uses the models.","keywords":["api key","phone","lan","openai","llm"],"name":"model.add_key","role":"operator","tier":"t0","title":"Create a key for models"},
+  {"description":"Limit the tokens that a key uses in a day or a month.","keywords":["api key","quota","limit","llm"],"name":"model.set_budget","role":"operator","tier":"t0","title":"Change the budget of a key"},
+  {"description":"End the access of a key on all computers.","keywords":["api key","delete","lost","llm"],"name":"model.revoke_key","role":"operator","tier":"t1","title":"Revoke a key for models"},
   {"description":"Show the certificates for HTTPS, and the addresses that they cover.","keywords":["https","tls","ssl","authority"],"name":"https.get","role":"observer","tier":"read","title":"Show the certificates"},
   {"description":"Create or replace the certificate of the cluster, which devices install once.","keywords":["tls","ssl","authority","ca","phone"],"name":"https.create","role":"admin","tier":"t1","title":"Turn on HTTPS"},
   {"description":"End HTTPS with the certificate of the cluster, also for paired devices.","keywords":["tls","ssl","authority","off"],"name":"https.remove","role":"admin","tier":"t1","title":"Remove the certificate of the cluster"},
