@@ -150,6 +150,7 @@ impl Gateway {
         }
         // The memory permit is held until the response begins.
         let (body, _permit) = read_body(body).await?;
+        let body = ollama::with_model_field(path, &body).unwrap_or(body);
         let mut query = ModelQuery::read(&body).ok_or(ModelError::NoModel)?;
         query.needs_ollama = ApiDialect::of(path) == ApiDialect::Ollama;
         query.spread = parts.extensions.remove();

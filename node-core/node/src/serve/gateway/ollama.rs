@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use axum::{
     Json,
-    body::{Body, to_bytes},
+    body::{Body, Bytes, to_bytes},
     extract::Request,
     http::{HeaderMap, Method, header},
     response::{IntoResponse as _, Response},
@@ -16,7 +16,7 @@ use covey_types::Name;
 use futures::{FutureExt as _, future::join_all};
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use tokio::time::timeout;
 
 use super::{AgentPort, Gateway};
@@ -31,6 +31,9 @@ const MANAGEMENT_PATHS: [&str; 5] =
 const LIST_TIMEOUT: Duration = Duration::from_secs(3);
 /// Maximum length of the list of one server, in bytes: thousands of models.
 const MAX_LIST_LEN: usize = 1 << 20;
+/// Maximum length of a request to `/api/show` that is parsed as a whole, in bytes. Such a request
+/// has about a hundred.
+const MAX_SHOW_LEN: usize = 64 << 10;
 
 /// Returns `true` for a request about the server itself. The command line of Ollama begins with a
 /// request for `/`, which otherwise belongs to the panel.
@@ -42,6 +45,21 @@ pub(super) fn is_about_server(path: &str, headers: &HeaderMap) -> bool {
     LIST_PATHS.contains(&path)
         || MANAGEMENT_PATHS.contains(&path)
         || path == "/" && is_from_ollama()
+}
+
+/// Returns a request to `/api/show` with its `name` as `model`; `None` for a request that needs no
+/// change. The command line of Ollama sets only this older field.
+pub(super) fn with_model_field(path: &str, body: &[u8]) -> Option<Bytes> {
+    if path != "/api/show" || body.len() > MAX_SHOW_LEN {
+        return None;
+    }
+    let mut fields: Map<String, Value> = serde_json::from_slice(body).ok()?;
+    if fields.get("model").and_then(Value::as_str).is_some_and(|model| !model.is_empty()) {
+        return None;
+    }
+    let name = fields.remove("name")?;
+    fields.insert("model".to_owned(), name);
+    Some(Bytes::from(Value::Object(fields).to_string()))
 }
 
 impl Gateway {
@@ -104,6 +122,17 @@ fn oldest_version(replies: impl Iterator<Item = Value>) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn model_to_show_may_have_the_older_field() {
+        let show = |body: &str| with_model_field("/api/show", body.as_bytes());
+
+        for body in [r#"{"model":"","name":"smol"}"#, r#"{"name":"smol"}"#] {
+            assert_eq!(show(body).unwrap(), r#"{"model":"smol"}"#);
+        }
+        assert_eq!(show(r#"{"model":"smol","name":""}"#), None);
+        assert_eq!(with_model_field("/api/chat", br#"{"name":"smol"}"#), None);
+    }
 
     #[test]
     fn model_of_several_servers_is_listed_once() {
