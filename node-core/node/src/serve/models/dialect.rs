@@ -71,11 +71,16 @@ impl ApiDialect {
     }
 
     /// Returns `true` if a stream that ends with `tail` was cut off. `has_framing` is `true` if
-    /// HTTP has marked the end, which is enough where servers differ in their last event.
+    /// HTTP has marked the end, which is enough unless an answer is known to be unfinished.
     pub(super) fn is_cut_off(self, tail: &str, has_framing: bool) -> bool {
         match self {
             Self::Openai | Self::Responses => {
-                !has_framing && tail.contains("\"choices\"") && !tail.contains("[DONE]")
+                // Ollama ends the response in good order when only its runner dies.
+                let is_unfinished = tail.contains(r#""finish_reason":null"#)
+                    && !tail.contains(r#""finish_reason":""#)
+                    && !tail.contains(r#""error":"#);
+                let may_be_cut = is_unfinished || !has_framing && tail.contains("\"choices\"");
+                may_be_cut && !tail.contains("[DONE]")
             }
             Self::Anthropic => !tail.contains("message_stop") && !tail.contains("\"error\""),
             Self::Ollama => tail.lines().last().is_some_and(|line| line.contains("\"done\":false")),
@@ -132,6 +137,16 @@ mod tests {
             assert!(event(path).contains("\"type\":\"error\"") && event(path).ends_with("}\n\n"));
         }
         assert_eq!(event("/api/generate"), "{\"error\":\"gone\"}\n");
+    }
+
+    #[test]
+    fn chat_that_ends_in_good_order_without_a_reason_is_cut_off() {
+        let part = "data: {\"choices\":[{\"finish_reason\":null}]}\n\n";
+
+        assert!(ApiDialect::Openai.is_cut_off(part, true));
+        for last in [r#"{"choices":[{"finish_reason":"stop"}]}"#, "[DONE]", r#"{"error":{}}"#] {
+            assert!(!ApiDialect::Openai.is_cut_off(&format!("{part}data: {last}\n\n"), true));
+        }
     }
 
     #[test]
