@@ -18,7 +18,7 @@ use hyper::{
 use serde::Deserialize;
 use tokio::time::Instant;
 
-use super::{ApiDialect, ModelError, ModelRequest};
+use super::{ModelError, ModelRequest};
 
 /// Body of a model server's response. Counts the tokens, and records them when it is dropped.
 #[derive(Debug)]
@@ -93,6 +93,16 @@ impl<B> MeteredBody<B> {
             request,
         }
     }
+
+    /// Returns the event that tells the client why a stream ends early.
+    fn server_lost_event(&self, reason: &dyn Display) -> Bytes {
+        let message = format!("the model server was lost within its answer: {reason}");
+        let event = self.request.dialect.error_event(&ModelError::Lost(message));
+        // Clients would skip an error that continues a broken line, as a field of unknown name.
+        let is_apart = self.meter.has_line_events || self.meter.tail.ends_with(b"\n\n");
+        let separator = if is_apart { "" } else { "\n\n" };
+        format!("{separator}{event}").into()
+    }
 }
 
 impl<B> Body for MeteredBody<B>
@@ -119,16 +129,13 @@ where
             }
             Some(Err(error)) if this.is_stream => {
                 this.body = None;
-                return Poll::Ready(Some(Ok(Frame::data(server_lost_event(
-                    this.request.dialect,
-                    error,
-                )))));
+                return Poll::Ready(Some(Ok(Frame::data(this.server_lost_event(error)))));
             }
             None if this.is_stream
                 && this.request.dialect.is_cut_off(&this.meter.text(), this.has_framing) =>
             {
                 this.body = None;
-                let event = server_lost_event(this.request.dialect, &"the connection ended");
+                let event = this.server_lost_event(&"the connection ended");
                 return Poll::Ready(Some(Ok(Frame::data(event))));
             }
             Some(Err(_)) | None => this.body = None,
@@ -145,12 +152,6 @@ impl<B> Drop for MeteredBody<B> {
         let duration = duration.unwrap_or_else(|| self.sent_at.elapsed());
         self.request.record_response(input, output, duration);
     }
-}
-
-/// Returns the event that tells the client why a stream ends early.
-fn server_lost_event(dialect: ApiDialect, reason: &dyn Display) -> Bytes {
-    let message = format!("the model server was lost within its answer: {reason}");
-    dialect.error_event(&ModelError::Lost(message)).into()
 }
 
 impl TokenMeter {
@@ -270,6 +271,8 @@ mod tests {
             assert!(text.starts_with(&format!("{EVENT}data: {{\"error\":{{")), "{text}");
             assert!(text.contains("server_lost") && text.ends_with("\n\n"), "{text}");
         }
+        let text = client_body("text/event-stream", vec![Ok("da"), broken()]).await.unwrap();
+        assert!(text.starts_with("da\n\ndata: {\"error\":{"), "{text}");
         let parts = vec![Ok(EVENT), Ok("data: [DONE]\n\n")];
         let text = client_body("text/event-stream", parts).await.unwrap();
         assert!(text.ends_with("[DONE]\n\n"), "{text}");
