@@ -248,10 +248,26 @@ impl Models {
 
     /// Counts a request in flight until the returned value is dropped.
     pub(crate) fn begin(&self, agent: &Name, model: &str, program: &str) -> ModelRequest {
+        let id = self.table.lock().count_request(agent, model);
+        self.track(agent, model, program, id)
+    }
+
+    /// Counts a request that runs no model, such as one that counts tokens. It shows no speed, and
+    /// so is no trial of its server.
+    pub(crate) fn begin_free(&self, agent: &Name, model: &str, program: &str) -> ModelRequest {
+        let id = {
+            let table = self.table.lock();
+            let candidates = table.candidates(model);
+            candidates.iter().find(|it| it.agent == agent).map(|it| it.model.id.clone())
+        };
+        self.track(agent, model, program, id)
+    }
+
+    /// Adds a request to those in flight. `id` is the server's name of the model.
+    fn track(&self, agent: &Name, model: &str, program: &str, id: Option<String>) -> ModelRequest {
         let agent = agent.clone();
         let program = program.to_owned();
         let mut table = self.table.lock();
-        let id = table.count_request(&agent, model);
         let (model, alias) = match &id {
             Some(id) if !matches_model_name(id, model) => (id.clone(), Some(model.to_owned())),
             Some(_) | None => (model.to_owned(), None),

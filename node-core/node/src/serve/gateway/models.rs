@@ -204,7 +204,11 @@ impl Gateway {
             for agent in &agents {
                 count.assign(Some(agent.clone()));
                 let Some(route) = self.rpc.routes().get(agent) else { continue };
-                let in_flight = self.models.begin(agent, &query.model, program);
+                let in_flight = if is_free(parts.uri.path()) {
+                    self.models.begin_free(agent, &query.model, program)
+                } else {
+                    self.models.begin(agent, &query.model, program)
+                };
                 match self.send_to_server(&(agent.clone(), route), in_flight, parts, body).await {
                     Ok(reply) if may_repeat && is_refusal(reply.response.status()) => {
                         last_refusal = Some(reply);

@@ -55,6 +55,18 @@ async fn server_that_has_become_faster_is_noticed() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn counting_of_tokens_uses_up_no_trial() {
+    let models = Models::default();
+    models.set_local(vec![local("a", "m"), local("b", "m")]);
+    for _ in 0..2 {
+        answer(&models, "a", 1, 2_000);
+        drop(models.begin_free(&name("b"), "m", "test"));
+    }
+
+    assert_eq!(order(&models, &query("m", 1)), ["b", "a"]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn measurements_of_a_member_save_the_trials() {
     let [member, models] = [(); 2].map(|()| Models::default());
     member.set_local(vec![local("a", "m"), local("b", "m")]);
