@@ -3,7 +3,7 @@
 use std::hash::{DefaultHasher, Hasher as _};
 
 use serde::Deserialize;
-use serde_json::value::RawValue;
+use serde_json::{Deserializer, value::RawValue};
 
 use super::{ServedModel, Spread, multipart};
 
@@ -64,17 +64,21 @@ impl ModelQuery {
 
 /// Returns the hash of a conversation, and `true` if further messages follow those of the hash.
 fn conversation_hash(model: &str, messages: &RawValue) -> Option<(u64, bool)> {
-    let messages: Vec<&RawValue> = serde_json::from_str(messages.get()).ok()?;
+    // The array is read piece by piece: a list of all elements can take eight times the body.
+    let mut rest = messages.get().strip_prefix('[')?;
     let mut hasher = DefaultHasher::new();
     hasher.write(model.as_bytes());
-    for (index, message) in messages.iter().enumerate() {
+    loop {
+        let mut values = Deserializer::from_str(rest).into_iter::<&RawValue>();
+        let message = values.next()?.ok()?;
+        let following = rest.get(values.byte_offset()..)?.trim_start().strip_prefix(',');
         hasher.write(message.get().as_bytes());
         let MessageRole { role } = serde_json::from_str(message.get()).ok()?;
         if role == "user" {
-            return Some((hasher.finish(), index + 1 < messages.len()));
+            return Some((hasher.finish(), following.is_some()));
         }
+        rest = following?;
     }
-    None
 }
 
 #[cfg(test)]
@@ -82,6 +86,19 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
+
+    #[test]
+    fn follow_up_is_recognized_with_any_spacing() {
+        let is_follow_up = |messages: &str| {
+            let body = format!(r#"{{"model":"m","messages": {messages} }}"#);
+            ModelQuery::read(body.as_bytes()).unwrap().is_follow_up
+        };
+
+        assert!(is_follow_up(r#"[ {"role":"system"} , {"role":"user"} , {} ]"#));
+        for messages in [r#"[ {"role":"user"} ]"#, r#"[{"role":"system"}]"#, "[]", "[1,2]"] {
+            assert!(!is_follow_up(messages), "{messages}");
+        }
+    }
 
     #[test]
     fn conversation_is_identified_by_its_first_messages() {
