@@ -178,12 +178,18 @@ pub(super) async fn has_model(
     // Ollama ignores the case of names.
     match models(ollama).await?.into_iter().find(|(name, _)| name.eq_ignore_ascii_case(model)) {
         None => Ok(false),
-        Some((_, digest)) if digest == hex(&Sha256::digest(manifest)) => Ok(true),
+        Some((_, digest)) if is_digest_of(&digest, manifest) => Ok(true),
         Some(_) => Err(CopyError::Refused(format!(
             "the receiving computer has a different model named {model}, which a copy does not \
              replace"
         ))),
     }
+}
+
+/// Returns `true` if Ollama lists `digest` for a model with this manifest. The manifest of a created
+/// model ends with a line break, which a pull drops in some versions of Ollama.
+pub(super) fn is_digest_of(digest: &str, manifest: &str) -> bool {
+    [manifest, manifest.trim_end()].into_iter().any(|text| digest == hex(&Sha256::digest(text)))
 }
 
 /// Returns the names of Ollama's models, each with the SHA-256 hash of its manifest.

@@ -16,6 +16,7 @@ use super::{
     gguf::{self, BLOCK_LEN, GgufDownload},
     layers,
     message::*,
+    pull::is_digest_of,
     queue::{CopyQueue, CopyRecord},
     reader::SourceReader,
     registry::parse_range,
@@ -126,6 +127,14 @@ fn names_and_paths_of_ollama_are_understood() {
     assert_eq!(layers::store_of(modelfile), Some(PathBuf::from("/my models")));
     assert_eq!(layers::store_of("FROM smol:latest"), None);
     assert!(layers::parse(&stray_layer.to_string()).is_err());
+}
+
+#[test]
+fn pulled_manifest_without_its_line_break_is_the_same_model() {
+    let digest = "44136fa355b3678a1146ad16f7e8649e94fb4fc21fe77e8310c060f61caaff8a";
+
+    assert!(is_digest_of(digest, "{}") && is_digest_of(digest, "{}\n"));
+    assert!(!is_digest_of(digest, "[]\n"));
 }
 
 #[test]
