@@ -4,10 +4,10 @@ use std::{
     fs,
     sync::atomic::{AtomicUsize, Ordering},
     thread,
-    time::Duration,
+    time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
-use covey_cluster::{Cluster, Node, eventually, hold, is_sampled};
+use covey_cluster::{Cluster, Node, eventually, hold};
 use serde_json::{Value, json};
 
 use crate::{
@@ -19,13 +19,11 @@ use crate::{
 const TIMEOUT: Duration = Duration::from_secs(90);
 /// Number of requests of each user during a reservation.
 const REQUESTS: usize = 20;
+/// Delay of a report that the metering tolerates, in milliseconds.
+const REPORT_DELAY_MS: u64 = 30_000;
 
-/// Runs only with every round, because the test waits for two auctions and a whole reservation.
 #[test]
 fn winner_is_served_first_and_gets_half_back_when_the_computer_is_lost() {
-    if is_sampled() {
-        return;
-    }
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     await_full_voter_set(&cluster);
     let folder = tempfile::tempdir().unwrap();
@@ -68,13 +66,33 @@ fn winner_is_served_first_and_gets_half_back_when_the_computer_is_lost() {
     }
     assert_eq!(count_answers([rival, winner, studio]), [REQUESTS; 3]);
 
-    let two_minutes = auction(&cluster, "2m");
-    hold(Duration::from_mins(1));
+    check_refund(&mut cluster);
+}
+
+/// Kills the reserved computer half way, and compares the refund with the measured time of the loss.
+fn check_refund(cluster: &mut Cluster) {
+    let number = auction(cluster, "2m");
+    let terms = await_phase(&cluster.nodes[1], number, "active")["terms"].take();
+    let [start, end] = ["start", "end"].map(|field| terms[field].as_u64().unwrap());
+    hold(Duration::from_millis(start.midpoint(end).saturating_sub(now_ms())));
+    let killed = now_ms();
     cluster.nodes[2].kill();
-    let view = await_phase(&cluster.nodes[1], two_minutes, "ended");
-    let refund = view["refund"].as_u64().unwrap();
-    assert!((40..=60).contains(&refund), "{view}");
     for node in &cluster.nodes[..2] {
+        eventually("the computer is lost", TIMEOUT, || {
+            let row = node.member(cluster.nodes[2].id());
+            if row["state"] == "down" { Ok(()) } else { Err(row.to_string()) }
+        });
+    }
+    let noticed = now_ms();
+
+    let view = await_phase(&cluster.nodes[1], number, "ended");
+    let refund = view["refund"].as_u64().unwrap();
+    let share_after = |time: u64| 100 * end.saturating_sub(time) / (end - start);
+    // The time after the last report before the loss is refunded too.
+    let expected = share_after(noticed).max(1)..=share_after(killed - REPORT_DELAY_MS) + 1;
+    assert!(expected.contains(&refund), "{expected:?}: {view}");
+    for node in &cluster.nodes[..2] {
+        await_phase(node, number, "ended");
         let account = json!({ "account": view["holder"] });
         assert_eq!(node.get("ledger.statement", &account)["balance"], 300 + refund);
         let audit = node.get("ledger.audit", &json!({}));
@@ -96,6 +114,10 @@ fn auction(cluster: &Cluster, length: &str) -> u64 {
         await_phase(node, number, "active");
     }
     number
+}
+
+fn now_ms() -> u64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis().try_into().unwrap()
 }
 
 fn await_phase(node: &Node, number: u64, phase: &str) -> Value {

@@ -434,6 +434,7 @@ const SERVER_MODULES: &[&str] = &[
     "images",
     "projects",
     "requirements",
+    "reservations",
     "router",
     "scheduled_runs",
     "servers",
