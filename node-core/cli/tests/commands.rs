@@ -574,6 +574,17 @@ fn session_of_a_publisher_is_no_sender() {
     eventually("the message is logged", || node.run_ok(&["logs", "listener"]).contains(message));
 }
 
+/// A script may guard a step by the exit code, also when `git diff` prints nothing.
+#[test]
+fn session_about_an_empty_input_exits_by_its_result() {
+    let node = Node::start("UTC");
+    let start = "covey --json session start majority --about Safe --with model:none --answer 1s";
+
+    let output = node.shell(&format!("true | {start} || echo $?"));
+
+    assert!(output.contains("journal") && output.ends_with("\n1\n"), "{output}");
+}
+
 #[test]
 fn refused_rename_states_the_valid_names() {
     let node = Node::start("UTC");

@@ -26,7 +26,7 @@ const INPUT_NOTE_DELAY: Duration = Duration::from_secs(2);
 pub(super) struct Subject {
     pub(super) text: String,
     pub(super) stored: Option<ContentId>,
-    /// `true` if the subject includes a file or standard input.
+    /// `true` if the subject includes a file or standard input, even an empty one.
     pub(super) has_document: bool,
 }
 
@@ -38,8 +38,9 @@ pub(super) async fn read(
     args: SubjectArgs,
 ) -> CliResult<Subject> {
     let document = read_document(out, args).await?;
-    let has_document = !document.is_empty();
-    let separator = if has_document && !about.is_empty() { "\n\n" } else { "" };
+    let has_document = document.is_some();
+    let document = document.unwrap_or_default();
+    let separator = if document.is_empty() || about.is_empty() { "" } else { "\n\n" };
     let text = format!("{about}{separator}{document}");
     if text.len() <= MAX_INLINE_LEN {
         return Ok(Subject { text, stored: None, has_document });
@@ -53,7 +54,8 @@ pub(super) async fn read(
     Ok(Subject { text: String::new(), stored: Some(upload.await?.id), has_document })
 }
 
-async fn read_document(out: &Out, args: SubjectArgs) -> CliResult<String> {
+/// Returns the text of the file or of standard input; `None` without either.
+async fn read_document(out: &Out, args: SubjectArgs) -> CliResult<Option<String>> {
     let bytes = if let Some(path) = args.file {
         let bytes = File::open(&path).and_then(read_bounded);
         bytes
@@ -70,7 +72,7 @@ async fn read_document(out: &Out, args: SubjectArgs) -> CliResult<String> {
         let read_error = |source| CliError::Io { what: "read standard input", source };
         result.map_err(io::Error::other).flatten().map_err(read_error)?
     } else {
-        Vec::new()
+        return Ok(None);
     };
     if bytes.len() > StoredSubject::MAX_BYTES {
         let max_mib = StoredSubject::MAX_BYTES >> 20;
@@ -79,7 +81,7 @@ async fn read_document(out: &Out, args: SubjectArgs) -> CliResult<String> {
         )));
     }
     let not_text = |_| CliError::Usage("the subject is not a text in UTF-8".to_owned());
-    String::from_utf8(bytes).map_err(not_text)
+    String::from_utf8(bytes).map(Some).map_err(not_text)
 }
 
 /// Reads at most one byte more than a subject may have.
