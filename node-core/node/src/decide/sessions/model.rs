@@ -117,8 +117,8 @@ impl ModelTurn {
                 "the subject is too long for the model, which read only {} tokens",
                 reply.input_tokens
             ),
-            Err(error) if is_transient(&error) => {
-                format!("the server was lost before it confirmed the whole subject: {error}")
+            Err(error) if is_outage(&error) => {
+                format!("the server failed before it confirmed the whole subject: {error}")
             }
             // This server refuses chats, and so would have refused a prompt that is too long.
             Err(_) => return Ok(0),
@@ -153,6 +153,13 @@ fn is_transient(error: &ChatError) -> bool {
         || matches!(error, ChatError::Refused { status, .. } if STATUSES.contains(status))
 }
 
+/// Returns `true` if an error is about the state of the server, and tells nothing about the chat.
+fn is_outage(error: &ChatError) -> bool {
+    is_transient(error)
+        || matches!(error, ChatError::Refused { status, .. }
+            if status.is_server_error() || *status == StatusCode::TOO_MANY_REQUESTS)
+}
+
 fn prompt_bytes(chat: &Value) -> u64 {
     let messages = chat.get("messages").and_then(Value::as_array).into_iter().flatten();
     let texts = messages.filter_map(|message| message.get("content")?.as_str());
@@ -183,5 +190,14 @@ mod tests {
         assert!(may_be_cut(14_000, 3_333, Some(3_333)));
         assert!(!may_be_cut(50_000, 12_345, Some(32_768)));
         assert!(!may_be_cut(50_000, 0, None), "the server states no usage");
+    }
+
+    #[test]
+    fn failing_or_busy_server_confirms_no_prompt() {
+        let refusal = |status| ChatError::Refused { status, message: String::new() };
+
+        assert!(is_outage(&refusal(StatusCode::INTERNAL_SERVER_ERROR)));
+        assert!(is_outage(&refusal(StatusCode::TOO_MANY_REQUESTS)));
+        assert!(!is_outage(&refusal(StatusCode::BAD_REQUEST)));
     }
 }
