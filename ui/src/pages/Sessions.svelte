@@ -23,7 +23,6 @@
     type SessionPreset,
     STATES,
   } from "$lib/format/session";
-  import type { SessionView } from "$lib/ipc/bindings";
   import { operatorReason, workerReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { models } from "$lib/state/models.svelte";
@@ -87,7 +86,7 @@
   const modelNames = $derived([...new Set(models.catalog?.models.map(({ model }) => model))]);
   const candidates = $derived(candidatesOf(agents, modelNames, cluster.nodes));
 
-  async function repeatSession(session: SessionView) {
+  async function repeatSession(session: Parameters<typeof presetOf>[0]) {
     const subject = await sessions.subjectOf(session);
     if (subject !== undefined) formPreset = presetOf(session, subject, cluster.nodes);
   }
