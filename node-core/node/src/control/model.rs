@@ -10,7 +10,9 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{ApiResult, Control, ErrorCode, ListModels, to_json};
-use crate::serve::models::{FoundServer, ModelUsage, ModelUser, NameConflict, ServerPriority};
+use crate::serve::models::{
+    FoundServer, ModelUsage, ModelUser, NameConflict, ServerPriority, can_chat,
+};
 
 /// Models of the cluster, as this node knows them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -31,6 +33,7 @@ pub struct ModelAlias {
     pub models: Vec<String>,
 }
 
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 /// Model of a server.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct ModelRow {
@@ -48,6 +51,8 @@ pub struct ModelRow {
     pub priority: ServerPriority,
     /// `true` if prompts leave the cluster.
     pub is_hosted: bool,
+    /// `false` if the name suggests a model for embeddings, ranking, speech or images.
+    pub can_chat: bool,
     /// `true` if the model is in memory; `None` if the server does not state that.
     pub is_loaded: Option<bool>,
     /// Length of the context; `None` if the server does not state it.
@@ -123,6 +128,7 @@ pub(super) async fn list(control: &Control, _: ListModels) -> ApiResult<ModelCat
                 tokens_per_s: standing.tokens_per_s,
                 priority: standing.priority,
                 is_hosted: standing.facts.is_hosted,
+                can_chat: can_chat(&model),
                 is_loaded: standing.facts.is_loaded,
                 context_tokens: standing.facts.context_tokens,
                 conflict: standing.conflict,

@@ -47,6 +47,7 @@ pub use facts::ModelFacts;
 pub(crate) use follow::start;
 pub(crate) use keys::{KeyCharge, KeyMeter, hash_of_secret, new_secret, presented_secret, today};
 pub use listing::NameConflict;
+pub(crate) use listing::can_chat;
 pub(crate) use own_servers::OwnModel;
 pub(crate) use prometheus::prometheus_text;
 pub(crate) use query::ModelQuery;

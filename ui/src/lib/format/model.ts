@@ -24,10 +24,11 @@ export type ChatModel = { name: string; hosted: boolean };
 
 /**
  * Returns the reachable models, the local ones first, and the default. A hosted model is the
- * default only in a cluster without local models, reachable or not.
+ * default only in a cluster without local models, reachable or not. A model for another
+ * purpose than chats is never the default.
  */
 export function chatModels(
-  allRows: readonly Pick<ModelRow, "model" | "node" | "is_hosted" | "conflict">[],
+  allRows: readonly Pick<ModelRow, "model" | "node" | "is_hosted" | "can_chat" | "conflict">[],
 ): { choices: ChatModel[]; preset: string | undefined } {
   const rows = allRows.filter(({ conflict }) => conflict !== "shadowed");
   const hostedNames = new Set(rows.filter((row) => row.is_hosted).map((row) => row.model));
@@ -36,7 +37,9 @@ export function chatModels(
     .map((name) => ({ name, hosted: hostedNames.has(name) }))
     .toSorted((a, b) => Number(a.hosted) - Number(b.hosted));
   const hasLocal = rows.some(({ model }) => !hostedNames.has(model));
-  return { choices, preset: choices.find(({ hosted }) => !hosted || !hasLocal)?.name };
+  const chatNames = new Set(rows.filter((row) => row.can_chat).map((row) => row.model));
+  const preset = choices.find(({ name, hosted }) => chatNames.has(name) && (!hosted || !hasLocal));
+  return { choices, preset: preset?.name };
 }
 
 /** Address of an API; `localPort` is set for an ordinary server on this computer. */

@@ -10,7 +10,7 @@ use super::{SessionStarted, StartSession, participants::MODEL};
 use crate::{
     control::{ApiResult, ErrorCode, caller::Caller},
     handle::SessionClient,
-    serve::models::ModelFacts,
+    serve::models::{ModelFacts, can_chat},
 };
 
 /// Asks models the same question independently, on distinct computers where possible. The answer of
@@ -41,9 +41,6 @@ pub struct AskModels {
 
 /// Default number of answers: a majority remains after two wrong or missing answers.
 const DEFAULT_ANSWERS: usize = 5;
-/// Parts of the names of common models that cannot chat. The list of a server states no kinds.
-const OTHER_KINDS: [&str; 8] =
-    ["embed", "minilm", "bge-", "rerank", "whisper", "tts", "diffusion", "paraphrase"];
 
 /// Model of a server on a computer of the cluster.
 struct ModelCandidate {
@@ -111,10 +108,7 @@ fn candidates(sessions: &SessionClient) -> Vec<ModelCandidate> {
 /// Returns one chat model for each computer, so that no computer loads several: a loaded one, else
 /// one that was used before, else the smallest.
 fn choose(mut candidates: Vec<ModelCandidate>) -> Vec<String> {
-    candidates.retain(|candidate| {
-        let name = candidate.model.to_ascii_lowercase();
-        !candidate.facts.is_hosted && !OTHER_KINDS.iter().any(|kind| name.contains(kind))
-    });
+    candidates.retain(|candidate| !candidate.facts.is_hosted && can_chat(&candidate.model));
     // If all models are reserved, their refusals name the end of the reservation.
     if candidates.iter().any(|candidate| !candidate.is_reserved) {
         candidates.retain(|candidate| !candidate.is_reserved);

@@ -378,8 +378,8 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
         }
 
         EventKind::SessionStarted { session, protocol, participants, subject } => {
-            let agents = count_noun(*participants, "agent");
-            let start_text = format!(" started, {} with {agents}", protocol.replace('_', " "));
+            let count = count_noun(*participants, "participant");
+            let start_text = format!(" started, {} with {count}", protocol.replace('_', " "));
             sentence!["Session ", Session(*session), start_text, detail(subject.as_str())]
         }
         EventKind::SessionEnded { session, outcome, summary, .. } => {

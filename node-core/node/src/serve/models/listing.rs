@@ -12,6 +12,10 @@ use super::{
     matches_model_name,
 };
 
+/// Parts of the names of common models that cannot chat. The list of a server states no kinds.
+const OTHER_KINDS: [&str; 8] =
+    ["embed", "minilm", "bge-", "rerank", "whisper", "tts", "diffusion", "paraphrase"];
+
 /// State of a model on a server, as the choice of a server sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ModelStanding {
@@ -32,6 +36,12 @@ pub enum NameConflict {
     Shadowed,
     /// The servers have different files, so their answers and embeddings differ.
     Differs,
+}
+
+/// Returns `false` if the name is that of a model for embeddings, ranking, speech or images.
+pub(crate) fn can_chat(model: &str) -> bool {
+    let name = model.to_ascii_lowercase();
+    !OTHER_KINDS.iter().any(|kind| name.contains(kind))
 }
 
 impl Models {
