@@ -5463,6 +5463,10 @@ is_used_up: boolean, priority: ServerPriority,
  */
 is_hosted: boolean, 
 /**
+ * `false` if the name suggests a model for embeddings, ranking, speech or images.
+ */
+can_chat: boolean, 
+/**
  * `true` if the model is in memory; `None` if the server does not state that.
  */
 is_loaded: boolean | null, 
