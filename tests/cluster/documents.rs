@@ -70,6 +70,13 @@ const SUBSTITUTIONS: &[(&str, &str, &str)] = &[
     ("covey agent set shop", ": covey agent set shop", "the test of projects has their images"),
     ("covey https add", "certificate; covey https add", "files that are there"),
     ("covey data import", ": covey data import", "the test of backups has a new cluster"),
+    ("claude ", ": claude ", "neither computer has Claude Code"),
+    ("open-webui serve", ": open-webui serve", "neither computer has Open WebUI"),
+    ("-- mail-mcp", "-- python3 examples/agents/mcp/server.py", "a server that is there"),
+    ("--mcp --url", "--mcp --wait 0s --url", "the test has no internet"),
+    ("covey start search", "secrets SEARCH_KEY MAPS_KEY; covey start search", "the user set them"),
+    ("covey model copy", ": covey model copy", REASON_NO_MODELS),
+    ("covey model cancel", ": covey model cancel", REASON_NO_MODELS),
     (
         "1795855512000",
         "$(covey coordination archive | awk 'NR == 2 { print $1 }')",
@@ -78,6 +85,7 @@ const SUBSTITUTIONS: &[(&str, &str, &str)] = &[
 ];
 const REASON_ENDLESS: &str = "it goes on until it is stopped";
 const REASON_LOAD: &str = "delegates reject on a busy machine";
+const REASON_NO_MODELS: &str = "the tests of copies have models";
 const REASON_PRINTED_NUMBER: &str = "a number that was printed before";
 
 /// Prefixes of the lines that run on the second computer, each with its reason.
@@ -114,6 +122,7 @@ auction() { covey auction ls | awk -v kind="$1" '$0 ~ kind { print $1 }' | sort 
 version() { covey setting history | awk '/^[0-9]/ { print $1; exit }'; }
 question() { until covey question ls | awk '/ open / { print $1 }' | grep .; do :; done; }
 notes() { mkdir my-notes; echo milk > my-notes/todo.txt; echo my-notes; }
+secrets() { for name; do covey secret set "$name" <<< 0123456789; done; }
 certificate() {
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=shop \
         -addext subjectAltName=DNS:shop.example.org -keyout privkey.pem -out fullchain.pem
