@@ -33,9 +33,9 @@ pub struct ModelAlias {
     pub models: Vec<String>,
 }
 
-#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 /// Model of a server.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[expect(clippy::struct_excessive_bools, reason = "independent columns of a row")]
 pub struct ModelRow {
     pub model: String,
     /// Agent, or replica, that shares the server.
