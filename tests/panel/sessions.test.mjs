@@ -172,7 +172,7 @@ test("models answer about a file, and a person votes", async () => {
     await page.getByRole("heading", { name: "Pizza?", level: 1 }).waitFor();
     const [{ id: session }] = await node.call("session.list");
     await go("#/");
-    await page.getByRole("button", { name: "No", exact: true }).click();
+    await page.getByRole("button", { name: "no", exact: true }).click();
     await page
       .getByRole("heading", { name: `Session ${session}: Pizza?` })
       .waitFor({ state: "detached" });

@@ -55,7 +55,7 @@
   >
     <TextField
       label="Question"
-      hint="The majority of five answers counts. Ask for a name, a number, or yes or no."
+      hint="An answer wins if three of five agree. Ask for a name, a number, or yes or no."
       placeholder="Which planet is the largest?"
       bind:value={question}
     />

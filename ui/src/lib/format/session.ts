@@ -41,7 +41,7 @@ const PROTOCOLS: Record<string, string> = {
   allocation: "Fair shares",
   review: "Review",
   panel: "Best answer",
-  majority: "Majority of answers",
+  majority: "Agreeing answers",
 };
 
 export const protocolLabel = (protocol: string): string => PROTOCOLS[protocol] ?? toTitle(protocol);
