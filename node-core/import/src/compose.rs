@@ -178,7 +178,8 @@ fn ties_to_computer(project: &Project) -> Vec<String> {
     let named_devices = devices.filter(|device| !device.starts_with('/')).cloned();
     let gpu = privileges().any(|privileges| privileges.gpus.is_some()).then(|| "a GPU".to_owned());
     let ties = paths.map(str::to_owned).chain(volumes).chain(named_devices).chain(gpu);
-    ties.collect::<BTreeSet<_>>().into_iter().collect()
+    let mut seen = BTreeSet::new();
+    ties.filter(|tie| seen.insert(tie.clone())).collect()
 }
 
 /// Returns the name of the project in Compose: the stated one, or that of the file's folder. Without
