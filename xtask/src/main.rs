@@ -25,6 +25,7 @@ mod shell;
 mod test;
 mod tidy;
 mod versions;
+mod wine;
 
 use std::{env, process::ExitCode};
 
