@@ -1,5 +1,9 @@
 //! Resource usage of process groups: resident memory and CPU time.
 
+#[cfg(target_os = "linux")]
+mod members;
+pub(crate) mod pace;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     io,
@@ -33,16 +37,13 @@ pub(crate) fn group_usage(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, Gr
     use std::fs;
 
     let mut usages: BTreeMap<i32, GroupUsage> = BTreeMap::new();
-    for entry in fs::read_dir("/proc")?.flatten() {
-        let is_process = entry.file_name().to_str().is_some_and(|name| name.parse::<u32>().is_ok());
-        if !is_process {
-            continue;
-        }
+    for process in members::find(groups)? {
+        let read = |file: &str| fs::read_to_string(format!("/proc/{process}/{file}"));
         // Skips a process that has ended meanwhile.
-        let Ok(stat) = fs::read_to_string(entry.path().join("stat")) else { continue };
+        let Ok(stat) = read("stat") else { continue };
         let group = tree::state_in_stat(&stat).map(|(_, _, group)| group);
         let Some(group) = group.filter(|group| groups.contains(group)) else { continue };
-        let Ok(status) = fs::read_to_string(entry.path().join("status")) else { continue };
+        let Ok(status) = read("status") else { continue };
         let usage = usages.entry(group).or_default();
         usage.kib += resident_in_status(&status);
         usage.cpu = proc::cpu_in_stat(&stat).map(|cpu| cpu + usage.cpu.unwrap_or_default());
