@@ -22,7 +22,7 @@ use crate::{
         traces::{SpansQuery, TracesQuery},
         traffic::TrafficReport,
     },
-    rpc::{self, PeerQuery},
+    rpc::{self, PeerQuery, handoff::ResponsesQuery},
     serve::{
         gateway, mcp,
         model_copies::{
@@ -64,6 +64,7 @@ pub const PARSERS: &[Parser] = &[
     query::<NodeLogQuery>(),
     query::<PreflightQuery>(),
     query::<RemovalQuery>(),
+    query::<ResponsesQuery>(),
     query::<ServicesQuery>(),
     query::<SpansQuery>(),
     query::<StartCopyQuery>(),

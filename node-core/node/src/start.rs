@@ -35,7 +35,7 @@ use crate::{
     },
     guard::{self, Guard, Rules},
     observe::{change_events, doctor::DoctorConfig, inspect, log_copies, monitor, traces},
-    rpc::{HostedAgents, NodeRpc, Routes, Rpc},
+    rpc::{HostedAgents, NodeRpc, Routes, Rpc, handoff},
     serve::{gateway, https, mcp, model_copies, models, wake::WakeOnLan},
     settings::{self, NodeSettings, SettingsFile},
     work::{
@@ -178,6 +178,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         .map_err(|source| StartError::Folder { path, source })?;
 
     guard::start(&base, rpc.guard().clone());
+    handoff::start(&base, &rpc);
     content::start(&base, &content);
     settings::start(&base, settings.clone(), rpc.guard().clone(), content.clone());
 
