@@ -597,7 +597,7 @@ commands! {
     "event.append" event::append: AppendEvents => EventsAppended,
         Worker T0 "Append events" "Store application events, all or none, on this disk or also on \
         another." ["publish", "write", "record", "log"] Caller => Programs;
-    "event.subscribe" event::subscribe: SubscribeEvents => (),
+    "event.subscribe" event::subscribe: SubscribeEvents => EventsSubscribed,
         Worker T0 "Subscribe to events" "Send an agent of this computer each later event of some \
         kinds."
         ["listen", "follow", "notify"] Caller => Agents;
