@@ -30,6 +30,7 @@ use crate::{
             StartCopyQuery,
         },
         models::{ModelQuery, ModelReport, replace_model},
+        scrape::ScrapeQuery,
     },
     settings::file::StoredSettings,
     work::{
@@ -65,6 +66,7 @@ pub const PARSERS: &[Parser] = &[
     query::<PreflightQuery>(),
     query::<RemovalQuery>(),
     query::<ResponsesQuery>(),
+    query::<ScrapeQuery>(),
     query::<ServicesQuery>(),
     query::<SpansQuery>(),
     query::<StartCopyQuery>(),

@@ -51,6 +51,8 @@ pub(crate) enum MetricVerb {
         #[command(flatten)]
         window: WindowArgs,
     },
+    /// Print a token that reads only `/metrics`, for Prometheus
+    Token,
 }
 
 #[derive(Args, Debug)]
