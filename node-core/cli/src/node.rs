@@ -7,6 +7,7 @@ mod scheduling;
 mod sensors;
 pub(super) mod store;
 mod succession;
+mod versions;
 
 use std::{path::Path, time::Duration};
 
@@ -181,7 +182,12 @@ async fn show(client: &Client, out: &Out, text: Option<&str>) -> CliResult<()> {
 }
 
 pub(super) async fn members(client: &Client, out: &Out) -> CliResult<()> {
-    client.show(out, &ListNodes {}, |nodes| node_table(nodes)).await
+    let nodes = client.request(&ListNodes {}).await?;
+    out.result(&nodes, || match versions::behind_line(&nodes) {
+        Some(line) => format!("{}\n\n{line}", node_table(&nodes)),
+        None => node_table(&nodes),
+    });
+    Ok(())
 }
 
 pub(super) fn node_table(nodes: &[NodeView]) -> String {
@@ -214,6 +220,7 @@ pub(super) fn node_table(nodes: &[NodeView]) -> String {
             ),
             text::programs(node.programs).to_owned(),
             format!("{}/{}", node.os, node.arch),
+            if node.version.is_empty() { "-".to_owned() } else { node.version.clone() },
             if labels.is_empty() { "-".to_owned() } else { labels.join(",") },
         ]
     };
@@ -221,7 +228,7 @@ pub(super) fn node_table(nodes: &[NodeView]) -> String {
     table(
         &[
             "NAME", "ID", "STATE", ">SINCE", "ROLE", "PORTABLE", ">AGENTS", ">CPU", ">MIB", ">GPU",
-            ">DISK", ">TEMP", ">ASK/s", ">RTT", "PROGRAMS", "SYSTEM", "LABELS",
+            ">DISK", ">TEMP", ">ASK/s", ">RTT", "PROGRAMS", "SYSTEM", "VERSION", "LABELS",
         ],
         &rows,
     )
