@@ -28,6 +28,17 @@ pub(super) async fn run(options: &StartOptions, out: &Out, verb: &StoreVerb) -> 
             out.result(&json, || describe_quarantine(&outcome));
             Ok(())
         }
+        StoreVerb::Refill => {
+            let path = driver::quarantine_later_stores(options).await?;
+            out.result(&serde_json::json!({ "path": path }), || {
+                format!(
+                    "moved the stores of the later version to {}; start the node: it rejoins its \
+                     cluster, and other members refill the stores",
+                    path.display()
+                )
+            });
+            Ok(())
+        }
     }
 }
 
