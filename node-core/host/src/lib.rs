@@ -37,6 +37,10 @@ pub mod http_client;
 mod identity;
 mod job;
 mod log;
+#[cfg(any(target_os = "macos", all(unix, test)))]
+mod login_shell;
+#[cfg(target_os = "macos")]
+mod macos;
 mod mask;
 mod meter;
 mod methods;

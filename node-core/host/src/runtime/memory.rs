@@ -18,7 +18,7 @@ use crate::sampler::proc::{self, kib_in, resident_in_status};
 /// Time between two samples.
 #[cfg(target_os = "linux")]
 pub(crate) const SAMPLE_INTERVAL: Duration = Duration::from_millis(250);
-/// Time between two samples. It is longer than on Linux, because each sample runs `ps`.
+/// Time between two samples. Each sample lists all processes.
 #[cfg(not(target_os = "linux"))]
 pub(crate) const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -51,22 +51,11 @@ pub(crate) fn group_usage(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, Gr
     Ok(usages)
 }
 
-/// Returns the resource usage of each of `groups` by running `ps`. CPU time is omitted, because
-/// `ps` rounds it to seconds.
-#[cfg(not(target_os = "linux"))]
+/// Returns the resource usage of each of `groups`.
+#[cfg(target_os = "macos")]
 pub(crate) fn group_usage(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, GroupUsage>> {
-    let output =
-        std::process::Command::new("ps").args(["-A", "-o", "pgid=", "-o", "rss="]).output()?;
-    let mut usages: BTreeMap<i32, GroupUsage> = BTreeMap::new();
-    for line in String::from_utf8_lossy(&output.stdout).lines() {
-        let mut columns = line.split_whitespace();
-        let group = columns.next().and_then(|group| group.parse().ok());
-        let kib = columns.next().and_then(|kib| kib.parse::<u64>().ok());
-        if let Some((group, kib)) = group.zip(kib).filter(|(group, _)| groups.contains(group)) {
-            usages.entry(group).or_default().kib += kib;
-        }
-    }
-    Ok(usages)
+    let usages = crate::macos::processes::group_usage(groups)?.into_iter();
+    Ok(usages.map(|(id, usage)| (id, GroupUsage { kib: usage.kib, cpu: usage.cpu })).collect())
 }
 
 /// Returns the resident KiB of a process group, with shared pages counted once; `None` for a single

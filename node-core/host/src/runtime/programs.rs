@@ -175,6 +175,9 @@ impl Programs {
         container_networks: watch::Sender<ContainerNetworks>,
         tasks: &TaskSet,
     ) -> Self {
+        // The shell takes seconds, for which a running node must not block.
+        #[cfg(target_os = "macos")]
+        crate::login_shell::search_path();
         files::sweep(&config.work_dir);
         // The port of the last run may belong to another user by now, who must get no token.
         let _missing = fs::remove_file(HostConfig::address_file(&config.home));

@@ -72,6 +72,12 @@ pub(super) struct ContainerState {
 const USER_SOCKETS: [&str; 2] = ["podman/podman.sock", "docker.sock"];
 /// Sockets of engines that run as root.
 const SYSTEM_SOCKETS: [&str; 2] = ["/run/podman/podman.sock", "/var/run/docker.sock"];
+/// Command that makes Podman listen.
+const START_COMMAND: &str = if cfg!(target_os = "macos") {
+    "podman machine start"
+} else {
+    "systemctl --user start podman.socket"
+};
 /// Timeout of a request that does not wait for the program in a container. A busy engine takes
 /// seconds to create a container.
 const REQUEST_TIMEOUT: Duration = Duration::from_mins(1);
@@ -98,7 +104,7 @@ impl Engine {
         }
         Err(ProgramStartError::CannotRun(format!(
             "there is no container engine on this computer; install Podman or Docker, or start it, \
-             as with `systemctl --user start podman.socket` ({})",
+             as with `{START_COMMAND}` ({})",
             failures.join("; ")
         )))
     }
@@ -298,6 +304,8 @@ fn sockets(host: &str, runtime_folder: Option<&OsStr>) -> Result<Vec<PathBuf>, S
     let user_sockets = runtime_folder
         .into_iter()
         .flat_map(|folder| USER_SOCKETS.map(|socket| Path::new(folder).join(socket)));
+    #[cfg(target_os = "macos")]
+    let user_sockets = user_sockets.chain(crate::macos::engines::sockets());
     Ok(user_sockets.chain(SYSTEM_SOCKETS.map(PathBuf::from)).collect())
 }
 

@@ -328,6 +328,8 @@ pub(crate) fn isolated(
 /// executable, so that programs find the `covey` command.
 pub(crate) fn search_path() -> Option<OsString> {
     let inherited = env::var_os("PATH")?;
+    #[cfg(target_os = "macos")]
+    let inherited = crate::login_shell::search_path().unwrap_or(inherited);
     let mut folders: Vec<PathBuf> = env::split_paths(&inherited).collect();
     let exe_folder =
         env::current_exe().ok().and_then(|program| program.parent().map(Path::to_owned));
