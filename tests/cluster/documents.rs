@@ -200,7 +200,7 @@ fn pages(root: &Path) -> Vec<String> {
 ///
 /// A block holds consecutive lines for one computer, as a tuple: the number of its first line,
 /// `true` if it runs on the second computer, and its text.
-fn blocks(text: &str) -> Vec<(usize, bool, String)> {
+pub(crate) fn blocks(text: &str) -> Vec<(usize, bool, String)> {
     let mut blocks: Vec<(usize, bool, String)> = Vec::new();
     let mut fence = "";
     for (number, line) in (1..).zip(text.lines()) {

@@ -169,6 +169,8 @@ mod traces;
 #[cfg(test)]
 mod traffic;
 #[cfg(test)]
+mod tutorials;
+#[cfg(test)]
 mod two_computers;
 #[cfg(test)]
 mod updates;

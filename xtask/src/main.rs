@@ -22,6 +22,7 @@ mod pictures;
 mod places;
 mod run;
 mod shell;
+mod site;
 mod test;
 mod tidy;
 mod versions;
@@ -58,6 +59,7 @@ fn perform(task: &str, rest: &[String]) -> Result<(), Failure> {
         "bundle" => bundle::bundle(rest),
         "cross" => cross::cross(rest),
         "icons" => icons::icons(rest),
+        "site" => site::site(rest),
         "help" | "-h" | "--help" => {
             print_line(&usage());
             Ok(())
@@ -77,6 +79,7 @@ fn usage() -> String {
         "cargo xtask bundle          make the .deb and the .rpm (release build)",
         "cargo xtask cross SYSTEM [CARGO ARGUMENT…]   compile for windows, linux-arm64 or macos",
         "cargo xtask icons           draw every icon from icons/covey.svg",
+        "cargo xtask site            build the documents as a web site",
     ];
     if bench::exists() {
         lines.insert(5, "cargo xtask bench [AREA…] [--json] [--peers]   measure a release build");

@@ -16,7 +16,7 @@ use crate::{
     jobs::{self, Job, TestDuration},
     packages, places, run,
     shell::{Cmd, Failure, cargo, cmd, print_line},
-    tidy, versions,
+    site, tidy, versions,
 };
 
 /// Stage of the checks.
@@ -157,6 +157,7 @@ const FULL: &[Stage] = &[
 /// Stages that run only in `deep` or by name: they install servers, or compile for minutes.
 const DEEP: &[Stage] = &[
     stage("servers", "servers of other projects, and long tests of jobs and data", servers),
+    stage("site", "documents as a site, and a client of the HTTP API", |_| site::check()),
     stage("models", "real model servers and their clients", models),
     stage("fuzz", "parsers under fuzzing, a minute for each target", |_| fuzz::fuzz(&[])),
     stage("versions", "two versions in one cluster", two_versions),
@@ -442,6 +443,7 @@ const SERVER_MODULES: &[&str] = &[
     "spares",
     "mcp_interop",
     "tls",
+    "tutorials",
     "two_computers",
 ];
 

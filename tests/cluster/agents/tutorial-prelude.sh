@@ -1,0 +1,35 @@
+# Runs in Bash before the command lines of a tutorial, in the folder of its compose file.
+set -eu -o pipefail
+exec 2>&1
+
+# The test has no internet, so the image of shop-image.sh stands in for both images.
+cat > compose.override.yaml <<'END'
+services:
+  adminer:
+    image: localhost/shop:latest
+    command: [/busybox, httpd, -f, -p, "8080", -h, /www]
+    stop_grace_period: 1s
+  db:
+    image: localhost/shop:latest
+    command: [/database]
+    user: "999:999"
+    stop_signal: SIGINT
+    healthcheck:
+      test: [CMD, /bin/psql, -h, 127.0.0.1, -U, postgres, -c, ""]
+    volumes: !override [data:/var/lib/db]
+END
+install -d -o nobody backup
+
+row() { command covey ls | grep '^library '; }
+standby() { if row | grep -qw a; then echo b; else echo a; fi; }
+
+# Answers and waits where the tutorial tells its reader to.
+covey() {
+    local deadline=$((SECONDS + 300))
+    echo "\$ covey $*" >&2
+    case $1 in
+        apply) set -- "$@" --yes ;;
+        exec) until row | grep -qw running; do [ $SECONDS -lt $deadline ]; done ;;
+    esac
+    command covey "$@"
+}
