@@ -51,6 +51,14 @@ pub(crate) fn cross(arguments: &[String]) -> Result<(), Failure> {
     target.subcommand(subcommand)?.args(rest).run()
 }
 
+/// Runs clippy for each target, on the programs that exist for it.
+pub(crate) fn lint() -> Result<(), Failure> {
+    Target::ALL.into_iter().try_for_each(|target| {
+        let window = if target == Target::LinuxArm64 { "" } else { "-p covey-desktop" };
+        target.subcommand("clippy")?.words(PACKAGES).words(window).words("-- -D warnings").run()
+    })
+}
+
 impl Target {
     const ALL: [Self; 3] = [Self::Windows, Self::LinuxArm64, Self::MacOs];
 

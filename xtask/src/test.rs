@@ -12,7 +12,7 @@ use std::{
 };
 
 use crate::{
-    bench, deb, deny, files, fuzz, javascript,
+    bench, cross, deb, deny, files, fuzz, javascript,
     jobs::{self, Job, TestDuration},
     packages, places, run,
     shell::{Cmd, Failure, cargo, cmd, print_line},
@@ -159,6 +159,7 @@ const DEEP: &[Stage] = &[
     stage("servers", "servers of other projects, and long tests of jobs and data", servers),
     stage("site", "documents as a site, and a client of the HTTP API", |_| site::check()),
     stage("models", "real model servers and their clients", models),
+    stage("cross", "lints for Windows, ARM64 Linux and macOS", |_| cross::lint()),
     stage("fuzz", "parsers under fuzzing, a minute for each target", |_| fuzz::fuzz(&[])),
     stage("versions", "two versions in one cluster", two_versions),
 ];
