@@ -138,7 +138,7 @@ impl IncomingHandOffs {
         }
         let candidates = context.candidates();
         let own_candidate = candidates.iter().find(|candidate| candidate.node == self.me)?;
-        let reasons = exclusions_of(view.gossip, &desired, own_candidate);
+        let reasons = exclusions_of(view, &desired, own_candidate);
         let reasons: Vec<String> = reasons.iter().map(ToString::to_string).collect();
         (!reasons.is_empty()).then(|| reasons.join("; "))
     }

@@ -542,6 +542,7 @@ impl DataFolders {
             pause,
             has_served,
             writer,
+            os: Some(std::env::consts::OS),
         })
     }
 
