@@ -25,9 +25,9 @@ use hyper::{
 use hyper_util::rt::TokioIo;
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::Value;
-use tokio::{net::UnixStream, time::timeout};
+use tokio::time::timeout;
 
-use super::request::NODE_LABEL;
+use super::{request::NODE_LABEL, socket::connect};
 use crate::runtime::{memory::GroupUsage, program::files::ProgramStartError};
 
 /// Client of a container engine that listens on a Unix socket.
@@ -97,7 +97,7 @@ impl Engine {
         let folder = env::var_os("XDG_RUNTIME_DIR");
         let mut failures = Vec::new();
         for socket in sockets(&host, folder.as_deref()).map_err(ProgramStartError::CannotRun)? {
-            match UnixStream::connect(&socket).await {
+            match connect(&socket).await {
                 Ok(_answers) => return Ok(Self { socket, connections: TaskSet::default() }),
                 Err(error) => failures.push(format!("{}: {error}", socket.display())),
             }
@@ -246,7 +246,7 @@ impl Engine {
         content_type: &str,
         body: Bytes,
     ) -> Result<Response<Incoming>, EngineError> {
-        let stream = UnixStream::connect(&self.socket).await.map_err(no_response)?;
+        let stream = connect(&self.socket).await.map_err(no_response)?;
         let (mut sender, connection) =
             http1::handshake(TokioIo::new(stream)).await.map_err(no_response)?;
         // The result is ignored, because a failure of the connection also fails its request.

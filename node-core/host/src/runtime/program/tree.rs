@@ -1,9 +1,11 @@
-//! Processes that a program has started outside of its process group.
+//! Processes of a program on Unix: its process group, and those that it has started outside.
 //!
 //! Servers such as PostgreSQL place each of their processes in a separate group, which a signal to
 //! the group of the program does not reach. Such processes are found through their parents. A
 //! daemon has lost its parent; on Linux, it is found by a mark that the guard sets on the program
 //! and that all descendants inherit.
+
+mod group;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -14,9 +16,14 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use rustix::process::{Pid, Signal, kill_process, kill_process_group};
+pub(crate) use rustix::process::Pid;
+use rustix::process::{Signal, kill_process, kill_process_group};
 use tokio::task;
 
+pub(crate) use self::group::{
+    CAN_PAUSE, EndWatch, command, ended, group_of, signal_group, signal_of, watch_end,
+};
+pub(crate) use super::signal::GroupSignal;
 #[cfg(target_os = "linux")]
 use crate::guard::mark_of;
 #[cfg(target_os = "macos")]
