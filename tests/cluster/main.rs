@@ -89,6 +89,8 @@ mod lan_software;
 #[cfg(test)]
 mod large_files;
 #[cfg(test)]
+mod load;
+#[cfg(test)]
 mod many_agents;
 #[cfg(test)]
 mod market;
@@ -156,6 +158,8 @@ mod sessions;
 mod settings;
 #[cfg(test)]
 mod slow;
+#[cfg(test)]
+mod soak;
 #[cfg(test)]
 mod spares;
 #[cfg(test)]

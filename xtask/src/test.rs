@@ -296,7 +296,10 @@ fn logic(run: &mut Run) -> Result<(), Failure> {
 }
 
 fn simulation(run: &mut Run) -> Result<(), Failure> {
-    run.run_tests(run.pure_tests_command(), &["tests/support"])?;
+    let mut jobs = jobs::build_and_list(run.pure_tests_command(), &["tests/support"])?;
+    // A year of growth has no shorter sample.
+    jobs.retain(|job| run.depth == Depth::Deep || module(job) != "growth");
+    run.run_jobs(jobs, PARALLELISM)?;
     if run.depth == Depth::Quick { Ok(()) } else { bench::try_scale() }
 }
 
@@ -418,7 +421,7 @@ fn cluster(run: &mut Run) -> Result<(), Failure> {
     results.into_iter().collect()
 }
 
-/// Returns the module of a cluster test.
+/// Returns the module of a test.
 fn module(job: &Job) -> &str {
     let test = job.name.rsplit(' ').next().unwrap_or_default();
     test.split("::").next().unwrap_or_default()
@@ -441,6 +444,7 @@ const SERVER_MODULES: &[&str] = &[
     "scheduled_runs",
     "servers",
     "slow",
+    "soak",
     "spares",
     "mcp_interop",
     "tls",
@@ -487,7 +491,7 @@ fn two_versions(run: &mut Run) -> Result<(), Failure> {
     for job in &mut jobs {
         job.command.env("COVEY_NEXT", &next_program);
     }
-    run.run_jobs(jobs, CLUSTER_PARALLELISM)
+    run.run_jobs(jobs, PARALLELISM)
 }
 
 /// Panel tests that run alone: they assert durations, or use three nodes and three windows.

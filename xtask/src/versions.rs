@@ -101,8 +101,9 @@ pub(crate) fn build_next() -> Result<PathBuf, Failure> {
             fs::write(&to, bytes).map_err(|source| io_failure(&to, source))?;
         }
     }
-    let build = cargo().words("build --workspace --bin covey-next --offline");
-    build.folder(copy).env("CARGO_TARGET_DIR", &target).run()?;
+    // `--examples` selects the features that the tests use, so no dependency is compiled again.
+    let build = cargo().words("build --workspace --bin covey-next --examples --offline");
+    build.folder(copy).env("CARGO_TARGET_DIR", &target).env("CARGO_INCREMENTAL", "0").run()?;
     Ok(target.join("debug/covey-next"))
 }
 
