@@ -98,7 +98,9 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: NodeArgs) -> C
         NodeVerb::Rebalance { verb } => scheduling::rebalance(&selector.client()?, out, verb).await,
         NodeVerb::Store { verb } => store::run(&selector.options()?, out, &verb).await,
         NodeVerb::Stop { force } => {
-            stop(&selector.client()?, out, &selector.data_folder()?, force).await
+            stop(&selector.client()?, out, &selector.data_folder()?, force).await?;
+            out.done("the node has stopped");
+            Ok(())
         }
     }
 }
@@ -316,7 +318,7 @@ async fn wake(client: &Client, out: &Out, text: &str) -> CliResult<()> {
 }
 
 /// Stops the node and waits for its exit.
-async fn stop(client: &Client, out: &Out, data: &Path, force: bool) -> CliResult<()> {
+pub(super) async fn stop(client: &Client, out: &Out, data: &Path, force: bool) -> CliResult<()> {
     // Ignore a failure of this request, so that a node in any state can be stopped.
     let agents = client.request(&covey_node::control::ListAgents {}).await.unwrap_or_default();
     let stop_ms = agents.iter().map(|agent| agent.stop_ms).max().unwrap_or(0);
@@ -338,7 +340,6 @@ async fn stop(client: &Client, out: &Out, data: &Path, force: bool) -> CliResult
     tokio::time::timeout(STOP_TIMEOUT + Duration::from_millis(stop_ms), node_exit)
         .await
         .map_err(timeout_error)?;
-    out.done("the node has stopped");
     Ok(())
 }
 
