@@ -14,8 +14,10 @@ use covey_types::{
 };
 use tokio::sync::{mpsc, watch};
 
-use super::container::project::ProjectContainers;
-use super::{builtin::Builtins, handoff::HandOffState, local_port::LocalPort};
+use super::{
+    builtin::Builtins, container::project::ProjectContainers, handoff::HandOffState,
+    local_port::LocalPort,
+};
 use crate::{log::InstanceLog, meter::InstanceMeter, node_api::AgentIdentity};
 
 /// One run of an agent, fenced by its epoch.

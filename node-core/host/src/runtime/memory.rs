@@ -58,6 +58,17 @@ pub(crate) fn group_usage(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, Gr
     Ok(usages.map(|(id, usage)| (id, GroupUsage { kib: usage.kib, cpu: usage.cpu })).collect())
 }
 
+/// Returns the resource usage of each of `groups`, from their job objects.
+#[cfg(windows)]
+pub(crate) fn group_usage(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, GroupUsage>> {
+    use super::program::tree::ProcessTree;
+
+    let trees = groups.iter().filter_map(|id| Some((*id, ProcessTree::of(*id)?)));
+    trees
+        .map(|(id, tree)| Ok((id, GroupUsage { kib: tree.resident_kib()?, cpu: tree.cpu() })))
+        .collect()
+}
+
 /// Returns the resident KiB of a process group, with shared pages counted once; `None` for a single
 /// process. This is slow, because the kernel walks the page tables, which takes milliseconds per
 /// GiB.

@@ -1,0 +1,136 @@
+//! Sleep, log-off, shutdown and battery on Windows (Microsoft, *System Power Management Events*).
+//!
+//! The system announces these events to windows, and waits while a window handles the message. The
+//! process therefore has a hidden one.
+
+use std::{
+    sync::{LazyLock, mpsc},
+    thread,
+    time::Duration,
+};
+
+use tokio::{
+    sync::{broadcast, oneshot},
+    task::spawn_blocking,
+    time::sleep,
+};
+use windows::System::Power::{BatteryStatus, PowerManager};
+use winsafe::{
+    co,
+    gui::{WindowMain, WindowMainOpts},
+    prelude::GuiEventsWindow as _,
+};
+
+use super::transition;
+use crate::{
+    base::{Base, requests::DriverRequest},
+    work::jobs::Jobs,
+};
+
+/// Timeout of a hand-over before a sleep, for which the system waits two seconds.
+const SLEEP_TIMEOUT: Duration = Duration::from_millis(1_500);
+/// Time for which the system waits at a shutdown, before it kills a process without a visible window.
+const SHUTDOWN_DELAY: Duration = Duration::from_secs(5);
+/// Timeout of a hand-over before a shutdown; leaves the rest of the delay to the stop.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(3);
+/// Interval of the checks for running jobs; a computer is idle for a minute or more before it sleeps.
+const JOB_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+/// Capacity of the queue of announcements: one of each kind. A full queue drops the oldest.
+const QUEUE_CAPACITY: usize = 3;
+
+/// Announcements for the nodes of this process. The window opens on first use, and never closes.
+static ANNOUNCEMENTS: LazyLock<broadcast::Sender<PowerEvent>> = LazyLock::new(|| {
+    if let Err(error) = thread::Builder::new().name("power".to_owned()).spawn(run_window) {
+        tracing::warn!(%error, "sleep and shutdown are not announced");
+    }
+    broadcast::Sender::new(QUEUE_CAPACITY)
+});
+
+/// Announcement of the system.
+#[derive(Clone)]
+enum PowerEvent {
+    /// The computer sleeps once the sender is dropped.
+    Sleep(mpsc::SyncSender<()>),
+    Wake,
+    /// The user logs off, or the computer shuts down.
+    Shutdown,
+}
+
+/// Returns `true` if a battery powers this machine.
+pub(crate) fn has_battery() -> bool {
+    PowerManager::BatteryStatus().is_ok_and(|status| status != BatteryStatus::NotPresent)
+}
+
+/// Follows the announcements and the jobs until the task is aborted.
+pub(super) async fn follow(base: Base, jobs: Jobs) {
+    tokio::join!(follow_announcements(&base), follow_jobs(&jobs));
+}
+
+async fn follow_announcements(base: &Base) {
+    let mut events = ANNOUNCEMENTS.subscribe();
+    loop {
+        match events.recv().await {
+            Ok(PowerEvent::Sleep(delay)) => {
+                transition::suspend(base, SLEEP_TIMEOUT).await;
+                drop(delay);
+            }
+            Ok(PowerEvent::Wake) => transition::resume(base).await,
+            Ok(PowerEvent::Shutdown) => break,
+            Err(_lagged) => {}
+        }
+    }
+    transition::hand_over(base, SHUTDOWN_TIMEOUT).await;
+    base.requests.send(DriverRequest::Stop { reason: "the computer shuts down".to_owned() }).await;
+}
+
+/// Prevents the idle sleep of the computer while it runs a job.
+async fn follow_jobs(jobs: &Jobs) {
+    loop {
+        while !jobs.is_any_running() {
+            sleep(JOB_CHECK_INTERVAL).await;
+        }
+        let (_running, ended) = oneshot::channel::<()>();
+        // The request belongs to the thread that makes it.
+        drop(spawn_blocking(move || match keepawake::Builder::default().idle(true).create() {
+            Ok(_request) => {
+                let _ended = ended.blocking_recv();
+            }
+            Err(error) => tracing::warn!(%error, "computer may sleep during a job"),
+        }));
+        while jobs.is_any_running() {
+            sleep(JOB_CHECK_INTERVAL).await;
+        }
+    }
+}
+
+fn run_window() {
+    let window = WindowMain::new(WindowMainOpts {
+        class_name: "CoveyPower",
+        style: co::WS::POPUP,
+        ex_style: co::WS_EX::TOOLWINDOW,
+        size: (0, 0),
+        ..WindowMainOpts::default()
+    });
+    window.on().wm_power_broadcast(|message| {
+        if message.event == co::PBT::APMSUSPEND {
+            let (delay, handed_over) = mpsc::sync_channel(0);
+            drop(ANNOUNCEMENTS.send(PowerEvent::Sleep(delay)));
+            let _sleeps_anyway = handed_over.recv_timeout(2 * SLEEP_TIMEOUT);
+        } else if message.event == co::PBT::APMRESUMEAUTOMATIC {
+            drop(ANNOUNCEMENTS.send(PowerEvent::Wake));
+        }
+        Ok(())
+    });
+    window.on().wm_end_session(|message| {
+        if message.is_session_being_ended && ANNOUNCEMENTS.send(PowerEvent::Shutdown).is_ok() {
+            // The system kills the process on return; it exits by itself once its node has stopped.
+            thread::sleep(SHUTDOWN_DELAY);
+        }
+        Ok(())
+    });
+    // `taskkill` asks all windows of a process to close.
+    window.on().wm_close(|| Ok(()));
+    if let Err(error) = window.run_main(Some(co::SW::HIDE)) {
+        tracing::warn!(%error, "sleep and shutdown are not announced");
+    }
+}
