@@ -67,6 +67,7 @@ test("deleted file comes back the next day, and a new cluster continues from an 
     .getByLabel("Begin with the files of")
     .fill(resolvePath("my-notes"));
   await form.getByRole("button", { name: "Start notes" }).click();
+  await form.waitFor({ state: "detached" });
   await waitForFile("todo.txt", "milk");
 
   rmSync(resolvePath("live/todo.txt"));

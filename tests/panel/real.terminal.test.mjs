@@ -28,6 +28,8 @@ test("shell in an agent shows its output in colour, and outlasts a look at the l
   await form.getByLabel("Name", { exact: true }).fill("notes");
   await form.getByLabel("Command").fill("sleep 900");
   await form.getByRole("button", { name: "Start notes" }).click();
+  // The reply closes the form and opens the overview, whichever part was open before.
+  await form.waitFor({ state: "detached" });
   await go(page, "#/agents/notes?tab=logs");
   await page.getByText("started as process").first().waitFor();
   const showPart = (name) =>
