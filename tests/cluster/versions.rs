@@ -44,7 +44,7 @@ fn update_of_each_node_and_a_way_back_fail_no_request() {
     await_stable(&cluster, &journals);
 
     for (index, program) in [(0, Some(&*next)), (1, Some(&*next)), (2, Some(&*next)), (0, None)] {
-        // The client of the node itself pauses, after a last round just before the stop.
+        // The client of the node itself pauses, after a last round before the stop.
         let mut own_client = clients.remove(index);
         own_client.round().unwrap();
         under_load(&mut clients, || {
