@@ -163,6 +163,8 @@ mod soak;
 #[cfg(test)]
 mod spares;
 #[cfg(test)]
+mod systems;
+#[cfg(test)]
 mod tasks;
 #[cfg(test)]
 mod threat_model;

@@ -23,6 +23,7 @@ mod places;
 mod run;
 mod shell;
 mod site;
+mod systems;
 mod test;
 mod tidy;
 mod versions;

@@ -16,7 +16,9 @@ use crate::{
     jobs::{self, Job, TestDuration},
     packages, places, run,
     shell::{Cmd, Failure, cargo, cmd, print_line},
-    site, tidy, versions,
+    site,
+    systems::Emulators,
+    tidy, versions,
 };
 
 /// Stage of the checks.
@@ -160,6 +162,7 @@ const DEEP: &[Stage] = &[
     stage("site", "documents as a site, and a client of the HTTP API", |_| site::check()),
     stage("models", "real model servers and their clients", models),
     stage("cross", "lints for Windows, ARM64 Linux and macOS", |_| cross::lint()),
+    stage("systems", "Windows under Wine and ARM64 under qemu", other_systems),
     stage("fuzz", "parsers under fuzzing, a minute for each target", |_| fuzz::fuzz(&[])),
     stage("versions", "two versions in one cluster", two_versions),
 ];
@@ -409,6 +412,7 @@ fn cluster(run: &mut Run) -> Result<(), Failure> {
     javascript::install("tests/panel")?;
     let mut jobs = jobs::build_and_list(all_tests_command(), &["tests/cluster"])?;
     jobs.retain(|job| module(job) != VERSIONS_MODULE && !SERVER_MODULES.contains(&module(job)));
+    jobs.retain(|job| module(job) != SYSTEMS_MODULE);
     jobs.retain(|job| !module(job).starts_with(MODEL_MODULES_PREFIX));
     let (cpu_bound_jobs, other_jobs): (Vec<Job>, Vec<Job>) =
         jobs.into_iter().partition(|job| CPU_BOUND_MODULES.contains(&module(job)));
@@ -479,6 +483,20 @@ fn models(run: &mut Run) -> Result<(), Failure> {
     let mut jobs = jobs::build_and_list(all_tests_command(), &["tests/cluster"])?;
     jobs.retain(|job| module(job).starts_with(MODEL_MODULES_PREFIX));
     run.run_jobs(jobs, 1)
+}
+
+/// Module of the cluster tests that need emulators, and form a separate stage.
+const SYSTEMS_MODULE: &str = "systems";
+
+fn other_systems(run: &mut Run) -> Result<(), Failure> {
+    system_packages(run)?;
+    let emulators = Emulators::prepare()?;
+    let mut jobs = jobs::build_and_list(all_tests_command(), &["tests/cluster"])?;
+    jobs.retain(|job| module(job) == SYSTEMS_MODULE);
+    jobs.iter_mut().for_each(|job| emulators.pass_to(&mut job.command));
+    // The tests share one prefix of Wine.
+    let cluster_result = run.run_jobs(jobs, 1);
+    emulators.run_unit_tests().and(cluster_result)
 }
 
 /// Module of the cluster tests that need a build of the next version, and form a separate stage.
