@@ -63,6 +63,13 @@ pub(super) fn parse_command(
             placeholder.guard_against_options();
         }
     }
+    if is_windows_shell_line(words) {
+        return Err(JobSetupError(
+            "this shell would run each argument as code: put the code into a file, as in \
+             `./convert.cmd {}` or `powershell -File convert.ps1 {}`"
+                .to_owned(),
+        ));
+    }
     for (index, word) in words.iter().enumerate() {
         let Some(letters) = code_options(word) else { continue };
         let code = find_code(words, index + 1, letters);
@@ -98,9 +105,20 @@ pub(super) fn check_nested_code(line: &str) -> Result<(), JobSetupError> {
     Ok(())
 }
 
+/// Returns `true` for a shell of Windows that parses all its arguments as code.
+fn is_windows_shell_line(words: &[String]) -> bool {
+    let has = |option: &str| words.iter().any(|word| word.eq_ignore_ascii_case(option));
+    match program_name(&words.first().map(|word| word.to_lowercase()).unwrap_or_default()) {
+        "cmd" => has("/c") || has("/k"),
+        "powershell" => !has("-file"),
+        "pwsh" => has("-c") || has("-command"),
+        _ => false,
+    }
+}
+
 /// Returns the name of a program without its folder and its version.
 fn program_name(word: &str) -> &str {
-    let name = word.rsplit('/').next().unwrap_or(word);
+    let name = word.rsplit(['/', '\\']).next().unwrap_or(word).trim_end_matches(".exe");
     name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '.')
 }
 
@@ -293,6 +311,9 @@ mod tests {
     fn argument_in_other_code_is_refused() {
         let is_accepted = |words: &[&str]| parse(words).is_ok();
 
+        assert!(!is_accepted(&["CMD.exe", "/C", "type", "{}"]));
+        assert!(!is_accepted(&["powershell", "Get-Content", "{}"]));
+        assert!(is_accepted(&["powershell", "-File", "convert.ps1", "{}"]));
         assert!(!is_accepted(&["sh", "-c", "awk '{print {}}'"]));
         assert!(!is_accepted(&["sh", "-c", "cat <<END\n{}\nEND"]));
         assert!(!is_accepted(&["sh", "-c", "cat <<END # note\n{}\nEND"]));
