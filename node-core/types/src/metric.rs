@@ -132,7 +132,7 @@ metrics! {
     LatencyP99 "latency_p99" Node Milliseconds MetricKind::Quantile(9_900),
         "99th percentile of the response time of agents of the computer.";
     AgentCpu "agent_cpu" Agent Percent MetricKind::Value,
-        "CPU usage of the agent, in percent of one processor; only for programs on Linux and macOS.";
+        "CPU usage of the agent, in percent of one processor; only for programs.";
     AgentMemory "agent_memory" Agent Bytes MetricKind::Value,
         "Resident memory of the agent's processes; only for programs.";
     AgentMailbox "agent_mailbox" Agent Count MetricKind::Value,
