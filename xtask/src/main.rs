@@ -15,6 +15,7 @@ mod depends;
 mod files;
 mod fuzz;
 mod icons;
+mod installers;
 mod javascript;
 mod jobs;
 mod packages;
@@ -77,7 +78,7 @@ fn usage() -> String {
         "cargo xtask test quick      the checks that need no network library, database or window",
         "cargo xtask test STAGE…     the stages named; `cargo xtask test help` lists them",
         "cargo xtask fuzz [TARGET…] [--seconds N]   fuzz the parsers of untrusted bytes",
-        "cargo xtask bundle          make the .deb and the .rpm (release build)",
+        "cargo xtask bundle [KIND]   make packages (release build); `bundle help` lists the kinds",
         "cargo xtask cross SYSTEM [CARGO ARGUMENT…]   compile for windows, linux-arm64 or macos",
         "cargo xtask icons           draw every icon from icons/covey.svg",
         "cargo xtask site            build the documents as a web site",

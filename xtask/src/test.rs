@@ -12,7 +12,7 @@ use std::{
 };
 
 use crate::{
-    bench, cross, deb, deny, files, fuzz, javascript,
+    bench, cross, deb, deny, files, fuzz, installers, javascript,
     jobs::{self, Job, TestDuration},
     packages, places, run,
     shell::{Cmd, Failure, cargo, cmd, print_line},
@@ -163,6 +163,10 @@ const DEEP: &[Stage] = &[
     stage("models", "real model servers and their clients", models),
     stage("cross", "lints for Windows, ARM64 Linux and macOS", |_| cross::lint()),
     stage("systems", "Windows under Wine and ARM64 under qemu", other_systems),
+    stage("workflows", "workflows for hosted runners", workflows),
+    stage("installers", "archives, headless package and installer for Windows", |_| {
+        installers::check()
+    }),
     stage("fuzz", "parsers under fuzzing, a minute for each target", |_| fuzz::fuzz(&[])),
     stage("versions", "two versions in one cluster", two_versions),
 ];
@@ -289,6 +293,12 @@ fn dependencies(run: &mut Run) -> Result<(), Failure> {
         }
         result => result,
     }
+}
+
+fn workflows(_: &mut Run) -> Result<(), Failure> {
+    let installed = cmd("actionlint").arg("--version").succeeds().then(|| cmd("actionlint"));
+    let program = installed.or_else(|| packages::from_conda_forge("actionlint", "1.7"));
+    program.ok_or_else(|| Failure::Missing("install actionlint, or micromamba".to_owned()))?.run()
 }
 
 fn logic(run: &mut Run) -> Result<(), Failure> {
