@@ -39,7 +39,7 @@ const JOB_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 const QUEUE_CAPACITY: usize = 3;
 
 /// Announcements for the nodes of this process. The window opens on first use, and never closes.
-static ANNOUNCEMENTS: LazyLock<broadcast::Sender<PowerEvent>> = LazyLock::new(|| {
+static ANNOUNCEMENTS: LazyLock<broadcast::Sender<PowerMessage>> = LazyLock::new(|| {
     if let Err(error) = thread::Builder::new().name("power".to_owned()).spawn(run_window) {
         tracing::warn!(%error, "sleep and shutdown are not announced");
     }
@@ -48,7 +48,7 @@ static ANNOUNCEMENTS: LazyLock<broadcast::Sender<PowerEvent>> = LazyLock::new(||
 
 /// Announcement of the system.
 #[derive(Clone)]
-enum PowerEvent {
+enum PowerMessage {
     /// The computer sleeps once the sender is dropped.
     Sleep(mpsc::SyncSender<()>),
     Wake,
@@ -70,12 +70,12 @@ async fn follow_announcements(base: &Base) {
     let mut events = ANNOUNCEMENTS.subscribe();
     loop {
         match events.recv().await {
-            Ok(PowerEvent::Sleep(delay)) => {
+            Ok(PowerMessage::Sleep(delay)) => {
                 transition::suspend(base, SLEEP_TIMEOUT).await;
                 drop(delay);
             }
-            Ok(PowerEvent::Wake) => transition::resume(base).await,
-            Ok(PowerEvent::Shutdown) => break,
+            Ok(PowerMessage::Wake) => transition::resume(base).await,
+            Ok(PowerMessage::Shutdown) => break,
             Err(_lagged) => {}
         }
     }
@@ -114,15 +114,15 @@ fn run_window() {
     window.on().wm_power_broadcast(|message| {
         if message.event == co::PBT::APMSUSPEND {
             let (delay, handed_over) = mpsc::sync_channel(0);
-            drop(ANNOUNCEMENTS.send(PowerEvent::Sleep(delay)));
+            drop(ANNOUNCEMENTS.send(PowerMessage::Sleep(delay)));
             let _sleeps_anyway = handed_over.recv_timeout(2 * SLEEP_TIMEOUT);
         } else if message.event == co::PBT::APMRESUMEAUTOMATIC {
-            drop(ANNOUNCEMENTS.send(PowerEvent::Wake));
+            drop(ANNOUNCEMENTS.send(PowerMessage::Wake));
         }
         Ok(())
     });
     window.on().wm_end_session(|message| {
-        if message.is_session_being_ended && ANNOUNCEMENTS.send(PowerEvent::Shutdown).is_ok() {
+        if message.is_session_being_ended && ANNOUNCEMENTS.send(PowerMessage::Shutdown).is_ok() {
             // The system kills the process on return; it exits by itself once its node has stopped.
             thread::sleep(SHUTDOWN_DELAY);
         }
