@@ -1,7 +1,7 @@
 //! Sleep, log-off, shutdown and battery on Windows (Microsoft, *System Power Management Events*).
 //!
 //! The system announces these events to windows, and waits while a window handles the message. The
-//! process therefore has a hidden one.
+//! process therefore has one, without a size.
 
 use std::{
     sync::{LazyLock, mpsc},
@@ -15,11 +15,7 @@ use tokio::{
     time::sleep,
 };
 use windows::System::Power::{BatteryStatus, PowerManager};
-use winsafe::{
-    co,
-    gui::{WindowMain, WindowMainOpts},
-    prelude::GuiEventsWindow as _,
-};
+use windows_window::Window;
 
 use super::transition;
 use crate::{
@@ -29,7 +25,7 @@ use crate::{
 
 /// Timeout of a hand-over before a sleep, for which the system waits two seconds.
 const SLEEP_TIMEOUT: Duration = Duration::from_millis(1_500);
-/// Time for which the system waits at a shutdown, before it kills a process without a visible window.
+/// Time for which the system waits at a shutdown, before it offers to kill a process.
 const SHUTDOWN_DELAY: Duration = Duration::from_secs(5);
 /// Timeout of a hand-over before a shutdown; leaves the rest of the delay to the stop.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(3);
@@ -104,33 +100,41 @@ async fn follow_jobs(jobs: &Jobs) {
 }
 
 fn run_window() {
-    let window = WindowMain::new(WindowMainOpts {
-        class_name: "CoveyPower",
-        style: co::WS::POPUP,
-        ex_style: co::WS_EX::TOOLWINDOW,
-        size: (0, 0),
-        ..WindowMainOpts::default()
-    });
-    window.on().wm_power_broadcast(|message| {
-        if message.event == co::PBT::APMSUSPEND {
+    /// `WS_POPUP | WS_DISABLED`: no frame, and no input.
+    const STYLE: u32 = 0x8800_0000;
+    /// `WS_EX_NOACTIVATE | WS_EX_TOOLWINDOW`: no focus, and no entry in the taskbar.
+    const EXTENDED_STYLE: u32 = 0x0800_0080;
+
+    let window = Window::new("Covey node").size(0, 0).style(STYLE).ex_style(EXTENDED_STYLE);
+    match window.on_message(|_, message, parameter, _| on_message(message, parameter)).create() {
+        Ok(_window) => windows_window::run(),
+        Err(error) => tracing::warn!(%error, "sleep and shutdown are not announced"),
+    }
+}
+
+/// Handles a message to the window; `None` leaves it to the system.
+fn on_message(message: u32, parameter: usize) -> Option<isize> {
+    const WM_CLOSE: u32 = 0x10;
+    const WM_ENDSESSION: u32 = 0x16;
+    const WM_POWERBROADCAST: u32 = 0x218;
+    const PBT_APMSUSPEND: usize = 0x4;
+    const PBT_APMRESUMEAUTOMATIC: usize = 0x12;
+
+    match (message, parameter) {
+        (WM_POWERBROADCAST, PBT_APMSUSPEND) => {
             let (delay, handed_over) = mpsc::sync_channel(0);
             drop(ANNOUNCEMENTS.send(PowerMessage::Sleep(delay)));
             let _sleeps_anyway = handed_over.recv_timeout(2 * SLEEP_TIMEOUT);
-        } else if message.event == co::PBT::APMRESUMEAUTOMATIC {
-            drop(ANNOUNCEMENTS.send(PowerMessage::Wake));
         }
-        Ok(())
-    });
-    window.on().wm_end_session(|message| {
-        if message.is_session_being_ended && ANNOUNCEMENTS.send(PowerMessage::Shutdown).is_ok() {
+        (WM_POWERBROADCAST, PBT_APMRESUMEAUTOMATIC) => drop(ANNOUNCEMENTS.send(PowerMessage::Wake)),
+        (WM_ENDSESSION, 1..) => {
+            drop(ANNOUNCEMENTS.send(PowerMessage::Shutdown));
             // The system kills the process on return; it exits by itself once its node has stopped.
             thread::sleep(SHUTDOWN_DELAY);
         }
-        Ok(())
-    });
-    // `taskkill` asks all windows of a process to close.
-    window.on().wm_close(|| Ok(()));
-    if let Err(error) = window.run_main(Some(co::SW::HIDE)) {
-        tracing::warn!(%error, "sleep and shutdown are not announced");
+        // `taskkill` asks all windows of a process to close.
+        (WM_CLOSE, _) => return Some(0),
+        _ => {}
     }
+    None
 }
