@@ -196,6 +196,8 @@ fn pages(root: &Path) -> Vec<String> {
     let names = pages.map(|page| page.unwrap().file_name().into_string().unwrap());
     let mut pages: Vec<String> =
         names.filter(|name| name.ends_with(".md")).map(|name| format!("docs/{name}")).collect();
+    // Its commands would install packages and services on the machine of the test.
+    pages.retain(|page| page != "docs/installation.md");
     pages.sort();
     pages.insert(0, "README.md".to_owned());
     pages
