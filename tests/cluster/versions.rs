@@ -115,6 +115,8 @@ fn replace_program(node: &mut Node, program: Option<&Path>, folder: &Path) {
     stop(node);
     node.set_program(program);
     if program.is_none() {
+        let (succeeded, output) = node.shell(folder, "covey node store refill 2>&1");
+        assert!(!succeeded && output.contains("--yes"), "{output}");
         run_block(GUIDE, node, folder, "covey node store refill");
     }
     node.start();

@@ -337,5 +337,9 @@ pub(crate) enum StoreVerb {
     /// Moves the database and the Raft store to a folder beside them. After the next start, the other
     /// members refill both, so they must be running. Data folders of agents stay.
     /// The node loses its local variables, and events that no other node has.
-    Refill,
+    Refill {
+        /// Confirm that the other members run, and have a majority without this node
+        #[arg(long)]
+        yes: bool,
+    },
 }
