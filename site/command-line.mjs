@@ -22,13 +22,11 @@ export function commandPages() {
   );
   return [
     { name: "covey", title: "covey", text: paragraphs("# covey", block(help)) },
-    ...names
-      .sort()
-      .map((name) => ({
-        name,
-        title: `covey ${name}`,
-        text: render([name], isOwn),
-      })),
+    ...names.sort().map((name) => ({
+      name,
+      title: `covey ${name}`,
+      text: render([name], isOwn),
+    })),
   ];
 }
 
@@ -58,8 +56,8 @@ function renderSection({ heading, body }, isOwn) {
     return paragraphs(title, block(body.replace(/^ {2}/gm, "")));
   const entries = options
     .filter(isOwn)
-    .map(({ term, lines }) =>
-      [`\`${term}\``, ...lines.map((line) => `: ${prose(line)}`)].join("\n"),
+    .map(
+      ({ term, lines }) => `\`${term}\`\n: ${lines.map(prose).join("  \n  ")}`,
     );
   return entries.length > 0 && paragraphs(title, entries);
 }
