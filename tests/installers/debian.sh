@@ -23,7 +23,7 @@ first_boot() {
   covey exec notes -- sh -c "echo milk >\$COVEY_DATA/list"
   prints "200 OK" get_panel
   test -s /usr/share/man/man1/covey-service-install.1
-  prints covey bash -c "source /usr/share/bash-completion/completions/covey; complete -p"
+  bash -c "source /usr/share/bash-completion/completions/covey; complete -p covey"
 
   step "the node loads no name service of the system"
   sed -i 's/^hosts:.*/hosts: myhostname files dns/' /etc/nsswitch.conf
