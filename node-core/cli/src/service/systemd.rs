@@ -79,7 +79,8 @@ impl Launcher for UserUnit {
     }
 
     fn start(&self) -> CliResult<()> {
-        systemctl(&["start", &self.name()])
+        // `start` would do nothing while the process of a stopped node is still exiting.
+        systemctl(&["restart", &self.name()])
     }
 
     fn uninstall(&self) -> CliResult<()> {
