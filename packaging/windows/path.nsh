@@ -50,7 +50,12 @@
     IntOp $5 $5 * 2
     IntPtrOp $4 $1 + $5
     System::Call '*$4(&i2 0)'
-    System::Call 'advapi32::RegSetKeyValueW(${PATH_VALUE}, i ${EXPANDABLE_TYPE}, p r2, i r5) i .r0'
+    ${If} $5 == 0
+      DeleteRegValue HKCU Environment Path
+      StrCpy $0 0
+    ${Else}
+      System::Call 'advapi32::RegSetKeyValueW(${PATH_VALUE}, i ${EXPANDABLE_TYPE}, p r2, i r5) i .r0'
+    ${EndIf}
     SendMessage ${HWND_BROADCAST} ${WM_SETTINGCHANGE} 0 "STR:Environment" /TIMEOUT=1000
   ${EndIf}
   System::Free $1

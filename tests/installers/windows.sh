@@ -78,4 +78,4 @@ prints "not installed" covey service status
 covey service install
 [ "$(node_id covey)" = "$id" ]
 uninstall
-has_path ""
+exits 1 wine reg query 'HKCU\Environment' /v Path
