@@ -120,8 +120,8 @@ fn jobs_on_windows_report_their_ends_and_keep_their_limits() {
         ("--timeout 3s -- python3 -c 'import time; time.sleep(600)'", "124\n"),
         ("--memory 64 -- python3 -c 'import time; a = \"a\" * 2**27; time.sleep(120)'", "137\n"),
     ] {
-        let (_, output) =
-            desk.shell(folder.path(), &format!("covey run --on pc {arguments}; echo $?"));
+        let (_, output) = desk
+            .shell(folder.path(), &format!("timeout 180 covey run --on pc {arguments}; echo $?"));
 
         assert_eq!(output, expected, "{arguments}");
     }
@@ -170,7 +170,10 @@ fn nodes_of_map(client: &Node) -> BTreeSet<String> {
         fs::write(folder.path().join(format!("{number}.in")), number.to_string()).unwrap();
     }
     let map = "covey map --send job.py --send {} --fetch {.}.out -- python3 job.py {}";
-    let script = format!("cp '{FILES}/job.py' .; {map} '{}' ::: *.in 2>&1", gate.path().display());
+    let script = format!(
+        "cp '{FILES}/job.py' .; timeout 300 {map} '{}' ::: *.in 2>&1",
+        gate.path().display()
+    );
     let (has_succeeded, output) = client.shell(folder.path(), &script);
     assert!(has_succeeded, "{output}");
     let node_of = |number: usize| {
