@@ -92,6 +92,8 @@ pub async fn quarantine_database(
     };
     let knows_cluster = recovery.profile.is_some();
     let has_other_members = has_other_members(&recovery, own_id);
+    #[cfg(windows)]
+    wait_until_closed(path).await;
     // The recovery file is marked first, because a missing database is refused without that mark.
     RecoveryFile { is_quarantined: true, ..recovery }.write(&recovery_path)?;
     let quarantine_path = with_suffix(path, &format!("{QUARANTINE_INFIX}{:016}", now.0));
@@ -132,6 +134,8 @@ pub async fn quarantine_later_stores(
     if !has_other_members(&recovery, own_id) {
         return Err(QuarantineDatabaseError::NoMembers);
     }
+    #[cfg(windows)]
+    wait_until_closed(path).await;
     let move_away = |from: &Path| rename(from, &target.join(from.file_name().unwrap_or_default()));
     fs::create_dir(target)?;
     // The database goes last, so that an interrupted command can be repeated.
@@ -142,6 +146,20 @@ pub async fn quarantine_later_stores(
         move_away(&with_suffix(path, companion))?;
     }
     Ok(())
+}
+
+/// Waits up to five seconds until no handle of a database is open, because Windows moves no open
+/// database. A dropped connection closes its file in the background.
+#[cfg(windows)]
+async fn wait_until_closed(path: &Path) {
+    use std::{os::windows::fs::OpenOptionsExt as _, time::Duration};
+
+    for _ in 0..500 {
+        if !path.exists() || fs::File::options().read(true).share_mode(0).open(path).is_ok() {
+            return;
+        }
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
 }
 
 fn has_other_members(recovery: &RecoveryFile, own_id: NodeId) -> bool {
