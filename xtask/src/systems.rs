@@ -15,7 +15,12 @@ const FURTHER_PACKAGES: &str =
 
 /// Unit tests that fail under Wine, each as a part of its name and the reason. Tests of features
 /// that only Unix has are not compiled for Windows.
-const WINE_EXCEPTIONS: &[(&str, &str)] = &[];
+const WINE_EXCEPTIONS: &[(&str, &str)] = &[
+    ("later_files_replace_earlier_ones", "every file counts as executable on Windows"),
+    ("answers_have_the_requested_form", "Wine has no performance counters, and thus no load"),
+    ("service_gets_its_own_ports_secrets", "compares paths of containers, which Windows lacks"),
+    ("database_is_migrated_and_backed_up", "the test replaces a database that is still open"),
+];
 
 /// Unit tests that fail under qemu, in the same form.
 const QEMU_EXCEPTIONS: &[(&str, &str)] = &[];

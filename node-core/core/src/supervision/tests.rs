@@ -195,7 +195,7 @@ fn node_that_demands_confinement_opens_no_path_to_others() {
 fn windows_is_excluded_for_each_feature_that_it_lacks() {
     let mut summaries = summaries(1);
     summaries[0].1.os = "windows".to_owned();
-    let nodes = candidates(&summaries);
+    let nodes = [PlacementCandidate { role: Role::Admin, ..candidates(&summaries)[0] }];
     let program = |command: &str| {
         let program = Program { command: vec![command.to_owned()], ..Program::default() };
         AgentSpec { runtime: Runtime::Program(program), ..spec("a") }
