@@ -94,6 +94,9 @@ impl Target {
         flags.extend(sysroot::ensure(self)?.map(|path| format!("--sysroot={}", path.display())));
         if self == Self::LinuxArm64 {
             flags.push("-Ctarget-feature=+crt-static".to_owned());
+            // The static glibc reaches only 4,096 entries of the global offset table, and a
+            // position-independent debug build has twice as many.
+            flags.push("-Crelocation-model=static".to_owned());
         }
         let call = call.env_quietly("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f"));
         Ok(call.words(name).words(CHEAP_PROFILE))
