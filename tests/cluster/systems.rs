@@ -145,7 +145,9 @@ fn linux_and_windows(lan: &Arc<Lan>) -> (Node, Node) {
 /// Starts a node for ARM64. Its Python is that of this machine, behind a script, because the node
 /// refuses programs for another processor.
 fn arm64(lan: &Arc<Lan>) -> Node {
-    let mut pi = Node::new(lan, 3, "pi", SETTINGS);
+    // qemu lacks socket options that multicast DNS needs.
+    let settings = format!("{SETTINGS}\npeers = [\"{}:{}\"]", Lan::address(1), Node::LOBBY_PORT);
+    let mut pi = Node::new(lan, 3, "pi", &settings);
     let program = env::var("COVEY_ARM64").expect("run `cargo xtask test systems`");
     write_script(&pi, "python3", "exec /usr/bin/python3 \"$@\"");
     let line = format!("PATH=${{0%/*}}:$PATH exec '{FILES}/arm64.sh' '{program}' \"$@\"");

@@ -23,7 +23,10 @@ const WINE_EXCEPTIONS: &[(&str, &str)] = &[
 ];
 
 /// Unit tests that fail under qemu, in the same form.
-const QEMU_EXCEPTIONS: &[(&str, &str)] = &[];
+const QEMU_EXCEPTIONS: &[(&str, &str)] = &[
+    ("program_is_looked_up_as_at_a_start", "/bin/sh is a program for x86-64"),
+    ("system_executes_programs_and_scripts", "/bin/sh is a program for x86-64"),
+];
 
 /// Emulators, and the programs for them.
 #[derive(Debug)]
