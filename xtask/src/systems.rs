@@ -9,9 +9,8 @@ use crate::{
     wine::Prefix,
 };
 
-/// Crates that touch the system, besides [`PACKAGES`].
-const FURTHER_PACKAGES: &str =
-    "-p covey-os -p covey-content -p covey-store -p covey-raft -p covey-net";
+/// Crates that touch processes and files. Their unit tests run in the emulators.
+const TESTED_PACKAGES: &str = "-p covey-os -p covey-host -p covey-content -p covey-store";
 
 /// Unit tests that fail under Wine, each as a part of its name and the reason. Tests of features
 /// that only Unix has are not compiled for Windows.
@@ -69,7 +68,7 @@ impl Emulators {
 }
 
 fn run_all_but(cargo: Cmd, exceptions: &[(&str, &str)]) -> Result<(), Failure> {
-    let call = cargo.words("test --lib --no-fail-fast").words(PACKAGES).words(FURTHER_PACKAGES);
+    let call = cargo.words("test --lib --no-fail-fast").words(TESTED_PACKAGES);
     let call = call.env("COVEY_SEED_SECONDS", "1").env("COVEY_ROUNDS", "1").arg("--");
     exceptions.iter().fold(call, |call, (test, _reason)| call.arg("--skip").arg(test)).run()
 }
