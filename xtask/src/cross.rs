@@ -15,8 +15,8 @@ use crate::{
 
 const USAGE: &str = "cargo xtask cross windows | linux-arm64 | macos [CARGO ARGUMENT…]";
 
-/// Packages of `covey` and `covey-guard`, as arguments of cargo. Commands that select at least
-/// these packages share the compiled dependencies.
+/// Packages of `covey` and of its host, as arguments of cargo. Commands that select at least these
+/// packages share the compiled dependencies.
 pub(crate) const PACKAGES: &str = "-p covey-cli -p covey-host";
 
 /// Shortens debug builds, whose programs run only in emulators.
@@ -42,7 +42,7 @@ pub(crate) fn cross(arguments: &[String]) -> Result<(), Failure> {
     let target = target.ok_or_else(usage)?;
     let Some((subcommand, rest)) = rest.split_first() else {
         let subcommand = if target.can_link() { "build" } else { "check" };
-        return target.cargo()?.arg(subcommand).words(PACKAGES).arg("--bins").run();
+        return target.cargo()?.arg(subcommand).words(PACKAGES).words("-p covey-node --bins").run();
     };
     if !target.can_link() && !["check", "clippy", "tree"].contains(&subcommand.as_str()) {
         let text = "only a Mac can link programs for macOS; `check` and `clippy` work here";
@@ -51,11 +51,10 @@ pub(crate) fn cross(arguments: &[String]) -> Result<(), Failure> {
     target.subcommand(subcommand)?.args(rest).run()
 }
 
-/// Runs clippy for each target, on the programs that exist for it.
+/// Runs clippy for each target, on the node and the command line.
 pub(crate) fn lint() -> Result<(), Failure> {
     Target::ALL.into_iter().try_for_each(|target| {
-        let window = if target == Target::LinuxArm64 { "" } else { "-p covey-desktop" };
-        target.subcommand("clippy")?.words(PACKAGES).words(window).words("-- -D warnings").run()
+        target.subcommand("clippy")?.words(PACKAGES).words("-- -D warnings").run()
     })
 }
 
