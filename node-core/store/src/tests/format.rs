@@ -75,14 +75,15 @@ async fn stores_stay_unless_they_are_later_and_members_can_refill_them() {
     let folder = folder_with_one_event().await;
     let path = folder.database();
     let [group, target] = ["group", "later"].map(|name| path.with_file_name(name));
-
-    let readable = quarantine_later_stores(&path, &group, A, &target).await;
     edit(&path, "PRAGMA user_version = 99").await;
+    let current = folder_with_one_event().await;
+
+    let readable = quarantine_later_stores(&current.database(), &group, A, &target).await;
     let alone = quarantine_later_stores(&path, &group, A, &target).await;
 
     assert!(matches!(readable, Err(QuarantineDatabaseError::NotLater)), "{readable:?}");
     assert!(matches!(alone, Err(QuarantineDatabaseError::NoMembers)), "{alone:?}");
-    assert!(path.exists() && !target.exists());
+    assert!(path.exists() && current.database().exists() && !target.exists());
 }
 
 async fn folder_with_one_event() -> Folder {
