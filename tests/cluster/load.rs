@@ -95,7 +95,9 @@ impl Client {
         assert_eq!(counter["found"]["value"], self.rounds.to_string());
         eventually(&format!("{} has the events of {}", node.name(), self.name), TIMEOUT, || {
             let read = |before: &Value| {
-                let query = json!({ "correlation": self.name, "limit": 1_000, "before": before });
+                let query = json!({
+                    "kinds": ["load."], "correlation": self.name, "limit": 1_000, "before": before,
+                });
                 node.get("event.query", &query)
             };
             let pages = std::iter::successors(Some(read(&Value::Null)), |page| {
