@@ -30,11 +30,11 @@ const ADDITIONS: [(&str, &str, &str); 14] = [
         "        self.out.event(EventKind::TideTurned { metres: 7 });
         self.out.event(EventKind::NodeStarted {",
     ),
-    // New last field of a specification, shown with the capabilities.
+    // New last field of a specification, shown with the capabilities. The brace keeps the field last.
     (
         "node-core/types/src/agent/spec.rs",
-        "    pub data: Option<DataFolder>,\n",
-        "    pub data: Option<DataFolder>,\n    #[serde(default)]\n    pub skills: Vec<String>,\n",
+        "    pub mcp: Option<McpOptions>,\n}",
+        "    pub mcp: Option<McpOptions>,\n    #[serde(default)]\n    pub skills: Vec<String>,\n}",
     ),
     (
         "node-core/types/src/agent/spec.rs",
