@@ -29,8 +29,6 @@ mod faults;
 #[cfg(test)]
 mod groups;
 #[cfg(test)]
-mod growth;
-#[cfg(test)]
 mod harness;
 #[cfg(test)]
 mod joining;

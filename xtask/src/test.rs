@@ -12,12 +12,10 @@ use std::{
 };
 
 use crate::{
-    bench, cross, deb, deny, files, fuzz, installers, javascript,
+    bench, deb, deny, files, fuzz, javascript,
     jobs::{self, Job, TestDuration},
     packages, places, run,
     shell::{Cmd, Failure, cargo, cmd, print_line},
-    site,
-    systems::Emulators,
     tidy, versions,
 };
 
@@ -159,14 +157,7 @@ const FULL: &[Stage] = &[
 /// Stages that run only in `deep` or by name: they install servers, or compile for minutes.
 const DEEP: &[Stage] = &[
     stage("servers", "servers of other projects, and long tests of jobs and data", servers),
-    stage("site", "documents as a site, and a client of the HTTP API", |_| site::check()),
     stage("models", "real model servers and their clients", models),
-    stage("cross", "lints for Windows, ARM64 Linux and macOS", |_| cross::lint()),
-    stage("systems", "Windows under Wine and ARM64 under qemu", other_systems),
-    stage("workflows", "workflows for hosted runners", workflows),
-    stage("installers", "archives, headless package and installer for Windows", |_| {
-        installers::check()
-    }),
     stage("fuzz", "parsers under fuzzing, a minute for each target", |_| fuzz::fuzz(&[])),
     stage("versions", "two versions in one cluster", two_versions),
 ];
@@ -295,12 +286,6 @@ fn dependencies(run: &mut Run) -> Result<(), Failure> {
     }
 }
 
-fn workflows(_: &mut Run) -> Result<(), Failure> {
-    let installed = cmd("actionlint").arg("--version").succeeds().then(|| cmd("actionlint"));
-    let program = installed.or_else(|| packages::from_conda_forge("actionlint", "1.7"));
-    program.ok_or_else(|| Failure::Missing("install actionlint, or micromamba".to_owned()))?.run()
-}
-
 fn logic(run: &mut Run) -> Result<(), Failure> {
     run.run_tests(
         run.pure_tests_command(),
@@ -309,10 +294,7 @@ fn logic(run: &mut Run) -> Result<(), Failure> {
 }
 
 fn simulation(run: &mut Run) -> Result<(), Failure> {
-    let mut jobs = jobs::build_and_list(run.pure_tests_command(), &["tests/support"])?;
-    // A year of growth has no shorter sample.
-    jobs.retain(|job| run.depth == Depth::Deep || module(job) != "growth");
-    run.run_jobs(jobs, PARALLELISM)?;
+    run.run_tests(run.pure_tests_command(), &["tests/support"])?;
     if run.depth == Depth::Quick { Ok(()) } else { bench::try_scale() }
 }
 
@@ -422,7 +404,6 @@ fn cluster(run: &mut Run) -> Result<(), Failure> {
     javascript::install("tests/panel")?;
     let mut jobs = jobs::build_and_list(all_tests_command(), &["tests/cluster"])?;
     jobs.retain(|job| module(job) != VERSIONS_MODULE && !SERVER_MODULES.contains(&module(job)));
-    jobs.retain(|job| module(job) != SYSTEMS_MODULE);
     jobs.retain(|job| !module(job).starts_with(MODEL_MODULES_PREFIX));
     let (cpu_bound_jobs, other_jobs): (Vec<Job>, Vec<Job>) =
         jobs.into_iter().partition(|job| CPU_BOUND_MODULES.contains(&module(job)));
@@ -435,7 +416,7 @@ fn cluster(run: &mut Run) -> Result<(), Failure> {
     results.into_iter().collect()
 }
 
-/// Returns the module of a test.
+/// Returns the module of a cluster test.
 fn module(job: &Job) -> &str {
     let test = job.name.rsplit(' ').next().unwrap_or_default();
     test.split("::").next().unwrap_or_default()
@@ -458,11 +439,9 @@ const SERVER_MODULES: &[&str] = &[
     "scheduled_runs",
     "servers",
     "slow",
-    "soak",
     "spares",
     "mcp_interop",
     "tls",
-    "tutorials",
     "two_computers",
 ];
 
@@ -495,20 +474,6 @@ fn models(run: &mut Run) -> Result<(), Failure> {
     run.run_jobs(jobs, 1)
 }
 
-/// Module of the cluster tests that need emulators, and form a separate stage.
-const SYSTEMS_MODULE: &str = "systems";
-
-fn other_systems(run: &mut Run) -> Result<(), Failure> {
-    system_packages(run)?;
-    let emulators = Emulators::prepare()?;
-    let mut jobs = jobs::build_and_list(all_tests_command(), &["tests/cluster"])?;
-    jobs.retain(|job| module(job) == SYSTEMS_MODULE);
-    jobs.iter_mut().for_each(|job| emulators.pass_to(&mut job.command));
-    // The tests share one prefix of Wine.
-    let cluster_result = run.run_jobs(jobs, 1);
-    emulators.run_unit_tests().and(cluster_result)
-}
-
 /// Module of the cluster tests that need a build of the next version, and form a separate stage.
 const VERSIONS_MODULE: &str = "versions";
 
@@ -519,7 +484,7 @@ fn two_versions(run: &mut Run) -> Result<(), Failure> {
     for job in &mut jobs {
         job.command.env("COVEY_NEXT", &next_program);
     }
-    run.run_jobs(jobs, PARALLELISM)
+    run.run_jobs(jobs, CLUSTER_PARALLELISM)
 }
 
 /// Panel tests that run alone: they assert durations, or use three nodes and three windows.

@@ -67,8 +67,10 @@ impl JobIdentity {
     }
 }
 
+#[cfg(unix)]
 pub(crate) use tokens::{ProgramToken, ProgramTokens};
 
+#[cfg(unix)]
 mod tokens {
     use std::{
         collections::BTreeMap,
@@ -129,7 +131,7 @@ mod tokens {
     }
 }
 
-#[cfg(test)]
+#[cfg(all(test, unix))]
 mod tests {
     use super::*;
 

@@ -1,8 +1,6 @@
 //! Properties and load of this machine.
 
 pub(crate) mod gpu;
-#[cfg(target_os = "macos")]
-mod macos;
 #[cfg(target_os = "linux")]
 pub(crate) mod proc;
 mod sensors;
@@ -116,12 +114,7 @@ fn totals() -> SampleTotals {
     (proc::own_usage(), proc::disks(), proc::network())
 }
 
-#[cfg(target_os = "macos")]
-fn totals() -> SampleTotals {
-    (macos::own_usage(), macos::disks(), macos::network())
-}
-
-#[cfg(windows)]
+#[cfg(not(target_os = "linux"))]
 fn totals() -> SampleTotals {
     (None, None, None)
 }

@@ -8,5 +8,4 @@ pub mod entropy;
 pub mod folder;
 pub mod sockets;
 pub mod task;
-pub mod timer;
 pub mod volume;

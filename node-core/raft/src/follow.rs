@@ -8,9 +8,12 @@ use std::{
 };
 
 use arc_swap::ArcSwapOption;
-use covey_os::{entropy, timer, volume};
+use covey_os::{entropy, volume};
 use covey_types::{ClusterId, NodeId, certificate::Role};
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::{
+    sync::{mpsc, oneshot, watch},
+    time::sleep,
+};
 
 use super::{
     ConsensusError, MembershipSnapshot, QuarantineError, RaftGroup, RaftGroupId, RaftStoreFault,
@@ -71,7 +74,7 @@ impl GroupFollower {
                     // The caller may be gone.
                     drop(reply.send(result));
                 }
-                _ = timer::pause(Self::CHECK_INTERVAL), if self.target.is_some() => {
+                () = sleep(Self::CHECK_INTERVAL), if self.target.is_some() => {
                     self.supervise().await;
                 }
             }

@@ -124,19 +124,9 @@ async fn termination_signal() -> &'static str {
     }
 }
 
-/// Waits for Ctrl-C, Ctrl-Break, or the end of the console.
-#[cfg(windows)]
+#[cfg(not(unix))]
 async fn termination_signal() -> &'static str {
-    use tokio::signal::windows::{ctrl_break, ctrl_close};
-
-    let (Ok(mut interruption), Ok(mut close)) = (ctrl_break(), ctrl_close()) else {
-        return ctrl_c_signal().await;
-    };
-    tokio::select! {
-        reason = ctrl_c_signal() => reason,
-        _ = interruption.recv() => "Ctrl-Break",
-        _ = close.recv() => "its console was closed",
-    }
+    ctrl_c_signal().await
 }
 
 async fn ctrl_c_signal() -> &'static str {

@@ -21,6 +21,7 @@ use covey_types::{
     },
 };
 use parking_lot::Mutex;
+use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::{
     sync::{Notify, mpsc},
     time,
@@ -32,7 +33,7 @@ use super::{
     handoff::HandOffState,
     host_state::HostInner,
     instance::{Instance, TerminateOrder, ended_by},
-    program::tree::{self, GroupSignal, Pid, StoppedProcesses},
+    program::tree::{self, StoppedProcesses},
     programs::ProgramParts,
 };
 use crate::{event::HostEvent, log::InstanceLog, node_api::FetchError};
@@ -125,10 +126,6 @@ impl InstanceFolder {
                 };
                 return (reason, false);
             }
-        }
-        if !tree::CAN_PAUSE {
-            let text = "this system takes snapshots of its data folder only after it has ended";
-            context.log.write(LogStream::Host, text.to_owned());
         }
         self.opened.notify_one();
         let exit = Box::pin(host.programs.run_to_end(context, orders, on_started)).await;
@@ -307,10 +304,10 @@ impl InstanceFolder {
                 Ok(Some(StoppedProcesses::default()))
             }
             Some(FolderUser::Program(group)) => {
-                self.signal(GroupSignal::Pause);
+                self.signal(Signal::STOP);
                 let stopped_processes = tree::stop_others(group).await;
                 if stopped_processes.is_err() {
-                    self.signal(GroupSignal::Resume);
+                    self.signal(Signal::CONT);
                 }
                 stopped_processes.map(Some).map_err(io::Error::other)
             }
@@ -322,15 +319,15 @@ impl InstanceFolder {
         match self.user() {
             Some(FolderUser::Container(container)) => container.resume().await,
             Some(FolderUser::Project(containers)) => containers.resume().await,
-            Some(FolderUser::Program(_)) | None => self.signal(GroupSignal::Resume),
+            Some(FolderUser::Program(_)) | None => self.signal(Signal::CONT),
         }
     }
 
     /// Sends a signal to the program's process group, unless the program has ended and its id may
     /// have been reused.
-    fn signal(&self, signal: GroupSignal) {
+    fn signal(&self, signal: Signal) {
         if let Some(FolderUser::Program(group)) = &*self.user.lock() {
-            tree::signal_group(*group, signal);
+            let _gone_already = kill_process_group(*group, signal);
         }
     }
 
@@ -412,9 +409,6 @@ pub(crate) async fn follow_folder(
     // Snapshots begin before the program has started, because a start may take minutes and change
     // files.
     let take_snapshots = async {
-        if !tree::CAN_PAUSE {
-            return std::future::pending::<()>().await;
-        }
         let mut cost = Duration::ZERO;
         loop {
             let _elapsed = time::timeout(folder.folder.interval(cost), started.notified()).await;

@@ -7,6 +7,7 @@ use covey_types::{
     exec::{ExecCommand, ExecInput, ExecOutput, TerminalSize},
 };
 use parking_lot::Mutex;
+use rustix::process::Pid;
 use tokio::{
     io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _},
     sync::{mpsc, watch},
@@ -15,11 +16,7 @@ use tokio::{
 use super::{
     container::InstanceContainer,
     instance::{Instance, InstanceRuntime},
-    program::{
-        exec::ExecProcess,
-        files::ProgramStartError,
-        tree::{Pid, StoppedFamily},
-    },
+    program::{exec::ExecProcess, files::ProgramStartError, tree::StoppedFamily},
     programs::{ProgramParts, Programs},
 };
 use crate::{exec::ExecStreams, job::JobStream, log::InstanceLog, node_api::AgentSecrets};

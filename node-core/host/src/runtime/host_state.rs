@@ -1,16 +1,17 @@
 //! State of a host that all its instances share.
 
+#[cfg(unix)]
+use std::sync::atomic::Ordering;
 use std::{
     collections::BTreeMap,
-    sync::atomic::{AtomicBool, Ordering},
+    sync::atomic::AtomicBool,
     time::{Duration, Instant},
 };
 
 use covey_os::task::TaskSet;
-use covey_types::{
-    Name, NodeId,
-    agent::{ExitReason, Port},
-};
+#[cfg(unix)]
+use covey_types::agent::Port;
+use covey_types::{Name, NodeId, agent::ExitReason};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc, watch};
 
@@ -34,12 +35,14 @@ pub(crate) struct HostInner {
     pub(crate) ended: Notify,
     /// Network in which the containers of this node reach it; `None` before the first one starts.
     pub(crate) container_networks: watch::Sender<ContainerNetworks>,
+    #[cfg(unix)]
     pub(crate) programs: super::programs::Programs,
 }
 
 impl HostInner {
     /// Waits until the stopping instances that use any of the fixed port numbers in `ports` have
     /// ended.
+    #[cfg(unix)]
     pub(crate) async fn ports_released(&self, ports: &[Port]) {
         if ports.iter().all(|port| port.number.is_none()) {
             return;
@@ -55,6 +58,7 @@ impl HostInner {
     }
 
     /// Returns `true` once all agents have to stop.
+    #[cfg(unix)]
     pub(crate) fn is_closed(&self) -> bool {
         self.closed.load(Ordering::Acquire)
     }

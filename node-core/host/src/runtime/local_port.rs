@@ -107,6 +107,7 @@ impl LocalPort {
     }
 
     /// Returns `true` if the check requests a path.
+    #[cfg(unix)]
     pub(crate) fn has_path(&self) -> bool {
         self.health.path.is_some()
     }

@@ -8,6 +8,7 @@ use std::{
 };
 
 use covey_types::agent::{ExitReason, Port, Project, ServiceNetwork};
+use rustix::process::Pid;
 use tokio::{
     sync::mpsc,
     time::{Instant, sleep},
@@ -15,7 +16,7 @@ use tokio::{
 
 use super::{
     local_port::LocalPort,
-    program::{files::ProgramStartError, listener::is_own_listener, pipes::Signal, tree::Pid},
+    program::{files::ProgramStartError, listener::is_own_listener, pipes::Signal},
 };
 
 /// Port with the number at which the program listens.

@@ -73,7 +73,6 @@ async fn check_image(image: &str) -> RequirementCheck {
 }
 
 #[cfg(test)]
-#[cfg(unix)]
 mod tests {
     use super::*;
 

@@ -1,7 +1,8 @@
 //! Quarantine of a damaged store.
 
 use std::{
-    fs, io,
+    fs::{self, File},
+    io,
     path::{Path, PathBuf},
 };
 
@@ -35,7 +36,8 @@ pub(crate) fn quarantine_store(path: &Path) -> io::Result<PathBuf> {
     for old_path in quarantined_paths.iter().rev().skip(MAX_QUARANTINED) {
         fs::remove_dir_all(old_path)?;
     }
-    covey_os::folder::sync(folder)?;
+    #[cfg(unix)]
+    File::open(folder)?.sync_all()?;
     Ok(quarantine_path)
 }
 

@@ -135,8 +135,7 @@ export function faultsOf(draft: Draft): Faults {
 }
 
 function folderFault(folder: string, hasFiles: boolean): string | undefined {
-  const hasDrive = /^[a-z]:[\\/]/i.test(folder.trim());
-  if (isRelative(folder) && !hasDrive) return "An absolute path, for example /srv/photos";
+  if (isRelative(folder)) return "An absolute path, for example /srv/photos";
   return folder !== "" && hasFiles
     ? "Empty this field, or remove the files: an agent has one or the other"
     : undefined;

@@ -4,11 +4,10 @@ use std::{collections::BTreeMap, time::Duration};
 
 use covey_core::Node;
 use covey_types::{Name, NodeId};
-use tokio::time::{MissedTickBehavior, interval};
 
 use super::Gateway;
 use crate::{
-    base::Base,
+    base::{Base, ticks::Ticks},
     observe::traffic::{TrafficEntry, TrafficReport},
     serve::models::ModelUsage,
 };
@@ -18,13 +17,10 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Reports the traffic of each second that had any, until the node stops.
 pub(super) async fn send_reports(base: Base, gateway: Gateway) {
-    // A coalesced timer would drift against the metrics, and leave seconds without a report.
-    let mut ticks = interval(REPORT_INTERVAL);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut ticks = Ticks::new(REPORT_INTERVAL, &base.inputs);
     let mut model_usage = gateway.model_usage();
     let mut had_connections = false;
-    while !base.inputs.is_closed() {
-        ticks.tick().await;
+    while ticks.next().await {
         let entries = gateway.take_traffic(&mut model_usage);
         // The first report without connections tells the members that all are closed.
         if entries.is_empty() && !had_connections {
