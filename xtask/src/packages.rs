@@ -40,6 +40,7 @@ pub(crate) const TEST: &[&str] = &[
     "iptables",
     "zsh",
     "fish",
+    "faketime",
     "busybox-static",
 ];
 
@@ -49,7 +50,6 @@ pub(crate) const SERVERS: &[&str] = &[
     "busybox-static",
     "caddy",
     "curl",
-    "faketime",
     "imagemagick",
     "jetty9",
     "mosquitto",
