@@ -120,7 +120,12 @@ fn emptied_folder_is_recoverable_and_a_damaged_snapshot_yields_its_intact_files(
 /// Runs the console block of the guide whose first command begins with `first_command`. Returns the
 /// output.
 fn run_guide_block(node: &Node, home: &Path, first_command: &str) -> String {
-    let rest = &GUIDE[GUIDE.find(&format!("```console\n$ {first_command}")).unwrap() + 3..];
+    run_block(GUIDE, node, home, first_command)
+}
+
+/// Runs a console block of any guide, like [`run_guide_block`].
+pub(crate) fn run_block(guide: &str, node: &Node, home: &Path, first_command: &str) -> String {
+    let rest = &guide[guide.find(&format!("```console\n$ {first_command}")).unwrap() + 3..];
     let lines =
         rest[..rest.find("```").unwrap()].lines().filter_map(|line| line.strip_prefix("$ "));
     let script = lines.collect::<Vec<_>>().join("\n").replace("/mnt/backup", "backup");

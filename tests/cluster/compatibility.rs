@@ -3,7 +3,7 @@
 //! Each file in `compatibility/` is the data folder of a node after a power failure, with data of every
 //! kind. `cargo xtask test versions` fills such a folder with the current version, and stores it as
 //! `debug/kept.tar.gz` in the target folder. A release with a changed format adds this file to
-//! `compatibility/`; until the first release it may replace the existing file.
+//! `compatibility/`, and never replaces a file there.
 
 use std::{fs, path::Path, process::Command, time::Duration};
 
@@ -80,6 +80,7 @@ pub(crate) fn create_filled_node() -> Option<Node> {
     for line in FILL_COMMANDS {
         run(&ben, &line.replace("BEN", ben.id()));
     }
+    run_script(&ben, include_str!("agents/fill-folder.sh"));
     run(&ada, "counter add taps 5 --scope global");
     eventually("the node has the other node's increment", TIMEOUT, || {
         let taps = run(&ben, "counter get taps");
@@ -149,6 +150,7 @@ pub(crate) fn check(node: &Node) {
         let winner = &auction["outcome"]["sale"]["winner"];
         if *winner == format!("owner/{}", node.id()) { Ok(()) } else { Err(auction.to_string()) }
     });
+    run_script(node, include_str!("agents/check-folder.sh"));
     let log = node.log();
     let fault = log.lines().find(|line| line.contains("damaged") || line.contains("set aside"));
     assert_eq!(fault, None);
@@ -167,6 +169,13 @@ pub(crate) fn archive_data_folder(node: &Node, file: &Path) {
 fn tar(node: &Node, arguments: &[&str]) {
     let status = Command::new("tar").arg("-C").arg(node.data()).args(arguments).status();
     assert!(status.unwrap().success(), "tar {arguments:?}");
+}
+
+/// Runs a script in an empty folder.
+fn run_script(node: &Node, script: &str) {
+    let folder = tempfile::tempdir().unwrap();
+    let (succeeded, output) = node.shell(folder.path(), &format!("exec 2>&1\nset -ex\n{script}"));
+    assert!(succeeded, "{output}");
 }
 
 /// Runs a command line whose arguments contain no spaces.

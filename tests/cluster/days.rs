@@ -216,7 +216,7 @@ fn await_data_problem(node: &Node) {
 
 /// Waits until every agent has exactly one instance that writes, and a snapshot on a second node.
 /// Checks that every instance so far has found an intact database.
-fn await_stable(cluster: &Cluster, journals: &[Journal]) {
+pub(crate) fn await_stable(cluster: &Cluster, journals: &[Journal]) {
     for journal in journals {
         eventually(&format!("{} runs once", journal.name), RECOVERY_TIMEOUT, || {
             let report_count = journal.reports().len();
@@ -246,7 +246,7 @@ fn await_stable(cluster: &Cluster, journals: &[Journal]) {
 /// Waits until each acknowledged entry is in the folder or in a listed conflict, and discards the
 /// conflicts. Returns the number of entries that were only in conflicts, and adds them to
 /// `discarded_entries`.
-fn settle_conflicts(
+pub(crate) fn settle_conflicts(
     cluster: &Cluster,
     journal: &Journal,
     discarded_entries: &mut BTreeSet<String>,

@@ -70,6 +70,10 @@ const SUBSTITUTIONS: &[(&str, &str, &str)] = &[
     ("covey agent set shop", ": covey agent set shop", "the test of projects has their images"),
     ("covey https add", "certificate; covey https add", "files that are there"),
     ("covey data import", ": covey data import", "the test of backups has a new cluster"),
+    ("covey node store refill", ": covey node store refill", REASON_STOPPED),
+    ("(umask 077;", ": # (umask 077;", REASON_STOPPED),
+    ("mv \"$COVEY_HOME\"", ": # mv", REASON_STOPPED),
+    ("mkdir -m 700 \"$COVEY_HOME\"", ": # mkdir", REASON_STOPPED),
     ("claude ", ": claude ", "neither computer has Claude Code"),
     ("open-webui serve", ": open-webui serve", "neither computer has Open WebUI"),
     ("-- mail-mcp", "-- python3 examples/agents/mcp/server.py", "a server that is there"),
@@ -87,6 +91,7 @@ const REASON_ENDLESS: &str = "it goes on until it is stopped";
 const REASON_LOAD: &str = "delegates reject on a busy machine";
 const REASON_NO_MODELS: &str = "the tests of copies have models";
 const REASON_PRINTED_NUMBER: &str = "a number that was printed before";
+const REASON_STOPPED: &str = "the tests of versions have stopped nodes";
 
 /// Prefixes of the lines that run on the second computer, each with its reason.
 const SECOND_NODE_PREFIXES: &[(&str, &str)] = &[
@@ -191,6 +196,8 @@ fn pages(root: &Path) -> Vec<String> {
     let names = pages.map(|page| page.unwrap().file_name().into_string().unwrap());
     let mut pages: Vec<String> =
         names.filter(|name| name.ends_with(".md")).map(|name| format!("docs/{name}")).collect();
+    // Its commands would install packages and services on the machine of the test.
+    pages.retain(|page| page != "docs/installation.md");
     pages.sort();
     pages.insert(0, "README.md".to_owned());
     pages
@@ -200,7 +207,7 @@ fn pages(root: &Path) -> Vec<String> {
 ///
 /// A block holds consecutive lines for one computer, as a tuple: the number of its first line,
 /// `true` if it runs on the second computer, and its text.
-fn blocks(text: &str) -> Vec<(usize, bool, String)> {
+pub(crate) fn blocks(text: &str) -> Vec<(usize, bool, String)> {
     let mut blocks: Vec<(usize, bool, String)> = Vec::new();
     let mut fence = "";
     for (number, line) in (1..).zip(text.lines()) {

@@ -89,6 +89,8 @@ mod lan_software;
 #[cfg(test)]
 mod large_files;
 #[cfg(test)]
+mod load;
+#[cfg(test)]
 mod many_agents;
 #[cfg(test)]
 mod market;
@@ -157,7 +159,11 @@ mod settings;
 #[cfg(test)]
 mod slow;
 #[cfg(test)]
+mod soak;
+#[cfg(test)]
 mod spares;
+#[cfg(test)]
+mod systems;
 #[cfg(test)]
 mod tasks;
 #[cfg(test)]
@@ -168,6 +174,8 @@ mod tls;
 mod traces;
 #[cfg(test)]
 mod traffic;
+#[cfg(test)]
+mod tutorials;
 #[cfg(test)]
 mod two_computers;
 #[cfg(test)]

@@ -98,12 +98,28 @@ fn subscribers_on_all_nodes_receive_a_publication() {
             (&event_kind["type"], &event_kind["source"]) == (&json!("shop.order"), &json!("m2"));
         if is_expected { Ok(()) } else { Err(event_kind.to_string()) }
     });
+    check_resumed_subscription(&cluster);
     let agents = ask(&cluster, 0, "agent.list", &json!({}))["result"].clone();
     assert_eq!(agents.as_array().map(Vec::len), Some(3), "{agents}");
 
     cluster.nodes[2].kill();
     await_subscribers(&cluster, 2);
     assert_eq!(publish(&cluster, 0, 4)["delivered"], 2);
+}
+
+/// An agent on the last node continues after the event that the first agent has received.
+fn check_resumed_subscription(cluster: &Cluster) {
+    let position = received_messages(cluster, 0)[3]["position"].clone();
+    ask(cluster, 1, "event.append", &json!({ "events": [{ "type": "shop.missed" }] }));
+
+    let request = json!({ "kinds": ["shop."], "position": position });
+    assert_eq!(ask(cluster, 2, "event.subscribe", &request)["result"]["position"], position);
+
+    let (kind, _) = eventually("the agent receives an event", TIMEOUT, || {
+        let messages = received_messages(cluster, 2);
+        messages[3]["payload"].get("type").cloned().ok_or_else(|| messages.to_string())
+    });
+    assert_eq!(kind, "shop.missed");
 }
 
 pub(crate) fn cluster_with_agents() -> Option<Cluster> {

@@ -101,7 +101,7 @@ fn project(name: &str) -> Value {
     })
 }
 
-fn start_engines(cluster: &Cluster) -> Vec<Podman> {
+pub(crate) fn start_engines(cluster: &Cluster) -> Vec<Podman> {
     let folder = tempfile::tempdir().unwrap();
     let archive = folder.path().join("image.tar");
     let status = Command::new("sh").arg("agents/shop-image.sh").arg(&archive).status().unwrap();
@@ -115,7 +115,7 @@ fn start_engines(cluster: &Cluster) -> Vec<Podman> {
 }
 
 /// Restarts all nodes as `nobody`, who may use the engine, as a member of the group `docker` may.
-fn drop_root(cluster: &mut Cluster, programs: &Path) {
+pub(crate) fn drop_root(cluster: &mut Cluster, programs: &Path) {
     // The folder of the build may be closed to other users.
     let covey = programs.join("covey");
     fs::copy(cluster.nodes[0].program(), &covey).unwrap();

@@ -225,6 +225,7 @@ impl Scene {
                 config["tokens"] = json!([token]);
             }
             "other user" => config["login"] = json!(add_login_code(admin)),
+            "scraper" => config["tokens"] = json!([admin.cli_ok(&["metric", "token"])["token"]]),
             "assistant" => config["tokens"] = json!([&self.assistant_key]),
             _ => assert!(is_member, "the test does not know the column {party:?}"),
         }

@@ -1,6 +1,6 @@
 //! Known traffic through real nodes appears, exactly, in the figures of every node.
 
-use std::{io::Write as _, net::TcpStream};
+use std::{io::Write as _, net::TcpStream, path::Path};
 
 use covey_cluster::{Cluster, Node, eventually};
 use serde_json::{Value, json};
@@ -49,6 +49,23 @@ fn every_request_is_counted_once_on_every_node() {
     });
     assert_eq!(get(other, "photos").unwrap().0, 503);
     await_traffic(&cluster, &traffic(21, 5, 0));
+    check_scrape(other);
+}
+
+/// A single node serves the counters of both gateways to Prometheus.
+fn check_scrape(node: &Node) {
+    let access = node.get("metrics.token", &json!({}));
+    let curl =
+        format!("curl -s --noproxy '*' --oauth2-bearer {} {}", access["token"], access["url"]);
+    let lines = [
+        r#"covey_gateway_responses_total{node="a",agent="photos",class="2xx"} 5"#,
+        r#"covey_gateway_responses_total{node="b",agent="photos",class="5xx"} 3"#,
+        r#"covey_service_desired_replicas{service="photos"} 0"#,
+    ];
+    eventually("the page has the metrics of both nodes", TIMEOUT, || {
+        let (_, page) = node.shell(Path::new("/"), &curl);
+        if lines.iter().all(|line| page.contains(line)) { Ok(()) } else { Err(page) }
+    });
 }
 
 /// The requests have series, messages have none, and a fifth of failures raises the alert.

@@ -6,19 +6,129 @@
 //! connected peer, and uses the next format of the stores.
 
 use std::{
+    collections::BTreeSet,
     path::{Path, PathBuf},
+    sync::atomic::{AtomicBool, Ordering},
+    thread,
     time::Duration,
 };
 
-use covey_cluster::{Cluster, Lan, Node, builtin, eventually, pair, test_program};
+use covey_cluster::{
+    Cluster, Lan, Node, StopOnDrop, builtin, eventually, hold, pair, test_program,
+};
 use serde_json::{Value, json};
 
 use crate::{
+    backup::run_block,
     compatibility,
-    consensus::{await_full_voter_set, increment_counter},
+    consensus::{await_full_voter_set, await_reachable_voters, await_voters, increment_counter},
+    data::Journal,
+    days::{await_stable, settle_conflicts},
+    load::{self, Client},
 };
 
 const TIMEOUT: Duration = Duration::from_secs(60);
+/// Pause of a client between two rounds of requests.
+const ROUND_INTERVAL: Duration = Duration::from_millis(100);
+const GUIDE: &str = include_str!("../../docs/upgrading.md");
+
+/// The founder is the node that goes back, since only a founder could found a second Raft group.
+#[test]
+fn update_of_each_node_and_a_way_back_fail_no_request() {
+    let next = next_program();
+    let Some(mut cluster) = Cluster::with_router(3) else { return };
+    await_full_voter_set(&cluster);
+    let scratch = tempfile::tempdir().unwrap();
+    let journals = [Journal::with_defaults(&cluster.nodes[0], "sqlite", scratch.path())];
+    let mut clients = load::start(&cluster);
+    await_stable(&cluster, &journals);
+
+    for (index, program) in [(0, Some(&*next)), (1, Some(&*next)), (2, Some(&*next)), (0, None)] {
+        // The client of the node itself pauses, after a last round before the stop.
+        let mut own_client = clients.remove(index);
+        own_client.round().unwrap();
+        under_load(&mut clients, || {
+            replace_program(&mut cluster.nodes[index], program, scratch.path());
+            await_cluster(&cluster);
+            await_stable(&cluster, &journals);
+        });
+        clients.insert(index, Client::new(&cluster.nodes[index], own_client.rounds));
+    }
+
+    for client in &mut clients {
+        client.round().unwrap();
+        println!("{} rounds", client.rounds);
+        cluster.nodes.iter().for_each(|node| client.check_effects(node));
+    }
+    assert_eq!(settle_conflicts(&cluster, &journals[0], &mut BTreeSet::new()), 0);
+    let (_, members) = cluster.nodes[0].shell(scratch.path(), "covey node ls");
+    assert!(members.contains(&format!(": a ({}). Update", env!("CARGO_PKG_VERSION"))), "{members}");
+}
+
+#[test]
+fn backups_bring_a_cluster_back_to_the_time_before_an_update() {
+    let next = next_program();
+    let Some(mut cluster) = Cluster::with_router(3) else { return };
+    await_full_voter_set(&cluster);
+    let mut clients = load::start(&cluster);
+    clients.iter_mut().for_each(|client| client.round().unwrap());
+    let folders = [(); 3].map(|()| tempfile::tempdir().unwrap());
+    let restart_all = |cluster: &mut Cluster, first_command: &str, program: Option<&Path>| {
+        cluster.nodes.iter_mut().for_each(stop);
+        for (node, folder) in cluster.nodes.iter_mut().zip(&folders) {
+            run_block(GUIDE, node, folder.path(), first_command);
+            node.set_program(program);
+        }
+        cluster.nodes.iter_mut().for_each(Node::start);
+        await_cluster(cluster);
+    };
+    restart_all(&mut cluster, "(umask", Some(&next));
+    cluster.nodes[0].cli_ok(&["counter", "add", "tally-a", "5"]);
+    cluster.nodes[0].cli_ok(&["agent", "rm", "tally-b"]);
+
+    restart_all(&mut cluster, "mv ", None);
+
+    for client in &clients {
+        cluster.nodes.iter().for_each(|node| client.check_effects(node));
+    }
+}
+
+/// Runs `work` while all clients send requests; panics after a failed request.
+fn under_load(clients: &mut [Client], work: impl FnOnce()) {
+    let should_stop = &AtomicBool::new(false);
+    thread::scope(|scope| {
+        let _stop_guard = StopOnDrop(should_stop);
+        for client in clients {
+            scope.spawn(move || {
+                while !should_stop.load(Ordering::Relaxed) {
+                    client.round().unwrap();
+                    hold(ROUND_INTERVAL);
+                }
+            });
+        }
+        work();
+    });
+}
+
+/// Restarts a node with `program`; `None` goes back to this version, as the guide describes.
+fn replace_program(node: &mut Node, program: Option<&Path>, folder: &Path) {
+    stop(node);
+    node.set_program(program);
+    if program.is_none() {
+        let (succeeded, output) = node.shell(folder, "covey node store refill 2>&1");
+        assert!(!succeeded && output.contains("--yes"), "{output}");
+        run_block(GUIDE, node, folder, "covey node store refill");
+    }
+    node.start();
+}
+
+/// Waits until all nodes are in sync and vote, and all agents run.
+fn await_cluster(cluster: &Cluster) {
+    cluster.await_all();
+    await_voters(cluster, 3);
+    cluster.nodes.iter().for_each(|node| await_reachable_voters(node, 3));
+    load::await_agents(cluster);
+}
 
 #[test]
 fn two_versions_work_in_one_cluster() {

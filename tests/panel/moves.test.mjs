@@ -333,6 +333,7 @@ test("members that disagree, lag, or have another version are named", async () =
     await page
       .getByRole("row", { name: /brisk-heron.* 0\.2\.0 1 h/ })
       .waitFor();
+    await page.getByText(/^Behind version 0\.2\.0: .*calm-lynx/).waitFor();
   });
 });
 

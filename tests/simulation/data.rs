@@ -45,6 +45,41 @@ fn agent_waits_for_the_nodes_with_its_folder_for_every_seed() {
     });
 }
 
+#[test]
+fn data_stays_on_its_system_unless_the_agent_lists_others_for_every_seed() {
+    each_seed("data::data_stays_on_its_system", 0..5, |seed| {
+        for listed_systems in [&[][..], &["linux", "macos"]] {
+            let mut two_systems = setup(seed, 2);
+            two_systems.systems.insert(1, "macos");
+            let mut world = World::cluster(two_systems);
+            world.found_group();
+            let agent = name("notes");
+            let mut spec = spec(&agent, PartitionClass::default());
+            spec.placement.os = listed_systems.iter().map(|os| (*os).to_owned()).collect();
+            start_agent(&mut world, 0, spec);
+            assert!(all_run(&mut world, std::slice::from_ref(&agent), SOON), "seed {seed}");
+            assert!(world.call(0, &agent).is_some(), "seed {seed}");
+            world.run_for(Duration::from_secs(5));
+            let holder = machine_of(&world, &agent);
+            let other = 1 - holder;
+
+            let to = Some(world.id(other));
+            drop(world.ask(0, Command::MoveAgent { name: agent.clone(), to }));
+            world.run_for(SOON);
+            world.command(holder, Command::Leave);
+            world.run_for(Duration::from_secs(90));
+
+            let has_moved = world.instances(&agent).iter().any(|(at, _)| *at == other);
+            let has_copy = world.catalog(other, &agent).tips().next().is_some();
+            if has_moved == listed_systems.is_empty() || !has_copy {
+                let actual = format!("{listed_systems:?}: moved {has_moved}, copy {has_copy}");
+                return Err(Violation::new("stays on its system", actual));
+            }
+        }
+        Ok(())
+    });
+}
+
 /// After a power failure, the holder stays off.
 #[test]
 fn waiting_agent_is_a_problem_and_protects_its_holder_for_every_seed() {

@@ -1,17 +1,30 @@
-//! `cargo xtask bundle`: packages for this operating system.
+//! `cargo xtask bundle`: packages, archives and the installer for Windows.
 //!
-//! The bundler of Tauri comes from npm, in the version of the lock file, and needs no packaging
-//! tools of the system.
+//! The bundler of Tauri packs the app for Linux and macOS. It comes from npm, in the version of the
+//! lock file, and needs no packaging tools of the system.
+
+pub(crate) mod headless;
+mod help;
+pub(crate) mod windows;
 
 use std::{
     env, fs,
     path::{Path, PathBuf},
 };
 
+use self::headless::Architecture;
 use crate::{
     files, javascript, packages, places, run,
     shell::{Failure, cargo, cmd, io_failure, print_line},
 };
+
+const USAGE: &str = "\
+cargo xtask bundle [desktop]                 the app for this system: Linux or macOS
+cargo xtask bundle linux-x64 | linux-arm64   static archive and headless .deb; on Debian or Ubuntu
+cargo xtask bundle windows                   installer for Windows; on Debian or Ubuntu";
+
+/// Executables of a node without a window.
+const PROGRAMS: [&str; 2] = ["covey", "covey-guard"];
 
 /// Build profile of a bundle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,18 +45,48 @@ impl Profile {
     }
 }
 
-/// Builds release packages and prints their paths.
+/// Input and output of the packing of built programs.
+#[derive(Debug)]
+pub(crate) struct Packing<'a> {
+    /// Folder of the executables.
+    pub(crate) programs: &'a Path,
+    pub(crate) version: &'a str,
+    /// Folder for the packages.
+    pub(crate) output: &'a Path,
+    /// Selects the fastest compression.
+    pub(crate) is_for_check: bool,
+}
+
+/// Builds the packages of one kind into the folder `packages` of the target folder.
 pub(crate) fn bundle(arguments: &[String]) -> Result<(), Failure> {
-    if !arguments.is_empty() {
-        return Err(Failure::Usage("cargo xtask bundle takes no arguments".to_owned()));
-    }
-    packages::ensure(packages::BUILD)?;
+    let kind = arguments.join(" ");
+    let make_kind: fn(&Path) -> Result<(), Failure> = match (kind.as_str(), env::consts::OS) {
+        ("" | "desktop", "linux" | "macos") => make_desktop,
+        ("linux-x64", "linux") => |output| make_headless(Architecture::Amd64, output),
+        ("linux-arm64", "linux") => |output| make_headless(Architecture::Arm64, output),
+        ("windows", "linux") => |output| windows::pack(&for_release(&windows::build()?, output)),
+        _ => return Err(Failure::Usage(USAGE.to_owned())),
+    };
+    let output = places::target().join("packages");
+    fs::create_dir_all(&output).map_err(|source| io_failure(&output, source))?;
     run::build_panel()?;
-    print_line("a release build takes some 20 minutes on two cores");
-    for package in make(Profile::Release)? {
-        print_line(&format!("  {}", package.display()));
-    }
+    print_line("a release build takes half an hour or more on two cores");
+    make_kind(&output)?;
+    print_line(&format!("the packages are in {}", output.display()));
     Ok(())
+}
+
+fn for_release<'a>(programs: &'a Path, output: &'a Path) -> Packing<'a> {
+    Packing { programs, version: env!("CARGO_PKG_VERSION"), output, is_for_check: false }
+}
+
+fn make_headless(architecture: Architecture, output: &Path) -> Result<(), Failure> {
+    headless::pack(&for_release(&headless::build(architecture)?, output), architecture)
+}
+
+fn make_desktop(output: &Path) -> Result<(), Failure> {
+    packages::ensure(packages::BUILD)?;
+    cmd("cp").args(&make(Profile::Release)?).arg(output).run()
 }
 
 /// Builds and packs the command line and the app; returns the packages.
@@ -56,22 +99,19 @@ pub(crate) fn make(profile: Profile) -> Result<Vec<PathBuf>, Failure> {
     build.args(release).run()?;
     stage(profile)?;
 
-    let kinds = match () {
-        () if cfg!(target_os = "macos") => "dmg",
-        () if cfg!(windows) => "msi",
-        () => "deb,rpm",
-    };
+    // The app for macOS gets the ad-hoc signature of `tauri.conf.json`.
+    let kinds = if cfg!(target_os = "macos") { "dmg" } else { "deb,rpm --no-sign" };
     let debug: &[&str] = if profile == Profile::Debug { &["--debug"] } else { &[] };
     javascript::install("src-tauri")?;
     javascript::js("npm")?
-        .words("exec -- tauri bundle --ci --no-sign --bundles")
-        .arg(kinds)
+        .words("exec -- tauri bundle --ci --bundles")
+        .words(kinds)
         .args(debug)
         .folder("src-tauri")
         .run()?;
     let folder = places::target().join(profile.folder()).join("bundle");
     let mut package_paths = Vec::new();
-    for extension in [".deb", ".rpm", ".dmg", ".msi"] {
+    for extension in [".deb", ".rpm", ".dmg"] {
         package_paths.extend(files::below(&folder, extension)?);
     }
     Ok(package_paths)
@@ -81,27 +121,13 @@ pub(crate) fn make(profile: Profile) -> Result<Vec<PathBuf>, Failure> {
 fn stage(profile: Profile) -> Result<(), Failure> {
     let folder = places::root().join("src-tauri/bundle");
     fs::create_dir_all(&folder).map_err(|source| io_failure(&folder, source))?;
-    for program in ["covey", "covey-guard"] {
-        let name = format!("{program}{}", env::consts::EXE_SUFFIX);
-        let from = places::target().join(profile.folder()).join(&name);
+    for name in PROGRAMS {
+        let from = places::target().join(profile.folder()).join(name);
         fs::copy(&from, folder.join(name)).map_err(|source| io_failure(&from, source))?;
     }
-    if cfg!(target_os = "linux") { stage_help(&folder) } else { Ok(()) }
-}
-
-/// Runs the `covey` binary in `folder` to generate the manual pages and completion scripts there.
-fn stage_help(folder: &Path) -> Result<(), Failure> {
-    let covey = || cmd("env").arg(folder.join("covey"));
-    let pages = folder.join("man1");
-    if pages.exists() {
-        fs::remove_dir_all(&pages).map_err(|source| io_failure(&pages, source))?;
+    if cfg!(target_os = "linux") {
+        help::write(|| cmd("env").arg(folder.join("covey")), &folder)
+    } else {
+        Ok(())
     }
-    fs::create_dir(&pages).map_err(|source| io_failure(&pages, source))?;
-    covey().arg("manual").arg(&pages).run()?;
-    for shell in ["bash", "zsh", "fish"] {
-        let script = covey().arg("completion").arg(shell).read()?;
-        let path = folder.join(format!("completion.{shell}"));
-        fs::write(&path, script).map_err(|source| io_failure(&path, source))?;
-    }
-    Ok(())
 }

@@ -4,12 +4,12 @@
 //! conda-forge.
 
 use crate::{
-    places,
-    shell::{Failure, cargo, cmd, print_line},
+    packages,
+    shell::{Failure, cargo},
 };
 
-/// Package of conda-forge, in the version for which `deny.toml` is written.
-const PACKAGE: &str = "cargo-deny=0.19";
+/// Version of cargo-deny for which `deny.toml` is written.
+const VERSION: &str = "0.19";
 /// Arguments of the check. Advisories are left out, because their database needs the internet.
 const CHECK: &str = "--locked check licenses bans sources";
 
@@ -22,18 +22,9 @@ pub(crate) fn check() -> Result<(), Failure> {
     if cargo().words("deny --version").succeeds() {
         return cargo().arg("deny").words(CHECK).run();
     }
-    let folder = places::target().join("cargo-deny");
-    let program = folder.join("bin/cargo-deny");
-    if !program.exists() && cmd("micromamba").arg("--version").succeeds() {
-        let install =
-            cmd("micromamba").words("create --yes --quiet --channel conda-forge --prefix");
-        if let Err(failure) = install.arg(&folder).arg(PACKAGE).run() {
-            print_line(&format!("  {failure}"));
-        }
-    }
-    if !program.exists() {
+    let Some(program) = packages::from_conda_forge("cargo-deny", VERSION) else {
         let text = "cargo-deny is missing; `cargo install --locked cargo-deny` installs it";
         return Err(Failure::Missing(text.to_owned()));
-    }
-    cmd(&program.to_string_lossy()).words(CHECK).run()
+    };
+    program.words(CHECK).run()
 }

@@ -36,3 +36,12 @@ pub(crate) fn tracked() -> Result<Vec<String>, Failure> {
     let root = places::root();
     Ok(list.lines().filter(|line| root.join(line).is_file()).map(str::to_owned).collect())
 }
+
+/// Creates `folder`, without any earlier content, and returns it.
+pub(crate) fn empty_folder(folder: PathBuf) -> Result<PathBuf, Failure> {
+    let removal = if folder.exists() { fs::remove_dir_all(&folder) } else { Ok(()) };
+    removal
+        .and_then(|()| fs::create_dir_all(&folder))
+        .map_err(|source| io_failure(&folder, source))?;
+    Ok(folder)
+}

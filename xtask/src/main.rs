@@ -1,18 +1,21 @@
-//! `cargo xtask run | test | fuzz | bundle | icons`: each task installs all that a fresh machine needs.
+//! The tasks of `cargo xtask`: each installs all that a fresh machine needs.
 //!
 //! The tasks use only the standard library, so the first build on a new machine takes seconds. A
 //! task installs system packages if the user has the right to, and otherwise prints the command.
 //! npm packages come from the lock files, and cargo-deny from conda-forge if micromamba is
-//! installed. Nothing else is downloaded.
+//! installed. Standard libraries for other systems come from rustup, or their sources from
+//! conda-forge.
 
 mod bench;
 mod bundle;
+mod cross;
 mod deb;
 mod deny;
 mod depends;
 mod files;
 mod fuzz;
 mod icons;
+mod installers;
 mod javascript;
 mod jobs;
 mod packages;
@@ -20,9 +23,12 @@ mod pictures;
 mod places;
 mod run;
 mod shell;
+mod site;
+mod systems;
 mod test;
 mod tidy;
 mod versions;
+mod wine;
 
 use std::{env, process::ExitCode};
 
@@ -53,7 +59,9 @@ fn perform(task: &str, rest: &[String]) -> Result<(), Failure> {
         "bench" if bench::exists() => bench::bench(rest),
         "fuzz" => fuzz::fuzz(rest),
         "bundle" => bundle::bundle(rest),
+        "cross" => cross::cross(rest),
         "icons" => icons::icons(rest),
+        "site" => site::site(rest),
         "help" | "-h" | "--help" => {
             print_line(&usage());
             Ok(())
@@ -70,8 +78,10 @@ fn usage() -> String {
         "cargo xtask test quick      the checks that need no network library, database or window",
         "cargo xtask test STAGE…     the stages named; `cargo xtask test help` lists them",
         "cargo xtask fuzz [TARGET…] [--seconds N]   fuzz the parsers of untrusted bytes",
-        "cargo xtask bundle          make the .deb and the .rpm (release build)",
+        "cargo xtask bundle [KIND]   make packages (release build); `bundle help` lists the kinds",
+        "cargo xtask cross SYSTEM [CARGO ARGUMENT…]   compile for windows, linux-arm64 or macos",
         "cargo xtask icons           draw every icon from icons/covey.svg",
+        "cargo xtask site            build the documents as a web site",
     ];
     if bench::exists() {
         lines.insert(5, "cargo xtask bench [AREA…] [--json] [--peers]   measure a release build");

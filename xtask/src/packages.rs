@@ -1,6 +1,9 @@
 //! System packages: installs missing packages, or prints the command if the user lacks the rights.
 
-use crate::shell::{Failure, cmd, print_line};
+use crate::{
+    places,
+    shell::{Cmd, Failure, cmd, print_line},
+};
 
 /// Packages for compiling the window and the transport.
 pub(crate) const BUILD: &[&str] = &[
@@ -129,4 +132,19 @@ fn install(missing: &[&str]) -> Result<(), Failure> {
     };
     apt().arg("update").run()?;
     apt().words("install -y --no-install-recommends").args(missing).run()
+}
+
+/// Returns the program `name` of conda-forge, installed in the target folder; `None` without
+/// micromamba, or if the installation fails.
+pub(crate) fn from_conda_forge(name: &str, version: &str) -> Option<Cmd> {
+    let folder = places::target().join(name);
+    let program = folder.join("bin").join(name);
+    if !program.exists() && cmd("micromamba").arg("--version").succeeds() {
+        let install =
+            cmd("micromamba").words("create --yes --quiet --channel conda-forge --prefix");
+        if let Err(failure) = install.arg(&folder).arg(format!("{name}={version}")).run() {
+            print_line(&format!("  {failure}"));
+        }
+    }
+    program.exists().then(|| cmd(&program.to_string_lossy()))
 }

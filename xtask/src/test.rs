@@ -12,10 +12,12 @@ use std::{
 };
 
 use crate::{
-    bench, deb, deny, files, fuzz, javascript,
+    bench, cross, deb, deny, files, fuzz, installers, javascript,
     jobs::{self, Job, TestDuration},
     packages, places, run,
     shell::{Cmd, Failure, cargo, cmd, print_line},
+    site,
+    systems::Emulators,
     tidy, versions,
 };
 
@@ -157,7 +159,14 @@ const FULL: &[Stage] = &[
 /// Stages that run only in `deep` or by name: they install servers, or compile for minutes.
 const DEEP: &[Stage] = &[
     stage("servers", "servers of other projects, and long tests of jobs and data", servers),
+    stage("site", "documents as a site, and a client of the HTTP API", |_| site::check()),
     stage("models", "real model servers and their clients", models),
+    stage("cross", "lints for Windows, ARM64 Linux and macOS", |_| cross::lint()),
+    stage("systems", "Windows under Wine and ARM64 under qemu", other_systems),
+    stage("workflows", "workflows for hosted runners", workflows),
+    stage("installers", "archives, headless package and installer for Windows", |_| {
+        installers::check()
+    }),
     stage("fuzz", "parsers under fuzzing, a minute for each target", |_| fuzz::fuzz(&[])),
     stage("versions", "two versions in one cluster", two_versions),
 ];
@@ -286,6 +295,12 @@ fn dependencies(run: &mut Run) -> Result<(), Failure> {
     }
 }
 
+fn workflows(_: &mut Run) -> Result<(), Failure> {
+    let installed = cmd("actionlint").arg("--version").succeeds().then(|| cmd("actionlint"));
+    let program = installed.or_else(|| packages::from_conda_forge("actionlint", "1.7"));
+    program.ok_or_else(|| Failure::Missing("install actionlint, or micromamba".to_owned()))?.run()
+}
+
 fn logic(run: &mut Run) -> Result<(), Failure> {
     run.run_tests(
         run.pure_tests_command(),
@@ -294,7 +309,10 @@ fn logic(run: &mut Run) -> Result<(), Failure> {
 }
 
 fn simulation(run: &mut Run) -> Result<(), Failure> {
-    run.run_tests(run.pure_tests_command(), &["tests/support"])?;
+    let mut jobs = jobs::build_and_list(run.pure_tests_command(), &["tests/support"])?;
+    // A year of growth has no shorter sample.
+    jobs.retain(|job| run.depth == Depth::Deep || module(job) != "growth");
+    run.run_jobs(jobs, PARALLELISM)?;
     if run.depth == Depth::Quick { Ok(()) } else { bench::try_scale() }
 }
 
@@ -404,6 +422,7 @@ fn cluster(run: &mut Run) -> Result<(), Failure> {
     javascript::install("tests/panel")?;
     let mut jobs = jobs::build_and_list(all_tests_command(), &["tests/cluster"])?;
     jobs.retain(|job| module(job) != VERSIONS_MODULE && !SERVER_MODULES.contains(&module(job)));
+    jobs.retain(|job| module(job) != SYSTEMS_MODULE);
     jobs.retain(|job| !module(job).starts_with(MODEL_MODULES_PREFIX));
     let (cpu_bound_jobs, other_jobs): (Vec<Job>, Vec<Job>) =
         jobs.into_iter().partition(|job| CPU_BOUND_MODULES.contains(&module(job)));
@@ -416,7 +435,7 @@ fn cluster(run: &mut Run) -> Result<(), Failure> {
     results.into_iter().collect()
 }
 
-/// Returns the module of a cluster test.
+/// Returns the module of a test.
 fn module(job: &Job) -> &str {
     let test = job.name.rsplit(' ').next().unwrap_or_default();
     test.split("::").next().unwrap_or_default()
@@ -439,9 +458,11 @@ const SERVER_MODULES: &[&str] = &[
     "scheduled_runs",
     "servers",
     "slow",
+    "soak",
     "spares",
     "mcp_interop",
     "tls",
+    "tutorials",
     "two_computers",
 ];
 
@@ -474,6 +495,20 @@ fn models(run: &mut Run) -> Result<(), Failure> {
     run.run_jobs(jobs, 1)
 }
 
+/// Module of the cluster tests that need emulators, and form a separate stage.
+const SYSTEMS_MODULE: &str = "systems";
+
+fn other_systems(run: &mut Run) -> Result<(), Failure> {
+    system_packages(run)?;
+    let emulators = Emulators::prepare()?;
+    let mut jobs = jobs::build_and_list(all_tests_command(), &["tests/cluster"])?;
+    jobs.retain(|job| module(job) == SYSTEMS_MODULE);
+    jobs.iter_mut().for_each(|job| emulators.pass_to(&mut job.command));
+    // The tests share one prefix of Wine.
+    let cluster_result = run.run_jobs(jobs, 1);
+    emulators.run_unit_tests().and(cluster_result)
+}
+
 /// Module of the cluster tests that need a build of the next version, and form a separate stage.
 const VERSIONS_MODULE: &str = "versions";
 
@@ -484,7 +519,7 @@ fn two_versions(run: &mut Run) -> Result<(), Failure> {
     for job in &mut jobs {
         job.command.env("COVEY_NEXT", &next_program);
     }
-    run.run_jobs(jobs, CLUSTER_PARALLELISM)
+    run.run_jobs(jobs, PARALLELISM)
 }
 
 /// Panel tests that run alone: they assert durations, or use three nodes and three windows.

@@ -11,6 +11,7 @@ mod imports;
 mod labels;
 mod language;
 mod spawns;
+mod summary;
 mod text;
 
 use std::collections::BTreeMap;
@@ -42,6 +43,7 @@ pub(crate) fn tidy() -> Result<(), Failure> {
         contents.insert(path.clone(), content);
     }
     lines.extend(documents::findings(&tracked, &contents));
+    lines.extend(summary::findings(&contents));
     lines.extend(cycles::findings(&contents));
     lines.extend(labels::findings(&contents));
     lines.extend(language::findings(&contents));

@@ -30,11 +30,11 @@ const ADDITIONS: [(&str, &str, &str); 14] = [
         "        self.out.event(EventKind::TideTurned { metres: 7 });
         self.out.event(EventKind::NodeStarted {",
     ),
-    // New last field of a specification, shown with the capabilities.
+    // New last field of a specification, shown with the capabilities. The brace keeps the field last.
     (
         "node-core/types/src/agent/spec.rs",
-        "    pub data: Option<DataFolder>,\n",
-        "    pub data: Option<DataFolder>,\n    #[serde(default)]\n    pub skills: Vec<String>,\n",
+        "    pub mcp: Option<McpOptions>,\n}",
+        "    pub mcp: Option<McpOptions>,\n    #[serde(default)]\n    pub skills: Vec<String>,\n}",
     ),
     (
         "node-core/types/src/agent/spec.rs",
@@ -101,8 +101,9 @@ pub(crate) fn build_next() -> Result<PathBuf, Failure> {
             fs::write(&to, bytes).map_err(|source| io_failure(&to, source))?;
         }
     }
-    let build = cargo().words("build --workspace --bin covey-next --offline");
-    build.folder(copy).env("CARGO_TARGET_DIR", &target).run()?;
+    // `--examples` selects the features that the tests use, so no dependency is compiled again.
+    let build = cargo().words("build --workspace --bin covey-next --examples --offline");
+    build.folder(copy).env("CARGO_TARGET_DIR", &target).env("CARGO_INCREMENTAL", "0").run()?;
     Ok(target.join("debug/covey-next"))
 }
 

@@ -11,7 +11,7 @@ use covey_node::{StartOptions, base::options::OptionsError};
 use covey_types::{Name, certificate::Role};
 
 use self::choices::{ROLES, choice};
-use super::{CliResult, client::Client};
+use super::{CliResult, client::Client, package};
 
 mod agent;
 mod alert;
@@ -36,6 +36,7 @@ mod question;
 mod reservation;
 mod schedule;
 mod secret;
+mod service;
 mod session;
 mod setting;
 mod task;
@@ -70,6 +71,7 @@ pub(super) use question::{QuestionArgs, QuestionVerb};
 pub(super) use reservation::{OfferArgs, ReservationVerb};
 pub(super) use schedule::{ScheduleArgs, ScheduleVerb};
 pub(super) use secret::SecretVerb;
+pub(super) use service::ServiceVerb;
 pub(super) use session::{AskModelsArgs, SessionArgs, SessionVerb, SubjectArgs};
 pub(super) use setting::{ChangeArgs, IfArgs, SettingVerb};
 pub(super) use task::{BalancerVerb, SubmitArgs, TaskVerb, parse_key};
@@ -128,13 +130,42 @@ pub(super) struct NodeSelector {
 }
 
 impl NodeSelector {
-    pub(super) fn options(&self) -> Result<StartOptions, OptionsError> {
-        if let Some(folder) = self.folder(env::var_os(HostConfig::HOME_VARIABLE).map(PathBuf::from))
-        {
+    /// Returns the options for a command that writes to the data folder itself.
+    pub(super) fn options(&self) -> CliResult<StartOptions> {
+        if self.selects_package() { Err(package::refusal()) } else { Ok(self.own_options()?) }
+    }
+
+    fn own_options(&self) -> Result<StartOptions, OptionsError> {
+        if let Some(folder) = self.stated_folder() {
             return StartOptions::in_folder(folder);
         }
-        let profile = self.profile.clone().or_else(|| env::var("COVEY_PROFILE").ok());
+        let profile = self.stated_profile();
         StartOptions::for_profile(profile.as_deref().unwrap_or(StartOptions::DEFAULT_PROFILE))
+    }
+
+    fn stated_folder(&self) -> Option<PathBuf> {
+        self.folder(env::var_os(HostConfig::HOME_VARIABLE).map(PathBuf::from))
+    }
+
+    fn stated_profile(&self) -> Option<String> {
+        self.profile.clone().or_else(|| env::var("COVEY_PROFILE").ok())
+    }
+
+    /// Returns the selected profile; `None` if a data folder is selected instead.
+    pub(super) fn profile_name(&self) -> Option<String> {
+        let default = || StartOptions::DEFAULT_PROFILE.to_owned();
+        self.stated_folder().is_none().then(|| self.stated_profile().unwrap_or_else(default))
+    }
+
+    /// Returns `true` if commands go to the node of the headless package.
+    pub(super) fn selects_package(&self) -> bool {
+        self.stated_folder().is_none()
+            && self.stated_profile().is_none()
+            && package::is_enabled()
+            && match self.own_options() {
+                Ok(options) => package::replaces(&options.data_dir),
+                Err(error) => matches!(error, OptionsError::NoHome),
+            }
     }
 
     /// Returns the data folder from `--data`, or else `env_folder` from the environment.
@@ -143,8 +174,12 @@ impl NodeSelector {
         self.data.clone().or_else(|| env_folder.filter(|_| self.profile.is_none()))
     }
 
-    pub(super) fn data_folder(&self) -> Result<PathBuf, OptionsError> {
-        Ok(self.options()?.data_dir)
+    pub(super) fn data_folder(&self) -> CliResult<PathBuf> {
+        if self.selects_package() {
+            package::data_folder()
+        } else {
+            Ok(self.own_options()?.data_dir)
+        }
     }
 
     /// Returns a client of the node, which must be running. In an agent or job of that node, the
@@ -367,6 +402,12 @@ pub(super) enum Verb {
     },
     /// Run a node without a window; or manage computers: invite, drain, revoke
     Node(Box<NodeArgs>),
+    /// Start the node with the computer, without a window
+    #[command(after_help = service::SERVICE_HELP)]
+    Service {
+        #[command(subcommand)]
+        verb: ServiceVerb,
+    },
     /// Execute a command of the control interface by its name, and print the reply as JSON
     #[command(after_help = "Examples:\n  covey api node.list\n  \
         covey api name.lookup '{\"name\": \"adder\"}'")]

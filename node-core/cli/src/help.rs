@@ -13,7 +13,7 @@ const SECTIONS: &[(&str, &[&str])] = &[
             "export",
         ],
     ),
-    ("Cluster", &["status", "nodes", "top", "doctor", "join", "accept", "node"]),
+    ("Cluster", &["status", "nodes", "top", "doctor", "join", "accept", "node", "service"]),
     ("Jobs", &["exec", "run", "map", "job", "schedule", "workflow"]),
     ("Data and configuration", &["data", "secret", "setting"]),
     ("Other devices", &["https", "device"]),

@@ -33,10 +33,12 @@ mod moves;
 mod name;
 mod node;
 mod out;
+mod package;
 mod pairing;
 mod question;
 mod schedule;
 mod secret;
+mod service;
 mod session;
 mod setting;
 mod spec;
@@ -170,6 +172,7 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
         Verb::Coordination { verb } => coordination::run(&selector.client()?, out, verb).await,
         Verb::Setting { verb } => setting::run(&selector.client()?, out, verb).await,
         Verb::Node(args) => node::run(&selector, out, *args).await,
+        Verb::Service { verb } => Box::pin(service::run(&selector, out, verb)).await,
         Verb::Completion { shell } => completion::print_script(out, shell),
         Verb::Manual { folder } => clap_mangen::generate_to(help::command(), folder)
             .map_err(|source| CliError::Io { what: "write the manual pages", source }),

@@ -5,8 +5,8 @@ use std::time::Duration;
 use covey_core::monitor::{Metric, MetricUnit, Point};
 use covey_node::{
     control::{
-        ComputerLoad, ExportMetrics, GetLoad, GetMetrics, GetMetricsNow, ListMetrics, ListNodes,
-        MetricsNow, MetricsRead,
+        ComputerLoad, ExportMetrics, GetLoad, GetMetrics, GetMetricsNow, GetMetricsToken,
+        ListMetrics, ListNodes, MetricsNow, MetricsRead,
     },
     observe::monitor::WorkloadKind,
 };
@@ -47,6 +47,11 @@ pub(super) async fn run(client: &Client, out: &Out, verb: MetricVerb) -> CliResu
             let response = client.request(&GetMetrics { subject, metrics, span_s, step_s }).await?;
             note_silent(out, &response.silent);
             out.result(&response, || series_table(&response));
+        }
+        MetricVerb::Token => {
+            let access = client.request(&GetMetricsToken {}).await?;
+            out.note(&format!("reads {}", access.url));
+            out.result(&access, || access.token.clone());
         }
         MetricVerb::Load { span, ago } => {
             let until = ago.map(|ago| Wall(clock::wall().0.saturating_sub(text::millis(ago))));

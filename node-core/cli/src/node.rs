@@ -7,6 +7,7 @@ mod scheduling;
 mod sensors;
 pub(super) mod store;
 mod succession;
+mod versions;
 
 use std::{path::Path, time::Duration};
 
@@ -97,7 +98,9 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: NodeArgs) -> C
         NodeVerb::Rebalance { verb } => scheduling::rebalance(&selector.client()?, out, verb).await,
         NodeVerb::Store { verb } => store::run(&selector.options()?, out, &verb).await,
         NodeVerb::Stop { force } => {
-            stop(&selector.client()?, out, &selector.data_folder()?, force).await
+            stop(&selector.client()?, out, &selector.data_folder()?, force).await?;
+            out.done("the node has stopped");
+            Ok(())
         }
     }
 }
@@ -181,7 +184,12 @@ async fn show(client: &Client, out: &Out, text: Option<&str>) -> CliResult<()> {
 }
 
 pub(super) async fn members(client: &Client, out: &Out) -> CliResult<()> {
-    client.show(out, &ListNodes {}, |nodes| node_table(nodes)).await
+    let nodes = client.request(&ListNodes {}).await?;
+    out.result(&nodes, || match versions::behind_line(&nodes) {
+        Some(line) => format!("{}\n\n{line}", node_table(&nodes)),
+        None => node_table(&nodes),
+    });
+    Ok(())
 }
 
 pub(super) fn node_table(nodes: &[NodeView]) -> String {
@@ -214,6 +222,7 @@ pub(super) fn node_table(nodes: &[NodeView]) -> String {
             ),
             text::programs(node.programs).to_owned(),
             format!("{}/{}", node.os, node.arch),
+            if node.version.is_empty() { "-".to_owned() } else { node.version.clone() },
             if labels.is_empty() { "-".to_owned() } else { labels.join(",") },
         ]
     };
@@ -221,7 +230,7 @@ pub(super) fn node_table(nodes: &[NodeView]) -> String {
     table(
         &[
             "NAME", "ID", "STATE", ">SINCE", "ROLE", "PORTABLE", ">AGENTS", ">CPU", ">MIB", ">GPU",
-            ">DISK", ">TEMP", ">ASK/s", ">RTT", "PROGRAMS", "SYSTEM", "LABELS",
+            ">DISK", ">TEMP", ">ASK/s", ">RTT", "PROGRAMS", "SYSTEM", "VERSION", "LABELS",
         ],
         &rows,
     )
@@ -309,7 +318,7 @@ async fn wake(client: &Client, out: &Out, text: &str) -> CliResult<()> {
 }
 
 /// Stops the node and waits for its exit.
-async fn stop(client: &Client, out: &Out, data: &Path, force: bool) -> CliResult<()> {
+pub(super) async fn stop(client: &Client, out: &Out, data: &Path, force: bool) -> CliResult<()> {
     // Ignore a failure of this request, so that a node in any state can be stopped.
     let agents = client.request(&covey_node::control::ListAgents {}).await.unwrap_or_default();
     let stop_ms = agents.iter().map(|agent| agent.stop_ms).max().unwrap_or(0);
@@ -331,7 +340,6 @@ async fn stop(client: &Client, out: &Out, data: &Path, force: bool) -> CliResult
     tokio::time::timeout(STOP_TIMEOUT + Duration::from_millis(stop_ms), node_exit)
         .await
         .map_err(timeout_error)?;
-    out.done("the node has stopped");
     Ok(())
 }
 

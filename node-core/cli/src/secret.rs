@@ -88,12 +88,10 @@ async fn read_value(out: &Out, name: &SecretName) -> CliResult<SecretValue> {
 }
 
 /// Reads a line from the terminal without echo. The echo is restored at the end, also after Ctrl-C.
-#[cfg(unix)]
 async fn read_hidden() -> io::Result<String> {
-    use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
     use tokio::sync::oneshot;
 
-    let original_mode = tcgetattr(io::stdin())?;
+    let restore_echo = hide_input()?;
     let (sender, receiver) = oneshot::channel();
     let read_line = move || {
         let mut line = String::new();
@@ -103,20 +101,37 @@ async fn read_hidden() -> io::Result<String> {
     };
     // Use a detached thread: a blocking task of the runtime would delay the exit after Ctrl-C until
     // the user enters a line.
-    drop(std::thread::Builder::new().spawn(read_line)?);
-    let mut no_echo_mode = original_mode.clone();
-    no_echo_mode.local_modes.remove(LocalModes::ECHO);
-    tcsetattr(io::stdin(), OptionalActions::Flush, &no_echo_mode)?;
+    if let Err(error) = std::thread::Builder::new().spawn(read_line) {
+        return restore_echo().and(Err(error));
+    }
     let line = tokio::select! {
         line = receiver => line.map_err(io::Error::other).flatten(),
         _ = tokio::signal::ctrl_c() => Err(io::ErrorKind::Interrupted.into()),
     };
-    tcsetattr(io::stdin(), OptionalActions::Flush, &original_mode)?;
+    restore_echo()?;
     line
 }
 
-#[cfg(not(unix))]
-async fn read_hidden() -> io::Result<String> {
-    let text = "this system cannot hide typed text; pass the value on standard input";
-    std::future::ready(Err(io::Error::other(text))).await
+/// Turns the echo of the terminal off, and returns the function that restores it.
+#[cfg(unix)]
+fn hide_input() -> io::Result<impl FnOnce() -> io::Result<()>> {
+    use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
+
+    let original_mode = tcgetattr(io::stdin())?;
+    let mut no_echo_mode = original_mode.clone();
+    no_echo_mode.local_modes.remove(LocalModes::ECHO);
+    tcsetattr(io::stdin(), OptionalActions::Flush, &no_echo_mode)?;
+    Ok(move || Ok(tcsetattr(io::stdin(), OptionalActions::Flush, &original_mode)?))
+}
+
+/// Turns the echo of the console off, and returns the function that restores it.
+#[cfg(windows)]
+fn hide_input() -> io::Result<impl FnOnce() -> io::Result<()>> {
+    use winsafe::{HSTD, co};
+
+    // The guard would close standard input.
+    let console = HSTD::GetStdHandle(co::STD_HANDLE::INPUT).map_err(io::Error::other)?.leak();
+    let mode = console.GetConsoleMode().map_err(io::Error::other)?;
+    console.SetConsoleMode(mode & !co::CONSOLE::ENABLE_ECHO_INPUT).map_err(io::Error::other)?;
+    Ok(move || console.SetConsoleMode(mode).map_err(io::Error::other))
 }

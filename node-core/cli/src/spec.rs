@@ -90,7 +90,7 @@ fn program_spec(args: &StartArgs) -> CliResult<AgentSpec> {
     let files = files.map(|text| named_file(text)).collect::<Result<_, _>>()?;
     let folder = args.folder.as_ref().map(|folder| {
         let usage = |error| CliError::Usage(format!("the folder {}: {error}", folder.display()));
-        folder.canonicalize().map(|folder| folder.display().to_string()).map_err(usage)
+        dunce::canonicalize(folder).map(|folder| folder.display().to_string()).map_err(usage)
     });
     let command = args.command.clone();
     let env = args.env.iter().cloned().collect();
@@ -188,9 +188,14 @@ fn add_command_files(
         } else {
             0
         };
+        // A file of the agent needs a path that every system understands.
+        let stated_path = Path::new(argument.split_at(start).1);
+        if cfg!(windows) && !stated_path.has_root() && folder.join(stated_path).is_file() {
+            *argument = argument.replace('\\', "/");
+        }
         let (option, word) = argument.split_at(start);
         let relative_path = relative_program(word);
-        let is_path = relative_path.is_some() || (index > 0 && !word.starts_with('/'));
+        let is_path = relative_path.is_some() || (index > 0 && !Path::new(word).has_root());
         let path = relative_path.unwrap_or(word).to_owned();
         let from = folder.join(word);
         if !is_path || files.iter().any(|file| file.path == path) {

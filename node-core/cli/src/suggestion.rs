@@ -78,8 +78,18 @@ const TIPS: &[(&str, &[&str], &str)] = &[
         "`covey rm AGENT` removes an agent; `covey node stop` stops this node",
     ),
     (
+        "service",
+        &["stop", "restart"],
+        "`covey node stop` stops the node, and `covey service start` starts it again",
+    ),
+    (
+        "service",
+        &["ls", "ps", "create", "logs", "rm", "scale", "update"],
+        "services and containers are agents: `covey ls`, `covey show AGENT`, `covey start NAME -- PROGRAM`",
+    ),
+    (
         "",
-        &["service", "services", "container", "containers", "pods", "list-units", "get"],
+        &["services", "container", "containers", "pods", "list-units", "get"],
         "services and containers are agents: `covey ls`, `covey show AGENT`, `covey start NAME -- PROGRAM`",
     ),
     (

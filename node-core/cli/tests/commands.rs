@@ -532,9 +532,12 @@ fn open_passes_the_panel_to_the_browser_without_the_token() {
     let node = Node::start("UTC");
     let open = || {
         let mut command = covey(&node.folder);
+        command.env_remove("SUDO_USER");
         command.arg("open").env("PATH", folder.path()).env("DISPLAY", ":0").output().unwrap()
     };
 
+    let under_sudo = covey(&node.folder).arg("open").env("SUDO_USER", "ada").output().unwrap();
+    assert!(String::from_utf8_lossy(&under_sudo.stderr).contains("under `sudo`"));
     let with_browser = open();
     let address = || fs::read_to_string(&address_file).unwrap_or_default();
     eventually("the browser gets the address", || address().ends_with('\n'));

@@ -135,8 +135,21 @@ impl PathCheck {
 }
 
 fn is_valid_name(name: &[u8]) -> bool {
-    let separators: &[u8] = if cfg!(windows) { b"/\\:" } else { b"/" };
-    !matches!(name, b"" | b"." | b"..") && !separators.iter().any(|byte| name.contains(byte))
+    !matches!(name, b"" | b"." | b"..")
+        && !name.contains(&b'/')
+        && (cfg!(unix) || is_valid_on_windows(name))
+}
+
+/// Returns `false` for a name that Windows refuses, alters, or takes for a device (Microsoft, *Naming
+/// Files, Paths, and Namespaces*).
+fn is_valid_on_windows(name: &[u8]) -> bool {
+    let Ok(name) = str::from_utf8(name) else { return false };
+    let stem = name.split('.').next().unwrap_or_default().trim_end().to_ascii_lowercase();
+    let port = stem.strip_suffix(|last: char| last.is_ascii_digit());
+    !(name.contains(|character: char| character < ' ' || r#"\:*?"<>|"#.contains(character))
+        || name.ends_with(['.', ' '])
+        || matches!(stem.as_str(), "con" | "prn" | "aux" | "nul")
+        || matches!(port, Some("com" | "lpt")))
 }
 
 impl Serialize for Bytes {
@@ -175,4 +188,19 @@ pub(crate) fn system_name(bytes: &[u8]) -> PathBuf {
 #[cfg(not(unix))]
 pub(crate) fn system_name(bytes: &[u8]) -> PathBuf {
     String::from_utf8_lossy(bytes).into_owned().into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn windows_refuses_devices_and_names_that_it_would_alter() {
+        for name in ["nul", "AUX.c", "com1", "a?b", "12:00", "dot.", "space ", "a\\b"] {
+            assert!(!is_valid_on_windows(name.as_bytes()), "{name}");
+        }
+        for name in [".git", "null", "com", "com10", "Küche 1.jpg"] {
+            assert!(is_valid_on_windows(name.as_bytes()), "{name}");
+        }
+    }
 }

@@ -1,11 +1,13 @@
 //! Store of one node, on a real disk.
 
 mod damage;
+#[cfg(unix)]
 mod files;
 mod pages;
 #[cfg(target_os = "linux")]
 mod power;
 mod space;
+#[cfg(unix)]
 mod update;
 
 use std::{

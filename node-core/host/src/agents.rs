@@ -30,8 +30,6 @@ use tokio::{
 
 pub use self::measure::AgentMeasure;
 pub use self::requirements::check_requirement;
-#[cfg(unix)]
-use crate::runtime::{hosted_api, mcp, program, programs};
 use crate::{
     call::{LocalCall, LocalCallError},
     config::HostConfig,
@@ -45,10 +43,12 @@ use crate::{
         builtin::{self, Builtins},
         handoff,
         host_state::{ExitCounts, HostInner},
+        hosted_api,
         instance::{
             EndpointServer, Instance, InstanceRuntime, MailboxSlot, TerminateOrder, ended_by,
         },
         local_port::LocalPort,
+        mcp, program, programs,
         table::{InstanceLookup, InstanceTable},
     },
 };
@@ -59,7 +59,6 @@ pub struct Host(Arc<HostInner>);
 
 /// Buffer size in bytes of the pipe to a client of an MCP server or an API. It holds many typical
 /// messages.
-#[cfg(unix)]
 const PIPE_LEN: usize = 64 << 10;
 /// Capacity of the event queue to the driver.
 const EVENT_CAPACITY: usize = 1_024;
@@ -70,10 +69,6 @@ const KILL_TIMEOUT: Duration = Duration::from_millis(1_500);
 impl Host {
     /// Starts a host without agents, and removes the folders that a killed host left behind.
     #[must_use]
-    #[cfg_attr(
-        not(unix),
-        expect(clippy::needless_pass_by_value, reason = "programs run on Unix, and own it there")
-    )]
     pub fn start(config: HostConfig) -> (Self, mpsc::Receiver<HostEvent>) {
         let (events, receiver) = mpsc::channel(EVENT_CAPACITY);
         let container_networks = watch::Sender::new(ContainerNetworks::new());
@@ -86,7 +81,6 @@ impl Host {
             closed: AtomicBool::new(false),
             exits: ExitCounts::default(),
             ended: Notify::new(),
-            #[cfg(unix)]
             programs: programs::Programs::start(config, container_networks.clone(), &tasks),
             tasks,
             container_networks,
@@ -116,13 +110,7 @@ impl Host {
     /// Returns the running program that holds the access token `token`.
     #[must_use]
     pub fn token_holder(&self, token: &str) -> Option<ProgramIdentity> {
-        #[cfg(unix)]
-        return self.0.programs.tokens.holder(token);
-        #[cfg(not(unix))]
-        {
-            let _unused_without_programs = token;
-            None
-        }
+        self.0.programs.tokens.holder(token)
     }
 
     /// Returns the id of this node.
@@ -143,18 +131,12 @@ impl Host {
     /// Extends the lease of an exclusive agent's program to `until`, in time since the machine
     /// booted.
     pub async fn extend_lease(&self, name: &Name, until: Duration) {
-        #[cfg(unix)]
         self.0.programs.extend_lease(name, until).await;
-        #[cfg(not(unix))]
-        let _unused_without_programs = (name, until);
     }
 
     /// Drops the lease of an exclusive agent that no longer runs here.
     pub fn drop_lease(&self, name: &Name) {
-        #[cfg(unix)]
         self.0.programs.drop_lease(name);
-        #[cfg(not(unix))]
-        let _unused_without_programs = name;
     }
 
     /// Starts an instance, or reports its exit at once if it cannot start. `token` is the fencing
@@ -166,28 +148,17 @@ impl Host {
                 let spec_port = spec.ports.first().cloned().unwrap_or_default();
                 InstanceRuntime::Endpoint(EndpointServer::Port(LocalPort::new(&spec_port, *port)))
             }
-            #[cfg(unix)]
             Runtime::Endpoint { url: Some(url), .. } if spec.is_remote_mcp() => {
                 let node = Arc::clone(&self.0.programs.agent_api);
                 let server = mcp::remote::RemoteServer::new(url, &spec, node);
                 InstanceRuntime::Endpoint(EndpointServer::Mcp(Arc::new(server)))
             }
-            #[cfg(unix)]
             Runtime::Endpoint { url: Some(url), .. } => {
                 let api = hosted_api::HostedApi::new(url, &spec.secrets, &self.0.programs);
                 InstanceRuntime::Endpoint(EndpointServer::Api(Arc::new(api)))
             }
-            #[cfg(unix)]
             Runtime::Program(_) | Runtime::Container(_) | Runtime::Project(_) => {
                 InstanceRuntime::Process(program::mailbox::Mailbox::new(&spec.limits))
-            }
-            #[cfg(not(unix))]
-            Runtime::Program(_)
-            | Runtime::Container(_)
-            | Runtime::Project(_)
-            | Runtime::Endpoint { url: Some(_), .. } => {
-                let error = format!("programs do not run on {}", std::env::consts::OS);
-                return self.report_failed_start(&spec, epoch, ExitReason::CannotRun { error });
             }
         };
         if self.0.closed.load(Ordering::Acquire) {
@@ -326,7 +297,6 @@ impl Host {
         if size > 0 && serde_json::from_slice::<&RawValue>(&call.params).is_err() {
             return Err(LocalCallError::NotJson);
         }
-        #[cfg(unix)]
         if let Some(folder) = &instance.folder {
             folder.mark_served();
         }
@@ -357,13 +327,11 @@ impl Host {
                 });
                 Ok(Bytes::new())
             }
-            #[cfg(unix)]
             DeliveryState::Queued(pending_response) => {
                 program::mailbox::Mailbox::wait_for_answer(pending_response, &call).await
             }
             // Boxed, because this future is large and would otherwise enlarge the future of every
             // call.
-            #[cfg(unix)]
             DeliveryState::Tool => {
                 Box::pin(mcp::call_tool(&instance, &self.0.programs.agent_api, &call)).await
             }
@@ -389,15 +357,7 @@ impl Host {
         spool: &JobSpool,
         stop: impl Future<Output = ()> + Send,
     ) -> Result<JobExit, JobError> {
-        #[cfg(unix)]
-        let exit = self.0.programs.run_job(job, spool, stop).await?;
-        #[cfg(not(unix))]
-        let exit = {
-            let _unused_without_programs = (job, spool, stop);
-            let text = format!("programs do not run on {}", std::env::consts::OS);
-            Err::<JobExit, _>(JobError::CannotRun(text))?
-        };
-        Ok(exit)
+        self.0.programs.run_job(job, spool, stop).await
     }
 
     /// Waits until an instance has ended; returns at once if this node does not run the instance.
@@ -419,11 +379,9 @@ impl Host {
         Some(match &instance.body {
             InstanceRuntime::Builtin(_) => Vec::new(),
             InstanceRuntime::Endpoint(EndpointServer::Port(port)) => vec![number(port)],
-            #[cfg(unix)]
             InstanceRuntime::Endpoint(EndpointServer::Api(_) | EndpointServer::Mcp(_)) => {
                 Vec::new()
             }
-            #[cfg(unix)]
             InstanceRuntime::Process(_) => {
                 instance.ports().iter().map(|port| number(&port.local)).collect()
             }
@@ -438,7 +396,6 @@ impl Host {
     #[must_use]
     pub fn connect_mcp(&self, name: &Name, epoch: Epoch) -> Option<DuplexStream> {
         match self.0.table.find(name, epoch) {
-            #[cfg(unix)]
             InstanceLookup::Found(instance)
                 if !instance.is_stopping() && instance.mcp.is_some() =>
             {
@@ -458,7 +415,6 @@ impl Host {
     #[must_use]
     pub fn connect_api(&self, name: &Name, epoch: Epoch) -> Option<DuplexStream> {
         match self.0.table.find(name, epoch) {
-            #[cfg(unix)]
             InstanceLookup::Found(instance) if !instance.is_stopping() => {
                 let api = Arc::clone(instance.api()?);
                 let (client_end, server_end) = tokio::io::duplex(PIPE_LEN);
@@ -474,7 +430,6 @@ impl Host {
     #[must_use]
     pub fn models_of_api(&self, name: &Name, epoch: Epoch) -> Option<Bytes> {
         match self.0.table.find(name, epoch) {
-            #[cfg(unix)]
             InstanceLookup::Found(instance) if !instance.is_stopping() => {
                 instance.api().map(|api| api.models())
             }
@@ -486,7 +441,6 @@ impl Host {
     #[must_use]
     pub fn is_api_on_loopback(&self, name: &Name, epoch: Epoch) -> bool {
         match self.0.table.find(name, epoch) {
-            #[cfg(unix)]
             InstanceLookup::Found(instance) if !instance.is_stopping() => {
                 instance.api().is_some_and(|api| api.is_on_loopback())
             }
@@ -558,7 +512,6 @@ impl Host {
                 let handling = matches!(reason, ExitReason::OverTime { .. });
                 AgentExit { reason, tail: Vec::new(), handling }
             }
-            #[cfg(unix)]
             InstanceRuntime::Process(mailbox) => {
                 let early_exit = tokio::select! {
                     biased;
@@ -633,15 +586,12 @@ enum DeliveryState {
     /// mailbox was full.
     Sleeping(Option<MailboxSlot>),
     /// Queued for a program, or rejected.
-    #[cfg(unix)]
     Queued(Result<program::mailbox::PendingAnswer, LocalCallError>),
     /// The call must be sent to the agent's MCP server as a tool call.
-    #[cfg(unix)]
     Tool,
 }
 
 fn deliver(instance: &Arc<Instance>, call: &LocalCall) -> DeliveryState {
-    #[cfg(unix)]
     if instance.accepts_no_messages && instance.mcp.is_some() && call.expects_response {
         return DeliveryState::Tool;
     }
@@ -655,11 +605,9 @@ fn deliver(instance: &Arc<Instance>, call: &LocalCall) -> DeliveryState {
             Some(result) => DeliveryState::Done(result),
             None => DeliveryState::Sleeping(instance.reserve_slot()),
         },
-        #[cfg(unix)]
         InstanceRuntime::Process(mailbox) if call.expects_response => {
             DeliveryState::Queued(mailbox.enqueue(instance, call))
         }
-        #[cfg(unix)]
         InstanceRuntime::Process(mailbox) => {
             DeliveryState::Done(mailbox.notify(instance, call).map(|()| Bytes::new()))
         }

@@ -22,10 +22,19 @@
 //! - `@NAME SOCKET`: a container has started, and can be killed through this socket of its engine.
 //! - `@NAME`: the container has ended.
 
-use std::{fs::File, io, path::PathBuf, process::ExitCode, sync::Arc};
+use std::{
+    fs::File,
+    io,
+    path::{Path, PathBuf},
+    process::ExitCode,
+    sync::Arc,
+};
 
 /// First argument that selects the guard role.
 const GUARD: &str = "__guard";
+
+/// Notification by which a guard reports that it could not execute the program.
+pub(crate) const NOT_STARTED: &str = "guard.not_started";
 
 /// Executable whose `main` begins with [`guard_main`].
 #[derive(Clone, Debug)]
@@ -57,6 +66,15 @@ impl GuardProgram {
     #[must_use]
     pub fn at(path: PathBuf) -> Self {
         Self { path, _file: None }
+    }
+
+    /// Returns the path of the executable as other processes see it, and the arguments that make
+    /// it the file proxy for `root`. After an update, the path leads to the new version.
+    pub(crate) fn file_proxy(&self, root: &Path) -> (PathBuf, [String; 3]) {
+        let target = self.path.starts_with("/proc").then(|| self.path.read_link().ok());
+        let target = target.flatten().unwrap_or_else(|| self.path.clone());
+        let path = PathBuf::from(target.to_string_lossy().trim_end_matches(" (deleted)"));
+        (path, [GUARD.to_owned(), "files".to_owned(), root.display().to_string()])
     }
 }
 
@@ -156,8 +174,6 @@ mod linux {
 
 #[cfg(target_os = "linux")]
 pub(super) use linux::mark_of;
-#[cfg(unix)]
-pub(super) use unix::NOT_STARTED;
 
 #[cfg(unix)]
 mod unix {
@@ -169,7 +185,7 @@ mod unix {
             net::UnixStream,
             process::{CommandExt as _, parent_id},
         },
-        path::{Path, PathBuf},
+        path::Path,
         process::{Child, Command, ExitCode, Stdio},
         sync::mpsc::{self, RecvTimeoutError},
         thread,
@@ -179,15 +195,12 @@ mod unix {
     use covey_content::FileProxy;
     use rustix::process::{Pid, Signal, kill_process_group};
 
-    use super::{GUARD, GuardProgram};
+    use super::{GUARD, GuardProgram, NOT_STARTED};
     use crate::{process_setup::ProcessSetup, sandbox::Sandbox};
     use covey_os::{clock, descriptors};
 
     /// Process groups, each with the end of its lease; `None` if unlimited.
     type Groups = BTreeMap<i32, Option<Duration>>;
-
-    /// Notification by which a guard reports that it could not execute the program.
-    pub(crate) const NOT_STARTED: &str = "guard.not_started";
 
     /// Exit code of shells for a program that cannot be executed.
     const CANNOT_RUN: u8 = 126;
@@ -215,15 +228,6 @@ mod unix {
                 .stderr(Stdio::null())
                 .process_group(0)
                 .spawn()
-        }
-
-        /// Returns the path of the executable as other processes see it, and the arguments that make
-        /// it the file proxy for `root`. After an update, the path leads to the new version.
-        pub(crate) fn file_proxy(&self, root: &Path) -> (PathBuf, [String; 3]) {
-            let target = self.path.starts_with("/proc").then(|| self.path.read_link().ok());
-            let target = target.flatten().unwrap_or_else(|| self.path.clone());
-            let path = PathBuf::from(target.to_string_lossy().trim_end_matches(" (deleted)"));
-            (path, [GUARD.to_owned(), "files".to_owned(), root.display().to_string()])
         }
     }
 

@@ -67,10 +67,8 @@ impl JobIdentity {
     }
 }
 
-#[cfg(unix)]
 pub(crate) use tokens::{ProgramToken, ProgramTokens};
 
-#[cfg(unix)]
 mod tokens {
     use std::{
         collections::BTreeMap,
@@ -131,7 +129,7 @@ mod tokens {
     }
 }
 
-#[cfg(all(test, unix))]
+#[cfg(test)]
 mod tests {
     use super::*;
 

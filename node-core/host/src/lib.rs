@@ -26,22 +26,25 @@ mod call;
 mod certificate;
 mod config;
 mod container_network;
-#[cfg(unix)]
+#[cfg_attr(windows, path = "cpu_limit/windows.rs")]
 mod cpu_limit;
 mod event;
 mod exec;
-#[cfg(all(unix, any(test, feature = "fuzz")))]
+#[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 mod guard;
 pub mod http_client;
 mod identity;
 mod job;
 mod log;
+#[cfg(any(target_os = "macos", all(unix, test)))]
+mod login_shell;
+#[cfg(target_os = "macos")]
+mod macos;
 mod mask;
 mod meter;
 mod methods;
 mod node_api;
-#[cfg(unix)]
 mod process_setup;
 mod requirement_check;
 mod runtime;

@@ -61,7 +61,6 @@ impl SecretMask {
 }
 
 /// Mask for a stream of bytes, in which a secret may span several reads.
-#[cfg(unix)]
 #[derive(Debug)]
 pub(super) struct StreamMask {
     mask: SecretMask,
@@ -69,7 +68,6 @@ pub(super) struct StreamMask {
     rest: Vec<u8>,
 }
 
-#[cfg(unix)]
 impl StreamMask {
     pub(super) fn new(mask: SecretMask) -> Self {
         Self { mask, rest: Vec::new() }
@@ -134,7 +132,6 @@ mod tests {
         assert_eq!(masked("short"), "short");
     }
 
-    #[cfg(unix)]
     #[test]
     fn secret_in_several_parts_of_a_stream_is_masked() {
         let mut mask = StreamMask::new(mask(&["correct horse", "correct horse battery"]));

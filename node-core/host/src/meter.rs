@@ -116,7 +116,6 @@ impl InstanceMeter {
     }
 
     /// Records the resource usage of the instance's processes.
-    #[cfg(unix)]
     pub(super) fn set_usage(&self, cpu: Option<Duration>, memory_kib: u64) {
         if let Some(cpu) = cpu {
             let ms = u64::try_from(cpu.as_millis()).unwrap_or(UNKNOWN);

@@ -1,13 +1,17 @@
 //! Properties that the [guard](crate::guard) gives its process before it executes a program.
 
+#[cfg(unix)]
 use std::{ffi::OsString, io, iter::Peekable};
 
+#[cfg(unix)]
 use rustix::process::{ioctl_tiocsctty, nice, setsid};
 
+#[cfg(unix)]
 use crate::cpu_limit;
 
 /// Increment of the nice value for a low priority: the default of `nice(1)`. Such a process gets a
 /// tenth of a CPU for which a normal process competes.
+#[cfg(unix)]
 const NICE_INCREMENT: i32 = 10;
 /// Value of `oom_score_adj` for a low priority, as if the process used a further half of the memory
 /// (`proc_pid_oom_score_adj(5)`).
@@ -25,6 +29,7 @@ pub(crate) struct ProcessSetup {
     pub(crate) cpu_percent: Option<u32>,
 }
 
+#[cfg(unix)]
 impl ProcessSetup {
     /// Returns the options of the guard for this setup.
     pub(crate) fn options(self) -> impl Iterator<Item = String> {
@@ -69,6 +74,7 @@ impl ProcessSetup {
 }
 
 #[cfg(test)]
+#[cfg(unix)]
 mod tests {
     use super::*;
 

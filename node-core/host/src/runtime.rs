@@ -15,38 +15,23 @@
 //! of people in an instance.
 
 pub(crate) mod builtin;
-#[cfg(unix)]
 pub(crate) mod container;
-#[cfg(unix)]
 pub(crate) mod data;
-#[cfg(unix)]
 pub(crate) mod exec;
 pub(crate) mod handoff;
 pub(crate) mod host_state;
-#[cfg(unix)]
 pub(crate) mod hosted_api;
 pub(crate) mod instance;
-#[cfg(unix)]
 pub(crate) mod lines;
 pub(crate) mod local_port;
-#[cfg(unix)]
 pub(crate) mod mcp;
-#[cfg(unix)]
 pub(crate) mod memory;
-#[cfg(unix)]
 pub(crate) mod message;
-#[cfg(unix)]
 pub(crate) mod output;
-#[cfg(unix)]
 pub(crate) mod ports;
-#[cfg(unix)]
 pub(crate) mod preflight;
-#[cfg(unix)]
 pub(crate) mod program;
-#[cfg(unix)]
 pub(crate) mod programs;
-#[cfg(unix)]
 pub(crate) mod starting;
-#[cfg(unix)]
 pub(crate) mod supervisor;
 pub(crate) mod table;

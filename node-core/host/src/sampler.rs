@@ -1,6 +1,8 @@
 //! Properties and load of this machine.
 
 pub(crate) mod gpu;
+#[cfg(target_os = "macos")]
+mod macos;
 #[cfg(target_os = "linux")]
 pub(crate) mod proc;
 mod sensors;
@@ -114,7 +116,12 @@ fn totals() -> SampleTotals {
     (proc::own_usage(), proc::disks(), proc::network())
 }
 
-#[cfg(not(target_os = "linux"))]
+#[cfg(target_os = "macos")]
+fn totals() -> SampleTotals {
+    (macos::own_usage(), macos::disks(), macos::network())
+}
+
+#[cfg(windows)]
 fn totals() -> SampleTotals {
     (None, None, None)
 }

@@ -67,7 +67,7 @@ impl FileFormat {
 pub fn plan_file(file: &Path, options: &ImportOptions) -> Result<ImportPlan, ImportError> {
     let with_file_name = |error: &dyn Display| format!("{}: {error}", file.display());
     let text = read_text(file)?;
-    let path = file.canonicalize().map_err(|error| with_file_name(&error))?;
+    let path = dunce::canonicalize(file).map_err(|error| with_file_name(&error))?;
     let folder = path.parent().unwrap_or(Path::new("/")).to_owned();
     let dot_env = read_text_if_present(&folder.join(".env"))?;
     plan(&ImportSource { name: file_name(&path), text, folder: Some(folder), dot_env, options })

@@ -22,6 +22,7 @@ pub(super) use dials::failure_of;
 use std::{collections::BTreeSet, sync::Arc, time::Instant};
 
 use covey_core::{Input, message::Publication, outbox::DialFailure};
+use covey_os::timer::Ticker;
 use covey_types::{ContentId, DurationExt as _, NodeId};
 use futures::StreamExt as _;
 use libp2p::{
@@ -34,10 +35,7 @@ use libp2p::{
 use libp2p_gossipsub as gossipsub;
 use libp2p_identify as identify;
 use libp2p_kad as kad;
-use tokio::{
-    sync::{mpsc, oneshot},
-    time::MissedTickBehavior,
-};
+use tokio::sync::{mpsc, oneshot};
 
 use self::{
     behaviour::FabricBehaviourEvent,
@@ -136,8 +134,7 @@ impl Fabric {
 
     /// Runs until stopped or until the last handle is dropped.
     pub(super) async fn run(mut self, mut commands: mpsc::Receiver<FabricCommand>) {
-        let mut tick = tokio::time::interval(TICK_INTERVAL);
-        tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut tick = Ticker::new(TICK_INTERVAL);
         loop {
             tokio::select! {
                 command = commands.recv() => match command {
@@ -146,7 +143,7 @@ impl Fabric {
                 },
                 event = self.swarm.select_next_some() => self.on_event(event),
                 Some(broken) = self.broken_streams.recv() => self.members.on_stream_broken(broken),
-                _ = tick.tick() => self.on_tick(),
+                () = tick.tick() => self.on_tick(),
                 () = self.outbox.drain() => {}
             }
         }

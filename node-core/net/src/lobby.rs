@@ -30,16 +30,14 @@ use covey_core::{
     Input,
     message::{Hello, LobbyAnswer, LobbyRequest},
 };
+use covey_os::timer::Ticker;
 use covey_types::{NodeId, Ticket};
 use futures::StreamExt as _;
 use libp2p::{
     Multiaddr, Swarm,
     swarm::{DialError, ListenError, SwarmEvent},
 };
-use tokio::{
-    sync::{mpsc, oneshot, watch},
-    time::MissedTickBehavior,
-};
+use tokio::sync::{mpsc, oneshot, watch};
 
 use self::{
     checks::{PeerChecks, ProbedQuestion},
@@ -179,8 +177,7 @@ impl Lobby {
 
     /// Runs until stopped or until the last handle is dropped.
     pub(super) async fn run(mut self, mut commands: mpsc::Receiver<LobbyCommand>) {
-        let mut tick = tokio::time::interval(TICK_INTERVAL);
-        tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut tick = Ticker::new(TICK_INTERVAL);
         loop {
             tokio::select! {
                 command = commands.recv() => match command {
@@ -200,7 +197,7 @@ impl Lobby {
                     self.search.same_machine_error = error;
                 }
                 () = self.beacons.wait_for_beacon() => self.report_nearby(),
-                _ = tick.tick() => self.on_tick(),
+                () = tick.tick() => self.on_tick(),
                 () = self.outbox.drain() => {}
             }
         }

@@ -2,18 +2,22 @@
 //! addresses to a file in a shared folder.
 
 use std::{
-    io,
+    fs, io,
     path::{Path, PathBuf},
     time::Duration,
 };
 
-use covey_os::folder::{check_private, create_private};
+use covey_os::{
+    folder::{check_private, create_private},
+    task::propagate_panic,
+    timer::Ticker,
+};
 use covey_types::NodeId;
 use libp2p::Multiaddr;
 use serde::{Deserialize, Serialize};
 use tokio::{
-    fs,
     sync::{mpsc, watch},
+    task::spawn_blocking,
 };
 
 use super::{
@@ -56,16 +60,24 @@ pub(super) async fn run(
     neighbours: mpsc::Sender<LocalInstances>,
 ) {
     let file = folder.join(format!("{node}.json"));
-    let mut tick = tokio::time::interval(SAME_MACHINE_INTERVAL);
+    let mut tick = Ticker::new(SAME_MACHINE_INTERVAL);
     let mut written_addresses = Vec::new();
     let mut was_failing = false;
     loop {
         tokio::select! {
             changed = own_addresses.changed() => if changed.is_err() { break },
-            _ = tick.tick() => {}
+            () = tick.tick() => {}
         }
         let lobby = own_addresses.borrow_and_update().clone();
-        let result = update_and_scan(&folder, &file, &lobby, &mut written_addresses).await;
+        let (scanned_folder, own_file) = (folder.clone(), file.clone());
+        // One blocking task does all, since each hand-over between threads costs two wake-ups.
+        let round = spawn_blocking(move || {
+            let result =
+                update_and_scan(&scanned_folder, &own_file, &lobby, &mut written_addresses);
+            (result, written_addresses)
+        });
+        let Some((result, addresses)) = propagate_panic(round.await) else { break };
+        written_addresses = addresses;
         let failed = result.is_err();
         if let Err(error) = &result
             && !was_failing
@@ -82,7 +94,7 @@ pub(super) async fn run(
 }
 
 /// Writes the file of this instance if missing or outdated, and reads the other files.
-async fn update_and_scan(
+fn update_and_scan(
     folder: &Path,
     file: &Path,
     lobby: &Vec<String>,
@@ -93,18 +105,18 @@ async fn update_and_scan(
         result => result?,
     }
     // The system may have deleted the file while cleaning up temporary folders.
-    let exists = fs::try_exists(file).await.unwrap_or(false);
+    let exists = file.exists();
     if !lobby.is_empty() && (lobby != written_addresses || !exists) {
-        write_instance_file(file, lobby).await?;
+        write_instance_file(file, lobby)?;
         written_addresses.clone_from(lobby);
     }
-    scan(folder, file).await
+    scan(folder, file)
 }
 
 /// Removes the file of an instance that does not answer, unless the file is younger than
 /// `STALE_AFTER`.
 pub(super) async fn remove_stale(file: PathBuf) {
-    let modified_at = fs::metadata(&file).await.and_then(|metadata| metadata.modified());
+    let modified_at = tokio::fs::metadata(&file).await.and_then(|metadata| metadata.modified());
     if modified_at.is_ok_and(|at| at.elapsed().is_ok_and(|age| age >= STALE_AFTER)) {
         tracing::debug!(
             file = %file.display(),
@@ -115,7 +127,7 @@ pub(super) async fn remove_stale(file: PathBuf) {
 }
 
 async fn remove(file: &Path) {
-    match fs::remove_file(file).await {
+    match tokio::fs::remove_file(file).await {
         Ok(()) => {}
         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
         Err(error) => tracing::debug!(%error, "cannot remove a discovery file"),
@@ -123,23 +135,22 @@ async fn remove(file: &Path) {
 }
 
 /// Writes a temporary file and renames it, so that readers never see a partial file.
-async fn write_instance_file(file: &Path, lobby: &[String]) -> io::Result<()> {
+fn write_instance_file(file: &Path, lobby: &[String]) -> io::Result<()> {
     let json =
         serde_json::to_vec(&InstanceFile { pid: std::process::id(), lobby: lobby.to_vec() })?;
     let temporary_file = file.with_extension("new");
-    fs::write(&temporary_file, json).await?;
-    fs::rename(&temporary_file, file).await
+    fs::write(&temporary_file, json)?;
+    fs::rename(&temporary_file, file)
 }
 
-async fn scan(folder: &Path, own_file: &Path) -> io::Result<Vec<LocalInstance>> {
+fn scan(folder: &Path, own_file: &Path) -> io::Result<Vec<LocalInstance>> {
     let mut instances = Vec::new();
-    let mut entries = fs::read_dir(folder).await?;
-    while let Some(entry) = entries.next_entry().await? {
-        let file = entry.path();
+    for entry in fs::read_dir(folder)? {
+        let file = entry?.path();
         if file == own_file || instances.len() >= MAX_SAME_MACHINE_INSTANCES {
             continue;
         }
-        if let Some((node, addresses)) = read(&file).await {
+        if let Some((node, addresses)) = read(&file) {
             instances.push(LocalInstance { node, addresses, file });
         }
     }
@@ -147,12 +158,12 @@ async fn scan(folder: &Path, own_file: &Path) -> io::Result<Vec<LocalInstance>> 
     Ok(instances)
 }
 
-async fn read(file: &Path) -> Option<(NodeId, Vec<Multiaddr>)> {
-    if file.extension()? != "json" || fs::metadata(file).await.ok()?.len() > MAX_FILE_BYTES {
+fn read(file: &Path) -> Option<(NodeId, Vec<Multiaddr>)> {
+    if file.extension()? != "json" || fs::metadata(file).ok()?.len() > MAX_FILE_BYTES {
         return None;
     }
     let node = file.file_stem()?.to_str()?.parse().ok()?;
-    let content: InstanceFile = serde_json::from_slice(&fs::read(file).await.ok()?).ok()?;
+    let content: InstanceFile = serde_json::from_slice(&fs::read(file).ok()?).ok()?;
     let addresses = address::parse_all(&content.lobby);
     (!addresses.is_empty()).then_some((node, addresses))
 }
@@ -163,12 +174,12 @@ mod tests {
 
     use super::*;
 
-    #[tokio::test]
-    async fn folder_that_this_user_cannot_use_is_refused_with_the_reason() {
+    #[test]
+    fn folder_that_this_user_cannot_use_is_refused_with_the_reason() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("file");
         let foreign = dir.path().join("foreign");
-        std::fs::write(&file, "").unwrap();
+        fs::write(&file, "").unwrap();
         create_private(&foreign).unwrap();
         // Only root can change the owner of a folder. For any other user, `/` serves as a folder of
         // another user.
@@ -180,8 +191,7 @@ mod tests {
             let own_file = folder.join("own.json");
             let lobby = vec!["/ip4/10.0.0.1/tcp/1".to_owned()];
 
-            let error =
-                update_and_scan(&folder, &own_file, &lobby, &mut Vec::new()).await.unwrap_err();
+            let error = update_and_scan(&folder, &own_file, &lobby, &mut Vec::new()).unwrap_err();
 
             assert!(error.to_string().contains(reason), "{error}");
         }

@@ -34,9 +34,10 @@ const DNS_QUERY: [u8; 17] = [0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, 2, 0, 1];
 const DNS_PORT: u16 = 53;
 /// TCP port that is closed on routers, so the reply is a reset (discard, RFC 863).
 const CLOSED_PORT: u16 = 9;
-/// Name prefixes of bridges to this machine's own containers and virtual machines.
-pub(super) const GUEST_BRIDGES: [&str; 9] =
-    ["docker", "br-", "podman", "cni", "virbr", "lxcbr", "lxdbr", "vboxnet", "vmnet"];
+/// Name prefixes of bridges to this machine's own containers and virtual machines. macOS counts
+/// them from `bridge100`.
+pub(super) const GUEST_BRIDGES: [&str; 10] =
+    ["docker", "br-", "podman", "cni", "virbr", "lxcbr", "lxdbr", "vboxnet", "vmnet", "bridge10"];
 /// Prefixes of the hardware addresses with which hosts route for their guests: QEMU's user network, the
 /// NAT of `VirtualBox`, Docker's bridge, and Hyper-V.
 const HOST_MACS: [&[u8]; 4] =

@@ -282,3 +282,13 @@ async fn run<T: Send + 'static>(
     let store = store.clone();
     spawn_blocking(move || work(&store)).await.map_err(io::Error::other)?
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::base::tunnel::check_corpus;
+
+    #[test]
+    fn requests_keep_their_encoding() {
+        check_corpus::<super::ContentRequest>();
+    }
+}

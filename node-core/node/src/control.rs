@@ -96,7 +96,7 @@ pub use topic::Topic;
 pub use viewport::Viewport;
 
 // Arguments and replies of the commands.
-pub use access::TokenReplaced;
+pub use access::{MetricsToken, TokenReplaced};
 pub use agent::*;
 pub use agent_files::*;
 pub use alert::*;

@@ -49,7 +49,9 @@ pub use inputs::InputSource;
 pub use lock::Holder;
 pub(crate) use name_lease_clock::NameLeaseClock;
 pub(crate) use parts::NodeParts;
-pub use quarantine::{StoreQuarantineError, discard_identity, quarantine_database};
+pub use quarantine::{
+    StoreQuarantineError, discard_identity, quarantine_database, quarantine_later_stores,
+};
 pub(crate) use restore::{profile_commands, restore_node};
 pub use supervise::StopCause;
 pub(crate) use views::ViewPublisher;

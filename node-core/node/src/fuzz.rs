@@ -22,7 +22,7 @@ use crate::{
         traces::{SpansQuery, TracesQuery},
         traffic::TrafficReport,
     },
-    rpc::{self, PeerQuery},
+    rpc::{self, PeerQuery, handoff::ResponsesQuery},
     serve::{
         gateway, mcp,
         model_copies::{
@@ -30,6 +30,7 @@ use crate::{
             StartCopyQuery,
         },
         models::{ModelQuery, ModelReport, replace_model},
+        scrape::ScrapeQuery,
     },
     settings::file::StoredSettings,
     work::{
@@ -64,6 +65,8 @@ pub const PARSERS: &[Parser] = &[
     query::<NodeLogQuery>(),
     query::<PreflightQuery>(),
     query::<RemovalQuery>(),
+    query::<ResponsesQuery>(),
+    query::<ScrapeQuery>(),
     query::<ServicesQuery>(),
     query::<SpansQuery>(),
     query::<StartCopyQuery>(),

@@ -19,7 +19,7 @@
 //!   There, a call with an idempotency key continues until the agent answers or ends, for callers
 //!   that repeat it.
 //! - **C4 Once by key.** A call that is repeated under its key is not executed again: it gets the
-//!   first answer, as long as the agent's node remembers the key.
+//!   first answer, as long as the agent's node remembers the key. A hand-off takes the keys along.
 //! - **C5 Ordered.** Calls of one caller to one agent over a live link, with one priority, are
 //!   delivered in the order in which they were sent.
 //! - **C6 Authorised.** A frame or a query is served only if the role of its authenticated sender
@@ -36,6 +36,7 @@ mod error;
 mod frame;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzz;
+pub(crate) mod handoff;
 mod link;
 mod logs;
 mod machine;

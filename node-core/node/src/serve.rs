@@ -1,4 +1,4 @@
-//! Access to agents from outside: the gateway, HTTPS, language models, MCP, and wake on LAN.
+//! Access to agents from outside: the gateway, HTTPS, language models, MCP, metrics, and wake on LAN.
 
 pub(crate) mod gateway;
 pub mod https;
@@ -7,4 +7,5 @@ pub mod mcp;
 pub(crate) mod model_copies;
 pub mod models;
 pub(crate) mod reservations;
+pub(crate) mod scrape;
 pub mod wake;

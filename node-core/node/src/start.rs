@@ -35,8 +35,8 @@ use crate::{
     },
     guard::{self, Guard, Rules},
     observe::{change_events, doctor::DoctorConfig, inspect, log_copies, monitor, traces},
-    rpc::{HostedAgents, NodeRpc, Routes, Rpc},
-    serve::{gateway, https, mcp, model_copies, models, wake::WakeOnLan},
+    rpc::{HostedAgents, NodeRpc, Routes, Rpc, handoff},
+    serve::{gateway, https, mcp, model_copies, models, scrape, wake::WakeOnLan},
     settings::{self, NodeSettings, SettingsFile},
     work::{
         balancer, batches, catalogs, exec, images, jobs, messages::Messages, power, preflight,
@@ -178,6 +178,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         .map_err(|source| StartError::Folder { path, source })?;
 
     guard::start(&base, rpc.guard().clone());
+    handoff::start(&base, &rpc);
     content::start(&base, &content);
     settings::start(&base, settings.clone(), rpc.guard().clone(), content.clone());
 
@@ -189,6 +190,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
 
     let models = models::start(&base, rpc.clone(), settings.clone(), options.path("models.json"));
     let model_copies = model_copies::start(&base, &rpc, &options.data_dir);
+    scrape::start(&base, &rpc, monitor.clone(), models.clone());
     let wake = WakeOnLan::new(base.requests.clone());
     let gateway = gateway::start(
         &base,

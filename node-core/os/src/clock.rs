@@ -64,11 +64,11 @@ pub fn uptime() -> Duration {
     Duration::try_from(clock_gettime(CLOCK)).unwrap_or_default()
 }
 
-/// Returns zero: on these systems no agent process needs the uptime.
-#[cfg(not(unix))]
+/// Returns the time since boot, including sleep; identical in all processes of the machine.
+#[cfg(windows)]
 #[must_use]
 pub fn uptime() -> Duration {
-    Duration::ZERO
+    Duration::from_millis(winsafe::GetTickCount64())
 }
 
 #[cfg(test)]

@@ -10,6 +10,9 @@ mod unix {
 
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
+    /// `OPEN_MAX` of macOS, some versions of which refuse their own maximum (setrlimit(2)).
+    const FALLBACK: u64 = 10_240;
+
     /// Limit with which this process started; set when the limit is raised.
     static INHERITED: OnceLock<u64> = OnceLock::new();
 
@@ -19,7 +22,8 @@ mod unix {
         let Some(inherited) = limit.current.filter(|_| limit.current != limit.maximum) else {
             return;
         };
-        match setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit }) {
+        let set = |current| setrlimit(Resource::Nofile, Rlimit { current, ..limit });
+        match set(limit.maximum).or_else(|_| set(Some(inherited.max(FALLBACK)))) {
             Ok(()) => {
                 let _already_set = INHERITED.set(inherited);
             }

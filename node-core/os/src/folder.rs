@@ -130,8 +130,20 @@ pub fn check_private(dir: &Path) -> io::Result<()> {
 ///
 /// # Errors
 ///
-/// `NotADirectory`.
+/// `NotFound` or `NotADirectory`.
 #[cfg(not(unix))]
 pub fn check_private(dir: &Path) -> io::Result<()> {
-    if dir.is_dir() { Ok(()) } else { Err(io::ErrorKind::NotADirectory.into()) }
+    if fs::metadata(dir)?.is_dir() { Ok(()) } else { Err(io::ErrorKind::NotADirectory.into()) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn missing_folder_is_reported_as_not_found() {
+        let error = check_private(Path::new("no-such-folder")).unwrap_err();
+
+        assert_eq!(error.kind(), io::ErrorKind::NotFound);
+    }
 }

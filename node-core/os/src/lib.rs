@@ -8,4 +8,5 @@ pub mod entropy;
 pub mod folder;
 pub mod sockets;
 pub mod task;
+pub mod timer;
 pub mod volume;

@@ -104,6 +104,10 @@ pub fn inodes_of(process: i32) -> io::Result<Vec<u64>> {
 }
 
 fn read(table: &'static str) -> io::Result<impl Iterator<Item = TcpSocketEntry>> {
+    // On Windows, any user could create a file at this path.
+    if cfg!(windows) {
+        return Err(io::ErrorKind::NotFound.into());
+    }
     let lines = BufReader::new(File::open(table)?).lines().map_while(Result::ok);
     Ok(lines.filter_map(|line| TcpSocketEntry::parse(&line)))
 }

@@ -123,11 +123,15 @@ pub fn room(folder: &Path) -> Option<(u64, u64)> {
     Some((bytes(stats.f_bavail), bytes(stats.f_blocks)))
 }
 
-/// Returns `None` on these systems; the test write still detects a full volume.
-#[cfg(not(unix))]
+/// Returns free and total bytes of the volume of `folder`, within the quota of this user; `None` if
+/// the system does not report them.
+#[cfg(windows)]
 #[must_use]
-pub fn room(_: &Path) -> Option<(u64, u64)> {
-    None
+pub fn room(folder: &Path) -> Option<(u64, u64)> {
+    let (mut free, mut total) = (0, 0);
+    winsafe::GetDiskFreeSpaceEx(Some(folder.to_str()?), Some(&mut free), Some(&mut total), None)
+        .ok()?;
+    Some((free, total))
 }
 
 /// Returns the free bytes and the capacity of the volume of `folder`; `None` if the system does not
@@ -143,13 +147,25 @@ pub fn usable_room(folder: &Path) -> Option<(u64, u64)> {
     Some((bytes(stats.f_bavail), bytes(used.saturating_add(stats.f_bavail))))
 }
 
-/// Returns `None` on these systems; a failing write still detects a full volume.
-#[cfg(not(unix))]
+/// Returns the same as [`room`], because Windows reports no reserved blocks.
+#[cfg(windows)]
 #[must_use]
-pub fn usable_room(_: &Path) -> Option<(u64, u64)> {
-    None
+pub fn usable_room(folder: &Path) -> Option<(u64, u64)> {
+    room(folder).filter(|(_, total)| *total > 0)
 }
 
 fn free_space(folder: &Path) -> Option<u64> {
     room(folder).map(|(free, _)| free)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn volume_of_a_folder_has_a_size() {
+        let (free, total) = usable_room(Path::new(".")).unwrap();
+
+        assert!(free <= total && total > 0);
+    }
 }

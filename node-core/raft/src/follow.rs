@@ -8,12 +8,9 @@ use std::{
 };
 
 use arc_swap::ArcSwapOption;
-use covey_os::{entropy, volume};
+use covey_os::{entropy, timer, volume};
 use covey_types::{ClusterId, NodeId, certificate::Role};
-use tokio::{
-    sync::{mpsc, oneshot, watch},
-    time::sleep,
-};
+use tokio::sync::{mpsc, oneshot, watch};
 
 use super::{
     ConsensusError, MembershipSnapshot, QuarantineError, RaftGroup, RaftGroupId, RaftStoreFault,
@@ -74,7 +71,7 @@ impl GroupFollower {
                     // The caller may be gone.
                     drop(reply.send(result));
                 }
-                () = sleep(Self::CHECK_INTERVAL), if self.target.is_some() => {
+                _ = timer::pause(Self::CHECK_INTERVAL), if self.target.is_some() => {
                     self.supervise().await;
                 }
             }

@@ -28,7 +28,7 @@ pub enum StoreError {
     /// Another version of Covey wrote the file: start that version.
     #[error(
         "{} has format {found}, and this version of Covey reads only format {known}: start the \
-         Covey that wrote it",
+         Covey that wrote it, or see `covey node store refill --help`",
         path.display()
     )]
     Format { path: PathBuf, found: i64, known: i64 },

@@ -32,6 +32,11 @@ impl FollowPosition {
     pub fn last(&self, node: NodeId) -> u64 {
         self.0.get(&node).copied().unwrap_or(0)
     }
+
+    /// Moves the position past `event`.
+    pub fn advance(&mut self, event: &EventRecord) {
+        self.0.insert(event.origin, event.seq);
+    }
 }
 
 impl FromIterator<(NodeId, u64)> for FollowPosition {
@@ -130,7 +135,7 @@ pub(super) async fn follow(
         if event.seq > expected_seq {
             batch.skip(event.origin, expected_seq, event.seq - 1);
         }
-        batch.position.0.insert(event.origin, event.seq);
+        batch.position.advance(&event);
         batch.events.push(event);
     }
     Ok(batch)

@@ -49,7 +49,9 @@ pub use columns::StoredAddresses;
 pub use error::{Damage, EventReadError, StoreError, StoreFault};
 pub use follow::{EventGap, FollowPage, FollowPosition, FollowPositionError};
 pub use open::{Edge, Store};
-pub use quarantine::{QuarantineDatabaseError, QuarantinedDatabase, quarantine_database};
+pub use quarantine::{
+    QuarantineDatabaseError, QuarantinedDatabase, quarantine_database, quarantine_later_stores,
+};
 pub use query::{CursorError, EventCursor, EventOrder, StoreEventPage, StoreEventQuery};
 pub use statistics::{EventCheck, EventOrigin, StoreEventStatistics};
 pub use writer::StoreEvent;

@@ -1,4 +1,4 @@
-//! Quarantine of a damaged database, while no node uses it.
+//! Quarantine of a damaged database, or of a database of a later version, while no node uses it.
 
 use std::{
     collections::BTreeMap,
@@ -44,6 +44,12 @@ pub enum QuarantineDatabaseError {
     /// The database is not damaged. Nothing changed.
     #[error("the database is not damaged")]
     NotDamaged,
+    /// No later version has written the database. Nothing changed.
+    #[error("the database has no later format than this version reads: start the node")]
+    NotLater,
+    /// No member is known that could refill the database. Nothing changed.
+    #[error("no other member is known that has the data: restore a backup of the data folder")]
+    NoMembers,
     /// See the cause. Nothing changed.
     #[error(transparent)]
     Store(#[from] StoreError),
@@ -85,13 +91,9 @@ pub async fn quarantine_database(
         },
     };
     let knows_cluster = recovery.profile.is_some();
-    let mut writes: Vec<_> = recovery.members.values().collect();
-    writes.sort_by_key(|write| write.stamp);
-    let latest_values: BTreeMap<&SharedKey, &SharedValue> =
-        writes.into_iter().map(|write| (&write.key, &write.value)).collect();
-    let has_other_members = latest_values.into_iter().any(|(key, value)| {
-        matches!(key, SharedKey::Member(node) if *node != own_id) && *value != SharedValue::Deleted
-    });
+    let has_other_members = has_other_members(&recovery, own_id);
+    #[cfg(windows)]
+    wait_until_closed(path).await;
     // The recovery file is marked first, because a missing database is refused without that mark.
     RecoveryFile { is_quarantined: true, ..recovery }.write(&recovery_path)?;
     let quarantine_path = with_suffix(path, &format!("{QUARANTINE_INFIX}{:016}", now.0));
@@ -104,6 +106,69 @@ pub async fn quarantine_database(
         path: was_moved.then_some(quarantine_path),
         knows_cluster,
         has_other_members,
+    })
+}
+
+/// Moves the database at `path`, which a later version wrote, and the folder of the Raft stores into
+/// the new folder `target`. The next start creates empty stores, which the members refill.
+///
+/// # Errors
+///
+/// See [`QuarantineDatabaseError`].
+pub async fn quarantine_later_stores(
+    path: &Path,
+    raft_folder: &Path,
+    own_id: NodeId,
+    target: &Path,
+) -> Result<(), QuarantineDatabaseError> {
+    let recovery_file = RecoveryFileWriter::find(path, own_id)?;
+    match check_existing(path, &recovery_file).await {
+        Err(StoreError::Format { found, known, .. }) if found > known => {}
+        Err(error) => return Err(error.into()),
+        Ok(()) => return Err(QuarantineDatabaseError::NotLater),
+    }
+    let recovery_path = RecoveryFile::path_for(path);
+    let FoundRecoveryFile::Intact(recovery) = RecoveryFile::read(&recovery_path)? else {
+        return Err(QuarantineDatabaseError::NoMembers);
+    };
+    if !has_other_members(&recovery, own_id) {
+        return Err(QuarantineDatabaseError::NoMembers);
+    }
+    #[cfg(windows)]
+    wait_until_closed(path).await;
+    let move_away = |from: &Path| rename(from, &target.join(from.file_name().unwrap_or_default()));
+    fs::create_dir(target)?;
+    // The database goes last, so that an interrupted command can be repeated.
+    move_away(raft_folder)?;
+    RecoveryFile { is_quarantined: true, ..*recovery }.write(&recovery_path)?;
+    move_away(path)?;
+    for companion in COMPANION_SUFFIXES {
+        move_away(&with_suffix(path, companion))?;
+    }
+    Ok(())
+}
+
+/// Waits up to five seconds until no handle of a database is open, because Windows moves no open
+/// database. A dropped connection closes its file in the background.
+#[cfg(windows)]
+async fn wait_until_closed(path: &Path) {
+    use std::{os::windows::fs::OpenOptionsExt as _, time::Duration};
+
+    for _ in 0..500 {
+        if !path.exists() || fs::File::options().read(true).share_mode(0).open(path).is_ok() {
+            return;
+        }
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+}
+
+fn has_other_members(recovery: &RecoveryFile, own_id: NodeId) -> bool {
+    let mut writes: Vec<_> = recovery.members.values().collect();
+    writes.sort_by_key(|write| write.stamp);
+    let latest_values: BTreeMap<&SharedKey, &SharedValue> =
+        writes.into_iter().map(|write| (&write.key, &write.value)).collect();
+    latest_values.into_iter().any(|(key, value)| {
+        matches!(key, SharedKey::Member(node) if *node != own_id) && *value != SharedValue::Deleted
     })
 }
 

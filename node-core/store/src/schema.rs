@@ -21,6 +21,9 @@ const TABLES: &str = include_str!("../migrations/0007_tables.sql");
 /// The database is opened first, so its format is what makes an older version of Covey refuse a
 /// data folder. An incompatible change to any other file in the folder therefore needs a step too,
 /// even one that is only `SELECT 1`.
+///
+/// `covey node store refill` passes this check, and replaces only the database and the Raft stores.
+/// Such a change must therefore also raise the format of the recovery file, which stops that command.
 pub(super) const STEPS: &[&str] = &[];
 
 /// Format that this version writes.

@@ -196,7 +196,8 @@ impl JobExit {
             // The status after `SIGKILL`, as from container engines.
             Self::OverMemory(_) => 137,
         };
-        u8::try_from(code & 0xff).unwrap_or(u8::MAX)
+        // The codes of Windows have 32 bits, and 256 must not become a success.
+        u8::try_from(code).unwrap_or(u8::MAX)
     }
 }
 

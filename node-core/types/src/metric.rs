@@ -106,17 +106,17 @@ metrics! {
     DiskShare "disk_share" Node Percent MetricKind::Value,
         "Share of the volume of the data folder in use.";
     DiskRead "disk_read" Node BytesPerSecond MetricKind::Value,
-        "Disk reads of the machine; only on Linux.";
+        "Disk reads of the machine; only on Linux and macOS.";
     DiskWrite "disk_write" Node BytesPerSecond MetricKind::Value,
-        "Disk writes of the machine; only on Linux.";
+        "Disk writes of the machine; only on Linux and macOS.";
     NetworkIn "network_in" Node BytesPerSecond MetricKind::Value,
-        "Received network traffic, without loopback; only on Linux.";
+        "Received network traffic, without loopback; only on Linux and macOS.";
     NetworkOut "network_out" Node BytesPerSecond MetricKind::Value,
-        "Sent network traffic, without loopback; only on Linux.";
+        "Sent network traffic, without loopback; only on Linux and macOS.";
     ProcessCpu "process_cpu" Node Percent MetricKind::Value,
-        "CPU usage of Covey itself, in percent of one processor; only on Linux.";
+        "CPU usage of Covey itself, in percent of one processor; only on Linux and macOS.";
     ProcessMemory "process_memory" Node Bytes MetricKind::Value,
-        "Resident memory of Covey itself; only on Linux.";
+        "Resident memory of Covey itself; only on Linux and macOS.";
     Agents "agents" Node Count MetricKind::Value,
         "Agents on the computer.";
     Messages "messages" Node PerSecond MetricKind::Value,
@@ -132,7 +132,7 @@ metrics! {
     LatencyP99 "latency_p99" Node Milliseconds MetricKind::Quantile(9_900),
         "99th percentile of the response time of agents of the computer.";
     AgentCpu "agent_cpu" Agent Percent MetricKind::Value,
-        "CPU usage of the agent, in percent of one processor; only for programs on Linux.";
+        "CPU usage of the agent, in percent of one processor; only for programs.";
     AgentMemory "agent_memory" Agent Bytes MetricKind::Value,
         "Resident memory of the agent's processes; only for programs.";
     AgentMailbox "agent_mailbox" Agent Count MetricKind::Value,

@@ -7,6 +7,7 @@ mod data;
 mod economics;
 mod events;
 mod gateway;
+mod idle;
 mod jobs;
 mod join;
 mod mcp;
@@ -39,6 +40,8 @@ const NO_PEERS: &str = "`cargo xtask bench --peers` installs and measures the ot
 pub(crate) enum Area {
     /// Start time of a node and of the app, and memory at rest
     Start,
+    /// CPU time, wake-ups and disk writes of a cluster at rest, and the size of the binary
+    Idle,
     /// Time until a new node is discovered, and until it is a member
     Join,
     /// Names: latency, look-up rate, traffic and memory
@@ -74,8 +77,9 @@ pub(crate) enum Area {
 }
 
 impl Area {
-    pub(crate) const ALL: [Self; 17] = [
+    pub(crate) const ALL: [Self; 18] = [
         Self::Start,
+        Self::Idle,
         Self::Join,
         Self::Registry,
         Self::Comms,
@@ -97,6 +101,7 @@ impl Area {
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Start => "start",
+            Self::Idle => "idle",
             Self::Join => "join",
             Self::Registry => "registry",
             Self::Comms => "comms",
@@ -128,6 +133,7 @@ impl Area {
     ) -> Result<(), BenchError> {
         match self {
             Self::Start => start::measure(report).await,
+            Self::Idle => idle::measure(report).await,
             Self::Join => join::measure(report, private).await,
             Self::Registry => registry::measure(report, private).await,
             Self::Comms => comms::measure(report).await,

@@ -157,6 +157,13 @@ class Probe:
     def list_agents(self):
         return "wiki" in "".join(self.execute("agent.list", {}, "covey_list_agents", {}))
 
+    def read_metrics(self):
+        return any(
+            'service="wiki"' in self.fetch(endpoint, "localhost", "/metrics", None, token)
+            for endpoint in self.endpoints
+            for token in [None, *self.tokens]
+        )
+
     def read_logs(self):
         request = {"name": "wiki"}
         responses = self.execute("agent.logs", request, "covey_read_logs", request)
@@ -199,6 +206,7 @@ ROWS = {
     "create a key, with which a device uses models": Probe.use_models_from_lan,
     "use TCP services, such as databases": Probe.use_tcp_service,
     "list agents": Probe.list_agents,
+    "read the metrics for Prometheus": Probe.read_metrics,
     "read logs of agents": Probe.read_logs,
     "call agents": Probe.call_agent,
     "run jobs": Probe.run_job,

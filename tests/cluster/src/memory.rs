@@ -1,4 +1,4 @@
-//! Memory of a node's process, as reported by the kernel.
+//! Memory and descriptors of a node's process, as reported by the kernel.
 
 use std::fs;
 
@@ -28,6 +28,23 @@ impl Node {
     #[must_use]
     pub fn peak_memory_kib(&self) -> u64 {
         self.memory_kib("VmHWM:")
+    }
+
+    /// Returns the resident memory in KiB, without the mapped files, such as the program.
+    #[must_use]
+    pub fn anonymous_memory_kib(&self) -> u64 {
+        self.memory_kib("RssAnon:")
+    }
+
+    /// Returns the number of open descriptors.
+    ///
+    /// # Panics
+    ///
+    /// If the process does not run.
+    #[must_use]
+    pub fn descriptors(&self) -> u64 {
+        let entries = fs::read_dir(format!("/proc/{}/fd", self.pid()));
+        entries.unwrap_or_else(|error| panic!("{} is gone: {error}", self.name())).count() as u64
     }
 
     fn memory_kib(&self, field: &str) -> u64 {

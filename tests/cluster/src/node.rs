@@ -164,8 +164,19 @@ impl Node {
     ///
     /// If the process ends, or opens no endpoint in time.
     pub fn await_endpoint(&mut self) {
+        self.await_endpoint_of(Some(self.pid()));
+    }
+
+    /// Like [`start`](Self::start), for a program in an emulator that has its own process ids.
+    pub fn start_emulated(&mut self) {
+        // Only a killed node has left the file.
+        drop(fs::remove_file(self.data().join("control.json")));
+        self.launch();
+        self.await_endpoint_of(None);
+    }
+
+    fn await_endpoint_of(&mut self, pid: Option<u32>) {
         let description = format!("{} opens its control endpoint", self.name);
-        let pid = self.pid();
         let file = self.data().join("control.json");
         let (endpoint, _) = eventually(&description, START_TIMEOUT, || {
             if let Some(status) = self.process.as_mut().and_then(|child| child.try_wait().ok()?) {
@@ -174,8 +185,7 @@ impl Node {
             let text = fs::read_to_string(&file).map_err(|error| error.to_string())?;
             let control_file: Value =
                 serde_json::from_str(&text).map_err(|error| error.to_string())?;
-            let is_own_process =
-                control_file.get("pid").and_then(Value::as_u64) == Some(u64::from(pid));
+            let is_own_process = pid.is_none_or(|pid| control_file.get("pid") == Some(&json!(pid)));
             ControlEndpoint::from_json(&control_file).filter(|_| is_own_process).ok_or(text)
         });
         self.endpoint = Some(endpoint);

@@ -2,7 +2,7 @@
 //!
 //! A line of `corpus.txt` consists of a corpus name, a kind, and the encoded bytes. Every later
 //! version must decode all lines. A version with a new kind or a changed encoding adds a line, and
-//! older lines stay; until the first release they may be replaced.
+//! older lines stay.
 
 use std::{
     collections::{BTreeSet, VecDeque},

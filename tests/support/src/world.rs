@@ -80,6 +80,8 @@ pub struct Setup {
     pub retention: Retention,
     /// Weight and maximum number of agents of a machine, where configured.
     pub shares: BTreeMap<usize, (u8, u32)>,
+    /// Operating system of each machine that does not run Linux.
+    pub systems: BTreeMap<usize, &'static str>,
 }
 
 impl Setup {
@@ -97,6 +99,7 @@ impl Setup {
             decoding: None,
             retention: Retention::default(),
             shares: BTreeMap::new(),
+            systems: BTreeMap::new(),
         }
     }
 }

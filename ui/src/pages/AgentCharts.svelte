@@ -4,7 +4,7 @@
   import Section from "$design/Section.svelte";
   import Segments from "$design/Segments.svelte";
   import type { AgentGroup } from "$features/agents/rows";
-  import { addSeries, chartsOf, STATUS_CLASSES } from "$features/agents/series";
+  import { chartsOf, STATUS_CLASSES } from "$features/agents/series";
   import StatusCodes from "$features/agents/StatusCodes.svelte";
   import Chart from "$features/load/Chart.svelte";
   import { readAgentSeries } from "$lib/state/commands";
@@ -23,18 +23,15 @@
   const MAX_COPIES = 8;
 
   let rangeValue = $state<(typeof RANGES)[number]["value"]>("15m");
-  let results = $state.raw<Awaited<ReturnType<typeof readAgentSeries>>[]>();
+  let result = $state.raw<Awaited<ReturnType<typeof readAgentSeries>>>();
 
   const range = $derived(RANGES.find(({ value }) => value === rangeValue) ?? RANGES[0]);
   const kind = $derived(group.agents[0].kind);
-  /** Names as one string, which compares by value, so that a new figure does not restart the polling. */
-  const names = $derived(group.agents.map(({ id }) => id).join(" "));
+  /** Derived by value, so that a new figure does not restart the polling. */
+  const name = $derived(group.id);
   const hasTooManyCopies = $derived(group.agents.length > MAX_COPIES);
-  const fault = $derived(results?.find((result) => !result.ok)?.text);
-  const reads = $derived(results?.flatMap((result) => (result.ok ? [result.value] : [])) ?? []);
-  const read = $derived(
-    fault === undefined && reads.length > 0 ? reads.reduce(addSeries) : undefined,
-  );
+  const fault = $derived(result?.ok === false ? result.text : undefined);
+  const read = $derived(result?.ok ? result.value : undefined);
   const charts = $derived(
     chartsOf(group.agents[0])
       .flatMap((metric) => read?.series.find((series) => series.metric === metric) ?? [])
@@ -45,15 +42,15 @@
   );
 
   $effect(() => {
-    results = undefined;
+    result = undefined;
     if (hasTooManyCopies) return;
     const { spanS, pollMs } = range;
     const metrics = JSON.parse(metricNames) as ReturnType<typeof chartsOf>;
-    const agents = names.split(" ");
+    const agent = name;
     return repeat(
       pollMs,
-      () => Promise.all(agents.map((name) => readAgentSeries(name, metrics, spanS))),
-      (responses) => (results = responses),
+      () => readAgentSeries(agent, metrics, spanS),
+      (response) => (result = response),
     );
   });
 </script>
@@ -85,7 +82,7 @@
     <p class="quiet">Open a copy to see its charts.</p>
   {:else}
     <p class="quiet" role="status">
-      {results === undefined ? "Loading…" : (fault ?? "No data in this time range.")}
+      {result === undefined ? "Loading…" : (fault ?? "No data in this time range.")}
     </p>
   {/if}
   {#if read && read.silent.length > 0}

@@ -14,6 +14,7 @@
   import Resilience from "$features/nodes/Resilience.svelte";
   import JoinForm from "$features/pairing/JoinForm.svelte";
   import Rebalance from "$features/rebalance/Rebalance.svelte";
+  import { describeBehind } from "$lib/format/node";
   import { count } from "$lib/format/number";
   import { adminReason, operatorReason, perform } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
@@ -38,6 +39,7 @@
 
   const view = $derived(route().query["view"] === "membership" ? "membership" : "list");
   const id = $derived(route().id);
+  const behind = $derived(describeBehind(cluster.nodes));
   const showsRebalance = $derived(route().query["show"] === "rebalance");
   const requestedIntent = $derived(route().query["do"]);
   /** Part of the page that the last action opened. */
@@ -101,6 +103,15 @@
           <div class="members" style:--local-rows={cluster.nodes.length + 1}>
             <NodesTable nodes={cluster.nodes} now={now()} {trendOf} onselect={inspect} />
           </div>
+          {#if behind !== undefined}
+            <Section title="Update Covey" card>
+              <p>{behind}</p>
+              <p class="quiet">
+                Update one computer at a time: quit Covey there, install the new version, and start
+                it again.
+              </p>
+            </Section>
+          {/if}
           <div data-do="join">
             <Section title={cluster.alone ? "Connect to another computer" : "Nearby"} card>
               <Discovered />

@@ -9,6 +9,7 @@
   import Secrets from "$features/secrets/Secrets.svelte";
   import AccessToken from "$features/settings/AccessToken.svelte";
   import AppSwitches from "$features/settings/AppSwitches.svelte";
+  import MetricsToken from "$features/settings/MetricsToken.svelte";
   import Pending from "$features/settings/Pending.svelte";
   import SettingList from "$features/settings/SettingList.svelte";
   import { operatorReason } from "$lib/state/actions";
@@ -146,6 +147,7 @@
         </Properties>
       </Section>
       <Section title="Access token" card><AccessToken /></Section>
+      <Section title="Prometheus" card><MetricsToken /></Section>
       <Section title="Report a problem" card><SupportReport /></Section>
     {:else if tab.value === "developer"}
       <DeveloperTools />

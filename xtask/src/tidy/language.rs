@@ -275,6 +275,8 @@ fn duplicate_type_names<'c>(code: impl Iterator<Item = (&'c String, &'c String)>
     let mut types: BTreeMap<(&str, &str), Vec<&str>> = BTreeMap::new();
     for (path, content) in code {
         let Some((folder, _)) = path.split_once("/src/") else { continue };
+        // The modules in a folder `windows` replace those of Unix, and define the same types.
+        let folder = path.split_once("/windows/").map_or(folder, |(parent, _)| parent);
         for name in without_tests(content).lines().filter_map(defined_type_name) {
             types.entry((folder, name)).or_default().push(path);
         }

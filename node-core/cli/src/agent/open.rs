@@ -25,7 +25,10 @@ pub(super) async fn run(client: &Client, out: &Out, name: Option<&Name>) -> CliR
         Some(_) | None => url.as_str(),
     };
     out.result(&serde_json::json!({ "url": shown_url }), || shown_url.to_owned());
-    if let Err(error) = desktop::open(&browser_url) {
+    // The browser would run as root, on an address that the user of the node has chosen.
+    if std::env::var_os("SUDO_USER").is_some() {
+        out.note("no browser is opened under `sudo`; open the address on this computer");
+    } else if let Err(error) = desktop::open(&browser_url) {
         out.note(&format!("no browser was opened: {error}; open the address on this computer"));
     }
     Ok(())

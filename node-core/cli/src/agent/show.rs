@@ -60,6 +60,7 @@ pub(super) async fn run(client: &Client, out: &Out, name: &Name) -> CliResult<Ve
         let projects = details.iter().filter(|details| !details.services.is_empty());
         parts.extend(projects.map(|details| service_table(&details.services)));
         parts.extend(agents.iter().filter_map(traffic::line));
+        parts.extend(traffic::total_line(&agents));
         let leases = details.iter().filter_map(|details| details.lease.as_ref());
         parts.extend(leases.map(|lease| lease_line(lease, &names)));
         parts.join("\n\n")

@@ -1,6 +1,6 @@
 //! Kind and traffic of an agent, as text.
 
-use covey_core::node::AgentView;
+use covey_core::node::{AgentTraffic, AgentView};
 use covey_node::control::to_json;
 
 /// Returns the name of the agent's kind.
@@ -10,7 +10,10 @@ pub(super) fn kind(agent: &AgentView) -> String {
 
 /// Returns the measured figures with their units, the most specific first.
 pub(super) fn figures(agent: &AgentView) -> Vec<String> {
-    let traffic = agent.traffic.unwrap_or_default();
+    format_figures(agent.traffic.unwrap_or_default())
+}
+
+fn format_figures(traffic: AgentTraffic) -> Vec<String> {
     let figures = [
         (traffic.tokens_per_s, "token", "/s"),
         (traffic.tools, "tool", ""),
@@ -29,4 +32,36 @@ pub(super) fn figures(agent: &AgentView) -> Vec<String> {
 /// Returns a sentence with all figures; `None` for an agent that is not a service.
 pub(super) fn line(agent: &AgentView) -> Option<String> {
     agent.traffic.map(|_| format!("Traffic of {}: {}.", agent.id, figures(agent).join(", ")))
+}
+
+/// Returns a sentence with the sums over the replicas of a service; `None` for a single agent.
+pub(super) fn total_line(replicas: &[AgentView]) -> Option<String> {
+    let service = replicas.first()?.replica_of.as_ref().filter(|_| replicas.len() > 1)?;
+    let total = replicas.iter().filter_map(|replica| replica.traffic).reduce(add)?;
+    Some(format!("Traffic of {service} in total: {}.", format_figures(total).join(", ")))
+}
+
+fn add(first: AgentTraffic, second: AgentTraffic) -> AgentTraffic {
+    let sum = |a: Option<u32>, b: Option<u32>| a.into_iter().chain(b).reduce(u32::saturating_add);
+    AgentTraffic {
+        requests_per_min: sum(first.requests_per_min, second.requests_per_min),
+        errors_per_min: sum(first.errors_per_min, second.errors_per_min),
+        connections: sum(first.connections, second.connections),
+        tokens_per_s: sum(first.tokens_per_s, second.tokens_per_s),
+        // Replicas have the same tools.
+        tools: first.tools.max(second.tools),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn replicas_add_their_requests_but_not_their_tools() {
+        let replica =
+            AgentTraffic { requests_per_min: Some(7), tools: Some(3), ..AgentTraffic::default() };
+
+        assert_eq!(format_figures(add(replica, replica)), ["3 tools", "14 requests/min"]);
+    }
 }

@@ -19,7 +19,7 @@ pub(crate) enum MetricVerb {
         /// Name, id or id prefix of the node
         #[arg(required_unless_present = "agent")]
         node: Option<String>,
-        /// Agent instead of a node; covers every node that ran it
+        /// Agent instead of a node; covers every node that ran it, and sums the replicas of a service
         #[arg(long, conflicts_with = "node")]
         agent: Option<Name>,
         /// Only these metrics
@@ -51,6 +51,8 @@ pub(crate) enum MetricVerb {
         #[command(flatten)]
         window: WindowArgs,
     },
+    /// Print a token that reads only `/metrics`, for Prometheus
+    Token,
 }
 
 #[derive(Args, Debug)]

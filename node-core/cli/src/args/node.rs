@@ -332,4 +332,14 @@ pub(crate) enum StoreVerb {
     /// Data that only this node held is lost: its local variables, and events that no other node
     /// has.
     Quarantine,
+    /// Go back to this version of Covey after a later one has changed the format of the stores
+    ///
+    /// Moves the database and the Raft store to a folder beside them. After the next start, the other
+    /// members refill both, so they must be running. Data folders of agents stay.
+    /// The node loses its local variables, and events that no other node has.
+    Refill {
+        /// Confirm that the other members run, and have a majority without this node
+        #[arg(long)]
+        yes: bool,
+    },
 }

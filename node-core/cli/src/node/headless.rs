@@ -124,9 +124,19 @@ async fn termination_signal() -> &'static str {
     }
 }
 
-#[cfg(not(unix))]
+/// Waits for Ctrl-C, Ctrl-Break, or the end of the console.
+#[cfg(windows)]
 async fn termination_signal() -> &'static str {
-    ctrl_c_signal().await
+    use tokio::signal::windows::{ctrl_break, ctrl_close};
+
+    let (Ok(mut interruption), Ok(mut close)) = (ctrl_break(), ctrl_close()) else {
+        return ctrl_c_signal().await;
+    };
+    tokio::select! {
+        reason = ctrl_c_signal() => reason,
+        _ = interruption.recv() => "Ctrl-Break",
+        _ = close.recv() => "its console was closed",
+    }
 }
 
 async fn ctrl_c_signal() -> &'static str {

@@ -28,6 +28,23 @@ pub(super) async fn run(options: &StartOptions, out: &Out, verb: &StoreVerb) -> 
             out.result(&json, || describe_quarantine(&outcome));
             Ok(())
         }
+        StoreVerb::Refill { yes: false } => Err(CliError::Failed(
+            "nothing changed: this node would forget its vote and its copy of the cluster's state; \
+             check with `covey status` on another computer that all other members run and have a \
+             majority, then add `--yes`"
+                .to_owned(),
+        )),
+        StoreVerb::Refill { yes: true } => {
+            let path = driver::quarantine_later_stores(options).await?;
+            out.result(&serde_json::json!({ "path": path }), || {
+                format!(
+                    "moved the stores of the later version to {}; start the node: it rejoins its \
+                     cluster, and other members refill the stores",
+                    path.display()
+                )
+            });
+            Ok(())
+        }
     }
 }
 

@@ -60,7 +60,8 @@ fn expand_word(word: String) -> String {
 /// Returns the documents for users, as `(path, text)`.
 fn documents() -> Vec<(String, String)> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let pages = fs::read_dir(root.join("docs")).unwrap().map(|entry| entry.unwrap().path());
+    let folders = ["docs", "docs/tutorials"].map(|path| fs::read_dir(root.join(path)).unwrap());
+    let pages = folders.into_iter().flatten().map(|entry| entry.unwrap().path());
     let pages = pages.filter(|path| path.extension().is_some_and(|kind| kind == "md"));
     let others = ["README.md", "CONTRIBUTING.md", "ui/src/lib/format/shell.ts"];
     let pages = pages.chain(others.map(|path| root.join(path)));

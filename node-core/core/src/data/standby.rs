@@ -44,9 +44,9 @@ pub(super) fn keepers(
         .filter(|candidate| may_have_state(desired, candidate.node, view))
         .collect();
     eligible.sort_by_key(|candidate| {
-        let is_suitable = candidate
-            .summary
-            .is_some_and(|summary| placement::is_suitable(&desired.spec.placement, summary));
+        let is_suitable =
+            candidate.summary.is_some_and(|summary| placement::is_suitable(desired.spec, summary))
+                && lineage.system_exclusion(desired.spec, candidate).is_none();
         let is_capable = candidate.lacks(desired.spec).is_none();
         let is_fixed = candidate.summary.is_some_and(|summary| !summary.portable);
         let is_preferred = desired.intent.pin == Some(candidate.node);

@@ -90,7 +90,7 @@ fn choose(
     });
     eligible_nodes.max_by_key(|node| {
         let summary = summary_of(view.gossip, *node);
-        let meets_constraints = |summary| placement::is_suitable(&desired.spec.placement, summary);
+        let meets_constraints = |summary| placement::is_suitable(desired.spec, summary);
         let score = placement::score(name.as_str(), *node, NodeSummary::DEFAULT_WEIGHT);
         let is_fixed = summary.is_some_and(|summary| !summary.portable);
         (summary.is_some_and(meets_constraints), is_fixed, score, *node)

@@ -97,6 +97,13 @@ impl IncomingHandOffs {
         Self { me, hand_offs: BTreeMap::new(), ended: VecDeque::new() }
     }
 
+    /// Returns the node that hands an agent over to the instance with this epoch.
+    pub(super) fn source(&self, name: &Name, epoch: Epoch) -> Option<NodeId> {
+        let mut hand_offs = self.hand_offs.values();
+        let incoming = hand_offs.find(|incoming| incoming.name == *name && incoming.epoch == epoch);
+        incoming.map(|incoming| incoming.from)
+    }
+
     /// Returns the reason why this node rejects an agent; `None` if it accepts.
     fn refusal(
         &self,
@@ -131,7 +138,7 @@ impl IncomingHandOffs {
         }
         let candidates = context.candidates();
         let own_candidate = candidates.iter().find(|candidate| candidate.node == self.me)?;
-        let reasons = exclusions_of(view.gossip, &desired, own_candidate);
+        let reasons = exclusions_of(view, &desired, own_candidate);
         let reasons: Vec<String> = reasons.iter().map(ToString::to_string).collect();
         (!reasons.is_empty()).then(|| reasons.join("; "))
     }

@@ -89,6 +89,18 @@ impl Migration {
         self.copies.get(name).map(|snapshot| snapshot.version)
     }
 
+    /// Returns the node that hands an agent over to the local instance with this epoch.
+    #[must_use]
+    pub fn hand_off_source(&self, name: &Name, epoch: Epoch) -> Option<NodeId> {
+        self.incoming.source(name, epoch)
+    }
+
+    /// Returns the node that takes an agent over from this node.
+    #[must_use]
+    pub fn hand_off_target(&self, name: &Name) -> Option<NodeId> {
+        self.outgoing.get(name).map(|outgoing| outgoing.to)
+    }
+
     /// Returns `true` if the node is draining or leaving.
     #[must_use]
     pub fn is_closed(&self) -> bool {

@@ -187,7 +187,7 @@ fn exclusion_reason(
     if to.is_last_choice(&desired.intent) {
         return Some(format!("{}: portable", to.title()));
     }
-    let exclusion = exclusions_of(view.gossip, &desired, to).into_iter().next()?;
+    let exclusion = exclusions_of(view, &desired, to).into_iter().next()?;
     Some(format!("{}: {exclusion}", to.title()))
 }
 

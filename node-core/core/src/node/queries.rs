@@ -10,7 +10,7 @@ use covey_types::{
     },
     certificate::{Certificate, Role},
     event::EventRecord,
-    ids::{Name, NodeId},
+    ids::{Epoch, Name, NodeId},
     node_summary::NodeSummary,
 };
 
@@ -580,6 +580,18 @@ impl Node {
     #[must_use]
     pub fn snapshot_version(&self, name: &Name) -> Option<crate::records::SnapshotVersion> {
         self.migration.snapshot_version(name)
+    }
+
+    /// Returns the node that hands an agent over to the local instance with this epoch.
+    #[must_use]
+    pub fn hand_off_source(&self, name: &Name, epoch: Epoch) -> Option<NodeId> {
+        self.migration.hand_off_source(name, epoch)
+    }
+
+    /// Returns the node that takes an agent over from this node.
+    #[must_use]
+    pub fn hand_off_target(&self, name: &Name) -> Option<NodeId> {
+        self.migration.hand_off_target(name)
     }
 
     /// Returns the default role of the next member.

@@ -57,7 +57,7 @@ impl Node {
     fn may_check(&self, desired: &DesiredState<'_>) -> bool {
         self.roster.role(self.me) >= Some(Role::Worker)
             && summary_of(&self.gossip, self.me).is_some_and(|summary| {
-                placement::is_suitable(&desired.spec.placement, summary)
+                placement::is_suitable(desired.spec, summary)
                     && placement::is_permitted(desired.spec, &desired.intent, self.me, summary)
             })
     }

@@ -17,9 +17,6 @@ use crate::{
     },
 };
 
-/// Operating systems on which nodes run programs.
-const PROGRAM_SYSTEMS: [&str; 2] = ["linux", "macos"];
-
 impl Node {
     /// Returns the running agents that accept calls and have the capabilities of a queue, at most
     /// ten times [`NameQuery::MAX_LIMIT`]; for jobs, the nodes that may run them.
@@ -83,7 +80,6 @@ impl Node {
         let mut spec = AgentSpec::new(Name::from_node_id(owner), Runtime::Program(program));
         spec.placement.labels.clone_from(&job.labels);
         spec.secrets = job.secrets.iter().cloned().collect();
-        spec.placement.os = PROGRAM_SYSTEMS.map(str::to_owned).to_vec();
         let intent = Intent {
             run: true,
             generation: 0,

@@ -23,6 +23,7 @@ use crate::{
         desired::{amend, chosen_pin},
         desired_state, intent_of, placement,
         relations::cycle,
+        start_failure::data_exclusion,
         stored_agent,
         tcp_ports::{choose_numbers, moves_by_hand_off},
         versions,
@@ -301,6 +302,7 @@ impl Supervision {
         let pinned_candidate = pinned_candidate.ok_or(CommandError::NoNode { node })?;
         let reasons: Vec<String> = placement::exclusions(spec, intent, pinned_candidate)
             .iter()
+            .chain(&data_exclusion(view, name, spec, pinned_candidate))
             .map(ToString::to_string)
             .collect();
         if reasons.is_empty() {

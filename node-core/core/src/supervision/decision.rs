@@ -154,7 +154,10 @@ impl DecisionInputs<'_> {
         let role = self.view.roster.role(self.me);
         let is_distrusted = desired.spec.keeps_state()
             && !placement::is_keeper(desired.spec, &desired.intent, self.me, role);
+        let is_unsupported = summary_of(self.view.gossip, self.me)
+            .is_some_and(|summary| placement::system_limit(desired.spec, &summary.os).is_some());
         is_distrusted
+            || is_unsupported
             || !self.may_run(desired)
             || self.lacks_lease(desired)
             || self.is_barred_away(desired)

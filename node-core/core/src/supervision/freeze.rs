@@ -53,7 +53,7 @@ impl DecisionInputs<'_> {
         let (node, _) = freeze.agents.iter().find(|(_, agents)| agents.contains(&desired.name))?;
         let is_eligible = self
             .candidate(*node)
-            .is_some_and(|candidate| exclusions_of(gossip, desired, candidate).is_empty());
+            .is_some_and(|candidate| exclusions_of(self.view, desired, candidate).is_empty());
         Some(if is_eligible {
             TargetChoice::Node(*node)
         } else {

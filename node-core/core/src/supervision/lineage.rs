@@ -2,14 +2,17 @@
 //! the preconditions of a start.
 
 use covey_types::{
-    agent::{DataSetId, DataSnapshot, DataStart, Holder, HolderState, Version},
+    agent::{AgentSpec, DataSetId, DataSnapshot, DataStart, Holder, HolderState, Version},
     ids::{Name, NodeId},
 };
 
 use crate::{
     gossip::GossipState,
     records::{DataRecord, Discarded, NodeRecord, NodeRecordKey, SharedKey, SharedValue},
-    supervision::{LocalView, desired_state},
+    supervision::{
+        LocalView, desired_state,
+        placement::{Exclusion, PlacementCandidate},
+    },
 };
 
 /// Data of one agent, as the members publish it.
@@ -98,6 +101,20 @@ impl<'a> Lineage<'a> {
     #[must_use]
     pub fn head_version(&self) -> Option<Version> {
         self.head.map(|head| head.version.clone()).or(self.set.map(Version::empty))
+    }
+
+    /// Excludes a candidate whose system differs from that of the head, unless `spec` lists its
+    /// systems. Names, modes and formats of files differ between systems.
+    #[must_use]
+    pub fn system_exclusion(
+        &self,
+        spec: &AgentSpec,
+        candidate: &PlacementCandidate<'_>,
+    ) -> Option<Exclusion> {
+        // A start that failed leaves an empty folder, which must not bind the agent.
+        let os = self.head.filter(|head| head.files.count > 0)?.os.as_ref()?;
+        let is_excluded = spec.placement.os.is_empty() && candidate.summary?.os != *os;
+        is_excluded.then(|| Exclusion::DataSystem(os.clone()))
     }
 
     /// Returns the snapshots with changes that the head lacks.

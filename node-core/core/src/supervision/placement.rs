@@ -6,12 +6,14 @@
 mod exclusion;
 mod score;
 mod secret_rights;
+mod system;
 
 pub use exclusion::{
     Exclusion, exclusions, is_barred_away, is_keeper, is_permitted, is_suitable, travels_with,
 };
 pub use score::{score, steward};
 pub use secret_rights::SecretRights;
+pub use system::{SystemLimit, system_limit};
 
 use covey_types::{
     agent::{AgentSpec, Intent, UnmetRequirements},

@@ -12,7 +12,9 @@ use crate::{
     records::{NodeRecord, NodeRecordKey},
     supervision::{
         DecisionInputs, DesiredState, HoldReason, TargetChoice,
-        placement::{self, PlacementCandidate},
+        placement::{self, Exclusion, PlacementCandidate},
+        start_failure::data_exclusion,
+        summary_of,
     },
 };
 
@@ -44,21 +46,32 @@ impl DecisionInputs<'_> {
     }
 
     /// Returns [`HoldReason::OnlyOn`] if other nodes than `host` are permitted to run an agent, and
-    /// each of them lacks a requirement.
+    /// each of them lacks a requirement or has the wrong system.
     #[must_use]
     pub fn only_host(&self, desired: &DesiredState<'_>, host: NodeId) -> Option<HoldReason> {
         let others = || self.candidates.iter().filter(move |candidate| candidate.node != host);
+        let host_os = summary_of(self.view.gossip, host).map(|summary| &summary.os);
+        let is_like_host = |candidate: &PlacementCandidate<'_>| {
+            candidate.unmet.is_none()
+                && candidate.summary.is_none_or(|summary| Some(&summary.os) == host_os)
+        };
         if desired.spec.placement.strategy == PlacementStrategy::Pinned
-            || others().all(|candidate| candidate.unmet.is_none())
+            || others().all(is_like_host)
         {
             return None;
         }
-        let mut nodes_by_cause: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+        let mut nodes_by_cause: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for candidate in others() {
-            if placement::exclusions(desired.spec, &desired.intent, candidate).is_empty() {
-                let cause = candidate.lacks(desired.spec)?;
-                nodes_by_cause.entry(cause).or_default().push(candidate.title());
-            }
+            let exclusions = placement::exclusions(desired.spec, &desired.intent, candidate);
+            let cause = match exclusions.as_slice() {
+                [] => match data_exclusion(self.view, &desired.name, desired.spec, candidate) {
+                    Some(exclusion) => exclusion.to_string(),
+                    None => candidate.lacks(desired.spec)?.to_owned(),
+                },
+                [Exclusion::System(limit)] => limit.to_string(),
+                _ => continue,
+            };
+            nodes_by_cause.entry(cause).or_default().push(candidate.title());
         }
         let causes = nodes_by_cause.iter();
         let causes: Vec<String> =

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use covey_types::{
-    agent::{AgentExit, ExitReason},
-    ids::NodeId,
+    agent::{AgentExit, AgentSpec, ExitReason},
+    ids::{Name, NodeId},
     time::Wall,
 };
 
@@ -12,7 +12,7 @@ use crate::{
     gossip::GossipState,
     records::{NodeRecord, NodeRecordKey, StartFailure},
     supervision::{
-        DesiredState, HoldReason, TargetChoice,
+        DesiredState, HoldReason, Lineage, LocalView, TargetChoice,
         decision_inputs::DecisionInputs,
         placement::{self, Exclusion, PlacementCandidate},
     },
@@ -33,16 +33,28 @@ pub(super) fn start_failure<'a>(
 /// start failure there, or else an unmet requirement.
 #[must_use]
 pub fn exclusions_of(
-    gossip: &GossipState,
+    view: LocalView<'_>,
     desired: &DesiredState<'_>,
     candidate: &PlacementCandidate<'_>,
 ) -> Vec<Exclusion> {
     let mut violations = placement::exclusions(desired.spec, &desired.intent, candidate);
-    let failure = start_failure(gossip, desired, candidate.node);
+    violations.extend(data_exclusion(view, &desired.name, desired.spec, candidate));
+    let failure = start_failure(view.gossip, desired, candidate.node);
     let failure = failure.map(|failure| Exclusion::StartFailure(failure.error.clone()));
     let unmet = || candidate.lacks(desired.spec).map(|cause| Exclusion::Unmet(cause.to_owned()));
     violations.extend(failure.or_else(unmet));
     violations
+}
+
+/// Returns the [`Lineage::system_exclusion`] of an agent with a data folder.
+pub(super) fn data_exclusion(
+    view: LocalView<'_>,
+    name: &Name,
+    spec: &AgentSpec,
+    candidate: &PlacementCandidate<'_>,
+) -> Option<Exclusion> {
+    spec.data.as_ref()?;
+    Lineage::of(name, view).system_exclusion(spec, candidate)
 }
 
 impl DecisionInputs<'_> {

@@ -20,7 +20,7 @@ use crate::supervision::{
     DataGate, DesiredState, HoldReason, Lineage,
     decision_inputs::DecisionInputs,
     placement::{self, Exclusion, MemberReachability, PlacementCandidate, score},
-    start_failure::{exclusions_of, start_failure},
+    start_failure::{data_exclusion, exclusions_of, start_failure},
 };
 
 /// Assignments by this node as steward that node records do not reflect yet.
@@ -149,7 +149,7 @@ impl DecisionInputs<'_> {
         let anti_affine = self.anti_affine_agents(desired);
         let replica_counts = self.replicas_by_location(desired);
         let rate = |candidate: &PlacementCandidate<'_>| {
-            let mut excluded = exclusions_of(self.view.gossip, desired, candidate);
+            let mut excluded = exclusions_of(self.view, desired, candidate);
             let missing_agents = near.iter().filter(|(_, nodes)| !nodes.contains(&candidate.node));
             excluded.extend(missing_agents.map(|(name, _)| Exclusion::Affinity((*name).clone())));
             let colocated_agents = anti_affine.iter().filter(|(_, node)| *node == candidate.node);
@@ -300,7 +300,7 @@ impl DecisionInputs<'_> {
                     rating.node == pinned_candidate.node && rating.excluded.is_empty()
                 })
             } else {
-                exclusions_of(self.view.gossip, desired, pinned_candidate).is_empty()
+                exclusions_of(self.view, desired, pinned_candidate).is_empty()
             };
             if is_eligible {
                 return TargetChoice::Node(pinned_candidate.node);
@@ -318,12 +318,13 @@ impl DecisionInputs<'_> {
         }
         let gossip = self.view.gossip;
         let home = lineage.and_then(|lineage| self.candidate(lineage.home()?));
-        if let Some(home) = home.filter(|home| exclusions_of(gossip, desired, home).is_empty()) {
+        if let Some(home) = home.filter(|home| exclusions_of(self.view, desired, home).is_empty()) {
             return TargetChoice::Node(home.node);
         }
         let is_capable = |candidate: &&PlacementCandidate<'_>| {
             start_failure(gossip, desired, candidate.node).is_none()
                 && candidate.lacks(desired.spec).is_none()
+                && data_exclusion(self.view, &desired.name, desired.spec, candidate).is_none()
         };
         placement::best_node(
             &desired.name,

@@ -4,8 +4,9 @@ use std::{collections::BTreeMap, sync::LazyLock, time::Duration};
 
 use covey_types::{
     agent::{
-        AgentExit, AgentSpec, Builtin, Confinement, Container, ExitConsequence, ExitReason, Intent,
-        Placement, Program, ProgramPolicy, RestartPolicy, RestartRule, Runtime, replica::base_of,
+        AgentExit, AgentSpec, Builtin, Confinement, Container, DataFolder, ExitConsequence,
+        ExitReason, Intent, PartitionClass, Placement, Program, ProgramPolicy, RestartPolicy,
+        RestartRule, Runtime, replica::base_of,
     },
     certificate::{Certificate, Role},
     ids::{Name, NodeId},
@@ -18,7 +19,8 @@ use crate::{
     gossip::shared::SharedValues,
     membership::Roster,
     supervision::placement::{
-        Exclusion, MemberReachability, PlacementCandidate, SecretRights, best_node, exclusions,
+        Exclusion, MemberReachability, PlacementCandidate, SecretRights, SystemLimit, best_node,
+        exclusions,
     },
 };
 
@@ -186,6 +188,35 @@ fn node_that_demands_confinement_opens_no_path_to_others() {
         let expected = if is_accepted { Vec::new() } else { vec![Exclusion::Unconfined] };
         assert_eq!(exclusions(&spec, &intent, &nodes[1]), expected, "{:?}", spec.runtime);
         assert_eq!(exclusions(&spec, &intent, &nodes[0]), []);
+    }
+}
+
+#[test]
+fn windows_is_excluded_for_each_feature_that_it_lacks() {
+    let mut summaries = summaries(1);
+    summaries[0].1.os = "windows".to_owned();
+    let nodes = [PlacementCandidate { role: Role::Admin, ..candidates(&summaries)[0] }];
+    let program = |command: &str| {
+        let program = Program { command: vec![command.to_owned()], ..Program::default() };
+        AgentSpec { runtime: Runtime::Program(program), ..spec("a") }
+    };
+    let container = AgentSpec { runtime: Runtime::Container(Container::default()), ..spec("a") };
+    let exclusive = AgentSpec { class: PartitionClass::Exclusive, ..program("node") };
+    let with_data = AgentSpec { data: Some(DataFolder::default()), ..program("node") };
+    let mut consenting = with_data.clone();
+    consenting.placement.os = vec!["windows".to_owned()];
+
+    for (spec, limit) in [
+        (program("python3"), None),
+        (program("C:/tools/serve.exe"), None),
+        (program("/bin/serve"), Some(SystemLimit::Executable)),
+        (container, Some(SystemLimit::Containers)),
+        (exclusive, Some(SystemLimit::Exclusive)),
+        (with_data, Some(SystemLimit::Snapshots)),
+        (consenting, None),
+    ] {
+        let expected = Vec::from_iter(limit.map(Exclusion::System));
+        assert_eq!(exclusions(&spec, &intent(), &nodes[0]), expected, "{spec:?}");
     }
 }
 

@@ -2,18 +2,14 @@
 
 use std::{io, sync::Arc};
 
-#[cfg(unix)]
-use covey_types::agent::DataOutcome;
 use covey_types::{
     ContentId, Epoch, Name,
-    agent::{Catalog, DataOperation, DataStart, SnapshotCause},
+    agent::{Catalog, DataOperation, DataOutcome, DataStart, SnapshotCause},
 };
 
 use super::Host;
-#[cfg(unix)]
 use crate::runtime::table::InstanceLookup;
 
-#[cfg(unix)]
 impl Host {
     /// Returns the catalogs of all agents with data on this node.
     #[must_use]
@@ -105,47 +101,5 @@ impl Host {
             self.0.on_disk(move |folders| folders.put(&agent, &base, content, cause)).await;
         self.0.report_data(name, DataOutcome::Done).await;
         result
-    }
-}
-
-/// Stubs for systems other than Unix, which run no programs and therefore have no data folders.
-#[cfg(not(unix))]
-impl Host {
-    /// Returns no catalogs.
-    #[must_use]
-    pub fn catalogs(&self) -> Vec<(Name, Arc<Catalog>)> {
-        Vec::new()
-    }
-
-    /// Returns an empty catalog.
-    #[must_use]
-    pub fn catalog(&self, _: &Name) -> Arc<Catalog> {
-        Arc::default()
-    }
-
-    /// Does nothing.
-    pub fn mark_served(&self, _: &Name, _: Epoch) {}
-
-    /// Refuses every snapshot.
-    pub async fn operate_on_data(&self, name: Name, _: DataOperation) {
-        use covey_types::agent::{DataOutcome, DataReport};
-        let outcome = DataOutcome::Refused("this system stores no data of agents".to_owned());
-        let report = DataReport { catalog: Arc::default(), outcome };
-        self.0.emit(crate::HostEvent::Data { name, report }).await;
-    }
-
-    /// Refuses the files.
-    ///
-    /// # Errors
-    ///
-    /// Always `Unsupported`.
-    pub async fn put_data(
-        &self,
-        _: &Name,
-        _: DataStart,
-        _: ContentId,
-        _: SnapshotCause,
-    ) -> io::Result<()> {
-        Err(io::ErrorKind::Unsupported.into())
     }
 }

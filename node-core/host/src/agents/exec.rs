@@ -6,7 +6,6 @@ use covey_types::{Epoch, Name, agent::AgentSpec, exec::ExecCommand};
 
 use super::Host;
 use crate::exec::ExecStreams;
-#[cfg(unix)]
 use crate::runtime::{exec::ExecSession, table::InstanceLookup};
 
 /// Reason for the refusal of a command in an agent without a running process.
@@ -19,14 +18,11 @@ impl Host {
     ///
     /// Returns the reason if no program or container of the agent runs on this node.
     pub fn exec_target(&self, name: &Name) -> Result<(Epoch, Arc<AgentSpec>), String> {
-        #[cfg(unix)]
         if let Some(instance) = self.0.table.latest(name)
             && let Some(spec) = instance.execs.spec()
         {
             return Ok((instance.epoch, spec));
         }
-        #[cfg(not(unix))]
-        let _unused_without_programs = name;
         Err(NO_PROCESS.to_owned())
     }
 
@@ -42,7 +38,6 @@ impl Host {
         command: ExecCommand,
         requester: &str,
     ) -> Result<ExecStreams, String> {
-        #[cfg(unix)]
         if let InstanceLookup::Found(instance) = self.0.table.find(name, epoch)
             && let Some((session, streams)) = ExecSession::new(instance, command, requester)?
         {
@@ -50,8 +45,6 @@ impl Host {
             self.0.tasks.spawn(async move { Box::pin(session.run(&host.programs)).await });
             return Ok(streams);
         }
-        #[cfg(not(unix))]
-        let _unused_without_programs = (name, epoch, command, requester);
         Err(NO_PROCESS.to_owned())
     }
 }

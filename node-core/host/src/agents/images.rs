@@ -11,7 +11,6 @@ impl Host {
     /// # Errors
     ///
     /// There is no engine, it lacks an image, or a pull fails.
-    #[cfg_attr(not(unix), expect(clippy::unused_async, reason = "containers run on Unix"))]
     pub async fn image_digests(
         &self,
         name: &Name,
@@ -19,12 +18,6 @@ impl Host {
         pulls: bool,
     ) -> Result<ImageDigests, String> {
         let log = pulls.then(|| self.0.logs.open(name));
-        #[cfg(unix)]
-        return crate::runtime::container::digest::image_digests(images, log.as_ref()).await;
-        #[cfg(not(unix))]
-        {
-            let _unused_without_containers = (images, log);
-            Err(format!("containers do not run on {}", std::env::consts::OS))
-        }
+        crate::runtime::container::digest::image_digests(images, log.as_ref()).await
     }
 }

@@ -64,11 +64,7 @@ impl Host {
     /// process table while jobs run.
     #[must_use]
     pub fn measure_jobs(&self) -> BTreeMap<Name, JobMeasure> {
-        #[cfg(unix)]
-        let jobs = self.0.programs.job_meter.measure();
-        #[cfg(not(unix))]
-        let jobs = BTreeMap::new();
-        jobs
+        self.0.programs.job_meter.measure()
     }
 
     /// Returns the calls of each method of an agent on this node; empty if this node does not run
@@ -82,10 +78,7 @@ impl Host {
     #[must_use]
     pub fn project_health(&self) -> Vec<(Name, Epoch, ProjectHealth)> {
         let instances = self.0.table.all();
-        #[cfg(unix)]
         let health = |instance: &Instance| instance.project().map(|project| project.health());
-        #[cfg(not(unix))]
-        let health = |_: &Instance| None;
         instances
             .iter()
             .filter_map(|instance| Some((instance.name.clone(), instance.epoch, health(instance)?)))
@@ -97,11 +90,6 @@ impl Host {
     #[must_use]
     pub fn services(&self, name: &Name) -> BTreeMap<String, ServiceStatus> {
         let instance = self.0.table.latest(name);
-        #[cfg(unix)]
-        return instance
-            .and_then(|instance| Some(instance.project()?.statuses()))
-            .unwrap_or_default();
-        #[cfg(not(unix))]
-        return instance.map(|_| BTreeMap::new()).unwrap_or_default();
+        instance.and_then(|instance| Some(instance.project()?.statuses())).unwrap_or_default()
     }
 }

@@ -56,7 +56,6 @@ impl InstanceLog {
     }
 
     /// Returns a writer to the same log whose lines begin with `[SERVICE] `.
-    #[cfg(unix)]
     pub(crate) fn for_service(&self, service: &str) -> Self {
         Self { prefix: format!("[{service}] "), ..self.clone() }
     }

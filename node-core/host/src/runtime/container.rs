@@ -13,8 +13,10 @@ pub(crate) mod project;
 pub(crate) mod proxy;
 mod request;
 mod route;
+mod socket;
 mod source;
 #[cfg(test)]
+#[cfg(unix)]
 mod tests;
 
 use std::{sync::Arc, time::Duration};
@@ -24,7 +26,6 @@ use covey_types::{
     NodeId, Wall,
     agent::{AgentLimits, Container, DataFolder, ExitReason, LogStream, image::reference},
 };
-use rustix::process::Signal as Kill;
 use tokio::{
     fs,
     sync::{OnceCell, mpsc, oneshot},
@@ -46,6 +47,8 @@ use super::{
 };
 use crate::log::InstanceLog;
 
+/// Number of `SIGKILL` in a container.
+const KILL_SIGNAL: i32 = 9;
 /// Name of the network of containers that name none.
 const DEFAULT_NETWORK: &str = "bridge";
 /// Capacity of the channel of signals. An instance sends at most two: its start and its end.
@@ -235,7 +238,7 @@ impl InstanceContainer {
     /// Requests a graceful stop. Returns `true` if the container has ended within `grace`.
     async fn stop(&self, grace: Duration) -> bool {
         /// Exit code that engines report after `SIGKILL`.
-        const KILLED: i32 = 128 + Kill::KILL.as_raw();
+        const KILLED: i32 = 128 + KILL_SIGNAL;
 
         if let Err(error) = self.engine.stop(&self.name, grace).await {
             tracing::warn!(container = %self.name, %error, "killed, not stopped");
@@ -349,7 +352,7 @@ fn exit_reason(
         Ok(state) => ExitReason::Exited { code: state.exit_code },
         Err(error) => {
             log.write(LogStream::Host, format!("the container was removed: {error}"));
-            ExitReason::Killed { signal: Kill::KILL.as_raw() }
+            ExitReason::Killed { signal: KILL_SIGNAL }
         }
     }
 }

@@ -21,7 +21,6 @@ use covey_types::{
     },
 };
 use parking_lot::Mutex;
-use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::{
     sync::{Notify, mpsc},
     time,
@@ -33,7 +32,7 @@ use super::{
     handoff::HandOffState,
     host_state::HostInner,
     instance::{Instance, TerminateOrder, ended_by},
-    program::tree::{self, StoppedProcesses},
+    program::tree::{self, GroupSignal, Pid, StoppedProcesses},
     programs::ProgramParts,
 };
 use crate::{event::HostEvent, log::InstanceLog, node_api::FetchError};
@@ -126,6 +125,10 @@ impl InstanceFolder {
                 };
                 return (reason, false);
             }
+        }
+        if !tree::CAN_PAUSE {
+            let text = "this system takes snapshots of its data folder only after it has ended";
+            context.log.write(LogStream::Host, text.to_owned());
         }
         self.opened.notify_one();
         let exit = Box::pin(host.programs.run_to_end(context, orders, on_started)).await;
@@ -304,10 +307,10 @@ impl InstanceFolder {
                 Ok(Some(StoppedProcesses::default()))
             }
             Some(FolderUser::Program(group)) => {
-                self.signal(Signal::STOP);
+                self.signal(GroupSignal::Pause);
                 let stopped_processes = tree::stop_others(group).await;
                 if stopped_processes.is_err() {
-                    self.signal(Signal::CONT);
+                    self.signal(GroupSignal::Resume);
                 }
                 stopped_processes.map(Some).map_err(io::Error::other)
             }
@@ -319,15 +322,15 @@ impl InstanceFolder {
         match self.user() {
             Some(FolderUser::Container(container)) => container.resume().await,
             Some(FolderUser::Project(containers)) => containers.resume().await,
-            Some(FolderUser::Program(_)) | None => self.signal(Signal::CONT),
+            Some(FolderUser::Program(_)) | None => self.signal(GroupSignal::Resume),
         }
     }
 
     /// Sends a signal to the program's process group, unless the program has ended and its id may
     /// have been reused.
-    fn signal(&self, signal: Signal) {
+    fn signal(&self, signal: GroupSignal) {
         if let Some(FolderUser::Program(group)) = &*self.user.lock() {
-            let _gone_already = kill_process_group(*group, signal);
+            tree::signal_group(*group, signal);
         }
     }
 
@@ -409,6 +412,9 @@ pub(crate) async fn follow_folder(
     // Snapshots begin before the program has started, because a start may take minutes and change
     // files.
     let take_snapshots = async {
+        if !tree::CAN_PAUSE {
+            return std::future::pending::<()>().await;
+        }
         let mut cost = Duration::ZERO;
         loop {
             let _elapsed = time::timeout(folder.folder.interval(cost), started.notified()).await;

@@ -7,7 +7,6 @@ use covey_types::{
     exec::{ExecCommand, ExecInput, ExecOutput, TerminalSize},
 };
 use parking_lot::Mutex;
-use rustix::process::Pid;
 use tokio::{
     io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _},
     sync::{mpsc, watch},
@@ -16,7 +15,11 @@ use tokio::{
 use super::{
     container::InstanceContainer,
     instance::{Instance, InstanceRuntime},
-    program::{exec::ExecProcess, files::ProgramStartError, tree::StoppedFamily},
+    program::{
+        exec::ExecProcess,
+        files::ProgramStartError,
+        tree::{Pid, StoppedFamily},
+    },
     programs::{ProgramParts, Programs},
 };
 use crate::{exec::ExecStreams, job::JobStream, log::InstanceLog, node_api::AgentSecrets};

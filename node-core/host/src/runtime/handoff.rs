@@ -213,7 +213,6 @@ impl HandOffState {
 /// Result of offering a state to merge.
 enum MergeOfferResult {
     Ignored,
-    #[cfg(unix)]
     Delivered(Result<super::program::mailbox::PendingMerge, LocalCallError>),
 }
 
@@ -221,7 +220,6 @@ impl MergeOfferResult {
     async fn wait_for_result(self) -> Result<(), String> {
         match self {
             Self::Ignored => Err("this kind of agent cannot merge states".to_owned()),
-            #[cfg(unix)]
             Self::Delivered(pending_merge) => {
                 match pending_merge.map_err(|error| error.to_string())?.await {
                     Ok(result) => result.map(drop).map_err(|error| error.to_string()),
@@ -246,7 +244,6 @@ impl Instance {
     pub(crate) async fn snapshot(self: &Arc<Self>) -> Result<AgentState, String> {
         match &self.body {
             InstanceRuntime::Builtin(agent) => Ok(agent.state()),
-            #[cfg(unix)]
             InstanceRuntime::Process(mailbox) => mailbox.snapshot().await,
             InstanceRuntime::Endpoint(_) => Err(NO_STATE.to_owned()),
         }
@@ -256,7 +253,6 @@ impl Instance {
     fn offer(&self, state: &AgentState) -> MergeOfferResult {
         match &self.body {
             InstanceRuntime::Builtin(_) | InstanceRuntime::Endpoint(_) => MergeOfferResult::Ignored,
-            #[cfg(unix)]
             InstanceRuntime::Process(mailbox) => MergeOfferResult::Delivered(mailbox.merge(state)),
         }
     }
@@ -265,7 +261,6 @@ impl Instance {
     async fn restore(self: &Arc<Self>, state: &AgentState) -> Result<(), String> {
         match &self.body {
             InstanceRuntime::Builtin(agent) => agent.restore(state),
-            #[cfg(unix)]
             InstanceRuntime::Process(mailbox) => mailbox.restore(state).await,
             InstanceRuntime::Endpoint(_) => Err(NO_STATE.to_owned()),
         }
@@ -274,7 +269,6 @@ impl Instance {
 
 /// Suspends an instance and reports the result to the node.
 pub(crate) async fn suspend(host: Arc<HostInner>, instance: Arc<Instance>) {
-    #[cfg(unix)]
     if let Some(folder) = &instance.folder {
         return folder.hand_over(&instance);
     }
@@ -307,7 +301,6 @@ pub(crate) async fn merge(instance: Arc<Instance>, state: AgentState) {
 
 /// Stops an instance after a last export of its state, so that no answered call is lost.
 pub(crate) async fn stop(host: Arc<HostInner>, instance: Arc<Instance>, grace: Duration) {
-    #[cfg(unix)]
     if instance.folder.is_some() {
         // The state of an agent with a data folder is the snapshot that is taken after the program
         // has ended.
@@ -335,7 +328,6 @@ pub(crate) async fn run_handoff(host: Arc<HostInner>, instance: Arc<Instance>) {
 
 async fn restore_and_checkpoint(host: &HostInner, instance: &Arc<Instance>) {
     let Some(handoff) = &instance.handoff else { return };
-    #[cfg(unix)]
     if let Some(folder) = &instance.folder {
         return super::data::follow_folder(host, instance, folder, handoff).await;
     }

@@ -1,17 +1,16 @@
 //! State of a host that all its instances share.
 
-#[cfg(unix)]
-use std::sync::atomic::Ordering;
 use std::{
     collections::BTreeMap,
-    sync::atomic::AtomicBool,
+    sync::atomic::{AtomicBool, Ordering},
     time::{Duration, Instant},
 };
 
 use covey_os::task::TaskSet;
-#[cfg(unix)]
-use covey_types::agent::Port;
-use covey_types::{Name, NodeId, agent::ExitReason};
+use covey_types::{
+    Name, NodeId,
+    agent::{ExitReason, Port},
+};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc, watch};
 
@@ -35,14 +34,12 @@ pub(crate) struct HostInner {
     pub(crate) ended: Notify,
     /// Network in which the containers of this node reach it; `None` before the first one starts.
     pub(crate) container_networks: watch::Sender<ContainerNetworks>,
-    #[cfg(unix)]
     pub(crate) programs: super::programs::Programs,
 }
 
 impl HostInner {
     /// Waits until the stopping instances that use any of the fixed port numbers in `ports` have
     /// ended.
-    #[cfg(unix)]
     pub(crate) async fn ports_released(&self, ports: &[Port]) {
         if ports.iter().all(|port| port.number.is_none()) {
             return;
@@ -58,7 +55,6 @@ impl HostInner {
     }
 
     /// Returns `true` once all agents have to stop.
-    #[cfg(unix)]
     pub(crate) fn is_closed(&self) -> bool {
         self.closed.load(Ordering::Acquire)
     }

@@ -14,9 +14,10 @@ use covey_types::{
 };
 use tokio::sync::{mpsc, watch};
 
-#[cfg(unix)]
-use super::container::project::ProjectContainers;
-use super::{builtin::Builtins, handoff::HandOffState, local_port::LocalPort};
+use super::{
+    builtin::Builtins, container::project::ProjectContainers, handoff::HandOffState,
+    local_port::LocalPort,
+};
 use crate::{log::InstanceLog, meter::InstanceMeter, node_api::AgentIdentity};
 
 /// One run of an agent, fenced by its epoch.
@@ -36,18 +37,13 @@ pub(crate) struct Instance {
     /// See [`AgentSpec::accepts_no_messages`].
     pub(crate) accepts_no_messages: bool,
     /// MCP server; `None` for other agents.
-    #[cfg(unix)]
     pub(crate) mcp: Option<super::mcp::McpServer>,
     /// Data folder; `None` if the specification has none.
-    #[cfg(unix)]
     pub(crate) folder: Option<super::data::InstanceFolder>,
     /// Commands that people run in the instance.
-    #[cfg(unix)]
     pub(crate) execs: super::exec::InstanceExecs,
-    #[cfg(unix)]
     ports: OnceLock<Vec<super::ports::AssignedPort>>,
     /// Containers of a project, once they exist.
-    #[cfg(unix)]
     project: OnceLock<Arc<ProjectContainers>>,
     stopping: AtomicBool,
     orders: mpsc::Sender<TerminateOrder>,
@@ -60,7 +56,6 @@ pub(crate) struct Instance {
 #[derive(Debug)]
 pub(crate) enum InstanceRuntime {
     Builtin(Builtins),
-    #[cfg(unix)]
     Process(super::program::mailbox::Mailbox),
     /// Server that the host neither starts nor ends.
     Endpoint(EndpointServer),
@@ -72,10 +67,8 @@ pub(crate) enum EndpointServer {
     /// Server at a port of this node.
     Port(LocalPort),
     /// API at a URL.
-    #[cfg(unix)]
     Api(Arc<super::hosted_api::HostedApi>),
     /// MCP server at a URL.
-    #[cfg(unix)]
     Mcp(Arc<super::mcp::remote::RemoteServer>),
 }
 
@@ -89,14 +82,10 @@ impl EndpointServer {
         log: &InstanceLog,
         on_started: impl FnOnce() + Send,
     ) -> ExitReason {
-        #[cfg(not(unix))]
-        let _unused_without_programs = instance;
         match self {
             Self::Port(port) => port.run_to_end(orders, log, on_started).await,
-            #[cfg(unix)]
             Self::Api(api) => api.run_to_end(orders, log, on_started).await,
             // Boxed, because this future would enlarge that of every instance.
-            #[cfg(unix)]
             Self::Mcp(server) => {
                 Box::pin(server.run_to_end(instance, orders, log, on_started)).await
             }
@@ -145,15 +134,10 @@ impl Instance {
             handoff: HandOffState::new(spec),
             kind: spec.kind(),
             accepts_no_messages: spec.accepts_no_messages(),
-            #[cfg(unix)]
             mcp: super::mcp::McpServer::new(spec),
-            #[cfg(unix)]
             folder: super::data::InstanceFolder::new(spec),
-            #[cfg(unix)]
             execs: super::exec::InstanceExecs::default(),
-            #[cfg(unix)]
             ports: OnceLock::new(),
-            #[cfg(unix)]
             project: OnceLock::new(),
             stopping: AtomicBool::new(false),
             orders,
@@ -171,31 +155,26 @@ impl Instance {
     }
 
     /// Sets the ports of the program, once.
-    #[cfg(unix)]
     pub(crate) fn set_ports(&self, ports: Vec<super::ports::AssignedPort>) {
         let _set_before = self.ports.set(ports);
     }
 
     /// Returns the ports of the program; empty before its start.
-    #[cfg(unix)]
     pub(crate) fn ports(&self) -> &[super::ports::AssignedPort] {
         self.ports.get().map_or(&[], Vec::as_slice)
     }
 
     /// Sets the containers of the project, once.
-    #[cfg(unix)]
     pub(crate) fn set_project(&self, containers: Arc<ProjectContainers>) {
         let _set_before = self.project.set(containers);
     }
 
     /// Returns the containers of the project; `None` before they exist, and for other agents.
-    #[cfg(unix)]
     pub(crate) fn project(&self) -> Option<&Arc<ProjectContainers>> {
         self.project.get()
     }
 
     /// Returns the API at a URL that the instance stands for; `None` for other agents.
-    #[cfg(unix)]
     pub(crate) fn api(&self) -> Option<&Arc<super::hosted_api::HostedApi>> {
         match &self.body {
             InstanceRuntime::Endpoint(EndpointServer::Api(api)) => Some(api),

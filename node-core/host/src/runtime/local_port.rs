@@ -107,7 +107,6 @@ impl LocalPort {
     }
 
     /// Returns `true` if the check requests a path.
-    #[cfg(unix)]
     pub(crate) fn has_path(&self) -> bool {
         self.health.path.is_some()
     }

@@ -1,5 +1,9 @@
 //! Resource usage of process groups: resident memory and CPU time.
 
+#[cfg(target_os = "linux")]
+mod members;
+pub(crate) mod pace;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     io,
@@ -14,7 +18,7 @@ use crate::sampler::proc::{self, kib_in, resident_in_status};
 /// Time between two samples.
 #[cfg(target_os = "linux")]
 pub(crate) const SAMPLE_INTERVAL: Duration = Duration::from_millis(250);
-/// Time between two samples. It is longer than on Linux, because each sample runs `ps`.
+/// Time between two samples. Each sample lists all processes.
 #[cfg(not(target_os = "linux"))]
 pub(crate) const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -33,16 +37,13 @@ pub(crate) fn group_usage(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, Gr
     use std::fs;
 
     let mut usages: BTreeMap<i32, GroupUsage> = BTreeMap::new();
-    for entry in fs::read_dir("/proc")?.flatten() {
-        let is_process = entry.file_name().to_str().is_some_and(|name| name.parse::<u32>().is_ok());
-        if !is_process {
-            continue;
-        }
+    for process in members::find(groups)? {
+        let read = |file: &str| fs::read_to_string(format!("/proc/{process}/{file}"));
         // Skips a process that has ended meanwhile.
-        let Ok(stat) = fs::read_to_string(entry.path().join("stat")) else { continue };
+        let Ok(stat) = read("stat") else { continue };
         let group = tree::state_in_stat(&stat).map(|(_, _, group)| group);
         let Some(group) = group.filter(|group| groups.contains(group)) else { continue };
-        let Ok(status) = fs::read_to_string(entry.path().join("status")) else { continue };
+        let Ok(status) = read("status") else { continue };
         let usage = usages.entry(group).or_default();
         usage.kib += resident_in_status(&status);
         usage.cpu = proc::cpu_in_stat(&stat).map(|cpu| cpu + usage.cpu.unwrap_or_default());
@@ -50,22 +51,22 @@ pub(crate) fn group_usage(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, Gr
     Ok(usages)
 }
 
-/// Returns the resource usage of each of `groups` by running `ps`. CPU time is omitted, because
-/// `ps` rounds it to seconds.
-#[cfg(not(target_os = "linux"))]
+/// Returns the resource usage of each of `groups`.
+#[cfg(target_os = "macos")]
 pub(crate) fn group_usage(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, GroupUsage>> {
-    let output =
-        std::process::Command::new("ps").args(["-A", "-o", "pgid=", "-o", "rss="]).output()?;
-    let mut usages: BTreeMap<i32, GroupUsage> = BTreeMap::new();
-    for line in String::from_utf8_lossy(&output.stdout).lines() {
-        let mut columns = line.split_whitespace();
-        let group = columns.next().and_then(|group| group.parse().ok());
-        let kib = columns.next().and_then(|kib| kib.parse::<u64>().ok());
-        if let Some((group, kib)) = group.zip(kib).filter(|(group, _)| groups.contains(group)) {
-            usages.entry(group).or_default().kib += kib;
-        }
-    }
-    Ok(usages)
+    let usages = crate::macos::processes::group_usage(groups)?.into_iter();
+    Ok(usages.map(|(id, usage)| (id, GroupUsage { kib: usage.kib, cpu: usage.cpu })).collect())
+}
+
+/// Returns the resource usage of each of `groups`, from their job objects.
+#[cfg(windows)]
+pub(crate) fn group_usage(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, GroupUsage>> {
+    use super::program::tree::ProcessTree;
+
+    let trees = groups.iter().filter_map(|id| Some((*id, ProcessTree::of(*id)?)));
+    trees
+        .map(|(id, tree)| Ok((id, GroupUsage { kib: tree.resident_kib()?, cpu: tree.cpu() })))
+        .collect()
 }
 
 /// Returns the resident KiB of a process group, with shared pages counted once; `None` for a single

@@ -8,7 +8,6 @@ use std::{
 };
 
 use covey_types::agent::{ExitReason, Port, Project, ServiceNetwork};
-use rustix::process::Pid;
 use tokio::{
     sync::mpsc,
     time::{Instant, sleep},
@@ -16,7 +15,7 @@ use tokio::{
 
 use super::{
     local_port::LocalPort,
-    program::{files::ProgramStartError, listener::is_own_listener, pipes::Signal},
+    program::{files::ProgramStartError, listener::is_own_listener, pipes::Signal, tree::Pid},
 };
 
 /// Port with the number at which the program listens.

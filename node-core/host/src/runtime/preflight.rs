@@ -73,6 +73,7 @@ async fn check_image(image: &str) -> RequirementCheck {
 }
 
 #[cfg(test)]
+#[cfg(unix)]
 mod tests {
     use super::*;
 

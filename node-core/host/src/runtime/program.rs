@@ -5,10 +5,17 @@
 //! The first request is `initialize`; after its response the program receives messages, up to the
 //! concurrency limit of the specification. [`run`] runs the program until its end, [`mailbox`]
 //! queues messages, and [`tree`] pauses all its processes for a snapshot.
+//!
+//! [`tree`] is the interface to all processes of a program. The folder `windows` has the same
+//! modules for Windows, where a job object replaces both the process group and the guard.
 
+#[cfg_attr(windows, path = "program/windows/confinement.rs")]
 mod confinement;
+#[cfg_attr(windows, path = "program/windows/environment.rs")]
+mod environment;
 pub(crate) mod exec;
 pub(crate) mod files;
+#[cfg_attr(windows, path = "program/windows/format.rs")]
 mod format;
 pub(crate) mod job;
 pub(crate) mod job_meter;
@@ -17,6 +24,10 @@ pub(crate) mod mailbox;
 mod node_requests;
 pub(crate) mod pipes;
 pub(crate) mod run;
+mod signal;
+#[cfg_attr(windows, path = "program/windows/spawner.rs")]
 pub(crate) mod spawner;
+#[cfg_attr(windows, path = "program/windows/terminal.rs")]
 mod terminal;
+#[cfg_attr(windows, path = "program/windows/tree.rs")]
 pub(crate) mod tree;

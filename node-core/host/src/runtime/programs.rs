@@ -175,6 +175,9 @@ impl Programs {
         container_networks: watch::Sender<ContainerNetworks>,
         tasks: &TaskSet,
     ) -> Self {
+        // The shell takes seconds, for which a running node must not block.
+        #[cfg(target_os = "macos")]
+        crate::login_shell::search_path();
         files::sweep(&config.work_dir);
         // The port of the last run may belong to another user by now, who must get no token.
         let _missing = fs::remove_file(HostConfig::address_file(&config.home));
@@ -338,12 +341,13 @@ async fn enforce_memory_limits(groups: Weak<ProcessGroups>) {
     // Groups that are below their limits only if shared pages count once, each with the earliest
     // time for the next exact measurement.
     let mut next_measurements: BTreeMap<i32, time::Instant> = BTreeMap::new();
+    let mut pace = memory::pace::SamplePace::default();
     loop {
-        time::sleep(memory::SAMPLE_INTERVAL).await;
+        pace.wait().await;
         let Some(groups) = groups.upgrade() else { return };
         groups.owners.lock().retain(|_, owner| !owner.is_ended_job());
         let ids = groups.owners.lock().keys().copied().collect::<std::collections::BTreeSet<_>>();
-        if ids.is_empty() {
+        if !pace.is_due(&ids) {
             drop(groups);
             continue;
         }
@@ -355,6 +359,7 @@ async fn enforce_memory_limits(groups: Weak<ProcessGroups>) {
             }
             Err(_runtime_ends) => return,
         };
+        pace.record(&usages);
         next_measurements.retain(|_, until| *until > time::Instant::now());
         for (group, usage) in usages {
             let owner = groups.owners.lock().get(&group).cloned();

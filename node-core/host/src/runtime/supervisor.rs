@@ -97,6 +97,9 @@ impl Supervisor {
                     }
                 } else if context.mailbox.is_overdue(limit) {
                     return Verdict::Kill(ExitReason::OverTime { limit_ms });
+                } else if context.mailbox.is_idle() {
+                    // A call that begins at this moment is not overdue any sooner.
+                    ticks.reset_after(limit);
                 },
             }
         }

@@ -1,4 +1,5 @@
-//! GPUs: NVIDIA cards by `nvidia-smi`, AMD cards by the `sysfs` attributes of the driver `amdgpu`.
+//! GPUs: NVIDIA cards by `nvidia-smi`, AMD cards by the `sysfs` attributes of the driver `amdgpu`,
+//! and Apple silicon by the I/O registry.
 //!
 //! A reading wakes a suspended card, and restarts the timer after which an idle card suspends.
 //! Suspended cards are therefore not read, and idle cards that can suspend are read rarely.
@@ -42,11 +43,19 @@ enum GpuVendor {
     /// NVIDIA, with the path of `nvidia-smi` if that is installed.
     Nvidia(Option<PathBuf>),
     Amd,
+    #[cfg(target_os = "macos")]
+    Apple,
 }
 
 impl Gpus {
     /// Finds the GPUs of this machine, without waking any.
     pub(super) fn of_this_machine(root: &Path) -> Self {
+        #[cfg(target_os = "macos")]
+        if let hardware @ [_, ..] = super::macos::gpus().as_slice() {
+            let hardware = hardware.iter().map(GpuReading::hardware).collect();
+            let vendor = GpuVendor::Apple;
+            return Self(vec![GpuSource { vendor, devices: vec![], hardware, paused_until: None }]);
+        }
         let program = format!("nvidia-smi{}", env::consts::EXE_SUFFIX);
         let search_path = env::var_os("PATH").unwrap_or_default();
         let mut programs = env::split_paths(&search_path).map(|folder| folder.join(&program));
@@ -109,6 +118,8 @@ impl GpuSource {
             GpuVendor::Nvidia(program) => {
                 program.as_deref().and_then(read_nvidia).unwrap_or_default()
             }
+            #[cfg(target_os = "macos")]
+            GpuVendor::Apple => super::macos::gpus(),
             GpuVendor::Amd => {
                 let cards = self.devices.iter().zip(&self.hardware);
                 cards.map(|(device, card)| read_amd(device, &card.name)).collect()

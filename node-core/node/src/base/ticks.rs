@@ -3,15 +3,13 @@
 use std::time::Duration;
 
 use covey_core::Input;
-use tokio::{
-    sync::mpsc,
-    time::{Interval, MissedTickBehavior, interval},
-};
+use covey_os::timer::Ticker;
+use tokio::sync::mpsc;
 
-/// Timer that ends with the node; a late tick delays the following ones.
+/// Coalesced timer that ends with the node; a late tick delays the following ones.
 #[derive(Debug)]
 pub(crate) struct Ticks {
-    interval: Interval,
+    ticker: Ticker,
     /// Input queue of the node; closes when the node ends.
     inputs: mpsc::Sender<Input>,
 }
@@ -19,15 +17,13 @@ pub(crate) struct Ticks {
 impl Ticks {
     /// Creates a timer whose first tick is due at once.
     pub(crate) fn new(period: Duration, inputs: &mpsc::Sender<Input>) -> Self {
-        let mut interval = interval(period);
-        interval.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        Self { interval, inputs: inputs.clone() }
+        Self { ticker: Ticker::new(period), inputs: inputs.clone() }
     }
 
     /// Waits for the next tick; returns `false` once the node has stopped.
     pub(crate) async fn next(&mut self) -> bool {
         tokio::select! {
-            _ = self.interval.tick() => true,
+            () = self.ticker.tick() => true,
             () = self.inputs.closed() => false,
         }
     }

@@ -115,6 +115,15 @@ async fn read_bytes(reader: &mut (impl AsyncRead + Unpin)) -> io::Result<Vec<u8>
     Ok(bytes)
 }
 
+/// Checks a request against the corpus of encoded messages.
+#[cfg(test)]
+pub(crate) fn check_corpus<R: TunnelRequest + std::fmt::Debug>() {
+    let write = |request: &R| wire::to_bytes(request).unwrap();
+    let read = |bytes| wire::from_bytes(bytes).ok();
+    let name = format!("{}_tunnel", R::NAME);
+    covey_sim::corpus::check(&name, |from| R::deserialize(from), write, read);
+}
+
 #[cfg(test)]
 mod tests {
     use std::{future::pending, pin::pin};

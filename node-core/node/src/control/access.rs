@@ -4,6 +4,7 @@ use std::{
     io,
     net::SocketAddr,
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
 use covey_os::entropy;
@@ -13,7 +14,7 @@ use tokio::{sync::watch, task::spawn_blocking};
 use ts_rs::TS;
 
 use super::{
-    ApiResult, Control, ErrorCode, ReplaceToken, Token,
+    ApiResult, Control, ErrorCode, GetMetricsToken, ReplaceToken, Token,
     endpoint::{Endpoint, PersistedEndpoint},
 };
 
@@ -21,6 +22,14 @@ use super::{
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct TokenReplaced {
     /// 64 hexadecimal digits.
+    pub token: String,
+}
+
+/// Address of the metrics for Prometheus, with a token that reads only those.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct MetricsToken {
+    pub url: String,
+    /// 64 hexadecimal digits; valid until the access token is replaced.
     pub token: String,
 }
 
@@ -77,8 +86,7 @@ impl CurrentToken {
 
 pub(super) async fn replace(control: &Control, _: ReplaceToken) -> ApiResult<TokenReplaced> {
     let unavailable = |reason: String| ErrorCode::Unavailable { reason };
-    let current = control.token.lock().clone();
-    let current = current.ok_or_else(|| unavailable("the panel is not open yet".to_owned()))?;
+    let current = current_token(control)?;
     let token = Token::new(entropy::bytes().map_err(|error| unavailable(error.to_string()))?);
     let result = spawn_blocking(move || current.replace(token)).await;
     result
@@ -86,4 +94,18 @@ pub(super) async fn replace(control: &Control, _: ReplaceToken) -> ApiResult<Tok
         .map_err(|error| ErrorCode::ReadOnly { reason: error.to_string() })?;
     tracing::info!("access token replaced");
     Ok(TokenReplaced { token: token.reveal() })
+}
+
+pub(super) async fn metrics_token(
+    control: &Control,
+    _: GetMetricsToken,
+) -> ApiResult<MetricsToken> {
+    let current = current_token(control)?;
+    let url = format!("http://{}/metrics", current.address);
+    Ok(MetricsToken { url, token: current.get().for_metrics().reveal() })
+}
+
+fn current_token(control: &Control) -> ApiResult<Arc<CurrentToken>> {
+    let not_open = || ErrorCode::Unavailable { reason: "the panel is not open yet".to_owned() };
+    Ok(control.token.lock().clone().ok_or_else(not_open)?)
 }

@@ -597,7 +597,7 @@ commands! {
     "event.append" event::append: AppendEvents => EventsAppended,
         Worker T0 "Append events" "Store application events, all or none, on this disk or also on \
         another." ["publish", "write", "record", "log"] Caller => Programs;
-    "event.subscribe" event::subscribe: SubscribeEvents => (),
+    "event.subscribe" event::subscribe: SubscribeEvents => EventsSubscribed,
         Worker T0 "Subscribe to events" "Send an agent of this computer each later event of some \
         kinds."
         ["listen", "follow", "notify"] Caller => Agents;
@@ -723,6 +723,9 @@ commands! {
     "metrics.export" metrics::export: ExportMetrics => MetricsExport,
         Observer Read "Export metrics" "Export the metrics of every computer as CSV or JSON."
         ["csv", "json", "download"];
+    "metrics.token" access::metrics_token: GetMetricsToken => MetricsToken,
+        Observer Read "Show the token for Prometheus" "Show a token that reads only the metrics of \
+        the cluster." ["prometheus", "grafana", "scrape"];
     "alert.list" alert::list: ListAlerts => Vec<AlertRow>,
         Observer Read "Show alerts" "List active and recent alerts." ["alarm", "problem", "warning"];
     "alert.rules" alert::rules: ListAlertRules => Vec<AlertRuleRow>,

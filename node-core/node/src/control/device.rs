@@ -104,6 +104,8 @@ pub(super) fn check_command(role: DeviceRole, command: &str) -> ApiResult<()> {
         return Err(ErrorCode::UnknownCommand { command: command.to_owned() }.into());
     };
     let least_role = match entry.role {
+        // That token would outlast the revocation of the device.
+        Role::Observer if command == "metrics.token" => None,
         Role::Observer if entry.tier == ConfirmationLevel::Read => Some(DeviceRole::Observer),
         // A change that even an observer may make concerns the computer itself: its token, its
         // devices, its membership.
@@ -131,6 +133,7 @@ mod tests {
         let verdicts = |command| roles.map(|role| check_command(role, command).is_ok());
 
         assert_eq!(verdicts("agent.logs"), [true; 3]);
+        assert_eq!(verdicts("metrics.token"), [false; 3]);
         for command in RESPONSES {
             assert_eq!(verdicts(command), [false, true, true], "{command}");
         }

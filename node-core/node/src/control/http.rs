@@ -49,7 +49,7 @@ use crate::serve::{
     gateway::{
         self, ClientSource, Downstream, Gateway, LoopbackListener, agent_of, is_local_model_request,
     },
-    models::prometheus_text,
+    scrape,
 };
 
 /// Maximum size of a request in bytes. The files of an agent take up to 1 MiB, and base64 adds a
@@ -285,7 +285,7 @@ fn router(shared: Arc<HttpState>) -> Router {
     let require_token = middleware::from_fn_with_state(Arc::clone(&shared), guard::token);
     let metrics = Router::new()
         .route("/metrics", get(prometheus))
-        .route_layer(middleware::from_fn_with_state(Arc::clone(&shared), guard::token));
+        .route_layer(middleware::from_fn_with_state(Arc::clone(&shared), guard::metrics_token));
     let for_programs_too = Router::new()
         .route("/command/{name}", post(command))
         .route("/content/tree", post(content::put))
@@ -378,12 +378,13 @@ async fn command(
     control.call(&name, arguments).await.map(Json)
 }
 
-/// Serves the metrics of this node in the text format of Prometheus, version 0.0.4.
-async fn prometheus(State(shared): HttpContext) -> Response {
+/// Serves the metrics of the cluster in the text format of Prometheus, version 0.0.4.
+async fn prometheus(State(shared): HttpContext) -> ApiResult<Response> {
     let content_type = [(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")];
     let parts = &shared.control.node.parts;
-    let text = parts.monitor.prometheus() + &prometheus_text(&parts.models.report().uses);
-    (content_type, text).into_response()
+    let views = shared.control.view_now().await?;
+    let text = scrape::cluster_page(&views, &parts.rpc, &parts.consensus).await;
+    Ok((content_type, text).into_response())
 }
 
 /// Proves that this node wrote the endpoint file, before a client reveals the token.

@@ -9,7 +9,7 @@ mod report;
 use std::collections::BTreeSet;
 
 use covey_core::{
-    monitor::{Metric, MetricUnit, Point, SeriesQuery, SubjectSeries},
+    monitor::{Metric, MetricKind, MetricUnit, Point, SeriesQuery, SubjectSeries},
     node::NodeState,
 };
 use covey_os::clock;
@@ -45,7 +45,7 @@ pub struct MetricRow {
 }
 
 /// Reads time series of a node or an agent. Series of an agent combine all nodes that ran the
-/// agent.
+/// agent, and those of a service are the sums over its replicas.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
@@ -252,11 +252,14 @@ pub(super) async fn get(control: &Control, request: GetMetrics) -> ApiResult<Met
         if subject.node().is_some() { MetricSubject::Node } else { MetricSubject::Agent };
     let includes_agent_defined = metrics.is_none();
     let metrics = select_metrics(metrics, subject_kind)?;
-    let (nodes, subjects) = match &subject {
-        Subject::Node(node) => (vec![*node], SeriesSubjects::Node),
+    let (mut nodes, subjects): (Vec<NodeId>, Vec<SeriesSubjects>) = match &subject {
+        Subject::Node(node) => (vec![*node], vec![SeriesSubjects::Node]),
         Subject::Agent(name) => {
             let nodes = live_members(control).await?.into_iter().map(|(node, _)| node).collect();
-            (nodes, SeriesSubjects::Agent(name.clone()))
+            let views = control.view_now().await?;
+            let replicas = views.agents.iter().filter(|row| row.replica_of.as_ref() == Some(name));
+            let names = replicas.map(|row| &row.id).chain([name]);
+            (nodes, names.cloned().map(SeriesSubjects::Agent).collect())
         }
         Subject::Schedule(_) | Subject::Cluster(_) => {
             return Err(ErrorCode::bad_value("subject", subject.kind()).into());
@@ -264,14 +267,20 @@ pub(super) async fn get(control: &Control, request: GetMetrics) -> ApiResult<Met
     };
     let series_query =
         SeriesQuery { own: includes_agent_defined, ..window.to_query(metrics.clone()) };
-    let query = MetricQuery::Series(subjects, series_query);
-    let responses = query_nodes(control, &nodes, &query).await?;
-    let silent_nodes = responses.iter().filter(|(_, response)| response.is_none());
-    let silent_nodes = silent_nodes.map(|(node, _)| *node).collect();
-    let series = responses.into_iter().filter_map(|(_, response)| response).flat_map(series_in);
-    let merged = merge(series, &metrics, window.count);
-    let series = merged.iter().map(|(metric, points)| SeriesView::new(*metric, points)).collect();
-    Ok(MetricsRead { from: window.start_time(), step_s: window.step, series, silent: silent_nodes })
+    let mut silent = Vec::new();
+    let mut total = Vec::new();
+    for subjects in subjects {
+        let query = MetricQuery::Series(subjects, series_query.clone());
+        let responses = query_nodes(control, &nodes, &query).await?;
+        let unanswered = responses.iter().filter(|(_, response)| response.is_none());
+        silent.extend(unanswered.map(|(node, _)| *node));
+        // A silent node costs a timeout once, and not for each replica.
+        nodes.retain(|node| !silent.contains(node));
+        let series = responses.into_iter().filter_map(|(_, response)| response).flat_map(series_in);
+        add_replica(&mut total, merge(series, &metrics, window.count));
+    }
+    let series = total.iter().map(|(metric, points)| SeriesView::new(*metric, points)).collect();
+    Ok(MetricsRead { from: window.start_time(), step_s: window.step, series, silent })
 }
 
 pub(super) async fn heat(control: &Control, request: GetHeat) -> ApiResult<HeatView> {
@@ -367,6 +376,31 @@ fn merge(
     merged
 }
 
+/// Adds the series of a replica to `total`. Response times have no sum, so the slowest replica counts.
+fn add_replica(
+    total: &mut Vec<(Metric, Vec<Option<Point>>)>,
+    replica: Vec<(Metric, Vec<Option<Point>>)>,
+) {
+    for (metric, points) in replica {
+        let Some((_, sums)) = total.iter_mut().find(|(candidate, _)| *candidate == metric) else {
+            total.push((metric, points));
+            continue;
+        };
+        let add = |a: f32, b: f32| match metric.kind() {
+            MetricKind::Value => a + b,
+            MetricKind::Quantile(_) => a.max(b),
+        };
+        for (sum, point) in sums.iter_mut().zip(points) {
+            *sum = sum.take().into_iter().chain(point).reduce(|a, b| Point {
+                min: add(a.min, b.min),
+                mean: add(a.mean, b.mean),
+                max: add(a.max, b.max),
+                last: add(a.last, b.last),
+            });
+        }
+    }
+}
+
 fn map_points(points: &[Option<Point>], value_of: impl Fn(&Point) -> f32) -> Vec<Option<f32>> {
     points.iter().map(|point| point.as_ref().map(&value_of)).collect()
 }
@@ -414,6 +448,21 @@ mod tests {
         };
 
         assert_eq!([0, 12, 72].map(step_before), [5, 60, 900]);
+    }
+
+    #[test]
+    fn replicas_add_up_except_for_response_times_and_gaps() {
+        let mut total = Vec::new();
+
+        for values in [[None, Some(1.0), None, Some(2.0)], [None, Some(3.0), Some(4.0), None]] {
+            let points = values.map(|value| value.map(Point::of));
+            let metrics = [Metric::AgentRequests, Metric::AgentLatencyP95];
+            add_replica(&mut total, metrics.map(|metric| (metric, points.to_vec())).into());
+        }
+
+        let means = |index: usize| map_points(&total[index].1, |point| point.mean);
+        assert_eq!(means(0), [None, Some(4.0), Some(4.0), Some(2.0)]);
+        assert_eq!(means(1), [None, Some(3.0), Some(4.0), Some(2.0)]);
     }
 
     #[test]

@@ -107,6 +107,8 @@ requests_with! {
     GetSuccession
     /// Replaces the access token of this node, and ends all that the former token has open.
     ReplaceToken
+    /// Reads the token with which Prometheus reads the metrics of the cluster from this node.
+    GetMetricsToken
     /// Lists the newest traces.
     ListTraces
     /// Lists running workflows, and the latest ended ones.

@@ -23,6 +23,11 @@ impl Token {
         hex(&self.0)
     }
 
+    /// Derives the token that reads `/metrics` alone, and does not reveal this token.
+    pub(super) fn for_metrics(&self) -> Self {
+        Self(blake3::derive_key("covey 1 token for metrics", &self.0))
+    }
+
     /// Parses the output of [`Self::reveal`].
     #[must_use]
     pub fn read(text: &str) -> Option<Self> {

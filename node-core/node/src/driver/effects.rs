@@ -6,7 +6,10 @@ use covey_core::{
     CommandError, CommandOutcome, Effect, Input,
     outbox::{ExportedState, StoreRecord},
 };
-use covey_types::{Epoch, Ticket, agent::AgentSpec};
+use covey_types::{
+    Epoch, Name, Ticket,
+    agent::{AgentSpec, AgentState},
+};
 use tokio::time::Instant;
 
 use super::{event_loop::Driver, lease_tasks::LeaseClaim, views::ViewChange};
@@ -69,9 +72,7 @@ impl Driver {
                 self.lease_tasks.claim(claim, self.clock, &self.results);
             }
             Effect::Release { claim, .. } => self.lease_tasks.release(claim),
-            Effect::RestoreAgent { name, epoch, state } => {
-                self.parts.host.restore_agent(&name, epoch, state);
-            }
+            Effect::RestoreAgent { name, epoch, state } => self.restore_agent(name, epoch, state),
             Effect::SuspendAgent { name, epoch } => {
                 tracing::debug!(agent = %name, epoch = epoch.0, "suspending an agent");
                 self.parts.host.suspend_agent(&name, epoch);
@@ -137,6 +138,20 @@ impl Driver {
             Some(token) => self.parts.host.start_exclusive(spec, epoch, token),
             None => self.parts.host.start_agent(spec, epoch),
         }
+    }
+
+    /// Passes the state to an instance, which then accepts calls. In a hand-off, the stored responses
+    /// of the agent are therefore fetched first.
+    fn restore_agent(&self, name: Name, epoch: Epoch, state: Option<AgentState>) {
+        let Some(source) = self.node.hand_off_source(&name, epoch) else {
+            return self.parts.host.restore_agent(&name, epoch, state);
+        };
+        let rpc = self.parts.rpc.clone();
+        let host = self.parts.host.clone();
+        self.parts.tasks.spawn(async move {
+            rpc.fetch_responses(source, &name).await;
+            host.restore_agent(&name, epoch, state);
+        });
     }
 
     async fn append(&mut self, ticket: Ticket, records: Vec<StoreRecord>) {

@@ -11,7 +11,7 @@ use covey_core::{
     migration::Migration,
 };
 use covey_net::{DuplicateIdentity, PeerAddresses};
-use covey_os::{clock::Clock, entropy};
+use covey_os::{clock::Clock, entropy, timer};
 use covey_raft::{MembershipSnapshot, PeerLoss, PeerProgress};
 use covey_state::cluster_state::LeaseUpdate;
 use covey_store::StoreEvent;
@@ -221,6 +221,7 @@ impl Driver {
             self.execute_effects().await;
             self.update_membership();
             self.set_roles();
+            timer::share_wakeup();
         }
     }
 

@@ -57,7 +57,7 @@ impl NameLeaseClock {
 
 impl LeaseEnd {
     fn is_valid(self) -> bool {
-        Instant::now() < self.at && clock::uptime() < self.up.max(Duration::from_nanos(1))
+        Instant::now() < self.at && clock::uptime() < self.up
     }
 }
 

@@ -1,6 +1,10 @@
-//! Quarantine of data before a node starts: a damaged database, or the data of a lost identity.
+//! Quarantine of data before a node starts: a damaged database, the stores of a later version, or
+//! the data of a lost identity.
 
-use std::{fs, io, path::Path};
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+};
 
 use covey_os::clock;
 use covey_store::{QuarantineDatabaseError, QuarantinedDatabase};
@@ -42,6 +46,27 @@ pub async fn quarantine_database(
     let key = identity::load_or_create(&identity).map_err(StartError::from)?;
     let me = NodeId(key.verifying_key().to_bytes());
     Ok(covey_store::quarantine_database(&options.path(DATABASE), me, clock::wall()).await?)
+}
+
+/// Moves the stores that a later version wrote to a new folder, and returns that folder. The next
+/// start creates empty stores, which the members refill.
+///
+/// # Errors
+///
+/// See [`StoreQuarantineError`].
+pub async fn quarantine_later_stores(
+    options: &StartOptions,
+) -> Result<PathBuf, StoreQuarantineError> {
+    let [identity, database, group] = [IDENTITY, DATABASE, "group"].map(|name| options.path(name));
+    if !identity.exists() {
+        return Err(QuarantineDatabaseError::NotLater.into());
+    }
+    let _lock = open_folder(options)?;
+    let key = identity::load_or_create(&identity).map_err(StartError::from)?;
+    let me = NodeId(key.verifying_key().to_bytes());
+    let target = options.path(&format!("later-version-{}", clock::wall().0));
+    covey_store::quarantine_later_stores(&database, &group, me, &target).await?;
+    Ok(target)
 }
 
 /// Data of one identity in the data folder. Settings, the lock and the control file belong to the

@@ -413,6 +413,32 @@ async fn call_with_an_idempotency_key_runs_once() {
     }
 }
 
+#[tokio::test(start_paused = true)]
+async fn responses_move_to_the_target_of_a_hand_off_alone() {
+    for (target, repetitions) in [(Some(B), 0), (None, 2)] {
+        let Pair { a, b } = Pair::new();
+        a.rpc.offer_responses(move |_| std::future::ready(target));
+        a.agents.run("echo", 1);
+        a.rpc.routes().set(name("echo"), Some(route(A, 1)));
+        let reply = a.rpc.call(keyed("echo", "one")).await.unwrap();
+        a.rpc.call(keyed("break", "two")).await.unwrap_err();
+
+        b.rpc.fetch_responses(A, &name("echo")).await;
+
+        b.agents.run("echo", 2);
+        a.rpc.routes().set(name("echo"), Some(route(B, 2)));
+        assert_eq!(a.rpc.call(keyed("echo", "one")).await.unwrap().value, reply.value);
+        let error = a.rpc.call(keyed("break", "two")).await.unwrap_err();
+        assert!(matches!(error, AgentCallError::Agent { .. }), "{error}");
+        assert_eq!(b.agents.delivered.lock().unwrap().len(), repetitions);
+    }
+}
+
+#[test]
+fn responses_query_keeps_its_encoding() {
+    check_corpus::<handoff::ResponsesQuery>();
+}
+
 /// The agent begins after eight seconds and answers three seconds later.
 #[tokio::test(start_paused = true)]
 async fn call_timeout_can_start_when_the_agent_begins() {

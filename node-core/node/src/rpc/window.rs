@@ -2,7 +2,7 @@
 //! limited time, and returned to retries.
 
 use std::{
-    collections::{HashMap, VecDeque},
+    collections::{BTreeMap, HashMap, VecDeque},
     sync::Arc,
     time::Duration,
 };
@@ -10,9 +10,10 @@ use std::{
 use bytes::Bytes;
 use covey_types::Name;
 use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
 use tokio::{sync::watch, time::Instant};
 
-use super::{AgentMessage, RpcFault};
+use super::{AgentMessage, MAX_BODY_LEN, RpcFault, error::as_bytes};
 
 /// Maximum number of stored responses: a thousand per second for ten seconds, or one per second for
 /// hours.
@@ -47,11 +48,33 @@ struct KeyState {
     len: usize,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct KeyEntry {
     /// Digest of the message, which tells a retry from a different call under the same key.
     digest: blake3::Hash,
     progress: KeyedProgress,
+}
+
+/// Stored response on the way to the next node of an agent.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct StoredResponse {
+    pub(super) key: String,
+    /// Digest of the message.
+    digest: [u8; 32],
+    /// Result as JSON; empty with a fault.
+    #[serde(with = "as_bytes")]
+    value: Bytes,
+    fault: Option<RpcFault>,
+}
+
+impl StoredResponse {
+    /// Upper bound of the encoded size of the key, the digest and the lengths, in bytes.
+    const OVERHEAD: usize = 160;
+
+    /// Returns an upper bound of the encoded size in bytes.
+    fn size(&self) -> usize {
+        Self::OVERHEAD + self.value.len() + self.fault.as_ref().map_or(0, RpcFault::size)
+    }
 }
 
 /// Admission of a call with a key.
@@ -85,8 +108,10 @@ impl KeyWindow {
         key: &Arc<str>,
         message: &AgentMessage,
     ) -> KeyAdmission {
-        let id = (name.clone(), Arc::clone(key));
-        let message_digest = digest(message);
+        self.admit((name.clone(), Arc::clone(key)), digest(message))
+    }
+
+    fn admit(&self, id: KeyedCallId, message_digest: blake3::Hash) -> KeyAdmission {
         let mut state = self.0.lock();
         state.evict(Instant::now());
         if let Some(entry) = state.calls.get(&id) {
@@ -108,6 +133,54 @@ impl KeyWindow {
             is_stored: false,
         };
         KeyAdmission::First(execution, progress)
+    }
+
+    /// Returns the responses of a suspended agent whose keys follow `after`, ordered by key, as many
+    /// as fit into a frame. A response that exceeds a frame alone is left out.
+    pub(super) async fn export(&self, name: &Name, after: &str) -> Vec<StoredResponse> {
+        let mut page = Vec::new();
+        let mut len = 0;
+        for (key, KeyEntry { digest, mut progress }) in self.begun_calls(name, after) {
+            // The agent has answered, but the task of the call may not have stored the result yet.
+            let result = progress.result.wait_for(Option::is_some).await;
+            let (value, fault) = match result.ok().and_then(|result| result.clone()) {
+                Some(Ok(value)) => (value, None),
+                Some(Err(fault @ (RpcFault::Agent { .. } | RpcFault::TooBig))) => {
+                    (Bytes::new(), Some(fault))
+                }
+                Some(Err(_)) | None => continue,
+            };
+            let response = StoredResponse { key, digest: digest.into(), value, fault };
+            if response.size() > MAX_BODY_LEN {
+                continue;
+            }
+            len += response.size();
+            if len > MAX_BODY_LEN {
+                break;
+            }
+            page.push(response);
+        }
+        page
+    }
+
+    /// Returns the calls that an agent has begun or answered, under the keys that follow `after`.
+    fn begun_calls(&self, name: &Name, after: &str) -> BTreeMap<String, KeyEntry> {
+        let mut state = self.0.lock();
+        state.evict(Instant::now());
+        let calls = state.calls.iter().filter(|((agent, key), entry)| {
+            agent == name && **key > *after && *entry.progress.begun.borrow()
+        });
+        calls.map(|((_, key), entry)| (String::from(&**key), entry.clone())).collect()
+    }
+
+    /// Stores a response that an agent gave on its former node, unless the key is in use here.
+    pub(super) fn import(&self, name: &Name, response: StoredResponse) {
+        let StoredResponse { key, digest, value, fault } = response;
+        if let KeyAdmission::First(execution, _) =
+            self.admit((name.clone(), key.into()), digest.into())
+        {
+            execution.finish(fault.map_or(Ok(value), Err));
+        }
     }
 }
 
@@ -170,7 +243,7 @@ impl KeyState {
 fn digest(message: &AgentMessage) -> blake3::Hash {
     let mut hasher = blake3::Hasher::new();
     hasher.update(&[u8::from(message.answered)]);
-    hasher.update(&message.method.len().to_le_bytes());
+    hasher.update(&(message.method.len() as u64).to_le_bytes());
     hasher.update(message.method.as_bytes());
     hasher.update(&message.params);
     hasher.finalize()
@@ -231,6 +304,23 @@ mod tests {
         }
         drop(enter_first(&window, "k"));
         enter_first(&window, "k").finish(Ok(Bytes::new()));
+    }
+
+    #[tokio::test]
+    async fn export_has_pages_of_answered_calls_that_fit_a_frame() {
+        let window = KeyWindow::default();
+        for (key, len) in [("c", 600_000), ("b", MAX_BODY_LEN), ("a", 600_000), ("d", 1)] {
+            enter_first(&window, key).finish(Ok(vec![b'1'; len].into()));
+        }
+        let _held_back = enter_first(&window, "e");
+        let keys = async |name: Name, after: &str| -> String {
+            window.export(&name, after).await.into_iter().map(|response| response.key).collect()
+        };
+
+        assert_eq!(keys(name(), "").await, "a");
+        assert_eq!(keys(name(), "a").await, "cd");
+        assert_eq!(keys(name(), "d").await, "");
+        assert_eq!(keys(Name::new("stranger").unwrap(), "").await, "");
     }
 
     /// Registers a call under `key`, and panics unless the window treats it as the first one.

@@ -86,3 +86,13 @@ async fn serve(
 fn local_snapshots(host: &Host, agent: &Name) -> Vec<DataSnapshot> {
     host.catalog(agent).snapshots.clone()
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::base::tunnel::check_corpus;
+
+    #[test]
+    fn requests_keep_their_encoding() {
+        check_corpus::<super::CatalogRequest>();
+    }
+}

@@ -9,10 +9,10 @@ use std::{
 use bytes::Bytes;
 use covey_host::{AgentIdentity, Host, LocalCall, LocalCallError};
 use covey_os::task::Task;
-use covey_store::{Edge, EventReadError, FollowPosition, Store};
+use covey_store::{EventGap, EventReadError, FollowPage, FollowPosition, Store};
 use covey_types::{Name, event::EventRecord};
 use parking_lot::Mutex;
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use crate::base::supervisor::Supervisor;
@@ -36,12 +36,36 @@ pub(crate) struct EventFeed {
 
 /// Progress of a feed. The progress outlives a panic of the task, so that the restarted task skips
 /// no event, and repeats at most the event that was being delivered.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct FeedProgress {
     /// Position after the events that were read.
     position: FollowPosition,
     /// Events of the last read that wait for their delivery, oldest first.
     pending: VecDeque<Arc<EventRecord>>,
+    /// Position after the event that is being delivered.
+    delivered: FollowPosition,
+    /// Ranges of deleted events, which the next notification reports.
+    gaps: Vec<EventGap>,
+}
+
+impl FeedProgress {
+    /// Makes the events of the next page pending.
+    fn begin(&mut self, page: FollowPage) {
+        self.delivered = std::mem::replace(&mut self.position, page.position);
+        self.pending = page.events.into();
+        self.gaps.extend(page.gaps);
+    }
+
+    /// Adds the position and the unreported gaps to the JSON of an event.
+    fn notification(&self, mut event: Value) -> Bytes {
+        if let Some(fields) = event.as_object_mut() {
+            fields.insert("position".to_owned(), self.delivered.to_string().into());
+            if !self.gaps.is_empty() {
+                fields.insert("gaps".to_owned(), json!(self.gaps));
+            }
+        }
+        event.to_string().into()
+    }
 }
 
 /// Reason for the early end of a feed.
@@ -60,17 +84,16 @@ impl EventFeeds {
         Self { feeds: Arc::default(), supervisor }
     }
 
-    /// Delivers each later event until the instance ends; replaces an earlier feed of the agent.
-    pub(crate) async fn start(&self, feed: EventFeed) -> Result<(), EventReadError> {
-        let position = feed.store.event_position(Edge::Newest).await?;
+    /// Delivers each event after `position` until the instance ends; replaces an earlier feed of the
+    /// agent.
+    pub(crate) fn start(&self, feed: EventFeed, position: FollowPosition) {
         let name = feed.agent.name.clone();
-        let progress = Arc::new(Mutex::new(FeedProgress { position, pending: VecDeque::new() }));
+        let progress = Arc::new(Mutex::new(FeedProgress { position, ..FeedProgress::default() }));
         let run = move || feed.clone().run(Arc::clone(&progress));
         let task = Task::spawn(self.supervisor.supervise("event feed", run));
         let mut feeds = self.feeds.lock();
         feeds.retain(|_, feed| !feed.is_finished());
         feeds.insert(name, task);
-        Ok(())
     }
 
     /// Ends the feed of an agent, if there is one.
@@ -106,10 +129,10 @@ impl EventFeed {
             commits.mark_unchanged();
             let position = progress.lock().position.clone();
             let page = self.store.follow_events(&position, Self::BATCH_SIZE).await?;
-            *progress.lock() =
-                FeedProgress { position: page.position, pending: page.events.into() };
+            let has_more = page.more;
+            progress.lock().begin(page);
             self.deliver_pending(progress).await?;
-            if !page.more && commits.changed().await.is_err() {
+            if !has_more && commits.changed().await.is_err() {
                 return Ok(());
             }
         }
@@ -120,9 +143,12 @@ impl EventFeed {
         loop {
             let next = progress.lock().pending.front().cloned();
             let Some(event) = next else { return Ok(()) };
+            progress.lock().delivered.advance(&event);
             let event = serde_json::to_value(&*event).unwrap_or_default();
             if is_selected(&self.kinds, &event) {
-                self.deliver(event.to_string().into()).await?;
+                let notification = progress.lock().notification(event);
+                self.deliver(notification).await?;
+                progress.lock().gaps.clear();
             }
             progress.lock().pending.pop_front();
         }
@@ -171,9 +197,21 @@ fn is_selected(kinds: &[String], event: &Value) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use covey_types::NodeId;
 
     use super::*;
+
+    #[test]
+    fn gap_is_reported_also_after_a_page_without_a_selected_event() {
+        let gap = EventGap { origin: NodeId([1; 32]), from: 1, to: 7 };
+        let mut progress = FeedProgress::default();
+
+        progress.begin(FollowPage { gaps: vec![gap], ..FollowPage::default() });
+        progress.begin(FollowPage::default());
+
+        let event: Value = serde_json::from_slice(&progress.notification(json!({}))).unwrap();
+        assert_eq!(event["gaps"], json!([gap]));
+    }
 
     #[test]
     fn events_are_selected_by_kind_or_type_prefix() {

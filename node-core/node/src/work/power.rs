@@ -1,11 +1,22 @@
 //! Power management of the machine: its battery, and announcements of sleep and shutdown.
 
+#[cfg(target_os = "linux")]
 mod battery;
 #[cfg(target_os = "linux")]
 mod logind;
+#[cfg(target_os = "macos")]
+mod macos;
+mod transition;
+#[cfg(windows)]
+mod windows;
 
+#[cfg(target_os = "linux")]
 pub(crate) use battery::has_battery;
+#[cfg(target_os = "macos")]
+pub(crate) use macos::has_battery;
 
+#[cfg(windows)]
+pub(crate) use self::windows::has_battery;
 use super::jobs::Jobs;
 use crate::base::Base;
 
@@ -15,6 +26,14 @@ pub(crate) fn start(base: &Base, jobs: Jobs) {
     base.supervise_with("power", jobs, logind::follow);
 }
 
-/// Does nothing: on this system, a node notices a sleep only after it has resumed.
-#[cfg(not(target_os = "linux"))]
-pub(crate) fn start(_: &Base, _: Jobs) {}
+/// Starts to follow the announcements of sleep.
+#[cfg(target_os = "macos")]
+pub(crate) fn start(base: &Base, jobs: Jobs) {
+    base.supervise_with("power", jobs, macos::follow);
+}
+
+/// Starts to follow the announcements of sleep, log-off and shutdown.
+#[cfg(windows)]
+pub(crate) fn start(base: &Base, jobs: Jobs) {
+    base.supervise_with("power", jobs, windows::follow);
+}

@@ -167,3 +167,15 @@ async fn serve_revocation(
     drop(staying);
     tunnel::write(&mut tunnel, &is_revoked).await
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::base::tunnel::check_corpus;
+
+    #[test]
+    fn requests_keep_their_encoding() {
+        check_corpus::<super::SnapshotCopy>();
+        check_corpus::<super::RevocationRequest>();
+        check_corpus::<super::Dismissal>();
+    }
+}

@@ -1,8 +1,7 @@
 //! Quarantine of a damaged store.
 
 use std::{
-    fs::{self, File},
-    io,
+    fs, io,
     path::{Path, PathBuf},
 };
 
@@ -36,8 +35,7 @@ pub(crate) fn quarantine_store(path: &Path) -> io::Result<PathBuf> {
     for old_path in quarantined_paths.iter().rev().skip(MAX_QUARANTINED) {
         fs::remove_dir_all(old_path)?;
     }
-    #[cfg(unix)]
-    File::open(folder)?.sync_all()?;
+    covey_os::folder::sync(folder)?;
     Ok(quarantine_path)
 }
 

@@ -13,9 +13,9 @@ use std::{
     time::Duration,
 };
 
+use covey_os::timer;
 use futures::{StreamExt as _, stream::FuturesUnordered};
 use openraft::ServerState;
-use tokio::time::{Instant, sleep};
 
 use super::{RaftGroup, leader_of};
 use crate::{
@@ -37,11 +37,10 @@ const MAX_DOUBLINGS: u32 = 3;
 pub(super) async fn run(group: Weak<RaftGroup>) {
     let mut failures = 0;
     loop {
-        let due = Instant::now() + TICK_INTERVAL;
-        sleep(TICK_INTERVAL).await;
+        let stall = timer::pause(TICK_INTERVAL).await;
         let Some(group) = group.upgrade() else { return };
         let timing = group.calls.timing();
-        timing.exclude_stall(due.elapsed());
+        timing.exclude_stall(stall);
         let metrics = group.raft.metrics().borrow().clone();
         if metrics.running_state.is_err() {
             return;

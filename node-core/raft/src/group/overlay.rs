@@ -18,7 +18,7 @@ use std::{
     time::Duration,
 };
 
-use covey_os::{clock, task::Task};
+use covey_os::{clock, task::Task, timer};
 use covey_state::{
     balancer::Queue,
     cluster_state::{ApplyResponse, ClusterState, Overlay, Proposal, ProposalEntry},
@@ -39,8 +39,9 @@ use crate::{
     packet::{RaftRequest, RaftResponse},
 };
 
-/// Interval between two checks whether the majority is lost, or back.
-const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+/// Interval between two checks whether the majority is lost, or back: two checks of the failure
+/// detector, whose wake-ups the timer shares.
+const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// Pause after a write of the overlay to the disk has failed.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -341,7 +342,7 @@ async fn run_overlay_task(group: Weak<RaftGroup>) {
             tracing::warn!(%error, "overlay cannot be written");
             sleep(RETRY_INTERVAL).await;
         }
-        sleep(CHECK_INTERVAL).await;
+        timer::pause(CHECK_INTERVAL).await;
     }
 }
 

@@ -8,16 +8,14 @@ use std::{
 };
 
 use covey_core::supervision::placement::steward;
+use covey_os::timer::Ticker;
 use covey_state::{
     cluster_state::ClusterState,
     coordination::{ActiveLease, CoordinationCommand},
 };
 use covey_types::{NodeId, certificate::Role, lease::LeaseHolder};
 use openraft::{ChangeMembers, ServerState};
-use tokio::{
-    sync::watch,
-    time::{Instant, MissedTickBehavior},
-};
+use tokio::{sync::watch, time::Instant};
 
 use super::{RaftGroup, copies::matched_index, leader_of, overlay::PeerLoss};
 use crate::{
@@ -180,8 +178,7 @@ impl VoterReconciler {
     }
 
     pub(super) async fn run(mut self) {
-        let mut tick = tokio::time::interval(Self::INTERVAL);
-        tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut tick = Ticker::new(Self::INTERVAL);
         loop {
             tick.tick().await;
             let Some(group) = self.group.upgrade() else { return };

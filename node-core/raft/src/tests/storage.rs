@@ -4,7 +4,6 @@ use std::{
     collections::BTreeMap,
     fs,
     io::{Cursor, Read as _},
-    os::unix::fs::MetadataExt as _,
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -265,7 +264,10 @@ fn used_len(journal: &Path) -> usize {
 pub(super) fn contents(path: &Path) -> Vec<u8> {
     let file = fs::File::open(path).unwrap();
     // The rest is a sparse hole, which uses no blocks but takes long to read.
-    let blocks = file.metadata().unwrap().blocks() * 512;
+    #[cfg(unix)]
+    let blocks = std::os::unix::fs::MetadataExt::blocks(&file.metadata().unwrap()) * 512;
+    #[cfg(windows)]
+    let blocks = u64::MAX;
     let mut bytes = Vec::new();
     file.take(blocks).read_to_end(&mut bytes).unwrap();
     let end = bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);

@@ -6,8 +6,9 @@ use tokio::sync::mpsc;
 
 use super::{A, Folder, SeqRange, edit, event, open, started, wait_until_closed};
 use crate::{
-    Store, StoreError,
+    QuarantineDatabaseError, Store, StoreError,
     open::writer_options,
+    quarantine_later_stores,
     schema::{FORMAT, STEPS, apply_migrations, copy_of, format},
     sql::{self, ConnectOptions as _, Connection as _},
 };
@@ -67,6 +68,22 @@ async fn recovery_file_of_another_format_is_refused_and_left_unchanged() {
     assert_eq!(refused_format(&folder).await, 99);
 
     assert_eq!(fs::read(&recovery).unwrap(), bytes);
+}
+
+#[tokio::test]
+async fn stores_stay_unless_they_are_later_and_members_can_refill_them() {
+    let folder = folder_with_one_event().await;
+    let path = folder.database();
+    let [group, target] = ["group", "later"].map(|name| path.with_file_name(name));
+    edit(&path, "PRAGMA user_version = 99").await;
+    let current = folder_with_one_event().await;
+
+    let readable = quarantine_later_stores(&current.database(), &group, A, &target).await;
+    let alone = quarantine_later_stores(&path, &group, A, &target).await;
+
+    assert!(matches!(readable, Err(QuarantineDatabaseError::NotLater)), "{readable:?}");
+    assert!(matches!(alone, Err(QuarantineDatabaseError::NoMembers)), "{alone:?}");
+    assert!(path.exists() && current.database().exists() && !target.exists());
 }
 
 async fn folder_with_one_event() -> Folder {

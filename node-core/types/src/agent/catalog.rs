@@ -70,6 +70,8 @@ pub struct Capture {
     pub has_served: bool,
     /// Random writer id, used if the snapshot starts a new line of snapshots.
     pub writer: u64,
+    /// Operating system of the folder; `None` keeps that of the parent snapshot.
+    pub os: Option<&'static str>,
 }
 
 impl Catalog {
@@ -260,7 +262,7 @@ impl Catalog {
     /// runs meanwhile.
     pub fn put(&mut self, me: NodeId, start: &DataStart, capture: &Capture) {
         let mut holder = self.become_holder(me, start, HolderState::Open);
-        let capture = Capture { has_served: true, ..*capture };
+        let capture = Capture { has_served: true, os: None, ..*capture };
         self.trial = None;
         let version = self.add_child(&start.version(), start.snapshot.as_ref(), &holder, &capture);
         holder.state = HolderState::Closed(version);
@@ -351,6 +353,7 @@ impl Catalog {
                 parent.and_then(|parent| parent.served)
             },
             trial: self.trial,
+            os: capture.os.map(str::to_owned).or_else(|| parent?.os.clone()),
         });
         version
     }

@@ -162,6 +162,9 @@ pub struct DataSnapshot {
     /// Trial of a new version of the agent, during which the snapshot was taken.
     #[serde(default)]
     pub trial: Option<DataTrial>,
+    /// Operating system on which the agent last changed these files; `None` if it never has.
+    #[serde(default)]
+    pub os: Option<String>,
 }
 
 /// Trial of a new version of an agent, and the files to which its data returns if the trial fails.

@@ -126,8 +126,13 @@ impl Runtime {
 /// `bin/run`; `None` for an absolute path or a bare name.
 #[must_use]
 pub fn relative_program(command: &str) -> Option<&str> {
-    let relative = command.contains('/') && !command.starts_with('/');
+    let relative = command.contains('/') && !is_absolute_path(command);
     relative.then(|| command.strip_prefix("./").unwrap_or(command))
+}
+
+/// Returns `true` for a path that is absolute on some system: `/srv` or `C:\Users`.
+pub(super) fn is_absolute_path(path: &str) -> bool {
+    matches!(path.as_bytes(), [b'/', ..] | [b'A'..=b'Z' | b'a'..=b'z', b':', b'/' | b'\\', ..])
 }
 
 /// Built-in agents.

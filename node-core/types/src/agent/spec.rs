@@ -340,7 +340,7 @@ impl AgentSpec {
         if let Some(file) = files.iter().find(|file| !is_inside_folder(&file.path)) {
             return Err(SpecError::Path { path: file.path.clone() });
         }
-        if folder.as_ref().is_some_and(|folder| !folder.starts_with('/')) {
+        if folder.as_ref().is_some_and(|folder| !super::runtime::is_absolute_path(folder)) {
             return Err(SpecError::Needs { field: "runtime.folder", needs: "an absolute path" });
         }
         if tree.is_some() && !files.is_empty() {

@@ -224,6 +224,7 @@ impl World {
             pause: None,
             has_served: false,
             writer: self.rng.below(u64::MAX),
+            os: None,
         };
         let own_id = self.id(machine);
         self.update_catalog(machine, name, |catalog| {
@@ -367,7 +368,8 @@ impl World {
         let has_served = self.instance(machine, name).is_some_and(|instance| instance.has_served);
         let taken = self.local_time(machine).wall;
         let writer = self.rng.below(u64::MAX);
-        let capture = Capture { files, taken, cause, pause: None, has_served, writer };
+        let os = Some(self.system(machine));
+        let capture = Capture { files, taken, cause, pause: None, has_served, writer, os };
         self.update_catalog(machine, name, |catalog| catalog.capture(&capture));
         DataOutcome::Verified
     }

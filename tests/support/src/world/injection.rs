@@ -56,12 +56,18 @@ impl World {
         self.introduce(index);
     }
 
+    /// Returns the operating system of a machine.
+    pub(super) fn system(&self, index: usize) -> &'static str {
+        self.setup.systems.get(&index).copied().unwrap_or("linux")
+    }
+
     fn restore(&mut self, index: usize) -> Restore {
         let seed = self.rng.bytes();
         let pairing = self.setup.pairing.clone();
         let retention = self.setup.retention;
         let defaults = MachineFacts::default();
         let catalogs = self.catalogs(index);
+        let os = self.system(index).to_owned();
         let share = self.setup.shares.get(&index).copied();
         let (weight, max_agents) = share.unwrap_or((defaults.weight, defaults.max_agents));
         let machine = self.machine_mut(index);
@@ -87,7 +93,7 @@ impl World {
             retention,
             machine: MachineFacts {
                 version: "0.1.0".to_owned(),
-                os: "linux".to_owned(),
+                os,
                 arch: "x86_64".to_owned(),
                 cpus: 4,
                 memory_mib: 8_192,

@@ -52,7 +52,12 @@
     "": { label: "Any" },
     linux: { label: "Linux" },
     macos: { label: "macOS" },
-    windows: { label: "Windows" },
+    windows: { label: "Windows", hint: "Takes snapshots only after the program has ended." },
+    "linux,macos": { label: "Linux and macOS", hint: "Its data may move between the systems." },
+    "linux,macos,windows": {
+      label: "Linux, macOS and Windows",
+      hint: "Its data may move between the systems. Windows takes snapshots only after the program has ended.",
+    },
   };
   const HANDOFF_OPTIONS = {
     no: { label: "Not saved", hint: "Lost when the agent moves." },
@@ -68,7 +73,7 @@
   );
   const systems = $derived(
     // A specification may list several systems.
-    draft.os.includes(",") ? { ...SYSTEMS, [draft.os]: { label: draft.os } } : SYSTEMS,
+    draft.os in SYSTEMS ? SYSTEMS : { ...SYSTEMS, [draft.os]: { label: draft.os } },
   );
 </script>
 

@@ -135,7 +135,8 @@ export function faultsOf(draft: Draft): Faults {
 }
 
 function folderFault(folder: string, hasFiles: boolean): string | undefined {
-  if (isRelative(folder)) return "An absolute path, for example /srv/photos";
+  const hasDrive = /^[a-z]:[\\/]/i.test(folder.trim());
+  if (isRelative(folder) && !hasDrive) return "An absolute path, for example /srv/photos";
   return folder !== "" && hasFiles
     ? "Empty this field, or remove the files: an agent has one or the other"
     : undefined;

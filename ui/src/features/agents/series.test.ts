@@ -5,7 +5,7 @@ import { keyFigure } from "$lib/format/agent";
 import type { AgentView, Metric, SeriesView } from "$lib/ipc/bindings";
 
 import { totalTraffic } from "./rows";
-import { addSeries, chartsOf, statusShares } from "./series";
+import { chartsOf, statusShares } from "./series";
 
 const DAY_MS = 86_400_000;
 const series = (metric: Metric, mean: (number | null)[]): SeriesView => ({
@@ -30,20 +30,6 @@ test("only agents that take messages have charts of messages", () => {
   expect(chartsOf(agent({}))).toEqual(["agent_cpu", "agent_memory"]);
   expect(chartsOf(agent({ kind: "web" }))).not.toContain("agent_messages");
   expect(chartsOf(builtin)).toContain("agent_messages");
-});
-
-test("copies add up, except for their response times and their gaps", () => {
-  const read = (from: number, values: (number | null)[]) => ({
-    ...{ from, step_s: 5, silent: [] },
-    series: [series("agent_requests", values), series("agent_latency_p95", values)],
-  });
-
-  const sum = addSeries(read(0, [null, 1, null, 2]), read(5_000, [3, 4, null, 9]));
-
-  expect(sum.series.map(({ mean }) => mean)).toEqual([
-    [null, 4, 4, 2],
-    [null, 3, 4, 2],
-  ]);
 });
 
 test("status classes have shares only if there were requests", () => {

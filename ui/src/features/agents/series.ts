@@ -1,6 +1,6 @@
 // Choice and sums of the series on an agent's page.
 
-import type { AgentKind, AgentView, Metric, MetricsRead, SeriesView } from "$lib/ipc/bindings";
+import type { AgentKind, AgentView, Metric, SeriesView } from "$lib/ipc/bindings";
 import { acceptsMessages } from "$lib/format/agent";
 
 const REQUEST_CHARTS = ["agent_requests", "agent_errors", "agent_latency_p95"] as const;
@@ -43,23 +43,4 @@ export function statusShares(series: readonly SeriesView[]) {
   return total === 0
     ? []
     : sums.map(({ sum, ...rest }) => ({ ...rest, share: (100 * sum) / total }));
-}
-
-/** Adds the series of copies. Response times have no sum, so the slowest copy counts. */
-export function addSeries(first: MetricsRead, second: MetricsRead): MetricsRead {
-  // Two reads may lie on either side of the start of a step.
-  const shift = Math.round((first.from - second.from) / (first.step_s * 1_000));
-  const series = first.series.map((own) => {
-    const other = second.series.find(({ metric }) => metric === own.metric);
-    const combine = own.metric === "agent_latency_p95" ? Math.max : (a: number, b: number) => a + b;
-    const combined = (field: "min" | "mean" | "max") =>
-      own[field].map((value, step) => {
-        const otherValue = other?.[field][step + shift] ?? null;
-        return value === null || otherValue === null
-          ? (value ?? otherValue)
-          : combine(value, otherValue);
-      });
-    return { ...own, min: combined("min"), mean: combined("mean"), max: combined("max") };
-  });
-  return { ...first, series, silent: [...new Set([...first.silent, ...second.silent])] };
 }

@@ -135,9 +135,9 @@
     },
   ];
   const versionsDiffer = $derived(versionsOf(nodes).length > 1);
-  /** The version column appears only while versions differ, and takes the room of the actions. */
+  /** The version column appears only while versions differ, in place of disk and actions. */
   const visibleColumns = $derived([
-    ...columns,
+    ...columns.filter(({ key }) => key !== "disk" || !versionsDiffer),
     ...(versionsDiffer ? [versionColumn] : []),
     uptimeColumn,
     ...(nodes.length > 1 && !versionsDiffer ? [retireColumn] : []),

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import { lastSeenAt, addressHost, updateAdvice, versionsOf } from "./node";
+import { lastSeenAt, addressHost, describeBehind, updateAdvice, versionsOf } from "./node";
 
 test("last contact is the latest heartbeat if connected, else the change of state", () => {
   const link = {
@@ -24,4 +24,15 @@ test("incompatible versions name the computer to update", () => {
   expect(updateAdvice("0.10.0", { name: "attic", version: "0.9.0" })).toMatch(/^Update .* attic:/);
   expect(updateAdvice("0.9.0", { name: "attic" })).toMatch(/Update the older one/);
   expect(versionsOf([{ version: "1" }, { version: "" }, { version: "1" }])).toEqual(["1"]);
+});
+
+test("computers with an older version are behind, and those without a known version are not", () => {
+  const nodes = [
+    { name: "attic", version: "0.9.0" },
+    { name: "studio", version: "0.10.0" },
+    { name: "off", version: "" },
+  ];
+
+  expect(describeBehind(nodes)).toBe("Behind version 0.10.0: attic (0.9.0).");
+  expect(describeBehind(nodes.slice(1))).toBeUndefined();
 });

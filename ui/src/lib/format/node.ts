@@ -147,6 +147,17 @@ export function versionsOf(nodes: readonly Pick<NodeView, "version">[]): string[
   return [...new Set(versions)].filter((version) => version !== "");
 }
 
+/** Names the computers with an older version than the newest member; undefined without any. */
+export function describeBehind(
+  nodes: readonly Pick<NodeView, "name" | "version">[],
+): string | undefined {
+  const newest = versionsOf(nodes).toSorted(byName).at(-1);
+  const behind = nodes.filter(({ version }) => version !== "" && version !== newest);
+  if (newest === undefined || behind.length === 0) return undefined;
+  const names = behind.map(({ name, version }) => `${name} (${version})`).toSorted(byName);
+  return `Behind version ${newest}: ${names.join(", ")}.`;
+}
+
 export const ROLES = {
   admin: { label: "Admin", can: "Full access, including members." },
   operator: { label: "Operator", can: "Starts, stops, moves and hosts agents." },

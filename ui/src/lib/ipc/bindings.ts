@@ -2903,6 +2903,15 @@ position: string,
 more: boolean, };
 
 /**
+ * Start of a subscription.
+ */
+export type EventsSubscribed = { 
+/**
+ * Position before the first notification, valid on every node.
+ */
+position: string, };
+
+/**
  * Value, or the beginning of a long value.
  */
 export type Excerpt = string;
@@ -3516,7 +3525,7 @@ until?: number, };
 
 /**
  * Reads time series of a node or an agent. Series of an agent combine all nodes that ran the
- * agent.
+ * agent, and those of a service are the sums over its replicas.
  */
 export type GetMetrics = { 
 /**
@@ -3551,6 +3560,11 @@ node?: string,
  * span of equal length; at most 450.
  */
 average_s?: number, };
+
+/**
+ * Reads the token with which Prometheus reads the metrics of the cluster from this node.
+ */
+export type GetMetricsToken = Record<symbol, never>;
 
 /**
  * Reads a member with its agents.
@@ -5334,6 +5348,15 @@ series: Array<SeriesView>,
  * Nodes that did not reply.
  */
 silent: Array<string>, };
+
+/**
+ * Address of the metrics for Prometheus, with a token that reads only those.
+ */
+export type MetricsToken = { url: string, 
+/**
+ * 64 hexadecimal digits; valid until the access token is replaced.
+ */
+token: string, };
 
 /**
  * Failed migration.
@@ -9418,7 +9441,11 @@ kinds?: Array<string>,
 /**
  * Name of the agent; agents that subscribe themselves may omit the name.
  */
-agent?: string, };
+agent?: string, 
+/**
+ * Position from an earlier notification or reply, `oldest` or `newest`; default: `newest`.
+ */
+position?: string, };
 
 /**
  * State of the succession of admins, as one node sees it.
@@ -10447,7 +10474,7 @@ export type Commands = {
   "guard.reset": { args: ResetGuard; reply: GuardReset };
   "rate.reset": { args: ResetRate; reply: null };
   "event.append": { args: AppendEvents; reply: EventsAppended };
-  "event.subscribe": { args: SubscribeEvents; reply: null };
+  "event.subscribe": { args: SubscribeEvents; reply: EventsSubscribed };
   "event.unsubscribe": { args: UnsubscribeEvents; reply: null };
   "event.query": { args: EventQuery; reply: EventPage };
   "event.get": { args: GetEvent; reply: EventView | null };
@@ -10489,6 +10516,7 @@ export type Commands = {
   "metrics.load": { args: GetLoad; reply: LoadView };
   "metrics.now": { args: GetMetricsNow; reply: Array<MetricsNow> };
   "metrics.export": { args: ExportMetrics; reply: MetricsExport };
+  "metrics.token": { args: GetMetricsToken; reply: MetricsToken };
   "alert.list": { args: ListAlerts; reply: Array<AlertRow> };
   "alert.rules": { args: ListAlertRules; reply: Array<AlertRuleRow> };
   "alert.history": { args: ListPastAlerts; reply: Array<AlertEpisode> };
@@ -10768,6 +10796,7 @@ export const COMMANDS = [
   {"description":"Show the load of every computer in a time range, with its busiest agents and jobs.","keywords":["busy","night","history","gpu","temperature"],"name":"metrics.load","role":"observer","tier":"read","title":"Compare the load"},
   {"description":"Show the latest value of every metric.","keywords":["top","busy","ps"],"name":"metrics.now","role":"observer","tier":"read","title":"Show current metrics"},
   {"description":"Export the metrics of every computer as CSV or JSON.","keywords":["csv","json","download"],"name":"metrics.export","role":"observer","tier":"read","title":"Export metrics"},
+  {"description":"Show a token that reads only the metrics of the cluster.","keywords":["prometheus","grafana","scrape"],"name":"metrics.token","role":"observer","tier":"read","title":"Show the token for Prometheus"},
   {"description":"List active and recent alerts.","keywords":["alarm","problem","warning"],"name":"alert.list","role":"observer","tier":"read","title":"Show alerts"},
   {"description":"List the alert rules with their thresholds.","keywords":["threshold","limit","watch"],"name":"alert.rules","role":"observer","tier":"read","title":"Show alert rules"},
   {"description":"List past alerts, latest first.","keywords":["log","past"],"name":"alert.history","role":"observer","tier":"read","title":"Show past alerts"},

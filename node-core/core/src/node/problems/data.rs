@@ -158,6 +158,11 @@ fn risk_problem(name: &Name, risk: &DataRisk, nodes: &[NodeView]) -> ProblemView
             let text = format!("The newest data of {name} is only on {}", name_of(*node, nodes));
             let problem = agent_problem(ProblemKind::DataUnprotected, name, text);
             match refusal {
+                _ if nodes.iter().any(|view| view.id == *node && view.os == "windows") => problem
+                    .detail(
+                        "Windows takes a snapshot only when the agent stops, restarts or moves.",
+                    )
+                    .remedy(Remedy::view_snapshots(name)),
                 _ if nodes.len() == 1 => problem
                     .quiet()
                     .detail("A second computer would keep a copy.")

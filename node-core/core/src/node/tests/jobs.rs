@@ -10,7 +10,7 @@ use super::TestNode;
 use crate::node::Command;
 
 #[test]
-fn node_whose_os_runs_no_programs_is_no_candidate_for_jobs() {
+fn windows_node_is_a_candidate_for_jobs() {
     let mut node = TestNode::start();
     let spec = JobSpec { command: vec!["true".to_owned()], ..JobSpec::default() };
     let queue = NewTask::job(&spec, node.node.id()).unwrap().queue;
@@ -19,7 +19,7 @@ fn node_whose_os_runs_no_programs_is_no_candidate_for_jobs() {
     node.node.machine.os = "windows".to_owned();
     node.command(Command::SetPrograms { programs: ProgramPolicy::Cluster });
 
-    assert!(node.node.task_candidates(&queue).is_empty());
+    assert_eq!(node.node.task_candidates(&queue).len(), 1);
 }
 
 #[test]

@@ -1,16 +1,14 @@
 //! Constraints that exclude a node for an agent.
 
 use covey_types::{
-    agent::{
-        AgentSpec, Intent, Isolation, Placement, PlacementStrategy, ProgramPolicy, RuntimeKind,
-    },
+    agent::{AgentSpec, Intent, Isolation, PlacementStrategy, ProgramPolicy, RuntimeKind},
     certificate::Role,
     ids::{Name, NodeId},
     node_summary::NodeSummary,
     secret::SecretName,
 };
 
-use crate::supervision::placement::PlacementCandidate;
+use crate::supervision::placement::{PlacementCandidate, SystemLimit, system_limit};
 
 /// Reason why a node cannot run an agent.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -33,6 +31,12 @@ pub enum Exclusion {
     /// The agent requires a different operating system.
     #[error("the agent does not support {0}")]
     Os(String),
+    /// The system of the node lacks a feature that the agent needs.
+    #[error(transparent)]
+    System(SystemLimit),
+    /// The data of the agent was written on this other system.
+    #[error("the data stays on {0}, unless the agent lists its systems (`--os`)")]
+    DataSystem(String),
     /// The agent requires a different architecture.
     #[error("the agent does not support {0}")]
     Arch(String),
@@ -121,7 +125,7 @@ pub fn exclusions(
     if candidate.agents >= summary.max_agents {
         violations.push(Exclusion::Full(summary.max_agents));
     }
-    add_static_violations(&spec.placement, summary, &mut violations);
+    add_static_violations(spec, summary, &mut violations);
     let free = summary.memory_mib.saturating_sub(summary.load.used_mib);
     let needed = spec.placement.free_memory_mib;
     if free < needed {
@@ -214,14 +218,16 @@ pub fn is_permitted(
 
 /// Returns `true` if a node fulfils the constraints of an agent, regardless of the load.
 #[must_use]
-pub fn is_suitable(rule: &Placement, summary: &NodeSummary) -> bool {
+pub fn is_suitable(spec: &AgentSpec, summary: &NodeSummary) -> bool {
     let mut violations = Vec::new();
-    add_static_violations(rule, summary, &mut violations);
+    add_static_violations(spec, summary, &mut violations);
     violations.is_empty()
 }
 
 /// Adds the constraints that a node violates regardless of its load.
-fn add_static_violations(rule: &Placement, summary: &NodeSummary, violations: &mut Vec<Exclusion>) {
+fn add_static_violations(spec: &AgentSpec, summary: &NodeSummary, violations: &mut Vec<Exclusion>) {
+    let rule = &spec.placement;
+    violations.extend(system_limit(spec, &summary.os).map(Exclusion::System));
     if !rule.os.is_empty() && !rule.os.contains(&summary.os) {
         violations.push(Exclusion::Os(summary.os.clone()));
     }

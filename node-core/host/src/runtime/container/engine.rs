@@ -25,9 +25,9 @@ use hyper::{
 use hyper_util::rt::TokioIo;
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::Value;
-use tokio::{net::UnixStream, time::timeout};
+use tokio::time::timeout;
 
-use super::request::NODE_LABEL;
+use super::{request::NODE_LABEL, socket::connect};
 use crate::runtime::{memory::GroupUsage, program::files::ProgramStartError};
 
 /// Client of a container engine that listens on a Unix socket.
@@ -72,6 +72,12 @@ pub(super) struct ContainerState {
 const USER_SOCKETS: [&str; 2] = ["podman/podman.sock", "docker.sock"];
 /// Sockets of engines that run as root.
 const SYSTEM_SOCKETS: [&str; 2] = ["/run/podman/podman.sock", "/var/run/docker.sock"];
+/// Command that makes Podman listen.
+const START_COMMAND: &str = if cfg!(target_os = "macos") {
+    "podman machine start"
+} else {
+    "systemctl --user start podman.socket"
+};
 /// Timeout of a request that does not wait for the program in a container. A busy engine takes
 /// seconds to create a container.
 const REQUEST_TIMEOUT: Duration = Duration::from_mins(1);
@@ -91,14 +97,14 @@ impl Engine {
         let folder = env::var_os("XDG_RUNTIME_DIR");
         let mut failures = Vec::new();
         for socket in sockets(&host, folder.as_deref()).map_err(ProgramStartError::CannotRun)? {
-            match UnixStream::connect(&socket).await {
+            match connect(&socket).await {
                 Ok(_answers) => return Ok(Self { socket, connections: TaskSet::default() }),
                 Err(error) => failures.push(format!("{}: {error}", socket.display())),
             }
         }
         Err(ProgramStartError::CannotRun(format!(
             "there is no container engine on this computer; install Podman or Docker, or start it, \
-             as with `systemctl --user start podman.socket` ({})",
+             as with `{START_COMMAND}` ({})",
             failures.join("; ")
         )))
     }
@@ -240,7 +246,7 @@ impl Engine {
         content_type: &str,
         body: Bytes,
     ) -> Result<Response<Incoming>, EngineError> {
-        let stream = UnixStream::connect(&self.socket).await.map_err(no_response)?;
+        let stream = connect(&self.socket).await.map_err(no_response)?;
         let (mut sender, connection) =
             http1::handshake(TokioIo::new(stream)).await.map_err(no_response)?;
         // The result is ignored, because a failure of the connection also fails its request.
@@ -298,6 +304,8 @@ fn sockets(host: &str, runtime_folder: Option<&OsStr>) -> Result<Vec<PathBuf>, S
     let user_sockets = runtime_folder
         .into_iter()
         .flat_map(|folder| USER_SOCKETS.map(|socket| Path::new(folder).join(socket)));
+    #[cfg(target_os = "macos")]
+    let user_sockets = user_sockets.chain(crate::macos::engines::sockets());
     Ok(user_sockets.chain(SYSTEM_SOCKETS.map(PathBuf::from)).collect())
 }
 

@@ -11,10 +11,6 @@ use hyper::Method;
 use serde_json::{Value, json};
 use tokio::{
     io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader},
-    net::{
-        UnixStream,
-        unix::{OwnedReadHalf, OwnedWriteHalf},
-    },
     sync::mpsc,
     time::{self, Instant},
 };
@@ -22,6 +18,7 @@ use tokio::{
 use super::{
     InstanceContainer, RETRY_INTERVAL,
     engine::{EngineError, no_response},
+    socket::{OwnedReadHalf, OwnedWriteHalf, connect},
 };
 use crate::{
     job::JobStream,
@@ -134,7 +131,7 @@ impl InstanceContainer {
              Upgrade: tcp\r\nContent-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
             body.len()
         );
-        let (reader, mut writer) = UnixStream::connect(&self.engine.socket).await?.into_split();
+        let (reader, mut writer) = connect(&self.engine.socket).await?.into_split();
         writer.write_all(request.as_bytes()).await?;
         let mut reader = BufReader::new(reader);
         let mut head = String::new();

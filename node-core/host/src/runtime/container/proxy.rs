@@ -55,7 +55,10 @@ impl ProxyContainer {
     /// Returns `None` if the node needs no proxy: `root` may access all files, and on systems other
     /// than Linux the engine shows all shared files as those of the user.
     pub(crate) fn new(node: NodeId, guard: GuardProgram, swept: Arc<OnceCell<()>>) -> Option<Self> {
-        let is_needed = cfg!(target_os = "linux") && !rustix::process::geteuid().is_root();
+        #[cfg(target_os = "linux")]
+        let is_needed = !rustix::process::geteuid().is_root();
+        #[cfg(not(target_os = "linux"))]
+        let is_needed = false;
         is_needed.then(|| Self { node, guard, swept, proxy: Mutex::default() })
     }
 

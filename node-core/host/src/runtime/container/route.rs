@@ -4,9 +4,12 @@ use std::{net::Ipv4Addr, time::Duration};
 
 use hyper::Method;
 use serde_json::Value;
-use tokio::{net::UnixStream, time::timeout};
+use tokio::time::timeout;
 
-use super::engine::{Engine, EngineError, no_response};
+use super::{
+    engine::{Engine, EngineError, no_response},
+    socket::{connect, is_of_root},
+};
 use crate::container_network::ContainerNetwork;
 
 /// Route from a container to the ports of its node.
@@ -33,8 +36,8 @@ impl Engine {
         if !cfg!(target_os = "linux") {
             return Ok(NodeRoute::via_host_gateway());
         }
-        let socket = UnixStream::connect(&self.socket).await.map_err(no_response)?;
-        if socket.peer_cred().map_err(no_response)?.uid() == 0 {
+        let socket = connect(&self.socket).await.map_err(no_response)?;
+        if is_of_root(&socket).map_err(no_response)? {
             return NodeRoute::over_bridge(&self.get(&format!("/networks/{network}")).await?);
         }
         Ok(NodeRoute::for_rootless_engine(self.podman_version().await?.as_deref()))

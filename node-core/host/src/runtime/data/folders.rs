@@ -9,7 +9,7 @@ mod access;
 
 use std::{
     collections::BTreeMap,
-    fs::{self, DirEntry, File},
+    fs::{self, DirEntry},
     io,
     path::{Path, PathBuf},
     sync::Arc,
@@ -213,7 +213,7 @@ impl DataFolders {
             rename_away(&path, FILES)?;
             self.update(name, open)?;
             fs::rename(path.join(STAGED), path.join(FILES))?;
-            File::open(&path)?.sync_all()?;
+            covey_os::folder::sync(&path)?;
             folder.scanned = content;
             self.remove(&path.join(DISCARDED))?;
             self.reset_owners(name, owners)?;
@@ -316,7 +316,7 @@ impl DataFolders {
             let _staging = agent_entry.staging.lock();
             self.remove(&path.join(STAGED))?;
             fs::rename(path.join(FILES), path.join(STAGED))?;
-            File::open(&path)?.sync_all()?;
+            covey_os::folder::sync(&path)?;
             self.update(name, |catalog| catalog.folder = None)?;
         }
         Ok(())
@@ -542,6 +542,7 @@ impl DataFolders {
             pause,
             has_served,
             writer,
+            os: Some(std::env::consts::OS),
         })
     }
 
@@ -601,6 +602,6 @@ fn read_catalog(agent_dir: &Path) -> Option<Catalog> {
 fn rename_away(agent_dir: &Path, folder: &str) -> io::Result<()> {
     match fs::rename(agent_dir.join(folder), agent_dir.join(DISCARDED)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        result => result.and_then(|()| File::open(agent_dir)?.sync_all()),
+        result => result.and_then(|()| covey_os::folder::sync(agent_dir)),
     }
 }

@@ -16,7 +16,7 @@ use rustix::{
 };
 use tokio::{process::Command, task};
 
-use super::files::{PreparedProgram, ProgramStartError};
+use super::files::{PreparedProgram, ProgramStartError, RunPaths};
 use crate::{
     config::HostConfig,
     sandbox::{Sandbox, can_confine},
@@ -51,19 +51,6 @@ const SYSTEM_PATHS: [&str; 21] = [
 ];
 /// Devices that every confined program may read and write.
 const DEVICES: [&str; 5] = ["/dev/full", "/dev/null", "/dev/random", "/dev/urandom", "/dev/zero"];
-
-/// Paths of one run of a program.
-#[derive(Debug)]
-pub(super) struct RunPaths {
-    /// Data folder of the node.
-    pub(super) home: PathBuf,
-    /// Folder for temporary files, which the caller deletes after the run.
-    pub(super) scratch: PathBuf,
-    /// Files and folders of this run that the node has created, in its own folder.
-    pub(super) own: Vec<PathBuf>,
-    /// Working folder that the specification names.
-    pub(super) stated_folder: Option<String>,
-}
 
 /// Makes the guard of `command` confine the program, if the specification says so. The environment
 /// of `command` must be complete.

@@ -1,7 +1,7 @@
 //! Command of a person beside the program of an agent, with the same folder, variables and
 //! confinement.
 
-use std::{io, os::fd::OwnedFd, path::Path, process::Stdio, sync::Arc};
+use std::{io, path::Path, process::Stdio, sync::Arc};
 
 use covey_os::task::Task;
 use covey_types::{
@@ -9,10 +9,7 @@ use covey_types::{
     exec::{ExecCommand, ExecInput, ExecOutput},
 };
 use parking_lot::Mutex;
-use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::{
-    io::{AsyncWriteExt as _, unix::AsyncFd},
-    net::unix::pipe,
     process::{Child, Command},
     sync::mpsc,
     time,
@@ -21,9 +18,9 @@ use tokio::{
 use super::{
     files::{self, ProgramStartError},
     job::exit_of,
-    run::{TERM_GRACE, ended, grant_rights, group_of, isolated, prepare, watch_end},
-    terminal::{PseudoTerminal, resize},
-    tree,
+    run::{TERM_GRACE, grant_rights, isolated, prepare},
+    terminal::PseudoTerminal,
+    tree::{self, EndWatch, GroupSignal, Pid, ended, group_of, watch_end},
 };
 use crate::{
     identity::ProgramToken,
@@ -36,9 +33,6 @@ use crate::{
     },
 };
 
-/// Character that ends the input of a terminal: Ctrl-D.
-const END_OF_TRANSMISSION: u8 = 4;
-
 /// Task that passes on one stream of output.
 type OutputReader = Task<io::Result<()>>;
 
@@ -47,7 +41,7 @@ pub(crate) struct ExecProcess {
     child: Child,
     group: Pid,
     /// See [`watch_end`].
-    end: Option<AsyncFd<OwnedFd>>,
+    end: Option<EndWatch>,
     /// Process groups that are paused for the snapshots of the instance.
     groups: Arc<Mutex<Vec<Pid>>>,
     readers: Vec<OutputReader>,
@@ -68,10 +62,10 @@ impl ExecProcess {
         let mut child = programs.spawner()?.spawn(command, None).await?;
         let group = group_of(&child)?;
         let (writer, readers) = match terminal {
-            Some(PseudoTerminal { keyboard, screen, .. }) => (
-                Task::spawn(write_terminal(input, keyboard)),
-                vec![Task::spawn(copy_output(screen, JobStream::Stdout, output.clone()))],
-            ),
+            Some(terminal) => {
+                let (writer, reader) = terminal.connect(input, output.clone());
+                (writer, vec![reader])
+            }
             None => connect_pipes(&mut child, input, output)?,
         };
         let groups = Arc::clone(&context.instance.execs.groups);
@@ -88,7 +82,7 @@ impl ExecProcess {
     /// Ends all processes of the command: by `SIGHUP`, on which a shell saves its history, and after
     /// a second by `SIGKILL`. Returns the exit status.
     pub(crate) async fn kill(&mut self, programs: &Programs) -> Option<u8> {
-        let _gone_already = kill_process_group(self.group, Signal::HUP);
+        tree::signal_group(self.group, GroupSignal::HangUp);
         let _late = time::timeout(TERM_GRACE, self.ended()).await;
         // The guard of a terminal leads no process group during its first moments.
         let _ended_already = self.child.start_kill();
@@ -135,15 +129,8 @@ async fn command(
         .args(program.command.iter().skip(1))
         .envs(context.variables(programs.node, &program.env, &variables))
         .stdin(Stdio::piped());
-    if let Some(PseudoTerminal { device, path, .. }) = terminal {
-        command
-            .env("TERM", ExecCommand::TERMINAL_TYPE)
-            .stdin(device.try_clone()?)
-            .stdout(device.try_clone()?)
-            .stderr(device.try_clone()?);
-        if let Some(confinement) = &mut program.confinement {
-            confinement.write.extend(["/dev/tty".to_owned(), path.clone()]);
-        }
+    if let Some(terminal) = terminal {
+        terminal.attach(&mut command, &mut program)?;
     }
     let token = grant_rights(programs, context, &program, &prepared, &mut command).await?;
     Ok((command, token))
@@ -164,11 +151,4 @@ fn connect_pipes(
         Task::spawn(copy_output(stderr, JobStream::Stderr, output.clone())),
     ];
     Ok((Task::spawn(write), readers))
-}
-
-async fn write_terminal(mut input: mpsc::Receiver<ExecInput>, mut keyboard: pipe::Sender) {
-    while let Some(size) = copy_input(&mut input, &mut keyboard).await {
-        let _closed_already = resize(&keyboard, size);
-    }
-    let _closed_already = keyboard.write_u8(END_OF_TRANSMISSION).await;
 }

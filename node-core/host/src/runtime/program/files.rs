@@ -2,19 +2,19 @@
 
 use std::{
     ffi::OsStr,
-    fs::{self, DirBuilder, OpenOptions, Permissions},
+    fs::{self, OpenOptions},
     io::{self, Write as _},
     iter,
-    os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _, PermissionsExt as _},
     path::{Path, PathBuf},
 };
 
+use covey_os::folder::create_private;
 use covey_types::{
     Epoch, Name,
     agent::{ExitReason, SpecFile, relative_program},
 };
 
-use super::format;
+use super::format::{self, may_execute};
 use crate::job::MissingProgram;
 
 /// Reason why a program was not started.
@@ -53,6 +53,20 @@ pub(crate) struct PreparedProgram {
     pub(crate) program: PathBuf,
 }
 
+/// Paths of one run of a program.
+#[derive(Debug)]
+#[cfg_attr(windows, expect(dead_code, reason = "only confinement reads the paths"))]
+pub(super) struct RunPaths {
+    /// Data folder of the node.
+    pub(super) home: PathBuf,
+    /// Folder for temporary files, which the caller deletes after the run.
+    pub(super) scratch: PathBuf,
+    /// Files and folders of this run that the node has created, in its own folder.
+    pub(super) own: Vec<PathBuf>,
+    /// Working folder that the specification names.
+    pub(super) stated_folder: Option<String>,
+}
+
 /// Returns the working folder of an instance. A `/` in the name becomes `+`, which no name
 /// contains, so the folder of `a/b` never lies inside that of `a`.
 pub(crate) fn folder_of(work_dir: &Path, name: &Name, epoch: Epoch) -> PathBuf {
@@ -72,9 +86,9 @@ pub(crate) fn prepare(
     if !has_tree {
         remove(folder)?;
     }
-    make_folder(folder)?;
+    create_private(folder)?;
     // The folder is empty and private from here on, so no file in it can be a link.
-    let folder = folder.canonicalize()?;
+    let folder = dunce::canonicalize(folder)?;
     let program_path = relative_program(command).unwrap_or(command);
     for file in files {
         write(&folder, file, file.executable || file.path == program_path)?;
@@ -83,11 +97,12 @@ pub(crate) fn prepare(
     // Excludes an absolute path, and a path that leads through a symbolic link in the stored tree.
     let is_inside = || {
         stored_path.starts_with(&folder)
-            && stored_path.canonicalize().is_ok_and(|real_path| real_path == stored_path)
+            && dunce::canonicalize(&stored_path).is_ok_and(|real_path| real_path == stored_path)
     };
     let is_stored = has_tree && is_inside() && stored_path.is_file();
+    #[cfg(unix)]
     if is_stored {
-        fs::set_permissions(&stored_path, Permissions::from_mode(0o700))?;
+        fs::set_permissions(&stored_path, std::os::unix::fs::PermissionsExt::from_mode(0o700))?;
     }
     let is_agent_file = is_stored || files.iter().any(|file| file.path == program_path);
     let program = find(&folder, command, is_agent_file.then_some(program_path), search_path)?;
@@ -148,10 +163,7 @@ pub(crate) fn sweep(work_dir: &Path) {
     }
 }
 
-fn make_folder(path: &Path) -> io::Result<()> {
-    DirBuilder::new().recursive(true).mode(0o700).create(path)
-}
-
+#[cfg_attr(windows, expect(unused_variables, reason = "the extension marks a program"))]
 fn write(folder: &Path, file: &SpecFile, executable: bool) -> io::Result<()> {
     let path = folder.join(&file.path);
     if file.path.split('/').any(|part| matches!(part, "" | "." | "..")) {
@@ -161,12 +173,12 @@ fn write(folder: &Path, file: &SpecFile, executable: bool) -> io::Result<()> {
         ));
     }
     if let Some(parent) = path.parent() {
-        make_folder(parent)?;
+        create_private(parent)?;
     }
-    let mode = if executable { 0o700 } else { 0o600 };
-    let mut file_on_disk =
-        OpenOptions::new().write(true).create_new(true).mode(mode).open(&path)?;
-    file_on_disk.write_all(&file.contents)
+    let mut options = OpenOptions::new();
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, if executable { 0o700 } else { 0o600 });
+    options.write(true).create_new(true).open(&path)?.write_all(&file.contents)
 }
 
 /// Returns the program that `command` names: `agent_file` if the agent brought its own program, a
@@ -180,15 +192,18 @@ pub(crate) fn find(
     if let Some(agent_file) = agent_file {
         return check_executable(folder.join(agent_file), agent_file);
     }
-    if command.contains('/') {
-        return check_executable(folder.join(command), command);
+    if command.contains(std::path::is_separator) {
+        let path = format::candidates(folder, command).into_iter().find(|path| path.is_file());
+        return check_executable(path.unwrap_or_else(|| folder.join(command)), command);
     }
     let mut folders: Vec<PathBuf> = std::env::split_paths(search_path.unwrap_or_default())
         .filter(|folder| folder.is_absolute())
         .collect();
     folders.dedup();
-    let mut candidates =
-        folders.iter().map(|folder| folder.join(command)).filter(|path| path.is_file());
+    let mut candidates = folders
+        .iter()
+        .flat_map(|folder| format::candidates(folder, command))
+        .filter(|path| path.is_file());
     let Some(first) = candidates.next() else {
         return Err(ProgramStartError::Missing(MissingProgram {
             command: command.to_owned(),
@@ -219,8 +234,4 @@ fn check_executable(path: PathBuf, name: &str) -> Result<PathBuf, ProgramStartEr
         None => Ok(path),
         Some(problem) => Err(ProgramStartError::CannotRun(format!("{name}: {problem}"))),
     }
-}
-
-fn may_execute(path: &Path) -> bool {
-    fs::metadata(path).is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
 }

@@ -6,11 +6,22 @@
 use std::{
     fs::File,
     io::{self, Read as _},
-    path::Path,
+    os::unix::fs::PermissionsExt as _,
+    path::{Path, PathBuf},
 };
 
 /// Number of bytes at the start of a file that the kernel inspects (`BINPRM_BUF_SIZE`).
 const HEAD_LEN: u64 = 256;
+
+/// Returns the files in `folder` that `command` may name.
+pub(crate) fn candidates(folder: &Path, command: &str) -> Vec<PathBuf> {
+    vec![folder.join(command)]
+}
+
+/// Returns `true` for a file whose mode permits its execution.
+pub(crate) fn may_execute(path: &Path) -> bool {
+    path.metadata().is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
+}
 
 /// Returns why the system cannot execute a file, and the remedy; `None` if the file is executable.
 /// `name` appears in the message.

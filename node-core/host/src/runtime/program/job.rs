@@ -5,7 +5,6 @@ use std::{
     fs::File,
     future::pending,
     io,
-    os::unix::{ffi::OsStrExt as _, process::ExitStatusExt as _},
     path::Path,
     process::{ExitStatus, Stdio},
     sync::Arc,
@@ -14,7 +13,6 @@ use std::{
 
 use covey_os::task::Task;
 use covey_types::job::JobExit;
-use rustix::process::{Pid, Signal as Kill, kill_process_group};
 use tokio::{
     io::{AsyncRead, AsyncReadExt as _},
     process::Child,
@@ -22,10 +20,10 @@ use tokio::{
 };
 
 use super::{
-    confinement::{RunPaths, confine},
-    files::ProgramStartError,
-    run::{TERM_GRACE, UNBUFFERED, check_cpu_limit, ended, group_of, isolated, prepare, watch_end},
-    tree,
+    confinement::confine,
+    files::{ProgramStartError, RunPaths},
+    run::{TERM_GRACE, UNBUFFERED, check_cpu_limit, isolated, prepare},
+    tree::{self, GroupSignal, Pid, ended, group_of, watch_end},
 };
 use crate::{
     config::HostConfig,
@@ -49,7 +47,7 @@ struct JobGroup(Pid);
 
 impl Drop for JobGroup {
     fn drop(&mut self) {
-        let _gone_already = kill_process_group(self.0, Kill::KILL);
+        tree::signal_group(self.0, GroupSignal::Kill);
     }
 }
 
@@ -79,14 +77,14 @@ pub(crate) async fn run(
         .stdin
         .as_ref()
         .map_or_else(|| Ok(Stdio::null()), |path| File::open(path).map(Into::into));
-    let extra_arguments = job.arguments.split_inclusive(|byte| *byte == 0);
+    let extra_arguments = split_arguments(&job.arguments)?;
     let token = programs.tokens.issue(ProgramIdentity::Job(Arc::clone(&job.identity)))?;
     let setup =
         ProcessSetup { has_low_priority: true, has_terminal: false, cpu_percent: job.cpu_percent };
     let mut command = isolated(programs, &prepared_program, setup);
     command
         .args(job.program.command.iter().skip(1))
-        .args(extra_arguments.filter_map(|word| word.strip_suffix(&[0])).map(OsStr::from_bytes))
+        .args(extra_arguments)
         .envs(UNBUFFERED)
         .envs(&job.program.env)
         .envs(secrets.iter().map(|(name, value)| (name.variable(), value.reveal())))
@@ -126,6 +124,17 @@ pub(crate) async fn run(
     Ok(limit_exit.unwrap_or_else(|| exit_of(status)))
 }
 
+/// Splits arguments, each of which ends with a zero byte. On Windows, they must be UTF-8.
+fn split_arguments(bytes: &[u8]) -> Result<Vec<&OsStr>, JobError> {
+    let words = bytes.split_inclusive(|byte| *byte == 0).filter_map(|word| word.strip_suffix(&[0]));
+    #[cfg(unix)]
+    let words = words.map(<OsStr as std::os::unix::ffi::OsStrExt>::from_bytes).map(Some);
+    #[cfg(windows)]
+    let words = words.map(|word| str::from_utf8(word).ok().map(OsStr::new));
+    let words: Option<Vec<&OsStr>> = words.collect();
+    words.ok_or_else(|| JobError::CannotRun("an argument is not Unicode".to_owned()))
+}
+
 /// Waits until the program has ended, and ends it after `stop` or above its memory limit. Returns
 /// the exit of a program that has exceeded the limit.
 async fn wait_for_end(
@@ -147,7 +156,7 @@ async fn wait_for_end(
         () = ended(child, end.as_ref()) => return None,
         exit = memory_excess => Some(exit),
         () = stop => {
-            let _gone_already = kill_process_group(group, Kill::TERM);
+            tree::signal_group(group, GroupSignal::Terminate);
             let _late = time::timeout(TERM_GRACE, ended(child, end.as_ref())).await;
             None
         }
@@ -160,7 +169,7 @@ async fn wait_for_end(
 pub(super) fn exit_of(status: ExitStatus) -> JobExit {
     match status.code() {
         Some(code) => JobExit::Code(code),
-        None => JobExit::Signal(status.signal().unwrap_or_default()),
+        None => JobExit::Signal(tree::signal_of(status).unwrap_or_default()),
     }
 }
 

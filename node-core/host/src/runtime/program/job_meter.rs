@@ -80,7 +80,12 @@ fn cpu_of_process(process: i32) -> Option<Duration> {
     crate::sampler::proc::cpu_in_stat(&stat)
 }
 
-#[cfg(not(target_os = "linux"))]
+#[cfg(windows)]
+fn cpu_of_process(process: i32) -> Option<Duration> {
+    super::tree::ProcessTree::of(process)?.cpu()
+}
+
+#[cfg(not(any(target_os = "linux", windows)))]
 fn cpu_of_process(_: i32) -> Option<Duration> {
     None
 }

@@ -4,10 +4,9 @@
 use std::{fs, io::ErrorKind, time::Duration};
 
 use covey_os::sockets::{self, TcpSocketEntry};
-use rustix::process::Pid;
 use tokio::{task::spawn_blocking, time::sleep};
 
-use super::tree;
+use super::tree::{self, Pid};
 
 /// Owner of the listener at a port.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -84,7 +83,7 @@ mod tests {
     use tokio::process::Command;
 
     use super::*;
-    use crate::runtime::program::run::group_of;
+    use crate::runtime::program::tree::group_of;
 
     #[tokio::test]
     async fn listener_of_another_process_is_not_the_program() {

@@ -341,6 +341,11 @@ impl Mailbox {
         self.0.lock().in_progress.first_key_value().and_then(|(_, call)| call.trace)
     }
 
+    /// Returns `true` if no call is in progress.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.0.lock().in_progress.is_empty()
+    }
+
     /// Returns `true` if the oldest call in progress has exceeded `limit`.
     ///
     /// The time of a call starts when that call becomes the oldest one in progress, so a program

@@ -3,30 +3,28 @@
 use std::{
     env,
     ffi::{OsStr, OsString},
-    fs, io,
-    os::fd::OwnedFd,
+    io,
     path::{Path, PathBuf},
     process::{ExitStatus, Stdio},
-    sync::{Arc, LazyLock},
+    sync::Arc,
     time::Duration,
 };
 
 use covey_os::task::Task;
 use covey_types::agent::{ExitReason, LogStream, Program, Runtime, Stdio as ProgramStdio};
-use rustix::process::{Pid, Signal as Kill, getuid, kill_process_group};
 use tokio::{
-    io::unix::AsyncFd,
     process::{Child, ChildStdin, Command},
     sync::{mpsc, oneshot},
     task, time,
 };
 
 use super::{
-    confinement::{RunPaths, confine},
-    files::{self, PreparedProgram, ProgramStartError},
+    confinement::confine,
+    environment::{default_variables, is_inherited},
+    files::{self, PreparedProgram, ProgramStartError, RunPaths},
     node_requests::NodeRequests,
     pipes::{self, Signal},
-    tree,
+    tree::{self, EndWatch, GroupSignal, Pid, ended, group_of, watch_end},
 };
 use crate::{
     config::HostConfig,
@@ -60,7 +58,7 @@ struct RunningProgram {
     group: Pid,
     /// Signals the end of the process without reaping it, so that the id of the group stays
     /// reserved until the group is killed.
-    end: Option<AsyncFd<OwnedFd>>,
+    end: Option<EndWatch>,
     supervisor: Supervisor,
     /// Tasks that write to the program and check its ports.
     tasks: Vec<Task>,
@@ -249,12 +247,6 @@ pub(crate) fn check_cpu_limit(percent: Option<u32>) -> Result<(), ProgramStartEr
     percent.map_or(Ok(()), |_| cpu_limit::check_support().map_err(ProgramStartError::CannotRun))
 }
 
-/// Returns the process group that a program leads.
-pub(crate) fn group_of(program: &Child) -> io::Result<Pid> {
-    let group = program.id().and_then(|id| Pid::from_raw(i32::try_from(id).ok()?));
-    group.ok_or_else(|| io::Error::other("the program has no process"))
-}
-
 /// Prepares the folder on a blocking thread, because up to 1 MiB of files may be written.
 pub(crate) async fn prepare(
     program: &Program,
@@ -306,10 +298,10 @@ pub(crate) fn isolated(
     prepared: &PreparedProgram,
     setup: ProcessSetup,
 ) -> Command {
-    let mut command: Command = programs.guard.run(&prepared.program, setup).into();
+    let mut command = tree::command(&programs.guard, &prepared.program, setup);
     command
         .env_clear()
-        .envs(ACCOUNT.iter().cloned())
+        .envs(default_variables())
         .envs(env::vars_os().filter(|(name, _)| name.to_str().is_some_and(is_inherited)))
         .envs(search_path().map(|folders| ("PATH", folders)))
         .env(HostConfig::HOME_VARIABLE, &programs.home)
@@ -317,10 +309,6 @@ pub(crate) fn isolated(
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .kill_on_drop(true);
-    // A new session is a new group too, and the leader of a group cannot start one.
-    if !setup.has_terminal {
-        command.process_group(0);
-    }
     command
 }
 
@@ -328,6 +316,8 @@ pub(crate) fn isolated(
 /// executable, so that programs find the `covey` command.
 pub(crate) fn search_path() -> Option<OsString> {
     let inherited = env::var_os("PATH")?;
+    #[cfg(target_os = "macos")]
+    let inherited = crate::login_shell::search_path().unwrap_or(inherited);
     let mut folders: Vec<PathBuf> = env::split_paths(&inherited).collect();
     let exe_folder =
         env::current_exe().ok().and_then(|program| program.parent().map(Path::to_owned));
@@ -335,67 +325,8 @@ pub(crate) fn search_path() -> Option<OsString> {
     Some(env::join_paths(folders).unwrap_or(inherited))
 }
 
-/// Environment variables that programs inherit: search path and folders, account, time zone, and
-/// language.
-const INHERITED: [&str; 9] =
-    ["PATH", "HOME", "TMPDIR", "USER", "LOGNAME", "SHELL", "TZ", "LANG", "LANGUAGE"];
-/// `USER`, `LOGNAME` and `SHELL` of the node's account, as defaults in case the node was started
-/// without these variables.
-static ACCOUNT: LazyLock<Vec<(&str, String)>> = LazyLock::new(|| {
-    account_variables(&fs::read_to_string("/etc/passwd").unwrap_or_default(), getuid().as_raw())
-});
 /// Variable that turns off Python's output buffering, so that lines reach the log at once.
 pub(crate) const UNBUFFERED: [(&str, &str); 1] = [("PYTHONUNBUFFERED", "1")];
-/// Prefix of the locale variables, which programs inherit.
-const LOCALE_PREFIX: &str = "LC_";
-/// Suffix of the proxy variables, which programs inherit; matched case-insensitively.
-const PROXY_SUFFIX: &str = "_proxy";
-
-/// Returns `USER`, `LOGNAME` and `SHELL` of the account with the id `user`, from a `table` in the
-/// format of `passwd(5)`.
-fn account_variables(table: &str, user: u32) -> Vec<(&'static str, String)> {
-    let variables = |line: &str| {
-        let [name, _, id, _, _, _, shell] = *line.split(':').collect::<Vec<_>>() else {
-            return None;
-        };
-        let values = [("USER", name), ("LOGNAME", name), ("SHELL", shell)];
-        (id.parse() == Ok(user))
-            .then(|| values.map(|(name, value)| (name, value.to_owned())).into())
-    };
-    table.lines().find_map(variables).unwrap_or_default()
-}
-
-/// Returns `true` if programs inherit the environment variable `name`. `docs/agents.md` lists these
-/// variables.
-fn is_inherited(name: &str) -> bool {
-    INHERITED.contains(&name)
-        || name.starts_with(LOCALE_PREFIX)
-        || name.to_ascii_lowercase().ends_with(PROXY_SUFFIX)
-}
-
-/// Returns a `pidfd` that becomes readable when `process` exits; `None` on systems without one.
-#[cfg_attr(
-    target_os = "linux",
-    expect(
-        deprecated,
-        reason = "its successor wants a promise in unsafe code that the descriptor stays open, which \
-                  an `OwnedFd` keeps anyway"
-    )
-)]
-pub(crate) fn watch_end(process: Pid) -> Option<AsyncFd<OwnedFd>> {
-    #[cfg(target_os = "linux")]
-    {
-        use rustix::process::{PidfdFlags, pidfd_open};
-
-        let end = pidfd_open(process, PidfdFlags::NONBLOCK).ok()?;
-        AsyncFd::with_interest(end, tokio::io::Interest::READABLE).ok()
-    }
-    #[cfg(not(target_os = "linux"))]
-    {
-        let _process = process;
-        None
-    }
-}
 
 impl RunningProgram {
     /// Requests a graceful stop, by a `shutdown` message and the end of input if the program reads
@@ -410,7 +341,7 @@ impl RunningProgram {
         if time::timeout(signal_delay, ended(&mut self.child, self.end.as_ref())).await.is_ok() {
             return true;
         }
-        let _gone_already = kill_process_group(self.group, Kill::TERM);
+        tree::signal_group(self.group, GroupSignal::Terminate);
         let remaining_grace = grace.saturating_sub(signal_delay);
         let all_ended = async {
             ended(&mut self.child, self.end.as_ref()).await;
@@ -470,21 +401,8 @@ impl RunningProgram {
     }
 }
 
-/// Waits until a program has ended. With the descriptor `end` from `watch_end`, the process is not
-/// reaped.
-pub(crate) async fn ended(child: &mut Child, end: Option<&AsyncFd<OwnedFd>>) {
-    match end {
-        Some(end) if end.readable().await.is_ok() => {}
-        Some(_) | None => {
-            let _status = child.wait().await;
-        }
-    }
-}
-
 fn exit_reason(status: ExitStatus) -> ExitReason {
-    use std::os::unix::process::ExitStatusExt as _;
-
-    match (status.code(), status.signal()) {
+    match (status.code(), tree::signal_of(status)) {
         (Some(code), _) => ExitReason::Exited { code },
         (None, signal) => ExitReason::Killed { signal: signal.unwrap_or(0) },
     }
@@ -492,11 +410,9 @@ fn exit_reason(status: ExitStatus) -> ExitReason {
 
 #[cfg(test)]
 mod tests {
-    use std::{collections::BTreeSet, env};
+    use std::env;
 
-    use super::{
-        INHERITED, LOCALE_PREFIX, PROXY_SUFFIX, account_variables, is_inherited, search_path,
-    };
+    use super::search_path;
 
     #[test]
     fn search_path_contains_the_folder_of_the_node_executable() {
@@ -504,42 +420,5 @@ mod tests {
         let program = env::current_exe().unwrap();
 
         assert!(env::split_paths(&folders).any(|folder| Some(&*folder) == program.parent()));
-    }
-
-    #[test]
-    fn programs_get_time_zone_language_and_proxies_of_the_node() {
-        for name in ["PATH", "TZ", "LANG", "LC_ALL", "LC_TIME", "https_proxy", "NO_PROXY"] {
-            assert!(is_inherited(name), "{name}");
-        }
-        for name in ["COVEY_JOIN_KEY", "AWS_SECRET_ACCESS_KEY", "LD_PRELOAD", "TZDIR"] {
-            assert!(!is_inherited(name), "{name}");
-        }
-    }
-
-    #[test]
-    fn programs_know_the_account_of_the_node() {
-        let table = "root:x:0:0::/root:/bin/sh\nada:x:1000:1000:Ada:/home/ada:/bin/zsh\n";
-
-        let variables = account_variables(table, 1_000);
-
-        let expected = [("USER", "ada"), ("LOGNAME", "ada"), ("SHELL", "/bin/zsh")];
-        assert_eq!(variables, expected.map(|(name, value)| (name, value.to_owned())));
-        assert!(expected.iter().all(|(name, _)| is_inherited(name)));
-    }
-
-    #[test]
-    fn documentation_lists_the_inherited_variables() {
-        let page = include_str!("../../../../../docs/agents.md");
-        let (_, table) = page.split_once("| variables of the node |").unwrap();
-        let rows = table.lines().skip(2).take_while(|row| row.starts_with('|'));
-        let names =
-            rows.flat_map(|row| row.split('|').nth(1).unwrap().split('`').skip(1).step_by(2));
-        // Skip full names of proxy variables, which the table gives only as examples.
-        let documented_names =
-            names.filter(|name| *name == PROXY_SUFFIX || !name.ends_with(PROXY_SUFFIX));
-
-        let locale = format!("{LOCALE_PREFIX}*");
-        let inherited_names = INHERITED.into_iter().chain([&*locale, PROXY_SUFFIX]);
-        assert_eq!(documented_names.collect::<BTreeSet<_>>(), inherited_names.collect());
     }
 }

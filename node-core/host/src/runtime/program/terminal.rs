@@ -2,26 +2,38 @@
 
 use std::{io, os::fd::OwnedFd};
 
-use covey_types::exec::TerminalSize;
+use covey_os::task::Task;
+use covey_types::{
+    agent::Program,
+    exec::{ExecCommand, ExecInput, ExecOutput, TerminalSize},
+};
 use rustix::{
     fs::{Mode, OFlags, open},
     io::ioctl_fionbio,
     pty::{grantpt, ptsname, unlockpt},
     termios::{InputModes, OptionalActions, Winsize, tcgetattr, tcsetattr, tcsetwinsize},
 };
-use tokio::net::unix::pipe;
+use tokio::{io::AsyncWriteExt as _, net::unix::pipe, process::Command, sync::mpsc};
+
+use crate::{
+    job::JobStream,
+    runtime::exec::{copy_input, copy_output},
+};
+
+/// Character that ends the input of a terminal: Ctrl-D.
+const END_OF_TRANSMISSION: u8 = 4;
 
 /// Both sides of a new pseudoterminal.
 #[derive(Debug)]
 pub(super) struct PseudoTerminal {
     /// Side of the node, for writing and resizing.
-    pub(super) keyboard: pipe::Sender,
+    keyboard: pipe::Sender,
     /// Side of the node, for reading. Reads fail or end once no process has `device` open.
-    pub(super) screen: pipe::Receiver,
+    screen: pipe::Receiver,
     /// Side of the command.
-    pub(super) device: OwnedFd,
+    device: OwnedFd,
     /// Path of `device`.
-    pub(super) path: String,
+    path: String,
 }
 
 impl PseudoTerminal {
@@ -43,10 +55,40 @@ impl PseudoTerminal {
         resize(&keyboard, size)?;
         Ok(Self { keyboard, screen, device, path })
     }
+
+    /// Makes this the terminal of `command`, and lets a confined `program` open it.
+    pub(super) fn attach(&self, command: &mut Command, program: &mut Program) -> io::Result<()> {
+        command
+            .env("TERM", ExecCommand::TERMINAL_TYPE)
+            .stdin(self.device.try_clone()?)
+            .stdout(self.device.try_clone()?)
+            .stderr(self.device.try_clone()?);
+        if let Some(confinement) = &mut program.confinement {
+            confinement.write.extend(["/dev/tty".to_owned(), self.path.clone()]);
+        }
+        Ok(())
+    }
+
+    /// Returns the task that writes the input of a started command, and the one that reads its output.
+    pub(super) fn connect(
+        self,
+        input: mpsc::Receiver<ExecInput>,
+        output: mpsc::Sender<ExecOutput>,
+    ) -> (Task, Task<io::Result<()>>) {
+        let writer = Task::spawn(write_terminal(input, self.keyboard));
+        (writer, Task::spawn(copy_output(self.screen, JobStream::Stdout, output)))
+    }
+}
+
+async fn write_terminal(mut input: mpsc::Receiver<ExecInput>, mut keyboard: pipe::Sender) {
+    while let Some(size) = copy_input(&mut input, &mut keyboard).await {
+        let _closed_already = resize(&keyboard, size);
+    }
+    let _closed_already = keyboard.write_u8(END_OF_TRANSMISSION).await;
 }
 
 /// Sets the size of a terminal; its foreground process group gets `SIGWINCH`.
-pub(super) fn resize(keyboard: &pipe::Sender, size: TerminalSize) -> io::Result<()> {
+fn resize(keyboard: &pipe::Sender, size: TerminalSize) -> io::Result<()> {
     let size = Winsize { ws_row: size.rows, ws_col: size.columns, ws_xpixel: 0, ws_ypixel: 0 };
     Ok(tcsetwinsize(keyboard, size)?)
 }

@@ -1,25 +1,35 @@
-//! Processes that a program has started outside of its process group.
+//! Processes of a program on Unix: its process group, and those that it has started outside.
 //!
 //! Servers such as PostgreSQL place each of their processes in a separate group, which a signal to
 //! the group of the program does not reach. Such processes are found through their parents. A
 //! daemon has lost its parent; on Linux, it is found by a mark that the guard sets on the program
 //! and that all descendants inherit.
 
+mod group;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     io,
-    path::Path,
     sync::Arc,
     thread,
     time::{Duration, Instant},
 };
 
 use parking_lot::Mutex;
-use rustix::process::{Pid, Signal, kill_process, kill_process_group};
+pub(crate) use rustix::process::Pid;
+use rustix::process::{Signal, kill_process, kill_process_group};
 use tokio::task;
 
+pub(crate) use self::group::{
+    CAN_PAUSE, EndWatch, command, ended, group_of, signal_group, signal_of, watch_end,
+};
+pub(crate) use super::signal::GroupSignal;
 #[cfg(target_os = "linux")]
 use crate::guard::mark_of;
+#[cfg(target_os = "macos")]
+pub(crate) use crate::macos::processes::resume_below;
+#[cfg(target_os = "macos")]
+use crate::macos::processes::{is_dead, is_stopped, list};
 
 /// Stopped processes outside of the group of their program; they continue on drop.
 #[derive(Debug, Default)]
@@ -130,7 +140,7 @@ pub(crate) async fn group_ended(group: Pid) {
 /// Continues the processes below `folder` that were paused for a snapshot when the node was killed.
 /// Servers then notice the loss of their parent, and end.
 #[cfg(target_os = "linux")]
-pub(crate) fn resume_below(folder: &Path) {
+pub(crate) fn resume_below(folder: &std::path::Path) {
     // The folder does not exist until the first agent with a data folder has run.
     let Ok(folder) = folder.canonicalize() else { return };
     for process in processes().unwrap_or_default() {
@@ -140,10 +150,6 @@ pub(crate) fn resume_below(folder: &Path) {
         }
     }
 }
-
-/// Does nothing, because this system does not report the working directories of processes.
-#[cfg(not(target_os = "linux"))]
-pub(crate) fn resume_below(_: &Path) {}
 
 impl StoppedProcesses {
     /// Stops the descendants of a stopped group, until no further one appears.
@@ -245,20 +251,11 @@ fn processes() -> io::Result<Vec<ProcessEntry>> {
     Ok(std::fs::read_dir("/proc")?.flatten().filter_map(entry).collect())
 }
 
-/// Returns all processes of the system, as listed by `ps`.
-#[cfg(not(target_os = "linux"))]
+/// Returns all processes of the system. Only Linux has the mark.
+#[cfg(target_os = "macos")]
 fn processes() -> io::Result<Vec<ProcessEntry>> {
-    let columns = ["-A", "-o", "pid=", "-o", "ppid=", "-o", "pgid="];
-    let output = std::process::Command::new("ps").args(columns).output()?;
-    let entry = |line: &str| {
-        let mut numbers = line.split_whitespace().map_while(|number| number.parse().ok());
-        let id = numbers.next()?;
-        let parent = numbers.next()?;
-        let group = numbers.next()?;
-        // Only Linux has the mark.
-        Some(ProcessEntry { id, parent, group, program: None })
-    };
-    Ok(String::from_utf8_lossy(&output.stdout).lines().filter_map(entry).collect())
+    let entry = |(id, parent, group)| ProcessEntry { id, parent, group, program: None };
+    Ok(list()?.map(entry).collect())
 }
 
 /// Returns the process id of the program whose mark `process` inherited. The guard stores the mark
@@ -288,18 +285,6 @@ fn is_stopped(process: i32) -> bool {
 fn is_dead(process: i32) -> bool {
     let stat = std::fs::read_to_string(format!("/proc/{process}/stat")).unwrap_or_default();
     state_in_stat(&stat).is_none_or(|(state, ..)| "ZX".contains(state))
-}
-
-/// Returns `false`, because this system reaps orphaned processes at once.
-#[cfg(not(target_os = "linux"))]
-fn is_dead(_: i32) -> bool {
-    false
-}
-
-/// Returns `true` without a check, because `ps` does not report the state of each thread.
-#[cfg(not(target_os = "linux"))]
-fn is_stopped(_: i32) -> bool {
-    true
 }
 
 /// Parses the state, parent id and group id of a process, which are fields 3 to 5 of

@@ -1,6 +1,6 @@
 //! Reads stored events: conversion of queries, and commands that combine several reads.
 
-use covey_store::{Edge, FollowPage, FollowPosition};
+use covey_store::{Edge, FollowPage, FollowPosition, Store};
 use covey_types::DurationExt as _;
 use tokio::time::{Instant, timeout_at};
 
@@ -38,17 +38,10 @@ pub(crate) async fn follow(control: &Control, request: FollowEvents) -> ApiResul
     let wait = wait_time("wait_ms", request.wait_ms.into(), FollowEvents::MAX_WAIT)?;
     let store = &control.caller.store;
     let limit = request.limit.unwrap_or(EventQuery::DEFAULT_LIMIT);
-    let position = match request.position.as_str() {
-        FollowEvents::NEWEST => {
-            let position = store.event_position(Edge::Newest).await?;
-            return Ok(EventsFollowed {
-                position: position.to_string(),
-                ..EventsFollowed::default()
-            });
-        }
-        FollowEvents::OLDEST => store.event_position(Edge::Oldest).await?,
-        text => parse_position(text)?,
-    };
+    let position = resolve_position(store, &request.position).await?;
+    if request.position == FollowEvents::NEWEST {
+        return Ok(EventsFollowed { position: position.to_string(), ..EventsFollowed::default() });
+    }
     let deadline = Instant::now() + wait;
     let mut new_events = store.subscribe_events();
     loop {
@@ -67,8 +60,13 @@ pub(crate) async fn follow(control: &Control, request: FollowEvents) -> ApiResul
     }
 }
 
-fn parse_position(text: &str) -> ApiResult<FollowPosition> {
-    text.parse().map_err(|_| ErrorCode::bad_value("position", text).into())
+/// Resolves `oldest`, `newest`, or a position from an earlier reply.
+pub(super) async fn resolve_position(store: &Store, text: &str) -> ApiResult<FollowPosition> {
+    match text {
+        FollowEvents::NEWEST => Ok(store.event_position(Edge::Newest).await?),
+        FollowEvents::OLDEST => Ok(store.event_position(Edge::Oldest).await?),
+        _ => text.parse().map_err(|_| ErrorCode::bad_value("position", text).into()),
+    }
 }
 
 fn followed_view(batch: FollowPage) -> EventsFollowed {

@@ -4,7 +4,7 @@ use covey_types::Name;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::check_kind;
+use super::{FollowEvents, check_kind, stored::resolve_position};
 use crate::{
     control::{ApiResult, caller::Caller},
     work::event_feeds::EventFeed,
@@ -20,6 +20,15 @@ pub struct SubscribeEvents {
     pub kinds: Option<Vec<String>>,
     /// Name of the agent; agents that subscribe themselves may omit the name.
     pub agent: Option<Name>,
+    /// Position from an earlier notification or reply, `oldest` or `newest`; default: `newest`.
+    pub position: Option<String>,
+}
+
+/// Start of a subscription.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct EventsSubscribed {
+    /// Position before the first notification, valid on every node.
+    pub position: String,
 }
 
 /// Ends the subscription of an agent of this node.
@@ -31,14 +40,20 @@ pub struct UnsubscribeEvents {
     pub agent: Option<Name>,
 }
 
-pub(crate) async fn subscribe(caller: &Caller, request: SubscribeEvents) -> ApiResult<()> {
+pub(crate) async fn subscribe(
+    caller: &Caller,
+    request: SubscribeEvents,
+) -> ApiResult<EventsSubscribed> {
     let kinds = request.kinds.unwrap_or_default();
     kinds.iter().try_for_each(|kind| check_kind(kind))?;
     let agent = caller.local_agent(request.agent)?;
     let store = caller.store.clone();
     let host = caller.messages().host().clone();
-    caller.messages().event_feeds().start(EventFeed { store, host, agent, kinds }).await?;
-    Ok(())
+    let position = request.position.as_deref().unwrap_or(FollowEvents::NEWEST);
+    let position = resolve_position(&store, position).await?;
+    let reply = EventsSubscribed { position: position.to_string() };
+    caller.messages().event_feeds().start(EventFeed { store, host, agent, kinds }, position);
+    Ok(reply)
 }
 
 pub(crate) async fn unsubscribe(caller: &Caller, request: UnsubscribeEvents) -> ApiResult<()> {

@@ -81,6 +81,18 @@ pub(super) async fn token(
     Ok(next.run(request).await)
 }
 
+/// Rejects requests without the token for metrics, or the token of the node.
+pub(super) async fn metrics_token(
+    State(shared): State<Arc<HttpState>>,
+    request: Request,
+    next: Next,
+) -> ApiResult<Response> {
+    if bearer(request.headers()).is_some_and(|text| shared.token.get().for_metrics().is(text)) {
+        return Ok(next.run(request).await);
+    }
+    token(State(shared), request, next).await
+}
+
 /// Returns the control interface with the rights of the first valid token: that of the node, or that
 /// of a running program.
 pub(super) fn authenticate(

@@ -74,7 +74,9 @@ async fn every_command_has_its_documented_effect() {
     otter.await_no_row("agent.list", "id", "adder").await;
     otter.run("node.stop", json!({})).await;
     otter.control.stop_requested().await;
+    let metrics_token = otter.run("metrics.token", json!({})).await;
     otter.run("token.replace", json!({})).await;
+    assert_ne!(otter.control.call("metrics.token", json!({})).await.unwrap(), metrics_token);
     assert_eq!(post(&otter.endpoint, "status.get", &json!({})).await.0, 401);
 
     let executed = executed.take();

@@ -196,6 +196,29 @@ async fn prometheus_metrics_require_the_token() {
 }
 
 #[tokio::test]
+async fn token_for_metrics_reads_only_the_documented_metrics() {
+    let (_site, control, endpoint) = node_with_endpoint().await;
+    control.node.primitives().wait_for_group().await.unwrap();
+    let reply = control.call("metrics.token", json!({})).await.unwrap();
+    let token = reply["token"].as_str().unwrap();
+    let host = endpoint.address();
+    let head = |line: &str| {
+        format!("{line} HTTP/1.1\r\nHost: {host}\r\nAuthorization: Bearer {token}\r\n")
+    };
+
+    let (status, page) = exchange(&endpoint, &head("GET /metrics"), "").await;
+
+    assert!(status == 200 && page.contains("\ncovey_raft_term{node="), "{page}");
+    let guide = include_str!("../../../../../docs/monitor.md");
+    for name in page.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next()) {
+        assert!(guide.contains(&format!("`{name}`")), "{name}");
+    }
+    for line in ["POST /api/command/status.get", "POST /api/login/x", "GET /api/content/tree/x"] {
+        assert_eq!(exchange(&endpoint, &head(line), "").await.0, 401, "{line}");
+    }
+}
+
+#[tokio::test]
 async fn foreign_host_or_origin_is_refused_even_with_the_token() {
     let (_site, _, endpoint) = node_with_endpoint().await;
     let own_host = endpoint.address().to_string();

@@ -122,6 +122,14 @@ impl DoctorFacts<'_> {
                     for_each_port(&|port| format!("`sudo ufw allow {port}/{protocol}`"))
                 )
             }
+            Some(Firewall::Windows) => {
+                let rule = "netsh advfirewall firewall add rule name=Covey dir=in action=allow";
+                let command = |port: &str| {
+                    format!("`{rule} profile=private protocol={protocol} localport={port}`")
+                };
+                let commands = for_each_port(&command);
+                format!(": mark the network as private, and run as administrator {commands}")
+            }
             Some(Firewall::Firewalld) => {
                 let command = |port: &str| {
                     format!("`sudo firewall-cmd --permanent --add-port={port}/{protocol}`")

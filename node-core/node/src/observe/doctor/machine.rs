@@ -16,6 +16,8 @@ pub(crate) enum Firewall {
     Ufw,
     /// `firewalld`.
     Firewalld,
+    /// Windows Firewall, which is on unless a person has turned it off.
+    Windows,
 }
 
 /// Evidence from the machine.
@@ -95,6 +97,9 @@ pub(crate) fn tcp_listeners(ports: &[u16]) -> Option<BTreeMap<u16, u64>> {
 
 /// Detects the firewall by its configuration or runtime files; the rules are readable only by root.
 fn firewall() -> Option<Firewall> {
+    if cfg!(windows) {
+        return Some(Firewall::Windows);
+    }
     let ufw = fs::read_to_string("/etc/ufw/ufw.conf").unwrap_or_default();
     if ufw.lines().any(|line| line.trim().eq_ignore_ascii_case("enabled=yes")) {
         return Some(Firewall::Ufw);

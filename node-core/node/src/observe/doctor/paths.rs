@@ -57,6 +57,8 @@ pub(super) fn multicast(facts: &DoctorFacts<'_>) -> CheckView {
             let title = "Another program blocks the multicast port";
             let fix = "Stop it, or let it share UDP port 5353; Covey retries automatically.";
             (title, fix.to_owned())
+        } else if blocked.iter().any(|check| lacks_consent(check)) {
+            return report_missing_consent(verdict, &blocked, facts);
         } else {
             let commands = facts.firewall_commands("udp", "5353");
             let groups: BTreeSet<_> = blocked.iter().map(|check| check.group).collect();
@@ -95,6 +97,29 @@ pub(super) fn multicast(facts: &DoctorFacts<'_>) -> CheckView {
         .filter(|check| check.received)
         .map(|check| format!("{} ({}): test message received.", check.interface, check.ip));
     CheckView::new(kind, Verdict::Ok, "Multicast works").with_evidence(evidence)
+}
+
+/// Returns `true` for the error of a program that macOS keeps from the local network (Apple,
+/// TN3179). Apple's internal interfaces, which have only IPv6, may report it at any time.
+fn lacks_consent(check: &MulticastCheck) -> bool {
+    /// `EHOSTUNREACH`, with its number on macOS.
+    const ERROR: &str = "No route to host (os error 65)";
+
+    check.group.is_ipv4() && check.send_error.as_deref() == Some(ERROR)
+}
+
+fn report_missing_consent(
+    verdict: Verdict,
+    blocked: &[&MulticastCheck],
+    facts: &DoctorFacts<'_>,
+) -> CheckView {
+    CheckView::new(CheckKind::Multicast, verdict, "macOS may keep Covey from the local network")
+        .with_evidence(blocked.iter().map(|check| describe_multicast_failure(check, facts)))
+        .with_fix(
+            "Allow Covey in System Settings, under Privacy & Security, Local Network, and start \
+             it again. If it is not listed there, run `covey node` in Terminal, which needs no \
+             consent.",
+        )
 }
 
 /// Returns the number of reachable nodes on other machines if no node was announced by multicast.

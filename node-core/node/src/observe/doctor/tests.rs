@@ -116,6 +116,18 @@ fn unplugged_cable_is_named() {
 }
 
 #[test]
+fn missing_consent_of_macos_is_named() {
+    let mut case = healthy();
+    let send_error = Some("No route to host (os error 65)".to_owned());
+    case.evidence.multicast =
+        Some(vec![MulticastCheck { received: false, send_error, ..multicast() }]);
+
+    let fix = case.assert_only(CheckKind::Multicast, Verdict::Fail).fix.unwrap();
+
+    assert!(fix.contains("Local Network") && !fix.contains("by address"), "{fix}");
+}
+
+#[test]
 fn blocked_multicast_is_named_with_its_interface() {
     let mut case = healthy();
     let wlan = MulticastCheck {

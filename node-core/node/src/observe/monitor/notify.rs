@@ -3,14 +3,14 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use covey_core::{Input, Node, monitor::AlertNotice};
-use covey_os::task::reap;
+use covey_os::{task::reap, timer::Ticker};
 use covey_state::settings::{AlertTarget, MailServer, Values};
 use covey_types::{alert::Subject, certificate::Role, secret::SecretName};
 use futures::future::join_all;
 use tokio::{
     sync::{mpsc, watch},
     task::{AbortHandle, JoinSet},
-    time::{MissedTickBehavior, interval, sleep},
+    time::sleep,
 };
 
 use super::{
@@ -40,8 +40,7 @@ pub(super) async fn notify(
 ) {
     let mut deliveries = JoinSet::new();
     let mut running: BTreeMap<String, AbortHandle> = BTreeMap::new();
-    let mut ticks = interval(INTERVAL);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut ticks = Ticker::new(INTERVAL);
     while !inputs.is_closed() {
         ticks.tick().await;
         reap(&mut deliveries);

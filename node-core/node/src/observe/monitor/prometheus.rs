@@ -27,9 +27,9 @@ pub(super) fn text(
     latency: &BTreeMap<Name, Histogram>,
 ) -> String {
     let mut text = PrometheusText::default();
-    text.head("covey_build_info", "The version of Covey, and its node.", "gauge");
+    text.head("covey_build_info", "The version of Covey, and the id of the node.", "gauge");
     let node = me.to_string();
-    let build = [("version", env!("CARGO_PKG_VERSION")), ("node", &node)];
+    let build = [("version", env!("CARGO_PKG_VERSION")), ("id", &node)];
     text.line("covey_build_info", &build, 1.0);
     for metric in Metric::ALL.iter().copied().filter(|metric| metric.kind() == MetricKind::Value) {
         let (name, scale) = name_of(metric);
@@ -104,6 +104,40 @@ impl PrometheusText {
     /// Writes the `HELP` and `TYPE` lines of a metric.
     pub(crate) fn head(&mut self, name: &str, doc: &str, kind: &str) {
         self.write(format_args!("# HELP {name} {}\n# TYPE {name} {kind}\n", escaped(doc, false)));
+    }
+
+    /// Writes a gauge without labels.
+    pub(crate) fn gauge(&mut self, name: &str, doc: &str, value: u64) {
+        self.head(name, doc, "gauge");
+        self.line(name, &[], float(value));
+    }
+
+    /// Merges pages, each given after the name of its node. The format demands that a metric is
+    /// declared once, and that all of its samples follow.
+    pub(crate) fn merge(pages: &[(String, String)]) -> Self {
+        let mut families: BTreeMap<&str, Self> = BTreeMap::new();
+        for (node, page) in pages {
+            let node = escaped(node, true);
+            let mut name = "";
+            let mut is_declared = false;
+            for line in page.lines() {
+                if let Some(help) = line.strip_prefix("# HELP ") {
+                    name = help.split(' ').next().unwrap_or_default();
+                    is_declared = families.contains_key(name);
+                }
+                let family = families.entry(name).or_default();
+                if line.starts_with('#') {
+                    if !is_declared {
+                        family.write(format_args!("{line}\n"));
+                    }
+                } else if let Some((series, rest)) = line.split_once('{') {
+                    family.write(format_args!("{series}{{node=\"{node}\",{rest}\n"));
+                } else if let Some((series, value)) = line.split_once(' ') {
+                    family.write(format_args!("{series}{{node=\"{node}\"}} {value}\n"));
+                }
+            }
+        }
+        Self(families.into_values().map(|family| family.0).collect())
     }
 
     /// Writes one sample.

@@ -4,10 +4,11 @@ use std::{collections::BTreeMap, time::Duration};
 
 use covey_core::Node;
 use covey_types::{Name, NodeId};
+use tokio::time::{MissedTickBehavior, interval};
 
 use super::Gateway;
 use crate::{
-    base::{Base, ticks::Ticks},
+    base::Base,
     observe::traffic::{TrafficEntry, TrafficReport},
     serve::models::ModelUsage,
 };
@@ -17,10 +18,13 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Reports the traffic of each second that had any, until the node stops.
 pub(super) async fn send_reports(base: Base, gateway: Gateway) {
-    let mut ticks = Ticks::new(REPORT_INTERVAL, &base.inputs);
+    // A coalesced timer would drift against the metrics, and leave seconds without a report.
+    let mut ticks = interval(REPORT_INTERVAL);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut model_usage = gateway.model_usage();
     let mut had_connections = false;
-    while ticks.next().await {
+    while !base.inputs.is_closed() {
+        ticks.tick().await;
         let entries = gateway.take_traffic(&mut model_usage);
         // The first report without connections tells the members that all are closed.
         if entries.is_empty() && !had_connections {

@@ -172,3 +172,13 @@ async fn connect(number: u16) -> Option<TcpStream> {
     }
     None
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::base::tunnel::check_corpus;
+
+    #[test]
+    fn requests_keep_their_encoding() {
+        check_corpus::<super::PortRequest>();
+    }
+}

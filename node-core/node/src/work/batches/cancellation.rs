@@ -76,3 +76,13 @@ impl Batches {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::base::tunnel::check_corpus;
+
+    #[test]
+    fn requests_keep_their_encoding() {
+        check_corpus::<super::BatchCancellation>();
+    }
+}

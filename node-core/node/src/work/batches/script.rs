@@ -13,10 +13,11 @@ use super::{
 /// Shells with the syntax of POSIX.
 const SHELLS: [&str; 8] = ["sh", "bash", "dash", "ash", "ksh", "mksh", "zsh", "yash"];
 /// Other interpreters, each with the letters of its options that take code, like `-c` and `-e`.
-const INTERPRETERS: [(&str, &str); 8] = [
+const INTERPRETERS: [(&str, &str); 9] = [
     ("fish", "c"),
     ("csh", "c"),
     ("tcsh", "c"),
+    ("py", "c"),
     ("python", "c"),
     ("perl", "eE"),
     ("ruby", "e"),
@@ -63,6 +64,13 @@ pub(super) fn parse_command(
             placeholder.guard_against_options();
         }
     }
+    if is_windows_shell_line(words) {
+        return Err(JobSetupError(
+            "this shell would run each argument as code: put the code into a file, as in \
+             `./convert.cmd {}` or `powershell -File convert.ps1 {}`"
+                .to_owned(),
+        ));
+    }
     for (index, word) in words.iter().enumerate() {
         let Some(letters) = code_options(word) else { continue };
         let code = find_code(words, index + 1, letters);
@@ -98,9 +106,45 @@ pub(super) fn check_nested_code(line: &str) -> Result<(), JobSetupError> {
     Ok(())
 }
 
+/// Returns `true` for a shell of Windows that parses all its arguments as code.
+fn is_windows_shell_line(words: &[String]) -> bool {
+    let words: Vec<String> = words.iter().map(|word| word.to_lowercase()).collect();
+    let Some((program, arguments)) = words.split_first() else { return false };
+    match program_name(program) {
+        // Its options need no spaces, as in `/d/ctype`.
+        "cmd" => arguments.iter().any(|word| word.starts_with('/')),
+        "powershell" => powershell_takes_code(arguments).unwrap_or(true),
+        "pwsh" => powershell_takes_code(arguments).unwrap_or(false),
+        _ => false,
+    }
+}
+
+/// Returns `true` for `-command` and `false` for `-file`, also if abbreviated; `None` if the options
+/// end before either. A later `-file`, as in `dir -file`, is part of the code.
+fn powershell_takes_code(arguments: &[String]) -> Option<bool> {
+    let mut may_be_value = false;
+    for word in arguments {
+        if word.starts_with(['-', '/']) {
+            let option = word.trim_start_matches(['-', '/']);
+            if "commandwithargs".starts_with(option) || option == "cwa" {
+                return Some(true);
+            }
+            if "file".starts_with(option) {
+                return Some(false);
+            }
+            may_be_value = !option.starts_with("no") && !matches!(option, "sta" | "mta");
+        } else if may_be_value {
+            may_be_value = false;
+        } else {
+            break;
+        }
+    }
+    None
+}
+
 /// Returns the name of a program without its folder and its version.
 fn program_name(word: &str) -> &str {
-    let name = word.rsplit('/').next().unwrap_or(word);
+    let name = word.rsplit(['/', '\\']).next().unwrap_or(word).trim_end_matches(".exe");
     name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '.')
 }
 
@@ -293,6 +337,14 @@ mod tests {
     fn argument_in_other_code_is_refused() {
         let is_accepted = |words: &[&str]| parse(words).is_ok();
 
+        assert!(!is_accepted(&["CMD.exe", "/C", "type", "{}"]));
+        assert!(!is_accepted(&["powershell", "Get-Content", "{}"]));
+        assert!(is_accepted(&["powershell", "-File", "convert.ps1", "{}"]));
+        assert!(is_accepted(&["powershell", "-ep", "Bypass", "-File", "a.ps1", "-c", "{}"]));
+        assert!(!is_accepted(&["powershell", "-NoProfile", "dir", "-File", "{}"]));
+        assert!(!is_accepted(&["pwsh", "-Comm", "dir", "{}"]));
+        assert!(!is_accepted(&["cmd", "/d/r", "type", "{}"]));
+        assert!(!is_accepted(&["py", "-c", "print('{}')"]));
         assert!(!is_accepted(&["sh", "-c", "awk '{print {}}'"]));
         assert!(!is_accepted(&["sh", "-c", "cat <<END\n{}\nEND"]));
         assert!(!is_accepted(&["sh", "-c", "cat <<END # note\n{}\nEND"]));

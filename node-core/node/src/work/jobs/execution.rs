@@ -239,6 +239,13 @@ impl JobExecution {
         for (files, target) in inputs {
             let result = self.jobs.content().restore(files, &[task.by], target.clone()).await;
             result.map_err(|error| match duplicate_file_name(&error, target) {
+                // Other systems have links, names that differ only in case, and names such as `a?`.
+                _ if cfg!(windows)
+                    && has_alternative
+                    && matches!(error, ContentFetchError::Store(_)) =>
+                {
+                    ExecutionError::CannotRun(JobError::CannotRun(error.to_string()))
+                }
                 Some(name) => ExecutionError::SameName(name),
                 None => error.into(),
             })?;

@@ -330,3 +330,13 @@ impl OutputPosition {
         } += length;
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::base::tunnel::check_corpus;
+
+    #[test]
+    fn requests_keep_their_encoding() {
+        check_corpus::<super::JobOutputRequest>();
+    }
+}

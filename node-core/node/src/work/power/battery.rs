@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-/// Returns `true` if a battery powers this machine; always `false` on other systems than Linux.
+/// Returns `true` if a battery powers this machine.
 pub(crate) fn has_battery() -> bool {
     has_battery_in(Path::new("/sys/class/power_supply"))
 }

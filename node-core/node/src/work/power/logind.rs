@@ -5,11 +5,11 @@
 
 use std::{future::pending, time::Duration};
 
-use covey_core::{Command, Input, migration::HandOverReason};
 use futures::StreamExt as _;
-use tokio::time::{MissedTickBehavior, interval, sleep};
+use tokio::time::{MissedTickBehavior, interval};
 use zbus::{Connection, Message, Proxy, proxy::SignalStream, zvariant::OwnedFd};
 
+use super::transition;
 use crate::{
     base::{Base, requests::DriverRequest},
     work::jobs::Jobs,
@@ -22,8 +22,6 @@ const DEFAULT_DELAY: Duration = Duration::from_secs(5);
 const MAX_DELAY: Duration = Duration::from_secs(30);
 /// Part of the delay that remains after the hand-over, for the last messages.
 const DELAY_RESERVE: Duration = Duration::from_millis(500);
-/// Time for this node's announcement of its sleep to reach the other members.
-const FLUSH_DELAY: Duration = Duration::from_millis(100);
 /// Interval between two checks for running jobs; a computer is idle for minutes before it sleeps.
 const JOB_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -63,11 +61,8 @@ impl Logind {
         loop {
             let lock = self.inhibit("sleep", "delay", "Hands agents over").await;
             wait_for(&mut signals, Stage::Begins).await?;
-            tracing::info!("computer is about to sleep");
             let prepare = async {
-                self.hand_over().await;
-                self.report(Input::Suspending).await;
-                sleep(FLUSH_DELAY).await;
+                transition::suspend(&self.base, self.hand_over_limit().await).await;
                 drop(lock);
                 pending::<()>().await;
             };
@@ -75,7 +70,7 @@ impl Logind {
                 result = wait_for(&mut signals, Stage::Ends) => result?,
                 () = prepare => {}
             }
-            self.report(Input::Resumed).await;
+            transition::resume(&self.base).await;
         }
     }
 
@@ -85,7 +80,7 @@ impl Logind {
         let mut signals = self.manager.receive_signal("PrepareForShutdown").await?;
         let _lock = self.inhibit("shutdown", "delay", "Hands agents over").await;
         wait_for(&mut signals, Stage::Begins).await?;
-        self.hand_over().await;
+        transition::hand_over(&self.base, self.hand_over_limit().await).await;
         let stop = DriverRequest::Stop { reason: "the computer shuts down".to_owned() };
         self.base.requests.send(stop).await;
         pending().await
@@ -108,30 +103,11 @@ impl Logind {
         }
     }
 
-    /// Hands over the agents and the Raft vote of this node, within the delay that logind grants.
-    async fn hand_over(&self) {
+    /// Returns the time for a hand-over, within the delay that logind grants.
+    async fn hand_over_limit(&self) -> Duration {
         let delay_us = self.manager.get_property::<u64>("InhibitDelayMaxUSec").await;
         let delay = delay_us.map_or(DEFAULT_DELAY, Duration::from_micros);
-        let limit = delay.min(MAX_DELAY).saturating_sub(DELAY_RESERVE);
-        let Base { id: own_id, requests, consensus, .. } = &self.base;
-        let command = Command::HandOver { before: HandOverReason::Sleep, limit };
-        let agent_hand_over =
-            requests.request(|reply| DriverRequest::Command { actor: *own_id, command, reply });
-        let vote_hand_over = async {
-            if let Some(group) = consensus.group() {
-                group.leave_temporarily(limit).await;
-            }
-        };
-        // The computer sleeps whatever the outcome. Agents that remain fail over as usual.
-        drop(
-            tokio::time::timeout(limit, futures::future::join(agent_hand_over, vote_hand_over))
-                .await,
-        );
-    }
-
-    async fn report(&self, input: Input) {
-        // A closed queue means that the node has stopped.
-        drop(self.base.inputs.send(input).await);
+        delay.min(MAX_DELAY).saturating_sub(DELAY_RESERVE)
     }
 
     /// Takes a lock, which lasts until it is dropped; `None` if logind is missing or refuses.

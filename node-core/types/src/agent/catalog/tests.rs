@@ -134,6 +134,17 @@ fn state_before_a_restore_stays_in_the_history() {
 }
 
 #[test]
+fn restore_from_another_system_keeps_the_system_of_the_data() {
+    let mut desktop = Disk::open(1, None);
+    let before = desktop.write(1, 0);
+    let capture = Capture { os: Some("windows"), ..desktop.capture(2, 0) };
+
+    desktop.catalog.put(desktop.node, &start(Some(&before)), &capture);
+
+    assert_eq!(desktop.catalog.tips().next().unwrap().os.as_deref(), Some("linux"));
+}
+
+#[test]
 fn only_snapshots_behind_the_tip_are_expendable() {
     let mut desktop = Disk::open(1, None);
     let [first, _] = [1, 2].map(|digest| desktop.write(digest, 0));
@@ -179,6 +190,7 @@ impl Disk {
             pause: None,
             has_served: self.has_served,
             writer: digest << 8 | u64::from(self.node.0[0]),
+            os: Some("linux"),
         }
     }
 }

@@ -7,7 +7,7 @@ use covey_host::AgentMeasure;
 use covey_types::{Epoch, NodeId, alert::Subject};
 
 use crate::{
-    observe::monitor::prometheus::text,
+    observe::monitor::prometheus::{PrometheusText, text},
     serve::models::{ModelUsage, ModelUser, prometheus_text},
 };
 
@@ -24,6 +24,20 @@ fn text_follows_the_grammar_and_declares_every_metric_once() {
     assert!((page.value("covey_agent_memory_bytes", &adder) - 4_096.0).abs() < 1e-9);
     let queue = [("agent", "adder"), ("name", "queue")];
     assert!((page.value("covey_agent_metric", &queue) - 12.0).abs() < 1e-9);
+}
+
+#[test]
+fn merged_pages_declare_a_metric_once_and_name_each_node() {
+    let nodes = ["attic", "Ada's \"PC\""];
+
+    let merged = parse(&PrometheusText::merge(&nodes.map(|node| (node.to_owned(), page()))).0);
+
+    assert_eq!(merged.samples.len(), 2 * parse(&page()).samples.len());
+    for node in nodes {
+        assert!((merged.value("covey_node_cpu_ratio", &[("node", node)]) - 0.425).abs() < 1e-6);
+        let adder = [("node", node), ("agent", "adder")];
+        assert!((merged.value("covey_agent_messages_total", &adder) - 7.0).abs() < 1e-9);
+    }
 }
 
 #[test]

@@ -1,0 +1,38 @@
+name: Check
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_call:
+permissions:
+  contents: read
+jobs:
+  linux:
+    runs-on: ubuntu-24.04
+    # The tests need Debian's packages, and root for their network namespaces.
+    container:
+      image: rust:1-bookworm
+      options: --privileged --init --shm-size=2g --volume /var/lib/containers
+    timeout-minutes: 150
+    steps:
+      - uses: actions/checkout@v5
+      - uses: ./.github/actions/setup
+      - run: .ci/run
+
+  other-systems:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { system: linux-arm64, runner: ubuntu-24.04-arm }
+          - { system: macos, runner: macos-15 }
+          - { system: windows, runner: windows-2025 }
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 90
+    steps:
+      - run: git config --global core.autocrlf false
+      - uses: actions/checkout@v5
+      - uses: ./.github/actions/setup
+      - run: >-
+          cargo xtask cross ${{ matrix.system }} test --no-fail-fast --lib
+          -p covey-cli -p covey-content -p covey-host -p covey-os

@@ -1,0 +1,207 @@
+//! Implements `covey service`: a headless node that the operating system starts.
+//!
+//! The node runs as the user who installs the service, with the data folder of a profile, so all
+//! other commands find it as they find any node. The code for every system compiles on every system.
+
+mod launchd;
+mod systemd;
+mod windows;
+
+use std::{
+    env,
+    path::{Path, PathBuf},
+    process::Command,
+    time::Duration,
+};
+
+use covey_node::{StartOptions, control::GetStatus, driver::Holder};
+use serde::Serialize;
+use tokio::time::{sleep, timeout};
+
+use super::{
+    CliError, CliResult,
+    args::{NodeSelector, ServiceVerb},
+    client::Client,
+    node,
+    out::Out,
+};
+
+/// Timeout for the first answer of a node, which may have to open large stores on a memory card.
+const START_TIMEOUT: Duration = Duration::from_mins(1);
+/// Interval of the requests to a starting node, which usually takes half a second.
+const START_POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// Variables that a service keeps from the shell: they locate the data folder, programs, and the
+/// container engine.
+const KEPT_VARIABLES: [&str; 4] = ["HOME", "XDG_DATA_HOME", "PATH", "DOCKER_HOST"];
+
+/// Node of one profile, as a service.
+#[derive(Debug)]
+struct Service {
+    profile: String,
+    /// Absolute path of `covey`.
+    program: String,
+    variables: Vec<(&'static str, String)>,
+}
+
+/// Part of an operating system that starts a service.
+trait Launcher {
+    /// Returns the trigger of the service; `None` unless it is installed and enabled.
+    fn trigger(&self) -> Option<Trigger>;
+    /// Installs the service, or replaces its definition.
+    fn install(&self, out: &Out) -> CliResult<()>;
+    fn start(&self) -> CliResult<()>;
+    fn uninstall(&self) -> CliResult<()>;
+}
+
+/// Event that starts a service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+enum Trigger {
+    Boot,
+    Login,
+}
+
+/// Result of `covey service status`.
+#[derive(Debug, Serialize)]
+struct ServiceStatus {
+    starts_at: Option<Trigger>,
+    running: bool,
+    data_folder: PathBuf,
+}
+
+/// Executes a verb of `covey service`.
+pub(super) async fn run(selector: &NodeSelector, out: &Out, verb: ServiceVerb) -> CliResult<()> {
+    if matches!(verb, ServiceVerb::Status) && selector.selects_package() {
+        return report(out, Some(Trigger::Boot), selector.data_folder()?).await;
+    }
+    let profile = selector.profile_name().ok_or_else(|| {
+        CliError::Usage("a service runs a profile: use neither --data nor COVEY_HOME".to_owned())
+    })?;
+    let folder = selector.options()?.data_dir;
+    let launcher = Service::of(profile)?.launcher()?;
+    let is_installed = launcher.trigger().is_some();
+    let holder = Holder::find(&folder);
+    match verb {
+        ServiceVerb::Status => {}
+        ServiceVerb::Install => {
+            check_installable(holder.filter(|_| !is_installed))?;
+            launcher.install(out)?;
+            start(&*launcher, &folder).await?;
+        }
+        ServiceVerb::Start | ServiceVerb::Uninstall { .. } if !is_installed => {
+            let text = "the service is not installed; `covey service install` installs it";
+            return Err(CliError::Failed(text.to_owned()));
+        }
+        ServiceVerb::Start => start(&*launcher, &folder).await?,
+        ServiceVerb::Uninstall { force } => {
+            if holder.is_some() {
+                node::stop(&Client::find(&folder)?, out, &folder, force).await?;
+            }
+            launcher.uninstall()?;
+            out.done(&format!("the service is removed; the data stays in {}", folder.display()));
+            return Ok(());
+        }
+    }
+    report(out, launcher.trigger(), folder).await
+}
+
+/// Refuses a service of root, and one whose data folder `other_node` holds.
+fn check_installable(other_node: Option<Holder>) -> CliResult<()> {
+    #[cfg(unix)]
+    if rustix::process::geteuid().is_root() {
+        let text = "the agents of the cluster would run as root: run this as an ordinary user";
+        return Err(CliError::Failed(text.to_owned()));
+    }
+    other_node.map_or(Ok(()), |holder| {
+        Err(CliError::Failed(format!(
+            "the node already runs as {holder}: stop it first, with `covey node stop`"
+        )))
+    })
+}
+
+/// Starts the node unless it runs, and waits for its first answer.
+async fn start(launcher: &dyn Launcher, folder: &Path) -> CliResult<()> {
+    if Holder::find(folder).is_none() {
+        launcher.start()?;
+    }
+    let first_answer = async {
+        while !is_running(folder).await {
+            sleep(START_POLL_INTERVAL).await;
+        }
+    };
+    timeout(START_TIMEOUT, first_answer).await.map_err(|_| {
+        let text = "the node of the service does not answer; `covey node` prints the cause";
+        CliError::TimedOut(text.to_owned())
+    })
+}
+
+async fn is_running(folder: &Path) -> bool {
+    let Ok(client) = Client::find(folder) else { return false };
+    client.request(&GetStatus {}).await.is_ok()
+}
+
+/// Prints the status, and fails unless the service is installed and the node runs.
+async fn report(out: &Out, starts_at: Option<Trigger>, data_folder: PathBuf) -> CliResult<()> {
+    let status = ServiceStatus { starts_at, running: is_running(&data_folder).await, data_folder };
+    out.result(&status, || {
+        let service = match starts_at {
+            Some(Trigger::Boot) => "starts with the computer",
+            Some(Trigger::Login) => "starts at login",
+            None => "not installed",
+        };
+        let node = if status.running { "running" } else { "not running" };
+        format!("service  {service}\nnode     {node}\ndata     {}", status.data_folder.display())
+    });
+    if starts_at.is_some() && status.running { Ok(()) } else { Err(CliError::UNHEALTHY) }
+}
+
+impl Service {
+    /// Returns the service that runs `profile` with this executable and this environment.
+    fn of(profile: String) -> CliResult<Self> {
+        let program = env::current_exe()
+            .map_err(|source| CliError::Io { what: "find this program", source })?
+            .into_os_string()
+            .into_string()
+            .map_err(|_| CliError::Failed("the path of this program is not UTF-8".to_owned()))?;
+        let with_value = |name: &'static str| Some((name, env::var(name).ok()?));
+        let variables = KEPT_VARIABLES.into_iter().filter_map(with_value).collect();
+        Ok(Self { profile, program, variables })
+    }
+
+    fn launcher(self) -> CliResult<Box<dyn Launcher>> {
+        if cfg!(windows) {
+            Ok(Box::new(windows::LoginEntry(self)))
+        } else if cfg!(target_os = "macos") {
+            Ok(Box::new(launchd::Daemon::of(self)?))
+        } else {
+            Ok(Box::new(systemd::UserUnit::of(self)?))
+        }
+    }
+
+    /// Returns a name that is unique among the services of a user.
+    fn name(&self) -> String {
+        match self.profile.as_str() {
+            StartOptions::DEFAULT_PROFILE => "covey".to_owned(),
+            profile => format!("covey-{profile}"),
+        }
+    }
+
+    /// Returns the option that selects the profile, which needs no quoting.
+    fn profile_option(&self) -> String {
+        format!("--profile={}", self.profile)
+    }
+}
+
+/// Runs a tool of the system, and returns its output. An error contains the tool's message.
+fn run_tool(program: &str, arguments: &[&str]) -> CliResult<String> {
+    let failure = |cause: &str| {
+        CliError::Failed(format!("`{program} {}` failed: {}", arguments.join(" "), cause.trim()))
+    };
+    let output = Command::new(program).args(arguments).output();
+    let output = output.map_err(|error| failure(&error.to_string()))?;
+    if output.status.success() {
+        Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())
+    } else {
+        Err(failure(&String::from_utf8_lossy(&output.stderr)))
+    }
+}

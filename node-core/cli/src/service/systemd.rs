@@ -1,0 +1,142 @@
+//! Service on Linux: a unit of the user's systemd (`systemd.service(5)`).
+//!
+//! Unlike a unit of the system, it needs no root, and reaches the user's Podman and CPU limits.
+
+use std::{
+    env, fs,
+    io::Write as _,
+    path::{Path, PathBuf},
+};
+
+use covey_node::base::options::OptionsError;
+
+use super::{Launcher, Service, Trigger, run_tool};
+use crate::{CliError, CliResult, out::Out};
+
+/// Rules for stops and restarts. The unit of the package has the same ones, with their reasons.
+const SUPERVISION: &str = "\
+KillMode=mixed
+TimeoutStopSec=infinity
+OOMPolicy=continue
+Restart=on-failure
+RestartSec=5";
+
+/// Unit in the configuration of a user.
+#[derive(Debug)]
+pub(super) struct UserUnit {
+    service: Service,
+    user: String,
+    folder: PathBuf,
+}
+
+impl UserUnit {
+    /// Returns the unit of `service` for this user; fails on a computer without systemd.
+    pub(super) fn of(service: Service) -> CliResult<Self> {
+        if !Path::new("/run/systemd/system").exists() {
+            let text = "this computer does not run systemd: let its init system run `covey node`";
+            return Err(CliError::Failed(text.to_owned()));
+        }
+        let folder = env::home_dir().ok_or(OptionsError::NoHome)?.join(".config/systemd/user");
+        Ok(Self { service, user: run_tool("id", &["-un"])?, folder })
+    }
+
+    fn name(&self) -> String {
+        format!("{}.service", self.service.name())
+    }
+
+    /// Returns `true` if the user's systemd also runs without a login.
+    fn lingers(&self) -> bool {
+        let answer = run_tool("loginctl", &["show-user", "--property=Linger", &self.user]);
+        answer.is_ok_and(|answer| answer == "Linger=yes")
+    }
+}
+
+impl Launcher for UserUnit {
+    fn trigger(&self) -> Option<Trigger> {
+        let is_enabled = self.folder.join("default.target.wants").join(self.name()).exists();
+        is_enabled.then(|| if self.lingers() { Trigger::Boot } else { Trigger::Login })
+    }
+
+    fn install(&self, out: &Out) -> CliResult<()> {
+        // Without a session, as after `su`, this fails before anything is written.
+        systemctl(&["daemon-reload"])?;
+        let write = || {
+            fs::create_dir_all(&self.folder)?;
+            let mut file = fs::File::create(self.folder.join(self.name()))?;
+            file.write_all(unit_text(&self.service).as_bytes())?;
+            file.sync_all()
+        };
+        write().map_err(|source| CliError::Io { what: "write the unit", source })?;
+        systemctl(&["enable", &self.name()])?;
+        let user = self.user.as_str();
+        let enable_linger = || run_tool("loginctl", &["--no-ask-password", "enable-linger", user]);
+        if !self.lingers() && enable_linger().is_err() {
+            out.note(&format!(
+                "the node ends when you log out, until you run `sudo loginctl enable-linger {user}`"
+            ));
+        }
+        Ok(())
+    }
+
+    fn start(&self) -> CliResult<()> {
+        // `start` would do nothing while the process of a stopped node is still exiting.
+        systemctl(&["restart", &self.name()])
+    }
+
+    fn uninstall(&self) -> CliResult<()> {
+        systemctl(&["disable", "--now", &self.name()])?;
+        fs::remove_file(self.folder.join(self.name()))
+            .map_err(|source| CliError::Io { what: "remove the unit", source })?;
+        systemctl(&["daemon-reload"])
+    }
+}
+
+fn systemctl(arguments: &[&str]) -> CliResult<()> {
+    run_tool("systemctl", &[&["--user"], arguments].concat()).map(drop)
+}
+
+fn unit_text(service: &Service) -> String {
+    let variables: Vec<String> =
+        service.variables.iter().map(|(name, value)| quote(&format!("{name}={value}"))).collect();
+    format!(
+        "# `covey service install` replaces this file; use `systemctl --user edit` for changes.\n\
+         [Unit]\nDescription=Covey node\n\n\
+         [Service]\nExecStart={} node {}\nEnvironment={}\n{SUPERVISION}\n\n\
+         [Install]\nWantedBy=default.target\n",
+        quote(&service.program),
+        service.profile_option(),
+        variables.join(" "),
+    )
+}
+
+/// Quotes a word (`systemd.syntax(7)`), and disables specifiers.
+fn quote(word: &str) -> String {
+    let word = word.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n");
+    format!("\"{}\"", word.replace('%', "%%"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn paths_and_variables_cannot_add_settings() {
+        let service = Service {
+            profile: "second".to_owned(),
+            program: "/opt/100% mine/covey".to_owned(),
+            variables: vec![("PATH", "/a\"\\\nUser=root".to_owned())],
+        };
+
+        let text = unit_text(&service);
+
+        assert!(text.contains("\nExecStart=\"/opt/100%% mine/covey\" node --profile=second\n"));
+        assert!(text.contains(r#"Environment="PATH=/a\"\\\nUser=root""#), "{text}");
+    }
+
+    #[test]
+    fn package_supervises_the_node_by_the_same_rules() {
+        let unit = include_str!("../../../../packaging/debian/covey.service");
+
+        assert!(SUPERVISION.lines().all(|rule| unit.lines().any(|line| line == rule)));
+    }
+}

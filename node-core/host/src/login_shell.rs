@@ -1,0 +1,82 @@
+//! `PATH` of the user's login shell.
+//!
+//! launchd starts apps and daemons with the folders of the system alone. Homebrew, `nvm` and `uv`
+//! add theirs in the startup files of the shell.
+
+use std::{
+    ffi::OsString,
+    io::{self, BufRead as _, BufReader},
+    os::unix::ffi::OsStringExt as _,
+    process::{Command, Stdio},
+    sync::mpsc::sync_channel,
+    thread,
+    time::Duration,
+};
+
+/// Line that separates the output of the startup files from the path.
+const MARKER: &str = "covey-search-path";
+
+/// Returns the shell's `PATH` if the node has only that of launchd. The first call blocks.
+#[cfg(target_os = "macos")]
+pub(crate) fn search_path() -> Option<OsString> {
+    use std::{env, sync::OnceLock};
+
+    /// Startup files with version managers take seconds, above all right after a login.
+    const TIMEOUT: Duration = Duration::from_secs(10);
+    static PATH: OnceLock<Option<OsString>> = OnceLock::new();
+
+    let read = || {
+        // An interactive shell would take over the terminal of a node that has one.
+        let is_of_launchd = std::os::unix::process::parent_id() == 1
+            && env::var_os("PATH").is_some_and(|path| path == "/usr/bin:/bin:/usr/sbin:/sbin");
+        if !is_of_launchd {
+            return None;
+        }
+        let mut shell = Command::new(env::var_os("SHELL").unwrap_or_else(|| "/bin/zsh".into()));
+        let path = ask(shell.args(["-i", "-l", "-c"]), TIMEOUT);
+        path.inspect_err(|error| tracing::warn!(%error, "login shell reports no PATH")).ok()
+    };
+    PATH.get_or_init(read).clone()
+}
+
+/// Returns the `PATH` of a `shell` that expects a script as its next argument.
+fn ask(shell: &mut Command, timeout: Duration) -> io::Result<OsString> {
+    // `fish` would expand `$PATH` to a list.
+    shell.arg(format!("echo; echo {MARKER}; /usr/bin/printenv PATH"));
+    let mut shell =
+        shell.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
+    let output = shell.stdout.take().ok_or(io::ErrorKind::BrokenPipe)?;
+    let (sender, receiver) = sync_channel(1);
+    // The output may never end, because daemons such as `ssh-agent` inherit it.
+    let reader = thread::Builder::new().name("login shell".to_owned()).spawn(move || {
+        let lines = BufReader::new(output).split(b'\n').map_while(Result::ok);
+        sender.send(lines.skip_while(|line| line != MARKER.as_bytes()).nth(1))
+    });
+    let path = reader.and_then(|_| receiver.recv_timeout(timeout).map_err(io::Error::other));
+    let _ended_already = shell.kill();
+    shell.wait()?;
+    let path = path?.filter(|path| !path.is_empty()).ok_or(io::ErrorKind::UnexpectedEof)?;
+    Ok(OsString::from_vec(path))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn path_is_read_past_a_greeting_from_a_shell_that_stays() {
+        let script =
+            r#"printf 'hello \377'; export PATH='/my tools:/bin'; eval "$0"; exec sleep 1000"#;
+
+        let path = ask(Command::new("sh").args(["-c", script]), Duration::MAX);
+
+        assert_eq!(path.unwrap(), "/my tools:/bin");
+    }
+
+    #[test]
+    fn shell_that_fails_or_hangs_yields_no_path() {
+        for (script, timeout) in [("exit 1", Duration::MAX), ("exec sleep 1000", Duration::ZERO)] {
+            assert!(ask(Command::new("sh").args(["-c", script]), timeout).is_err(), "{script}");
+        }
+    }
+}

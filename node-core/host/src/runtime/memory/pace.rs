@@ -1,0 +1,95 @@
+//! Rate of the samples of process groups: lower while all of them are idle.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use covey_os::timer;
+use tokio::time::sleep;
+
+use super::{GroupUsage, SAMPLE_INTERVAL};
+
+/// Interval of the checks for new groups while idle. A check reads nothing from the system.
+const IDLE_CHECK_INTERVAL: Duration = Duration::from_millis(200);
+/// Checks per sample while idle: one second, the resolution of the metrics.
+const CHECKS_PER_IDLE_SAMPLE: u32 = 5;
+/// CPU time between two samples up to which a group is idle: one clock tick each in user mode and
+/// in the kernel.
+const MAX_IDLE_CPU: Duration = Duration::from_millis(20);
+/// Growth between two samples up to which a group is idle: the unit of the limits.
+const MAX_IDLE_GROWTH_KIB: u64 = 1_024;
+
+/// Schedule of the samples.
+#[derive(Debug, Default)]
+pub(crate) struct SamplePace {
+    last_sample: BTreeMap<i32, GroupUsage>,
+    /// Checks since the last sample; `None` unless that sample found all groups idle.
+    idle_checks: Option<u32>,
+}
+
+impl SamplePace {
+    /// Waits until a sample may be due.
+    pub(crate) async fn wait(&self) {
+        if self.idle_checks.is_some() {
+            timer::pause(IDLE_CHECK_INTERVAL).await;
+        } else {
+            sleep(SAMPLE_INTERVAL).await;
+        }
+    }
+
+    /// Counts a check, and returns `true` if `groups` need a sample.
+    pub(crate) fn is_due(&mut self, groups: &BTreeSet<i32>) -> bool {
+        if groups.is_empty() {
+            self.record(&BTreeMap::new());
+            return false;
+        }
+        let is_known = self.last_sample.keys().eq(groups);
+        let checks = self.idle_checks.map(|checks| checks + 1);
+        self.idle_checks = checks.filter(|checks| is_known && *checks < CHECKS_PER_IDLE_SAMPLE);
+        self.idle_checks.is_none()
+    }
+
+    /// Records a sample.
+    pub(crate) fn record(&mut self, sample: &BTreeMap<i32, GroupUsage>) {
+        let is_idle = sample.iter().all(|(group, usage)| {
+            self.last_sample.get(group).is_some_and(|last| {
+                usage.kib <= last.kib + MAX_IDLE_GROWTH_KIB
+                    && usage.cpu <= last.cpu.map(|cpu| cpu + MAX_IDLE_CPU)
+            })
+        });
+        self.idle_checks = is_idle.then_some(0);
+        self.last_sample.clone_from(sample);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn idle_group_is_sampled_at_every_fifth_check() {
+        let mut pace = pace_after(100, 10);
+
+        let checks = [(); 5].map(|()| pace.is_due(&BTreeSet::from([7])));
+
+        assert_eq!(checks, [false, false, false, false, true]);
+    }
+
+    #[test]
+    fn growing_working_or_new_group_is_sampled_at_once() {
+        assert!(pace_after(2_000, 0).is_due(&BTreeSet::from([7])));
+        assert!(pace_after(0, 50).is_due(&BTreeSet::from([7])));
+        assert!(pace_after(0, 0).is_due(&BTreeSet::from([7, 8])));
+    }
+
+    /// Returns the schedule after two samples of the group 7, which differ by the arguments.
+    fn pace_after(growth_kib: u64, cpu_ms: u64) -> SamplePace {
+        let mut pace = SamplePace::default();
+        for (kib, ms) in [(0, 0), (growth_kib, cpu_ms)] {
+            let usage = GroupUsage { kib, cpu: Some(Duration::from_millis(ms)) };
+            pace.record(&BTreeMap::from([(7, usage)]));
+        }
+        pace
+    }
+}

@@ -1,0 +1,92 @@
+//! Process group of a program on Unix: its start, its signals and its end.
+
+use std::{
+    io,
+    os::{fd::OwnedFd, unix::process::ExitStatusExt as _},
+    path::Path,
+    process::ExitStatus,
+};
+
+use rustix::process::{Pid, Signal, kill_process_group};
+use tokio::{
+    io::unix::AsyncFd,
+    process::{Child, Command},
+};
+
+use crate::{
+    guard::GuardProgram, process_setup::ProcessSetup, runtime::program::signal::GroupSignal,
+};
+
+/// `true` if the processes of a program can be paused for a snapshot.
+pub(crate) const CAN_PAUSE: bool = true;
+
+/// Notification of the end of a process, which does not reap it.
+pub(crate) type EndWatch = AsyncFd<OwnedFd>;
+
+/// Creates the command that executes `program` under the guard, in a separate process group.
+pub(crate) fn command(guard: &GuardProgram, program: &Path, setup: ProcessSetup) -> Command {
+    let mut command: Command = guard.run(program, setup).into();
+    // A new session is a new group too, and the leader of a group cannot start one.
+    if !setup.has_terminal {
+        command.process_group(0);
+    }
+    command
+}
+
+/// Returns the process group that a program leads.
+pub(crate) fn group_of(program: &Child) -> io::Result<Pid> {
+    let group = program.id().and_then(|id| Pid::from_raw(i32::try_from(id).ok()?));
+    group.ok_or_else(|| io::Error::other("the program has no process"))
+}
+
+/// Sends a signal to a process group, unless it has ended.
+pub(crate) fn signal_group(group: Pid, signal: GroupSignal) {
+    let signal = match signal {
+        GroupSignal::Terminate => Signal::TERM,
+        GroupSignal::HangUp => Signal::HUP,
+        GroupSignal::Kill => Signal::KILL,
+        GroupSignal::Pause => Signal::STOP,
+        GroupSignal::Resume => Signal::CONT,
+    };
+    let _gone_already = kill_process_group(group, signal);
+}
+
+/// Returns a `pidfd` that becomes readable when `process` exits; `None` on systems without one.
+#[cfg_attr(
+    target_os = "linux",
+    expect(
+        deprecated,
+        reason = "its successor wants a promise in unsafe code that the descriptor stays open, which \
+                  an `OwnedFd` keeps anyway"
+    )
+)]
+pub(crate) fn watch_end(process: Pid) -> Option<EndWatch> {
+    #[cfg(target_os = "linux")]
+    {
+        use rustix::process::{PidfdFlags, pidfd_open};
+
+        let end = pidfd_open(process, PidfdFlags::NONBLOCK).ok()?;
+        AsyncFd::with_interest(end, tokio::io::Interest::READABLE).ok()
+    }
+    #[cfg(not(target_os = "linux"))]
+    {
+        let _process = process;
+        None
+    }
+}
+
+/// Waits until a program has ended. With the descriptor `end` from `watch_end`, the process is not
+/// reaped.
+pub(crate) async fn ended(child: &mut Child, end: Option<&EndWatch>) {
+    match end {
+        Some(end) if end.readable().await.is_ok() => {}
+        Some(_) | None => {
+            let _status = child.wait().await;
+        }
+    }
+}
+
+/// Returns the signal that has ended a process.
+pub(crate) fn signal_of(status: ExitStatus) -> Option<i32> {
+    status.signal()
+}

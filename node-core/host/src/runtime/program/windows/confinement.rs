@@ -1,0 +1,19 @@
+//! Refusal of confined programs on Windows.
+
+use std::future::{Ready, ready};
+
+use covey_types::agent::Program;
+use tokio::process::Command;
+
+use super::files::{PreparedProgram, ProgramStartError, RunPaths};
+
+/// Fails if the specification demands confinement.
+pub(super) fn confine(
+    _: &mut Command,
+    program: &Program,
+    _: &PreparedProgram,
+    _: RunPaths,
+) -> Ready<Result<(), ProgramStartError>> {
+    let refusal = || ProgramStartError::CannotRun("Covey confines no programs on Windows".into());
+    ready(if program.confinement.is_some() { Err(refusal()) } else { Ok(()) })
+}

@@ -1,0 +1,63 @@
+//! Start of programs on Windows. The system kills them with their node, so there is no guard, and
+//! nothing could end a lease while the node is suspended.
+
+use std::{
+    collections::BTreeMap,
+    future::{Ready, ready},
+    io,
+    path::PathBuf,
+    sync::Arc,
+    time::Duration,
+};
+
+use parking_lot::Mutex;
+use tokio::{
+    process::{Child, Command},
+    task,
+};
+
+use super::tree::{self, ProcessTree};
+use crate::guard::GuardProgram;
+
+/// Owner of the trees of a host's programs, by the id of their first process.
+#[derive(Debug, Default)]
+pub(crate) struct Spawner(Mutex<BTreeMap<u32, Arc<ProcessTree>>>);
+
+impl Spawner {
+    pub(crate) fn start(_: GuardProgram) -> io::Result<Self> {
+        Ok(Self::default())
+    }
+
+    /// Starts a program, unless it has a lease.
+    pub(crate) async fn spawn(
+        &self,
+        command: Command,
+        until: Option<Duration>,
+    ) -> io::Result<Child> {
+        if until.is_some() {
+            return Err(io::Error::other("Covey runs no exclusive programs on Windows"));
+        }
+        let (child, tree) = task::spawn_blocking(move || ProcessTree::spawn(command)).await??;
+        self.0.lock().extend(child.id().map(|id| (id, tree)));
+        Ok(child)
+    }
+
+    /// Waits until the processes of a program are dead, because their open files can be neither
+    /// moved nor deleted. Then releases the id of the tree.
+    pub(crate) async fn report_end(&self, group: u32) {
+        let tree = self.0.lock().remove(&group);
+        if let Some(tree) = tree {
+            tree::kill(tree.id).await;
+        }
+    }
+
+    /// Does nothing, because no program has a lease.
+    pub(crate) fn extend_lease(&self, _: u32, _: Duration) -> Ready<()> {
+        ready(())
+    }
+
+    /// Does nothing, because no container runs.
+    pub(crate) fn guard_container(&self, _: String, _: Option<PathBuf>) -> Ready<()> {
+        ready(())
+    }
+}

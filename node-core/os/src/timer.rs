@@ -1,0 +1,147 @@
+//! Coalesced timers, for periodic work that needs no exact time.
+//!
+//! The event loop of a node wakes up ten times a second for its failure detector. A timer of this
+//! module fires at such a wake-up if one is close to its due time, and so causes no wake-up itself.
+//! It fires at most 10 ms early, and at most a tenth of its period late, even if the event loop
+//! stalls. Without [`enable_coalescing`], as in simulations, the timers are exact.
+
+use std::{
+    sync::{Mutex, MutexGuard, OnceLock, PoisonError},
+    time::Duration,
+};
+
+use tokio::{
+    sync::oneshot,
+    time::{Instant, Interval, MissedTickBehavior, interval, sleep_until, timeout_at},
+};
+
+/// Time by which a timer may be early. It covers the delay from a wake-up until a task runs, so
+/// that a timer with the period of the wake-ups does not miss the next one.
+const MAX_ADVANCE: Duration = Duration::from_millis(10);
+
+static WAITERS: OnceLock<Waiters> = OnceLock::new();
+
+/// Timers that wait for a wake-up, each with its earliest time. Dropping a sender fires its timer.
+#[derive(Debug, Default)]
+struct Waiters(Mutex<Vec<(Instant, oneshot::Sender<()>)>>);
+
+/// Periodic coalesced timer; a late tick delays the following ones.
+#[derive(Debug)]
+pub struct Ticker {
+    waiters: Option<&'static Waiters>,
+    interval: Interval,
+    wakeup: Option<oneshot::Receiver<()>>,
+}
+
+/// Coalesces the timers that this process creates from now on.
+pub fn enable_coalescing() {
+    WAITERS.get_or_init(Waiters::default);
+}
+
+/// Fires the timers that are due, since the process is awake anyway.
+pub fn share_wakeup() {
+    if let Some(waiters) = WAITERS.get() {
+        waiters.fire();
+    }
+}
+
+/// Waits for about `period`. Returns the time by which the timer exceeded its tolerance, which
+/// measures a stall of the process.
+pub async fn pause(period: Duration) -> Duration {
+    if let Some(waiters) = WAITERS.get() {
+        let (wakeup, latest) = waiters.add(period);
+        let _fired_or_elapsed = timeout_at(latest, wakeup).await;
+        return latest.elapsed();
+    }
+    let due = Instant::now() + period;
+    sleep_until(due).await;
+    due.elapsed()
+}
+
+impl Waiters {
+    /// Adds a timer. Returns the signal of a shared wake-up, and the latest time of the timer.
+    fn add(&self, period: Duration) -> (oneshot::Receiver<()>, Instant) {
+        let now = Instant::now();
+        let (sender, receiver) = oneshot::channel();
+        let mut waiters = self.lock();
+        waiters.retain(|(_, sender)| !sender.is_closed());
+        waiters.push((now + period.saturating_sub(MAX_ADVANCE), sender));
+        (receiver, now + period + period / 10)
+    }
+
+    fn fire(&self) {
+        let now = Instant::now();
+        self.lock().retain(|(earliest, _)| now < *earliest);
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Vec<(Instant, oneshot::Sender<()>)>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Ticker {
+    /// Creates a timer whose first tick is due at once.
+    #[must_use]
+    pub fn new(period: Duration) -> Self {
+        let mut interval = interval(period);
+        interval.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        Self { waiters: WAITERS.get(), interval, wakeup: None }
+    }
+
+    /// Waits for the next tick. Cancel safe.
+    pub async fn tick(&mut self) {
+        if let Some(wakeup) = &mut self.wakeup {
+            tokio::select! {
+                _ = wakeup => {}
+                _ = self.interval.tick() => {}
+            }
+        } else {
+            self.interval.tick().await;
+        }
+        if let Some(waiters) = self.waiters {
+            let (wakeup, latest) = waiters.add(self.interval.period());
+            self.wakeup = Some(wakeup);
+            self.interval.reset_at(latest);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::task::Task;
+
+    #[tokio::test(start_paused = true)]
+    async fn ticks_drift_towards_the_wakeups_and_stay_there() {
+        let ticks = ticks_with_wakeups(&[25, 126, 227, 328, 429, 530]).await;
+
+        assert_eq!(ticks, [0, 110, 220, 328, 429, 530]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn ticks_continue_while_the_event_loop_stalls() {
+        let ticks = ticks_with_wakeups(&[101]).await;
+
+        assert_eq!(ticks, [0, 101, 211, 321, 431, 541]);
+    }
+
+    /// Returns the times of six ticks with a period of 100 ms. All times are milliseconds.
+    async fn ticks_with_wakeups(wakeups: &'static [u64]) -> Vec<u128> {
+        let waiters: &'static Waiters = Box::leak(Box::default());
+        let start = Instant::now();
+        let _event_loop = Task::spawn(async move {
+            for ms in wakeups {
+                sleep_until(start + Duration::from_millis(*ms)).await;
+                waiters.fire();
+            }
+        });
+        let period = Duration::from_millis(100);
+        let mut ticker = Ticker { waiters: Some(waiters), ..Ticker::new(period) };
+        let mut ticks = Vec::new();
+        for _ in 0..6 {
+            ticker.tick().await;
+            ticks.push(start.elapsed().as_millis());
+        }
+        ticks
+    }
+}

@@ -1,0 +1,35 @@
+//! Command lines of the tutorials on a compose stack and its backup, with a real engine and
+//! PostgreSQL, on nodes without root.
+
+use std::{fs, path::Path};
+
+use covey_cluster::Cluster;
+
+use crate::{documents, projects};
+
+#[test]
+fn stack_of_the_tutorials_keeps_its_rows_over_a_move_and_an_import() {
+    let Some(mut cluster) = Cluster::of_admins(2) else { return };
+    let _engines = projects::start_engines(&cluster);
+    let folder = tempfile::tempdir().unwrap();
+    projects::drop_root(&mut cluster, folder.path());
+    let compose = page("compose.md");
+    let (_, rest) = compose.split_once("```yaml\n").unwrap();
+    fs::write(folder.path().join("compose.yaml"), rest.split_once("```").unwrap().0).unwrap();
+    let prelude = fs::read_to_string("agents/tutorial-prelude.sh").unwrap();
+
+    for text in [compose, page("backup.md")] {
+        let commands: String = documents::blocks(&text).into_iter().map(|block| block.2).collect();
+        let commands = commands.replace("/mnt/backup", "backup").replace("attic", "$(standby)");
+
+        let (succeeded, output) =
+            cluster.nodes[0].shell(folder.path(), &format!("{prelude}{commands}"));
+
+        assert!(succeeded && output.lines().any(|line| line == "Emma"), "{output}");
+    }
+}
+
+fn page(name: &str) -> String {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/tutorials");
+    fs::read_to_string(folder.join(name)).unwrap()
+}

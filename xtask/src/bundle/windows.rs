@@ -1,0 +1,32 @@
+//! Installer for Windows, which NSIS makes from `packaging/windows/covey.nsi`.
+
+use std::path::PathBuf;
+
+use super::Packing;
+use crate::{
+    cross::Target,
+    packages, places,
+    shell::{Failure, cmd},
+};
+
+/// Builds the command line and the app, and returns their folder.
+pub(super) fn build() -> Result<PathBuf, Failure> {
+    let call = Target::Windows.cargo()?;
+    call.words("build --release --workspace --bin covey --bin covey-desktop").run()?;
+    Ok(places::target().join(Target::Windows.triple()).join("release"))
+}
+
+/// Packs the installer.
+pub(crate) fn pack(packing: &Packing<'_>) -> Result<(), Failure> {
+    packages::ensure(&["nsis"])?;
+    let Packing { programs, version, output, is_for_check } = packing;
+    let installer = output.join(format!("covey-{version}-windows-x86_64-setup.exe"));
+    cmd("makensis")
+        .words("-V2 -WX")
+        .arg(if *is_for_check { "-XSetCompress off" } else { "-XSetCompressor /SOLID lzma" })
+        .arg(format!("-DVERSION={version}"))
+        .arg(format!("-DPROGRAMS={}", programs.display()))
+        .arg(format!("-DINSTALLER={}", installer.display()))
+        .arg("packaging/windows/covey.nsi")
+        .run()
+}

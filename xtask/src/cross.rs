@@ -1,0 +1,125 @@
+//! `cargo xtask cross`: compiles Covey for another system.
+//!
+//! Linux builds for Windows and ARM64 with Debian's cross compilers. For macOS it only checks the
+//! Rust code, because linking needs Apple's SDK. On the target system itself, the same commands use
+//! the native tools.
+
+mod sysroot;
+
+use std::env::consts::{ARCH, OS};
+
+use crate::{
+    packages,
+    shell::{Cmd, Failure, cargo},
+};
+
+const USAGE: &str = "cargo xtask cross windows | linux-arm64 | macos [CARGO ARGUMENT…]";
+
+/// Packages of `covey` and of its host, as arguments of cargo. Commands that select at least these
+/// packages share the compiled dependencies.
+pub(crate) const PACKAGES: &str = "-p covey-cli -p covey-host";
+
+/// Shortens debug builds, whose programs run only in emulators.
+const CHEAP_PROFILE: &str = "--config profile.dev.debug=false \
+    --config profile.dev.package.fjall.opt-level=0 \
+    --config profile.dev.package.lsm-tree.opt-level=0 \
+    --config profile.dev.package.serde.opt-level=0";
+
+/// System and processor to compile for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Target {
+    Windows,
+    LinuxArm64,
+    MacOs,
+}
+
+/// Runs cargo for the system that the first argument names. Without further arguments, builds
+/// `covey` and `covey-guard`, or checks them if they cannot be linked.
+pub(crate) fn cross(arguments: &[String]) -> Result<(), Failure> {
+    let usage = || Failure::Usage(USAGE.to_owned());
+    let (system, rest) = arguments.split_first().ok_or_else(usage)?;
+    let target = Target::ALL.into_iter().find(|target| target.word() == system);
+    let target = target.ok_or_else(usage)?;
+    let Some((subcommand, rest)) = rest.split_first() else {
+        let subcommand = if target.can_link() { "build" } else { "check" };
+        return target.cargo()?.arg(subcommand).words(PACKAGES).words("-p covey-node --bins").run();
+    };
+    if !target.can_link() && !["check", "clippy", "tree"].contains(&subcommand.as_str()) {
+        let text = "only a Mac can link programs for macOS; `check` and `clippy` work here";
+        return Err(Failure::Usage(text.to_owned()));
+    }
+    target.subcommand(subcommand)?.args(rest).run()
+}
+
+/// Runs clippy for each target, on the node and the command line.
+pub(crate) fn lint() -> Result<(), Failure> {
+    Target::ALL.into_iter().try_for_each(|target| {
+        target.subcommand("clippy")?.words(PACKAGES).words("-- -D warnings").run()
+    })
+}
+
+impl Target {
+    const ALL: [Self; 3] = [Self::Windows, Self::LinuxArm64, Self::MacOs];
+
+    /// Name on the command line.
+    fn word(self) -> &'static str {
+        match self {
+            Self::Windows => "windows",
+            Self::LinuxArm64 => "linux-arm64",
+            Self::MacOs => "macos",
+        }
+    }
+
+    /// Name of the target in Rust, and of its folder within the target folder.
+    pub(crate) fn triple(self) -> &'static str {
+        match self {
+            Self::Windows => "x86_64-pc-windows-gnu",
+            Self::LinuxArm64 => "aarch64-unknown-linux-gnu",
+            Self::MacOs => "aarch64-apple-darwin",
+        }
+    }
+
+    /// Installs missing tools, and returns a cargo that compiles for this target. Programs for
+    /// ARM64 Linux are static.
+    pub(crate) fn cargo(self) -> Result<Cmd, Failure> {
+        self.subcommand("")
+    }
+
+    /// Like [`cargo`](Self::cargo). Clippy sees only the options that follow its `name`.
+    fn subcommand(self, name: &str) -> Result<Cmd, Failure> {
+        let call = self.with_c_compiler(cargo())?.env("CARGO_BUILD_TARGET", self.triple());
+        let mut flags = Vec::new();
+        // With a target, these flags do not reach build scripts and macros.
+        flags.extend(sysroot::ensure(self)?.map(|path| format!("--sysroot={}", path.display())));
+        if self == Self::LinuxArm64 {
+            flags.push("-Ctarget-feature=+crt-static".to_owned());
+            // The static glibc reaches only 4,096 entries of the global offset table, and a
+            // position-independent debug build has twice as many.
+            flags.push("-Crelocation-model=static".to_owned());
+        }
+        let call = call.env_quietly("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f"));
+        Ok(call.words(name).words(CHEAP_PROFILE))
+    }
+
+    fn with_c_compiler(self, call: Cmd) -> Result<Cmd, Failure> {
+        match self {
+            // Rust and the build scripts find this compiler by its name.
+            Self::Windows => packages::ensure(&["gcc-mingw-w64-x86-64-posix"]).map(|()| call),
+            Self::LinuxArm64 if (OS, ARCH) != ("linux", "aarch64") => {
+                packages::ensure(&["gcc-aarch64-linux-gnu", "libc6-dev-arm64-cross"])?;
+                let linker = "CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER";
+                Ok(call.env(linker, "aarch64-linux-gnu-gcc"))
+            }
+            // A check never reads the object files of the dependencies' C code.
+            Self::MacOs if !self.can_link() => Ok(call
+                .env("CC_aarch64_apple_darwin", "true")
+                .env("AR_aarch64_apple_darwin", "true")
+                .env("MACOSX_DEPLOYMENT_TARGET", "11.0")),
+            Self::LinuxArm64 | Self::MacOs => Ok(call),
+        }
+    }
+
+    fn can_link(self) -> bool {
+        self != Self::MacOs || OS == "macos"
+    }
+}

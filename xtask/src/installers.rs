@@ -1,0 +1,146 @@
+//! Check of the archives, the headless package and the installer for Windows.
+//!
+//! This module packs debug builds as the versions 1 and 2. The scripts in `tests/installers` install,
+//! upgrade and remove them, each in a network namespace with nothing but loopback.
+
+use std::{
+    fs,
+    path::{Path, PathBuf},
+};
+
+use crate::{
+    bundle::{
+        Packing,
+        headless::{self, Architecture},
+        windows,
+    },
+    cross::{self, Target},
+    files, packages, places, run,
+    shell::{Cmd, Failure, cargo, cmd, io_failure},
+    wine::Prefix,
+};
+
+const VERSIONS: [&str; 2] = ["1", "2"];
+/// Timeout of a script, as an argument of `timeout`; each takes about a minute.
+const SCRIPT_TIMEOUT: &str = "20m";
+
+/// Packs and tests all packages. Needs root on x86-64 Debian.
+pub(crate) fn check() -> Result<(), Failure> {
+    packages::ensure(packages::BUILD)?;
+    packages::ensure(&["debootstrap", "iproute2", "systemd-container"])?;
+    run::build_panel()?;
+    let folder = files::empty_folder(places::target().join("installers"))?;
+    let amd64 = link_statically(&folder)?;
+    let arm64 = cross_build(Target::LinuxArm64)?;
+    let windows = stage_windows(&folder)?;
+    let packing =
+        |programs, version| Packing { programs, version, output: &folder, is_for_check: true };
+    headless::pack(&packing(&arm64, "1"), Architecture::Arm64)?;
+    for version in VERSIONS {
+        headless::pack(&packing(&amd64, version), Architecture::Amd64)?;
+        windows::pack(&packing(&windows, version))?;
+    }
+
+    script("empty_root.sh", &folder).run()?;
+    check_debian(&folder)?;
+    let prefix = Prefix::prepare("installer")?;
+    prefix.apply(script("windows.sh", &folder)).run()
+}
+
+/// Returns the command for a script. The end of its process namespace ends all that it has started.
+fn script(name: &str, folder: &Path) -> Cmd {
+    cmd("timeout")
+        .args(&["--signal=KILL", SCRIPT_TIMEOUT])
+        .words("unshare --net --pid --kill-child --mount-proc bash")
+        .arg(places::root().join("tests/installers").join(name))
+        .folder(folder)
+}
+
+/// Links static programs from the libraries of the stage `build`, and returns their folder. Cargo
+/// would compile every dependency again for the flag.
+fn link_statically(folder: &Path) -> Result<PathBuf, Failure> {
+    let build =
+        cargo().words("build --workspace --all-targets --message-format=json-render-diagnostics");
+    let messages = build.read_messages()?;
+    let programs = files::empty_folder(folder.join("static"))?;
+    let dependencies = places::target().join("debug/deps");
+    let mut flags = vec![format!("-Ldependency={}", dependencies.display())];
+    for name in ["covey_cli", "covey_host"] {
+        // Only the metadata is reported under its name with a hash, which the library shares.
+        let start = format!("/lib{name}-");
+        let stem = messages
+            .split('"')
+            .filter(|text| text.contains(&start))
+            .find_map(|text| text.strip_suffix(".rmeta"));
+        let stem = stem.ok_or_else(|| Failure::Missing(format!("cargo has not built {name}")))?;
+        flags.push(format!("--extern={name}={stem}.rlib"));
+    }
+    for (name, inputs) in [
+        ("covey", "node-core/cli/src/main.rs -Clink-arg=node-core/cli/static_resolver.c"),
+        ("covey-guard", "node-core/node/src/bin/covey-guard.rs"),
+    ] {
+        let call = cmd("rustc").words("--edition=2024 -Cstrip=symbols").arg(headless::STATIC_FLAG);
+        call.args(&flags).words(inputs).arg("-o").arg(programs.join(name)).run()?;
+    }
+    Ok(programs)
+}
+
+/// Makes a debug build for `target`, and returns its folder.
+fn cross_build(target: Target) -> Result<PathBuf, Failure> {
+    target.cargo()?.words("build --bins -p covey-node").words(cross::PACKAGES).run()?;
+    Ok(places::target().join(target.triple()).join("debug"))
+}
+
+/// Returns a folder with the programs for Windows. Wine has no web view and no firewall, so a
+/// program that records its arguments replaces the app and `netsh`.
+fn stage_windows(folder: &Path) -> Result<PathBuf, Failure> {
+    let covey = cross_build(Target::Windows)?.join("covey.exe");
+    let programs = files::empty_folder(folder.join("windows"))?;
+    cmd("x86_64-w64-mingw32-strip").arg(covey).arg("-o").arg(programs.join("covey.exe")).run()?;
+    for name in ["covey-desktop.exe", "WebView2Loader.dll", "netsh.exe"] {
+        let compiler = cmd("x86_64-w64-mingw32-gcc").words("tests/installers/recorder.c -o");
+        compiler.arg(programs.join(name)).run()?;
+    }
+    Ok(programs)
+}
+
+/// Boots a fresh Debian twice, and runs a part of `debian.sh` in it each time.
+fn check_debian(folder: &Path) -> Result<(), Failure> {
+    let root = folder.join("debian");
+    cmd("cp").arg("-a").arg(debian_template()?).arg(&root).run()?;
+    let scripts = places::root().join("tests/installers");
+    for part in ["first_boot", "second_boot"] {
+        cmd("timeout")
+            .arg(SCRIPT_TIMEOUT)
+            .words("systemd-nspawn --quiet --boot --private-network --console=read-only")
+            .words("--register=no --keep-unit --link-journal=no --directory")
+            .arg(&root)
+            .arg(format!("--bind-ro={}:/packages", folder.display()))
+            .arg(format!("--bind-ro={}:/check", scripts.display()))
+            .arg(format!(
+                "--bind-ro={}/check@.service:/etc/systemd/system/check@.service",
+                scripts.display()
+            ))
+            .words("systemd.show_status=no systemd.mask=console-getty.service")
+            .arg(format!("systemd.unit=check@{part}.service"))
+            .run()?;
+    }
+    Ok(())
+}
+
+/// Returns a minimal Debian with systemd, which the first call downloads.
+fn debian_template() -> Result<PathBuf, Failure> {
+    let template = places::target().join("debian-bookworm");
+    if !template.exists() {
+        let partial = files::empty_folder(template.with_extension("partial"))?;
+        // The namespace takes the mounts of an interrupted run with it.
+        cmd("unshare")
+            .words("--mount debootstrap --variant=minbase")
+            .arg("--include=ca-certificates,dbus,libnss-myhostname,libpam-systemd,systemd")
+            .arg("bookworm")
+            .arg(&partial)
+            .run()?;
+        fs::rename(&partial, &template).map_err(|source| io_failure(&template, source))?;
+    }
+    Ok(template)
+}
