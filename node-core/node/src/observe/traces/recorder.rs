@@ -20,6 +20,8 @@ use super::{TraceSpan, TraceSummary};
 
 /// Maximum number of spans in memory: a thousand requests of ten steps take some 3 MB.
 const MAX_SPANS: usize = 10_000;
+/// Maximum number of traces in memory: twenty times as many as are listed.
+const MAX_TRACES: usize = 2_000;
 /// Maximum number of spans of one trace.
 const MAX_SPANS_OF_TRACE: usize = 1_000;
 /// Maximum length of a name or an error, in bytes: a path, or a sentence.
@@ -165,7 +167,8 @@ impl TracesState {
             Some(OutgoingSpans { dropped, .. }) => *dropped += 1,
             None => {}
         }
-        let spans = self.traces.entry(trace).or_default();
+        // Most traces have a single span, and an empty vector would grow to four at once.
+        let spans = self.traces.entry(trace).or_insert_with(|| Vec::with_capacity(1));
         if spans.is_empty() {
             self.order.push_back(trace);
         }
@@ -174,7 +177,7 @@ impl TracesState {
         }
         spans.push(span);
         self.count += 1;
-        while self.count > MAX_SPANS
+        while (self.count > MAX_SPANS || self.order.len() > MAX_TRACES)
             && let Some(oldest) = self.order.pop_front()
         {
             self.count -= self.traces.remove(&oldest).map_or(0, |spans| spans.len());
@@ -205,6 +208,19 @@ mod tests {
 
         assert_eq!(counts, [[0].as_slice(), &[MAX_SPANS_OF_TRACE; 10]].concat());
         assert_eq!(traces.newest().first().map(|newest| newest.trace), Some(ids[10]));
+    }
+
+    #[test]
+    fn traces_of_one_span_take_bounded_memory() {
+        let traces = Traces::new();
+
+        for number in (0..u128::MAX).take(MAX_TRACES + 1) {
+            end(&traces, OpenSpan::begin(TraceId(number.to_be_bytes()), None));
+        }
+
+        let capacity: usize = traces.0.state.lock().traces.values().map(Vec::capacity).sum();
+        assert_eq!(capacity, MAX_TRACES);
+        assert!(traces.spans(TraceId([0; 16])).is_empty());
     }
 
     #[test]
