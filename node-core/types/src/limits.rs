@@ -27,6 +27,10 @@ pub const UNCONFIRMED_SILENCE_TIMEOUT: Duration = Duration::from_millis(9_000);
 /// Interval of the failure detector's checks.
 pub const DETECT_INTERVAL: Duration = Duration::from_millis(100);
 
+/// Time for which periodic work that is due waits for a check of the failure detector, to share its
+/// wake-up. It covers the drift of a second: ten checks that are each 2 ms late.
+pub const TIMER_SLACK: Duration = Duration::from_millis(20);
+
 /// Delay of the local timers beyond which this node counts as stalled. Time spent in a stall does
 /// not count as silence of a peer.
 pub const STALL_THRESHOLD: Duration = Duration::from_millis(500);

@@ -15,7 +15,9 @@ use covey_os::{clock::Clock, entropy, timer};
 use covey_raft::{MembershipSnapshot, PeerLoss, PeerProgress};
 use covey_state::cluster_state::LeaseUpdate;
 use covey_store::StoreEvent;
-use covey_types::{Name, NodeId, Ticket, lease::LockKey, node_summary::MachineLoad};
+use covey_types::{
+    Name, NodeId, Ticket, lease::LockKey, limits::TIMER_SLACK, node_summary::MachineLoad,
+};
 use tokio::{
     sync::{mpsc, oneshot, watch},
     time::Instant,
@@ -208,7 +210,7 @@ impl Driver {
         ]
         .into_iter()
         .flatten()
-        .fold(sample_at, Instant::min)
+        .fold(sample_at + TIMER_SLACK, Instant::min)
     }
 
     /// Handles the node's timeout if due.
