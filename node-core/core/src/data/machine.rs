@@ -13,6 +13,7 @@ use covey_types::{
     },
     event::EventKind,
     ids::{Epoch, Name, NodeId},
+    limits::TIMER_SLACK,
     time::{Instant, Now},
 };
 
@@ -198,7 +199,7 @@ impl DataService {
     /// Returns the time at which [`Self::on_timeout`] is due.
     #[must_use]
     pub fn next_timeout(&self) -> Option<Instant> {
-        (!self.agents.is_empty()).then_some(self.sweep_at)
+        (!self.agents.is_empty()).then_some(self.sweep_at + TIMER_SLACK)
     }
 
     /// Evaluates the agents whose data may have changed.

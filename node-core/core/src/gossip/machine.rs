@@ -9,7 +9,7 @@ use covey_types::{
     agent::AgentStatus,
     hlc::Stamp,
     ids::{Incarnation, Name, NodeId},
-    limits::REPAIR_INTERVAL,
+    limits::{REPAIR_INTERVAL, TIMER_SLACK},
     time::{Instant, Now},
 };
 
@@ -264,7 +264,7 @@ impl GossipState {
             .due()
             .into_iter()
             .chain(self.sessions.next_timeout())
-            .fold(self.repair_at, Instant::min)
+            .fold(self.repair_at + TIMER_SLACK, Instant::min)
     }
 
     /// Removes the records of a node that is no longer a member.

@@ -12,6 +12,7 @@ use std::{
 use covey_types::{
     agent::AgentState,
     ids::{Epoch, Name, NodeId, Ticket},
+    limits::TIMER_SLACK,
     time::{Instant, Now},
 };
 
@@ -405,7 +406,7 @@ impl SnapshotCopies {
     pub(super) fn next_timeout(&self) -> Instant {
         let deadlines =
             self.fetching.values().map(|fetching| fetching.last_message + Self::RETRY_TIMEOUT);
-        deadlines.fold(self.sweep_at, Instant::min)
+        deadlines.fold(self.sweep_at + TIMER_SLACK, Instant::min)
     }
 }
 

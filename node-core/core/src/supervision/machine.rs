@@ -17,7 +17,7 @@ use covey_types::{
     event::PlacementReason,
     ids::{Epoch, Name, NodeId},
     lease::LockKey,
-    limits::SETTLE_TIMEOUT,
+    limits::{SETTLE_TIMEOUT, TIMER_SLACK},
     node_summary::NodeSummary,
     time::{Instant, Now},
 };
@@ -355,7 +355,9 @@ impl Supervision {
         let restart = self.restart_timers.first().map(|(at, _)| *at).filter(|_| self.is_settled());
         let deadlines = restart.into_iter().chain(lease_expiry).chain(self.settles_at);
         let deadlines = deadlines.chain(self.retired.values().filter_map(|former| former.stops_at));
-        deadlines.chain(self.finishing.values().copied()).fold(self.sweep_at, Instant::min)
+        deadlines
+            .chain(self.finishing.values().copied())
+            .fold(self.sweep_at + TIMER_SLACK, Instant::min)
     }
 
     /// Reconciles every changed agent on this node with its desired state.
