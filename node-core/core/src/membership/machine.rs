@@ -8,7 +8,7 @@ use std::{
 use covey_types::{
     event::{DownCause, EventKind},
     ids::{Incarnation, NodeId},
-    limits::{DETECT_INTERVAL, HEARTBEAT_INTERVAL},
+    limits::{DETECT_INTERVAL, HEARTBEAT_INTERVAL, TIMER_SLACK},
     time::{Instant, Now},
 };
 
@@ -237,7 +237,7 @@ impl Membership {
     /// Returns the due time of [`Self::on_timeout`].
     #[must_use]
     pub fn next_timeout(&self) -> Instant {
-        self.heartbeat_at.min(self.check_at)
+        self.check_at.min(self.heartbeat_at + TIMER_SLACK)
     }
 
     /// Returns the connected and present peers, without `except`.

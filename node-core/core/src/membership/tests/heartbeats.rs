@@ -12,6 +12,21 @@ use crate::{
 };
 
 #[test]
+fn heartbeats_share_the_wakeups_of_late_checks() {
+    let mut watcher = Watcher::connected(0);
+    let start = watcher.now.at;
+
+    for _ in 0..100 {
+        let pause = watcher.node.next_timeout().since(watcher.now.at);
+        watcher.advance_clock(pause + Duration::from_millis(1));
+        watcher.node.on_timeout(watcher.now, &mut watcher.out);
+    }
+
+    assert_eq!(watcher.now.at.since(start), Duration::from_millis(100 * 101));
+    assert_eq!(watcher.node.seq, 20);
+}
+
+#[test]
 fn single_heartbeat_does_not_mark_a_peer_alive() {
     let mut watcher = Watcher::connected(1);
 
