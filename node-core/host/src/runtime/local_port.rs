@@ -6,12 +6,13 @@ use std::{
     time::Duration,
 };
 
+use covey_os::timer;
 use covey_types::agent::{ExitReason, HealthCheck, LogStream, Port, PortProtocol};
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::TcpStream,
     sync::mpsc,
-    time::{Instant, sleep, sleep_until, timeout},
+    time::{sleep, timeout},
 };
 
 use super::instance::{TerminateOrder, ended_by};
@@ -82,9 +83,7 @@ impl LocalPort {
         let interval = self.interval();
         let mut failures = 0;
         loop {
-            let due = Instant::now() + interval;
-            sleep_until(due).await;
-            let is_late = due.elapsed() > interval / 2;
+            let is_late = timer::pause(interval).await > interval / 2;
             match self.check().await {
                 Ok(()) => failures = 0,
                 Err(_) if is_late => {}
@@ -180,7 +179,7 @@ async fn status(stream: &mut TcpStream, path: &str) -> io::Result<u16> {
 
 #[cfg(test)]
 mod tests {
-    use tokio::net::TcpListener;
+    use tokio::{net::TcpListener, time::Instant};
 
     use super::*;
 
