@@ -19,10 +19,10 @@ services:
     volumes: !override [data:/var/lib/db]
     depends_on:
       owner: { condition: service_completed_successfully }
-  # The published image does this at its start. An export without root keeps no owners.
+  # Only an empty volume is given to the database, so that an import has to bring the owners back.
   owner:
     image: localhost/shop:latest
-    command: [/busybox, chown, -R, "999:999", /var/lib/db]
+    command: [/busybox, sh, -c, "/busybox ls /var/lib/db | /busybox grep -q . || /busybox chown 999:999 /var/lib/db"]
     volumes: [data:/var/lib/db]
 END
 install -d -o nobody backup

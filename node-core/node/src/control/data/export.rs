@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! FOLDER/NAME/latest/agent.json    specification
-//!                    export.json   time and digest of the snapshot
+//!                    export.json   time and digest of the snapshot, and the owners of its files
 //!                    files/        data folder
 //!                    program/      files of the program, if the specification does not contain them
 //!             previous/            the export before
@@ -18,7 +18,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use covey_content::{ContentError, ContentStore};
+use covey_content::{ContentError, ContentStore, FileOwnership};
 use covey_core::Node;
 use covey_os::folder;
 use covey_types::{
@@ -58,6 +58,9 @@ struct ExportRecord {
     taken: Wall,
     /// Hash of the names and bytes in `files`.
     digest: ContentId,
+    /// Owners in the snapshot, which only `root` can give to `files`. With `None`, an import takes
+    /// those on the disk.
+    owners: Option<FileOwnership>,
 }
 
 /// Complete export of one data folder, as read from disk.
@@ -90,11 +93,13 @@ async fn write_export(node: NodeHandle, name: Name, folder: PathBuf) -> ApiResul
     if let Some(tree) = program_tree(&spec) {
         content.fetch(tree, &newest_snapshot.view.nodes).await?;
     }
+    let owners = content.run(move |store| store.ownership(id)).await?;
     let record = ExportRecord {
         name: name.clone(),
         set: snapshot.version.set,
         taken: snapshot.taken,
         digest: snapshot.files.digest,
+        owners: Some(owners),
     };
     let target = folder.clone();
     let result = content.run(move |store| write(store, &target, id, &spec, &record)).await;
@@ -208,10 +213,15 @@ async fn start_exports(node: NodeHandle, exports: Vec<FoundExport>) -> ApiResult
     let _guard = content.store().guard();
     let mut agents = BTreeMap::<Name, NewAgent>::new();
     for FoundExport { folder, record, mut spec } in exports {
-        let files =
+        let mut files =
             replace::store_folder(&node, &record.name, folder.join(FILES), Vec::new()).await?;
         if files.digest != record.digest {
             return Err(BackupError::ChangedExport { folder: folder.display().to_string() }.into());
+        }
+        if let Some(owners) = record.owners {
+            let id = files.content;
+            let result = content.run(move |store| store.put_with_ownership(id, &owners)).await;
+            files = result.map_err(|error| folder_error(&folder, error))?;
         }
         if let Runtime::Program(Program { tree: Some(tree), .. }) = &mut spec.runtime {
             let program = folder.join(PROGRAM);
