@@ -20,7 +20,8 @@ fn stack_of_the_tutorials_keeps_its_rows_over_a_move_and_an_import() {
 
     for text in [compose, page("backup.md")] {
         let commands: String = documents::blocks(&text).into_iter().map(|block| block.2).collect();
-        let commands = commands.replace("/mnt/backup", "backup").replace("attic", "$(standby)");
+        let commands = commands.replace("/mnt/backup", "$PWD/backup");
+        let commands = commands.replace("attic", "$(standby)").replace("--on kitchen", "--on a");
 
         let (succeeded, output) =
             cluster.nodes[0].shell(folder.path(), &format!("{prelude}{commands}"));

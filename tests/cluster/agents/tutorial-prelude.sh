@@ -42,6 +42,10 @@ covey() {
                 grep -q 'has not stopped yet' refusal && [ $SECONDS -lt $deadline ] || fail
             done
             return ;;
+        'schedule ls')
+            until [[ $(command covey schedule ls) == *' done '* ]]; do
+                [ $SECONDS -lt $deadline ] || { command covey schedule show backup; exit 1; }
+            done ;;
         exec*) until row | grep -qw running; do [ $SECONDS -lt $deadline ] || fail; done ;;
     esac
     command covey "$@"
