@@ -34,10 +34,10 @@ pub enum ContentError {
     /// The bytes of an object do not have the stated hash, or do not decode as the expected page.
     #[error("the object {0} is damaged")]
     Corrupt(ObjectId),
-    /// The path leaves the folder, occurs twice, or names a pipe or a device.
+    /// The path leaves the folder, occurs twice, names a pipe or a device, or is invalid on Windows.
     #[error(
-        "the path {path:?} cannot be stored: it has to be a file, folder or link, unique, and inside \
-         the folder"
+        "the path {path:?} cannot be stored: it has to be a file, folder or link, unique, inside \
+         the folder, and have a name that this operating system allows"
     )]
     Path { path: String },
     /// The tree has no file or folder at the path.

@@ -83,7 +83,8 @@ impl Place {
     pub(crate) fn create_file(&self) -> io::Result<File> {
         let mut options = OpenOptions::new();
         options.read(true).write(true).create_new(true);
-        Ok(self.parent.open_with(&self.name, &options)?.into_std())
+        let result = self.parent.open_with(&self.name, &options);
+        Ok(result.map_err(|error| self.detect_collision(error))?.into_std())
     }
 
     /// Opens an existing file for writing.
@@ -93,12 +94,27 @@ impl Place {
 
     /// Creates a folder; fails if the name exists.
     pub(crate) fn create_folder(&self) -> io::Result<()> {
-        self.parent.create_dir(&self.name)
+        self.parent.create_dir(&self.name).map_err(|error| self.detect_collision(error))
     }
 
     /// Creates a hard link to the file `source`.
     pub(crate) fn create_hard_link(&self, source: &Self) -> io::Result<()> {
-        source.parent.hard_link(&source.name, &self.parent, &self.name)
+        let result = source.parent.hard_link(&source.name, &self.parent, &self.name);
+        result.map_err(|error| self.detect_collision(error))
+    }
+
+    /// Converts `AlreadyExists` to `InvalidFilename` if the folder lists no entry of exactly this
+    /// name. The file system then equates it with another name, as Windows does `A` with `a`.
+    pub(crate) fn detect_collision(&self, error: io::Error) -> io::Error {
+        let lacks_name = |entries: ReadDir| {
+            entries.flatten().all(|entry| entry.file_name().as_os_str() != self.name.as_os_str())
+        };
+        if error.kind() == ErrorKind::AlreadyExists && self.parent.entries().is_ok_and(lacks_name) {
+            let reason = "this file system cannot tell the name from another in its folder, such as \
+                          one that differs only in case";
+            return io::Error::new(ErrorKind::InvalidFilename, reason);
+        }
+        error
     }
 
     /// Returns the target of a symbolic link.

@@ -71,7 +71,8 @@ pub(crate) fn read_at(file: &File, bytes: &mut [u8], offset: u64) -> io::Result<
 
 /// Creates a symbolic link.
 pub(crate) fn link(target: &Bytes, place: &Place) -> io::Result<()> {
-    place.parent.symlink_contents(system_name(&target.0), &place.name)
+    let result = place.parent.symlink_contents(system_name(&target.0), &place.name);
+    result.map_err(|error| place.detect_collision(error))
 }
 
 /// Returns the extended attributes of a file or folder, in the order of their names.

@@ -16,6 +16,7 @@ use rustix::fs::{XattrFlags, setxattr};
 use super::*;
 use crate::{
     builder::TreeBuilder,
+    disk::FolderHandle,
     index::Class,
     page::{Entry, EntryKind, FileOwner},
     path::{Bytes, TreePath},
@@ -440,6 +441,20 @@ fn copy_of_a_tree_gets_its_owners_back() {
         .map(|users| store.put_with_ownership(tree_of(users).content, &ownership).ok());
 
     assert_eq!(results, [Some(original), None, None]);
+}
+
+#[test]
+fn existing_name_that_is_not_listed_is_a_collision() {
+    let folder = tempdir().unwrap();
+    write(&folder, "photos/cat", "");
+    let handle = FolderHandle::open(folder.path()).unwrap();
+
+    let kinds = ["photos", "Photos"].map(|name| {
+        let place = handle.place(&TreePath::default().join(OsStr::new(name))).unwrap();
+        place.detect_collision(io::ErrorKind::AlreadyExists.into()).kind()
+    });
+
+    assert_eq!(kinds, [io::ErrorKind::AlreadyExists, io::ErrorKind::InvalidFilename]);
 }
 
 #[test]

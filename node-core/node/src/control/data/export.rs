@@ -144,9 +144,9 @@ fn write(
         sync_folder(folder)?;
     }
     folder::create_private(&partial)?;
-    store.update_folder(files, &partial.join(FILES))?;
+    write_tree(store, files, &partial.join(FILES))?;
     match program_tree(spec) {
-        Some(tree) => store.update_folder(tree, &partial.join(PROGRAM))?,
+        Some(tree) => write_tree(store, tree, &partial.join(PROGRAM))?,
         None => folder::remove(&partial.join(PROGRAM))?,
     }
     write_json(&partial.join(SPEC_FILE), spec)?;
@@ -155,6 +155,18 @@ fn write(
     fs::rename(&latest, &previous).or_else(ignore_missing)?;
     fs::rename(&partial, &latest)?;
     Ok(sync_folder(folder)?)
+}
+
+/// Makes `target` equal to a tree.
+fn write_tree(store: &ContentStore, tree: ContentId, target: &Path) -> Result<(), ContentError> {
+    match store.update_folder(tree, target) {
+        // On a file system that ignores case, a renamed file may collide with its former name.
+        Err(ContentError::Io(error)) if error.kind() == io::ErrorKind::InvalidFilename => {
+            folder::remove(target)?;
+            store.update_folder(tree, target)
+        }
+        result => result,
+    }
 }
 
 /// Creates the folder of an export, and locks it. Refuses a folder with other files.
