@@ -64,7 +64,7 @@ pub(super) fn parse_command(
             placeholder.guard_against_options();
         }
     }
-    if is_windows_shell_line(words) {
+    if has_windows_shell(words) || scripts(words).any(script_has_windows_shell) {
         return Err(JobSetupError(
             "this shell would run each argument as code: put the code into a file, as in \
              `./convert.cmd {}` or `powershell -File convert.ps1 {}`"
@@ -106,17 +106,46 @@ pub(super) fn check_nested_code(line: &str) -> Result<(), JobSetupError> {
     Ok(())
 }
 
-/// Returns `true` for a shell of Windows that parses all its arguments as code.
-fn is_windows_shell_line(words: &[String]) -> bool {
+/// Returns the scripts that a command passes to POSIX shells.
+fn scripts(words: &[String]) -> impl Iterator<Item = &str> {
+    let shells = words.iter().enumerate().filter(|(_, word)| SHELLS.contains(&program_name(word)));
+    shells
+        .filter_map(move |(index, _)| words.get(find_code(words, index + 1, "c")?))
+        .map(String::as_str)
+}
+
+/// Applies [`has_windows_shell`] to each command of a script. Ignores quotes, and so also reads
+/// nested scripts.
+fn script_has_windows_shell(script: &str) -> bool {
+    let script = script.replace("\\\n", "").replace(['"', '\''], "");
+    script.split(['|', '&', ';', '(', ')', '`', '\n']).any(|command| {
+        has_windows_shell(&command.split_whitespace().map(str::to_owned).collect::<Vec<_>>())
+    })
+}
+
+/// Returns `true` if a command starts a shell of Windows that parses all its arguments as code,
+/// also through another program, as in `timeout 9 cmd /c`.
+///
+/// A word after the first may be plain text, as in `grep powershell {}`, so it counts only if code
+/// follows.
+fn has_windows_shell(words: &[String]) -> bool {
     let words: Vec<String> = words.iter().map(|word| word.to_lowercase()).collect();
-    let Some((program, arguments)) = words.split_first() else { return false };
-    match program_name(program) {
-        // Its options need no spaces, as in `/d/ctype`.
-        "cmd" => arguments.iter().any(|word| word.starts_with('/')),
-        "powershell" => powershell_takes_code(arguments).unwrap_or(true),
-        "pwsh" => powershell_takes_code(arguments).unwrap_or(false),
-        _ => false,
-    }
+    words.iter().enumerate().any(|(index, program)| {
+        let arguments = words.get(index + 1..).unwrap_or_default();
+        let has_text = arguments.iter().any(|word| !word.starts_with(['-', '{', '<', '>']));
+        match program_name(program) {
+            // Its options need no spaces, as in `/d/ctype`.
+            "cmd" if index == 0 => arguments.iter().any(|word| word.starts_with('/')),
+            "cmd" => arguments
+                .iter()
+                .take_while(|word| word.starts_with('/'))
+                .flat_map(|word| word.split(['/', ' ']))
+                .any(|option| matches!(option, "c" | "k" | "r")),
+            "powershell" => powershell_takes_code(arguments).unwrap_or(index == 0 || has_text),
+            "pwsh" => powershell_takes_code(arguments).unwrap_or(false),
+            _ => false,
+        }
+    })
 }
 
 /// Returns `true` for `-command` and `false` for `-file`, also if abbreviated; `None` if the options
@@ -351,6 +380,20 @@ mod tests {
         assert!(!is_accepted(&["python3.12", "-uc", "print('{}')"]));
         assert!(is_accepted(&["python3", "-c", "import sys", "{}"]));
         assert!(is_accepted(&["python3", "train.py", "-c", "{}"]));
+    }
+
+    #[test]
+    fn windows_shell_behind_another_program_is_refused() {
+        let is_accepted = |words: &[&str]| parse(words).is_ok();
+
+        assert!(!is_accepted(&["timeout", "9", "cmd", "/d", "/C", "type"]));
+        assert!(!is_accepted(&["env", "A=1", "pwsh", "-c", "dir {}"]));
+        assert!(!is_accepted(&["uv", "run", "powershell", "Get-Content", "{}"]));
+        assert!(!is_accepted(&["sh", "-c", "cmd //c type {} | sort"]));
+        assert!(!is_accepted(&["sh", "-c", "date;'powershell.exe' \"cd a; dir {}\""]));
+        assert!(is_accepted(&["sh", "-c", "powershell -File a.ps1 {} | sort"]));
+        assert!(is_accepted(&["sh", "-c", "grep powershell {} | sort"]));
+        assert!(is_accepted(&["cp", "-r", "./cmd", "/code/{}"]));
     }
 
     fn parse(words: &[&str]) -> Result<Vec<Template>, JobSetupError> {
