@@ -64,6 +64,9 @@ fn on_event(app: &AppHandle, event: RunEvent) {
     #[cfg(target_os = "macos")]
     if let RunEvent::Opened { urls } = &event {
         urls.iter().for_each(|url| show(app, Some(url.as_str())));
+    } else if let RunEvent::Reopen { .. } = &event {
+        // A click in the Dock or the Finder starts no second instance.
+        window::show(app);
     }
     if let RunEvent::ExitRequested { code: None, api, .. } = event {
         // Closing the last window does not stop the node.

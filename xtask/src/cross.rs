@@ -51,10 +51,12 @@ pub(crate) fn cross(arguments: &[String]) -> Result<(), Failure> {
     target.subcommand(subcommand)?.args(rest).run()
 }
 
-/// Runs clippy for each target, on the node and the command line.
+/// Runs clippy for each target, on the node, the command line and the window.
 pub(crate) fn lint() -> Result<(), Failure> {
     Target::ALL.into_iter().try_for_each(|target| {
-        target.subcommand("clippy")?.words(PACKAGES).words("-- -D warnings").run()
+        // The window for ARM64 has the same code as that for x86-64, and would need GTK for ARM64.
+        let window = if target == Target::LinuxArm64 { "" } else { "-p covey-desktop" };
+        target.subcommand("clippy")?.words(PACKAGES).words(window).words("-- -D warnings").run()
     })
 }
 
