@@ -22,11 +22,17 @@ AllowSkipFiles off
 ; Values under RUN_KEY: that of "Start at login" in the app, and that of `covey service install`.
 !define APP_VALUE org.covey.desktop
 !define SERVICE_VALUE covey
+; Windows shows notifications only for an app id that it knows.
+!define NOTIFICATION_KEY "Software\Classes\AppUserModelId\${APP_VALUE}"
 !define COVEY '"$INSTDIR\covey.exe" --profile=default'
 !define APP '"$INSTDIR\covey-desktop.exe"'
+!define STAGED "$INSTDIR\covey-staged"
 !define REPLACED "$INSTDIR\covey-replaced"
 !define FIREWALL '"$SYSDIR\netsh.exe" advfirewall firewall'
 !define EXIT_NO_NODE 3
+
+; 1 if this run has stopped a node.
+Var HasStoppedNode
 
 InstallDirRegKey HKCU "${UNINSTALL_KEY}" InstallLocation
 
@@ -47,12 +53,30 @@ InstallDirRegKey HKCU "${UNINSTALL_KEY}" InstallLocation
   Pop $1
 !macroend
 
+; Waits up to ten seconds for the app, which ends after its node. Until then, its file cannot be
+; opened for writing, and another start of the app exits as a second instance.
+!macro AwaitEndOfApp
+  ${If} ${FileExists} "$INSTDIR\covey-desktop.exe"
+    ${For} $1 1 100
+      ClearErrors
+      FileOpen $0 "$INSTDIR\covey-desktop.exe" a
+      ${IfNot} ${Errors}
+        FileClose $0
+        ${Break}
+      ${EndIf}
+      Sleep 100
+    ${Next}
+  ${EndIf}
+!macroend
+
 ; Stops the node, which hands its agents over. A node refuses if it would strand data.
 !macro StopNode
   ${If} ${FileExists} "$INSTDIR\covey.exe"
     !insertmacro Run `${COVEY} node stop`
-    ${If} $0 != 0
-    ${AndIf} $0 != ${EXIT_NO_NODE}
+    ${If} $0 == 0
+      StrCpy $HasStoppedNode 1
+      !insertmacro AwaitEndOfApp
+    ${ElseIf} $0 != ${EXIT_NO_NODE}
       MessageBox MB_ICONSTOP 'Nothing was changed, because "covey node stop" failed:$\n$\n$1' /SD IDOK
       Abort
     ${EndIf}
@@ -60,23 +84,44 @@ InstallDirRegKey HKCU "${UNINSTALL_KEY}" InstallLocation
 !macroend
 
 ; Windows can rename a program that runs, such as `covey mcp` in an assistant, but not delete it.
-!macro RemoveProgram name
+; Sets $0 to the path of the renamed file.
+!macro RemoveFile name
   CreateDirectory "${REPLACED}"
   GetTempFileName $0 "${REPLACED}"
   Delete $0
   Rename "$INSTDIR\${name}" $0
 !macroend
 
-; Removes all that the optional sections add, except for the rule of the firewall, and all programs.
-!macro RemoveComponents
+; Removes all entries that the optional sections add, except for the rule of the firewall.
+!macro RemoveEntries
   DeleteRegValue HKCU "${RUN_KEY}" ${APP_VALUE}
   DeleteRegValue HKCU "${RUN_KEY}" ${SERVICE_VALUE}
   DeleteRegKey HKCU "${LINK_KEY}"
+  DeleteRegKey HKCU "${NOTIFICATION_KEY}"
   Delete "$SMPROGRAMS\Covey.lnk"
-  !insertmacro RemoveProgram covey.exe
-  !insertmacro RemoveProgram covey-desktop.exe
-  !insertmacro RemoveProgram WebView2Loader.dll
-  RMDir /r "${REPLACED}"
+!macroend
+
+; Replaces a file with the staged one, or removes it if none is staged. A failure keeps the file.
+!macro Replace name
+  !insertmacro RemoveFile ${name}
+  ${If} ${FileExists} "${STAGED}\${name}"
+    ClearErrors
+    Rename "${STAGED}\${name}" "$INSTDIR\${name}"
+    ${If} ${Errors}
+      Rename $0 "$INSTDIR\${name}"
+      MessageBox MB_ICONSTOP "$INSTDIR\${name} cannot be replaced. Run the installer again." /SD IDOK
+      Abort
+    ${EndIf}
+  ${EndIf}
+!macroend
+
+!macro ForEachFile action
+  !insertmacro ${action} covey.exe
+  !insertmacro ${action} covey-desktop.exe
+  !insertmacro ${action} WebView2Loader.dll
+  !insertmacro ${action} LICENSE-APACHE
+  !insertmacro ${action} LICENSE-MIT
+  !insertmacro ${action} uninstall-covey.exe
 !macroend
 
 ; Runs `netsh` as an administrator for both programs, with one prompt. Sets $0 to 0 if a rule exists.
@@ -86,13 +131,30 @@ InstallDirRegKey HKCU "${UNINSTALL_KEY}" InstallLocation
   !insertmacro Run `${FIREWALL} show rule name=Covey`
 !macroend
 
+; The first two sections only stage files, so that a full disk leaves the present version running.
 Section "Command line"
   SectionIn RO
-  !insertmacro StopNode
-  !insertmacro RemoveComponents
-  SetOutPath $INSTDIR
+  RMDir /r "${STAGED}"
+  SetOutPath "${STAGED}"
   File "${PROGRAMS}/covey.exe" ..\..\LICENSE-APACHE ..\..\LICENSE-MIT
-  WriteUninstaller "$INSTDIR\uninstall-covey.exe"
+  ClearErrors
+  WriteUninstaller "${STAGED}\uninstall-covey.exe"
+  ${If} ${Errors}
+    Abort
+  ${EndIf}
+SectionEnd
+
+Section "Window and tray icon" WINDOW_SECTION
+  File "${PROGRAMS}/covey-desktop.exe" "${PROGRAMS}/WebView2Loader.dll"
+SectionEnd
+
+Section -Replace
+  SetOutPath $INSTDIR
+  !insertmacro StopNode
+  !insertmacro ForEachFile Replace
+  RMDir "${STAGED}"
+  RMDir /r "${REPLACED}"
+  !insertmacro RemoveEntries
   WriteRegStr HKCU "${UNINSTALL_KEY}" DisplayName Covey
   WriteRegStr HKCU "${UNINSTALL_KEY}" DisplayVersion "${VERSION}"
   WriteRegStr HKCU "${UNINSTALL_KEY}" DisplayIcon "$INSTDIR\uninstall-covey.exe"
@@ -100,13 +162,12 @@ Section "Command line"
   WriteRegStr HKCU "${UNINSTALL_KEY}" InstallLocation $INSTDIR
   WriteRegStr HKCU "${UNINSTALL_KEY}" UninstallString '"$INSTDIR\uninstall-covey.exe"'
   !insertmacro EditPath add $INSTDIR
-SectionEnd
-
-Section "Window and tray icon" WINDOW_SECTION
-  File "${PROGRAMS}/covey-desktop.exe" "${PROGRAMS}/WebView2Loader.dll"
-  CreateShortcut "$SMPROGRAMS\Covey.lnk" "$INSTDIR\covey-desktop.exe"
-  WriteRegStr HKCU "${LINK_KEY}" "URL Protocol" ""
-  WriteRegStr HKCU "${LINK_KEY}\shell\open\command" "" '${APP} "%1"'
+  ${If} ${SectionIsSelected} ${WINDOW_SECTION}
+    CreateShortcut "$SMPROGRAMS\Covey.lnk" "$INSTDIR\covey-desktop.exe"
+    WriteRegStr HKCU "${LINK_KEY}" "URL Protocol" ""
+    WriteRegStr HKCU "${LINK_KEY}\shell\open\command" "" '${APP} "%1"'
+    WriteRegStr HKCU "${NOTIFICATION_KEY}" DisplayName Covey
+  ${EndIf}
 SectionEnd
 
 Section "Allow in the firewall, in private networks" FIREWALL_SECTION
@@ -124,13 +185,47 @@ Section "Start now and at login" LOGIN_SECTION
     WriteRegStr HKCU "${RUN_KEY}" ${APP_VALUE} '${APP} --hidden'
     Exec '${APP}'
   ${Else}
-    !insertmacro Run `${COVEY} service install`
-    ${If} $0 != 0
-      MessageBox MB_ICONSTOP "Covey is installed, but did not start:$\n$\n$1" /SD IDOK
-      SetErrorLevel 2
-    ${EndIf}
+    Call InstallService
   ${EndIf}
 SectionEnd
+
+Section -Restart
+  ${IfNot} ${SectionIsSelected} ${LOGIN_SECTION}
+    Call RestartNode
+  ${EndIf}
+SectionEnd
+
+Function InstallService
+  !insertmacro Run `${COVEY} service install`
+  ${If} $0 != 0
+    MessageBox MB_ICONSTOP "Covey is installed, but did not start:$\n$\n$1" /SD IDOK
+    SetErrorLevel 2
+  ${EndIf}
+FunctionEnd
+
+; Starts the node if this run has stopped it, and leaves the start at login as it is.
+Function RestartNode
+  ${If} $HasStoppedNode != 1
+    Return
+  ${EndIf}
+  ReadRegStr $0 HKCU "${RUN_KEY}" ${SERVICE_VALUE}
+  ${If} $0 != ""
+    Call InstallService
+  ${ElseIf} ${FileExists} "$INSTDIR\covey-desktop.exe"
+    Exec '${APP} --hidden'
+  ${Else}
+    ; Only an installed service starts without a console window.
+    Call InstallService
+    DeleteRegValue HKCU "${RUN_KEY}" ${SERVICE_VALUE}
+  ${EndIf}
+FunctionEnd
+
+Function .onInstFailed
+  ; Windows cannot delete the working folder of a process.
+  SetOutPath $INSTDIR
+  RMDir /r "${STAGED}"
+  Call RestartNode
+FunctionEnd
 
 ; Selects the sections: an upgrade keeps the present choices, and /HEADLESS omits the window.
 Function .onInit
@@ -161,10 +256,10 @@ Section Uninstall
     !insertmacro ChangeFirewall delete ""
   ${EndIf}
   !insertmacro EditPath remove $INSTDIR
-  !insertmacro RemoveComponents
-  Delete "$INSTDIR\LICENSE-APACHE"
-  Delete "$INSTDIR\LICENSE-MIT"
-  Delete "$INSTDIR\uninstall-covey.exe"
+  !insertmacro RemoveEntries
+  !insertmacro ForEachFile RemoveFile
+  RMDir /r "${STAGED}"
+  RMDir /r "${REPLACED}"
   RMDir $INSTDIR
   DeleteRegKey HKCU "${UNINSTALL_KEY}"
 SectionEnd

@@ -39,20 +39,41 @@ was_called 'add rule name=Covey dir=in action=allow profile=private program="C:\
 covey service status
 id=$(node_id covey)
 
-step "an upgrade restarts the same node, and keeps the choices"
+step "an upgrade on a full disk leaves the present version running"
 endpoint=$(cat "$local_data/Covey/default/control.json")
+mkdir "$programs/covey-staged"
+mount -t tmpfs -o size=1m full "$programs/covey-staged"
+exits 2 setup 2
+test ! -e "$programs/covey-staged/covey.exe"
+umount --lazy "$programs/covey-staged"
+[ "$(value "$uninstall_key" DisplayVersion)" = 1 ]
+[ "$(cat "$local_data/Covey/default/control.json")" = "$endpoint" ]
+covey service status
+
+step "an upgrade restarts the same node, and keeps the choices"
 setup 2
 [ "$(value "$uninstall_key" DisplayVersion)" = 2 ]
 [ "$(node_id covey)" = "$id" ]
 [ "$(cat "$local_data/Covey/default/control.json")" != "$endpoint" ]
 has_path "$path;C:\\My Programs\\Covey"
 test ! -e "$programs/covey-desktop.exe"
+test ! -e "$programs/covey-staged"
 
 step "the node starts at login"
 covey node stop
 exits 5 covey service status
 wine wineboot
 eventually covey service status
+
+step "without the start at login, an upgrade starts only a node that ran"
+wine reg delete "$run_key" /f /v covey >/dev/null
+setup 2
+[ "$(node_id covey)" = "$id" ]
+prints "not installed" covey service status
+covey node stop
+setup 2
+exits 3 covey status
+covey service install
 
 step "the service is removed and installed again"
 covey service uninstall
