@@ -121,6 +121,7 @@ InstallDirRegKey HKCU "${UNINSTALL_KEY}" InstallLocation
   !insertmacro ${action} WebView2Loader.dll
   !insertmacro ${action} LICENSE-APACHE
   !insertmacro ${action} LICENSE-MIT
+  !insertmacro ${action} THIRD-PARTY-NOTICES.txt
   !insertmacro ${action} uninstall-covey.exe
 !macroend
 
@@ -136,7 +137,8 @@ Section "Command line"
   SectionIn RO
   RMDir /r "${STAGED}"
   SetOutPath "${STAGED}"
-  File "${PROGRAMS}/covey.exe" ..\..\LICENSE-APACHE ..\..\LICENSE-MIT
+  File "${PROGRAMS}/covey.exe" "${PROGRAMS}/THIRD-PARTY-NOTICES.txt"
+  File ..\..\LICENSE-APACHE ..\..\LICENSE-MIT
   ClearErrors
   WriteUninstaller "${STAGED}\uninstall-covey.exe"
   ${If} ${Errors}

@@ -22,6 +22,7 @@ first_boot() {
   covey start notes --keep-data -- sleep infinity
   covey exec notes -- sh -c "echo milk >\$COVEY_DATA/list"
   prints "200 OK" get_panel
+  grep -q "^crate tokio " /usr/share/doc/covey-headless/THIRD-PARTY-NOTICES.txt
   test -s /usr/share/man/man1/covey-service-install.1
   bash -c "source /usr/share/bash-completion/completions/covey; complete -p covey"
 

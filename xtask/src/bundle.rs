@@ -5,6 +5,7 @@
 
 pub(crate) mod headless;
 mod help;
+mod notices;
 pub(crate) mod windows;
 
 use std::{
@@ -25,6 +26,9 @@ cargo xtask bundle windows                   installer for Windows; on Debian or
 
 /// Executables of a node without a window.
 const PROGRAMS: [&str; 2] = ["covey", "covey-guard"];
+
+/// Packages of the app and the command line, as arguments of cargo.
+const DESKTOP_PACKAGES: &str = "-p covey-cli -p covey-desktop";
 
 /// Build profile of a bundle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -117,7 +121,7 @@ pub(crate) fn make(profile: Profile) -> Result<Vec<PathBuf>, Failure> {
     Ok(package_paths)
 }
 
-/// Copies the command line and the guard of programs to the place configured for the bundler.
+/// Puts the command line, the guard and the generated files in the place configured for the bundler.
 fn stage(profile: Profile) -> Result<(), Failure> {
     let folder = places::root().join("src-tauri/bundle");
     fs::create_dir_all(&folder).map_err(|source| io_failure(&folder, source))?;
@@ -125,6 +129,7 @@ fn stage(profile: Profile) -> Result<(), Failure> {
         let from = places::target().join(profile.folder()).join(name);
         fs::copy(&from, folder.join(name)).map_err(|source| io_failure(&from, source))?;
     }
+    notices::write(DESKTOP_PACKAGES, "host-tuple", &folder)?;
     if cfg!(target_os = "linux") {
         help::write(|| cmd("env").arg(folder.join("covey")), &folder)
     } else {

@@ -10,11 +10,12 @@ use crate::{
 };
 
 /// Files that the package installs, besides icons.
-const EXPECTED_FILES: [&str; 9] = [
+const EXPECTED_FILES: [&str; 10] = [
     "usr/bin/covey",
     "usr/bin/covey-guard",
     "usr/bin/covey-desktop",
     "usr/share/applications/Covey.desktop",
+    "usr/share/doc/covey/THIRD-PARTY-NOTICES.txt",
     "usr/share/man/man1/covey.1",
     "usr/share/man/man1/covey-start.1",
     "usr/share/bash-completion/completions/covey",

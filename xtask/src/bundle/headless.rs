@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::{PROGRAMS, Packing, help};
+use super::{PROGRAMS, Packing, help, notices};
 use crate::{
     cross::{self, Target},
     files, packages, places,
@@ -114,8 +114,12 @@ fn stage_prefix(
     for (name, place) in HELP_PLACES {
         install("644").arg(staging.join(name)).arg(share.join(place)).read()?;
     }
+    let documents = share.join("doc/covey-headless");
+    let triple = format!("{machine}-unknown-linux-gnu");
+    let notices = notices::write(cross::PACKAGES, &triple, staging)?;
+    install("644").arg("-t").arg(&documents).arg(notices).read()?;
     for (path, name) in LICENCES {
-        install("644").arg(path).arg(share.join("doc/covey-headless").join(name)).read()?;
+        install("644").arg(path).arg(documents.join(name)).read()?;
     }
     Ok(())
 }

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::Packing;
+use super::{DESKTOP_PACKAGES, Packing, notices};
 use crate::{
     cross::Target,
     packages, places,
@@ -21,6 +21,7 @@ pub(crate) fn pack(packing: &Packing<'_>) -> Result<(), Failure> {
     packages::ensure(&["nsis"])?;
     let Packing { programs, version, output, is_for_check } = packing;
     let installer = output.join(format!("covey-{version}-windows-x86_64-setup.exe"));
+    notices::write(DESKTOP_PACKAGES, Target::Windows.triple(), programs)?;
     cmd("makensis")
         .words("-V2 -WX")
         .arg(if *is_for_check { "-XSetCompress off" } else { "-XSetCompressor /SOLID lzma" })
