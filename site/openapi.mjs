@@ -1,12 +1,13 @@
 // Derives the OpenAPI description from the TypeScript bindings of the table of commands.
 
-import { readFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { createGenerator } from "ts-json-schema-generator";
 import ts from "typescript";
 
-import { ROOT } from "./places.mjs";
+import { withOptionalDefaults } from "./defaults.mjs";
+import { BOOK, ROOT } from "./places.mjs";
 
 const BINDINGS = join(ROOT, "ui/src/lib/ipc/bindings.ts");
 const SCHEMAS = "#/components/schemas/";
@@ -104,9 +105,12 @@ async function readCommands() {
 }
 
 function readSchemas() {
+  const path = join(BOOK, "bindings.ts");
+  mkdirSync(BOOK, { recursive: true });
+  writeFileSync(path, withOptionalDefaults(readFileSync(BINDINGS, "utf8")));
   // A later version may add fields, which a client must accept.
   const options = {
-    path: BINDINGS,
+    path,
     skipTypeCheck: true,
     additionalProperties: true,
   };

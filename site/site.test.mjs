@@ -40,6 +40,13 @@ test("the description is valid OpenAPI", async () => {
   assert.equal(new Set(ids).size, ids.length);
 });
 
+test("fields of a specification with a default are optional", () => {
+  const { AgentSpec, RestartRule } = api.components.schemas;
+
+  assert.deepEqual(AgentSpec.required.toSorted(), ["name", "runtime"]);
+  assert.deepEqual(RestartRule.required ?? [], []);
+});
+
 test("recorded requests, results and errors of real nodes match their schemas", () => {
   const ajv = new Ajv({
     strict: false,
