@@ -6,7 +6,7 @@ use std::{
 };
 
 use crate::{
-    places,
+    packages, places,
     shell::{Failure, cmd, io_failure},
 };
 
@@ -32,8 +32,18 @@ pub(crate) fn below(folder: &Path, ending: &str) -> Result<Vec<PathBuf>, Failure
 
 /// Files that git tracks or would track, relative to the root of the tree.
 pub(crate) fn tracked() -> Result<Vec<String>, Failure> {
-    let list = cmd("git").words("ls-files --cached --others --exclude-standard").read()?;
+    if !cmd("git").arg("--version").succeeds() {
+        packages::ensure(&["git"])?;
+    }
     let root = places::root();
+    let mut git = cmd("git");
+    // An unpacked archive has no repository; an empty one still applies `.gitignore`.
+    if !root.join(".git").exists() {
+        let repository = places::target().join("empty.git");
+        cmd("git").words("init --quiet --bare").arg(&repository).read()?;
+        git = git.words("--work-tree . --git-dir").arg(repository);
+    }
+    let list = git.words("ls-files --cached --others --exclude-standard").read()?;
     Ok(list.lines().filter(|line| root.join(line).is_file()).map(str::to_owned).collect())
 }
 
