@@ -12,7 +12,7 @@ use std::{
 
 use tokio::{
     sync::oneshot,
-    time::{Instant, Interval, MissedTickBehavior, interval, sleep_until, timeout_at},
+    time::{Instant, Interval, MissedTickBehavior, interval, interval_at, sleep_until, timeout_at},
 };
 
 /// Time by which a timer may be early. It covers the delay from a wake-up until a task runs, so
@@ -101,7 +101,8 @@ impl Ticker {
         if let Some(waiters) = self.waiters {
             let (wakeup, latest) = waiters.add(self.interval.period());
             self.wakeup = Some(wakeup);
-            self.interval.reset_at(latest);
+            // After a `reset`, Tokio would still wake up at the former deadline.
+            self.interval = interval_at(latest, self.interval.period());
         }
     }
 }
