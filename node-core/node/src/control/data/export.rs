@@ -123,6 +123,7 @@ fn write(
     spec: &AgentSpec,
     record: &ExportRecord,
 ) -> Result<(), ContentError> {
+    check_mounted(folder)?;
     let _lock = lock(folder)?;
     let [latest, previous, partial] = [LATEST, PREVIOUS, PARTIAL].map(|name| folder.join(name));
     // Preserve the last export of an earlier agent with the same name, because it may be the only
@@ -167,6 +168,36 @@ fn write_tree(store: &ContentStore, tree: ContentId, target: &Path) -> Result<()
         }
         result => result,
     }
+}
+
+/// Refuses a folder on a disk of `/etc/fstab` that is not mounted: the export would end up on the
+/// system disk. Systems other than Linux lack one of the two tables.
+fn check_mounted(folder: &Path) -> io::Result<()> {
+    let [Ok(fstab), Ok(mounts)] = ["/etc/fstab", "/proc/self/mounts"].map(fs::read_to_string)
+    else {
+        return Ok(());
+    };
+    missing_mount(folder, &fstab, &mounts).map_or(Ok(()), |point| {
+        Err(io::Error::other(format!("the disk for {} is not mounted", point.display())))
+    })
+}
+
+/// Returns a mount point above `folder` that is in `fstab`, but not in `mounts`. Both tables have
+/// the format of fstab(5).
+fn missing_mount(folder: &Path, fstab: &str, mounts: &str) -> Option<PathBuf> {
+    let points = |table: &str| -> Vec<PathBuf> {
+        let lines = table.lines().filter(|line| !line.trim_start().starts_with('#'));
+        let fields = lines.filter_map(|line| line.split_whitespace().nth(1));
+        fields.map(|field| field.replace(r"\040", " ").into()).collect()
+    };
+    let mounted_points = points(mounts);
+    // The table of a chroot lacks the root folder.
+    let ancestors = points(fstab)
+        .into_iter()
+        .filter(|point| point.parent().is_some() && folder.starts_with(point));
+    ancestors
+        .map(|point| fs::canonicalize(&point).unwrap_or(point))
+        .find(|point| !mounted_points.contains(point))
 }
 
 /// Creates the folder of an export, and locks it. Refuses a folder with other files.
@@ -261,11 +292,19 @@ fn find_all(folder: &Path) -> io::Result<Vec<FoundExport>> {
         return Ok(find_latest(folder)?.into_iter().collect());
     }
     let mut exports = Vec::new();
+    let mut errors = Vec::new();
     for entry in fs::read_dir(folder)? {
         let path = entry?.path();
-        if path.join(LOCK_FILE).exists() {
-            exports.extend(find_latest(&path)?);
+        match path.join(LOCK_FILE).try_exists() {
+            Ok(true) => exports.extend(find_latest(&path)?),
+            Err(error) if path.is_dir() => errors.push(format!("{}: {error}", path.display())),
+            Ok(false) | Err(_) => {}
         }
+    }
+    // Beside readable exports, a closed folder is normal, such as `lost+found`.
+    if exports.is_empty() && !errors.is_empty() {
+        let errors = errors.join("; ");
+        return Err(io::Error::other(format!("it has no export that Covey can read: {errors}")));
     }
     exports.sort_by(|a, b| a.record.name.cmp(&b.record.name));
     Ok(exports)
@@ -314,4 +353,36 @@ fn sync_folder(folder: &Path) -> io::Result<()> {
 
 fn ignore_missing(error: io::Error) -> io::Result<()> {
     if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) }
+}
+
+#[cfg(test)]
+#[cfg(unix)]
+mod tests {
+    use std::os::unix::fs::symlink;
+
+    use super::*;
+
+    #[test]
+    fn disk_of_fstab_has_to_be_mounted() {
+        let fstab = "a / ext4\n#b /disks/old ext4\nc\t/disks/my\\040backup/ ext4 nofail\n";
+        let missing = |folder, mounts| missing_mount(Path::new(folder), fstab, mounts);
+
+        assert_eq!(missing("/disks/my backup/notes", ""), Some("/disks/my backup".into()));
+        assert_eq!(missing("/disks/my backup/notes", r"c /disks/my\040backup ext4"), None);
+        assert_eq!(missing("/disks/my backups/notes", ""), None);
+        assert_eq!(missing("/disks/old/notes", ""), None);
+    }
+
+    #[test]
+    fn unreadable_export_is_named() {
+        let folder = tempfile::tempdir().unwrap();
+        let export = folder.path().join("notes");
+        fs::create_dir(&export).unwrap();
+        // A loop of links is unreadable for root, too.
+        symlink(LOCK_FILE, export.join(LOCK_FILE)).unwrap();
+
+        let Err(error) = find_all(folder.path()) else { panic!("the folder counts as empty") };
+
+        assert!(error.to_string().contains("/notes: "), "{error}");
+    }
 }
