@@ -60,7 +60,7 @@ pub(crate) async fn check(requirement: &Requirement) -> RequirementCheck {
 async fn check_image(image: &str) -> RequirementCheck {
     let (unmet, valid_for) = match container::locate_image(image).await {
         ImageSource::NoEngine => {
-            (Some("neither Podman nor Docker runs".to_owned()), Duration::ZERO)
+            (Some("neither Podman nor Docker can be reached".to_owned()), Duration::ZERO)
         }
         ImageSource::Engine => (None, LOCAL_IMAGE_TTL),
         ImageSource::Registry => (None, REGISTRY_IMAGE_TTL),
