@@ -66,12 +66,15 @@ fn node_that_may_be_cut_off_starts_no_spare() {
         },
     ];
     for (number, fault) in faults.into_iter().enumerate() {
-        let (mut world, site) = cluster_with_service(0, 3);
+        // The seed decides which of the silent members is declared down first.
+        for seed in 0..4 {
+            let (mut world, site) = cluster_with_service(seed, 3);
 
-        fault(&mut world);
-        world.run_for(SOON);
+            fault(&mut world);
+            world.run_for(SOON);
 
-        assert_eq!(starts(&world, &site), 1, "fault {number}");
+            assert_eq!(starts(&world, &site), 1, "fault {number}, seed {seed}");
+        }
     }
 }
 

@@ -185,18 +185,12 @@ impl Membership {
     /// Members that fell silent at the same time count as up before: they are either still present,
     /// or were declared down a moment earlier.
     fn absence(&self, now: Now, silent_since: Instant, cause: AbsenceCause) -> Absence {
-        let was_up = |peer: &&Peer| {
-            let fell_silent_too = |absence: Absence| {
-                absence.cause == AbsenceCause::Silent && absence.at >= silent_since
-            };
-            peer.state.is_present() || peer.absence.is_some_and(fell_silent_too)
-        };
         let has_stayed = |peer: &&Peer| {
             let heard_at = now.at.ago(peer.silence(now.at));
             peer.state.is_present() && heard_at > silent_since + SUSPECT_AFTER
         };
         let is_alive = |peer: &&Peer| peer.state == PeerState::Alive;
-        let up_before = 1 + self.peers.values().filter(was_up).count();
+        let up_before = self.count_up_before(silent_since);
         let stayed = match cause {
             AbsenceCause::Silent => 1 + self.peers.values().filter(has_stayed).count(),
             // The loss is known at once, before any other member could be heard again, so all live
@@ -206,6 +200,17 @@ impl Membership {
             }
         };
         Absence { at: now.at, silent_since, cause, up_before, stayed }
+    }
+
+    /// Returns the number of members that may have run until `silent_since`, including this node.
+    pub(super) fn count_up_before(&self, silent_since: Instant) -> usize {
+        let was_up = |peer: &&Peer| {
+            let fell_silent_too = |absence: Absence| {
+                absence.cause == AbsenceCause::Silent && absence.at >= silent_since
+            };
+            peer.state.is_present() || peer.absence.is_some_and(fell_silent_too)
+        };
+        1 + self.peers.values().filter(was_up).count()
     }
 
     /// Returns `true` if more than half of the members from before a loss have been present since.

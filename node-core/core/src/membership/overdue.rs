@@ -21,12 +21,13 @@ impl Membership {
         let Some(peer) = suspect else { return false };
         let present = 1 + self.peers.values().filter(|peer| peer.state.is_present()).count();
         let heard = present - self.overdue(now).count();
+        let silent_since = now.at.ago(peer.silence(now.at));
         // A cut of this node precedes the first missed heartbeat, so a later probe rules it out.
-        let cut_before = now.at.ago(peer.silence(now.at)) + OVERDUE_AFTER;
+        let cut_before = silent_since + OVERDUE_AFTER;
         self.may_accuse()
             && self.witness.is_unbroken(peer.heard_at, now.at)
             && self.witness.has_confirmed(cut_before)
-            && heard * 2 >= present
+            && heard * 2 >= self.count_up_before(silent_since)
     }
 
     fn is_overdue(&self, now: Now, peer: &Peer) -> bool {
