@@ -1,7 +1,9 @@
 //! Node.js, and the npm packages that the lock file of a folder lists.
 
 use std::{
-    env, fs,
+    env,
+    ffi::OsString,
+    fs,
     path::{Path, PathBuf},
     sync::OnceLock,
 };
@@ -23,24 +25,27 @@ const PRIVATE_NPM_PACKAGE: &str = "npm@11.19.1";
 
 /// Returns a command for `program` (`node`, `npm`) with a recent enough Node.js.
 pub(crate) fn js(program: &str) -> Result<Cmd, Failure> {
+    // On Unix, a program is looked up in the `PATH` of this process. Starting it through `env` makes
+    // the look-up use the extended `PATH`.
+    let through_env = |path| cmd("env").env_quietly("PATH", path).arg(program);
+    Ok(extended_path()?.map_or_else(|| cmd(program), through_env))
+}
+
+/// Returns `PATH` with the private copy of Node.js in front; `None` if the system's version is used.
+pub(crate) fn extended_path() -> Result<Option<OsString>, Failure> {
     static PRIVATE_FOLDERS: OnceLock<Vec<PathBuf>> = OnceLock::new();
     if PRIVATE_FOLDERS.get().is_none() {
         let install_folders = find_or_install()?;
         PRIVATE_FOLDERS.get_or_init(|| install_folders);
     }
-    let call = cmd(program);
-    match PRIVATE_FOLDERS.get().map_or(&[][..], Vec::as_slice) {
-        [] => Ok(call),
-        private_folders => {
-            let mut folders = private_folders.to_vec();
-            folders.extend(env::split_paths(&env::var_os("PATH").unwrap_or_default()));
-            let path = env::join_paths(folders)
-                .map_err(|error| Failure::Missing(format!("PATH cannot be extended: {error}")))?;
-            // On Unix, a program is looked up in the `PATH` of this process. Starting it through
-            // `env` makes the look-up use the extended `PATH`.
-            Ok(cmd("env").env_quietly("PATH", path).arg(program))
-        }
+    let mut folders = PRIVATE_FOLDERS.get().cloned().unwrap_or_default();
+    if folders.is_empty() {
+        return Ok(None);
     }
+    folders.extend(env::split_paths(&env::var_os("PATH").unwrap_or_default()));
+    env::join_paths(folders)
+        .map(Some)
+        .map_err(|error| Failure::Missing(format!("PATH cannot be extended: {error}")))
 }
 
 /// Installs the packages of `folder` if its lock file has changed since the last installation.

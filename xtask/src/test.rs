@@ -418,9 +418,7 @@ const LONG_MODULES: [&str; 10] = [
 
 /// Runs the cluster tests; each builds its own hosts, switches and processes.
 fn cluster(run: &mut Run) -> Result<(), Failure> {
-    // Some cluster tests open the panel in a browser and compare it with the real state.
-    javascript::install("tests/panel")?;
-    let mut jobs = jobs::build_and_list(all_tests_command(), &["tests/cluster"])?;
+    let mut jobs = cluster_jobs()?;
     jobs.retain(|job| module(job) != VERSIONS_MODULE && !SERVER_MODULES.contains(&module(job)));
     jobs.retain(|job| module(job) != SYSTEMS_MODULE);
     jobs.retain(|job| !module(job).starts_with(MODEL_MODULES_PREFIX));
@@ -433,6 +431,18 @@ fn cluster(run: &mut Run) -> Result<(), Failure> {
         [(other_jobs, CLUSTER_PARALLELISM), (timing_sensitive_jobs, 2), (cpu_bound_jobs, 1)]
             .map(|(jobs, parallelism)| run.run_jobs(jobs, parallelism));
     results.into_iter().collect()
+}
+
+/// Lists the cluster tests, and provides Node.js for those that open the panel in a browser.
+fn cluster_jobs() -> Result<Vec<Job>, Failure> {
+    javascript::install("tests/panel")?;
+    let mut jobs = jobs::build_and_list(all_tests_command(), &["tests/cluster"])?;
+    if let Some(path) = javascript::extended_path()? {
+        for job in &mut jobs {
+            job.command.env("PATH", &path);
+        }
+    }
+    Ok(jobs)
 }
 
 /// Returns the module of a test.
@@ -469,9 +479,7 @@ const SERVER_MODULES: &[&str] = &[
 fn servers(run: &mut Run) -> Result<(), Failure> {
     system_packages(run)?;
     packages::ensure(packages::SERVERS)?;
-    // One of these tests drives a browser.
-    javascript::install("tests/panel")?;
-    let mut jobs = jobs::build_and_list(all_tests_command(), &["tests/cluster"])?;
+    let mut jobs = cluster_jobs()?;
     jobs.retain(|job| SERVER_MODULES.contains(&module(job)));
     run.run_jobs(jobs, 1)
 }
@@ -489,8 +497,7 @@ fn models(run: &mut Run) -> Result<(), Failure> {
                 .to_owned(),
         ));
     }
-    javascript::install("tests/panel")?;
-    let mut jobs = jobs::build_and_list(all_tests_command(), &["tests/cluster"])?;
+    let mut jobs = cluster_jobs()?;
     jobs.retain(|job| module(job).starts_with(MODEL_MODULES_PREFIX));
     run.run_jobs(jobs, 1)
 }
