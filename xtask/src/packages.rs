@@ -24,6 +24,7 @@ pub(crate) const TEST: &[&str] = &[
     "iproute2",
     "nftables",
     "iputils-ping",
+    "curl",
     "openssl",
     "python3",
     "python3-gi",
@@ -52,7 +53,6 @@ pub(crate) const SERVERS: &[&str] = &[
     "aardvark-dns",
     "busybox-static",
     "caddy",
-    "curl",
     "imagemagick",
     "jetty9",
     "mosquitto",
@@ -72,7 +72,7 @@ pub(crate) const SERVERS: &[&str] = &[
 ];
 
 /// Packages for the tests with real model servers, which install the servers themselves.
-pub(crate) const MODELS: &[&str] = &["curl", "python3-venv"];
+pub(crate) const MODELS: &[&str] = &["python3-venv"];
 
 /// Programs that the benchmark compares with Covey. `python3-venv` is needed to install `LiteLLM`.
 pub(crate) const PEERS: &[&str] =
