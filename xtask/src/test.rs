@@ -383,7 +383,7 @@ const PARALLELISM: usize = 2;
 const CLUSTER_PARALLELISM: usize = 4;
 
 /// Cluster tests that run alone, as they use the CPU fully.
-const CPU_BOUND_MODULES: [&str; 3] = ["cpu_load", "many_agents", "tasks"];
+const CPU_BOUND_MODULES: [&str; 4] = ["cpu_load", "many_agents", "opinions", "tasks"];
 
 /// Cluster tests that run in pairs: they mostly wait, and depend on short timeouts.
 const TIMING_SENSITIVE_MODULES: [&str; 12] = [
