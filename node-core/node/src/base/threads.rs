@@ -1,9 +1,12 @@
 //! Threads of a node's runtime.
 
-use std::{io, thread::available_parallelism};
+use std::{future::pending, io, panic::resume_unwind, thread::available_parallelism};
 
 use covey_os::timer;
-use tokio::runtime::{Builder, Runtime};
+use tokio::{
+    runtime::{Builder, Runtime},
+    task::spawn_blocking,
+};
 
 /// Creates a runtime with one thread per two CPUs, at least one, and with coalesced timers.
 ///
@@ -19,4 +22,14 @@ pub fn runtime() -> io::Result<Runtime> {
     let processors = available_parallelism().map_or(1, usize::from);
     let threads = (processors / 2).max(1);
     Builder::new_multi_thread().worker_threads(threads).thread_name("covey").enable_all().build()
+}
+
+/// Runs a long computation on another thread, so that the heartbeats of the node continue.
+pub(crate) async fn compute<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
+    match spawn_blocking(work).await {
+        Ok(value) => value,
+        Err(error) if error.is_panic() => resume_unwind(error.into_panic()),
+        // The runtime shuts down, and drops the caller next.
+        Err(_) => pending().await,
+    }
 }

@@ -12,7 +12,7 @@ use covey_types::account::Account;
 use serde_json::Value;
 
 use super::{Downstream, Gateway, ServedBy};
-use crate::serve::models::Spread;
+use crate::{base::threads::compute, serve::models::Spread};
 
 /// Maximum length of the response to a chat in bytes, enough for a book.
 const MAX_RESPONSE_LEN: usize = 1 << 20;
@@ -58,7 +58,8 @@ impl Gateway {
         account: Account,
         spread: Option<&Spread>,
     ) -> Result<ChatReply, ChatError> {
-        let mut request = Request::new(Body::from(body.to_string()));
+        let body = body.clone();
+        let mut request = Request::new(Body::from(compute(move || body.to_string()).await));
         *request.method_mut() = Method::POST;
         *request.uri_mut() = Uri::from_static("/v1/chat/completions");
         request.headers_mut().extend([

@@ -45,6 +45,7 @@ use super::{
     ollama,
 };
 use crate::{
+    base::threads::compute,
     observe::traffic::PendingCount,
     serve::models::{ApiDialect, MeteredBody, ModelError, ModelQuery, ModelRequest, replace_model},
 };
@@ -54,6 +55,8 @@ use crate::{
 ///
 /// Afterwards the request is refused, and clients retry it.
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(10);
+/// Length in bytes up to which parsing a request costs less than a switch of threads.
+const MAX_INLINE_PARSE_LEN: usize = 64 << 10;
 /// Pause between two rounds of attempts. It is short, so that a server is used soon after it has
 /// capacity again.
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
@@ -151,7 +154,13 @@ impl Gateway {
         // The memory permit is held until the response begins.
         let (body, _permit) = read_body(body).await?;
         let body = ollama::with_model_field(path, &body).unwrap_or(body);
-        let mut query = ModelQuery::read(&body).ok_or(ModelError::NoModel)?;
+        let query = if body.len() <= MAX_INLINE_PARSE_LEN {
+            ModelQuery::read(&body)
+        } else {
+            let body = body.clone();
+            compute(move || ModelQuery::read(&body)).await
+        };
+        let mut query = query.ok_or(ModelError::NoModel)?;
         query.needs_ollama = ApiDialect::of(path) == ApiDialect::Ollama;
         query.spread = parts.extensions.remove();
         prepare(&mut parts, client, false);
