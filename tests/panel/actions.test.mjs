@@ -124,7 +124,7 @@ test("tool of an MCP server has a form, and assistants get their configuration",
       .fill("2");
     await page.getByLabel("sides (optional)").fill("2");
     await page.getByRole("button", { name: "Run", exact: true }).click();
-    await page.getByText(/\b[12] [12]\b/).waitFor();
+    await page.locator("pre", { hasText: /\b[12] [12]\b/ }).waitFor();
     await page.getByText("claude mcp add covey -- covey mcp dice").waitFor();
     await page.getByText("Choose tools of dice").click();
     await page.getByRole("checkbox", { name: "where" }).uncheck();
