@@ -221,7 +221,9 @@ pub(in crate::control) async fn import(
     let folder = local_folder(&request.folder)?;
     let node = control.node.clone();
     let search_folder = folder.clone();
-    let exports = node.parts.content.run(move |_| Ok(find_all(&search_folder)?)).await;
+    let names = request.names.clone();
+    let search = move |_: &ContentStore| Ok(find_all(&search_folder, names.as_deref())?);
+    let exports = node.parts.content.run(search).await;
     let mut exports = exports.map_err(|error| unusable_folder(&folder, error))?;
     if let Some(names) = request.names {
         if let Some(name) =
@@ -284,7 +286,10 @@ async fn start_exports(node: NodeHandle, exports: Vec<FoundExport>) -> ApiResult
 
 /// Returns the exports in a folder. The folder may hold the exports of all agents, those of one
 /// agent, or a single export.
-fn find_all(folder: &Path) -> io::Result<Vec<FoundExport>> {
+///
+/// Fails if a folder cannot be read that may hold an export of one of `names`, or with `None` of
+/// any agent: a recovery must not lack an agent or a replica unnoticed.
+fn find_all(folder: &Path, names: Option<&[Name]>) -> io::Result<Vec<FoundExport>> {
     if folder.join(RECORD_FILE).exists() && !folder.ends_with(PARTIAL) {
         return Ok(vec![read(folder.to_owned())?]);
     }
@@ -292,22 +297,32 @@ fn find_all(folder: &Path) -> io::Result<Vec<FoundExport>> {
         return Ok(find_latest(folder)?.into_iter().collect());
     }
     let mut exports = Vec::new();
-    let mut errors = Vec::new();
     for entry in fs::read_dir(folder)? {
         let path = entry?.path();
         match path.join(LOCK_FILE).try_exists() {
             Ok(true) => exports.extend(find_latest(&path)?),
-            Err(error) if path.is_dir() => errors.push(format!("{}: {error}", path.display())),
+            Err(error) if path.is_dir() && may_hold_export(&path, names) => {
+                return Err(io::Error::other(format!(
+                    "{}: {error}; make this folder readable, or import the other agents one by one",
+                    path.display()
+                )));
+            }
             Ok(false) | Err(_) => {}
         }
     }
-    // Beside readable exports, a closed folder is normal, such as `lost+found`.
-    if exports.is_empty() && !errors.is_empty() {
-        let errors = errors.join("; ");
-        return Err(io::Error::other(format!("it has no export that Covey can read: {errors}")));
-    }
     exports.sort_by(|a, b| a.record.name.cmp(&b.record.name));
     Ok(exports)
+}
+
+/// Returns `true` if the name of `folder` is that of one of `names` or of its replica, or with
+/// `None` that of any agent. `lost+found` and `System Volume Information` are no such names.
+fn may_hold_export(folder: &Path, names: Option<&[Name]>) -> bool {
+    let text = folder.file_name().unwrap_or_default().to_string_lossy().replace("%2F", "/");
+    let replicated_agent = text.rsplit_once('.').filter(|(_, end)| end.parse::<u32>().is_ok());
+    let is_match = |name: &Name| {
+        name.as_str() == text || replicated_agent.is_some_and(|(agent, _)| agent == name.as_str())
+    };
+    names.map_or_else(|| Name::new(&text).is_ok(), |names| names.iter().any(is_match))
 }
 
 /// Returns the latest complete export of one agent. This is `previous` if an export was interrupted
@@ -360,6 +375,9 @@ fn ignore_missing(error: io::Error) -> io::Result<()> {
 mod tests {
     use std::os::unix::fs::symlink;
 
+    use serde_json::json;
+    use tempfile::TempDir;
+
     use super::*;
 
     #[test]
@@ -374,15 +392,41 @@ mod tests {
     }
 
     #[test]
-    fn unreadable_export_is_named() {
-        let folder = tempfile::tempdir().unwrap();
-        let export = folder.path().join("notes");
-        fs::create_dir(&export).unwrap();
+    fn unreadable_folder_of_a_wanted_agent_fails_the_import() {
+        let disk = disk_with_unreadable_folder("home%2Fnotes.2");
+
+        let error = find_all(disk.path(), None).unwrap_err();
+
+        assert!(error.to_string().contains("/home%2Fnotes.2: "), "{error}");
+        assert!(find_all(disk.path(), Some(&[Name::new("home/notes").unwrap()])).is_err());
+    }
+
+    #[test]
+    fn unreadable_folder_of_something_else_is_passed_over() {
+        let names = [Name::new("wiki").unwrap()];
+
+        for (folder, names) in [("lost+found", None), ("wiki.old", Some(names.as_slice()))] {
+            let disk = disk_with_unreadable_folder(folder);
+
+            assert_eq!(find_all(disk.path(), names).unwrap().len(), 1, "{folder}");
+        }
+    }
+
+    /// Creates a folder with the export of `wiki`, and with the unreadable folder `unreadable`.
+    fn disk_with_unreadable_folder(unreadable: &str) -> TempDir {
+        let disk = tempfile::tempdir().unwrap();
+        let export = disk.path().join("wiki");
+        drop(lock(&export).unwrap());
+        fs::create_dir(export.join(LATEST)).unwrap();
+        let name = Name::new("wiki").unwrap();
+        let spec = json!({ "name": name, "runtime": { "kind": "program", "command": ["true"] } });
+        let digest = ContentId([1; 32]);
+        let record = ExportRecord { name, set: DataSetId(1), taken: Wall(1), digest, owners: None };
+        write_json(&export.join(LATEST).join(SPEC_FILE), &spec).unwrap();
+        write_json(&export.join(LATEST).join(RECORD_FILE), &record).unwrap();
+        fs::create_dir(disk.path().join(unreadable)).unwrap();
         // A loop of links is unreadable for root, too.
-        symlink(LOCK_FILE, export.join(LOCK_FILE)).unwrap();
-
-        let Err(error) = find_all(folder.path()) else { panic!("the folder counts as empty") };
-
-        assert!(error.to_string().contains("/notes: "), "{error}");
+        symlink(LOCK_FILE, disk.path().join(unreadable).join(LOCK_FILE)).unwrap();
+        disk
     }
 }
