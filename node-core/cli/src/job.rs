@@ -241,7 +241,7 @@ fn job_table(jobs: &[JobView], names: &NodeNameTable) -> String {
         let duration = job.result.as_ref().map(|result| Duration::from_millis(result.took_ms));
         vec![
             job.job.to_string(),
-            task::phase(job.state).to_owned(),
+            state_label(job).to_owned(),
             job.node.map_or_else(dash, |node| names.of(node)),
             job.result.as_ref().map_or_else(dash, |result| result.exit.status().to_string()),
             duration.map_or_else(dash, text::span),
@@ -252,6 +252,12 @@ fn job_table(jobs: &[JobView], names: &NodeNameTable) -> String {
     };
     let rows: Vec<_> = jobs.iter().map(row).collect();
     table(&[">JOB", "STATE", "NODE", ">EXIT", ">TOOK", "SUBMITTED", "COMMAND"], &rows)
+}
+
+/// Returns the state of a job. Its task is done after any exit of the program, also a failed one.
+fn state_label(job: &JobView) -> &'static str {
+    let has_failed = job.result.as_ref().is_some_and(|result| !result.exit.is_success());
+    task::phase(if has_failed { TaskPhase::Failed } else { job.state })
 }
 
 #[cfg(test)]
@@ -265,29 +271,40 @@ mod tests {
 
     #[test]
     fn missing_files_are_reported_if_any_were_requested() {
-        let view = |fetch: &[&str], fetched| {
-            let exit = JobExit::Code(0);
-            let node = NodeId([1; 32]);
-            let stdout = JobOutput::default();
-            let stderr = JobOutput::default();
-            let result = JobResult { exit, node, took_ms: 1, stdout, stderr, out: None, fetched };
-            let fetch = fetch.iter().map(|pattern| (*pattern).to_owned()).collect();
-            JobView {
-                job: 7,
-                spec: JobSpec { fetch, ..JobSpec::default() },
-                state: TaskPhase::Done,
-                node: Some(node),
-                name: None,
-                by: node,
-                at: Wall(0),
-                elapsed_ms: 1,
-                result: Some(result),
-                reason: None,
-            }
-        };
+        let view = |fetch, fetched| ended_job(JobExit::Code(0), fetch, fetched);
 
         assert!(describe_missing_files(&view(&["*.gz"], None)).is_some());
         assert_eq!(describe_missing_files(&view(&["*.gz"], Some(ContentId([1; 32])))), None);
         assert_eq!(describe_missing_files(&view(&[], None)), None);
+    }
+
+    #[test]
+    fn only_a_job_with_exit_code_zero_is_listed_as_done() {
+        let label = |exit| state_label(&ended_job(exit, &[], None));
+
+        assert_eq!(label(JobExit::Code(0)), "done");
+        for exit in [JobExit::Code(1), JobExit::Signal(9), JobExit::Timeout(1_000)] {
+            assert_eq!(label(exit), "failed");
+        }
+    }
+
+    fn ended_job(exit: JobExit, fetch: &[&str], fetched: Option<ContentId>) -> JobView {
+        let node = NodeId([1; 32]);
+        let stdout = JobOutput::default();
+        let stderr = JobOutput::default();
+        let result = JobResult { exit, node, took_ms: 1, stdout, stderr, out: None, fetched };
+        let fetch = fetch.iter().map(|pattern| (*pattern).to_owned()).collect();
+        JobView {
+            job: 7,
+            spec: JobSpec { fetch, ..JobSpec::default() },
+            state: TaskPhase::Done,
+            node: Some(node),
+            name: None,
+            by: node,
+            at: Wall(0),
+            elapsed_ms: 1,
+            result: Some(result),
+            reason: None,
+        }
     }
 }
