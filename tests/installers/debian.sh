@@ -76,6 +76,11 @@ second_boot() {
   dpkg --install /packages/covey-headless_1_amd64.deb
   eventually has_kept_everything
 
+  step "a stopped node is started by systemd"
+  systemctl stop covey
+  prints "sudo systemctl start covey" covey status
+  prints "covey node" covey --data $folder status
+
   step "an upgrade leaves a disabled node off"
   systemctl disable --now covey
   dpkg --install /packages/covey-headless_2_amd64.deb

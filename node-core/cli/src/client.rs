@@ -45,7 +45,7 @@ use tokio_tungstenite::{
 };
 use tokio_util::io::{StreamReader, SyncIoBridge};
 
-use super::{CliError, CliResult, out::Out};
+use super::{CliError, CliResult, out::Out, package};
 
 /// Connection for sequential HTTP requests.
 type Sender = http1::SendRequest<Body>;
@@ -83,7 +83,7 @@ impl Client {
     /// holds the lock of the folder.
     pub(super) fn find(data: &Path) -> CliResult<Self> {
         let folder = data.display().to_string();
-        let Some(holder) = Holder::find(data) else { return Err(CliError::NoNode { folder }) };
+        let Some(holder) = Holder::find(data) else { return Err(stopped_node_error(folder)) };
         match Endpoint::find(data) {
             Ok(Some(endpoint)) => {
                 Ok(Self { endpoint, folder, holder: Some(holder), connections: TaskSet::default() })
@@ -108,7 +108,7 @@ impl Client {
                 Err(source) if source.kind() != io::ErrorKind::NotFound => {
                     return Err(CliError::Io { what: "read the address of the node", source });
                 }
-                Err(_) if Instant::now() >= deadline => return Err(CliError::NoNode { folder }),
+                Err(_) if Instant::now() >= deadline => return Err(stopped_node_error(folder)),
                 Err(_) => thread::sleep(RETRY_INTERVAL),
             }
         };
@@ -334,7 +334,7 @@ impl Client {
         let folder = self.folder.clone();
         match self.holder.clone() {
             Some(holder) => no_node_error(folder, holder),
-            None => CliError::NoNode { folder },
+            None => stopped_node_error(folder),
         }
     }
 
@@ -358,8 +358,12 @@ fn no_node_error(folder: String, holder: Holder) -> CliError {
     if holder.remote_machine().is_some() {
         CliError::Elsewhere { folder, holder }
     } else {
-        CliError::NoNode { folder }
+        stopped_node_error(folder)
     }
+}
+
+fn stopped_node_error(folder: String) -> CliError {
+    CliError::NoNode { start_command: package::start_command(Path::new(&folder)), folder }
 }
 
 /// Returns the error for a failed WebSocket handshake.

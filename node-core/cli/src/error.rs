@@ -28,8 +28,8 @@ pub(super) enum CliError {
     #[error("{0}")]
     Usage(String),
     /// No node runs with the data folder.
-    #[error("no node runs with the data folder {folder}; start one with `covey node`")]
-    NoNode { folder: String },
+    #[error("no node runs with the data folder {folder}; start one with `{start_command}`")]
+    NoNode { folder: String, start_command: &'static str },
     /// The data folder is shared with another machine, and the node runs there.
     #[error(
         "the data folder {folder} is in use by {holder}: run this command there, or choose another \

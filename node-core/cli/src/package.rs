@@ -37,6 +37,12 @@ pub(super) fn data_folder() -> CliResult<PathBuf> {
     Ok(folder)
 }
 
+/// Returns the command that starts the node of the data folder `folder`.
+pub(super) fn start_command(folder: &Path) -> &'static str {
+    let is_of_package = folder == Path::new(HOME).join(DATA_FOLDER);
+    if is_of_package { "sudo systemctl start covey" } else { "covey node" }
+}
+
 /// Returns the error for a command that would start a second node, or write to the data folder as
 /// another user.
 pub(super) fn refusal() -> CliError {
