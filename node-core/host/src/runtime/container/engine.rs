@@ -99,14 +99,10 @@ impl Engine {
         for socket in sockets(&host, folder.as_deref()).map_err(ProgramStartError::CannotRun)? {
             match connect(&socket).await {
                 Ok(_answers) => return Ok(Self { socket, connections: TaskSet::default() }),
-                Err(error) => failures.push(format!("{}: {error}", socket.display())),
+                Err(error) => failures.push((socket, error)),
             }
         }
-        Err(ProgramStartError::CannotRun(format!(
-            "there is no container engine on this computer; install Podman or Docker, or start it, \
-             as with `{START_COMMAND}` ({})",
-            failures.join("; ")
-        )))
+        Err(ProgramStartError::CannotRun(describe_failures(&failures)))
     }
 
     /// Creates a container; `request` describes it.
@@ -309,6 +305,26 @@ fn sockets(host: &str, runtime_folder: Option<&OsStr>) -> Result<Vec<PathBuf>, S
     Ok(user_sockets.chain(SYSTEM_SOCKETS.map(PathBuf::from)).collect())
 }
 
+/// Describes why no socket accepted a connection, with the remedy.
+fn describe_failures(failures: &[(PathBuf, io::Error)]) -> String {
+    // Podman's socket for root is closed to users even if nobody has enabled it.
+    let is_closed_docker = |(socket, error): &(PathBuf, io::Error)| {
+        socket.ends_with("docker.sock") && error.kind() == io::ErrorKind::PermissionDenied
+    };
+    let causes = failures.iter().map(|(socket, error)| format!("{}: {error}", socket.display()));
+    let causes = causes.collect::<Vec<_>>().join("; ");
+    if failures.iter().any(is_closed_docker) {
+        return format!(
+            "the user who runs Covey may not use Docker; add that user to the group docker, as \
+             with `sudo usermod -aG docker USER`, and restart the computer ({causes})"
+        );
+    }
+    format!(
+        "there is no container engine on this computer; install Podman or Docker, or start it, as \
+         with `{START_COMMAND}` ({causes})"
+    )
+}
+
 impl From<EngineError> for ProgramStartError {
     fn from(error: EngineError) -> Self {
         let is_port_taken =
@@ -330,6 +346,17 @@ impl From<EngineError> for ProgramStartError {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn closed_socket_of_docker_is_not_taken_for_a_missing_engine() {
+        let describe =
+            |socket: &str, kind: io::ErrorKind| describe_failures(&[(socket.into(), kind.into())]);
+        let [podman, docker] = SYSTEM_SOCKETS;
+
+        assert!(describe(docker, io::ErrorKind::PermissionDenied).contains("usermod -aG docker"));
+        assert!(describe(docker, io::ErrorKind::NotFound).contains("install Podman or Docker"));
+        assert!(describe(podman, io::ErrorKind::PermissionDenied).contains(START_COMMAND));
+    }
 
     #[test]
     fn engine_is_looked_for_at_the_stated_socket_or_the_usual_ones() {
