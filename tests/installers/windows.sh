@@ -37,7 +37,9 @@ setup 1 /HEADLESS '/D=C:\My' 'Programs\Covey'
 has_path "$path;C:\\My Programs\\Covey"
 was_called 'add rule name=Covey dir=in action=allow profile=private program="C:\My Programs\Covey\covey.exe"'
 covey service status
-grep -q "^crate windows-sys " "$programs/THIRD-PARTY-NOTICES.txt"
+for title in "crate windows-sys " WebView2Loader.dll "runtime of MinGW-w64"; do
+  grep -q "^$title" "$programs/THIRD-PARTY-NOTICES.txt"
+done
 id=$(node_id covey)
 
 step "an upgrade on a full disk leaves the present version running"

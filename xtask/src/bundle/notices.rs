@@ -7,6 +7,7 @@ use std::{
 };
 
 use crate::{
+    cross::Target,
     files, javascript, places,
     shell::{Failure, cargo, io_failure, read},
 };
@@ -20,6 +21,13 @@ const NO_NOTICE: &str = "These packages include no notice; the named licences ap
 /// Parts of the names of files and folders with notices, in lower case.
 const NOTICE_NAMES: [&str; 5] = ["license", "licence", "copying", "copyright", "notice"];
 
+/// Parts of the programs for Windows that are not crates, each with the file of its notice.
+const WINDOWS_NOTICES: [(&str, &str); 3] = [
+    ("WebView2Loader.dll (BSD-3-Clause)", "packaging/windows/WebView2Loader-LICENSE.txt"),
+    ("runtime of MinGW-w64", "/usr/share/doc/mingw-w64-common/copyright"),
+    ("runtime of GCC", "/usr/share/doc/gcc-mingw-w64-base/copyright"),
+];
+
 /// Source folders by the name, version and licence of their package.
 type Sources = BTreeMap<String, PathBuf>;
 
@@ -31,6 +39,12 @@ pub(super) fn write(packages: &str, triple: &str, folder: &Path) -> Result<PathB
     let mut titles_by_text = BTreeMap::<String, BTreeSet<String>>::new();
     for (title, source) in crates(packages, triple)?.into_iter().chain(panel) {
         for text in notices(&source)? {
+            titles_by_text.entry(text).or_default().insert(format!("{title}\n"));
+        }
+    }
+    if triple == Target::Windows.triple() {
+        for (title, path) in WINDOWS_NOTICES {
+            let text = read(&places::root().join(path))?;
             titles_by_text.entry(text).or_default().insert(format!("{title}\n"));
         }
     }
