@@ -7,8 +7,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { tick } from "./replay/generate.mjs";
-import { setUpPanel, applyAndPaint } from "./support/harness.mjs";
+import { setUpPanel, waitUntilSettled } from "./support/harness.mjs";
 import { measureHeapGrowth, watchWrites, readWrites } from "./support/load.mjs";
+import { until } from "./support/webdriver.mjs";
 
 const { replay } = setUpPanel();
 
@@ -17,6 +18,9 @@ const SECONDS = Number(process.env.COVEY_LOAD_SECONDS ?? 60);
 const HEAP_GROWTH_MIB = 10;
 /** The writes to the page are counted for this many ticks. */
 const TICKS = 5;
+const WEEK_MS = 7 * 24 * 3_600_000;
+/** Selects the rows of the table, without its head. */
+const ROWS = '[role="grid"] [role="row"]:has([role="gridcell"])';
 
 for (const place of ["home", "agents"])
   test(`${place} under load keeps its memory`, async () => {
@@ -28,22 +32,29 @@ for (const place of ["home", "agents"])
   });
 
 test("a tick writes only the changes of visible rows", async () => {
-  await replay("load", {}, async ({ page, node, go }) => {
-    await go("#/agents");
-    await applyAndPaint(page, () => tick(node));
-    const rows = await page.locator('[role="grid"] [role="row"]').count();
-    await watchWrites(page);
-    for (let second = 0; second < TICKS; second += 1) {
-      await applyAndPaint(page, () => tick(node));
-    }
-    const { texts, others: otherWrites } = await readWrites(page);
-    assert.deepEqual(otherWrites, []);
-    // Two texts change in each row: the restarts and the age.
-    const maxTexts = 2 * rows * (TICKS + 1);
-    assert.ok(
-      texts >= rows && texts <= maxTexts,
-      `${texts} texts of ${maxTexts}`,
+  // A tick changes the restarts, which a narrower window does not show.
+  await replay("load", { size: "desk" }, async ({ page, node, go }) => {
+    // The text of such an age stays the same during the test.
+    const since = Date.now() - WEEK_MS;
+    node.setRows(
+      "agents",
+      node.rows("agents").map((row) => ({ ...row, since, restarts: 0 })),
     );
+    await go("#/agents");
+    tick(node);
+    await waitForRestarts(page, 1);
+    const rows = await page.locator(ROWS).count();
+
+    await watchWrites(page);
+    for (let second = 1; second <= TICKS; second += 1) {
+      tick(node);
+      await waitForRestarts(page, 1 + second);
+    }
+
+    assert.deepEqual(await readWrites(page), {
+      texts: rows * TICKS,
+      others: [],
+    });
   });
 });
 
@@ -57,3 +68,14 @@ test("ten thousand agents are filtered, and only visible rows exist", async () =
     await page.locator('[role="grid"][aria-rowcount="30"]').waitFor();
   });
 });
+
+/** Waits until the table is filled, and each of its rows shows `count` restarts. */
+async function waitForRestarts(page, count) {
+  await until(`each row shows ${count} restarts`, async () => {
+    const titles = await page.getByRole("columnheader").allInnerTexts();
+    const column = `[aria-colindex="${titles.indexOf("Restarts") + 1}"]`;
+    const texts = await page.locator(`${ROWS} ${column}`).allInnerTexts();
+    return texts.length > 0 && texts.every((text) => text === String(count));
+  });
+  await waitUntilSettled(page);
+}
