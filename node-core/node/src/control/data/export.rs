@@ -297,6 +297,7 @@ fn find_all(folder: &Path, names: Option<&[Name]>) -> io::Result<Vec<FoundExport
         return Ok(find_latest(folder)?.into_iter().collect());
     }
     let mut exports = Vec::new();
+    let mut errors = Vec::new();
     for entry in fs::read_dir(folder)? {
         let path = entry?.path();
         match path.join(LOCK_FILE).try_exists() {
@@ -307,8 +308,13 @@ fn find_all(folder: &Path, names: Option<&[Name]>) -> io::Result<Vec<FoundExport
                     path.display()
                 )));
             }
+            Err(error) if path.is_dir() => errors.push(format!("{}: {error}", path.display())),
             Ok(false) | Err(_) => {}
         }
+    }
+    if exports.is_empty() && !errors.is_empty() {
+        let errors = errors.join("; ");
+        return Err(io::Error::other(format!("it has no export that Covey can read: {errors}")));
     }
     exports.sort_by(|a, b| a.record.name.cmp(&b.record.name));
     Ok(exports)
@@ -410,6 +416,16 @@ mod tests {
 
             assert_eq!(find_all(disk.path(), names).unwrap().len(), 1, "{folder}");
         }
+    }
+
+    #[test]
+    fn unreadable_folder_is_named_if_no_export_is_found() {
+        let disk = disk_with_unreadable_folder("Backup");
+        fs::remove_dir_all(disk.path().join("wiki")).unwrap();
+
+        let error = find_all(disk.path(), None).unwrap_err();
+
+        assert!(error.to_string().contains("/Backup: "), "{error}");
     }
 
     /// Creates a folder with the export of `wiki`, and with the unreadable folder `unreadable`.
