@@ -68,14 +68,14 @@ test("entries of a form survive the first Escape", async () => {
 });
 
 test("focus survives rows that change continuously", async () => {
-  await replay("three", {}, async ({ page, node, go }) => {
+  // A tick changes the restarts, which a narrower window does not show.
+  await replay("three", { size: "desk" }, async ({ page, node, go }) => {
     await go("#/agents");
+    await page.locator('[role="row"][aria-rowindex="2"]').focus();
     await page.keyboard.press("j");
-    await page.keyboard.press("j");
+    await page.locator('[role="row"][aria-rowindex="3"]:focus').waitFor();
     const readFocusedName = () =>
-      page.evaluate(
-        () => document.activeElement.querySelector(".name")?.textContent,
-      );
+      page.locator('[role="row"]:focus input').getAttribute("aria-label");
     const initialName = await readFocusedName();
     for (let i = 0; i < 5; i += 1) {
       await applyAndPaint(page, () => tick(node));
