@@ -10,8 +10,8 @@ use crate::{
     load::{self, Client},
 };
 
-/// Pause between two rounds of requests.
-const ROUND_INTERVAL: Duration = Duration::from_millis(250);
+/// Default number of rounds of requests in a second, which unoptimised nodes sustain.
+const DEFAULT_RATE: u32 = 3;
 /// Number of rounds from a job and a restart of an agent to the next.
 const ROUNDS_PER_JOB: usize = 40;
 /// Number of equal parts of the run. The first half fills caches, histories and the Raft log.
@@ -21,10 +21,12 @@ const PERIODS: u32 = 12;
 const MAX_NEW_DESCRIPTORS: u64 = 8;
 const MAX_NEW_KIB: u64 = 8 << 10;
 
-/// `COVEY_SOAK_MINUTES` sets the duration.
+/// `COVEY_SOAK_MINUTES` sets the duration, and `COVEY_SOAK_RATE` the rounds in a second. The rate is
+/// constant, because a node keeps the responses of the last ten minutes.
 #[test]
 fn memory_and_descriptors_are_flat_under_load() {
     let minutes = std::env::var("COVEY_SOAK_MINUTES").map_or(10, |text| text.parse().unwrap());
+    let rate = std::env::var("COVEY_SOAK_RATE").map_or(DEFAULT_RATE, |text| text.parse().unwrap());
     let Some(cluster) = Cluster::new(3, 0) else { return };
     await_full_voter_set(&cluster);
     let mut clients = load::start(&cluster);
@@ -32,6 +34,7 @@ fn memory_and_descriptors_are_flat_under_load() {
     let mut round = 0;
     let mut failures = Vec::new();
     let mut floors = Vec::new();
+    let mut next_round_at = Instant::now();
 
     for period in 1..=PERIODS {
         let end = Instant::now() + Duration::from_mins(minutes) / PERIODS;
@@ -40,7 +43,8 @@ fn memory_and_descriptors_are_flat_under_load() {
         while Instant::now() < end {
             failures.extend(work(&mut clients[round % 3], round).err());
             round += 1;
-            hold(ROUND_INTERVAL);
+            next_round_at += Duration::from_secs(1) / rate;
+            hold(next_round_at.saturating_duration_since(Instant::now()));
             for ((kib, descriptors), node) in floor.iter_mut().zip(&cluster.nodes) {
                 *kib = node.anonymous_memory_kib().min(*kib);
                 *descriptors = node.descriptors().min(*descriptors);
