@@ -44,11 +44,10 @@ use crate::{
         handoff,
         host_state::{ExitCounts, HostInner},
         hosted_api,
-        instance::{
-            EndpointServer, Instance, InstanceRuntime, MailboxSlot, TerminateOrder, ended_by,
-        },
+        instance::{EndpointServer, Instance, InstanceRuntime, MailboxSlot},
+        lifecycle::{TerminateOrder, ended_by},
         local_port::LocalPort,
-        mcp, program, programs,
+        mailbox, mcp, programs,
         table::{InstanceLookup, InstanceTable},
     },
 };
@@ -158,7 +157,7 @@ impl Host {
                 InstanceRuntime::Endpoint(EndpointServer::Api(Arc::new(api)))
             }
             Runtime::Program(_) | Runtime::Container(_) | Runtime::Project(_) => {
-                InstanceRuntime::Process(program::mailbox::Mailbox::new(&spec.limits))
+                InstanceRuntime::Process(mailbox::Mailbox::new(&spec.limits))
             }
         };
         if self.0.closed.load(Ordering::Acquire) {
@@ -328,7 +327,7 @@ impl Host {
                 Ok(Bytes::new())
             }
             DeliveryState::Queued(pending_response) => {
-                program::mailbox::Mailbox::wait_for_answer(pending_response, &call).await
+                mailbox::Mailbox::wait_for_answer(pending_response, &call).await
             }
             // Boxed, because this future is large and would otherwise enlarge the future of every
             // call.
@@ -586,7 +585,7 @@ enum DeliveryState {
     /// mailbox was full.
     Sleeping(Option<MailboxSlot>),
     /// Queued for a program, or rejected.
-    Queued(Result<program::mailbox::PendingAnswer, LocalCallError>),
+    Queued(Result<mailbox::PendingAnswer, LocalCallError>),
     /// The call must be sent to the agent's MCP server as a tool call.
     Tool,
 }

@@ -17,7 +17,10 @@ use serde::Deserialize;
 use tokio::time::{self, MissedTickBehavior};
 
 use self::bidder::Bidder;
-use super::instance::{Instance, MailboxSlot, TerminateOrder, ended_by};
+use super::{
+    instance::{Instance, MailboxSlot},
+    lifecycle::{TerminateOrder, ended_by},
+};
 use crate::{
     call::{LocalCall, LocalCallError},
     log::InstanceLog,

@@ -38,10 +38,10 @@ pub(crate) use self::source::{ImageSource, locate_image};
 use super::{
     data::FolderUser,
     exec::ExecPlace,
-    instance::{Instance, TerminateOrder, ended_by},
+    instance::Instance,
+    lifecycle::{ProgramStartError, TerminateOrder, ended_by},
     memory::GroupUsage,
     ports::{self, AssignedPort},
-    program::files::ProgramStartError,
     programs::{ProgramParts, Programs},
     supervisor::{Supervisor, Verdict, classify_early_exit, stop_reason, wait_for_kill_order},
 };

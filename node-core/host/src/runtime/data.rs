@@ -1,7 +1,6 @@
 //! Data folder of an instance. The folder is prepared before the program starts, snapshotted while
 //! the program runs, and snapshotted once more at its end.
 
-pub(crate) mod folders;
 mod operations;
 
 use std::{
@@ -26,13 +25,14 @@ use tokio::{
     time,
 };
 
-use self::folders::{DataFolders, FileOwners, SnapshotContext};
 use super::{
     container::{InstanceContainer, project::ProjectContainers},
+    folders::{DataFolders, FileOwners, SnapshotContext},
     handoff::HandOffState,
     host_state::HostInner,
-    instance::{Instance, TerminateOrder, ended_by},
-    program::tree::{self, GroupSignal, Pid, StoppedProcesses},
+    instance::Instance,
+    lifecycle::{TerminateOrder, ended_by},
+    process::tree::{self, GroupSignal, Pid, StoppedProcesses},
     programs::ProgramParts,
 };
 use crate::{event::HostEvent, log::InstanceLog, node_api::FetchError};

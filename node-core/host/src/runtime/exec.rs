@@ -15,11 +15,9 @@ use tokio::{
 use super::{
     container::InstanceContainer,
     instance::{Instance, InstanceRuntime},
-    program::{
-        exec::ExecProcess,
-        files::ProgramStartError,
-        tree::{Pid, StoppedFamily},
-    },
+    lifecycle::ProgramStartError,
+    process::tree::{Pid, StoppedFamily},
+    program::exec::ExecProcess,
     programs::{ProgramParts, Programs},
 };
 use crate::{exec::ExecStreams, job::JobStream, log::InstanceLog, node_api::AgentSecrets};

@@ -213,7 +213,7 @@ impl HandOffState {
 /// Result of offering a state to merge.
 enum MergeOfferResult {
     Ignored,
-    Delivered(Result<super::program::mailbox::PendingMerge, LocalCallError>),
+    Delivered(Result<super::mailbox::PendingMerge, LocalCallError>),
 }
 
 impl MergeOfferResult {

@@ -28,7 +28,7 @@ use tokio::{
 };
 
 use super::{
-    instance::{TerminateOrder, ended_by},
+    lifecycle::{TerminateOrder, ended_by},
     programs::Programs,
 };
 use crate::{

@@ -16,7 +16,7 @@ use tokio::sync::{mpsc, watch};
 
 use super::{
     builtin::Builtins, container::project::ProjectContainers, handoff::HandOffState,
-    local_port::LocalPort,
+    lifecycle::TerminateOrder, local_port::LocalPort,
 };
 use crate::{log::InstanceLog, meter::InstanceMeter, node_api::AgentIdentity};
 
@@ -56,7 +56,7 @@ pub(crate) struct Instance {
 #[derive(Debug)]
 pub(crate) enum InstanceRuntime {
     Builtin(Builtins),
-    Process(super::program::mailbox::Mailbox),
+    Process(super::mailbox::Mailbox),
     /// Server that the host neither starts nor ends.
     Endpoint(EndpointServer),
 }
@@ -90,24 +90,6 @@ impl EndpointServer {
                 Box::pin(server.run_to_end(instance, orders, log, on_started)).await
             }
         }
-    }
-}
-
-/// Order to terminate an instance.
-#[derive(Debug)]
-pub(crate) enum TerminateOrder {
-    /// Requests a graceful stop, and kills the instance after the grace period.
-    Stop(Duration),
-    /// Kills the instance for the given reason.
-    Kill(ExitReason),
-}
-
-/// Returns the exit reason for an instance that `order` ends at once, because it has no process to
-/// stop.
-pub(crate) fn ended_by(order: Option<TerminateOrder>) -> ExitReason {
-    match order {
-        Some(TerminateOrder::Kill(reason)) => reason,
-        Some(TerminateOrder::Stop(_)) | None => ExitReason::Stopped,
     }
 }
 

@@ -15,7 +15,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::instance::{TerminateOrder, ended_by};
+use super::lifecycle::{TerminateOrder, ended_by};
 use crate::log::InstanceLog;
 
 /// Port of a server on loopback.

@@ -345,7 +345,7 @@ mod tests {
     use tokio::io::{AsyncReadExt as _, duplex};
 
     use super::{fake_node::FakeNode, *};
-    use crate::runtime::program::mailbox::Mailbox;
+    use crate::runtime::mailbox::Mailbox;
 
     #[tokio::test]
     async fn request_to_a_stopping_server_may_be_repeated() {

@@ -11,7 +11,7 @@ use std::{
 };
 
 #[cfg(target_os = "linux")]
-use super::program::tree;
+use super::process::tree;
 #[cfg(target_os = "linux")]
 use crate::sampler::proc::{self, kib_in, resident_in_status};
 
@@ -61,7 +61,7 @@ pub(crate) fn group_usage(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, Gr
 /// Returns the resource usage of each of `groups`, from their job objects.
 #[cfg(windows)]
 pub(crate) fn group_usage(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, GroupUsage>> {
-    use super::program::tree::ProcessTree;
+    use super::process::tree::ProcessTree;
 
     let trees = groups.iter().filter_map(|id| Some((*id, ProcessTree::of(*id)?)));
     trees

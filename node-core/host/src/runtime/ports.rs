@@ -14,8 +14,9 @@ use tokio::{
 };
 
 use super::{
+    lifecycle::{ProgramStartError, Signal},
     local_port::LocalPort,
-    program::{files::ProgramStartError, listener::is_own_listener, pipes::Signal, tree::Pid},
+    process::{listener::is_own_listener, tree::Pid},
 };
 
 /// Port with the number at which the program listens.

@@ -7,10 +7,8 @@ use tokio::{fs, task::spawn_blocking};
 
 use super::{
     container::{self, ImageSource},
-    program::{
-        files::{self, ProgramStartError},
-        run::search_path,
-    },
+    lifecycle::ProgramStartError,
+    program::{files, run::search_path},
 };
 use crate::{cpu_limit, requirement_check::RequirementCheck};
 

@@ -3,11 +3,9 @@
 //!
 //! Each program starts through the [guard](crate::guard) in a separate process group and folder.
 //! The first request is `initialize`; after its response the program receives messages, up to the
-//! concurrency limit of the specification. [`run`] runs the program until its end, [`mailbox`]
-//! queues messages, and [`tree`] pauses all its processes for a snapshot.
+//! concurrency limit of the specification. [`run`] runs the program until its end.
 //!
-//! [`tree`] is the interface to all processes of a program. The folder `windows` has the same
-//! modules for Windows, where a job object replaces both the process group and the guard.
+//! The folder `windows` has the modules that differ on Windows.
 
 #[cfg_attr(windows, path = "program/windows/confinement.rs")]
 mod confinement;
@@ -18,16 +16,8 @@ pub(crate) mod files;
 #[cfg_attr(windows, path = "program/windows/format.rs")]
 mod format;
 pub(crate) mod job;
-pub(crate) mod job_meter;
-pub(crate) mod listener;
-pub(crate) mod mailbox;
 mod node_requests;
-pub(crate) mod pipes;
+mod pipes;
 pub(crate) mod run;
-mod signal;
-#[cfg_attr(windows, path = "program/windows/spawner.rs")]
-pub(crate) mod spawner;
 #[cfg_attr(windows, path = "program/windows/terminal.rs")]
 mod terminal;
-#[cfg_attr(windows, path = "program/windows/tree.rs")]
-pub(crate) mod tree;

@@ -23,18 +23,14 @@ use tokio::{
 
 use super::{
     container::{self, project, proxy::ProxyContainer},
-    data::folders::DataFolders,
-    instance::{Instance, TerminateOrder},
+    folders::DataFolders,
+    instance::Instance,
+    job_meter::JobMeter,
+    lifecycle::{ProgramStartError, TerminateOrder},
+    mailbox::Mailbox,
     memory, ports,
-    program::{
-        files::{self, ProgramStartError},
-        job,
-        job_meter::JobMeter,
-        mailbox::Mailbox,
-        run,
-        spawner::Spawner,
-        tree,
-    },
+    process::{spawner::Spawner, tree},
+    program::{files, job, run},
     starting::{PendingStarts, ProgramStart},
 };
 use crate::{

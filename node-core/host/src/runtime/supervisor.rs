@@ -9,7 +9,8 @@ use tokio::{
 };
 
 use super::{
-    instance::TerminateOrder, program::pipes::Signal, programs::ProgramParts,
+    lifecycle::{Signal, TerminateOrder},
+    programs::ProgramParts,
     starting::ProgramStart,
 };
 use crate::log::InstanceLog;

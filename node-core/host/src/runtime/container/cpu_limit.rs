@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::engine::Engine;
-use crate::runtime::program::files::ProgramStartError;
+use crate::runtime::lifecycle::ProgramStartError;
 
 /// Returns the field `CpuQuota` for a limit in percent of one CPU: microseconds in each period of
 /// 100 ms, the default of the engines, or 0 for no limit. Docker refuses `NanoCpus` above the number

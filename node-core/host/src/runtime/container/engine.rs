@@ -28,7 +28,7 @@ use serde_json::Value;
 use tokio::time::timeout;
 
 use super::{request::NODE_LABEL, socket::connect};
-use crate::runtime::{memory::GroupUsage, program::files::ProgramStartError};
+use crate::runtime::{lifecycle::ProgramStartError, memory::GroupUsage};
 
 /// Client of a container engine that listens on a Unix socket.
 #[derive(Clone, Debug)]

@@ -24,7 +24,7 @@ use crate::{
     job::JobStream,
     runtime::{
         exec::{copy_input, copy_output},
-        program::files::ProgramStartError,
+        lifecycle::ProgramStartError,
     },
 };
 

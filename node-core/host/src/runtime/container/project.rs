@@ -27,9 +27,8 @@ use super::{DRAIN_TIMEOUT, SIGNAL_CAPACITY, engine::Engine, sweep};
 use crate::runtime::{
     data::FolderUser,
     exec::ExecPlace,
-    instance::{TerminateOrder, ended_by},
+    lifecycle::{ProgramStartError, TerminateOrder, ended_by},
     ports::{self, AssignedPort},
-    program::files::ProgramStartError,
     programs::{ProgramParts, Programs},
     supervisor::{Supervisor, Verdict, stop_reason, wait_for_kill_order},
 };

@@ -29,7 +29,7 @@ use super::{
     request::NODE_LABEL,
     sweep,
 };
-use crate::{guard::GuardProgram, runtime::program::files::ProgramStartError};
+use crate::{guard::GuardProgram, runtime::lifecycle::ProgramStartError};
 
 /// Name of an image without files.
 const EMPTY_IMAGE: &str = "localhost/covey-empty";

@@ -114,7 +114,7 @@ mod tests {
         log::AgentLogStore,
         runtime::{
             instance::{Instance, InstanceRuntime},
-            program::mailbox::Mailbox,
+            mailbox::Mailbox,
         },
     };
 

@@ -7,8 +7,11 @@ use covey_types::{
     agent::{Catalog, DataOutcome, DataReport, DataSnapshot, SnapshotFiles},
 };
 
-use super::folders::DataFolders;
-use crate::{event::HostEvent, node_api::FetchError, runtime::host_state::HostInner};
+use crate::{
+    event::HostEvent,
+    node_api::FetchError,
+    runtime::{folders::DataFolders, host_state::HostInner},
+};
 
 impl HostInner {
     /// Reports the catalog of an agent to the node.

@@ -33,7 +33,10 @@ use super::{
 use crate::{
     log::InstanceLog,
     node_api::{HostQuestion, NodeApi, NodeApiError},
-    runtime::instance::{Instance, TerminateOrder, ended_by},
+    runtime::{
+        instance::Instance,
+        lifecycle::{TerminateOrder, ended_by},
+    },
 };
 
 /// Attempts to reach the server at the start, after which the restart rule of the agent applies.

@@ -26,12 +26,10 @@ use crate::{
     node_api::{NodeApiError, NodeApiResult},
     runtime::{
         instance::{Instance, InstanceRuntime},
+        lifecycle::Signal,
         lines::Lines,
+        mailbox::{InputLine, Mailbox},
         message::{self, ProgramMessage},
-        program::{
-            mailbox::{InputLine, Mailbox},
-            pipes::Signal,
-        },
     },
 };
 

@@ -11,7 +11,7 @@ use std::{
 
 use parking_lot::Mutex;
 
-use crate::runtime::program::tree;
+use crate::runtime::process::tree;
 
 /// Id of a process, and the inode of its folder, which differs after a reuse of the id.
 type ProcessKey = (i32, u64);

@@ -16,9 +16,10 @@ use rustix::{
 };
 use tokio::{process::Command, task};
 
-use super::files::{PreparedProgram, ProgramStartError, RunPaths};
+use super::files::{PreparedProgram, RunPaths};
 use crate::{
     config::HostConfig,
+    runtime::lifecycle::ProgramStartError,
     sandbox::{Sandbox, can_confine},
 };
 

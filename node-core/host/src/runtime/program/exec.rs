@@ -16,11 +16,10 @@ use tokio::{
 };
 
 use super::{
-    files::{self, ProgramStartError},
+    files,
     job::exit_of,
     run::{TERM_GRACE, grant_rights, isolated, prepare},
     terminal::PseudoTerminal,
-    tree::{self, EndWatch, GroupSignal, Pid, ended, group_of, watch_end},
 };
 use crate::{
     identity::ProgramToken,
@@ -28,7 +27,9 @@ use crate::{
     process_setup::ProcessSetup,
     runtime::{
         exec::{copy_input, copy_output},
+        lifecycle::ProgramStartError,
         ports,
+        process::tree::{self, EndWatch, GroupSignal, Pid, ended, group_of, watch_end},
         programs::{ProgramParts, Programs},
     },
 };

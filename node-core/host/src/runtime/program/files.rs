@@ -11,40 +11,11 @@ use std::{
 use covey_os::folder::create_private;
 use covey_types::{
     Epoch, Name,
-    agent::{ExitReason, SpecFile, relative_program},
+    agent::{SpecFile, relative_program},
 };
 
 use super::format::{self, may_execute};
-use crate::job::MissingProgram;
-
-/// Reason why a program was not started.
-#[derive(Debug)]
-pub(crate) enum ProgramStartError {
-    /// The program cannot run on this node; the text states the cause and the remedy.
-    CannotRun(String),
-    /// No folder of the search path has the program.
-    Missing(MissingProgram),
-    /// The next attempt may succeed.
-    Io(io::Error),
-}
-
-impl From<io::Error> for ProgramStartError {
-    fn from(error: io::Error) -> Self {
-        Self::Io(error)
-    }
-}
-
-impl From<ProgramStartError> for ExitReason {
-    fn from(error: ProgramStartError) -> Self {
-        match error {
-            ProgramStartError::CannotRun(error) => Self::CannotRun { error },
-            ProgramStartError::Missing(program) => Self::CannotRun {
-                error: format!("{program}; install it there, or send it along (`--file`)"),
-            },
-            ProgramStartError::Io(error) => Self::NotStarted { error: error.to_string() },
-        }
-    }
-}
+use crate::{job::MissingProgram, runtime::lifecycle::ProgramStartError};
 
 /// Prepared working folder and program of an instance.
 #[derive(Debug)]

@@ -21,9 +21,8 @@ use tokio::{
 
 use super::{
     confinement::confine,
-    files::{ProgramStartError, RunPaths},
+    files::RunPaths,
     run::{TERM_GRACE, UNBUFFERED, check_cpu_limit, isolated, prepare},
-    tree::{self, GroupSignal, Pid, ended, group_of, watch_end},
 };
 use crate::{
     config::HostConfig,
@@ -31,7 +30,11 @@ use crate::{
     job::{JobError, JobProgram, JobSpool, JobStream},
     mask::{SecretMask, StreamMask},
     process_setup::ProcessSetup,
-    runtime::programs::Programs,
+    runtime::{
+        lifecycle::ProgramStartError,
+        process::tree::{self, GroupSignal, Pid, ended, group_of, watch_end},
+        programs::Programs,
+    },
 };
 
 /// Buffer size of one read, in bytes: the capacity of a pipe on Linux.

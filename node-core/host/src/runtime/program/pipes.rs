@@ -9,26 +9,19 @@ use tokio::{
     sync::mpsc,
 };
 
-use super::{mailbox::InputLine, node_requests::NodeRequests};
+use super::node_requests::NodeRequests;
 use crate::{
     call::LocalCall,
     log::InstanceLog,
     node_api::NodeApiError,
     runtime::{
         instance::InstanceRuntime,
+        lifecycle::Signal,
         lines::Lines,
+        mailbox::InputLine,
         message::{self, ProgramMessage},
     },
 };
-
-/// Effect of the program's output on its instance.
-#[derive(Debug)]
-pub(crate) enum Signal {
-    /// The program answered `initialize`.
-    Ready,
-    /// The program cannot continue.
-    Failed(ExitReason),
-}
 
 /// Maximum length of an output line: the longest result with its envelope.
 const MAX_LINE_LEN: usize = LocalCall::MAX_SIZE + (64 << 10);

@@ -21,10 +21,9 @@ use tokio::{
 use super::{
     confinement::confine,
     environment::{default_variables, is_inherited},
-    files::{self, PreparedProgram, ProgramStartError, RunPaths},
+    files::{self, PreparedProgram, RunPaths},
     node_requests::NodeRequests,
-    pipes::{self, Signal},
-    tree::{self, EndWatch, GroupSignal, Pid, ended, group_of, watch_end},
+    pipes,
 };
 use crate::{
     config::HostConfig,
@@ -34,9 +33,10 @@ use crate::{
     runtime::{
         data::FolderUser,
         exec::ExecPlace,
-        instance::{TerminateOrder, ended_by},
+        lifecycle::{ProgramStartError, Signal, TerminateOrder, ended_by},
         mcp, message, output,
         ports::{self, AssignedPort, watch_if_own},
+        process::tree::{self, EndWatch, GroupSignal, Pid, ended, group_of, watch_end},
         programs::{ProgramParts, Programs},
         supervisor::{Supervisor, Verdict, classify_early_exit, stop_reason, wait_for_kill_order},
     },

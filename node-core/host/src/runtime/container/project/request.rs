@@ -262,8 +262,8 @@ mod tests {
         log::AgentLogStore,
         runtime::{
             instance::{Instance, InstanceRuntime},
+            mailbox::Mailbox,
             ports,
-            program::mailbox::Mailbox,
         },
     };
 

@@ -17,8 +17,8 @@ use crate::{
     log::InstanceLog,
     runtime::{
         container::{InstanceContainer, exit_reason},
+        lifecycle::ProgramStartError,
         local_port::LocalPort,
-        program::files::ProgramStartError,
     },
 };
 

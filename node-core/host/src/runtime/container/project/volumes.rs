@@ -21,7 +21,7 @@ use crate::runtime::{
         engine::{Engine, EngineError},
         request::NODE_LABEL,
     },
-    program::files::ProgramStartError,
+    lifecycle::ProgramStartError,
     programs::Programs,
 };
 

@@ -5,7 +5,8 @@ use std::future::{Ready, ready};
 use covey_types::agent::Program;
 use tokio::process::Command;
 
-use super::files::{PreparedProgram, ProgramStartError, RunPaths};
+use super::files::{PreparedProgram, RunPaths};
+use crate::runtime::lifecycle::ProgramStartError;
 
 /// Fails if the specification demands confinement.
 pub(super) fn confine(

@@ -83,7 +83,7 @@ mod tests {
     use tokio::process::Command;
 
     use super::*;
-    use crate::runtime::program::tree::group_of;
+    use crate::runtime::process::tree::group_of;
 
     #[tokio::test]
     async fn listener_of_another_process_is_not_the_program() {

@@ -8,7 +8,8 @@ use std::{
 use covey_types::Name;
 use parking_lot::Mutex;
 
-use crate::{job::JobMeasure, runtime::memory};
+use super::memory;
+use crate::job::JobMeasure;
 
 /// Measures the process groups of jobs.
 #[derive(Debug, Default)]
@@ -82,7 +83,7 @@ fn cpu_of_process(process: i32) -> Option<Duration> {
 
 #[cfg(windows)]
 fn cpu_of_process(process: i32) -> Option<Duration> {
-    super::tree::ProcessTree::of(process)?.cpu()
+    super::process::tree::ProcessTree::of(process)?.cpu()
 }
 
 #[cfg(not(any(target_os = "linux", windows)))]

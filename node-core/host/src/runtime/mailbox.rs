@@ -17,13 +17,13 @@ use tokio::{
     time::{sleep_until, timeout_at},
 };
 
+use super::{
+    instance::{Instance, InstanceRuntime, MailboxSlot},
+    message,
+};
 use crate::{
     call::{LocalCall, LocalCallError},
     node_api::NodeApiError,
-    runtime::{
-        instance::{Instance, InstanceRuntime, MailboxSlot},
-        message,
-    },
 };
 
 /// Pending response to a delivered call. Dropping it withdraws the call, unless the program has

@@ -30,7 +30,7 @@ use covey_types::{
 use parking_lot::{Mutex, RwLock};
 
 pub(crate) use self::access::FileOwners;
-use crate::runtime::container::proxy::ProxyContainer;
+use super::container::proxy::ProxyContainer;
 
 /// Data folders of this node; all methods block, except those that only read a catalog.
 #[derive(Debug)]
