@@ -2,6 +2,7 @@
 
 mod data;
 mod exec;
+mod handoff;
 mod images;
 mod measure;
 mod requirements;
@@ -18,7 +19,7 @@ use bytes::Bytes;
 use covey_os::task::{Task, TaskSet};
 use covey_types::{
     Epoch, Name, NodeId,
-    agent::{AgentExit, AgentSpec, AgentState, ExitReason, PortProtocol, Runtime},
+    agent::{AgentExit, AgentSpec, AgentState, ExitReason, PortProtocol},
     job::JobExit,
 };
 use serde_json::value::RawValue;
@@ -40,21 +41,26 @@ use crate::{
     log::AgentLogStore,
     node_api::AgentIdentity,
     runtime::{
-        builtin::{self, Builtins},
-        handoff,
+        agent::{EndpointServer, InstanceRuntime, RunningAgent},
+        builtin,
         host_state::{ExitCounts, HostInner},
-        hosted_api,
-        instance::{EndpointServer, Instance, InstanceRuntime, MailboxSlot},
+        instance::{Instance, MailboxSlot},
+        launch,
         lifecycle::{TerminateOrder, ended_by},
         local_port::LocalPort,
-        mailbox, mcp, programs,
+        mailbox::{Mailbox, PendingAnswer},
+        mcp::{self, McpServer},
+        program, programs,
         table::{InstanceLookup, InstanceTable},
     },
 };
 
 /// Runs agents; cheap to clone. Dropping the last clone kills its programs.
 #[derive(Clone, Debug)]
-pub struct Host(Arc<HostInner>);
+pub struct Host {
+    inner: Arc<HostInner>,
+    table: Arc<InstanceTable>,
+}
 
 /// Buffer size in bytes of the pipe to a client of an MCP server or an API. It holds many typical
 /// messages.
@@ -73,25 +79,24 @@ impl Host {
         let container_networks = watch::Sender::new(ContainerNetworks::new());
         let tasks = TaskSet::default();
         let inner = HostInner {
-            table: InstanceTable::default(),
             logs: AgentLogStore::new(config.node, config.wall, config.log_dir.clone()),
             events,
             node: config.node,
             closed: AtomicBool::new(false),
             exits: ExitCounts::default(),
             ended: Notify::new(),
-            programs: programs::Programs::start(config, container_networks.clone(), &tasks),
+            programs: launch::start_programs(config, container_networks.clone(), &tasks),
             tasks,
             container_networks,
         };
-        (Self(Arc::new(inner)), receiver)
+        (Self { inner: Arc::new(inner), table: Arc::default() }, receiver)
     }
 
     /// Returns the tasks of the host. After a [panic](TaskSet::panic) in one of them, the host no
     /// longer tracks its agents reliably.
     #[must_use]
     pub fn tasks(&self) -> &TaskSet {
-        &self.0.tasks
+        &self.inner.tasks
     }
 
     /// Starts an instance of an agent. Emits [`HostEvent::Started`], and finally
@@ -109,13 +114,13 @@ impl Host {
     /// Returns the running program that holds the access token `token`.
     #[must_use]
     pub fn token_holder(&self, token: &str) -> Option<ProgramIdentity> {
-        self.0.programs.tokens.holder(token)
+        self.inner.programs.tokens.holder(token)
     }
 
     /// Returns the id of this node.
     #[must_use]
     pub fn node(&self) -> NodeId {
-        self.0.node
+        self.inner.node
     }
 
     /// Returns the bridge networks on whose gateway addresses the node must listen for its containers.
@@ -124,52 +129,34 @@ impl Host {
     /// through loopback.
     #[must_use]
     pub fn container_networks(&self) -> watch::Receiver<ContainerNetworks> {
-        self.0.container_networks.subscribe()
+        self.inner.container_networks.subscribe()
     }
 
     /// Extends the lease of an exclusive agent's program to `until`, in time since the machine
     /// booted.
     pub async fn extend_lease(&self, name: &Name, until: Duration) {
-        self.0.programs.extend_lease(name, until).await;
+        self.inner.programs.extend_lease(name, until).await;
     }
 
     /// Drops the lease of an exclusive agent that no longer runs here.
     pub fn drop_lease(&self, name: &Name) {
-        self.0.programs.drop_lease(name);
+        self.inner.programs.drop_lease(name);
     }
 
     /// Starts an instance, or reports its exit at once if it cannot start. `token` is the fencing
     /// token of an exclusive agent.
     fn start_instance(&self, spec: Arc<AgentSpec>, epoch: Epoch, token: Option<u64>) {
-        let runtime = match &spec.runtime {
-            Runtime::Builtin { agent } => InstanceRuntime::Builtin(Builtins::new(*agent)),
-            Runtime::Endpoint { port, url: None } => {
-                let spec_port = spec.ports.first().cloned().unwrap_or_default();
-                InstanceRuntime::Endpoint(EndpointServer::Port(LocalPort::new(&spec_port, *port)))
-            }
-            Runtime::Endpoint { url: Some(url), .. } if spec.is_remote_mcp() => {
-                let node = Arc::clone(&self.0.programs.agent_api);
-                let server = mcp::remote::RemoteServer::new(url, &spec, node);
-                InstanceRuntime::Endpoint(EndpointServer::Mcp(Arc::new(server)))
-            }
-            Runtime::Endpoint { url: Some(url), .. } => {
-                let api = hosted_api::HostedApi::new(url, &spec.secrets, &self.0.programs);
-                InstanceRuntime::Endpoint(EndpointServer::Api(Arc::new(api)))
-            }
-            Runtime::Program(_) | Runtime::Container(_) | Runtime::Project(_) => {
-                InstanceRuntime::Process(mailbox::Mailbox::new(&spec.limits))
-            }
-        };
-        if self.0.closed.load(Ordering::Acquire) {
+        if self.inner.closed.load(Ordering::Acquire) {
             let error = "Covey is stopping".to_owned();
             return self.report_failed_start(&spec, epoch, ExitReason::NotStarted { error });
         }
-        let (instance, orders) = Instance::new(&spec, epoch, token, runtime);
-        match self.0.table.add(Arc::clone(&instance)) {
+        let (instance, orders) = Instance::new(&spec, epoch, token);
+        let agent = Arc::new(RunningAgent::new(instance, &spec, &self.inner.programs.agent_api));
+        match self.table.add(Arc::clone(&agent)) {
             Ok(()) => {
-                self.0.tasks.spawn_critical(
+                self.inner.tasks.spawn_critical(
                     "agent instance",
-                    self.clone().run_instance(instance, spec, orders),
+                    self.clone().run_instance(agent, spec, orders),
                 );
             }
             Err(latest_epoch) if latest_epoch == epoch => {
@@ -192,21 +179,21 @@ impl Host {
     /// Stops an instance gracefully, and kills it after `grace`; does nothing if the instance is
     /// not here.
     pub fn stop_agent(&self, name: &Name, epoch: Epoch, grace: Duration) {
-        let InstanceLookup::Found(instance) = self.0.table.find(name, epoch) else { return };
-        if instance.handoff.is_some() {
-            self.0
+        let InstanceLookup::Found(agent) = self.table.find(name, epoch) else { return };
+        if agent.instance.handoff.is_some() {
+            self.inner
                 .tasks
-                .spawn_critical("hand-off", handoff::stop(Arc::clone(&self.0), instance, grace));
+                .spawn_critical("hand-off", handoff::stop(Arc::clone(&self.inner), agent, grace));
         } else {
-            instance.stop(grace);
+            agent.instance.stop(grace);
         }
     }
 
     /// Provides the state that a starting instance waits for, or lets it begin without one. Emits
     /// [`HostEvent::Started`] or [`HostEvent::Exited`].
     pub fn restore_agent(&self, name: &Name, epoch: Epoch, state: Option<AgentState>) {
-        if let Some(instance) = self.stateful_instance(name, epoch)
-            && let Some(handoff) = &instance.handoff
+        if let Some(agent) = self.stateful_agent(name, epoch)
+            && let Some(handoff) = &agent.instance.handoff
         {
             handoff.provide_state(state);
         }
@@ -217,41 +204,41 @@ impl Host {
     /// The merge happens between two calls. An instance that cannot merge the state continues
     /// unchanged.
     pub fn merge_agent(&self, name: &Name, epoch: Epoch, state: AgentState) {
-        if let Some(instance) = self.stateful_instance(name, epoch) {
-            self.0.tasks.spawn_critical("hand-off", handoff::merge(instance, state));
+        if let Some(agent) = self.stateful_agent(name, epoch) {
+            self.inner.tasks.spawn_critical("hand-off", handoff::merge(agent, state));
         }
     }
 
     /// Returns the current state of an agent that exports one; `None` for other agents.
     pub async fn state(&self, name: &Name) -> Option<Result<AgentState, String>> {
-        let instance = self.0.table.latest(name).filter(|instance| instance.handoff.is_some())?;
-        Some(instance.snapshot().await)
+        let agent = self.table.latest(name).filter(|agent| agent.instance.handoff.is_some())?;
+        Some(agent.snapshot().await)
     }
 
     /// Holds back new calls to an instance, and lets it finish those in progress. Emits
     /// [`HostEvent::Suspended`] unless the instance is resumed first, or [`HostEvent::Exited`] if
     /// it ends.
     pub fn suspend_agent(&self, name: &Name, epoch: Epoch) {
-        if let Some(instance) = self.stateful_instance(name, epoch) {
-            self.0
+        if let Some(agent) = self.stateful_agent(name, epoch) {
+            self.inner
                 .tasks
-                .spawn_critical("hand-off", handoff::suspend(Arc::clone(&self.0), instance));
+                .spawn_critical("hand-off", handoff::suspend(Arc::clone(&self.inner), agent));
         }
     }
 
     /// Resumes a suspended instance and delivers the calls that were held back.
     pub fn resume_agent(&self, name: &Name, epoch: Epoch) {
-        if let Some(instance) = self.stateful_instance(name, epoch)
-            && let Some(handoff) = &instance.handoff
+        if let Some(agent) = self.stateful_agent(name, epoch)
+            && let Some(handoff) = &agent.instance.handoff
         {
             handoff.resume();
         }
     }
 
-    fn stateful_instance(&self, name: &Name, epoch: Epoch) -> Option<Arc<Instance>> {
-        match self.0.table.find(name, epoch) {
-            InstanceLookup::Found(instance) => {
-                Some(instance).filter(|instance| instance.handoff.is_some())
+    fn stateful_agent(&self, name: &Name, epoch: Epoch) -> Option<Arc<RunningAgent>> {
+        match self.table.find(name, epoch) {
+            InstanceLookup::Found(agent) => {
+                Some(agent).filter(|agent| agent.instance.handoff.is_some())
             }
             InstanceLookup::OtherEpoch | InstanceLookup::Missing => None,
         }
@@ -261,11 +248,11 @@ impl Host {
     ///
     /// [`HostEvent`]s are still emitted; the caller need not receive them meanwhile.
     pub async fn stop_all(&self, deadline: Instant) {
-        self.0.closed.store(true, Ordering::Release);
+        self.inner.closed.store(true, Ordering::Release);
         let grace = deadline.saturating_duration_since(Instant::now()).saturating_sub(KILL_TIMEOUT);
-        self.0.table.all().iter().for_each(|instance| instance.stop(grace));
+        self.table.all().iter().for_each(|agent| agent.instance.stop(grace));
         if timeout_at(deadline, self.wait_until_empty()).await.is_err() {
-            self.0.table.all().iter().for_each(|instance| instance.kill(ExitReason::Stopped));
+            self.table.all().iter().for_each(|agent| agent.instance.kill(ExitReason::Stopped));
             let kill_deadline = Instant::now() + KILL_TIMEOUT;
             if timeout_at(kill_deadline, self.wait_until_empty()).await.is_err() {
                 tracing::warn!("agents were still running when the host stopped");
@@ -284,8 +271,8 @@ impl Host {
         epoch: Epoch,
         call: LocalCall,
     ) -> Result<Bytes, LocalCallError> {
-        let instance = match self.0.table.find(name, epoch) {
-            InstanceLookup::Found(instance) => instance,
+        let agent = match self.table.find(name, epoch) {
+            InstanceLookup::Found(agent) => agent,
             InstanceLookup::OtherEpoch => return Err(LocalCallError::StaleEpoch),
             InstanceLookup::Missing => return Err(LocalCallError::Unknown),
         };
@@ -296,7 +283,7 @@ impl Host {
         if size > 0 && serde_json::from_slice::<&RawValue>(&call.params).is_err() {
             return Err(LocalCallError::NotJson);
         }
-        if let Some(folder) = &instance.folder {
+        if let Some(folder) = &agent.folder {
             folder.mark_served();
         }
         let start_time = Instant::now();
@@ -304,42 +291,48 @@ impl Host {
         // An agent with hand-offs may be suspended between the admission and the delivery. The call
         // then waits for admission again.
         let delivery = loop {
-            if instance.is_stopping() {
+            if agent.instance.is_stopping() {
                 return Err(LocalCallError::Stopping);
             }
-            let Some(handoff) = &instance.handoff else { break deliver(&instance, &call) };
-            handoff.admit(&instance, call.deadline).await?;
-            if let Some(delivery) = handoff.try_deliver(|| deliver(&instance, &call)) {
+            let Some(handoff) = &agent.instance.handoff else { break deliver(&agent, &call) };
+            handoff.admit(call.deadline).await?;
+            if let Some(delivery) = handoff.try_deliver(|| deliver(&agent, &call)) {
                 break delivery;
             }
         };
         let result = match delivery {
             DeliveryState::Done(result) => result,
             DeliveryState::Sleeping(slot) if call.expects_response => {
-                builtin::sleep(&instance, slot, &call).await
+                builtin::sleep(&agent.instance, slot, &call).await
             }
             DeliveryState::Sleeping(None) => Err(LocalCallError::Busy),
             DeliveryState::Sleeping(slot) => {
-                let instance = Arc::clone(&instance);
-                self.0.tasks.spawn(async move {
+                let instance = Arc::clone(&agent.instance);
+                self.inner.tasks.spawn(async move {
                     let _unanswered = builtin::sleep(&instance, slot, &call).await;
                 });
                 Ok(Bytes::new())
             }
             DeliveryState::Queued(pending_response) => {
-                mailbox::Mailbox::wait_for_answer(pending_response, &call).await
+                Mailbox::wait_for_answer(pending_response, &call).await
             }
             // Boxed, because this future is large and would otherwise enlarge the future of every
             // call.
-            DeliveryState::Tool => {
-                Box::pin(mcp::call_tool(&instance, &self.0.programs.agent_api, &call)).await
+            DeliveryState::Tool(server) => {
+                Box::pin(mcp::call_tool(
+                    &server,
+                    &agent.instance,
+                    &self.inner.programs.agent_api,
+                    &call,
+                ))
+                .await
             }
         };
         if let Some(method) = metered_method {
-            instance.meter.count(&method, start_time.elapsed(), &result);
+            agent.instance.meter.count(&method, start_time.elapsed(), &result);
         }
         if matches!(result, Ok(_) | Err(LocalCallError::Agent { .. })) {
-            self.0.table.count(name);
+            self.table.count(name);
         }
         result
     }
@@ -356,13 +349,13 @@ impl Host {
         spool: &JobSpool,
         stop: impl Future<Output = ()> + Send,
     ) -> Result<JobExit, JobError> {
-        self.0.programs.run_job(job, spool, stop).await
+        program::job::run(&self.inner.programs, job, spool, stop).await
     }
 
     /// Waits until an instance has ended; returns at once if this node does not run the instance.
     pub async fn ended(&self, name: &Name, epoch: Epoch) {
-        if let InstanceLookup::Found(instance) = self.0.table.find(name, epoch) {
-            instance.ended().await;
+        if let InstanceLookup::Found(agent) = self.table.find(name, epoch) {
+            agent.instance.ended().await;
         }
     }
 
@@ -370,19 +363,19 @@ impl Host {
     /// specification; `None` if this node does not run the instance.
     #[must_use]
     pub fn ports(&self, name: &Name, epoch: Epoch) -> Option<Vec<(u16, PortProtocol)>> {
-        let InstanceLookup::Found(instance) = self.0.table.find(name, epoch) else { return None };
-        if instance.is_stopping() {
+        let InstanceLookup::Found(agent) = self.table.find(name, epoch) else { return None };
+        if agent.instance.is_stopping() {
             return None;
         }
         let number = |port: &LocalPort| (port.number, port.protocol);
-        Some(match &instance.body {
+        Some(match &agent.runtime {
             InstanceRuntime::Builtin(_) => Vec::new(),
             InstanceRuntime::Endpoint(EndpointServer::Port(port)) => vec![number(port)],
             InstanceRuntime::Endpoint(EndpointServer::Api(_) | EndpointServer::Mcp(_)) => {
                 Vec::new()
             }
             InstanceRuntime::Process(_) => {
-                instance.ports().iter().map(|port| number(&port.local)).collect()
+                agent.instance.ports().iter().map(|port| number(&port.local)).collect()
             }
         })
     }
@@ -394,17 +387,16 @@ impl Host {
     /// then send one request.
     #[must_use]
     pub fn connect_mcp(&self, name: &Name, epoch: Epoch) -> Option<DuplexStream> {
-        match self.0.table.find(name, epoch) {
-            InstanceLookup::Found(instance)
-                if !instance.is_stopping() && instance.mcp.is_some() =>
-            {
-                let (client_end, server_end) = tokio::io::duplex(PIPE_LEN);
-                let node = Arc::clone(&self.0.programs.agent_api);
-                self.0.tasks.spawn(mcp::serve(instance, node, server_end));
-                Some(client_end)
-            }
-            InstanceLookup::Found(_) | InstanceLookup::OtherEpoch | InstanceLookup::Missing => None,
+        let InstanceLookup::Found(agent) = self.table.find(name, epoch) else { return None };
+        if agent.instance.is_stopping() {
+            return None;
         }
+
+        let server = Arc::clone(agent.mcp.as_ref()?);
+        let (client_end, server_end) = tokio::io::duplex(PIPE_LEN);
+        let node = Arc::clone(&self.inner.programs.agent_api);
+        self.inner.tasks.spawn(mcp::serve(server, Arc::clone(&agent.instance), node, server_end));
+        Some(client_end)
     }
 
     /// Connects a client to a hosted API; `None` if this node does not run the instance, or the
@@ -413,11 +405,11 @@ impl Host {
     /// The client may send one request, to which the host adds the API key.
     #[must_use]
     pub fn connect_api(&self, name: &Name, epoch: Epoch) -> Option<DuplexStream> {
-        match self.0.table.find(name, epoch) {
-            InstanceLookup::Found(instance) if !instance.is_stopping() => {
-                let api = Arc::clone(instance.api()?);
+        match self.table.find(name, epoch) {
+            InstanceLookup::Found(agent) if !agent.instance.is_stopping() => {
+                let api = Arc::clone(agent.api()?);
                 let (client_end, server_end) = tokio::io::duplex(PIPE_LEN);
-                self.0.tasks.spawn(async move { api.serve(server_end).await });
+                self.inner.tasks.spawn(async move { api.serve(server_end).await });
                 Some(client_end)
             }
             InstanceLookup::Found(_) | InstanceLookup::OtherEpoch | InstanceLookup::Missing => None,
@@ -428,9 +420,9 @@ impl Host {
     /// [`Self::connect_api`].
     #[must_use]
     pub fn models_of_api(&self, name: &Name, epoch: Epoch) -> Option<Bytes> {
-        match self.0.table.find(name, epoch) {
-            InstanceLookup::Found(instance) if !instance.is_stopping() => {
-                instance.api().map(|api| api.models())
+        match self.table.find(name, epoch) {
+            InstanceLookup::Found(agent) if !agent.instance.is_stopping() => {
+                agent.api().map(|api| api.models())
             }
             InstanceLookup::Found(_) | InstanceLookup::OtherEpoch | InstanceLookup::Missing => None,
         }
@@ -439,9 +431,9 @@ impl Host {
     /// Returns `true` for an API at a URL of this computer.
     #[must_use]
     pub fn is_api_on_loopback(&self, name: &Name, epoch: Epoch) -> bool {
-        match self.0.table.find(name, epoch) {
-            InstanceLookup::Found(instance) if !instance.is_stopping() => {
-                instance.api().is_some_and(|api| api.is_on_loopback())
+        match self.table.find(name, epoch) {
+            InstanceLookup::Found(agent) if !agent.instance.is_stopping() => {
+                agent.api().is_some_and(|api| api.is_on_loopback())
             }
             InstanceLookup::Found(_) | InstanceLookup::OtherEpoch | InstanceLookup::Missing => {
                 false
@@ -452,13 +444,13 @@ impl Host {
     /// Returns the logs of the agents here, also of those that ended.
     #[must_use]
     pub fn logs(&self) -> &AgentLogStore {
-        &self.0.logs
+        &self.inner.logs
     }
 
     /// Returns the number of calls answered by agents here since the host started.
     #[must_use]
     pub fn handled(&self) -> u64 {
-        self.0.table.handled()
+        self.table.handled()
     }
 
     /// Returns all agents here that are not stopping, sorted by name.
@@ -474,11 +466,11 @@ impl Host {
     }
 
     fn active_agents_with(&self, is_selected: fn(&Instance) -> bool) -> Vec<AgentIdentity> {
-        let instances = self.0.table.all();
+        let instances = self.table.all();
         let mut agents: Vec<AgentIdentity> = instances
             .iter()
-            .filter(|instance| !instance.is_stopping() && is_selected(instance))
-            .map(|instance| instance.identity())
+            .filter(|agent| !agent.instance.is_stopping() && is_selected(&agent.instance))
+            .map(|agent| agent.instance.identity())
             .collect();
         agents.sort_by(|a, b| a.name.cmp(&b.name));
         agents
@@ -487,89 +479,88 @@ impl Host {
     /// Returns the number of instances here.
     #[must_use]
     pub fn count(&self) -> usize {
-        self.0.table.all().len()
+        self.table.all().len()
     }
 
     /// Runs one instance from its start to its end.
     async fn run_instance(
         self,
-        instance: Arc<Instance>,
+        agent: Arc<RunningAgent>,
         spec: Arc<AgentSpec>,
         mut orders: mpsc::Receiver<TerminateOrder>,
     ) {
-        let name = instance.name.clone();
-        let epoch = instance.epoch;
-        let handoff_task = instance.handoff.is_some().then(|| {
-            let handoff = handoff::run_handoff(Arc::clone(&self.0), Arc::clone(&instance));
-            Task::spawn(self.0.tasks.critical("hand-off", handoff))
+        let name = agent.instance.name.clone();
+        let epoch = agent.instance.epoch;
+        let handoff_task = agent.instance.handoff.is_some().then(|| {
+            let handoff = handoff::run_handoff(Arc::clone(&self.inner), Arc::clone(&agent));
+            Task::spawn(self.inner.tasks.critical("hand-off", handoff))
         });
-        let mut start_event = StartedEvents::new(&self.0.events, &name, epoch);
-        let exit = match &instance.body {
-            InstanceRuntime::Builtin(agent) => {
-                start_event.emit_if_ready(&instance);
-                let reason = agent.run_to_end(&mut orders, || self.0.logs.open(&name)).await;
+        let mut start_event = StartedEvents::new(&self.inner.events, &name, epoch);
+        let exit = match &agent.runtime {
+            InstanceRuntime::Builtin(builtin) => {
+                start_event.emit_if_ready(&agent.instance);
+                let reason = builtin.run_to_end(&mut orders, || self.inner.logs.open(&name)).await;
                 let handling = matches!(reason, ExitReason::OverTime { .. });
                 AgentExit { reason, tail: Vec::new(), handling }
             }
             InstanceRuntime::Process(mailbox) => {
                 let early_exit = tokio::select! {
                     biased;
-                    () = self.0.ports_released(&spec.ports) => None,
+                    () = self.table.ports_released(&spec.ports) => None,
                     order = orders.recv() => Some(ended_by(order)),
                 };
-                let log = self.0.logs.open(&name);
+                let log = self.inner.logs.open(&name);
                 let context = programs::ProgramParts {
-                    instance: &instance,
+                    instance: &agent.instance,
                     spec: &spec,
                     mailbox,
                     log: &log,
                     secrets: &[],
                 };
-                let on_started = || start_event.emit_if_ready(&instance);
-                let (reason, handling) = match (early_exit, &instance.folder) {
-                    (Some(reason), _) => (reason, mailbox.fail_pending_calls()),
-                    (None, Some(folder)) => {
-                        folder.run_to_end(&self.0, context, &mut orders, on_started).await
-                    }
-                    (None, None) => {
-                        self.0.programs.run_to_end(context, &mut orders, on_started).await
+                let on_started = || start_event.emit_if_ready(&agent.instance);
+                let (reason, handling) = match early_exit {
+                    Some(reason) => (reason, mailbox.fail_pending_calls()),
+                    None => {
+                        launch::run_process(&self.inner, &agent, context, &mut orders, on_started)
+                            .await
                     }
                 };
                 AgentExit { reason, tail: log.last_lines(), handling }
             }
             InstanceRuntime::Endpoint(server) => {
-                let log = self.0.logs.open(&name);
-                let on_started = || start_event.emit_if_ready(&instance);
-                let reason = server.run_to_end(&instance, &mut orders, &log, on_started).await;
+                let log = self.inner.logs.open(&name);
+                let on_started = || start_event.emit_if_ready(&agent.instance);
+                let reason =
+                    launch::follow_endpoint(&agent, server, &mut orders, &log, on_started).await;
                 AgentExit { reason, tail: Vec::new(), handling: false }
             }
         };
         drop(spec);
-        self.0.exits.record(&name, &exit.reason);
-        instance.end();
-        self.0.table.remove(&name, epoch);
-        self.0.ended.notify_waiters();
+        self.inner.exits.record(&name, &exit.reason);
+        agent.instance.end();
+        self.table.remove(&name, epoch);
+        self.inner.ended.notify_waiters();
         if let Some(handoff_task) = handoff_task {
             let _runtime_gone = handoff_task.await;
         }
         start_event.finish().await;
-        let _driver_gone = self.0.events.send(HostEvent::Exited { name, epoch, exit }).await;
+        let _driver_gone = self.inner.events.send(HostEvent::Exited { name, epoch, exit }).await;
     }
 
     /// Reports the exit of an instance that was never started.
     fn report_failed_start(&self, spec: &AgentSpec, epoch: Epoch, reason: ExitReason) {
         let exit = AgentExit { reason, tail: Vec::new(), handling: false };
         let event = HostEvent::Exited { name: spec.name.clone(), epoch, exit };
-        let host = Arc::clone(&self.0);
-        self.0.tasks.spawn(async move { host.emit(event).await });
+        let host = Arc::clone(&self.inner);
+        self.inner.tasks.spawn(async move { host.emit(event).await });
     }
 
     async fn wait_until_empty(&self) {
         loop {
-            let ended = self.0.ended.notified();
+            let ended = self.inner.ended.notified();
             tokio::pin!(ended);
             ended.as_mut().enable();
-            if self.0.table.all().is_empty() {
+            if self.table.all().is_empty() {
                 return;
             }
             ended.await;
@@ -585,30 +576,33 @@ enum DeliveryState {
     /// mailbox was full.
     Sleeping(Option<MailboxSlot>),
     /// Queued for a program, or rejected.
-    Queued(Result<mailbox::PendingAnswer, LocalCallError>),
+    Queued(Result<PendingAnswer, LocalCallError>),
     /// The call must be sent to the agent's MCP server as a tool call.
-    Tool,
+    Tool(Arc<McpServer>),
 }
 
-fn deliver(instance: &Arc<Instance>, call: &LocalCall) -> DeliveryState {
-    if instance.accepts_no_messages && instance.mcp.is_some() && call.expects_response {
-        return DeliveryState::Tool;
+fn deliver(agent: &RunningAgent, call: &LocalCall) -> DeliveryState {
+    if agent.instance.accepts_no_messages
+        && call.expects_response
+        && let Some(server) = &agent.mcp
+    {
+        return DeliveryState::Tool(Arc::clone(server));
     }
-    if instance.accepts_no_messages {
+    if agent.instance.accepts_no_messages {
         return refuse_message();
     }
-    match &instance.body {
+    match &agent.runtime {
         InstanceRuntime::Endpoint(_) => refuse_message(),
-        InstanceRuntime::Builtin(agent) => match agent.handle(&call.method, &call.params) {
+        InstanceRuntime::Builtin(builtin) => match builtin.handle(&call.method, &call.params) {
             Some(_nobody_waits) if !call.expects_response => DeliveryState::Done(Ok(Bytes::new())),
             Some(result) => DeliveryState::Done(result),
-            None => DeliveryState::Sleeping(instance.reserve_slot()),
+            None => DeliveryState::Sleeping(agent.instance.reserve_slot()),
         },
         InstanceRuntime::Process(mailbox) if call.expects_response => {
-            DeliveryState::Queued(mailbox.enqueue(instance, call))
+            DeliveryState::Queued(mailbox.enqueue(&agent.instance, call))
         }
         InstanceRuntime::Process(mailbox) => {
-            DeliveryState::Done(mailbox.notify(instance, call).map(|()| Bytes::new()))
+            DeliveryState::Done(mailbox.notify(&agent.instance, call).map(|()| Bytes::new()))
         }
     }
 }

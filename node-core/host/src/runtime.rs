@@ -9,11 +9,17 @@
 //! | [`hosted_api`] | requests to an API at a URL, with the key of the agent |
 //! | [`local_port`] | checks of a server that runs on the node already |
 //!
-//! All runtimes share [`instance`], [`handoff`], [`table`] and [`host_state`]. The other modules serve
-//! both programs and containers: [`supervisor`] follows a started instance, [`memory`] samples its
-//! resource usage, and [`data`] snapshots and restores its data folder. [`exec`] runs the commands
-//! of people in an instance.
+//! The modules have no import cycle, which `cargo xtask test tidy` checks. From the bottom:
+//!
+//! 1. [`lifecycle`], [`process`], [`workload`], [`handoff`] and [`exec`] know no instance.
+//! 2. [`instance`] has the identity, the limits and the orders of one run, and knows no runtime.
+//! 3. [`mailbox`], [`programs`] and [`supervisor`] serve both programs and containers, and [`data`]
+//!    snapshots and restores their [`folders`].
+//! 4. The runtimes.
+//! 5. [`agent`] joins an instance with its runtime, [`table`] lists these pairs, and [`launch`] runs
+//!    them.
 
+pub(crate) mod agent;
 pub(crate) mod builtin;
 pub(crate) mod container;
 pub(crate) mod data;
@@ -24,6 +30,7 @@ pub(crate) mod host_state;
 pub(crate) mod hosted_api;
 pub(crate) mod instance;
 pub(crate) mod job_meter;
+pub(crate) mod launch;
 pub(crate) mod lifecycle;
 pub(crate) mod lines;
 pub(crate) mod local_port;
@@ -40,3 +47,4 @@ pub(crate) mod programs;
 pub(crate) mod starting;
 pub(crate) mod supervisor;
 pub(crate) mod table;
+pub(crate) mod workload;

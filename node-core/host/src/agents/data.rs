@@ -14,20 +14,20 @@ impl Host {
     /// Returns the catalogs of all agents with data on this node.
     #[must_use]
     pub fn catalogs(&self) -> Vec<(Name, Arc<Catalog>)> {
-        self.0.programs.folders.catalogs()
+        self.inner.programs.folders.catalogs()
     }
 
     /// Returns the catalog of an agent, which is empty if this node has nothing of it.
     #[must_use]
     pub fn catalog(&self, name: &Name) -> Arc<Catalog> {
-        self.0.programs.folders.catalog(name)
+        self.inner.programs.folders.catalog(name)
     }
 
     /// Records that a client has reached an instance. If its data later conflicts with another
     /// version, it counts as having been in use.
     pub fn mark_served(&self, name: &Name, epoch: Epoch) {
-        if let InstanceLookup::Found(instance) = self.0.table.find(name, epoch)
-            && let Some(folder) = &instance.folder
+        if let InstanceLookup::Found(agent) = self.table.find(name, epoch)
+            && let Some(folder) = &agent.folder
         {
             folder.mark_served();
         }
@@ -35,7 +35,7 @@ impl Host {
 
     /// Performs an operation on the data of an agent, and emits [`HostEvent::Data`](crate::HostEvent::Data).
     pub async fn operate_on_data(&self, name: Name, operation: DataOperation) {
-        let host = &self.0;
+        let host = &self.inner;
         let agent = name.clone();
         let result = match operation {
             DataOperation::Fetch { snapshot, sources, is_standby } => {
@@ -84,11 +84,11 @@ impl Host {
         content: ContentId,
         cause: SnapshotCause,
     ) -> io::Result<()> {
-        let _guard = self.0.programs.folders.guard();
+        let _guard = self.inner.programs.folders.guard();
         // Fetches the replaced snapshot, so that the history on this node has both. A failure is
         // tolerated, because damage to that snapshot may be the reason for the restore.
         if let Some(parent) = &base.snapshot
-            && let Err(error) = self.0.store_snapshot(name, parent, &base.sources).await
+            && let Err(error) = self.inner.store_snapshot(name, parent, &base.sources).await
         {
             tracing::info!(
                 agent = %name,
@@ -98,8 +98,8 @@ impl Host {
         }
         let agent = name.clone();
         let result =
-            self.0.on_disk(move |folders| folders.put(&agent, &base, content, cause)).await;
-        self.0.report_data(name, DataOutcome::Done).await;
+            self.inner.on_disk(move |folders| folders.put(&agent, &base, content, cause)).await;
+        self.inner.report_data(name, DataOutcome::Done).await;
         result
     }
 }

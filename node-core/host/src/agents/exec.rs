@@ -1,15 +1,32 @@
 //! Commands in running agents.
 
-use std::sync::Arc;
+use std::{io, sync::Arc};
 
-use covey_types::{Epoch, Name, agent::AgentSpec, exec::ExecCommand};
+use covey_types::{
+    Epoch, Name,
+    agent::{AgentSpec, LogStream},
+    exec::{ExecCommand, ExecInput, ExecOutput},
+};
+use tokio::sync::{mpsc, watch};
 
 use super::Host;
-use crate::exec::ExecStreams;
-use crate::runtime::{exec::ExecSession, table::InstanceLookup};
+use crate::{
+    exec::ExecStreams,
+    runtime::{
+        agent::{InstanceRuntime, RunningAgent},
+        exec::ExecEnvironment,
+        lifecycle::ProgramStartError,
+        program::exec::ExecProcess,
+        programs::{ProgramParts, Programs},
+        table::InstanceLookup,
+        workload::{NO_SERVICES, PreparedExec, Workload},
+    },
+};
 
 /// Reason for the refusal of a command in an agent without a running process.
 const NO_PROCESS: &str = "the agent has no running program or container";
+/// Exit status of shells for a program that cannot be started.
+const CANNOT_RUN: u8 = 127;
 
 impl Host {
     /// Returns the epoch and the specification of the instance in which commands for an agent run.
@@ -18,10 +35,10 @@ impl Host {
     ///
     /// Returns the reason if no program or container of the agent runs on this node.
     pub fn exec_target(&self, name: &Name) -> Result<(Epoch, Arc<AgentSpec>), String> {
-        if let Some(instance) = self.0.table.latest(name)
-            && let Some(spec) = instance.execs.spec()
+        if let Some(agent) = self.table.latest(name)
+            && let Some(spec) = agent.instance.execs.spec()
         {
-            return Ok((instance.epoch, spec));
+            return Ok((agent.instance.epoch, spec));
         }
         Err(NO_PROCESS.to_owned())
     }
@@ -38,13 +55,93 @@ impl Host {
         command: ExecCommand,
         requester: &str,
     ) -> Result<ExecStreams, String> {
-        if let InstanceLookup::Found(instance) = self.0.table.find(name, epoch)
-            && let Some((session, streams)) = ExecSession::new(instance, command, requester)?
-        {
-            let host = Arc::clone(&self.0);
-            self.0.tasks.spawn(async move { Box::pin(session.run(&host.programs)).await });
-            return Ok(streams);
+        let InstanceLookup::Found(agent) = self.table.find(name, epoch) else {
+            return Err(NO_PROCESS.to_owned());
+        };
+        let current_environment = agent.instance.execs.subscribe();
+        let environment = current_environment.borrow().clone().ok_or(NO_PROCESS)?;
+        let log = environment.log.clone();
+        let action = if command.terminal.is_some() { "opened a terminal" } else { "ran a command" };
+
+        let (input_sender, input) = mpsc::channel(ExecStreams::CAPACITY);
+        let (output, output_receiver) = mpsc::channel(ExecStreams::CAPACITY);
+        let exec: PreparedExec = match &environment.workload {
+            // The engine ends the command with its container.
+            Workload::Containers(containers) => containers.exec(command, input, output.clone())?,
+            Workload::Program(_) if command.service.is_some() => return Err(NO_SERVICES.to_owned()),
+            Workload::Program(_) => {
+                let output = output.clone();
+                let exec =
+                    ProgramExec { agent, environment, current_environment, command, input, output };
+                let host = Arc::clone(&self.inner);
+                Box::pin(async move { Box::pin(exec.run(&host.programs)).await })
+            }
+        };
+
+        // The log omits the command line, which may contain a password.
+        log.write(LogStream::Host, format!("{requester} {action} in the agent"));
+        self.inner.tasks.spawn(run_and_report(exec, output));
+        Ok(ExecStreams { input: input_sender, output: output_receiver })
+    }
+}
+
+/// Runs a command, and sends its exit status, or the reason why it has not started.
+async fn run_and_report(exec: PreparedExec, output: mpsc::Sender<ExecOutput>) {
+    let last_output = match exec.await {
+        Ok(last_output) => last_output,
+        Err(error) => {
+            let reason = match error {
+                ProgramStartError::CannotRun(reason) => reason,
+                ProgramStartError::Missing(program) => program.to_string(),
+                ProgramStartError::Io(error) => error.to_string(),
+            };
+            let base64 = format!("covey: {reason}\n").into_bytes().into();
+            let _reader_gone = output.send(ExecOutput::Stderr { base64 }).await;
+            ExecOutput::Exit { status: CANNOT_RUN }
         }
-        Err(NO_PROCESS.to_owned())
+    };
+    let _reader_gone = output.send(last_output).await;
+}
+
+/// Command beside a program, before its start.
+struct ProgramExec {
+    agent: Arc<RunningAgent>,
+    environment: Arc<ExecEnvironment>,
+    /// Shows the end of the instance.
+    current_environment: watch::Receiver<Option<Arc<ExecEnvironment>>>,
+    command: ExecCommand,
+    input: mpsc::Receiver<ExecInput>,
+    output: mpsc::Sender<ExecOutput>,
+}
+
+impl ProgramExec {
+    /// Runs the command until its end, the end of the instance, or the end of its reader.
+    async fn run(self, programs: &Programs) -> Result<ExecOutput, ProgramStartError> {
+        let Self { agent, environment, mut current_environment, command, input, output } = self;
+        let InstanceRuntime::Process(mailbox) = &agent.runtime else {
+            return Err(io::Error::other("the agent has no program").into());
+        };
+        let ExecEnvironment { spec, log, secrets, .. } = &*environment;
+        let context = ProgramParts { instance: &agent.instance, spec, mailbox, log, secrets };
+
+        let mut process = ExecProcess::start(programs, context, &command, input, &output).await?;
+        let instance_end = async { current_environment.wait_for(Option::is_none).await.is_ok() };
+        let has_exited = tokio::select! {
+            () = process.ended() => true,
+            _ = instance_end => false,
+            () = output.closed() => false,
+        };
+
+        let status = process.kill(programs).await;
+        // A slow reader of the remaining output must not delay the end of the instance.
+        drop(current_environment);
+        tokio::select! {
+            () = process.drain() => {}
+            () = output.closed() => {}
+        }
+        Ok(match status.filter(|_| has_exited) {
+            Some(status) => ExecOutput::Exit { status },
+            None => ExecOutput::aborted("the agent has ended"),
+        })
     }
 }

@@ -17,7 +17,7 @@ impl Host {
         images: &[String],
         pulls: bool,
     ) -> Result<ImageDigests, String> {
-        let log = pulls.then(|| self.0.logs.open(name));
+        let log = pulls.then(|| self.inner.logs.open(name));
         crate::runtime::container::digest::image_digests(images, log.as_ref()).await
     }
 }

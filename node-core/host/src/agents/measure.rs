@@ -51,36 +51,37 @@ impl Host {
                 mailbox: (instance.pending_messages(), instance.limits.mailbox),
                 calls,
                 failed,
-                crashes: self.0.exits.count(&instance.name),
+                crashes: self.inner.exits.count(&instance.name),
                 cpu_ms: instance.meter.cpu_ms(),
                 memory_kib: instance.meter.memory_kib(),
                 latency: with_latency.then(|| instance.meter.take_latency()).flatten(),
             }
         };
-        self.0.table.all().iter().map(|instance| measure_instance(instance)).collect()
+        self.table.all().iter().map(|agent| measure_instance(&agent.instance)).collect()
     }
 
     /// Returns the usage of the jobs on this node since the last call, by name. Blocks to read the
     /// process table while jobs run.
     #[must_use]
     pub fn measure_jobs(&self) -> BTreeMap<Name, JobMeasure> {
-        self.0.programs.job_meter.measure()
+        self.inner.programs.job_meter.measure()
     }
 
     /// Returns the calls of each method of an agent on this node; empty if this node does not run
     /// the agent.
     #[must_use]
     pub fn methods(&self, name: &Name) -> Vec<MethodMeasure> {
-        self.0.table.latest(name).map(|instance| instance.meter.methods.all()).unwrap_or_default()
+        self.table.latest(name).map(|agent| agent.instance.meter.methods.all()).unwrap_or_default()
     }
 
     /// Returns the health of each instance of a project on this node whose containers exist.
     #[must_use]
     pub fn project_health(&self) -> Vec<(Name, Epoch, ProjectHealth)> {
-        let instances = self.0.table.all();
+        let instances = self.table.all();
         let health = |instance: &Instance| instance.project().map(|project| project.health());
         instances
             .iter()
+            .map(|agent| &agent.instance)
             .filter_map(|instance| Some((instance.name.clone(), instance.epoch, health(instance)?)))
             .collect()
     }
@@ -89,7 +90,7 @@ impl Host {
     /// exist, and for other agents.
     #[must_use]
     pub fn services(&self, name: &Name) -> BTreeMap<String, ServiceStatus> {
-        let instance = self.0.table.latest(name);
-        instance.and_then(|instance| Some(instance.project()?.statuses())).unwrap_or_default()
+        let agent = self.table.latest(name);
+        agent.and_then(|agent| Some(agent.instance.project()?.statuses())).unwrap_or_default()
     }
 }

@@ -36,14 +36,13 @@ use tokio::{
 use self::engine::{ContainerState, Engine, EngineError};
 pub(crate) use self::source::{ImageSource, locate_image};
 use super::{
-    data::FolderUser,
-    exec::ExecPlace,
     instance::Instance,
     lifecycle::{ProgramStartError, TerminateOrder, ended_by},
     memory::GroupUsage,
     ports::{self, AssignedPort},
     programs::{ProgramParts, Programs},
     supervisor::{Supervisor, Verdict, classify_early_exit, stop_reason, wait_for_kill_order},
+    workload::Workload,
 };
 use crate::log::InstanceLog;
 
@@ -183,8 +182,7 @@ impl InstanceContainer {
         }
         self.engine.start(&self.name).await?;
         context.instance.set_ports(ports.clone());
-        context.instance.set_folder_user(Some(FolderUser::Container(self.clone())));
-        context.instance.execs.open(context, ExecPlace::Container(self.clone()));
+        context.attach(Workload::Containers(Arc::new(self.clone())));
         context.log.write(LogStream::Host, format!("started as container {}", self.name));
         Ok(ports)
     }
@@ -228,7 +226,7 @@ impl InstanceContainer {
         // Kills the container without removing it yet, so that its last output can still be read.
         let _ended_already = self.engine.kill(&self.name).await;
         context.instance.execs.close().await;
-        context.instance.set_folder_user(None);
+        context.instance.set_workload(None);
         if !output.is_finished() && timeout(DRAIN_TIMEOUT, &mut output).await.is_err() {
             output.abort();
         }

@@ -6,7 +6,7 @@ mod operations;
 use std::{
     io,
     sync::{
-        Arc, OnceLock,
+        OnceLock,
         atomic::{AtomicBool, Ordering},
     },
     time::{Duration, Instant},
@@ -19,21 +19,20 @@ use covey_types::{
         RuntimeKind, SnapshotCause,
     },
 };
-use parking_lot::Mutex;
 use tokio::{
-    sync::{Notify, mpsc},
+    sync::{Mutex, Notify, mpsc},
     time,
 };
 
 use super::{
-    container::{InstanceContainer, project::ProjectContainers},
     folders::{DataFolders, FileOwners, SnapshotContext},
     handoff::HandOffState,
     host_state::HostInner,
     instance::Instance,
     lifecycle::{TerminateOrder, ended_by},
-    process::tree::{self, GroupSignal, Pid, StoppedProcesses},
+    process::tree::{self, GroupSignal, StoppedProcesses},
     programs::ProgramParts,
+    workload::Workload,
 };
 use crate::{event::HostEvent, log::InstanceLog, node_api::FetchError};
 
@@ -45,24 +44,13 @@ pub(crate) struct InstanceFolder {
     stop_grace: Duration,
     /// Notified once the folder is open.
     opened: Notify,
-    /// Program that uses the folder; `None` before its start and after its end.
-    user: Mutex<Option<FolderUser>>,
     /// `true` once the program has ended. Locked during a snapshot, so that the snapshots are in order.
-    has_ended: tokio::sync::Mutex<bool>,
+    has_ended: Mutex<bool>,
     /// `true` if the program ends because the agent moves to a different node.
     is_moving: AtomicBool,
     /// `true` once a client has reached the program through its node.
     has_served: AtomicBool,
     log: OnceLock<InstanceLog>,
-}
-
-/// Program or container that uses a data folder.
-#[derive(Clone, Debug)]
-pub(crate) enum FolderUser {
-    /// Process group of a program.
-    Program(Pid),
-    Container(InstanceContainer),
-    Project(Arc<ProjectContainers>),
 }
 
 impl InstanceFolder {
@@ -74,8 +62,7 @@ impl InstanceFolder {
             owners: if is_project { FileOwners::Containers } else { FileOwners::Node },
             stop_grace: spec.stop_grace(),
             opened: Notify::new(),
-            user: Mutex::default(),
-            has_ended: tokio::sync::Mutex::default(),
+            has_ended: Mutex::default(),
             is_moving: AtomicBool::new(false),
             has_served: AtomicBool::new(false),
             log: OnceLock::new(),
@@ -93,20 +80,18 @@ impl InstanceFolder {
         self.has_served.store(true, Ordering::Release);
     }
 
-    /// Runs a program once its folder is ready, and takes a last snapshot at its end. Returns the
-    /// exit reason, and `true` if a message was in progress.
-    pub(crate) async fn run_to_end(
+    /// Makes the folder ready for the program. The error is the exit reason of the instance.
+    pub(crate) async fn prepare(
         &self,
         host: &HostInner,
         context: ProgramParts<'_>,
         orders: &mut mpsc::Receiver<TerminateOrder>,
-        on_started: impl FnMut() + Send,
-    ) -> (ExitReason, bool) {
+    ) -> Result<(), ExitReason> {
         let name = &context.instance.name;
         self.log.get_or_init(|| context.log.clone());
         let start = tokio::select! {
             start = receive_data(host, context.instance) => start,
-            order = orders.recv() => return (ended_by(order), false),
+            order = orders.recv() => return Err(ended_by(order)),
         };
         let open_result = match start {
             Ok(start) => self.open(host, name, start).await,
@@ -123,7 +108,7 @@ impl InstanceFolder {
                 } else {
                     ExitReason::NotStarted { error }
                 };
-                return (reason, false);
+                return Err(reason);
             }
         }
         if !tree::CAN_PAUSE {
@@ -131,16 +116,10 @@ impl InstanceFolder {
             context.log.write(LogStream::Host, text.to_owned());
         }
         self.opened.notify_one();
-        let exit = Box::pin(host.programs.run_to_end(context, orders, on_started)).await;
-        // A node that is shutting down skips the last snapshot. The folder stays open, and is
-        // snapshotted at the next start of the node.
-        if !host.is_closed() {
-            self.close(host, context.instance, &exit.0).await;
-        }
-        exit
+        Ok(())
     }
 
-    /// Prepares the folder. If parts of the snapshot turn out to be damaged, fetches them again and
+    /// Opens the folder. If parts of the snapshot turn out to be damaged, fetches them again and
     /// retries once.
     async fn open(
         &self,
@@ -192,7 +171,7 @@ impl InstanceFolder {
 
     /// Takes the last snapshot. If the agent is moving, reports that snapshot as the state for the
     /// next instance.
-    async fn close(&self, host: &HostInner, instance: &Instance, reason: &ExitReason) {
+    pub(crate) async fn close(&self, host: &HostInner, instance: &Instance, reason: &ExitReason) {
         let mut has_ended = self.has_ended.lock().await;
         *has_ended = true;
         let is_killed = matches!(reason, ExitReason::StopTimeout { .. });
@@ -215,15 +194,16 @@ impl InstanceFolder {
     }
 
     /// Snapshots the folder of the running program, and reports the result.
-    async fn snapshot_and_report(&self, host: &HostInner, name: &Name) {
+    async fn snapshot_and_report(&self, host: &HostInner, instance: &Instance) {
+        let name = &instance.name;
         let has_ended = self.has_ended.lock().await;
         if *has_ended {
             return;
         }
-        match self.snapshot(host, name).await {
+        match self.snapshot(host, instance).await {
             Ok(false) => {}
             // The program has ended meanwhile, and `close` takes the last snapshot.
-            Err(_) if self.user().is_none() => {}
+            Err(_) if instance.workload().is_none() => {}
             result => {
                 if result.is_err() {
                     let name = name.clone();
@@ -252,7 +232,8 @@ impl InstanceFolder {
     /// A first pass stores the changed files while the program runs, and a second pass stores the
     /// rest while it is paused. The snapshot thus shows one instant, like the disk after a power
     /// failure.
-    async fn snapshot(&self, host: &HostInner, name: &Name) -> io::Result<bool> {
+    async fn snapshot(&self, host: &HostInner, instance: &Instance) -> io::Result<bool> {
+        let name = &instance.name;
         let agent = name.clone();
         let _guard = host.programs.folders.guard();
         let scanned_files = host.on_disk(move |folders| folders.scan(&agent)).await?;
@@ -261,18 +242,14 @@ impl InstanceFolder {
         if !host.programs.folders.catalog(name).is_unchanged(&files) {
             let snapshot_time = host.programs.folders.now();
             let pause_start = Instant::now();
-            let instance = host.table.latest(name);
-            let paused_commands = match &instance {
-                Some(instance) => instance.execs.pause().await?,
-                None => Vec::new(),
-            };
-            let Some(stopped_processes) = self.pause().await? else { return Ok(false) };
+            let paused_commands = instance.execs.pause().await?;
+            let Some(stopped_processes) = pause_workload(instance).await? else { return Ok(false) };
             let agent = name.clone();
             let frozen_folder = host.on_disk(move |folders| folders.freeze(&agent)).await;
             // Dropping the value resumes the processes outside of the group.
             drop(stopped_processes);
             drop(paused_commands);
-            self.resume().await;
+            resume_workload(instance).await;
             pause = (snapshot_time, pause_start.elapsed());
             let agent = name.clone();
             let frozen_folder = frozen_folder?;
@@ -293,59 +270,32 @@ impl InstanceFolder {
     ) -> SnapshotContext {
         SnapshotContext { cause, pause, has_served: self.has_served.load(Ordering::Acquire) }
     }
+}
 
-    /// Pauses the program. Returns the stopped processes that are outside of its process group;
-    /// `None` if no program runs.
-    async fn pause(&self) -> io::Result<Option<StoppedProcesses>> {
-        match self.user() {
-            Some(FolderUser::Container(container)) => {
-                container.pause().await.map_err(io::Error::other)?;
-                Ok(Some(StoppedProcesses::default()))
-            }
-            Some(FolderUser::Project(containers)) => {
-                containers.pause().await.map_err(io::Error::other)?;
-                Ok(Some(StoppedProcesses::default()))
-            }
-            Some(FolderUser::Program(group)) => {
-                self.signal(GroupSignal::Pause);
-                let stopped_processes = tree::stop_others(group).await;
-                if stopped_processes.is_err() {
-                    self.signal(GroupSignal::Resume);
-                }
-                stopped_processes.map(Some).map_err(io::Error::other)
-            }
-            None => Ok(None),
+/// Pauses the program. Returns the stopped processes that are outside of its process group; `None`
+/// if no program runs.
+async fn pause_workload(instance: &Instance) -> io::Result<Option<StoppedProcesses>> {
+    match instance.workload() {
+        Some(Workload::Containers(containers)) => {
+            containers.pause().await.map_err(io::Error::other)?;
+            Ok(Some(StoppedProcesses::default()))
         }
-    }
-
-    async fn resume(&self) {
-        match self.user() {
-            Some(FolderUser::Container(container)) => container.resume().await,
-            Some(FolderUser::Project(containers)) => containers.resume().await,
-            Some(FolderUser::Program(_)) | None => self.signal(GroupSignal::Resume),
+        Some(Workload::Program(group)) => {
+            instance.signal(GroupSignal::Pause);
+            let stopped_processes = tree::stop_others(group).await;
+            if stopped_processes.is_err() {
+                instance.signal(GroupSignal::Resume);
+            }
+            stopped_processes.map(Some).map_err(io::Error::other)
         }
-    }
-
-    /// Sends a signal to the program's process group, unless the program has ended and its id may
-    /// have been reused.
-    fn signal(&self, signal: GroupSignal) {
-        if let Some(FolderUser::Program(group)) = &*self.user.lock() {
-            tree::signal_group(*group, signal);
-        }
-    }
-
-    fn user(&self) -> Option<FolderUser> {
-        self.user.lock().clone()
+        None => Ok(None),
     }
 }
 
-impl Instance {
-    /// Sets the program that uses the data folder, if the instance has one. Must be called with
-    /// `None` before an ended program is reaped, after which its id may be reused.
-    pub(crate) fn set_folder_user(&self, user: Option<FolderUser>) {
-        if let Some(folder) = &self.folder {
-            *folder.user.lock() = user;
-        }
+async fn resume_workload(instance: &Instance) {
+    match instance.workload() {
+        Some(Workload::Containers(containers)) => containers.resume().await,
+        Some(Workload::Program(_)) | None => instance.signal(GroupSignal::Resume),
     }
 }
 
@@ -419,7 +369,7 @@ pub(crate) async fn follow_folder(
         loop {
             let _elapsed = time::timeout(folder.folder.interval(cost), started.notified()).await;
             let start_time = Instant::now();
-            folder.snapshot_and_report(host, name).await;
+            folder.snapshot_and_report(host, instance).await;
             cost = start_time.elapsed();
         }
     };

@@ -29,8 +29,7 @@ use covey_types::{
 };
 use parking_lot::{Mutex, RwLock};
 
-pub(crate) use self::access::FileOwners;
-use super::container::proxy::ProxyContainer;
+pub(crate) use self::access::{FileOwners, ProxySource};
 
 /// Data folders of this node; all methods block, except those that only read a catalog.
 #[derive(Debug)]
@@ -41,7 +40,7 @@ pub(crate) struct DataFolders {
     node: NodeId,
     wall: fn() -> Wall,
     /// Proxy for files of other users; `None` if the node may access them itself.
-    proxy: Option<ProxyContainer>,
+    proxy: Option<Box<dyn ProxySource>>,
     agents: Mutex<BTreeMap<Name, Arc<AgentEntry>>>,
 }
 
@@ -97,7 +96,7 @@ impl DataFolders {
         wall: fn() -> Wall,
         root: &Path,
         content: ContentStore,
-        proxy: Option<ProxyContainer>,
+        proxy: Option<Box<dyn ProxySource>>,
     ) -> Self {
         // The path must be absolute, because programs have other working folders.
         let root = std::path::absolute(root).unwrap_or_else(|_| root.to_owned());

@@ -7,20 +7,15 @@ use std::{
 };
 
 use covey_os::task::TaskSet;
-use covey_types::{
-    Name, NodeId,
-    agent::{ExitReason, Port},
-};
+use covey_types::{Name, NodeId, agent::ExitReason};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc, watch};
 
-use super::table::InstanceTable;
 use crate::{container_network::ContainerNetworks, event::HostEvent, log::AgentLogStore};
 
 /// State of a host that all its instances share.
 #[derive(Debug)]
 pub(crate) struct HostInner {
-    pub(crate) table: InstanceTable,
     pub(crate) logs: AgentLogStore,
     pub(crate) events: mpsc::Sender<HostEvent>,
     pub(crate) node: NodeId,
@@ -38,22 +33,6 @@ pub(crate) struct HostInner {
 }
 
 impl HostInner {
-    /// Waits until the stopping instances that use any of the fixed port numbers in `ports` have
-    /// ended.
-    pub(crate) async fn ports_released(&self, ports: &[Port]) {
-        if ports.iter().all(|port| port.number.is_none()) {
-            return;
-        }
-        for instance in self.table.all() {
-            let numbers = instance.ports().iter().map(|port| Some(port.local.number));
-            let mut conflicts =
-                numbers.filter(|number| ports.iter().any(|port| port.number == *number));
-            if instance.is_stopping() && conflicts.next().is_some() {
-                instance.ended().await;
-            }
-        }
-    }
-
     /// Returns `true` once all agents have to stop.
     pub(crate) fn is_closed(&self) -> bool {
         self.closed.load(Ordering::Acquire)

@@ -27,10 +27,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{
-    lifecycle::{TerminateOrder, ended_by},
-    programs::Programs,
-};
+use super::lifecycle::{TerminateOrder, ended_by};
 use crate::{
     http_client::{self, HttpClientError},
     log::InstanceLog,
@@ -86,11 +83,11 @@ const PRIVATE_HEADERS: [HeaderName; 3] = [AUTHORIZATION, COOKIE, HOST];
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
 
 impl HostedApi {
-    pub(crate) fn new(url: &str, key: &[SecretName], programs: &Programs) -> Self {
+    pub(crate) fn new(url: &str, key: &[SecretName], node: Arc<dyn NodeApi>) -> Self {
         Self {
             url: url.trim_end_matches('/').to_owned(),
             key: key.to_vec(),
-            node: Arc::clone(&programs.agent_api),
+            node,
             models: watch::Sender::new(Bytes::new()),
         }
     }

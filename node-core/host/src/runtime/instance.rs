@@ -12,13 +12,18 @@ use covey_types::{
     Epoch, Name,
     agent::{AgentKind, AgentLimits, AgentSpec, ExitReason},
 };
+use parking_lot::Mutex;
 use tokio::sync::{mpsc, watch};
 
 use super::{
-    builtin::Builtins, container::project::ProjectContainers, handoff::HandOffState,
-    lifecycle::TerminateOrder, local_port::LocalPort,
+    exec::InstanceExecs,
+    handoff::HandOffState,
+    lifecycle::TerminateOrder,
+    ports::AssignedPort,
+    process::tree::{self, GroupSignal},
+    workload::{ContainerGroup, Workload},
 };
-use crate::{log::InstanceLog, meter::InstanceMeter, node_api::AgentIdentity};
+use crate::{meter::InstanceMeter, node_api::AgentIdentity};
 
 /// One run of an agent, fenced by its epoch.
 #[derive(Debug)]
@@ -29,68 +34,23 @@ pub(crate) struct Instance {
     /// Fencing token of an exclusive agent.
     pub(crate) token: Option<u64>,
     pub(crate) limits: AgentLimits,
-    pub(crate) body: InstanceRuntime,
     pub(crate) meter: InstanceMeter,
     /// State hand-off; `None` if the specification does not enable hand-offs.
     pub(crate) handoff: Option<HandOffState>,
     pub(crate) kind: AgentKind,
     /// See [`AgentSpec::accepts_no_messages`].
     pub(crate) accepts_no_messages: bool,
-    /// MCP server; `None` for other agents.
-    pub(crate) mcp: Option<super::mcp::McpServer>,
-    /// Data folder; `None` if the specification has none.
-    pub(crate) folder: Option<super::data::InstanceFolder>,
     /// Commands that people run in the instance.
-    pub(crate) execs: super::exec::InstanceExecs,
-    ports: OnceLock<Vec<super::ports::AssignedPort>>,
+    pub(crate) execs: InstanceExecs,
+    ports: OnceLock<Vec<AssignedPort>>,
     /// Containers of a project, once they exist.
-    project: OnceLock<Arc<ProjectContainers>>,
+    project: OnceLock<Arc<dyn ContainerGroup>>,
+    workload: Mutex<Option<Workload>>,
     stopping: AtomicBool,
     orders: mpsc::Sender<TerminateOrder>,
     /// Number of messages in the mailbox or in progress.
     pending_count: AtomicU32,
     ended: watch::Sender<bool>,
-}
-
-/// Runtime that handles the calls of an instance.
-#[derive(Debug)]
-pub(crate) enum InstanceRuntime {
-    Builtin(Builtins),
-    Process(super::mailbox::Mailbox),
-    /// Server that the host neither starts nor ends.
-    Endpoint(EndpointServer),
-}
-
-/// Server of an endpoint.
-#[derive(Debug)]
-pub(crate) enum EndpointServer {
-    /// Server at a port of this node.
-    Port(LocalPort),
-    /// API at a URL.
-    Api(Arc<super::hosted_api::HostedApi>),
-    /// MCP server at a URL.
-    Mcp(Arc<super::mcp::remote::RemoteServer>),
-}
-
-impl EndpointServer {
-    /// Follows the server until it is unusable, or an order ends the instance. Calls `on_started`
-    /// once the server answers.
-    pub(crate) async fn run_to_end(
-        &self,
-        instance: &Instance,
-        orders: &mut mpsc::Receiver<TerminateOrder>,
-        log: &InstanceLog,
-        on_started: impl FnOnce() + Send,
-    ) -> ExitReason {
-        match self {
-            Self::Port(port) => port.run_to_end(orders, log, on_started).await,
-            Self::Api(api) => api.run_to_end(orders, log, on_started).await,
-            // Boxed, because this future would enlarge that of every instance.
-            Self::Mcp(server) => {
-                Box::pin(server.run_to_end(instance, orders, log, on_started)).await
-            }
-        }
-    }
 }
 
 /// Capacity of the queue of orders. A stop and each reason to kill may arrive together, and the
@@ -102,7 +62,6 @@ impl Instance {
         spec: &AgentSpec,
         epoch: Epoch,
         token: Option<u64>,
-        body: InstanceRuntime,
     ) -> (Arc<Self>, mpsc::Receiver<TerminateOrder>) {
         let (orders, order_receiver) = mpsc::channel(ORDER_CAPACITY);
         let instance = Self {
@@ -111,16 +70,14 @@ impl Instance {
             capabilities: spec.capabilities.clone().into(),
             token,
             limits: spec.limits,
-            body,
             meter: InstanceMeter::new(),
             handoff: HandOffState::new(spec),
             kind: spec.kind(),
             accepts_no_messages: spec.accepts_no_messages(),
-            mcp: super::mcp::McpServer::new(spec),
-            folder: super::data::InstanceFolder::new(spec),
-            execs: super::exec::InstanceExecs::default(),
+            execs: InstanceExecs::default(),
             ports: OnceLock::new(),
             project: OnceLock::new(),
+            workload: Mutex::default(),
             stopping: AtomicBool::new(false),
             orders,
             pending_count: AtomicU32::new(0),
@@ -137,32 +94,41 @@ impl Instance {
     }
 
     /// Sets the ports of the program, once.
-    pub(crate) fn set_ports(&self, ports: Vec<super::ports::AssignedPort>) {
+    pub(crate) fn set_ports(&self, ports: Vec<AssignedPort>) {
         let _set_before = self.ports.set(ports);
     }
 
     /// Returns the ports of the program; empty before its start.
-    pub(crate) fn ports(&self) -> &[super::ports::AssignedPort] {
+    pub(crate) fn ports(&self) -> &[AssignedPort] {
         self.ports.get().map_or(&[], Vec::as_slice)
     }
 
     /// Sets the containers of the project, once.
-    pub(crate) fn set_project(&self, containers: Arc<ProjectContainers>) {
+    pub(crate) fn set_project(&self, containers: Arc<dyn ContainerGroup>) {
         let _set_before = self.project.set(containers);
     }
 
     /// Returns the containers of the project; `None` before they exist, and for other agents.
-    pub(crate) fn project(&self) -> Option<&Arc<ProjectContainers>> {
+    pub(crate) fn project(&self) -> Option<&Arc<dyn ContainerGroup>> {
         self.project.get()
     }
 
-    /// Returns the API at a URL that the instance stands for; `None` for other agents.
-    pub(crate) fn api(&self) -> Option<&Arc<super::hosted_api::HostedApi>> {
-        match &self.body {
-            InstanceRuntime::Endpoint(EndpointServer::Api(api)) => Some(api),
-            InstanceRuntime::Endpoint(EndpointServer::Port(_) | EndpointServer::Mcp(_))
-            | InstanceRuntime::Builtin(_)
-            | InstanceRuntime::Process(_) => None,
+    /// Sets the processes or containers of the instance. Must be called with `None` before an ended
+    /// program is reaped, after which its id may be reused.
+    pub(crate) fn set_workload(&self, workload: Option<Workload>) {
+        *self.workload.lock() = workload;
+    }
+
+    /// Returns the processes or containers; `None` before their start and after their end.
+    pub(crate) fn workload(&self) -> Option<Workload> {
+        self.workload.lock().clone()
+    }
+
+    /// Sends a signal to the program's process group, unless the program has ended and its id may
+    /// have been reused.
+    pub(crate) fn signal(&self, signal: GroupSignal) {
+        if let Some(Workload::Program(group)) = &*self.workload.lock() {
+            tree::signal_group(*group, signal);
         }
     }
 

@@ -18,7 +18,7 @@ use tokio::{
 };
 
 use super::{
-    instance::{Instance, InstanceRuntime, MailboxSlot},
+    instance::{Instance, MailboxSlot},
     message,
 };
 use crate::{
@@ -32,15 +32,15 @@ use crate::{
 pub(crate) struct PendingAnswer {
     result: oneshot::Receiver<Result<Bytes, LocalCallError>>,
     rank: MessageRank,
-    instance: Arc<Instance>,
+    mailbox: Mailbox,
 }
 
 /// Pending response to a request of the host, such as the offer of a state to merge.
 pub(crate) type PendingMerge = oneshot::Receiver<Result<Bytes, LocalCallError>>;
 
-/// Queue between callers and a program.
-#[derive(Debug)]
-pub(crate) struct Mailbox(Mutex<MailboxState>);
+/// Queue between callers and a program; cheap to clone.
+#[derive(Clone, Debug)]
+pub(crate) struct Mailbox(Arc<Mutex<MailboxState>>);
 
 #[derive(Debug)]
 struct MailboxState {
@@ -101,12 +101,7 @@ const EXTRA_LINE_CAPACITY: usize = NodeApiError::MAX_CONCURRENT + 16;
 impl PendingAnswer {
     /// Withdraws the call; returns `false` if the program has begun it.
     fn withdraw(&self) -> bool {
-        match &self.instance.body {
-            InstanceRuntime::Process(mailbox) => {
-                mailbox.0.lock().queue.withdraw(self.rank).is_some()
-            }
-            InstanceRuntime::Builtin(_) | InstanceRuntime::Endpoint(_) => false,
-        }
+        self.mailbox.0.lock().queue.withdraw(self.rank).is_some()
     }
 }
 
@@ -120,7 +115,7 @@ impl Mailbox {
     pub(crate) fn new(limits: &AgentLimits) -> Self {
         let capacity = usize::try_from(limits.mailbox).unwrap_or(usize::MAX / 2);
         let (lines, receiver) = mpsc::channel(capacity.saturating_add(EXTRA_LINE_CAPACITY));
-        Self(Mutex::new(MailboxState {
+        Self(Arc::new(Mutex::new(MailboxState {
             lines: Some(lines),
             receiver: Some(receiver),
             open: false,
@@ -129,7 +124,7 @@ impl Mailbox {
             in_progress: BTreeMap::new(),
             unmatched: UnmatchedAnswers::default(),
             oldest_since: Instant::now(),
-        }))
+        })))
     }
 
     /// Queues a call behind earlier calls of the same priority.
@@ -146,7 +141,7 @@ impl Mailbox {
         let trace = call.trace;
         let waiter = MailboxWaiter { reply, slot, begun, trace };
         let rank = self.queue(call.priority, true, QueuedMessage::Call(line, waiter))?;
-        Ok(PendingAnswer { result, rank, instance: Arc::clone(instance) })
+        Ok(PendingAnswer { result, rank, mailbox: self.clone() })
     }
 
     /// Queues a notification behind earlier messages of the same priority.

@@ -13,7 +13,7 @@ use std::{io, pin::pin, sync::Arc};
 
 use bytes::Bytes;
 use covey_types::{
-    agent::{AgentSpec, PortProtocol, Stdio},
+    agent::{AgentSpec, PortProtocol},
     mcp,
 };
 use serde::Deserialize;
@@ -30,8 +30,9 @@ use self::{
     stdio::StdioSession,
 };
 use super::{
-    instance::{EndpointServer, Instance, InstanceRuntime},
+    instance::Instance,
     lines::Lines,
+    mailbox::Mailbox,
     message::{self, ProgramMessage},
 };
 use crate::{
@@ -54,9 +55,9 @@ pub(crate) struct McpServer {
 #[derive(Debug)]
 enum McpTransport {
     /// Standard streams of the program.
-    Stdio(StdioSession),
-    /// Streamable HTTP, at a URL or at the agent's first port whose protocol is MCP.
-    Http(HttpSession),
+    Stdio(StdioSession, Mailbox),
+    /// Streamable HTTP, at an endpoint or else at the agent's first port whose protocol is MCP.
+    Http(HttpSession, Option<HttpTarget>),
 }
 
 /// Request of a client.
@@ -78,24 +79,28 @@ const SERVER_LOST: i64 = -32_099;
 const NOTIFICATION_CAPACITY: usize = 16;
 
 impl McpServer {
-    /// Creates the server of an instance; `None` if the agent is no MCP server.
-    pub(crate) fn new(spec: &AgentSpec) -> Option<Self> {
-        let transport = if spec.runtime.stdio() == Stdio::Mcp {
-            McpTransport::Stdio(StdioSession::default())
-        } else if spec.serves_mcp() {
-            McpTransport::Http(HttpSession::default())
-        } else {
-            return None;
-        };
+    /// Creates a server on the standard streams of the program that reads `mailbox`.
+    pub(crate) fn on_stdio(spec: &AgentSpec, mailbox: Mailbox) -> Self {
+        Self::new(spec, McpTransport::Stdio(StdioSession::default(), mailbox))
+    }
+
+    /// Creates a server at `endpoint`, or with `None` at a port of its instance.
+    pub(crate) fn on_http(spec: &AgentSpec, endpoint: Option<HttpTarget>) -> Self {
+        Self::new(spec, McpTransport::Http(HttpSession::default(), endpoint))
+    }
+
+    fn new(spec: &AgentSpec, transport: McpTransport) -> Self {
         let notices = broadcast::Sender::new(NOTIFICATION_CAPACITY);
-        Some(Self { transport, notices, approvals: Approvals::new(spec) })
+        Self { transport, notices, approvals: Approvals::new(spec) }
     }
 
     /// Returns the result of `initialize` or `server/discover`.
     async fn describe(&self, instance: &Instance) -> NodeApiResult {
         match &self.transport {
-            McpTransport::Stdio(session) => session.description(),
-            McpTransport::Http(session) => session.description(&target(instance)?).await,
+            McpTransport::Stdio(session, _) => session.description(),
+            McpTransport::Http(session, endpoint) => {
+                session.description(&target(endpoint.as_ref(), instance)?).await
+            }
         }
     }
 
@@ -110,12 +115,11 @@ impl McpServer {
         if let Err(reason) = self.approvals.check(node, &request).await {
             return Ok(approval::refusal(&reason));
         }
-        match (&self.transport, &instance.body) {
-            (McpTransport::Stdio(session), InstanceRuntime::Process(mailbox)) => {
-                session.request(mailbox, request).await
+        match &self.transport {
+            McpTransport::Stdio(session, mailbox) => session.request(mailbox, request).await,
+            McpTransport::Http(session, endpoint) => {
+                session.request(&target(endpoint.as_ref(), instance)?, request).await
             }
-            (McpTransport::Stdio(_), _) => Err(starting_error()),
-            (McpTransport::Http(session), _) => session.request(&target(instance)?, request).await,
         }
     }
 }
@@ -129,20 +133,21 @@ impl McpServer {
 /// If the server ends, the connection closes without a response. An error without an id means that
 /// the server never got the request.
 pub(crate) async fn serve(
+    server: Arc<McpServer>,
     instance: Arc<Instance>,
     node: Arc<dyn NodeApi>,
     client: impl AsyncRead + AsyncWrite,
 ) {
     // I/O errors are ignored, because either side may close the connection at any time.
-    let _closed = serve_client(&instance, &node, client).await;
+    let _closed = serve_client(&server, &instance, &node, client).await;
 }
 
 async fn serve_client(
+    server: &McpServer,
     instance: &Instance,
     node: &Arc<dyn NodeApi>,
     client: impl AsyncRead + AsyncWrite,
 ) -> io::Result<()> {
-    let Some(server) = &instance.mcp else { return Ok(()) };
     let (reader, mut writer) = split(client);
     let mut notices = server.notices.subscribe();
     writer.write_all(&message::answer("0", server.describe(instance).await)).await?;
@@ -198,11 +203,11 @@ async fn refuse(client: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
 /// Calls the tool that the method of `call` names. Returns the structured content of the result if
 /// there is any, otherwise its text, otherwise all of its content.
 pub(crate) async fn call_tool(
+    server: &McpServer,
     instance: &Instance,
     node: &Arc<dyn NodeApi>,
     call: &LocalCall,
 ) -> Result<Bytes, LocalCallError> {
-    let Some(server) = &instance.mcp else { return Err(LocalCallError::Unknown) };
     let arguments: &[u8] = if call.params.is_empty() { b"{}" } else { &call.params };
     let arguments: Box<RawValue> =
         serde_json::from_slice(arguments).map_err(|_| LocalCallError::NotJson)?;
@@ -281,13 +286,11 @@ fn tool_value(result: &[u8]) -> Result<Bytes, LocalCallError> {
 }
 
 /// Returns the address of an HTTP server.
-fn target(instance: &Instance) -> Result<HttpTarget, NodeApiError> {
-    if let InstanceRuntime::Endpoint(EndpointServer::Port(port)) = &instance.body {
-        return Ok(HttpTarget::Port(port.number));
+fn target(endpoint: Option<&HttpTarget>, instance: &Instance) -> Result<HttpTarget, NodeApiError> {
+    if let Some(endpoint) = endpoint {
+        return Ok(endpoint.clone());
     }
-    if let InstanceRuntime::Endpoint(EndpointServer::Mcp(server)) = &instance.body {
-        return Ok(HttpTarget::Remote(Arc::clone(server)));
-    }
+
     let mut ports = instance.ports().iter().map(|port| &port.local);
     ports
         .find(|port| port.protocol == PortProtocol::Mcp)
@@ -340,25 +343,24 @@ mod tests {
 
     use covey_types::{
         Epoch, Name,
-        agent::{Program, Runtime},
+        agent::{Program, Runtime, Stdio},
     };
     use tokio::io::{AsyncReadExt as _, duplex};
 
     use super::{fake_node::FakeNode, *};
-    use crate::runtime::mailbox::Mailbox;
 
     #[tokio::test]
     async fn request_to_a_stopping_server_may_be_repeated() {
         let program = Program { stdio: Stdio::Mcp, ..Program::default() };
         let spec = AgentSpec::new(Name::new("tools").unwrap(), Runtime::Program(program));
-        let body = InstanceRuntime::Process(Mailbox::new(&spec.limits));
-        let (instance, _orders) = Instance::new(&spec, Epoch(1), None, body);
-        let (mut client, server) = duplex(1 << 10);
+        let server = Arc::new(McpServer::on_stdio(&spec, Mailbox::new(&spec.limits)));
+        let (instance, _orders) = Instance::new(&spec, Epoch(1), None);
+        let (mut client, stream) = duplex(1 << 10);
         let request = "{\"jsonrpc\":\"2.0\",\"method\":\"tools/call\",\"id\":1}\n";
         client.write_all(request.as_bytes()).await.unwrap();
         instance.stop(Duration::ZERO);
 
-        serve(instance, Arc::new(FakeNode::default()), server).await;
+        serve(server, instance, Arc::new(FakeNode::default()), stream).await;
 
         let mut responses = String::new();
         client.read_to_string(&mut responses).await.unwrap();

@@ -2,8 +2,8 @@
 
 use std::{
     collections::BTreeMap,
-    fs, io,
-    path::{Path, PathBuf},
+    io,
+    path::PathBuf,
     sync::{Arc, Weak},
     time::Duration,
 };
@@ -11,8 +11,7 @@ use std::{
 use covey_os::task::TaskSet;
 use covey_types::{
     Name, NodeId,
-    agent::{AgentSpec, DataFolder, ExitReason, Program, Runtime},
-    job::JobExit,
+    agent::{AgentSpec, DataFolder, ExitReason},
     secret::{SecretName, SecretValue},
 };
 use parking_lot::Mutex;
@@ -22,23 +21,22 @@ use tokio::{
 };
 
 use super::{
-    container::{self, project, proxy::ProxyContainer},
-    folders::DataFolders,
+    exec::ExecEnvironment,
+    folders::{DataFolders, ProxySource},
     instance::Instance,
     job_meter::JobMeter,
-    lifecycle::{ProgramStartError, TerminateOrder},
+    lifecycle::ProgramStartError,
     mailbox::Mailbox,
     memory, ports,
-    process::{spawner::Spawner, tree},
-    program::{files, job, run},
+    process::spawner::Spawner,
     starting::{PendingStarts, ProgramStart},
+    workload::Workload,
 };
 use crate::{
     config::HostConfig,
     container_network::ContainerNetworks,
     guard::GuardProgram,
     identity::ProgramTokens,
-    job::{JobError, JobProgram, JobSpool},
     log::InstanceLog,
     node_api::{AgentSecrets, NodeApi},
 };
@@ -133,6 +131,17 @@ pub(crate) struct ProgramParts<'a> {
 }
 
 impl ProgramParts<'_> {
+    /// Makes the started processes or containers available to snapshots and commands.
+    pub(crate) fn attach(&self, workload: Workload) {
+        self.instance.set_workload(Some(workload.clone()));
+        self.instance.execs.open(ExecEnvironment {
+            spec: Arc::new(self.spec.clone()),
+            log: self.log.clone(),
+            secrets: self.secrets.to_vec(),
+            workload,
+        });
+    }
+
     /// Returns the variables of the instance: its ports, `env` of its specification, its secrets,
     /// and its identity.
     pub(crate) fn variables(
@@ -166,23 +175,17 @@ impl ProgramParts<'_> {
 }
 
 impl Programs {
+    /// Creates the state, and starts enforcing memory limits.
     pub(crate) fn start(
         config: HostConfig,
+        swept: Arc<OnceCell<()>>,
+        proxy: Option<Box<dyn ProxySource>>,
         container_networks: watch::Sender<ContainerNetworks>,
         tasks: &TaskSet,
     ) -> Self {
-        // The shell takes seconds, for which a running node must not block.
-        #[cfg(target_os = "macos")]
-        crate::login_shell::search_path();
-        files::sweep(&config.work_dir);
-        // The port of the last run may belong to another user by now, who must get no token.
-        let _missing = fs::remove_file(HostConfig::address_file(&config.home));
-        tree::resume_below(&config.data_dir);
         let groups = Arc::new(ProcessGroups::default());
         tasks.spawn_critical("memory limits", enforce_memory_limits(Arc::downgrade(&groups)));
-        let swept = Arc::new(OnceCell::new());
-        tasks.spawn(container::sweep_at_start(Arc::clone(&swept), config.node));
-        let proxy = ProxyContainer::new(config.node, config.guard.clone(), Arc::clone(&swept));
+
         let folders =
             DataFolders::new(config.node, config.wall, &config.data_dir, config.content, proxy);
         Self {
@@ -203,33 +206,6 @@ impl Programs {
         }
     }
 
-    /// Runs a program or container until its end, and calls `started` once it accepts calls or
-    /// connections. Returns the exit reason, and whether a message was in progress.
-    pub(crate) async fn run_to_end(
-        &self,
-        context: ProgramParts<'_>,
-        orders: &mut mpsc::Receiver<TerminateOrder>,
-        started: impl FnMut() + Send,
-    ) -> (ExitReason, bool) {
-        if let Runtime::Container(container) = &context.spec.runtime {
-            return (container::run_to_end(self, context, container, orders, started).await, false);
-        }
-        if let Runtime::Project(services) = &context.spec.runtime {
-            return (project::run_to_end(self, context, services, orders, started).await, false);
-        }
-        run::run_to_end(self, context, orders, started).await
-    }
-
-    /// Runs the program of a job; see [`Host::run_job`](crate::Host::run_job).
-    pub(crate) async fn run_job(
-        &self,
-        job: JobProgram,
-        spool: &JobSpool,
-        stop: impl Future<Output = ()> + Send,
-    ) -> Result<JobExit, JobError> {
-        job::run(self, job, spool, stop).await
-    }
-
     /// Fetches the values of the secrets `names` from the node.
     pub(crate) async fn secrets(
         &self,
@@ -247,20 +223,6 @@ impl Programs {
         spec.data.as_ref()?;
         let path = self.folders.path(&spec.name);
         Some((DataFolder::VARIABLE, path.to_string_lossy().into_owned()))
-    }
-
-    /// Writes the stored files of an agent to the `folder` of an instance.
-    pub(crate) async fn fetch_files(
-        &self,
-        spec: &AgentSpec,
-        folder: &Path,
-    ) -> Result<(), ProgramStartError> {
-        let Runtime::Program(Program { tree: Some(tree), .. }) = &spec.runtime else {
-            return Ok(());
-        };
-        files::remove(folder)?;
-        let result = self.agent_api.files(*tree, folder.to_owned()).await;
-        result.map_err(ProgramStartError::CannotRun)
     }
 
     /// Starts the timeout for the start of a program.

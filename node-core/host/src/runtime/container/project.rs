@@ -5,6 +5,7 @@
 //! keep running.
 
 mod containers;
+mod group;
 mod health;
 mod network;
 mod request;
@@ -25,12 +26,11 @@ pub(crate) use self::containers::ProjectContainers;
 use self::{request::ProjectPlan, service::RunningService};
 use super::{DRAIN_TIMEOUT, SIGNAL_CAPACITY, engine::Engine, sweep};
 use crate::runtime::{
-    data::FolderUser,
-    exec::ExecPlace,
     lifecycle::{ProgramStartError, TerminateOrder, ended_by},
     ports::{self, AssignedPort},
     programs::{ProgramParts, Programs},
     supervisor::{Supervisor, Verdict, stop_reason, wait_for_kill_order},
+    workload::Workload,
 };
 
 /// Runs a project until its end, and calls `started` once all its services are ready.
@@ -124,10 +124,8 @@ async fn create(
         }
     }
     context.instance.set_ports(ports.clone());
-    context.instance.set_project(Arc::clone(containers));
-    context.instance.set_folder_user(Some(FolderUser::Project(Arc::clone(containers))));
-    let services = project.services.keys().map(|name| (name.clone(), containers.container(name)));
-    context.instance.execs.open(context, ExecPlace::Services(services.collect()));
+    context.instance.set_project(Arc::<ProjectContainers>::clone(containers));
+    context.attach(Workload::Containers(Arc::<ProjectContainers>::clone(containers)));
     context.log.write(LogStream::Host, format!("started as project {}", containers.prefix));
     Ok(ports)
 }
@@ -190,7 +188,7 @@ impl RunningProject<'_> {
         };
         self.containers.kill().await;
         context.instance.execs.close().await;
-        context.instance.set_folder_user(None);
+        context.instance.set_workload(None);
         let drains: Vec<_> = services.iter_mut().map(RunningService::drain).collect();
         let _incomplete = timeout(DRAIN_TIMEOUT, join_all(drains)).await;
         reason

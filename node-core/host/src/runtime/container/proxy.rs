@@ -29,7 +29,10 @@ use super::{
     request::NODE_LABEL,
     sweep,
 };
-use crate::{guard::GuardProgram, runtime::lifecycle::ProgramStartError};
+use crate::{
+    guard::GuardProgram,
+    runtime::{folders::ProxySource, lifecycle::ProgramStartError},
+};
 
 /// Name of an image without files.
 const EMPTY_IMAGE: &str = "localhost/covey-empty";
@@ -60,24 +63,6 @@ impl ProxyContainer {
         #[cfg(not(target_os = "linux"))]
         let is_needed = false;
         is_needed.then(|| Self { node, guard, swept, proxy: Mutex::default() })
-    }
-
-    /// Returns the proxy for `root`, and starts it unless it runs. Must be called on a blocking
-    /// thread of the runtime.
-    pub(crate) fn running(&self, root: &Path) -> io::Result<FileProxy> {
-        let mut current = self.proxy.lock();
-        if let Some(proxy) = current.as_ref().filter(|proxy| proxy.is_alive()) {
-            return Ok(proxy.clone());
-        }
-        create_private(root)?;
-        let root = fs::canonicalize(root)?;
-        let runtime = Handle::try_current().map_err(io::Error::other)?;
-        let proxy = runtime.block_on(self.start(&root)).map_err(|error| {
-            let reason = ExitReason::from(error);
-            io::Error::other(format!("the container that reads the volumes {reason}"))
-        })?;
-        *current = Some(proxy.clone());
-        Ok(proxy)
     }
 
     async fn start(&self, root: &Path) -> Result<FileProxy, ProgramStartError> {
@@ -124,6 +109,24 @@ impl ProxyContainer {
                 "SecurityOpt": ["label=disable"],
             },
         })
+    }
+}
+
+impl ProxySource for ProxyContainer {
+    fn running(&self, root: &Path) -> io::Result<FileProxy> {
+        let mut current = self.proxy.lock();
+        if let Some(proxy) = current.as_ref().filter(|proxy| proxy.is_alive()) {
+            return Ok(proxy.clone());
+        }
+        create_private(root)?;
+        let root = fs::canonicalize(root)?;
+        let runtime = Handle::try_current().map_err(io::Error::other)?;
+        let proxy = runtime.block_on(self.start(&root)).map_err(|error| {
+            let reason = ExitReason::from(error);
+            io::Error::other(format!("the container that reads the volumes {reason}"))
+        })?;
+        *current = Some(proxy.clone());
+        Ok(proxy)
     }
 }
 

@@ -112,10 +112,7 @@ mod tests {
     use super::*;
     use crate::{
         log::AgentLogStore,
-        runtime::{
-            instance::{Instance, InstanceRuntime},
-            mailbox::Mailbox,
-        },
+        runtime::{instance::Instance, mailbox::Mailbox},
     };
 
     #[tokio::test]
@@ -147,9 +144,8 @@ mod tests {
         spec.limits.cpu_percent = Some(150);
         spec.depends_on =
             vec![Dependency { on: Name::new("shop/db").unwrap(), loss: OnLoss::Ignore }];
-        let body = InstanceRuntime::Process(Mailbox::new(&spec.limits));
-        let (instance, _orders) = Instance::new(&spec, Epoch(7), None, body);
-        let InstanceRuntime::Process(mailbox) = &instance.body else { panic!() };
+        let mailbox = &Mailbox::new(&spec.limits);
+        let (instance, _orders) = Instance::new(&spec, Epoch(7), None);
         let folder = tempfile::tempdir().unwrap();
         let logs = AgentLogStore::new(NodeId([9; 32]), || Wall(7), folder.path().join("logs"));
         let log = logs.open(&spec.name);

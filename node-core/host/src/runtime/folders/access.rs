@@ -5,6 +5,7 @@
 //! the staged files become the folder, so a folder in use never has wrong owners.
 
 use std::{
+    fmt::Debug,
     fs::{self, File},
     io::{self, ErrorKind},
     path::Path,
@@ -27,6 +28,13 @@ pub(crate) enum FileOwners {
     Node,
     /// Users of containers, whose ids are the same on all computers.
     Containers,
+}
+
+/// Provider of the proxy for files of other users.
+pub(crate) trait ProxySource: Debug + Send + Sync {
+    /// Returns the proxy for `root`, and starts it unless it runs. Must be called on a blocking
+    /// thread of the runtime.
+    fn running(&self, root: &Path) -> io::Result<FileProxy>;
 }
 
 impl DataFolders {

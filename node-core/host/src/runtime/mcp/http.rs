@@ -52,7 +52,7 @@ const SESSION_HEADER: HeaderName = HeaderName::from_static("mcp-session-id");
 
 /// Address of a server.
 #[derive(Clone, Debug)]
-pub(super) enum HttpTarget {
+pub(crate) enum HttpTarget {
     /// Port on loopback.
     Port(u16),
     /// URL, with its credentials.

@@ -26,7 +26,7 @@ use tokio::{
 };
 
 use super::{
-    failure,
+    McpServer, failure,
     http::post_to,
     oauth::{OauthError, OauthTokens, SignIn},
 };
@@ -91,6 +91,7 @@ impl RemoteServer {
     /// Calls `on_started` once the server answers, or waits for a sign-in.
     pub(crate) async fn run_to_end(
         &self,
+        server: &McpServer,
         instance: &Instance,
         orders: &mut mpsc::Receiver<TerminateOrder>,
         log: &InstanceLog,
@@ -104,7 +105,7 @@ impl RemoteServer {
         let tokens = stored.and_then(|stored| OauthTokens::decode(&stored, &self.url));
         self.access.send_replace(RemoteAccess::with(tokens.as_ref()));
         let start = async {
-            if let Err(error) = self.reach(instance).await {
+            if let Err(error) = self.reach(server, instance).await {
                 return ExitReason::NotStarted { error };
             }
             note(format!("{} answers", self.url));
@@ -144,8 +145,7 @@ impl RemoteServer {
     }
 
     /// Opens the session, or learns that the server needs a sign-in.
-    async fn reach(&self, instance: &Instance) -> Result<(), String> {
-        let Some(server) = &instance.mcp else { return Ok(()) };
+    async fn reach(&self, server: &McpServer, instance: &Instance) -> Result<(), String> {
         let mut attempt = 1;
         loop {
             let Err(error) = server.describe(instance).await else { return Ok(()) };

@@ -25,7 +25,6 @@ use crate::{
     log::InstanceLog,
     node_api::{NodeApiError, NodeApiResult},
     runtime::{
-        instance::{Instance, InstanceRuntime},
         lifecycle::Signal,
         lines::Lines,
         mailbox::{InputLine, Mailbox},
@@ -83,15 +82,11 @@ pub(crate) async fn write(
 /// go to the log.
 pub(crate) async fn read(
     stdout: impl AsyncRead + Unpin,
-    instance: Arc<Instance>,
+    server: Arc<McpServer>,
     log: InstanceLog,
     signals: mpsc::Sender<Signal>,
 ) {
-    let Some(McpServer { transport: McpTransport::Stdio(session), notices, .. }) = &instance.mcp
-    else {
-        return;
-    };
-    let InstanceRuntime::Process(mailbox) = &instance.body else { return };
+    let McpTransport::Stdio(session, mailbox) = &server.transport else { return };
     mailbox.send_line(initialize());
     let mut lines = Lines::new(stdout, MAX_MESSAGE_LEN);
     while let Ok(Some(line)) = lines.next().await {
@@ -119,7 +114,7 @@ pub(crate) async fn read(
                 method => {
                     let line = message::finish_notice(message::begin(method, &params));
                     // There may be no subscriber.
-                    let _unheard = notices.send(line.into());
+                    let _unheard = server.notices.send(line.into());
                 }
             },
             ProgramMessage::Log(text) => {

@@ -15,7 +15,6 @@ use crate::{
     log::InstanceLog,
     node_api::NodeApiError,
     runtime::{
-        instance::InstanceRuntime,
         lifecycle::Signal,
         lines::Lines,
         mailbox::InputLine,
@@ -63,7 +62,7 @@ pub(crate) async fn read(
     signals: mpsc::Sender<Signal>,
 ) {
     let instance = Arc::clone(&node_requests.instance);
-    let InstanceRuntime::Process(mailbox) = &instance.body else { return };
+    let mailbox = node_requests.mailbox.clone();
     let max_line_len = if instance.handoff.is_some() { MAX_STATE_LINE_LEN } else { MAX_LINE_LEN };
     let mut lines = Lines::new(stdout, max_line_len);
     let mut is_ready = false;

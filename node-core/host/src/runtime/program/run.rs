@@ -11,7 +11,9 @@ use std::{
 };
 
 use covey_os::task::Task;
-use covey_types::agent::{ExitReason, LogStream, Program, Runtime, Stdio as ProgramStdio};
+use covey_types::agent::{
+    AgentSpec, ExitReason, LogStream, Program, Runtime, Stdio as ProgramStdio,
+};
 use tokio::{
     process::{Child, ChildStdin, Command},
     sync::{mpsc, oneshot},
@@ -31,14 +33,14 @@ use crate::{
     identity::{ProgramIdentity, ProgramToken},
     process_setup::ProcessSetup,
     runtime::{
-        data::FolderUser,
-        exec::ExecPlace,
         lifecycle::{ProgramStartError, Signal, TerminateOrder, ended_by},
-        mcp, message, output,
+        mcp::{self, McpServer},
+        message, output,
         ports::{self, AssignedPort, watch_if_own},
         process::tree::{self, EndWatch, GroupSignal, Pid, ended, group_of, watch_end},
         programs::{ProgramParts, Programs},
         supervisor::{Supervisor, Verdict, classify_early_exit, stop_reason, wait_for_kill_order},
+        workload::Workload,
     },
 };
 
@@ -73,17 +75,18 @@ struct RunningProgram {
 pub(crate) async fn run_to_end(
     programs: &Programs,
     context: ProgramParts<'_>,
+    mcp_server: Option<&Arc<McpServer>>,
     orders: &mut mpsc::Receiver<TerminateOrder>,
     mut on_started: impl FnMut() + Send,
 ) -> (ExitReason, bool) {
     let folder = files::folder_of(&programs.work_dir, &context.spec.name, context.instance.epoch);
     let fetch_result = tokio::select! {
         biased;
-        fetch_result = programs.fetch_files(context.spec, &folder) => fetch_result.map_err(ExitReason::from),
+        fetch_result = fetch_files(programs, context.spec, &folder) => fetch_result.map_err(ExitReason::from),
         order = orders.recv() => Err(ended_by(order)),
     };
     let started_program = match fetch_result {
-        Ok(()) => start(programs, context, &folder).await.map_err(ExitReason::from),
+        Ok(()) => start(programs, context, mcp_server, &folder).await.map_err(ExitReason::from),
         Err(reason) => Err(reason),
     };
     let reason = match started_program {
@@ -120,9 +123,24 @@ pub(crate) async fn run_to_end(
     (reason, was_handling)
 }
 
+/// Writes the stored files of an agent to the `folder` of an instance.
+async fn fetch_files(
+    programs: &Programs,
+    spec: &AgentSpec,
+    folder: &Path,
+) -> Result<(), ProgramStartError> {
+    let Runtime::Program(Program { tree: Some(tree), .. }) = &spec.runtime else {
+        return Ok(());
+    };
+    files::remove(folder)?;
+    let result = programs.agent_api.files(*tree, folder.to_owned()).await;
+    result.map_err(ProgramStartError::CannotRun)
+}
+
 async fn start(
     programs: &Programs,
     context: ProgramParts<'_>,
+    mcp_server: Option<&Arc<McpServer>>,
     folder: &Path,
 ) -> Result<RunningProgram, ProgramStartError> {
     let missing = |what: &str| io::Error::other(format!("the program has no {what}"));
@@ -153,20 +171,19 @@ async fn start(
             let lines = context.mailbox.take_lines().ok_or_else(|| missing("mailbox"))?;
             let (ports, signals) = (assigned_ports.clone(), signal_sender.clone());
             tasks.push(Task::spawn(watch_if_own(ports, group, signals, ports::watch)));
-            if program.stdio == ProgramStdio::Mcp {
+            if let (ProgramStdio::Mcp, Some(server)) = (program.stdio, mcp_server) {
                 tasks.push(Task::spawn(async move {
                     let _program_gone = mcp::write(stdin, lines).await;
                 }));
-                let instance = Arc::clone(context.instance);
                 let log = context.log.clone();
-                Task::spawn(mcp::read(stdout, instance, log, signal_sender))
+                Task::spawn(mcp::read(stdout, Arc::clone(server), log, signal_sender))
             } else {
                 let initialize_line = initialize(programs, context);
                 tasks.push(Task::spawn(async move {
                     let _program_gone =
                         pipes::write(stdin, initialize_line, ready_receiver, lines).await;
                 }));
-                let node_requests = NodeRequests::new(&programs.agent_api, context.instance);
+                let node_requests = NodeRequests::new(&programs.agent_api, context);
                 Task::spawn(pipes::read(stdout, node_requests, context.log.clone(), signal_sender))
             }
         }
@@ -177,8 +194,7 @@ async fn start(
         }
     };
     context.instance.set_ports(assigned_ports);
-    context.instance.set_folder_user(Some(FolderUser::Program(group)));
-    context.instance.execs.open(context, ExecPlace::Program);
+    context.attach(Workload::Program(group));
     Ok(RunningProgram {
         end: watch_end(group),
         child,
@@ -374,7 +390,7 @@ impl RunningProgram {
             spawner.report_end(self.group.as_raw_pid().unsigned_abs()).await;
         }
         context.mailbox.close();
-        context.instance.set_folder_user(None);
+        context.instance.set_workload(None);
         let status = self.child.wait().await;
         self.tasks.iter().for_each(Task::abort);
         for reader in &mut self.readers {

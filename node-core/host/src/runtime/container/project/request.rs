@@ -260,11 +260,7 @@ mod tests {
     use super::*;
     use crate::{
         log::AgentLogStore,
-        runtime::{
-            instance::{Instance, InstanceRuntime},
-            mailbox::Mailbox,
-            ports,
-        },
+        runtime::{instance::Instance, mailbox::Mailbox, ports},
     };
 
     #[tokio::test]
@@ -322,9 +318,8 @@ mod tests {
         let project: Project = serde_json::from_value(json!({ "services": services })).unwrap();
         let mut spec = project.clone().into_spec(Name::new("shop").unwrap(), vec![Port::default()]);
         spec.depends_on = vec![Dependency { on: Name::new("db").unwrap(), loss: OnLoss::Ignore }];
-        let body = InstanceRuntime::Process(Mailbox::new(&spec.limits));
-        let (instance, _orders) = Instance::new(&spec, Epoch(7), None, body);
-        let InstanceRuntime::Process(mailbox) = &instance.body else { panic!() };
+        let mailbox = &Mailbox::new(&spec.limits);
+        let (instance, _orders) = Instance::new(&spec, Epoch(7), None);
         let folder = tempfile::tempdir().unwrap();
         let logs = AgentLogStore::new(NodeId([9; 32]), || Wall(7), folder.path().join("logs"));
         let log = logs.open(&spec.name);

@@ -1,0 +1,207 @@
+//! State hand-off of agents: exports, restores and merges their state.
+
+use std::{sync::Arc, time::Duration};
+
+use covey_types::agent::{AgentState, ExitReason};
+use tokio::time::{Instant, sleep, timeout_at};
+
+use crate::{
+    call::LocalCallError,
+    event::HostEvent,
+    runtime::{
+        agent::{InstanceRuntime, RunningAgent},
+        data::follow_folder,
+        handoff::HandOffState,
+        host_state::HostInner,
+        mailbox::PendingMerge,
+    },
+};
+
+/// Error text for an endpoint that is asked to export or restore a state.
+const NO_STATE: &str = "an endpoint has no state";
+
+/// Result of offering a state to merge.
+enum MergeOfferResult {
+    Ignored,
+    Delivered(Result<PendingMerge, LocalCallError>),
+}
+
+impl MergeOfferResult {
+    async fn wait_for_result(self) -> Result<(), String> {
+        match self {
+            Self::Ignored => Err("this kind of agent cannot merge states".to_owned()),
+            Self::Delivered(pending_merge) => {
+                match pending_merge.map_err(|error| error.to_string())?.await {
+                    Ok(result) => result.map(drop).map_err(|error| error.to_string()),
+                    Err(_ended) => Err(LocalCallError::Crashed.to_string()),
+                }
+            }
+        }
+    }
+}
+
+impl RunningAgent {
+    /// Exports the current state.
+    pub(super) async fn snapshot(&self) -> Result<AgentState, String> {
+        match &self.runtime {
+            InstanceRuntime::Builtin(agent) => Ok(agent.state()),
+            InstanceRuntime::Process(mailbox) => mailbox.snapshot().await,
+            InstanceRuntime::Endpoint(_) => Err(NO_STATE.to_owned()),
+        }
+    }
+
+    /// Offers a state to merge into the agent's own; builtin agents do not support merging.
+    fn offer(&self, state: &AgentState) -> MergeOfferResult {
+        match &self.runtime {
+            InstanceRuntime::Builtin(_) | InstanceRuntime::Endpoint(_) => MergeOfferResult::Ignored,
+            InstanceRuntime::Process(mailbox) => MergeOfferResult::Delivered(mailbox.merge(state)),
+        }
+    }
+
+    /// Restores a state.
+    async fn restore(&self, state: &AgentState) -> Result<(), String> {
+        match &self.runtime {
+            InstanceRuntime::Builtin(agent) => agent.restore(state),
+            InstanceRuntime::Process(mailbox) => mailbox.restore(state).await,
+            InstanceRuntime::Endpoint(_) => Err(NO_STATE.to_owned()),
+        }
+    }
+}
+
+/// Suspends an instance and reports the result to the node.
+pub(super) async fn suspend(host: Arc<HostInner>, agent: Arc<RunningAgent>) {
+    let instance = &agent.instance;
+    if let Some(folder) = &agent.folder {
+        return folder.hand_over(instance);
+    }
+    let Some(handoff) = &instance.handoff else { return };
+    if let Some(result) = hold_and_export(&agent, handoff).await {
+        let name = instance.name.clone();
+        let epoch = instance.epoch;
+        host.emit(HostEvent::Suspended { name, epoch, result }).await;
+    }
+}
+
+/// Offers an instance the state of a duplicate that lost the agent's name to it. The offer is
+/// delivered like a call, so the next exported state contains the merge unless a suspension held
+/// the offer back.
+pub(super) async fn merge(agent: Arc<RunningAgent>, state: AgentState) {
+    let instance = &agent.instance;
+    let Some(handoff) = &instance.handoff else { return };
+    let deadline = Instant::now() + Duration::from_millis(instance.limits.handle_ms);
+    let result = loop {
+        if let Err(error) = handoff.admit(deadline).await {
+            break Err(error.to_string());
+        }
+        if let Some(offer) = handoff.try_deliver(|| agent.offer(&state)) {
+            break offer.wait_for_result().await;
+        }
+    };
+    if let Err(reason) = result {
+        tracing::debug!(agent = %instance.name, reason, "agent did not merge a state");
+    }
+}
+
+/// Stops an instance after a last export of its state, so that no answered call is lost.
+pub(super) async fn stop(host: Arc<HostInner>, agent: Arc<RunningAgent>, grace: Duration) {
+    let instance = &agent.instance;
+    if agent.folder.is_some() {
+        // The state of an agent with a data folder is the snapshot that is taken after the program
+        // has ended.
+        return instance.stop(grace);
+    }
+    let deadline = Instant::now() + grace;
+    if let Some(handoff) = &instance.handoff
+        && handoff.is_open()
+        && let Ok(Some(Ok(state))) = timeout_at(deadline, hold_and_export(&agent, handoff)).await
+    {
+        let name = instance.name.clone();
+        let epoch = instance.epoch;
+        host.emit(HostEvent::Snapshot { name, epoch, state }).await;
+    }
+    instance.stop(deadline.saturating_duration_since(Instant::now()));
+}
+
+/// Restores the state of a new instance, then exports checkpoints until the instance ends.
+pub(super) async fn run_handoff(host: Arc<HostInner>, agent: Arc<RunningAgent>) {
+    tokio::select! {
+        () = restore_and_checkpoint(&host, &agent) => {}
+        () = agent.instance.ended() => {}
+    }
+}
+
+async fn restore_and_checkpoint(host: &HostInner, agent: &RunningAgent) {
+    let instance = &agent.instance;
+    let Some(handoff) = &instance.handoff else { return };
+    if let Some(folder) = &agent.folder {
+        return follow_folder(host, instance, folder, handoff).await;
+    }
+    let name = instance.name.clone();
+    let epoch = instance.epoch;
+    handoff.ready().await;
+    host.emit(HostEvent::Warm { name: name.clone(), epoch }).await;
+    if let Some(state) = handoff.wait_for_state().await
+        && let Err(error) = agent.restore(&state).await
+    {
+        let error = format!("its state could not be restored: {error}");
+        return instance.kill(ExitReason::NotStarted { error });
+    }
+    if !handoff.open() {
+        return;
+    }
+    host.emit(HostEvent::Started { name: name.clone(), epoch }).await;
+    let mut checkpointed_count = 0;
+    loop {
+        sleep(handoff.checkpoint_interval).await;
+        let completed_count = handoff.completed_messages(|| instance.pending_messages());
+        if completed_count == checkpointed_count || !handoff.is_open() {
+            continue;
+        }
+        match agent.snapshot().await {
+            // The agent was suspended meanwhile. The export of the suspension or of the stop
+            // supersedes this checkpoint.
+            Ok(_) if !handoff.is_open() => {}
+            Ok(state) if state.len() <= AgentState::MAX_LEN => {
+                checkpointed_count = completed_count;
+                host.emit(HostEvent::Snapshot { name: name.clone(), epoch, state }).await;
+            }
+            Ok(state) => {
+                let bytes = state.len();
+                tracing::warn!(agent = %name, bytes, "state is too large to be copied");
+                checkpointed_count = completed_count;
+            }
+            Err(error) => {
+                tracing::warn!(agent = %name, error, "agent exported no state");
+                checkpointed_count = completed_count;
+            }
+        }
+    }
+}
+
+/// Holds back new calls, lets those in progress finish, and exports the state; `None` if the agent
+/// resumed or ended meanwhile.
+async fn hold_and_export(
+    agent: &RunningAgent,
+    handoff: &HandOffState,
+) -> Option<Result<AgentState, String>> {
+    let Some(generation) = handoff.hold() else {
+        return Some(Err("the agent accepts no calls".to_owned()));
+    };
+
+    let state = async {
+        loop {
+            let idle = handoff.idle.notified();
+            tokio::pin!(idle);
+            idle.as_mut().enable();
+            if agent.instance.pending_messages() == 0 {
+                break;
+            }
+            idle.await;
+        }
+        agent.snapshot().await
+    };
+    tokio::select! {
+        state = state => handoff.is_current(generation).then_some(state),
+        () = agent.instance.ended() => None,
+    }
+}

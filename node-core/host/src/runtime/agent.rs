@@ -1,0 +1,103 @@
+//! An instance together with the parts that depend on its kind of agent.
+
+use std::sync::Arc;
+
+use covey_types::agent::{AgentSpec, Runtime, Stdio};
+
+use super::{
+    builtin::Builtins,
+    data::InstanceFolder,
+    hosted_api::HostedApi,
+    instance::Instance,
+    local_port::LocalPort,
+    mailbox::Mailbox,
+    mcp::{McpServer, http::HttpTarget, remote::RemoteServer},
+};
+use crate::node_api::NodeApi;
+
+/// Owner of an instance and of its runtime. The runtimes know only the [`Instance`].
+#[derive(Debug)]
+pub(crate) struct RunningAgent {
+    pub(crate) instance: Arc<Instance>,
+    pub(crate) runtime: InstanceRuntime,
+    /// MCP server; `None` for other agents.
+    pub(crate) mcp: Option<Arc<McpServer>>,
+    /// Data folder; `None` if the specification has none.
+    pub(crate) folder: Option<InstanceFolder>,
+}
+
+/// Runtime that handles the calls of an instance.
+#[derive(Debug)]
+pub(crate) enum InstanceRuntime {
+    Builtin(Builtins),
+    Process(Mailbox),
+    /// Server that the host neither starts nor ends.
+    Endpoint(EndpointServer),
+}
+
+/// Server of an endpoint.
+#[derive(Debug)]
+pub(crate) enum EndpointServer {
+    /// Server at a port of this node.
+    Port(LocalPort),
+    /// API at a URL.
+    Api(Arc<HostedApi>),
+    /// MCP server at a URL.
+    Mcp(Arc<RemoteServer>),
+}
+
+impl RunningAgent {
+    pub(crate) fn new(instance: Arc<Instance>, spec: &AgentSpec, node: &Arc<dyn NodeApi>) -> Self {
+        let runtime = InstanceRuntime::new(spec, node);
+        let mcp = runtime.mcp_server(spec).map(Arc::new);
+        Self { instance, runtime, mcp, folder: InstanceFolder::new(spec) }
+    }
+
+    /// Returns the API at a URL that the instance stands for; `None` for other agents.
+    pub(crate) fn api(&self) -> Option<&Arc<HostedApi>> {
+        match &self.runtime {
+            InstanceRuntime::Endpoint(EndpointServer::Api(api)) => Some(api),
+            InstanceRuntime::Endpoint(EndpointServer::Port(_) | EndpointServer::Mcp(_))
+            | InstanceRuntime::Builtin(_)
+            | InstanceRuntime::Process(_) => None,
+        }
+    }
+}
+
+impl InstanceRuntime {
+    fn new(spec: &AgentSpec, node: &Arc<dyn NodeApi>) -> Self {
+        match &spec.runtime {
+            Runtime::Builtin { agent } => Self::Builtin(Builtins::new(*agent)),
+            Runtime::Endpoint { port, url: None } => {
+                let spec_port = spec.ports.first().cloned().unwrap_or_default();
+                Self::Endpoint(EndpointServer::Port(LocalPort::new(&spec_port, *port)))
+            }
+            Runtime::Endpoint { url: Some(url), .. } if spec.is_remote_mcp() => {
+                let server = RemoteServer::new(url, spec, Arc::clone(node));
+                Self::Endpoint(EndpointServer::Mcp(Arc::new(server)))
+            }
+            Runtime::Endpoint { url: Some(url), .. } => {
+                let api = HostedApi::new(url, &spec.secrets, Arc::clone(node));
+                Self::Endpoint(EndpointServer::Api(Arc::new(api)))
+            }
+            Runtime::Program(_) | Runtime::Container(_) | Runtime::Project(_) => {
+                Self::Process(Mailbox::new(&spec.limits))
+            }
+        }
+    }
+
+    /// Creates the MCP server of an instance; `None` if the agent is no MCP server.
+    fn mcp_server(&self, spec: &AgentSpec) -> Option<McpServer> {
+        let endpoint = match self {
+            Self::Process(mailbox) if spec.runtime.stdio() == Stdio::Mcp => {
+                return Some(McpServer::on_stdio(spec, mailbox.clone()));
+            }
+            Self::Endpoint(EndpointServer::Port(port)) => Some(HttpTarget::Port(port.number)),
+            Self::Endpoint(EndpointServer::Mcp(server)) => {
+                Some(HttpTarget::Remote(Arc::clone(server)))
+            }
+            Self::Endpoint(EndpointServer::Api(_)) | Self::Builtin(_) | Self::Process(_) => None,
+        };
+        spec.serves_mcp().then(|| McpServer::on_http(spec, endpoint))
+    }
+}

@@ -1,0 +1,85 @@
+//! Containers as the workload of an instance.
+
+use std::collections::BTreeMap;
+
+use covey_types::{
+    agent::{ProjectHealth, ServiceStatus},
+    exec::{ExecCommand, ExecInput, ExecOutput},
+};
+use futures::future::BoxFuture;
+use tokio::sync::mpsc;
+
+use super::ProjectContainers;
+use crate::runtime::{
+    container::InstanceContainer,
+    workload::{ContainerGroup, NO_SERVICES, PreparedExec},
+};
+
+impl ContainerGroup for ProjectContainers {
+    fn pause(&self) -> BoxFuture<'_, Result<(), String>> {
+        Box::pin(Self::pause(self))
+    }
+
+    fn resume(&self) -> BoxFuture<'_, ()> {
+        Box::pin(Self::resume(self))
+    }
+
+    fn exec(
+        &self,
+        command: ExecCommand,
+        input: mpsc::Receiver<ExecInput>,
+        output: mpsc::Sender<ExecOutput>,
+    ) -> Result<PreparedExec, String> {
+        let services: Vec<String> = Self::statuses(self).into_keys().collect();
+        let service = match (&command.service, services.as_slice()) {
+            (Some(service), _) if services.contains(service) => service,
+            (None, [only_service]) => only_service,
+            _ => return Err(format!("choose one of the services {}", services.join(", "))),
+        };
+
+        let container = self.container(service);
+        Ok(Box::pin(
+            async move { InstanceContainer::exec(&container, &command, input, &output).await },
+        ))
+    }
+
+    fn health(&self) -> ProjectHealth {
+        Self::health(self)
+    }
+
+    fn statuses(&self) -> BTreeMap<String, ServiceStatus> {
+        Self::statuses(self)
+    }
+}
+
+impl ContainerGroup for InstanceContainer {
+    fn pause(&self) -> BoxFuture<'_, Result<(), String>> {
+        Box::pin(Self::pause(self))
+    }
+
+    fn resume(&self) -> BoxFuture<'_, ()> {
+        Box::pin(Self::resume(self))
+    }
+
+    fn exec(
+        &self,
+        command: ExecCommand,
+        input: mpsc::Receiver<ExecInput>,
+        output: mpsc::Sender<ExecOutput>,
+    ) -> Result<PreparedExec, String> {
+        if command.service.is_some() {
+            return Err(NO_SERVICES.to_owned());
+        }
+
+        let container = self.clone();
+        Ok(Box::pin(async move { Self::exec(&container, &command, input, &output).await }))
+    }
+
+    fn health(&self) -> ProjectHealth {
+        ProjectHealth::Ready
+    }
+
+    fn statuses(&self) -> BTreeMap<String, ServiceStatus> {
+        BTreeMap::new()
+    }
+}

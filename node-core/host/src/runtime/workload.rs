@@ -1,0 +1,49 @@
+//! Processes or containers of a started instance, as snapshots and commands reach them.
+
+use std::{collections::BTreeMap, fmt::Debug, sync::Arc};
+
+use covey_types::{
+    agent::{ProjectHealth, ServiceStatus},
+    exec::{ExecCommand, ExecInput, ExecOutput},
+};
+use futures::future::BoxFuture;
+use tokio::sync::mpsc;
+
+use super::{lifecycle::ProgramStartError, process::tree::Pid};
+
+/// Processes or containers of a started instance.
+#[derive(Clone, Debug)]
+pub(crate) enum Workload {
+    /// Process group of a program.
+    Program(Pid),
+    Containers(Arc<dyn ContainerGroup>),
+}
+
+/// Containers of one instance. The trait keeps the shared parts independent of the engine.
+pub(crate) trait ContainerGroup: Debug + Send + Sync {
+    /// Pauses the containers that write to the data folder. After an error, none is paused.
+    fn pause(&self) -> BoxFuture<'_, Result<(), String>>;
+
+    /// Ends the pause.
+    fn resume(&self) -> BoxFuture<'_, ()>;
+
+    /// Prepares a command in the container of its service. The error lists the services.
+    fn exec(
+        &self,
+        command: ExecCommand,
+        input: mpsc::Receiver<ExecInput>,
+        output: mpsc::Sender<ExecOutput>,
+    ) -> Result<PreparedExec, String>;
+
+    /// Returns the health of all services together.
+    fn health(&self) -> ProjectHealth;
+
+    /// Returns the status of each service.
+    fn statuses(&self) -> BTreeMap<String, ServiceStatus>;
+}
+
+/// Command that starts when it is awaited, and yields its last output.
+pub(crate) type PreparedExec = BoxFuture<'static, Result<ExecOutput, ProgramStartError>>;
+
+/// Reason for the refusal of a command that names a service of another kind of agent.
+pub(crate) const NO_SERVICES: &str = "the agent is no project, and has no services";
