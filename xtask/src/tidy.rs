@@ -1,9 +1,10 @@
 //! Checks beyond compiler and clippy: wording, module heads, file sizes, imports, import cycles,
-//! owners of tasks, the code map, and the references of the documents.
+//! dependencies of crates, owners of tasks, the code map, and the references of the documents.
 //!
 //! Each rule is a function of a file's path and text. A finding is a line that begins with
 //! `path:line`, which a terminal can open. Long files are reported, but do not fail the check.
 
+mod crates;
 mod cycles;
 mod documents;
 mod drawing;
@@ -35,6 +36,7 @@ pub(crate) fn tidy() -> Result<(), Failure> {
         let content = read(&places::root().join(path))?;
         lines.extend(text::findings(path, &content));
         lines.extend(imports::findings(path, &content));
+        lines.extend(crates::findings(path, &content));
         lines.extend(spawns::findings(path, &content));
         let length = text::length(&content);
         if path.ends_with(".rs") && length > LONG_FILE_LINES {

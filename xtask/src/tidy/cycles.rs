@@ -1,4 +1,4 @@
-//! Import cycles between the top-level modules of each crate, and the order of the node's layers.
+//! Import cycles between top-level modules and within [`GROUPS`], and the order of the node's layers.
 //!
 //! A module and its own submodules may refer to each other. Tests may import any module.
 
@@ -13,9 +13,12 @@ const LAYERS: [&str; 15] = [
     "base", "guard", "rpc", "content", "settings", "archive", "observe", "serve", "work", "decide",
     "driver", "handle", "control", "start", "fuzz",
 ];
-/// Layers that consist of several independent modules. Each is checked for cycles among its
-/// modules.
-const GROUPS: [&str; 5] = ["base", "observe", "serve", "work", "decide"];
+/// Source folder of `covey-host`.
+const HOST: &str = "node-core/host/src/";
+/// Top-level modules that consist of several independent modules, by crate. Each is checked for
+/// cycles among its modules.
+const GROUPS: [(&str, &[&str]); 2] =
+    [(NODE, &["base", "observe", "serve", "work", "decide"]), (HOST, &["runtime"])];
 /// Root files of crates.
 const ROOTS: [&str; 2] = ["lib.rs", "main.rs"];
 
@@ -41,14 +44,16 @@ pub(super) fn findings(contents: &BTreeMap<String, String>) -> Vec<String> {
         let imports = imports_of(folder, &folders, contents);
         if *folder == NODE {
             findings.extend(imports.iter().filter_map(layer_violation).collect::<BTreeSet<_>>());
-            for group in GROUPS {
-                let cycle = find_cycle(&graph_below(&[group], &imports));
-                findings
-                    .extend(cycle.map(|cycle| describe_cycle(&format!("{NODE}{group}/"), &cycle)));
-            }
         } else {
             let cycle = find_cycle(&graph_below(&[], &imports));
             findings.extend(cycle.map(|cycle| describe_cycle(folder, &cycle)));
+        }
+
+        let Some((_, groups)) = GROUPS.iter().find(|(owner, _)| owner == folder) else { continue };
+        for group in *groups {
+            let cycle = find_cycle(&graph_below(&[group], &imports));
+            findings
+                .extend(cycle.map(|cycle| describe_cycle(&format!("{folder}{group}/"), &cycle)));
         }
     }
     findings
@@ -258,6 +263,20 @@ mod tests {
                 "node-core/node/src/backup.rs: backup is no layer: move it into one",
                 "node-core/node/src/serve/: import cycle gateway -> models -> gateway",
             ]
+        );
+    }
+
+    #[test]
+    fn cycle_between_runtimes_of_the_host_is_found() {
+        let files = [
+            ("lib.rs", ""),
+            ("runtime/instance.rs", "struct Instance {\n    mcp: super::mcp::McpServer,\n}\n"),
+            ("runtime/mcp/stdio.rs", "use crate::{log, runtime::{instance::Instance, lines}};\n"),
+        ];
+
+        assert_eq!(
+            findings_in(HOST, &files),
+            ["node-core/host/src/runtime/: import cycle instance -> mcp -> instance"]
         );
     }
 

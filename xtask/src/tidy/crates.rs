@@ -1,0 +1,49 @@
+//! Dependencies that the crates of `node-core` must not have.
+
+/// Crates by their folders, each with the banned beginnings of names. The rules include the
+/// dependencies of tests.
+const RULES: &[(&str, &[&str])] = &[
+    ("os", &["covey-state", "covey-core"]),
+    ("net", &["covey-store", "covey-raft", "covey-host", "covey-content"]),
+    ("store", &["covey-net", "covey-raft", "covey-host", "covey-content"]),
+    ("raft", &["covey-net", "covey-store", "covey-host", "covey-content"]),
+    ("content", &["covey-net", "covey-store", "covey-raft", "covey-host"]),
+    ("host", &["covey-net", "covey-store", "covey-raft"]),
+    ("import", &["covey-core", "covey-host"]),
+    ("node", &["libp2p", "sqlx", "openraft"]),
+];
+
+/// Returns the banned dependencies in a manifest; nothing for other files.
+pub(super) fn findings(path: &str, content: &str) -> Vec<String> {
+    let rule = RULES.iter().find(|(folder, _)| path == format!("node-core/{folder}/Cargo.toml"));
+    let Some((folder, banned)) = rule else { return Vec::new() };
+
+    let mut findings = Vec::new();
+    for (number, line) in (1..).zip(content.lines()) {
+        // A dependency is a key, or the name of a table such as `[dependencies.sqlx]`.
+        let key = line.split_once("dependencies.").map_or(line, |(_, name)| name);
+        if let Some(name) = banned.iter().find(|name| key.starts_with(**name)) {
+            findings.push(format!("{path}:{number}: covey-{folder} must not depend on {name}"));
+        }
+    }
+    findings
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn host_may_depend_on_content_but_not_on_its_other_neighbours() {
+        let manifest =
+            "[dependencies]\ncovey-content = {}\ncovey-net = {}\n[dependencies.covey-raft]\n";
+
+        assert_eq!(
+            findings("node-core/host/Cargo.toml", manifest),
+            [
+                "node-core/host/Cargo.toml:3: covey-host must not depend on covey-net",
+                "node-core/host/Cargo.toml:4: covey-host must not depend on covey-raft",
+            ]
+        );
+    }
+}
