@@ -9,68 +9,54 @@ use std::{
     net::TcpListener,
     sync::mpsc::{Receiver, sync_channel},
     thread,
-    time::Duration,
 };
 
-use covey_cluster::{Cluster, Lan, Node, eventually, messenger};
+use covey_cluster::{
+    Cluster, Lan, Node, TIMEOUT, agent_call,
+    api::{
+        AlertRule, AlertState, EventKind, EventQuery, GetHeat, HeatRow, ListAlerts, ListPastAlerts,
+        Metric,
+    },
+    await_eq, await_state, field, messenger,
+};
 use serde_json::{Value, json};
-
-/// Time limit for the alert: a few seconds until the node counts as down, ten more until the alert
-/// is raised, and a margin for a busy machine.
-const RAISED_BOUND: Duration = Duration::from_secs(30);
-/// Time limit for clearing the alert: the node must restart, and then be up for 30 seconds.
-const CLEARED_BOUND: Duration = Duration::from_secs(90);
 
 #[test]
 fn killed_node_raises_one_alert_on_every_survivor_until_it_returns() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    eventually("every node has metrics", CLEARED_BOUND, || {
-        let heat = cluster.nodes[0].get("metrics.heat", &json!({ "metric": "memory_share" }));
-        let rows = heat["rows"].as_array().unwrap();
-        let has_samples =
-            |row: &Value| row["values"].as_array().unwrap().iter().any(Value::is_number);
-        if rows.len() == 3 && rows.iter().all(has_samples) { Ok(()) } else { Err(heat.to_string()) }
-    });
+    await_state(
+        "every node has metrics",
+        || memory_rows(&cluster.nodes[0]),
+        |rows| rows.len() == 3 && rows.iter().all(|row| sample_count(row) > 0),
+    );
     let notifications = check_agent_metric_alert(&cluster);
     cluster.nodes[2].kill();
 
     for node in &cluster.nodes[..2] {
-        let (_, elapsed) =
-            eventually("the alert is raised", RAISED_BOUND, || check_loss_alert(node, "active"));
-        println!("{} shows the alert after {} ms", node.name(), elapsed.as_millis());
+        await_eq("the alert is raised", || loss_alerts(node), [AlertState::Active]);
     }
-    let heat = cluster.nodes[0].get("metrics.heat", &json!({ "metric": "memory_share" }));
-    let rows = heat["rows"].as_array().unwrap();
-    let sample_count = |row: &Value| {
-        row["values"]
-            .as_array()
-            .map_or(0, |values| values.iter().filter(|value| value.is_number()).count())
-    };
+    let rows = await_state(
+        "both survivors answer",
+        || memory_rows(&cluster.nodes[0]),
+        |rows| rows.iter().filter(|row| row.answered).count() == 2,
+    );
     assert_eq!(rows.len(), 3);
-    for row in rows {
-        assert_eq!(sample_count(row) > 0, row["answered"] == true, "{row}");
+    for row in &rows {
+        assert_eq!(sample_count(row) > 0, row.answered, "{row:?}");
     }
-    assert_eq!(rows.iter().filter(|row| row["answered"] == true).count(), 2);
     assert!(rows.iter().all(|row| sample_count(row) < 180), "no node has run for that long");
 
     cluster.nodes[2].start();
     cluster.await_all();
 
     for node in &cluster.nodes {
-        eventually("the alert is cleared", CLEARED_BOUND, || check_loss_alert(node, "cleared"));
+        await_eq("the alert is cleared", || loss_alerts(node), [AlertState::Cleared]);
     }
     for node in &cluster.nodes {
-        eventually("the alert is reported", RAISED_BOUND, || {
-            let counts = (
-                count_loss_episodes(node, "alert_raised"),
-                count_loss_episodes(node, "alert_cleared"),
-            );
-            if counts == (1, 1) { Ok(()) } else { Err(format!("{counts:?}")) }
-        });
-        let history = node.get("alert.history", &json!({}));
-        let losses =
-            history.as_array().unwrap().iter().filter(|alert| alert["rule"] == "node_lost");
-        assert_eq!(losses.count(), 1, "{history}");
+        await_eq("the alert is reported", || count_loss_episodes(node), (1, 1));
+        let history = node.request(&ListPastAlerts { limit: None });
+        let losses = history.iter().filter(|alert| alert.rule == AlertRule::NodeLost);
+        assert_eq!(losses.count(), 1, "{history:?}");
     }
     assert_eq!(
         notifications.try_iter().filter(is_of_late_rule).count(),
@@ -83,24 +69,19 @@ fn killed_node_raises_one_alert_on_every_survivor_until_it_returns() {
 /// clears the alert. Returns the receiver of further webhook notifications.
 fn check_agent_metric_alert(cluster: &Cluster) -> Receiver<Value> {
     let node = &cluster.nodes[0];
-    cluster.run(&messenger("worker"), Some(node));
+    cluster.run(messenger("worker").on(node));
     let (address, notifications) = start_webhook(&cluster.lan);
-    let changes = [
-        ("alerts.rules", "late: agent worker queue > 100 for 1s"),
-        ("alerts.clear_after", "1s"),
-        ("alerts.notify", address.as_str()),
-    ];
-    let changes = changes.map(|(key, value)| json!({ "key": key, "value": value }));
-    let changes = json!({ "changes": changes });
-    eventually("the Raft group commits", CLEARED_BOUND, || {
-        node.ask("setting.change", &changes).map_err(|error| error.text)
-    });
+    node.configure(&[
+        "alerts.rules=late: agent worker queue > 100 for 1s",
+        "alerts.clear_after=1s",
+        &format!("alerts.notify={address}"),
+    ]);
 
     for (queue, change) in [(200, "raised"), (0, "cleared")] {
         let metric = json!({ "name": "queue", "value": queue });
         let report = json!({ "method": "metrics.report", "params": metric });
-        node.get("agent.call", &json!({ "name": "worker", "method": "ask", "params": report }));
-        let mut incoming = iter::from_fn(|| notifications.recv_timeout(CLEARED_BOUND).ok());
+        node.request(&agent_call("worker", "ask", report));
+        let mut incoming = iter::from_fn(|| notifications.recv_timeout(TIMEOUT).ok());
         let notification = incoming.find(is_of_late_rule).unwrap();
         assert_eq!(
             (&notification["change"], &notification["subject"]),
@@ -112,7 +93,7 @@ fn check_agent_metric_alert(cluster: &Cluster) -> Receiver<Value> {
 }
 
 fn is_of_late_rule(notification: &Value) -> bool {
-    notification["rule"] == "late"
+    field::<String>(notification, "/rule") == "late"
 }
 
 /// Starts a webhook server, and returns its address and the notifications that it receives.
@@ -149,20 +130,32 @@ fn start_webhook(lan: &Lan) -> (String, Receiver<Value>) {
     (format!("http://{}:{PORT}/alerts", Lan::address(1)), receiver)
 }
 
-/// Succeeds if `node` lists exactly one alert about a lost node, and that alert is in `state`.
-fn check_loss_alert(node: &Node, state: &str) -> Result<(), String> {
-    let alerts = node.get("alert.list", &json!({}));
-    let rows = alerts.as_array().unwrap();
-    let mut loss_alerts = rows.iter().filter(|alert| alert["rule"] == "node_lost");
-    let is_expected = loss_alerts.next().is_some_and(|alert| alert["state"] == state)
-        && loss_alerts.next().is_none();
-    if is_expected { Ok(()) } else { Err(alerts.to_string()) }
+fn memory_rows(node: &Node) -> Vec<HeatRow> {
+    node.request(&GetHeat { metric: Metric::MemoryShare, span_s: None, step_s: None }).rows
 }
 
-/// Returns the number of reported episodes of a node's loss.
-fn count_loss_episodes(node: &Node, kind: &str) -> usize {
-    let page = node.get("event.query", &json!({ "kinds": [kind], "limit": 1_000 }));
-    let events = page["events"].as_array().unwrap();
-    let loss_events = events.iter().filter(|event| event["payload"]["rule"] == "node_lost");
-    loss_events.map(|event| event["payload"]["episode"].to_string()).collect::<BTreeSet<_>>().len()
+fn sample_count(row: &HeatRow) -> usize {
+    row.values.iter().flatten().count()
+}
+
+/// Returns the state of each alert about a lost node.
+fn loss_alerts(node: &Node) -> Vec<AlertState> {
+    let alerts = node.request(&ListAlerts {}).into_iter().map(|row| row.alert);
+    alerts.filter(|alert| alert.rule == AlertRule::NodeLost).map(|alert| alert.state).collect()
+}
+
+/// Returns the numbers of raised and of cleared episodes of a node's loss.
+fn count_loss_episodes(node: &Node) -> (usize, usize) {
+    let mut raised = BTreeSet::new();
+    let mut cleared = BTreeSet::new();
+    for event in node.query_events(EventQuery::default()) {
+        let kind = event.payload.base_kind();
+        if let EventKind::AlertRaised { rule: AlertRule::NodeLost, episode, .. } = kind {
+            raised.insert(*episode);
+        }
+        if let EventKind::AlertCleared { rule: AlertRule::NodeLost, episode, .. } = kind {
+            cleared.insert(*episode);
+        }
+    }
+    (raised.len(), cleared.len())
 }

@@ -3,13 +3,14 @@
 use std::{
     fs,
     path::{Path, PathBuf},
-    time::Duration,
 };
 
-use covey_cluster::{Cluster, Lan, Node, eventually, pair};
-use serde_json::{Value, json};
+use covey_cluster::{
+    Cluster, Lan, Node,
+    api::{GetDataHistory, NodeState, SnapshotStanding, SnapshotView, WrittenSnapshot},
+    await_ok, await_state, from_json, named, pair,
+};
 
-const TIMEOUT: Duration = Duration::from_secs(90);
 const GUIDE: &str = include_str!("../../docs/data.md");
 
 #[test]
@@ -32,21 +33,18 @@ fn guide_restores_a_file_the_next_day_and_a_cluster_from_an_export() {
 
     run_guide_block(kitchen, home, "covey start notes");
     assert_eq!(fetch_served_file(attic, "todo.txt"), "milk");
-    await_newest(kitchen, "notes", |newest| newest["nodes"].as_array().unwrap().len() == 2);
+    await_newest(kitchen, "notes", |newest| newest.nodes.len() == 2);
     assert_eq!(files_at_first_start(kitchen, attic, home), "diary.txt todo.txt\n");
     set_clock(home, "+8h");
     let folder = data_folder(&nodes);
     fs::remove_file(folder.join("todo.txt")).unwrap();
-    await_newest(attic, "notes", |newest| newest["files"] == 1);
+    await_newest(attic, "notes", |newest| newest.files == 1);
     set_clock(home, "+26h");
     for node in &nodes {
         // A node treats a jump of its clock as a sleep.
-        eventually("both computers are awake", TIMEOUT, || {
-            let members = node.get("node.list", &json!({}));
-            let is_awake =
-                members.as_array().unwrap().iter().all(|member| member["state"] == "alive");
-            is_awake.then_some(()).ok_or_else(|| members.to_string())
-        });
+        for peer in &nodes {
+            node.await_member(peer, NodeState::Alive);
+        }
     }
     // This change is probably in no snapshot yet, so the restore has to take one.
     fs::write(folder.join("diary.txt"), "Monday, Tuesday").unwrap();
@@ -83,11 +81,11 @@ fn emptied_folder_is_recoverable_and_a_damaged_snapshot_yields_its_intact_files(
         path("bug")
     );
     node.cli_ok(&["start", "shop", "--keep-data", "--", "sh", "-c", &program]);
-    let full_snapshot = await_newest(node, "shop", |newest| newest["size"] == 3_000_004);
-    let full_snapshot = full_snapshot["id"].as_str().unwrap();
+    let full_snapshot = await_newest(node, "shop", |newest| newest.size == 3_000_004);
+    let full_snapshot = full_snapshot.id.as_str();
 
     fs::write(path("bug"), "").unwrap();
-    await_newest(node, "shop", |newest| newest["files"] == 0);
+    await_newest(node, "shop", |newest| newest.files == 0);
 
     node.cli_ok(&["data", "get", "shop", full_snapshot, &path("all")]);
     assert_eq!(fs::read(path("all/orders")).unwrap().len(), 3_000_000);
@@ -107,14 +105,12 @@ fn emptied_folder_is_recoverable_and_a_damaged_snapshot_yields_its_intact_files(
 
     fs::write(largest_file(&node.data().join("content")), "damaged").unwrap();
     let damaged_get = node.cli(&["data", "get", "shop", full_snapshot, &path("rest")]);
-    assert_eq!(
-        (damaged_get.code, &damaged_get.json["left_out"]["paths"]),
-        (Some(1), &json!(["orders"]))
-    );
+    assert_eq!(damaged_get.code, Some(1));
+    assert_eq!(from_json::<WrittenSnapshot>(&damaged_get.json).left_out.paths, ["orders"]);
     assert_eq!(fs::read_to_string(path("rest/customers")).unwrap(), "ann\n");
-    let running_since = node.agent("shop")["since"].clone();
+    let running_since = node.await_running("shop").since;
     assert_eq!(node.cli(&["data", "restore", "shop", full_snapshot]).code, Some(1));
-    assert_eq!(node.agent("shop")["since"], running_since, "the agent has not even stopped");
+    assert_eq!(node.agent("shop").since, running_since, "the agent has not even stopped");
 }
 
 /// Runs the console block of the guide whose first command begins with `first_command`. Returns the
@@ -142,7 +138,7 @@ fn files_at_first_start(caller: &Node, target: &Node, home: &Path) -> String {
     let program = r#"echo $(ls "$COVEY_DATA") >>"$0"; exec sleep 900"#;
     let start = ["start", "lister", "--keep-data", "--data-from", &folder, "--on", target.name()];
     caller.cli_ok(&[&start[..], &["--", "sh", "-c", program, &report]].concat());
-    let (listing, _) = eventually("it lists its files", TIMEOUT, || {
+    let listing = await_ok("it lists its files", || {
         fs::read_to_string(&report).ok().filter(|text| text.ends_with('\n')).ok_or_else(String::new)
     });
     caller.cli_ok(&["agent", "rm", "lister"]);
@@ -157,7 +153,7 @@ address = 'http://127.0.0.1:' + host.split(':')[1] + '/' + sys.argv[2]
 direct = web.build_opener(web.ProxyHandler({}))
 print(direct.open(web.Request(address, headers={'Host': host})).read().decode(), end='')";
     let script = format!("exec 2>&1; python3 -c \"{fetch}\" \"$(covey url notes)\" {file}");
-    let (text, _) = eventually("notes serves the file", TIMEOUT, || {
+    let text = await_ok("notes serves the file", || {
         let (succeeded, output) = node.shell(Path::new("/"), &script);
         if succeeded { Ok(output) } else { Err(output) }
     });
@@ -165,22 +161,23 @@ print(direct.open(web.Request(address, headers={'Host': host})).read().decode(),
 }
 
 /// Waits until the newest snapshot of an agent satisfies `is_expected`, and returns the snapshot.
-fn await_newest(node: &Node, name: &str, is_expected: impl Fn(&Value) -> bool) -> Value {
-    let (newest, _) = eventually("the newest snapshot fits", TIMEOUT, || {
-        let history = node.get("data.history", &json!({ "name": name }));
-        let newest = &history["snapshots"][0];
-        if newest["standing"] == "newest" && is_expected(newest) {
-            Ok(newest.clone())
-        } else {
-            Err(history.to_string())
-        }
-    });
-    newest
+fn await_newest(
+    node: &Node,
+    name: &str,
+    is_expected: impl Fn(&SnapshotView) -> bool,
+) -> SnapshotView {
+    let first =
+        || node.await_reply(&GetDataHistory { name: named(name) }).snapshots.into_iter().next();
+    let fits = |snapshot: &SnapshotView| {
+        snapshot.standing == SnapshotStanding::Newest && is_expected(snapshot)
+    };
+    await_state("the newest snapshot fits", first, |first| first.as_ref().is_some_and(fits))
+        .unwrap()
 }
 
 /// Returns the folder in which the agent `notes` runs.
 fn data_folder(nodes: &[Node]) -> PathBuf {
-    let node_id = nodes[0].agent("notes")["node"].clone();
+    let node_id = nodes[0].await_running("notes").node.unwrap();
     nodes.iter().find(|node| node_id == node.id()).unwrap().data().join("data/notes/files")
 }
 

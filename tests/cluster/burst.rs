@@ -8,11 +8,15 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_cluster::{Cluster, clerk, eventually};
+use covey_cluster::{
+    Cluster, TIMEOUT,
+    api::{NewTaskRequest, NodeId, TaskPhase, TaskPriority},
+    clerk, eventually, submit_tasks, task_for,
+};
 use covey_sim::rng::SimRng;
-use serde_json::{Value, json};
+use serde_json::json;
 
-use crate::{consensus::await_full_voter_set, tasks::wait_for_all};
+use crate::tasks::wait_for_all;
 
 const AGENTS: u32 = 15;
 const TASKS: u64 = 100;
@@ -20,35 +24,36 @@ const TASKS: u64 = 100;
 const BAD_TASK_PERIOD: u64 = 10;
 /// Shortest and longest task, in milliseconds.
 const DURATION_RANGE_MS: (u64, u64) = (100, 8_000);
-const TIMEOUT_MS: u64 = 10_000;
+/// Timeout of a task: above the longest task, but below the time that tasks wait in the queue.
+const TIMEOUT_MS: u64 = 15_000;
 /// Number of task starts after which a node is killed.
 const STARTS_BEFORE_LOSS: usize = 20;
 /// Number of task starts after which the urgent task is submitted.
 const STARTS_BEFORE_URGENT: usize = 40;
-const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[test]
 fn burst_completes_once_except_for_tasks_that_crash_agents() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    await_full_voter_set(&cluster);
+    cluster.await_full_voter_set();
     let starts_file = cluster.nodes[0].data().join("begun");
     for number in 0..AGENTS {
         let spec = clerk(&format!("clerk-{number}"), &starts_file);
-        drop(cluster.nodes[0].get("agent.start", &json!({ "spec": spec })));
+        cluster.start(spec);
     }
     let mut rng = SimRng::new(1, 0xb0);
     let durations_ms = (0..TASKS)
         .map(|_| DURATION_RANGE_MS.0 + rng.below(DURATION_RANGE_MS.1 - DURATION_RANGE_MS.0));
-    let burst: Vec<Value> = (0..).zip(durations_ms).map(|(number, ms)| task(number, ms)).collect();
+    let burst: Vec<NewTaskRequest> =
+        (0..).zip(durations_ms).map(|(number, ms)| task(number, ms)).collect();
     let start = Instant::now();
 
     let mut tasks = submit(&cluster, &burst);
     await_starts(&starts_file, STARTS_BEFORE_LOSS);
-    let lost_id = cluster.nodes[2].id().to_owned();
+    let lost_id = cluster.nodes[2].id();
     cluster.nodes[2].kill();
     await_starts(&starts_file, STARTS_BEFORE_URGENT);
-    let mut urgent = task(TASKS, DURATION_RANGE_MS.0);
-    urgent["priority"] = json!("high");
+    let urgent =
+        NewTaskRequest { priority: TaskPriority::High, ..task(TASKS, DURATION_RANGE_MS.0) };
     tasks.extend(submit(&cluster, &[urgent]));
     let starts_at_submission = read_starts(&starts_file).len();
     let ended_tasks = wait_for_all(&cluster.nodes[1], &tasks);
@@ -57,12 +62,12 @@ fn burst_completes_once_except_for_tasks_that_crash_agents() {
     let starts = read_starts(&starts_file);
     for (number, task) in (0..).zip(&ended_tasks) {
         if is_bad(number) {
-            assert_eq!(task["state"], "failed", "{task}");
-            let reason = task["reason"].as_str().unwrap();
+            assert_eq!(task.state, TaskPhase::Failed, "{task:?}");
+            let reason = task.reason.as_ref().unwrap();
             assert!(reason.starts_with("5 attempts failed, the last: "), "{reason}");
             continue;
         }
-        assert_eq!((&task["state"], &task["value"]), (&json!("done"), &json!(number)), "{task}");
+        assert_eq!((task.state, &task.value), (TaskPhase::Done, &Some(json!(number))), "{task:?}");
         let task_starts = starts.iter().filter(|task_start| task_start.number == number);
         let (on_lost_node, elsewhere): (Vec<_>, Vec<_>) =
             task_starts.partition(|task_start| task_start.node == lost_id);
@@ -85,29 +90,23 @@ fn burst_completes_once_except_for_tasks_that_crash_agents() {
 struct TaskStart {
     number: u64,
     agent: String,
-    node: String,
+    node: NodeId,
 }
 
 fn is_bad(number: u64) -> bool {
     number % BAD_TASK_PERIOD == 3
 }
 
-fn task(number: u64, ms: u64) -> Value {
+fn task(number: u64, ms: u64) -> NewTaskRequest {
     let seconds = Duration::from_millis(ms).as_secs_f64();
-    json!({
-        "capabilities": ["burst"], "method": "work", "timeout_ms": TIMEOUT_MS,
-        "params": { "number": number, "seconds": seconds, "bad": is_bad(number) },
-    })
+    let params = json!({ "number": number, "seconds": seconds, "bad": is_bad(number) });
+    NewTaskRequest { timeout_ms: Some(TIMEOUT_MS), ..task_for("burst", params) }
 }
 
 /// Submits tasks, and returns their ids. Retrying is safe, because a refused submission accepts no
 /// task.
-fn submit(cluster: &Cluster, tasks: &[Value]) -> Vec<u64> {
-    let (response, _) = eventually("the tasks are accepted", TIMEOUT, || {
-        let result = cluster.nodes[0].ask("task.submit", &json!({ "tasks": tasks }));
-        result.map_err(|error| error.text)
-    });
-    response["tasks"].as_array().unwrap().iter().map(|id| id.as_u64().unwrap()).collect()
+fn submit(cluster: &Cluster, tasks: &[NewTaskRequest]) -> Vec<u64> {
+    cluster.nodes[0].await_reply(&submit_tasks(tasks.to_vec())).tasks
 }
 
 fn await_starts(starts_file: &Path, count: usize) {
@@ -122,7 +121,7 @@ fn read_starts(starts_file: &Path) -> Vec<TaskStart> {
     let parse_start = |line: &str| {
         let mut words = line.split(' ').map(str::to_owned);
         let mut word = || words.next().unwrap();
-        TaskStart { number: word().parse().unwrap(), agent: word(), node: word() }
+        TaskStart { number: word().parse().unwrap(), agent: word(), node: word().parse().unwrap() }
     };
     // A concurrent reader may see a partial last line.
     let complete_lines = text.rfind('\n').map_or("", |end| &text[..end]);

@@ -2,16 +2,10 @@
 //!
 //! The tests install packages of PyPI and npm, and download a small model from Hugging Face.
 
-use std::{fs, path::Path, process::Command, thread, time::Duration};
+use std::{fs, path::Path, process::Command, thread};
 
-use covey_cluster::{Cluster, Node, eventually};
-use serde_json::json;
+use covey_cluster::{Address, Cluster, Node, TIMEOUT, eventually};
 use tempfile::TempDir;
-
-use crate::{models::await_models, services::Address};
-
-/// Twice the time that a client takes on a busy machine.
-const TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Installs a chat server and its model, an embedding server that includes its model, and the
 /// clients.
@@ -40,31 +34,21 @@ fn clients_chat_with_a_model_of_another_computer() {
     let folder = install(INSTALL_MODELS, &["chat.py", "chat.mjs", "lost.py"]);
     run(first, &folder, START_MODELS);
     // The chat server lists no model until its Hugging Face cache folder exists.
-    await_log_line(first, "CacheNotFound");
+    first.await_log_line("chat", "CacheNotFound");
     fs::create_dir_all(folder.path().join("cache/hub")).unwrap();
     for node in [second, third] {
-        await_models(node, 2);
+        node.await_models(2);
     }
 
     let models = "\"$PWD/gpt2\" multilingual-e5-small-q4";
     let client_left_at = run(second, &folder, &format!("bin/python chat.py $URL {models}"));
     let client_left_at: i64 = client_left_at.trim().parse().unwrap();
     // After the client has disconnected, the server's write of the second token fails.
-    let stopped_at = await_log_line(first, "BrokenPipeError");
+    let stopped_at = first.await_log_line("chat", "BrokenPipeError").at.0.cast_signed();
     println!("the model stops {} ms after its client has left", stopped_at - client_left_at);
 
     run(third, &folder, &format!("node chat.mjs $URL {models}"));
     run(third, &folder, "bin/python lost.py $URL \"$PWD/gpt2\"");
-}
-
-/// Waits until the log of the chat server contains `text`, and returns the time of that line in
-/// milliseconds.
-fn await_log_line(node: &Node, text: &str) -> i64 {
-    let result = eventually(text, TIMEOUT, || {
-        let logs = node.get("agent.logs", &json!({ "name": "chat", "search": text }));
-        logs["lines"][0]["at"].as_i64().ok_or_else(|| logs.to_string())
-    });
-    result.0
 }
 
 /// Installs a client, and a server that answers with faults.
@@ -91,7 +75,7 @@ fn faults_of_model_servers_are_hidden_or_reported_to_the_client() {
     let folder = install(INSTALL_FAULTS, &["faults.mjs", "faults.json"]);
     run(first, &folder, START_FAULTS);
     // Each of the four servers has five models.
-    await_models(second, 20);
+    second.await_models(20);
 
     thread::scope(|scope| {
         let client = scope.spawn(|| run(second, &folder, "node faults.mjs $URL"));

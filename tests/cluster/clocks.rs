@@ -2,10 +2,11 @@
 
 use std::{fs, path::Path, time::Duration};
 
-use covey_cluster::{Cluster, Node, eventually, test_program};
-use serde_json::{Value, json};
-
-const TIMEOUT: Duration = Duration::from_secs(90);
+use covey_cluster::{
+    Cluster, Node, TIMEOUT,
+    api::{ListSchedules, ProblemKind, RunState},
+    eventually, test_program,
+};
 
 /// With two computers, neither can detect that its own clock is wrong. Both are set an hour ahead,
 /// since either may be the steward of the schedules, and are then corrected one after the other.
@@ -28,7 +29,7 @@ fn clock_that_was_an_hour_ahead_has_no_lasting_effect() {
     let a = &cluster.nodes[0];
     let b = &cluster.nodes[1];
     a.cli_ok(&["schedule", "add", "tick", "*/5 * * * * *", "--", "true"]);
-    cluster.run(&test_program("echo", &[]), Some(b));
+    cluster.run(test_program("echo", &[]).on(b));
 
     for node in [a, b] {
         set_clock_offset(&clock_file(node), "+1h");
@@ -40,17 +41,8 @@ fn clock_that_was_an_hour_ahead_has_no_lasting_effect() {
 
     println!("the schedule runs again after {:?}", await_run(a, |lead| lead.abs() < 20_000));
     for node in [a, b] {
-        eventually("the write counts, and no warning stays", TIMEOUT, || {
-            let problems = node.get("status.get", &json!({}))["problems"].clone();
-            let agent = node.agent("echo");
-            let is_stopped = agent["should_run"] == false;
-            let is_warning = |problem: &Value| problem["kind"] == "clock_ahead";
-            if is_stopped && !problems.as_array().unwrap().iter().any(is_warning) {
-                Ok(())
-            } else {
-                Err(format!("{problems} {agent}"))
-            }
-        });
+        node.await_agent("echo", "is stopped", |agent| !agent.should_run);
+        node.await_no_problem(ProblemKind::ClockAhead);
     }
 }
 
@@ -63,12 +55,16 @@ fn set_clock_offset(clock: &Path, offset: &str) {
 /// The lead is the planned time of the run minus the true time, in milliseconds.
 fn await_run(node: &Node, is_expected: impl Fn(i128) -> bool) -> Duration {
     let ((), elapsed) = eventually("the schedule runs", TIMEOUT, || {
-        let schedules = node.get("schedule.list", &json!({}));
-        let runs = schedules[0]["runs"].as_array().cloned().unwrap_or_default();
-        let latest_run = runs.iter().rfind(|run| run["state"] == "done");
-        let planned_ms = latest_run.map(|run| &run["planned"]).and_then(Value::as_i64).unwrap_or(0);
+        let schedules = node.request(&ListSchedules {});
+        let mut runs = schedules.iter().flat_map(|schedule| &schedule.runs);
+        let planned_ms =
+            runs.rfind(|run| run.state == RunState::Done).map_or(0, |run| run.planned.0);
         let now = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis().cast_signed();
-        if is_expected(i128::from(planned_ms) - now) { Ok(()) } else { Err(schedules.to_string()) }
+        if is_expected(i128::from(planned_ms) - now) {
+            Ok(())
+        } else {
+            Err(format!("{schedules:?}"))
+        }
     });
     elapsed
 }

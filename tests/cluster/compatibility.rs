@@ -7,7 +7,14 @@
 
 use std::{fs, path::Path, process::Command, time::Duration};
 
-use covey_cluster::{Lan, Node, builtin, eventually, pair};
+use covey_cluster::{
+    Lan, Node,
+    api::{
+        Account, Archive, Builtin, GetAuction, Handoff, ListArchives, PartitionClass, SourceKind,
+        SourceState, Wall,
+    },
+    await_eq, await_ok, await_some, builtin, get_counter, pair,
+};
 use serde_json::{Value, json};
 
 use crate::consensus::{increment_counter, read_counter};
@@ -56,7 +63,7 @@ pub(crate) fn create_filled_node() -> Option<Node> {
     ada.start();
     // This counter belongs to the node's own cluster, whose state is archived when the node joins
     // its peer's cluster.
-    eventually("the single node commits", TIMEOUT, || increment_counter(&ben));
+    await_ok("the single node commits", || increment_counter(&ben));
     pair(&ben, &ada);
     run(&ada, "node role ben admin");
     // The node stores its peer's addresses when it stops.
@@ -64,28 +71,21 @@ pub(crate) fn create_filled_node() -> Option<Node> {
     ben.await_exit(TIMEOUT);
     ben.start();
 
-    let mut tally = builtin("tally", "counter");
-    tally["capabilities"] = json!(["count"]);
-    tally["handoff"] = json!({ "state": true, "checkpoint_ms": 100 });
-    for mut spec in [tally, builtin("jury", "delegate")] {
+    let tally = builtin("tally", Builtin::Counter)
+        .capabilities(&["count"])
+        .with(|spec| spec.handoff = Handoff { state: true, checkpoint_ms: 100 });
+    for agent in [tally, builtin("jury", Builtin::Delegate)] {
+        let name = agent.name();
         // The default class would wait a minute for the absent member after each start.
-        spec["class"] = json!("any_partition");
-        drop(ben.get("agent.start", &json!({ "spec": spec, "pin": ben.id() })));
-        let name = spec["name"].as_str()?;
-        eventually("the node's agents run", TIMEOUT, || {
-            let row = ben.agent(name);
-            if row["phase"] == "running" { Ok(()) } else { Err(row.to_string()) }
-        });
+        ben.start_agent(agent.class(PartitionClass::AnyPartition).on(&ben));
+        ben.await_running(&name);
     }
     for line in FILL_COMMANDS {
-        run(&ben, &line.replace("BEN", ben.id()));
+        run(&ben, &line.replace("BEN", &ben.id().to_string()));
     }
     run_script(&ben, include_str!("agents/fill-folder.sh"));
     run(&ada, "counter add taps 5 --scope global");
-    eventually("the node has the other node's increment", TIMEOUT, || {
-        let taps = run(&ben, "counter get taps");
-        if taps["found"]["value"] == "9" { Ok(()) } else { Err(taps.to_string()) }
-    });
+    await_eq("the node has both increments", || ben.request(&get_counter("taps")).found.value, "9");
     run(&ben, &format!("ledger hold owner/{} 10 --for 30d", ada.id()));
     run(&ada, "auction create english chair --for 30d");
     run(&ben, "auction bid 1 5");
@@ -95,21 +95,15 @@ pub(crate) fn create_filled_node() -> Option<Node> {
 
     run(&ada, "node stop");
     ada.await_exit(TIMEOUT);
-    eventually("the node commits without the other", TIMEOUT, || increment_counter(&ben));
+    await_ok("the node commits without the other", || increment_counter(&ben));
     ben.kill();
     Some(ben)
 }
 
 /// Checks all data that [`filled`] put into a data folder.
 pub(crate) fn check(node: &Node) {
-    let (tally, _) = eventually("the node's agent keeps running", TIMEOUT, || {
-        node.call("tally", "get", Duration::from_secs(1)).map_err(|error| error.text)
-    });
-    assert_eq!(tally["value"], 9);
-    eventually("the single node commits", TIMEOUT, || match read_counter(node) {
-        Ok(1) => Ok(()),
-        other => Err(format!("{other:?}")),
-    });
+    assert_eq!(node.await_answer("tally", "get").value, 9);
+    await_eq("the single node commits", || read_counter(node), Ok(1));
 
     for (line, pointer, expected) in [
         ("status", "/nodes_known", json!(2)),
@@ -136,20 +130,18 @@ pub(crate) fn check(node: &Node) {
         assert_eq!(response.pointer(pointer), Some(&expected), "{line}: {response:#}");
     }
 
-    let archive = run(node, "coordination archive")[0]["id"].clone();
-    let archive = run(node, &format!("coordination archive {archive}"));
-    assert_eq!(archive["group"]["counters"][0]["value"], "1", "{archive:#}");
-    let sources = run(node, "doctor")["sources"].clone();
-    let book = sources.as_array().unwrap().iter().find(|source| source["kind"] == "address_book");
-    assert!(
-        book.is_some_and(|book| book["state"] != "none_found"),
-        "no address is known: {sources:#}"
-    );
-    eventually("its sealed bid wins", TIMEOUT, || {
-        let auction = run(node, "auction show 2");
-        let winner = &auction["outcome"]["sale"]["winner"];
-        if *winner == format!("owner/{}", node.id()) { Ok(()) } else { Err(auction.to_string()) }
-    });
+    let Wall(id) = node.request(&ListArchives {})[0].id;
+    let archive: Archive = node.cli_as(&["coordination", "archive", &id.to_string()]);
+    assert_eq!(archive.group.unwrap().counters[0].value, "1");
+
+    let sources = node.doctor().sources;
+    let book = sources.iter().find(|source| source.kind == SourceKind::AddressBook).unwrap();
+    assert_ne!(book.state, SourceState::NoneFound, "no address is known");
+
+    let auction = GetAuction { auction: 2, stale: false };
+    let sale = await_some("the sealed auction ends", || node.request(&auction).outcome?.sale);
+    assert_eq!(sale.winner, Account::Owner(node.id()));
+
     run_script(node, include_str!("agents/check-folder.sh"));
     let log = node.log();
     let fault = log.lines().find(|line| line.contains("damaged") || line.contains("set aside"));

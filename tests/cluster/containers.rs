@@ -3,17 +3,15 @@
 use std::{
     io::{self, Read as _, Write as _},
     net::{Shutdown, TcpStream},
-    time::Duration,
 };
 
-use covey_cluster::{Cluster, Lan, Node, Podman, eventually, processes_of};
+use covey_cluster::{
+    Address, Cluster, Lan, Node, Podman, TIMEOUT, eventually, processes_of, read_to_end,
+};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 
-use crate::services::{Address, ECHO_PORT, get, photos, read_to_end};
-
-/// Podman takes seconds to start a container on a busy machine, and the node may wait for a restart.
-const TIMEOUT: Duration = Duration::from_secs(90);
+use crate::services::{ECHO_PORT, photos};
 
 #[test]
 fn container_is_reachable_on_every_node_and_ends_with_its_host_node() {
@@ -33,7 +31,7 @@ fn container_is_reachable_on_every_node_and_ends_with_its_host_node() {
         "ports": [{ "number": 80 }],
         "limits": { "memory_mib": 1 << 20, "start_ms": 60_000, "stop_ms": 5_000 },
     });
-    cluster.nodes[1].get("agent.start", &json!({ "spec": spec }));
+    cluster.nodes[1].ask("agent.start", &json!({ "spec": spec })).unwrap();
     await_page(&cluster.nodes[1]);
 
     let old_processes = processes_of("notes", &cluster.nodes);
@@ -50,19 +48,16 @@ fn container_is_reachable_on_every_node_and_ends_with_its_host_node() {
     await_page(&cluster.nodes[1]);
 
     cluster.nodes[0].kill();
-    eventually("the container ends with its node", TIMEOUT, || {
-        let processes = processes_of("notes", &cluster.nodes);
-        if processes.is_empty() { Ok(()) } else { Err(format!("{processes:?}")) }
-    });
+    cluster.await_processes::<0>("notes");
     cluster.nodes[0].start();
     await_page(&cluster.nodes[1]);
     assert_eq!(podman.count(), 1, "containers of earlier instances are removed");
 }
 
 fn await_page(node: &Node) {
-    eventually("the page of the container opens", TIMEOUT, || match get(node, "notes") {
+    eventually("the page of the container opens", TIMEOUT, || match node.http_get("notes") {
         Ok((200, page)) if page == Podman::PAGE => Ok(()),
-        result => Err(format!("{result:?}; {}", node.agent("notes"))),
+        result => Err(format!("{result:?}; {:?}", node.agent("notes"))),
     });
 }
 
@@ -72,7 +67,7 @@ fn container_reaches_an_agent_by_name_wherever_the_agent_runs() {
     let Some(cluster) = Cluster::new(2, 1) else { return };
     let [first, second] = &*cluster.nodes else { panic!("two nodes") };
     let _podman = Podman::beside(first);
-    second.get("agent.start", &json!({ "spec": photos(), "pin": second.id() }));
+    second.start_agent(photos().on(second));
     let spec = json!({
         "name": "web",
         "runtime": { "kind": "container", "image": Podman::IMAGE },
@@ -80,7 +75,7 @@ fn container_reaches_an_agent_by_name_wherever_the_agent_runs() {
         "limits": { "start_ms": 60_000 },
         "depends_on": [{ "on": "photos" }],
     });
-    first.get("agent.start", &json!({ "spec": spec }));
+    first.ask("agent.start", &json!({ "spec": spec })).unwrap();
 
     let port = Address::of(first, "photos").port();
     let assert_reachable_on = |host_node: &Node| {
@@ -90,7 +85,7 @@ fn container_reaches_an_agent_by_name_wherever_the_agent_runs() {
             &format!("{} ping", host_node.id()),
         );
         let page = format!("wget+-qO-+http://photos.localhost:{port}/");
-        runs_in_container(first, &page, host_node.id());
+        runs_in_container(first, &page, &host_node.id().to_string());
     };
     assert_reachable_on(second);
     first.cli_ok(&["agent", "move", "photos", first.name()]);

@@ -8,11 +8,9 @@ use std::{
     time::Duration,
 };
 
-use covey_cluster::{Caller, Cluster, Node, eventually};
-use serde_json::Value;
+use covey_cluster::{Caller, Cluster, Node, TIMEOUT, api::StoredTree, eventually};
 use tar::{Archive, Builder, Header};
 
-const TIMEOUT: Duration = Duration::from_secs(60);
 const FILE_BYTES: usize = 64 << 20;
 /// Number of the store's 256 chunk folders whose existence shows that a transfer is under way.
 const FOLDERS_MID_TRANSFER: usize = 8;
@@ -62,9 +60,9 @@ impl StoredFile {
         header.set_mode(0o644);
         archive.append_data(&mut header, "file", &*bytes)?;
         let response = caller.content("POST", "tree", &archive.into_inner()?, timeout)?;
-        let response: Value = serde_json::from_reader(response)?;
-        assert_eq!(response["size"], size);
-        Ok(Self { bytes, address: format!("tree/{}", response["id"].as_str().unwrap()) })
+        let tree: StoredTree = serde_json::from_reader(response)?;
+        assert_eq!(tree.size, size as u64);
+        Ok(Self { bytes, address: format!("tree/{}", tree.id) })
     }
 
     /// Fetches the file to the node of `caller`. The response is an archive, and begins once the

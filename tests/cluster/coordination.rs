@@ -2,10 +2,15 @@
 
 use std::{collections::BTreeSet, thread, time::Duration};
 
-use covey_cluster::{Cluster, ErrorResponse, Node, eventually};
-use serde_json::{Value, json};
+use covey_cluster::{
+    Cluster, ErrorResponse, Node, TIMEOUT, acquire_lock,
+    api::{
+        AcquireLease, BarrierBreak, BarrierOutcome, BarrierPassed, LeaseHeld, LeaseHolder, LockKey,
+        RaftRole, ReleaseLease, WaitAtBarrier,
+    },
+    await_eq, named,
+};
 
-const TIMEOUT: Duration = Duration::from_secs(90);
 /// Timeout of a command that waits for other parties.
 const WAIT_TIMEOUT: Duration = Duration::from_millis(WAIT_TIMEOUT_MS);
 const WAIT_TIMEOUT_MS: u64 = 240_000;
@@ -22,11 +27,10 @@ fn barrier_of_a_thousand_opens_once() {
 
     let responses = arrive_concurrently(&cluster.nodes, PARTIES, PARTIES);
 
-    let responses: Vec<Value> = responses.into_iter().map(Result::unwrap).collect();
-    let generations: BTreeSet<u64> =
-        responses.iter().map(|response| response["generation"].as_u64().unwrap()).collect();
+    let responses: Vec<_> = responses.into_iter().map(Result::unwrap).collect();
+    let generations: BTreeSet<u64> = responses.iter().map(|response| response.generation).collect();
     assert_eq!((responses.len(), generations.len()), (PARTIES, 1), "{generations:?}");
-    assert!(responses.iter().all(|response| response["outcome"] == "opened"));
+    assert!(responses.iter().all(|response| response.outcome == BarrierOutcome::Opened));
 }
 
 /// When the machine of one party freezes, every waiter learns which party broke the barrier. That
@@ -42,11 +46,8 @@ fn death_of_a_party_is_reported_to_all() {
         let victim_party = scope.spawn(|| arrive(victim, "doomed", present_parties + 1));
         let waiters = scope
             .spawn(|| arrive_concurrently(survivors, present_parties - 1, present_parties + 1));
-        eventually("all parties but one have arrived", TIMEOUT, || {
-            let view = survivors[0].get("coordination.get", &json!({}));
-            let arrived_count = view["barriers"][0]["arrived"].as_array().map_or(0, Vec::len);
-            if arrived_count == present_parties { Ok(()) } else { Err(arrived_count.to_string()) }
-        });
+        let arrivals = || Some(survivors[0].coordination().barriers.first()?.arrived.len());
+        await_eq("all parties but one have arrived", arrivals, Some(present_parties));
         victim.freeze();
         let outcomes = waiters.join().unwrap();
         victim.thaw();
@@ -54,12 +55,9 @@ fn death_of_a_party_is_reported_to_all() {
     });
 
     for response in outcomes.into_iter().chain([victim_party]) {
-        let broken = &response.unwrap()["outcome"]["broken"];
-        assert_eq!(broken["cause"], "node_lost");
-        assert_eq!(
-            (&broken["by"]["node"], &broken["by"]["session"]),
-            (&json!(victim.id()), &json!("doomed"))
-        );
+        let by = LeaseHolder::session(victim.id(), named("doomed"));
+        let broken = BarrierOutcome::Broken { by, cause: BarrierBreak::NodeLost };
+        assert_eq!(response.unwrap().outcome, broken);
     }
 }
 
@@ -83,10 +81,8 @@ fn queue_of_a_hundred_advances_though_holders_die() {
                 release(node, token).unwrap();
                 token
             }));
-            eventually("the waiter is queued", TIMEOUT, || {
-                let length = queue_length(node);
-                if length == number + 1 { Ok(()) } else { Err(length.to_string()) }
-            });
+            let queue_length = || Some(node.coordination().locks.first()?.queue.len());
+            await_eq("the waiter is queued", queue_length, Some(number + 1));
         }
         release(&cluster.nodes[0], first_token).unwrap();
         waiters.into_iter().map(|waiter| waiter.join().unwrap()).collect()
@@ -101,29 +97,21 @@ fn queue_of_a_hundred_advances_though_holders_die() {
 fn acquire_and_exit(node: &Node, number: usize) -> u64 {
     let session = format!("mortal-{number}");
     let wait = ["--lease", "1s", "--wait", "4m", "--session", &session];
-    let grant = node.cli_ok(&[&["lock", "acquire", "door"][..], &wait].concat());
-    grant["token"].as_u64().unwrap()
+    node.cli_as::<LeaseHeld>(&[&["lock", "acquire", "door"][..], &wait].concat()).token
 }
 
 fn acquire(node: &Node, session: &str) -> Result<u64, ErrorResponse> {
-    let request = json!({
-        "lock": door_lock(), "session": session, "lease_ms": 60_000, "wait_ms": WAIT_TIMEOUT_MS,
-    });
-    let grant = node.ask_within("lease.acquire", &request, WAIT_TIMEOUT + TIMEOUT)?;
-    Ok(grant["token"].as_u64().unwrap_or_default())
+    let request = AcquireLease {
+        session: Some(named(session)),
+        lease_ms: Some(WAIT_TIMEOUT_MS),
+        wait_ms: Some(WAIT_TIMEOUT_MS),
+        ..acquire_lock("door")
+    };
+    Ok(node.request_within(&request, WAIT_TIMEOUT + TIMEOUT)?.token)
 }
 
-fn release(node: &Node, token: u64) -> Result<Value, ErrorResponse> {
-    node.ask("lease.release", &json!({ "lock": door_lock(), "token": token }))
-}
-
-fn queue_length(node: &Node) -> usize {
-    let view = node.get("coordination.get", &json!({}));
-    view["locks"][0]["queue"].as_array().map_or(0, Vec::len)
-}
-
-fn door_lock() -> Value {
-    json!({ "kind": "lock", "name": "door" })
+fn release(node: &Node, token: u64) -> Result<(), ErrorResponse> {
+    node.try_request(&ReleaseLease { lock: LockKey::lock(named("door")), token, key: None })
 }
 
 /// Lets `count` parties arrive at once, spread over the nodes, and returns their responses.
@@ -131,7 +119,7 @@ fn arrive_concurrently(
     nodes: &[Node],
     count: usize,
     parties: usize,
-) -> Vec<Result<Value, ErrorResponse>> {
+) -> Vec<Result<BarrierPassed, ErrorResponse>> {
     thread::scope(|scope| {
         let spawn_party = |number: usize| {
             let node = &nodes[number % nodes.len()];
@@ -142,20 +130,22 @@ fn arrive_concurrently(
     })
 }
 
-fn arrive(node: &Node, session: &str, parties: usize) -> Result<Value, ErrorResponse> {
-    let request = json!({
-        "barrier": "gate", "session": session, "parties": parties, "wait_ms": WAIT_TIMEOUT_MS,
-    });
-    node.ask_within("barrier.wait", &request, WAIT_TIMEOUT + TIMEOUT)
+fn arrive(node: &Node, session: &str, parties: usize) -> Result<BarrierPassed, ErrorResponse> {
+    let request = WaitAtBarrier {
+        barrier: named("gate"),
+        session: Some(named(session)),
+        parties: u32::try_from(parties).unwrap_or(u32::MAX),
+        wait_ms: WAIT_TIMEOUT_MS,
+        key: None,
+    };
+    node.request_within(&request, WAIT_TIMEOUT + TIMEOUT)
 }
 
 /// Waits until every node has joined the Raft group and knows the leader.
 fn await_group(nodes: &[Node]) {
     for node in nodes {
-        eventually("the node is in the Raft group", TIMEOUT, || {
-            let group = node.get("coordination.get", &json!({}))["group"].clone();
-            let has_joined = group["role"] != "outside" && group["leader"].is_string();
-            if has_joined { Ok(()) } else { Err(group.to_string()) }
+        node.await_raft_group("it is in the group", |group| {
+            group.role != RaftRole::Outside && group.leader.is_some()
         });
     }
 }

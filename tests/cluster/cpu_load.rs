@@ -7,8 +7,11 @@ use std::{
     time::Duration,
 };
 
-use covey_cluster::{Cluster, StopOnDrop, bystander, hold};
-use serde_json::{Value, json};
+use covey_cluster::{
+    Cluster, StopOnDrop,
+    api::{EventKind, Name, NodeId},
+    bystander, hold,
+};
 
 /// Default duration of the load: three timeouts of the failure detector. `COVEY_BUSY_MINUTES`
 /// overrides the duration.
@@ -20,7 +23,7 @@ const AGENTS: usize = 12;
 fn cpu_load_causes_no_failover_and_no_false_death() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
     for number in 0..AGENTS {
-        cluster.run(&bystander(&format!("agent-{number}")), None);
+        cluster.run(bystander(&format!("agent-{number}")));
     }
     let placements_before = placements(&cluster);
 
@@ -40,24 +43,19 @@ fn cpu_load_causes_no_failover_and_no_false_death() {
     cluster.await_all();
     assert_eq!(placements(&cluster), placements_before);
     for node in &cluster.nodes {
-        let down_events = node.get("event.query", &json!({ "kinds": ["member_down"] }));
-        assert_eq!(down_events["events"], json!([]), "{}", node.name());
-        let placement_events = node.get("event.query", &json!({ "kinds": ["agent_placed"] }));
-        assert_eq!(
-            placement_events["events"].as_array().map(Vec::len),
-            Some(AGENTS),
-            "{placement_events}"
-        );
-        let suspicion_events = node.get("event.query", &json!({ "kinds": ["member_suspected"] }));
-        let count = suspicion_events["events"].as_array().map_or(0, Vec::len);
+        let deaths = node.events(|event| matches!(event, EventKind::MemberDown { .. }));
+        assert_eq!(deaths, [], "{}", node.name());
+        let placements = node.events(|event| matches!(event, EventKind::AgentPlaced { .. }));
+        assert_eq!(placements.len(), AGENTS, "{placements:?}");
+        let count = node.events(|event| matches!(event, EventKind::MemberSuspected { .. })).len();
         println!("{} knows of {count} suspicions", node.name());
     }
 }
 
 /// Returns the id, the node and the restart count of each agent, as the first node reports them.
-fn placements(cluster: &Cluster) -> Vec<[Value; 3]> {
+fn placements(cluster: &Cluster) -> Vec<(Name, Option<NodeId>, u32)> {
     let agents = (0..AGENTS).map(|number| cluster.nodes[0].agent(&format!("agent-{number}")));
-    agents.map(|agent| ["id", "node", "restarts"].map(|field| agent[field].clone())).collect()
+    agents.map(|agent| (agent.id, agent.node, agent.restarts)).collect()
 }
 
 /// Returns the duration of the CPU load.

@@ -4,13 +4,15 @@
 use std::{
     fs,
     path::{Path, PathBuf},
-    time::Duration,
 };
 
-use covey_cluster::{Cluster, Node, eventually, rounds_or};
-use serde_json::Value;
+use covey_cluster::{
+    AgentViewExt as _, Cluster, Node,
+    api::{DataHistory, EventKind, SnapshotStanding, Wall},
+    await_ok, await_some, await_state, rounds_or,
+};
+use serde::Deserialize;
 
-const TIMEOUT: Duration = Duration::from_secs(60);
 const ROUNDS: u32 = 50;
 /// Number of rounds from one planned move to the next.
 const ROUNDS_PER_MOVE: u32 = 5;
@@ -20,8 +22,7 @@ const MIN_ENTRIES: u32 = 100;
 const ENTRIES_STEP: u32 = 13;
 /// Number of rounds after which the number of entries returns to the minimum.
 const CYCLE_ROUNDS: u32 = 8;
-/// Tolerance for the reported age of a snapshot. People see the age in seconds, and a busy disk
-/// delays entries.
+/// Tolerance for the reported age of a snapshot, which people see in seconds.
 const AGE_TOLERANCE_MS: u64 = 3_000;
 
 #[test]
@@ -51,8 +52,8 @@ pub(crate) fn follow_data(database: &str, rounds: u32) {
 
 /// Moves the program, and checks that no entry is lost. Returns the first report of the new
 /// instance.
-fn move_program(cluster: &Cluster, journal: &Journal) -> Value {
-    let host_index = host_index_of(cluster);
+fn move_program(cluster: &Cluster, journal: &Journal) -> Report {
+    let host_index = cluster.host_index("journal");
     let [target, caller] = [1, 2].map(|step| &cluster.nodes[(host_index + step) % 3]);
     let report_count = journal.reports().len();
     caller.cli_ok(&["agent", "move", "journal", target.name()]);
@@ -69,17 +70,14 @@ fn move_program(cluster: &Cluster, journal: &Journal) -> Value {
 ///
 /// `instance` is the first report of the running instance. Returns the first report of the new
 /// instance.
-fn kill_host_node(cluster: &mut Cluster, journal: &Journal, instance: &Value) -> Value {
-    let victim_index = host_index_of(cluster);
+fn kill_host_node(cluster: &mut Cluster, journal: &Journal, instance: &Report) -> Report {
+    let victim_index = cluster.host_index("journal");
     let observer_index = (victim_index + 1) % 3;
-    let (snapshot_ms, _) = eventually("a second node has a copy", TIMEOUT, || {
-        let agent = cluster.nodes[observer_index].agent("journal");
-        let taken_ms = agent["data"]["taken"].as_u64();
-        let is_replicated =
-            agent["data"]["nodes"].as_array().is_some_and(|nodes| !nodes.is_empty());
-        let snapshot_ms = taken_ms.filter(|taken_ms| Some(*taken_ms) > instance["ms"].as_u64());
-        snapshot_ms.filter(|_| is_replicated).ok_or_else(|| agent.to_string())
+    let agent = cluster.nodes[observer_index].await_agent("journal", "has a new copy", |agent| {
+        agent.copied_at() > Some(Wall(instance.ms))
     });
+    let Wall(snapshot_ms) = agent.copied_at().unwrap();
+
     let report_count = journal.reports().len();
     cluster.nodes[victim_index].kill();
     let (first_report, earlier_reports) = journal.await_instance(report_count);
@@ -93,56 +91,74 @@ fn kill_host_node(cluster: &mut Cluster, journal: &Journal, instance: &Value) ->
     let observer = &cluster.nodes[observer_index];
     let last_written = last_entry(&earlier_reports, u64::MAX);
     // There is a conflict only if the last snapshot lacked some entries.
-    if first_report["file"].as_u64() < Some(last_written) {
+    if first_report.file.unwrap() < last_written {
         journal.take_conflict(observer, last_written);
     }
-    let events = observer.cli_ok(&["event", "query", "--kind", "data_restored"]);
-    let event = &events["events"][0];
-    assert_eq!(event["payload"]["node"], victim.id(), "{events}");
-    check_age(event, &first_report, &earlier_reports);
+    let event = await_state(
+        "the restore is recorded",
+        || {
+            observer.await_event("data is restored", |event| {
+                matches!(event, EventKind::DataRestored { .. })
+            })
+        },
+        |event| event.stamp.wall > Wall(snapshot_ms),
+    );
+    let EventKind::DataRestored { node, age_ms, .. } = event.payload.base_kind() else {
+        panic!("{event:?}")
+    };
+    assert_eq!(*node, victim.id());
+    check_snapshot_time(event.stamp.wall.0 - age_ms, &first_report, &earlier_reports);
+
     cluster.await_all();
     first_report
 }
 
-/// Returns the index of the program's node.
-fn host_index_of(cluster: &Cluster) -> usize {
-    let (node_id, _) = eventually("the program runs", TIMEOUT, || {
-        let agent = cluster.nodes[0].agent("journal");
-        let is_running = agent["phase"] == "running";
-        agent["node"]
-            .as_str()
-            .filter(|_| is_running)
-            .map(str::to_owned)
-            .ok_or_else(|| agent.to_string())
-    });
-    cluster.index_of(&node_id)
-}
-
 /// Checks the first report of an instance: its file and its database hold all entries up to `last`,
 /// and the database is intact.
-pub(crate) fn check(first_report: &Value, last: u64) {
+pub(crate) fn check(first_report: &Report, last: u64) {
     assert!(last > 0);
-    assert_eq!(first_report["check"], "ok", "{first_report}");
-    for store in ["file", "database"] {
-        assert!(first_report[store].as_u64().unwrap() >= last, "{last} is not in {first_report}");
+    assert_eq!(first_report.check.as_deref(), Some("ok"));
+    for stored in [first_report.file, first_report.database] {
+        assert!(stored >= Some(last), "{last} is not in {first_report:?}");
     }
 }
 
-/// Checks the snapshot age that an event reports. It must match the last entry in the snapshot.
-fn check_age(event: &Value, first_report: &Value, earlier_reports: &[Value]) {
-    let is_in_copy = |report: &&Value| {
-        report["entry"].is_u64() && report["entry"].as_u64() <= first_report["file"].as_u64()
-    };
-    let written_ms = earlier_reports.iter().rfind(is_in_copy).unwrap()["ms"].as_u64().unwrap();
-    let age = event["stamp"]["wall"].as_u64().unwrap() - written_ms;
-    let reported_age = event["payload"]["age_ms"].as_u64().unwrap();
-    assert!(reported_age.abs_diff(age) < AGE_TOLERANCE_MS, "{reported_age} ms instead of {age} ms");
+/// Checks the reported time of a snapshot: between the last entry in the snapshot and the next report.
+fn check_snapshot_time(taken_ms: u64, first_report: &Report, earlier_reports: &[Report]) {
+    let is_in_copy = |report: &Report| report.entry.is_some() && report.entry <= first_report.file;
+    let index = earlier_reports.iter().rposition(is_in_copy).unwrap();
+    let next_report = earlier_reports.get(index + 1).unwrap_or(first_report);
+
+    let expected = earlier_reports[index].ms - AGE_TOLERANCE_MS..next_report.ms + AGE_TOLERANCE_MS;
+    assert!(expected.contains(&taken_ms), "{taken_ms} is not in {expected:?}");
 }
 
 /// Returns the last entry that an instance reported before the time `until`.
-pub(crate) fn last_entry(reports: &[Value], until: u64) -> u64 {
-    let mut entries = reports.iter().rev().filter(|report| report["ms"].as_u64() < Some(until));
-    entries.find_map(|report| report["entry"].as_u64()).unwrap()
+pub(crate) fn last_entry(reports: &[Report], until: u64) -> u64 {
+    reports.iter().rev().filter(|report| report.ms < until).find_map(|report| report.entry).unwrap()
+}
+
+/// Line that `agents/journal.py` writes at its start, and after each entry.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Report {
+    pub(crate) epoch: u64,
+    /// Wall clock, in milliseconds.
+    ms: u64,
+    /// Number of the entry; `None` at the start.
+    pub(crate) entry: Option<u64>,
+    /// Result of the integrity check at the start.
+    pub(crate) check: Option<String>,
+    /// Last entries that the instance has found at its start.
+    file: Option<u64>,
+    database: Option<u64>,
+}
+
+impl Report {
+    /// Returns the line of the entry in the file `entries`.
+    pub(crate) fn line(&self) -> Option<String> {
+        Some(format!("{} {}", self.epoch, self.entry?))
+    }
 }
 
 /// Agent that writes numbered entries to its data folder. All instances report to one file.
@@ -176,7 +192,7 @@ impl Journal {
         Self { name: database, file }
     }
 
-    pub(crate) fn reports(&self) -> Vec<Value> {
+    pub(crate) fn reports(&self) -> Vec<Report> {
         let text = fs::read_to_string(&self.file).unwrap_or_default();
         // The last line may be incomplete.
         text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect()
@@ -185,42 +201,35 @@ impl Journal {
     /// Waits for further entries; returns the number of reports.
     pub(crate) fn await_entries(&self, count: usize) -> usize {
         let target_count = self.reports().len() + count;
-        let (count, _) = eventually("it writes", TIMEOUT, || match self.reports().len() {
-            count if count < target_count => Err(count.to_string()),
-            count => Ok(count),
-        });
-        count
+        await_state("the program writes", || self.reports().len(), |count| *count >= target_count)
     }
 
     /// Waits for a new instance among the reports after the first `skip`. Returns its first report,
     /// and all earlier reports.
-    pub(crate) fn await_instance(&self, skip: usize) -> (Value, Vec<Value>) {
-        let (result, _) = eventually("the next instance begins", TIMEOUT, || {
+    pub(crate) fn await_instance(&self, skip: usize) -> (Report, Vec<Report>) {
+        await_some("the next instance begins", || {
             let mut reports = self.reports();
-            let is_first = |report: &Value| report.get("check").is_some();
-            let index = reports.iter().skip(skip).position(is_first);
-            let index = skip + index.ok_or_else(|| reports.len().to_string())?;
+            let index =
+                skip + reports.iter().skip(skip).position(|report| report.check.is_some())?;
             let first = reports.swap_remove(index);
             reports.truncate(index);
-            Ok((first, reports))
-        });
-        result
+            Some((first, reports))
+        })
     }
 
     /// Returns the ids of the conflicts: snapshots with changes that the running agent lacks.
     pub(crate) fn conflicts(&self, node: &Node) -> Vec<String> {
-        let history = node.cli_ok(&["data", "ls", self.name]);
-        let is_conflict = |snapshot: &&Value| {
-            snapshot["standing"] == "conflict" || snapshot["standing"] == "last_seconds"
-        };
-        let conflicts = history["snapshots"].as_array().unwrap().iter().filter(is_conflict);
-        conflicts.map(|conflict| conflict["id"].as_str().unwrap().to_owned()).collect()
+        let history: DataHistory = node.cli_as(&["data", "ls", self.name]);
+        let conflicts = history.snapshots.into_iter().filter(|snapshot| {
+            matches!(snapshot.standing, SnapshotStanding::Conflict | SnapshotStanding::LastSeconds)
+        });
+        conflicts.map(|conflict| conflict.id).collect()
     }
 
     /// Waits for a conflict that contains the entry `last`, and discards the conflict. Returns the
     /// text of its file `entries`.
     pub(crate) fn take_conflict(&self, node: &Node, last: u64) -> String {
-        let ((id, entries), _) = eventually("the former folder is listed", TIMEOUT, || {
+        let (id, entries) = await_ok("the former folder is listed", || {
             let id = self.conflicts(node).pop().ok_or("no conflict")?;
             let scratch = tempfile::tempdir().unwrap();
             let folder = scratch.path().join("files");

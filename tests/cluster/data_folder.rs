@@ -1,11 +1,8 @@
 //! Protection of the data folder: used by one node at a time, and never reset silently.
 
-use std::{fs, time::Duration};
+use std::fs;
 
-use covey_cluster::{Lan, Node};
-use serde_json::json;
-
-const TIMEOUT: Duration = Duration::from_secs(20);
+use covey_cluster::{Lan, Node, TIMEOUT, api::StatusView};
 
 #[test]
 fn second_node_reports_that_the_folder_is_in_use() {
@@ -17,7 +14,7 @@ fn second_node_reports_that_the_folder_is_in_use() {
 
     assert_eq!(second.code, Some(1), "{second:?}");
     assert!(second.stderr.contains("is used by another instance"), "{second:?}");
-    assert_eq!(node.cli_ok(&["status"])["name"], "a");
+    assert_eq!(node.cli_as::<StatusView>(&["status"]).name, "a");
 }
 
 #[test]
@@ -60,7 +57,7 @@ fn node_keeps_its_identity_and_its_agents_over_a_clean_stop() {
     let Some(lan) = Lan::new(1) else { return };
     let mut node = Node::new(&lan, 1, "a", "");
     node.start();
-    let id = node.id().to_owned();
+    let id = node.id();
     node.cli_ok(&["start", "counter", "--builtin", "counter"]);
     node.cli_ok(&["node", "stop"]);
     assert_eq!(node.await_exit(TIMEOUT), Some(0));
@@ -68,9 +65,6 @@ fn node_keeps_its_identity_and_its_agents_over_a_clean_stop() {
     node.start();
 
     assert_eq!(node.id(), id);
-    covey_cluster::eventually("its agent runs again", TIMEOUT, || {
-        let agent = node.agent("counter");
-        if agent["phase"] == "running" { Ok(()) } else { Err(agent.to_string()) }
-    });
-    assert_eq!(node.get("status.get", &json!({}))["writable"], true);
+    node.await_running("counter");
+    assert!(node.status().writable);
 }

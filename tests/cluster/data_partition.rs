@@ -2,12 +2,10 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use covey_cluster::{Cluster, eventually, hold, processes_of};
-use serde_json::Value;
+use covey_cluster::{AgentViewExt as _, Cluster, hold};
 
-use crate::{consensus::await_full_voter_set, data::Journal};
+use crate::data::Journal;
 
-const TIMEOUT: Duration = Duration::from_secs(60);
 const SPLIT_DURATION: Duration = Duration::from_secs(30);
 /// Entries before the split.
 const ENTRIES_BEFORE_SPLIT: usize = 100;
@@ -15,13 +13,14 @@ const ENTRIES_BEFORE_SPLIT: usize = 100;
 #[test]
 fn files_of_both_sides_of_a_split_are_kept() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
-    await_full_voter_set(&cluster);
+    cluster.await_full_voter_set();
     let folder = tempfile::tempdir().unwrap();
     let [isolated, observer, _] = &cluster.nodes[..] else { panic!("three nodes") };
     let start = |name, class| {
         let options = ["--on", isolated.name(), "--class", class];
         let journal = Journal::start(observer, name, "sqlite", &options, folder.path());
         let report_count = journal.await_entries(ENTRIES_BEFORE_SPLIT);
+        observer.await_agent(name, "has a copy", |agent| agent.copied_at().is_some());
         // Removes the preference for the node, which would bring the program back after the split.
         observer.cli_ok(&["agent", "move", name, "--anywhere"]);
         (journal, report_count)
@@ -37,25 +36,16 @@ fn files_of_both_sides_of_a_split_are_kept() {
     cluster.await_all();
 
     for (journal, _) in &journals {
-        eventually("one instance stays", TIMEOUT, || {
-            match processes_of(journal.name, &cluster.nodes).as_slice() {
-                [_] => Ok(()),
-                processes => Err(format!("{processes:?}")),
-            }
-        });
+        cluster.await_processes::<1>(journal.name);
+
         let reports = journal.reports();
-        let is_of_first_instance = |entry_report: &&Value| {
-            entry_report["epoch"] == reports[0]["epoch"] && entry_report["entry"].is_u64()
-        };
-        let last_entry = reports
-            .iter()
-            .rfind(is_of_first_instance)
-            .and_then(|entry_report| entry_report["entry"].as_u64());
+        let first_epoch = reports[0].epoch;
+        let last_entry = reports.iter().rfind(|report| report.epoch == first_epoch).unwrap().entry;
         let conflict_entries = journal.take_conflict(observer, last_entry.unwrap());
         let conflict_entries: BTreeSet<&str> = conflict_entries.lines().collect();
-        for report in reports.iter().filter(|report| report["entry"].is_u64()) {
-            let line = format!("{} {}", report["epoch"], report["entry"]);
-            let is_of_first_instance = report["epoch"] == reports[0]["epoch"];
+        for report in &reports {
+            let Some(line) = report.line() else { continue };
+            let is_of_first_instance = report.epoch == first_epoch;
             assert_eq!(
                 conflict_entries.contains(&*line),
                 is_of_first_instance,
@@ -64,8 +54,7 @@ fn files_of_both_sides_of_a_split_are_kept() {
             );
         }
     }
-    let have_ordered_epochs = journals.map(|(journal, _)| {
-        journal.reports().is_sorted_by_key(|report: &Value| report["epoch"].as_u64())
-    });
+    let have_ordered_epochs =
+        journals.map(|(journal, _)| journal.reports().is_sorted_by_key(|report| report.epoch));
     assert_eq!(have_ordered_epochs, [false, true], "only the exclusive agent writes on one side");
 }

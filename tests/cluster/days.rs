@@ -8,11 +8,14 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_cluster::{Cluster, Lan, Node, Volume, eventually, hold, processes_of};
+use covey_cluster::{
+    AgentViewExt as _, Cluster, Lan, Node, Volume,
+    api::{AgentView, DataHistory, ProblemKind, Wall},
+    eventually, hold, processes_of,
+};
 use covey_sim::rng::SimRng;
-use serde_json::{Value, json};
 
-use crate::data::Journal;
+use crate::data::{Journal, Report};
 
 /// Time limit from the end of a fault until every agent has exactly one instance.
 const RECOVERY_TIMEOUT: Duration = Duration::from_mins(5);
@@ -37,7 +40,7 @@ fn random_faults_lose_no_entry_and_repeat_no_job() {
     await_stable(&cluster, &journals);
 
     for round in (0..1_000).take_while(|_| Instant::now() < end) {
-        let victim = host_index_of(&cluster, journals[rng.index(journals.len())].name);
+        let victim = cluster.host_index(journals[rng.index(journals.len())].name);
         let script = format!("echo {round} >> {}; sleep 6", jobs.display());
         drop(cluster.nodes[(victim + 1) % 3].cli(&["run", "--detach", "--", "sh", "-c", &script]));
         let (fault, may_lose) = inject_random_fault(&mut cluster, victim, &mut rng);
@@ -70,7 +73,7 @@ fn standby_that_resumes_without_network_starts_nothing() {
     let scratch = tempfile::tempdir().unwrap();
     let journals = [Journal::with_defaults(&cluster.nodes[0], "sqlite", scratch.path())];
     await_stable(&cluster, &journals);
-    let standby = &cluster.nodes[1 - host_index_of(&cluster, "sqlite")];
+    let standby = &cluster.nodes[1 - cluster.host_index("sqlite")];
 
     standby.freeze();
     standby.unplug();
@@ -95,34 +98,29 @@ fn person_continues_from_the_standby_after_a_power_cut() {
     let scratch = tempfile::tempdir().unwrap();
     let journals = [Journal::with_defaults(&cluster.nodes[0], "sqlite", scratch.path())];
     await_stable(&cluster, &journals);
-    let holder_index = host_index_of(&cluster, "sqlite");
+    let holder_index = cluster.host_index("sqlite");
     let journal = &journals[0];
     let report_count = journal.await_entries(300);
-    let snapshot_ms = cluster.nodes[1 - holder_index].agent("sqlite")["data"]["taken"].as_u64();
+    let Wall(snapshot_ms) = cluster.nodes[1 - holder_index].agent("sqlite").data.unwrap().taken;
 
     cluster.nodes.iter().for_each(Node::unplug);
     volumes.iter().for_each(Volume::cut_power);
     cluster.nodes.iter_mut().for_each(Node::kill);
-    eventually("the programs have ended", RECOVERY_TIMEOUT, || {
-        let processes = processes_of("sqlite", &cluster.nodes);
-        processes.is_empty().then_some(()).ok_or_else(|| format!("{processes:?}"))
-    });
+    cluster.await_processes::<0>("sqlite");
     volumes[1 - holder_index].remount();
     let standby = &mut cluster.nodes[1 - holder_index];
     standby.plug();
     standby.start();
     eventually("the agent waits for a person", RECOVERY_TIMEOUT, || {
-        let history = standby.cli_ok(&["data", "ls", "sqlite"]);
-        history["wait"]["offer"].is_object().then_some(()).ok_or_else(|| history.to_string())
+        let history: DataHistory = standby.cli_as(&["data", "ls", "sqlite"]);
+        let has_offer = history.wait.as_ref().is_some_and(|wait| wait.offer.is_some());
+        if has_offer { Ok(()) } else { Err(format!("{history:?}")) }
     });
     assert_eq!(instances(journal).len(), 1);
     standby.cli_ok(&["data", "accept-loss", "sqlite"]);
 
     let (first_report, earlier_reports) = journal.await_instance(report_count);
-    crate::data::check(
-        &first_report,
-        crate::data::last_entry(&earlier_reports, snapshot_ms.unwrap()),
-    );
+    crate::data::check(&first_report, crate::data::last_entry(&earlier_reports, snapshot_ms));
 }
 
 /// Causes a random fault and ends it. Returns the name of the fault, and `true` if the fault
@@ -203,13 +201,10 @@ fn inject_random_fault(
 /// Waits until a node reports data that exists only on its own disk.
 fn await_data_problem(node: &Node) {
     let ((), elapsed) = eventually("the risk is reported", RECOVERY_TIMEOUT, || {
-        let problems = node.get("status.get", &json!({}))["problems"].take();
-        let is_reported = problems
-            .as_array()
-            .into_iter()
-            .flatten()
-            .any(|problem| problem["kind"] == "data_unprotected");
-        is_reported.then_some(()).ok_or_else(|| problems.to_string())
+        let problems = node.status().problems;
+        let is_reported =
+            problems.iter().any(|problem| problem.kind == ProblemKind::DataUnprotected);
+        is_reported.then_some(()).ok_or_else(|| format!("{problems:?}"))
     });
     eprintln!("the risk was reported after {elapsed:?}");
 }
@@ -221,25 +216,23 @@ pub(crate) fn await_stable(cluster: &Cluster, journals: &[Journal]) {
         eventually(&format!("{} runs once", journal.name), RECOVERY_TIMEOUT, || {
             let report_count = journal.reports().len();
             hold(Duration::from_secs(2));
-            let agents: Vec<Value> =
+            let agents: Vec<_> =
                 cluster.nodes.iter().map(|node| node.agent(journal.name)).collect();
-            let is_stable = |agent: &Value| {
-                let is_copied =
-                    agent["data"]["nodes"].as_array().is_some_and(|holders| !holders.is_empty());
-                agent["phase"] == "running" && agent["node"] == agents[0]["node"] && is_copied
+            let is_stable = |agent: &AgentView| {
+                agent.is_running() && agent.node == agents[0].node && agent.copied_at().is_some()
             };
             let reports = journal.reports();
-            let writers: BTreeSet<Option<u64>> =
-                reports[report_count..].iter().map(|report| report["epoch"].as_u64()).collect();
+            let writers: BTreeSet<u64> =
+                reports[report_count..].iter().map(|report| report.epoch).collect();
             let has_one_writer =
                 !processes_of(journal.name, &cluster.nodes).is_empty() && writers.len() == 1;
             (has_one_writer && agents.iter().all(is_stable))
                 .then_some(())
                 .ok_or_else(|| format!("{agents:?}"))
         });
-        instances(journal)
-            .iter()
-            .for_each(|first_report| assert_eq!(first_report["check"], "ok", "{first_report}"));
+        for first_report in instances(journal) {
+            assert_eq!(first_report.check.as_deref(), Some("ok"));
+        }
     }
 }
 
@@ -253,12 +246,11 @@ pub(crate) fn settle_conflicts(
 ) -> usize {
     let node = &cluster.nodes[0];
     let name = journal.name;
-    let line = |report: &Value| format!("{} {}", report["epoch"], report["entry"]);
     let acknowledged_entries: Vec<String> =
-        journal.reports().iter().filter(|report| report["entry"].is_u64()).map(line).collect();
+        journal.reports().iter().filter_map(Report::line).collect();
     let ((missing_entries, conflicts), _) =
         eventually("each entry is kept", RECOVERY_TIMEOUT, || {
-            let folder = cluster.nodes[host_index_of(cluster, name)].data().join("data").join(name);
+            let folder = cluster.nodes[cluster.host_index(name)].data().join("data").join(name);
             let folder_entries = entries(&folder.join("files"));
             let is_missing = |entry: &&String| {
                 !folder_entries.contains(*entry) && !discarded_entries.contains(*entry)
@@ -292,15 +284,6 @@ fn entries(folder: &Path) -> BTreeSet<String> {
 }
 
 /// Returns the first report of each instance.
-fn instances(journal: &Journal) -> Vec<Value> {
-    journal.reports().into_iter().filter(|report| report.get("check").is_some()).collect()
-}
-
-/// Returns the index of the agent's node.
-fn host_index_of(cluster: &Cluster, name: &str) -> usize {
-    let (node, _) = eventually("the agent has a node", RECOVERY_TIMEOUT, || {
-        let agent = cluster.nodes[0].agent(name);
-        agent["node"].as_str().map(str::to_owned).ok_or_else(|| agent.to_string())
-    });
-    cluster.index_of(&node)
+fn instances(journal: &Journal) -> Vec<Report> {
+    journal.reports().into_iter().filter(|report| report.check.is_some()).collect()
 }

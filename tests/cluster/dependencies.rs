@@ -8,15 +8,12 @@ use std::{
     io::{BufRead as _, BufReader},
     path::Path,
     process::{Command, Stdio},
-    time::Duration,
 };
 
-use covey_cluster::{Cluster, Node, eventually};
+use covey_cluster::{Cluster, Node};
 use tempfile::TempDir;
 
-use crate::{servers::command_lines, services::get};
-
-const TIMEOUT: Duration = Duration::from_secs(90);
+use crate::servers::command_lines;
 
 /// Script that writes the code of the two services, and fills the caches.
 const SERVICES: &str = r#"
@@ -61,7 +58,7 @@ fn services_of_uv_and_npx_start_and_move_with_their_folders() {
 
     for agent in ["shop", "site"] {
         await_greeting(first, agent);
-        let host = cluster.index_of(first.agent(agent)["node"].as_str().unwrap());
+        let host = cluster.host_index(agent);
         first.cli_ok(&["move", agent, cluster.nodes[1 - host].name()]);
         await_greeting(first, agent);
     }
@@ -131,8 +128,5 @@ fn run(node: &Node, folder: &Path, line: &str) {
 }
 
 fn await_greeting(node: &Node, agent: &str) {
-    eventually(&format!("{agent} answers"), TIMEOUT, || match get(node, agent) {
-        Ok((200, body)) if body.contains(&format!("hello from {agent}")) => Ok(()),
-        response => Err(format!("{response:?}")),
-    });
+    node.await_page_that(agent, |body| body.contains(&format!("hello from {agent}")));
 }

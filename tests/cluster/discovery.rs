@@ -2,12 +2,19 @@
 
 use std::{fs, net::Ipv4Addr, time::Duration};
 
-use covey_cluster::{Cluster, Lan, Node, builtin, eventually, pair};
-use serde_json::{Value, json};
+use covey_cluster::{
+    Cluster, Lan, Node, TIMEOUT,
+    api::{
+        Builtin, CheckKind, EventKind, NodeState, ProblemKind, Role, SourceKind, SourceState,
+        StatusView, Verdict,
+    },
+    await_state, builtin, field, pair, start_all,
+};
 
-use crate::join_key::{key_setting, start_founder};
-
-const TIMEOUT: Duration = Duration::from_secs(40);
+use crate::{
+    doctor::{await_source, await_verdict},
+    join_key::{key_setting, start_founder},
+};
 
 /// Two to six nodes start at the same instant with one key. They join its cluster, and none waits
 /// forever.
@@ -20,13 +27,10 @@ fn nodes_started_at_the_same_instant_become_one_cluster() {
         let mut nodes: Vec<_> =
             (2..=size).map(|host| Node::new(&lan, host, &format!("n{host}"), &settings)).collect();
 
-        nodes.iter_mut().for_each(Node::launch);
-        nodes.iter_mut().for_each(Node::await_endpoint);
+        start_all(&mut nodes);
 
         nodes.push(founder);
-        let (_, elapsed) =
-            eventually("all are one cluster", TIMEOUT * 2, || check_one_cluster(&nodes));
-        println!("{size} nodes: {} ms", elapsed.as_millis());
+        await_one_cluster(&nodes);
     }
 }
 
@@ -38,29 +42,15 @@ fn node_of_another_cluster_is_reported_and_changes_nothing() {
     let settings = key_setting(&start_founder(&mut a));
     let mut nodes = [a, Node::new(&lan, 2, "b", &settings), Node::new(&lan, 3, "stranger", "")];
 
-    nodes[1..].iter_mut().for_each(Node::launch);
-    nodes[1..].iter_mut().for_each(Node::await_endpoint);
+    start_all(&mut nodes[1..]);
 
-    let [a, b, stranger] = &nodes;
-    eventually("the two are one cluster", TIMEOUT, || {
-        let alive_counts = [a, b].map(|node| status(node)["nodes_alive"].clone());
-        if alive_counts == [json!(2), json!(2)] {
-            Ok(())
-        } else {
-            Err(json!(alive_counts).to_string())
-        }
-    });
-    for (node, peer) in [(a, stranger), (stranger, a)] {
-        eventually("the other cluster is reported", TIMEOUT, || {
-            let pairing = node.get("pairing.get", &json!({}));
-            let nearby = pairing["nearby"].as_array().unwrap();
-            let is_listed = nearby.iter().any(|row| row["node"] == peer.id());
-            if is_listed { Ok(()) } else { Err(pairing.to_string()) }
-        });
-    }
-    assert_eq!(status(stranger)["nodes_known"], 1);
-    assert_eq!(status(a)["nodes_known"], 2);
-    assert_ne!(status(stranger)["cluster"], status(a)["cluster"]);
+    let [a, _, stranger] = &nodes;
+    await_one_cluster(&nodes[..2]);
+    a.await_nearby(stranger);
+    stranger.await_nearby(a);
+    assert_eq!(stranger.status().nodes_known, 1);
+    assert_eq!(a.status().nodes_known, 2);
+    assert_ne!(stranger.status().cluster, a.status().cluster);
 }
 
 /// A member that two sources discover repeatedly is connected once and reported once.
@@ -74,27 +64,17 @@ fn rediscovered_member_is_reported_once() {
     b.start();
     pair(&b, &a);
 
-    eventually("the node was also found by its address", TIMEOUT, || {
-        let report = b.get("doctor.run", &json!({}));
-        let has_found = |kind: &str| {
-            let sources = report["sources"].as_array().unwrap();
-            sources.iter().any(|source| source["kind"] == kind && source["state"] == "found")
-        };
-        if has_found("mdns") && has_found("address") {
-            Ok(())
-        } else {
-            Err(report["sources"].to_string())
-        }
+    await_source(&b, |source| {
+        source.kind == SourceKind::Mdns && source.state == SourceState::Found
+    });
+    await_source(&b, |source| {
+        source.kind == SourceKind::Address && source.state == SourceState::Found
     });
 
     for node in [&a, &b] {
-        let events = node.get("event.query", &json!({ "kinds": ["member_up"] }));
-        let up_events = events["events"].as_array().unwrap();
-        assert_eq!(
-            up_events.iter().filter(|event| event["origin"] == node.id()).count(),
-            1,
-            "{events}"
-        );
+        let events = node.events(|event| matches!(event, EventKind::MemberUp { .. }));
+        let own_events = events.iter().filter(|event| event.origin == node.id());
+        assert_eq!(own_events.count(), 1, "{events:?}");
     }
 }
 
@@ -108,10 +88,7 @@ fn lost_member_is_dialled_again_without_discovery() {
     }
 
     cluster.lan.unplug(2);
-    eventually("it is down", TIMEOUT, || {
-        let row = a.member(b.id());
-        if row["state"] == "down" { Ok(()) } else { Err(row.to_string()) }
-    });
+    a.await_member(b, NodeState::Down);
     cluster.lan.plug(2);
 
     cluster.await_all();
@@ -126,24 +103,18 @@ fn joining_by_address_works_where_multicast_is_blocked() {
     }
     let mut nodes =
         [(1, "host"), (2, "joiner")].map(|(host, name)| Node::new(&lan, host, name, ""));
-    nodes.iter_mut().for_each(Node::launch);
-    nodes.iter_mut().for_each(Node::await_endpoint);
+    start_all(&mut nodes);
     let [host, joiner] = &nodes;
 
     let code = joiner.cli_ok(&["join", &format!("{}:{}", Lan::address(1), Node::LOBBY_PORT)]);
     for node in [joiner, host] {
-        node.cli_ok(&["accept", code["digits"].as_str().unwrap()]);
+        node.cli_ok(&["accept", &field::<String>(&code, "/digits")]);
     }
 
-    eventually("both are one cluster", TIMEOUT, || check_one_cluster(&nodes));
+    await_one_cluster(&nodes);
     // A member is alive a moment before its summary, which a placement needs, has arrived.
-    let request = json!({ "spec": builtin("echo", "echo"), "pin": joiner.id() });
-    eventually("the joiner accepts an agent", TIMEOUT, || {
-        host.ask("agent.start", &request).map_err(|error| error.to_string())
-    });
-    eventually("agents are called across nodes", TIMEOUT, || {
-        host.call("echo", "echo", TIMEOUT).map_err(|error| error.text)
-    });
+    host.await_reply(&builtin("echo", Builtin::Echo).on(joiner).into_request());
+    host.await_answer("echo", "echo");
 }
 
 /// Unresolvable seeds and unreadable settings are reported, and the node keeps running.
@@ -164,25 +135,18 @@ fn node_with_bad_seeds_runs_alone_and_reports_them() {
 
     node.start();
 
-    assert_eq!(status(&node)["nodes_known"], 1);
+    assert_eq!(node.status().nodes_known, 1);
     for (target, words) in
         [("10.77.0.9", "nothing answers"), ("no address", "no address"), ("nowhere.test", "DNS")]
     {
-        eventually(&format!("{target} is reported"), TIMEOUT, || {
-            let report = node.cli_ok(&["doctor"]);
-            let sources = report["sources"].as_array().unwrap();
-            let row = sources.iter().find(|row| row["target"].as_str().unwrap().contains(target));
-            let row = row.ok_or_else(|| report.to_string())?;
-            let error = row["error"].as_str().unwrap_or_default();
-            let is_reported = row["state"] == "failing" && error.contains(words);
-            if is_reported { Ok(()) } else { Err(row.to_string()) }
+        await_source(&node, |source| {
+            source.target.contains(target)
+                && source.state == SourceState::Failing
+                && source.error.as_ref().is_some_and(|error| error.contains(words))
         });
     }
-    let report = node.cli_ok(&["doctor"]);
-    let checks = report["checks"].as_array().unwrap();
-    let settings = checks.iter().find(|check| check["kind"] == "settings").unwrap();
-    assert_eq!(settings["verdict"], "warn", "{settings}");
-    assert!(settings["evidence"][0].as_str().unwrap().contains("same_machine"), "{settings}");
+    let settings = await_verdict(&node, CheckKind::Settings, Verdict::Warn);
+    assert!(settings.evidence[0].contains("same_machine"), "{settings:?}");
 }
 
 /// A member that may not admit nodes refers the joiner to one that may.
@@ -200,8 +164,8 @@ fn address_of_a_worker_is_enough_to_join() {
         let mut node = Node::new(&lan, host, &format!("n{host}"), &settings);
         node.start();
         nodes.push(node);
-        eventually("all so far are members", TIMEOUT * 2, || check_one_cluster(&nodes));
-        assert_eq!(status(&nodes[1])["role"], "worker");
+        await_one_cluster(&nodes);
+        assert_eq!(nodes[1].status().role, Role::Worker);
     }
 }
 
@@ -215,14 +179,12 @@ fn one_address_is_enough_to_reach_every_member() {
     let settings = format!("mdns = false\n{}", key_setting(&start_founder(&mut nodes[0])));
     nodes.extend((2..=4).map(|host| Node::new(&lan, host, &format!("n{host}"), &settings)));
 
-    nodes[1..].iter_mut().for_each(Node::launch);
-    nodes[1..].iter_mut().for_each(Node::await_endpoint);
+    start_all(&mut nodes[1..]);
 
-    eventually("all are connected to all", TIMEOUT * 2, || check_one_cluster(&nodes));
-    let report = nodes[3].cli_ok(&["doctor"]);
-    let sources = report["sources"].as_array().unwrap();
-    let routing = sources.iter().find(|source| source["kind"] == "routing").unwrap();
-    assert_eq!((&routing["state"], &routing["found"]), (&json!("found"), &json!(3)), "{routing}");
+    await_one_cluster(&nodes);
+    await_source(&nodes[3], |source| {
+        (source.kind, source.state, source.found) == (SourceKind::Routing, SourceState::Found, 3)
+    });
 }
 
 /// A copied data folder creates a second node with the same identity. The later node is refused and
@@ -242,17 +204,9 @@ fn second_machine_with_the_same_identity_is_refused() {
     assert_eq!(copy.await_exit(TIMEOUT), Some(1), "{}", copy.log());
     assert!(copy.log().contains("duplicate identity"), "{}", copy.log());
     assert!(copy.log().contains(&Lan::address(1).to_string()), "{}", copy.log());
-    assert_eq!(first.cli_ok(&["status"])["node"], first.id());
-    eventually("the first one was warned", TIMEOUT, || {
-        let status = status(&first);
-        let problems = status["problems"].as_array().unwrap();
-        let is_reported = problems.iter().any(|problem| problem["kind"] == "duplicate_identity");
-        if is_reported { Ok(()) } else { Err(status.to_string()) }
-    });
-    let report = first.cli_ok(&["doctor"]);
-    let checks = report["checks"].as_array().unwrap();
-    let identity = checks.iter().find(|check| check["kind"] == "identity").unwrap();
-    assert_eq!(identity["verdict"], "fail", "{identity}");
+    assert_eq!(first.cli_as::<StatusView>(&["status"]).node, first.id());
+    first.await_problem(ProblemKind::DuplicateIdentity);
+    await_verdict(&first, CheckKind::Identity, Verdict::Fail);
 }
 
 /// A member with a new address is reached there under its old identity.
@@ -260,43 +214,33 @@ fn second_machine_with_the_same_identity_is_refused() {
 fn member_with_a_new_address_is_reached_there() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
     let [a, b, c] = cluster.nodes.as_slice() else { panic!("three nodes") };
-    drop(a.get("agent.start", &json!({ "spec": builtin("echo", "echo"), "pin": b.id() })));
-    eventually("the agent answers", TIMEOUT, || {
-        a.call("echo", "echo", TIMEOUT).map_err(|error| error.text)
-    });
+    a.start_agent(builtin("echo", Builtin::Echo).on(b));
+    a.await_answer("echo", "echo");
     let new_address = Ipv4Addr::new(10, 77, 0, 99);
 
     cluster.lan.readdress(2, new_address);
 
-    let (_, elapsed) = eventually("all are connected at the new address", TIMEOUT, || {
-        for node in [a, c] {
-            let row = node.member(b.id());
-            let addresses = row["addresses"].to_string();
-            let is_connected = row["state"] == "alive" && !row["link"].is_null();
-            if !(is_connected
-                && addresses.contains("10.77.0.99")
-                && !addresses.contains("10.77.0.2/"))
-            {
-                return Err(row.to_string());
-            }
-        }
-        // A successful call shows that a new connection has replaced the dead connection.
-        a.call("echo", "echo", Duration::from_secs(1)).map_err(|error| error.text)
-    });
-    println!("recovered after {} ms", elapsed.as_millis());
+    for node in [a, c] {
+        await_state(
+            "the member is connected at the new address",
+            || node.member(b.id()),
+            |member| {
+                let has = |part| member.addresses.iter().any(|address| address.contains(part));
+                let is_connected = member.state == NodeState::Alive && member.link.is_some();
+                is_connected && has("10.77.0.99") && !has("10.77.0.2/")
+            },
+        );
+    }
+    // A successful call shows that a new connection has replaced the dead connection.
+    a.await_answer("echo", "echo");
     cluster.await_all();
-    assert_eq!(status(b)["node"], b.id());
+    assert_eq!(b.status().node, b.id());
 }
 
-fn status(node: &Node) -> Value {
-    node.get("status.get", &json!({}))
-}
-
-/// Checks that all nodes see each other as alive members of one cluster.
-fn check_one_cluster(nodes: &[Node]) -> Result<(), String> {
-    let statuses: Vec<Value> = nodes.iter().map(status).collect();
-    let is_complete = |status: &Value| {
-        status["nodes_alive"] == nodes.len() && status["cluster"] == statuses[0]["cluster"]
-    };
-    if statuses.iter().all(is_complete) { Ok(()) } else { Err(json!(statuses).to_string()) }
+/// Waits until all nodes see each other as alive members of one cluster.
+fn await_one_cluster(nodes: &[Node]) {
+    for node in nodes {
+        node.await_alive(nodes.len());
+        assert_eq!(node.status().cluster, nodes[0].status().cluster);
+    }
 }

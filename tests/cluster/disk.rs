@@ -1,17 +1,15 @@
 //! Disk faults: the node reports the fault, the cluster continues, and the node recovers by itself.
 
-use std::{fs, time::Duration};
+use std::fs;
 
-use covey_cluster::{Cluster, Node, Volume, eventually};
-use serde_json::{Value, json};
-
-use crate::consensus::{
-    await_full_voter_set, await_voters, group, increment_counter, read_counter,
+use covey_cluster::{
+    Cluster, Node, Volume,
+    api::{DiskState, ErrorCode, EventKind, GroupQuarantined, LabelNode, ProblemKind, RaftRole},
+    await_eq, await_ok, await_some,
 };
 
-const TIMEOUT: Duration = Duration::from_secs(30);
-/// Time limit for a member to become a voter; the probation lasts 30 seconds.
-const PROMOTION_TIMEOUT: Duration = Duration::from_secs(90);
+use crate::consensus::{increment_counter, read_counter};
+
 /// Size of a node's volume, in MiB.
 const SMALL_VOLUME_MIB: u32 = 64;
 /// Size of a volume that the test does not fill, in MiB.
@@ -22,58 +20,35 @@ const LARGE_VOLUME_MIB: u32 = 256;
 #[test]
 fn full_disk_is_reported_and_recovers_when_space_is_freed() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    await_full_voter_set(&cluster);
+    cluster.await_full_voter_set();
     cluster.nodes[2].kill();
     let volume = Volume::under(&cluster.nodes[2], SMALL_VOLUME_MIB);
     cluster.nodes[2].start();
     cluster.await_all();
-    await_voters(&cluster, 3);
+    cluster.await_voters(3);
     let [first, _, full_node] = cluster.nodes.as_slice() else { panic!("three nodes") };
     assert_eq!(increment_counter(full_node), Ok(1));
-    let incarnation = full_node.member(full_node.id())["started"].clone();
-    assert!(incarnation.is_u64(), "{incarnation}");
+    let incarnation = full_node.member(full_node.id()).started.unwrap();
 
     volume.fill();
     for value in 2..=20 {
         assert_eq!(increment_counter(first), Ok(value), "the other nodes keep committing");
     }
 
-    let (code, _) = eventually("a change is refused", TIMEOUT, || {
-        match full_node.ask("node.label", &json!({ "labels": { "rack": "1" } })) {
-            Err(error) => Ok(error.code),
-            Ok(response) => Err(response.to_string()),
-        }
-    });
-    assert_eq!(code, "read_only");
-    eventually("the node reports the full disk", TIMEOUT, || check_problem(full_node, "disk_full"));
-    eventually("another node reports whose disk is full", TIMEOUT, || {
-        check_disk_state(first, full_node, "full")
-    });
+    await_read_only(full_node);
+    full_node.await_problem(ProblemKind::DiskFull);
+    await_disk_state(first, full_node, DiskState::Full);
     assert_eq!(increment_counter(first), Ok(21));
 
     volume.free();
-    eventually("the node accepts writes again", TIMEOUT, || {
-        let status = full_node.get("status.get", &json!({}));
-        let problems = status["problems"].to_string();
-        if status["writable"] == true && !problems.contains("disk_full") {
-            Ok(())
-        } else {
-            Err(status.to_string())
-        }
-    });
-    eventually("the node has what the others committed", TIMEOUT, || {
-        match read_counter(full_node) {
-            Ok(21) => Ok(()),
-            other => Err(format!("{other:?}")),
-        }
-    });
+    full_node.await_status("it accepts writes again", |status| status.writable);
+    full_node.await_no_problem(ProblemKind::DiskFull);
+    await_eq("the node catches up", || read_counter(full_node), Ok(21));
     assert_eq!(increment_counter(full_node), Ok(22));
-    eventually("the other nodes see a healthy disk", TIMEOUT, || {
-        check_disk_state(first, full_node, "healthy")
-    });
-    drop(full_node.get("node.label", &json!({ "labels": { "rack": "2" } })));
+    await_disk_state(first, full_node, DiskState::Healthy);
+    full_node.request(&label_rack("2"));
     assert_eq!(
-        full_node.member(full_node.id())["started"],
+        full_node.member(full_node.id()).started.unwrap(),
         incarnation,
         "the node was not restarted"
     );
@@ -85,7 +60,7 @@ fn full_disk_is_reported_and_recovers_when_space_is_freed() {
 #[test]
 fn flipped_bit_in_one_raft_store_of_three_is_repaired_by_peers() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    await_full_voter_set(&cluster);
+    cluster.await_full_voter_set();
     for value in 1..=20 {
         assert_eq!(increment_counter(&cluster.nodes[0]), Ok(value));
     }
@@ -96,30 +71,15 @@ fn flipped_bit_in_one_raft_store_of_three_is_repaired_by_peers() {
     cluster.nodes[2].start();
 
     let repaired_node = &cluster.nodes[2];
-    eventually("the node has the committed state", TIMEOUT, || match read_counter(repaired_node) {
-        Ok(21) => Ok(()),
-        other => Err(format!("{other:?}")),
+    await_eq("the node catches up", || read_counter(repaired_node), Ok(21));
+    cluster.nodes[0].await_event(
+        "the damage is recorded",
+        |event| matches!(event, EventKind::StoreQuarantined { path } if path.contains("-damaged-")),
+    );
+    repaired_node.await_raft_group("it votes again", |group| {
+        matches!(group.role, RaftRole::Voter | RaftRole::Leader) && group.members.len() == 3
     });
-    eventually("another node has an event about the damage", TIMEOUT, || {
-        let query = json!({ "kinds": ["store_quarantined"], "limit": 1 });
-        let events = cluster.nodes[0].get("event.query", &query).to_string();
-        if events.contains("-damaged-") { Ok(()) } else { Err(events) }
-    });
-    eventually("the node is a voter again", PROMOTION_TIMEOUT, || {
-        let group = group(repaired_node);
-        let is_voter = group["role"] == "voter" || group["role"] == "leader";
-        if is_voter && group["members"].as_array().is_some_and(|members| members.len() == 3) {
-            Ok(())
-        } else {
-            Err(group.to_string())
-        }
-    });
-    eventually("the problem is no longer reported", TIMEOUT, || {
-        match check_problem(repaired_node, "group_filling") {
-            Ok(()) => Err("it is".to_owned()),
-            Err(_) => Ok(()),
-        }
-    });
+    repaired_node.await_no_problem(ProblemKind::GroupFilling);
     assert_eq!(increment_counter(repaired_node), Ok(22));
     assert_no_panic(repaired_node);
 }
@@ -130,30 +90,22 @@ fn flipped_bit_in_one_raft_store_of_three_is_repaired_by_peers() {
 fn damaged_raft_store_of_a_lone_node_is_quarantined_by_one_command() {
     let Some(mut cluster) = Cluster::new(1, 0) else { return };
     let node = &mut cluster.nodes[0];
-    eventually("it agrees", TIMEOUT, || increment_counter(node));
+    await_ok("it agrees", || increment_counter(node));
     node.kill();
     corrupt_raft_store(node);
 
     node.start();
-    eventually("the node reports the damage", TIMEOUT, || check_problem(node, "group_damaged"));
+    node.await_problem(ProblemKind::GroupDamaged);
     assert!(increment_counter(node).is_err());
-    let output = node.cli_ok(&["coordination", "quarantine", "--yes"]);
+    let output: GroupQuarantined = node.cli_as(&["coordination", "quarantine", "--yes"]);
 
-    assert!(fs::exists(output["path"].as_str().unwrap()).unwrap(), "{output}");
-    let first_value = eventually("a new Raft group commits", TIMEOUT, || increment_counter(node)).0;
+    assert!(fs::exists(&output.path).unwrap(), "{output:?}");
+    let first_value = await_ok("a new Raft group commits", || increment_counter(node));
     assert_eq!(first_value, 1, "the new Raft group starts empty");
-    eventually("the problem is no longer reported", TIMEOUT, || {
-        match check_problem(node, "group_damaged") {
-            Ok(()) => Err("it is".to_owned()),
-            Err(_) => Ok(()),
-        }
-    });
+    node.await_no_problem(ProblemKind::GroupDamaged);
     node.kill();
     node.start();
-    eventually("it lasts", TIMEOUT, || match read_counter(node) {
-        Ok(1) => Ok(()),
-        other => Err(format!("{other:?}")),
-    });
+    await_eq("the new group lasts", || read_counter(node), Ok(1));
     assert_no_panic(node);
 }
 
@@ -161,7 +113,7 @@ fn damaged_raft_store_of_a_lone_node_is_quarantined_by_one_command() {
 #[test]
 fn read_only_disk_stops_the_start_with_its_reason() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    await_full_voter_set(&cluster);
+    cluster.await_full_voter_set();
     cluster.nodes[2].kill();
     let volume = Volume::under(&cluster.nodes[2], SMALL_VOLUME_MIB);
     volume.make_read_only();
@@ -178,12 +130,12 @@ fn read_only_disk_stops_the_start_with_its_reason() {
 #[test]
 fn disk_that_becomes_read_only_is_reported_and_recovers() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    await_full_voter_set(&cluster);
+    cluster.await_full_voter_set();
     cluster.nodes[2].kill();
     let volume = Volume::read_only_after_error(&cluster.nodes[2], LARGE_VOLUME_MIB);
     cluster.nodes[2].start();
     cluster.await_all();
-    await_voters(&cluster, 3);
+    cluster.await_voters(3);
     let [first, _, broken_node] = cluster.nodes.as_slice() else { panic!("three nodes") };
     assert_eq!(increment_counter(broken_node), Ok(1));
 
@@ -192,19 +144,9 @@ fn disk_that_becomes_read_only_is_reported_and_recovers() {
         assert_eq!(increment_counter(first), Ok(value), "the other nodes keep committing");
     }
 
-    let (code, _) = eventually("a change is refused", TIMEOUT, || {
-        match broken_node.ask("node.label", &json!({ "labels": { "rack": "1" } })) {
-            Err(error) => Ok(error.code),
-            Ok(response) => Err(response.to_string()),
-        }
-    });
-    assert_eq!(code, "read_only");
-    eventually("the node reports the reason", TIMEOUT, || {
-        check_problem(broken_node, "disk_read_only")
-    });
-    eventually("another node reports the problem, too", TIMEOUT, || {
-        check_disk_state(first, broken_node, "read_only")
-    });
+    await_read_only(broken_node);
+    broken_node.await_problem(ProblemKind::DiskReadOnly);
+    await_disk_state(first, broken_node, DiskState::ReadOnly);
     assert_eq!(increment_counter(first), Ok(21));
     assert_no_panic(broken_node);
 
@@ -213,37 +155,31 @@ fn disk_that_becomes_read_only_is_reported_and_recovers() {
     volume.remount();
     cluster.nodes[2].start();
     let repaired_node = &cluster.nodes[2];
-    eventually("the node has what the others committed", TIMEOUT, || {
-        match read_counter(repaired_node) {
-            Ok(21) => Ok(()),
-            other => Err(format!("{other:?}")),
-        }
-    });
+    await_eq("the node catches up", || read_counter(repaired_node), Ok(21));
     assert_eq!(increment_counter(repaired_node), Ok(22));
-    drop(repaired_node.get("node.label", &json!({ "labels": { "rack": "2" } })));
-    eventually("the other nodes see a healthy disk", TIMEOUT, || {
-        check_disk_state(&cluster.nodes[0], repaired_node, "healthy")
-    });
+    repaired_node.request(&label_rack("2"));
+    await_disk_state(&cluster.nodes[0], repaired_node, DiskState::Healthy);
 }
 
-/// Checks that `node` sees the disk of `peer` in the state `disk`, and that `node` reports a
-/// problem unless that state is healthy.
-fn check_disk_state(node: &Node, peer: &Node, disk: &str) -> Result<(), String> {
-    let row = node.member(peer.id());
-    let has_problem = check_problem(node, "node_disk").is_ok();
-    if row["disk"] == disk && has_problem == (disk != "healthy") {
-        Ok(())
+/// Waits until `node` sees the disk of `peer` in the state `disk`, and reports a problem unless that
+/// state is healthy.
+fn await_disk_state(node: &Node, peer: &Node, disk: DiskState) {
+    await_eq("the state of the disk is known", || node.member(peer.id()).disk, disk);
+    if disk == DiskState::Healthy {
+        node.await_no_problem(ProblemKind::NodeDisk);
     } else {
-        Err(row.to_string())
+        node.await_problem(ProblemKind::NodeDisk);
     }
 }
 
-/// Checks that a node has a problem of this kind.
-fn check_problem(node: &Node, kind: &str) -> Result<(), String> {
-    let status = node.get("status.get", &json!({}));
-    let problems = status["problems"].as_array().cloned().unwrap_or_default();
-    let has_kind = problems.iter().any(|problem: &Value| problem["kind"] == kind);
-    if has_kind { Ok(()) } else { Err(status.to_string()) }
+/// Waits until the node refuses a change, and checks the reason.
+fn await_read_only(node: &Node) {
+    let error = await_some("a change is refused", || node.try_request(&label_rack("1")).err());
+    assert!(matches!(error.code, Some(ErrorCode::ReadOnly { .. })), "{error}");
+}
+
+fn label_rack(rack: &str) -> LabelNode {
+    LabelNode { labels: [("rack".to_owned(), rack.to_owned())].into() }
 }
 
 fn assert_no_panic(node: &Node) {

@@ -2,8 +2,7 @@
 
 use std::{fs, os::unix::fs::symlink, path::Path};
 
-use covey_cluster::{Lan, Node, Podman};
-use serde_json::{Value, json};
+use covey_cluster::{Lan, Node, Podman, api::Statement, start_all};
 
 /// Substitutions in the documented commands: documented text, replacement, and reason.
 const SUBSTITUTIONS: &[(&str, &str, &str)] = &[
@@ -142,8 +141,7 @@ fn command_lines_of_the_documents_run() {
     let settings = "programs = \"cluster\"\n[settings]\nalerts.memory = 1\nalerts.after = \"1s\"";
     let mut nodes =
         [(1, "kitchen"), (2, "attic")].map(|(host, name)| Node::new(&lan, host, name, settings));
-    nodes.iter_mut().for_each(Node::launch);
-    nodes.iter_mut().for_each(Node::await_endpoint);
+    start_all(&mut nodes);
     let [kitchen, attic] = &nodes;
     let _podman = Podman::beside(kitchen);
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
@@ -165,17 +163,14 @@ fn command_lines_of_the_documents_run() {
 
             assert!(succeeded, "{page}:{line}, on {}:\n{output}", node.name());
         }
-        for agent in rows(kitchen, "agent.list") {
-            kitchen.cli_ok(&["agent", "rm", agent["id"].as_str().unwrap()]);
+        for agent in kitchen.agents() {
+            kitchen.cli_ok(&["agent", "rm", agent.id.as_str()]);
         }
         kitchen.cli_ok(&["setting", "reset"]);
     }
-    let statement = kitchen.cli_ok(&["ledger", "statement", "owner/attic"]);
-    let is_payment = |line: &Value| line["task"].is_u64() && line["change"].as_i64() > Some(0);
-    assert!(
-        statement["lines"].as_array().unwrap().iter().any(is_payment),
-        "work is paid: {statement}"
-    );
+    let statement: Statement = kitchen.cli_as(&["ledger", "statement", "owner/attic"]);
+    let is_paid = statement.lines.iter().any(|line| line.task.is_some() && line.change > 0);
+    assert!(is_paid, "work is paid: {statement:?}");
 }
 
 /// Creates the working folder of a reader, with the examples and the programs of the README.
@@ -231,8 +226,4 @@ pub(crate) fn blocks(text: &str) -> Vec<(usize, bool, String)> {
     }
     blocks.retain(|(_, _, block)| !block.trim().is_empty());
     blocks
-}
-
-fn rows(node: &Node, command: &str) -> Vec<Value> {
-    node.get(command, &json!({})).as_array().cloned().unwrap_or_default()
 }

@@ -1,20 +1,26 @@
 //! Main use case by the command line alone: find, accept, run, call, and survive the loss of a
 //! machine.
 
-use std::{path::Path, time::Duration};
+use std::path::Path;
 
-use covey_cluster::{Lan, Node, eventually};
-use serde_json::{Value, json};
-
-const TIMEOUT: Duration = Duration::from_secs(30);
+use covey_cluster::{
+    AgentViewExt as _, Lan, Node, TIMEOUT,
+    api::{
+        AgentPhase, AgentView, CallAnswer, EventPage, ExitReason, LogLine, LogPage, LogStream,
+        NearbyView, NodeId, NodeState, NodeView, ProblemKind, ProgramPolicy, RequestView,
+        StatusView, Subject,
+    },
+    await_eq, await_ok, await_some, await_state, eventually, field, from_json, named, start_all,
+    until,
+};
+use serde_json::json;
 
 #[test]
 fn three_machines_run_a_program_that_survives_the_loss_of_one() {
     let Some(lan) = Lan::new(3) else { return };
     let mut nodes =
         [(1, "a"), (2, "b"), (3, "c")].map(|(host, name)| Node::new(&lan, host, name, ""));
-    nodes.iter_mut().for_each(Node::launch);
-    nodes.iter_mut().for_each(Node::await_endpoint);
+    start_all(&mut nodes);
     let [a, b, c] = &nodes;
 
     for joiner in [b, c] {
@@ -27,10 +33,12 @@ fn three_machines_run_a_program_that_survives_the_loss_of_one() {
 
     let spec = test_path("../../examples/agents/python/agent.json");
     let start_output = a.cli_ok(&["start", "greeter", "--spec", &spec, "--on", "b"]);
-    assert_eq!(start_output["node"], b.id());
-    let response = c.cli_ok(&["agent", "call", "greeter", "greet", r#"{"name": "Ada"}"#]);
-    assert_eq!((&response["node"], &response["value"]), (&json!(b.id()), &json!("Hello, Ada!")));
-    await_log_line(c, "greeter", &format!("greeter runs on node {}, instance ", &b.id()[..8]));
+    assert_eq!(field::<NodeId>(&start_output, "/node"), b.id());
+    await_running_on(c, b);
+    let answer: CallAnswer = c.cli_as(&["agent", "call", "greeter", "greet", r#"{"name": "Ada"}"#]);
+    assert_eq!((answer.node, answer.value), (b.id(), json!("Hello, Ada!")));
+    let short_id = &b.id().to_string()[..8];
+    await_log_line(c, "greeter", &format!("greeter runs on node {short_id}, instance "));
 
     check_crash_is_reported(a, c);
     check_crash_loop_ends_as_failed(a);
@@ -49,13 +57,12 @@ fn three_machines_run_a_program_that_survives_the_loss_of_one() {
             if responder == nodes[2].id() { Err("the lost node".to_owned()) } else { Ok(()) }
         });
     }
-    let events = nodes[0].cli_ok(&["event", "query", "--kind", "member_down"]);
-    assert!(!events["events"].as_array().unwrap().is_empty(), "{events}");
-    nodes[2].start();
-    eventually("the node is back", TIMEOUT, || {
-        let status = nodes[0].cli_ok(&["status"]);
-        if status["nodes_alive"] == 3 { Ok(()) } else { Err(status.to_string()) }
+    until("the loss is recorded", || {
+        let page: EventPage = nodes[0].cli_as(&["event", "query", "--kind", "member_down"]);
+        !page.events.is_empty()
     });
+    nodes[2].start();
+    await_eq("the node is back", || nodes[0].cli_as::<StatusView>(&["status"]).nodes_alive, 3);
 }
 
 #[test]
@@ -70,75 +77,65 @@ fn command_line_reports_errors_with_an_exit_code() {
     let stop_output = node.cli(&["node", "stop"]);
 
     assert_eq!(without_node.code, Some(3), "{without_node:?}");
-    assert_eq!(without_node.json["error"]["code"], "not_connected", "{without_node:?}");
+    assert_eq!(field::<String>(&without_node.json, "/error/code"), "not_connected");
     assert!(without_node.stderr.contains("covey node"), "{without_node:?}");
     assert_eq!(unknown_agent.code, Some(1), "{unknown_agent:?}");
     assert!(unknown_agent.stderr.contains("nobody"), "{unknown_agent:?}");
     assert_eq!(usage_error.code, Some(2), "{usage_error:?}");
     assert_eq!(stop_output.code, Some(0), "{stop_output:?}");
-    assert_eq!(node.await_exit(Duration::from_secs(10)), Some(0));
+    assert_eq!(node.await_exit(TIMEOUT), Some(0));
 }
 
 /// Pairs two nodes: `joiner` sends a request, both compare the code, and `host` accepts it.
 fn pair_by_cli(joiner: &Node, host: &Node) {
-    eventually("the joiner sees the host", TIMEOUT, || {
-        let nearby = joiner.cli_ok(&["node", "nearby"]);
-        let is_seen =
-            nearby.as_array().unwrap().iter().any(|row_of_node| row_of_node["node"] == host.id());
-        if is_seen { Ok(()) } else { Err(nearby.to_string()) }
+    until("the joiner sees the host", || {
+        let nearby: Vec<NearbyView> = joiner.cli_as(&["node", "nearby"]);
+        nearby.iter().any(|row| row.node == host.id())
     });
+
     let code = joiner.cli_ok(&["node", "ask", host.name()]);
-    let requests = host.cli_ok(&["node", "requests"]);
-    let join_request = requests["requests"].as_array().unwrap();
-    let join_request = join_request.iter().find(|request| request["node"] == joiner.id()).unwrap();
-    assert_eq!(
-        (&join_request["digits"], &join_request["words"]),
-        (&code["digits"], &code["words"])
-    );
+    let request = await_some("the host has the request", || {
+        let requests: Vec<RequestView> = field(&host.cli_ok(&["node", "requests"]), "/requests");
+        requests.into_iter().find(|request| request.node == joiner.id())
+    });
+    assert_eq!(request.digits, field::<String>(&code, "/digits"));
+    assert_eq!(request.words, field::<Vec<String>>(&code, "/words"));
+
     for node in [joiner, host] {
-        node.cli_ok(&["accept", code["digits"].as_str().unwrap()]);
+        node.cli_ok(&["accept", &request.digits]);
     }
-    for node in [joiner, host] {
-        eventually("both are members", TIMEOUT, || {
-            let nodes = node.cli_ok(&["node", "ls"]);
-            let alive = nodes.as_array().unwrap().iter().filter(|row| row["state"] == "alive");
-            let ids = [joiner, host].map(Node::id);
-            let alive_count = alive.filter(|row| ids.iter().any(|id| row["id"] == *id)).count();
-            if alive_count == 2 { Ok(()) } else { Err(nodes.to_string()) }
-        });
+    for (node, peer) in [(joiner, host), (host, joiner)] {
+        until("both are members", || alive_members(node).any(|member| member.id == peer.id()));
     }
+}
+
+fn alive_members(node: &Node) -> impl Iterator<Item = NodeView> {
+    let members: Vec<NodeView> = node.cli_as(&["node", "ls"]);
+    members.into_iter().filter(|member| member.state == NodeState::Alive)
 }
 
 /// Waits until every node knows that all others accept programs of the cluster.
 fn await_programs_allowed(nodes: &[Node]) {
     for node in nodes {
-        eventually("all allow programs", TIMEOUT, || {
-            let rows = node.cli_ok(&["node", "ls"]);
-            let allows_programs =
-                |row: &Value| row["programs"] == "cluster" && row["state"] == "alive";
-            let members = rows.as_array().unwrap();
-            if members.len() == 3 && members.iter().all(allows_programs) {
-                Ok(())
-            } else {
-                Err(rows.to_string())
-            }
-        });
+        let policies = || alive_members(node).map(|member| member.programs).collect::<Vec<_>>();
+        await_eq("all allow programs", policies, [ProgramPolicy::Cluster; 3]);
     }
 }
 
 fn check_crash_is_reported(observer: &Node, caller: &Node) {
     let output = caller.cli(&["agent", "call", "greeter", "crash"]);
     assert_eq!(output.code, Some(1), "{output:?}");
-    eventually("the crash is reported", TIMEOUT, || {
-        let agent = find_agent_row(observer, "greeter");
-        let exit = &agent["last_exit"];
-        let last_line = json!("RuntimeError: this agent was asked to crash");
-        let is_reported = exit["reason"] == json!({ "kind": "exited", "code": 1 })
-            && exit["tail"].as_array().is_some_and(|tail| tail.contains(&last_line))
-            && agent["phase"] == "running";
-        if is_reported { Ok(()) } else { Err(agent.to_string()) }
-    });
-    assert_eq!(find_agent_row(observer, "greeter")["restarts"], 1);
+
+    let agent = await_state(
+        "the crash is reported",
+        || find_agent_row(observer, "greeter"),
+        |agent| agent.last_exit.is_some() && agent.is_running(),
+    );
+    let exit = agent.last_exit.unwrap();
+    let last_line = "RuntimeError: this agent was asked to crash".to_owned();
+    assert_eq!(exit.reason, ExitReason::Exited { code: 1 });
+    assert!(exit.tail.contains(&last_line), "{exit:?}");
+    assert_eq!(agent.restarts, 1);
 }
 
 fn check_crash_loop_ends_as_failed(node: &Node) {
@@ -146,64 +143,56 @@ fn check_crash_loop_ends_as_failed(node: &Node) {
     assert_eq!(start.code, Some(1), "{start:?}");
     assert!(start.stderr.contains("failed") && start.stderr.contains("born to fail"), "{start:?}");
     let agent = find_agent_row(node, "flapper");
-    assert_eq!((&agent["phase"], &agent["restarts"]), (&json!("failed"), &json!(3)), "{agent}");
-    assert_eq!(agent["last_exit"]["tail"], json!(["born to fail"]), "{agent}");
+    assert_eq!((agent.phase, agent.restarts), (Some(AgentPhase::Failed), 3), "{agent:?}");
+    assert_eq!(agent.last_exit.unwrap().tail, ["born to fail"]);
+
+    node.await_problem(ProblemKind::AgentFailed);
     let status_output = node.cli(&["status"]);
     assert_eq!(status_output.code, Some(5), "{status_output:?}");
-    let status = status_output.json;
-    let problems = status["problems"].as_array().unwrap();
-    let is_failure_problem = |problem: &Value| {
-        problem["kind"] == "agent_failed" && problem["subject"]["agent"] == "flapper"
-    };
-    assert!(problems.iter().any(is_failure_problem), "{status}");
+    let problems = from_json::<StatusView>(&status_output.json).problems;
+    let failure = problems.iter().find(|problem| problem.kind == ProblemKind::AgentFailed);
+    assert_eq!(failure.unwrap().subject, Subject::Agent(named("flapper")));
     node.cli_ok(&["agent", "rm", "flapper"]);
 }
 
 fn check_stop_and_restart(node: &Node) {
     node.cli_ok(&["stop", "greeter"]);
-    eventually("the agent is stopped", TIMEOUT, || {
-        let agent = find_agent_row(node, "greeter");
-        if agent["phase"].is_null() && agent["should_run"] == false {
-            Ok(())
-        } else {
-            Err(agent.to_string())
-        }
-    });
+    await_state(
+        "the agent is stopped",
+        || find_agent_row(node, "greeter"),
+        |agent| agent.phase.is_none() && !agent.should_run,
+    );
     assert_eq!(node.cli(&["agent", "call", "greeter", "top", "--timeout", "1s"]).code, Some(1));
     node.cli_ok(&["agent", "restart", "greeter"]);
-    eventually("the agent answers again", TIMEOUT, || responding_node(node));
+    await_ok("the agent answers again", || responding_node(node));
 }
 
 fn await_log_line(node: &Node, agent: &str, prefix: &str) {
-    eventually("the line is in the log", TIMEOUT, || {
-        let page = node.cli_ok(&["logs", agent]);
-        let lines = page["lines"].as_array().unwrap();
-        let is_match = |line: &Value| {
-            let text = line["text"].as_str().unwrap();
-            line["stream"] == "stderr" && text.starts_with(prefix)
-        };
-        if lines.iter().any(is_match) { Ok(()) } else { Err(page.to_string()) }
-    });
+    let is_match =
+        |line: &LogLine| line.stream == LogStream::Stderr && line.text.starts_with(prefix);
+    await_state(
+        "the line is in the log",
+        || node.cli_as::<LogPage>(&["logs", agent]),
+        |page| page.lines.iter().any(is_match),
+    );
 }
 
 fn await_running_on(caller: &Node, node: &Node) {
-    eventually(&format!("the agent runs on {}", node.name()), TIMEOUT, || {
-        let responder = responding_node(caller)?;
-        if responder == node.id() { Ok(()) } else { Err(responder) }
-    });
+    await_eq("the agent answers from its node", || responding_node(caller), Ok(node.id()));
 }
 
 /// Calls the agent through `node`, and returns the id of the node that responds.
-fn responding_node(node: &Node) -> Result<String, String> {
-    let output = node.cli(&["agent", "call", "greeter", "top", "--timeout", "500ms"]);
-    let responder = output.json["node"].as_str().filter(|_| output.code == Some(0));
-    responder.map(str::to_owned).ok_or(output.stderr)
+fn responding_node(node: &Node) -> Result<NodeId, String> {
+    let output = node.cli(&["agent", "call", "greeter", "top", "--timeout", "3s"]);
+    if output.code != Some(0) {
+        return Err(output.stderr);
+    }
+    Ok(from_json::<CallAnswer>(&output.json).node)
 }
 
-fn find_agent_row(node: &Node, agent: &str) -> Value {
-    let agents = node.cli_ok(&["agent", "ls"]);
-    let agent_row = agents.as_array().unwrap().iter().find(|row| row["id"] == agent);
-    agent_row.cloned().unwrap_or_default()
+fn find_agent_row(node: &Node, name: &str) -> AgentView {
+    let agents: Vec<AgentView> = node.cli_as(&["agent", "ls"]);
+    agents.into_iter().find(|agent| agent.id.as_str() == name).unwrap()
 }
 
 /// Returns the path of `file`, which is relative to the folder of this test.

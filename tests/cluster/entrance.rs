@@ -5,10 +5,13 @@ use std::{
     net::{Ipv4Addr, Shutdown, TcpStream},
 };
 
-use covey_cluster::{Cluster, Lan, Node, eventually, site};
-use serde_json::json;
+use covey_cluster::{
+    Address, Cluster, Lan, Node, TIMEOUT,
+    api::{NewModelKey, Port, PortReach},
+    eventually, lan_port, read_to_end, site, strings, tcp_port,
+};
 
-use crate::services::{Address, ECHO_PORT, TIMEOUT, read_to_end, start};
+use crate::services::ECHO_PORT;
 
 const PHONE: u8 = 3;
 const LAN_PORT: u16 = 4_703;
@@ -25,26 +28,28 @@ struct Client<'a> {
 fn devices_proxies_and_pages_enter_as_far_as_they_are_admitted() {
     let Some(cluster) = Cluster::new(2, 1) else { return };
     let [admin, entrance] = &*cluster.nodes else { panic!("two nodes") };
-    let mut photos = site("photos");
-    photos["ports"] = json!([
-        { "reach": "lan", "hosts": ["photos.example.org"], "published": PUBLISHED_PORT },
-        { "reach": "lan", "name": "echo", "protocol": "tcp", "number": ECHO_PORT },
-    ]);
-    start(&cluster, &photos);
-    let mut notes = site("notes");
-    notes["runtime"]["command"] = json!(["python3", "site.py", "::1"]);
-    notes["ports"] = json!([{ "hosts": ["notes.example.org"] }]);
-    start(&cluster, &notes);
+    cluster.serve(site("photos").ports([
+        Port {
+            hosts: strings(&["photos.example.org"]),
+            published: Some(PUBLISHED_PORT),
+            ..lan_port()
+        },
+        Port { reach: PortReach::Lan, ..tcp_port("echo", ECHO_PORT) },
+    ]));
+    let notes = site("notes").with_program(|program| program.command.push("::1".to_owned()));
+    cluster
+        .serve(notes.ports([Port { hosts: strings(&["notes.example.org"]), ..Port::default() }]));
+    let page = admin.id().to_string();
     let lan = &*cluster.lan;
     let phone = Client { lan, host: PHONE, server: Lan::address(entrance.host()) };
     let program = Client { lan, host: entrance.host(), server: Ipv4Addr::LOCALHOST };
     let endpoint_port = Address::of(entrance, "photos").port();
 
-    check_devices(&phone, admin);
+    check_devices(&phone, &page);
     check_keys_for_models(&phone, admin);
-    program.await_response(PUBLISHED_PORT, "GET /", "Host: localhost", admin.id());
+    program.await_response(PUBLISHED_PORT, "GET /", "Host: localhost", &page);
     program.assert_response(PUBLISHED_PORT, "GET /", "Host: evil.local", "HTTP/1.1 404 ");
-    program.assert_response(endpoint_port, "GET /", "Host: ann.notes.localhost", admin.id());
+    program.assert_response(endpoint_port, "GET /", "Host: ann.notes.localhost", &page);
     program.assert_response(endpoint_port, "GET /odd", "Host: photos.localhost", "folded: a b");
     check_early_responses(&Address::of(admin, "photos"));
     check_early_responses(&Address::of(entrance, "photos"));
@@ -53,11 +58,11 @@ fn devices_proxies_and_pages_enter_as_far_as_they_are_admitted() {
     check_second_subnet(&phone, entrance, admin);
 }
 
-fn check_devices(phone: &Client<'_>, host_node: &Node) {
-    phone.await_response(LAN_PORT, "GET /", "Host: photos.example.org:4703", host_node.id());
+fn check_devices(phone: &Client<'_>, page: &str) {
+    phone.await_response(LAN_PORT, "GET /", "Host: photos.example.org:4703", page);
     phone.assert_response(LAN_PORT, "GET /", "Host: notes.example.org", "HTTP/1.1 404 ");
     let by_address = format!("Host: {}:{PUBLISHED_PORT}", phone.server);
-    phone.await_response(PUBLISHED_PORT, "GET /", &by_address, host_node.id());
+    phone.await_response(PUBLISHED_PORT, "GET /", &by_address, page);
     phone.assert_response(PUBLISHED_PORT, "GET /", "Host: example.org", "HTTP/1.1 404 ");
     phone.await_echo();
     let foreign_page = format!("{by_address}\r\nOrigin: http://example.org");
@@ -122,8 +127,7 @@ fn check_pages_at_models(browser: &Client<'_>, port: u16, admin: &Node) {
 }
 
 fn check_keys_for_models(phone: &Client<'_>, admin: &Node) {
-    let reply = admin.cli_ok(&["model", "key", "add", "phone", "--per-day", "0"]);
-    let key = reply["key"].as_str().unwrap();
+    let NewModelKey { key, .. } = admin.cli_as(&["model", "key", "add", "phone", "--per-day", "0"]);
     // Without a key, this host would name the only agent that is open to devices.
     let with_key = format!("Host: {}\r\nX-Api-Key: {key}", phone.server);
 

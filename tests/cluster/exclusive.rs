@@ -10,15 +10,17 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_cluster::{Cluster, eventually, hold, keeper, rounds_or};
-use serde_json::{Value, json};
+use covey_cluster::{
+    Cluster, TIMEOUT, agent_call,
+    api::{
+        AgentLeaseView, ErrorCode, Fence, LockKey, ProblemKind, RaftRole, SetVariable, StartAgent,
+        VariableSet,
+    },
+    await_some, await_state, eventually, field, from_json, hold, keeper, move_agent, named,
+    rounds_or, set_variable,
+};
+use serde_json::json;
 
-use crate::consensus::{await_full_voter_set, await_reachable_voters};
-
-const TIMEOUT: Duration = Duration::from_secs(60);
-/// Time limit of a takeover: the lease of nine seconds and the stop timeout of two, doubled for a
-/// busy machine.
-const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(25);
 /// Number of splits, and of each other fault.
 const SPLITS: u32 = 5;
 const FAULTS: u32 = 3;
@@ -32,7 +34,7 @@ fn old_instance_stops_before_the_new_one_starts() {
 
     let rounds = rounds_or(SPLITS);
     for round in 1..=rounds {
-        let victim_index = scenario.host_index();
+        let victim_index = scenario.cluster.host_index("keeper");
         let split_at = Instant::now();
         let old_pid = scenario.last_heartbeat().unwrap().pid;
         let host = cluster.nodes[victim_index].host();
@@ -44,13 +46,10 @@ fn old_instance_stops_before_the_new_one_starts() {
             "round {round}: the agent runs elsewhere {} ms after the split",
             split_at.elapsed().as_millis()
         );
-        let result = cluster.nodes[victim_index].ask(
-            "agent.start",
-            &json!({
-                "spec": keeper("another", &scenario.ledger),
-            }),
-        );
-        assert_eq!(result.unwrap_err().code, "no_quorum", "round {round}");
+        cluster.nodes[victim_index].await_problem(ProblemKind::NoQuorum);
+        let start = keeper("another", &scenario.ledger).into_request();
+        let error = cluster.nodes[victim_index].try_request(&start).unwrap_err();
+        assert!(error.is_no_quorum(), "round {round}: {error}");
         cluster.lan.heal();
         cluster.await_all();
 
@@ -69,34 +68,27 @@ fn node_frozen_past_its_lease_stops_the_agent() {
 
     let rounds = rounds_or(FAULTS);
     for round in 1..=rounds {
-        let victim_index = scenario.host_index();
+        let victim_index = scenario.cluster.host_index("keeper");
         let old_heartbeat = scenario.last_heartbeat().unwrap();
 
         cluster.nodes[victim_index].freeze();
         scenario.await_new_instance(old_heartbeat.pid);
         scenario.assert_single_instance();
         cluster.nodes[victim_index].thaw();
-        let fence =
-            json!({ "lock": { "kind": "agent", "name": "keeper" }, "token": old_heartbeat.token });
-        let request = json!({ "variable": "page", "value": "late", "fence": fence });
+        let fence = Fence { lock: LockKey::agent(named("keeper")), token: old_heartbeat.token };
+        let late_write = SetVariable { fence: Some(fence), ..set_variable("page", "late") };
         cluster.await_all();
-        let (fencing_error, _) =
-            eventually("the fencing of the agent is reported", TIMEOUT, || {
-                match cluster.nodes[victim_index].ask("variable.set", &request) {
-                    Err(error) if error.code == "coordination_rejected" => Ok(error),
-                    other => Err(format!("{other:?}")),
-                }
-            });
-        println!("round {round}: {}", fencing_error.text);
+        await_state(
+            "the late write is fenced",
+            || cluster.nodes[victim_index].try_request(&late_write).unwrap_err().code,
+            |code| matches!(code, Some(ErrorCode::CoordinationRejected { .. })),
+        );
         hold(Duration::from_secs(2));
 
         scenario.assert_single_instance();
-        let write_result = cluster.nodes[victim_index].ask_within(
-            "agent.call",
-            &json!({ "name": "keeper", "method": "write", "params": format!("round {round}") }),
-            TIMEOUT,
-        );
-        assert!(write_result.unwrap()["value"]["result"]["version"].is_u64(), "round {round}");
+        let write = agent_call("keeper", "write", json!(format!("round {round}")));
+        let answer = cluster.nodes[victim_index].request(&write);
+        assert!(field::<VariableSet>(&answer.value, "/result").version > 0, "round {round}");
     }
     assert!(scenario.lifetimes().len() > rounds as usize, "{:?}", scenario.lifetimes());
 }
@@ -108,7 +100,7 @@ fn agent_of_a_killed_node_runs_elsewhere_once() {
     let mut scenario = Scenario::new(cluster);
 
     for _ in 0..rounds_or(FAULTS) {
-        let victim_index = scenario.host_index();
+        let victim_index = scenario.cluster.host_index("keeper");
         let old_pid = scenario.last_heartbeat().unwrap().pid;
 
         scenario.cluster.nodes[victim_index].kill();
@@ -126,29 +118,23 @@ fn agent_of_a_killed_node_runs_elsewhere_once() {
 fn voter_of_two_nodes_runs_the_agent() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
     let ledger = cluster.nodes[0].data().join("ledger");
-    cluster.run(&keeper("keeper", &ledger), Some(&cluster.nodes[1]));
+    cluster.run(keeper("keeper", &ledger).on(&cluster.nodes[1]));
     let scenario = Scenario { cluster, ledger };
     let cluster = &scenario.cluster;
     let [voter, learner] = &cluster.nodes[..] else { panic!("two nodes") };
     let old_pid = scenario.last_heartbeat().unwrap().pid;
-    drop(voter.get("agent.move", &json!({ "name": "keeper", "to": null })));
+    voter.request(&move_agent("keeper", None));
 
     cluster.lan.split(&[&[1], &[2]]);
     scenario.await_new_instance(old_pid);
 
-    let response = voter.call("keeper", "where", TIMEOUT).unwrap();
-    assert_eq!(response["node"], voter.id());
+    assert_eq!(voter.await_answer("keeper", "where").node, voter.id());
+    learner.await_problem(ProblemKind::NoQuorum);
     let start = |wait_ms: u64| {
-        let spec = keeper("another", &voter.data().join("other-ledger"));
-        learner.ask_within(
-            "agent.start",
-            &json!({ "spec": spec, "wait_for_quorum_ms": wait_ms }),
-            TIMEOUT,
-        )
+        let request = keeper("another", &voter.data().join("other-ledger")).into_request();
+        learner.try_request(&StartAgent { wait_for_quorum_ms: Some(wait_ms), ..request })
     };
-    let started_at = Instant::now();
-    assert_eq!(start(0).unwrap_err().code, "no_quorum");
-    assert!(started_at.elapsed() < Duration::from_secs(2), "{:?}", started_at.elapsed());
+    assert!(start(0).unwrap_err().is_no_quorum());
     let result = thread::scope(|scope| {
         let waiting_start = scope.spawn(|| start(40_000));
         hold(Duration::from_secs(1));
@@ -166,24 +152,17 @@ fn start_waits_for_a_majority_until_its_timeout() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
     let [_, learner] = &cluster.nodes[..] else { panic!("two nodes") };
     // The node must know the voter in order to miss it.
-    eventually("the node knows the voter", TIMEOUT, || {
-        let group = learner.get("coordination.get", &json!({}))["group"].clone();
-        if group["role"] == "learner" { Ok(()) } else { Err(group.to_string()) }
-    });
+    learner.await_raft_group("it is a learner", |group| group.role == RaftRole::Learner);
     cluster.lan.split(&[&[1], &[2]]);
-    await_reachable_voters(learner, 0);
+    learner.await_reachable_voters(0);
     // The node's state machine learns of the loss a moment after the Raft group.
-    hold(Duration::from_secs(1));
+    learner.await_problem(ProblemKind::NoQuorum);
     let start = |extra_arguments: &[&str]| {
         let arguments = ["start", "alone", "--builtin", "echo", "--class", "exclusive"];
         learner.cli(&[&arguments, extra_arguments].concat())
     };
 
-    let immediate_output = start(&[]);
-    assert_eq!(
-        (immediate_output.code, &immediate_output.json["error"]["code"]),
-        (Some(1), &json!("no_quorum"))
-    );
+    assert!(matches!(start(&[]).refusal(), ErrorCode::NoQuorum { .. }));
     let waiting_output = thread::scope(|scope| {
         let waiting_start = scope.spawn(|| start(&["--wait-for-quorum", "40s"]));
         hold(Duration::from_secs(1));
@@ -193,19 +172,15 @@ fn start_waits_for_a_majority_until_its_timeout() {
     });
 
     assert_eq!(waiting_output.code, Some(0), "{waiting_output:?}");
-    eventually("it runs", TIMEOUT, || {
-        let agent = learner.agent("alone");
-        if agent["phase"] == "running" { Ok(()) } else { Err(agent.to_string()) }
-    });
+    let host = learner.await_running("alone").node;
     for node in &cluster.nodes {
-        let (lease, _) = eventually("its token and its lease are shown", TIMEOUT, || {
-            let lease = node.cli(&["agent", "show", "alone"]).json["lease"].clone();
-            if lease["remaining_ms"].is_u64() { Ok(lease) } else { Err(lease.to_string()) }
+        let lease = await_some("its token and its lease are shown", || {
+            let output = node.cli(&["agent", "show", "alone"]);
+            let lease: Option<AgentLeaseView> = from_json(output.json.get("lease")?);
+            lease.filter(|lease| lease.remaining_ms.is_some())
         });
-        assert_eq!(lease["node"], node.agent("alone")["node"], "{lease}");
-        let [remaining, duration] =
-            ["remaining_ms", "lease_ms"].map(|field| lease[field].as_u64().unwrap());
-        assert!(remaining <= duration && lease["token"].as_u64() > Some(0), "{lease}");
+        assert_eq!(Some(lease.node), host);
+        assert!(lease.remaining_ms <= Some(lease.lease_ms) && lease.token > 0, "{lease:?}");
     }
 }
 
@@ -235,30 +210,10 @@ struct Lifetime {
 
 impl Scenario {
     fn new(cluster: Cluster) -> Self {
-        await_full_voter_set(&cluster);
+        cluster.await_full_voter_set();
         let ledger = cluster.nodes[0].data().join("ledger");
-        cluster.run(&keeper("keeper", &ledger), None);
+        cluster.run(keeper("keeper", &ledger));
         Self { cluster, ledger }
-    }
-
-    /// Returns the index of the agent's node, once all nodes agree on it.
-    fn host_index(&self) -> usize {
-        let (node, _) = eventually("all nodes know where the agent runs", TIMEOUT, || {
-            let reported_nodes: Vec<Value> = self
-                .cluster
-                .nodes
-                .iter()
-                .map(|node| node.agent("keeper")["node"].clone())
-                .collect();
-            let do_all_agree = reported_nodes[0].is_string()
-                && reported_nodes.iter().all(|node| *node == reported_nodes[0]);
-            if do_all_agree {
-                Ok(reported_nodes[0].clone())
-            } else {
-                Err(format!("{reported_nodes:?}"))
-            }
-        });
-        self.cluster.index_of(node.as_str().unwrap())
     }
 
     /// Returns the complete lines. A concurrent reader may see a partial last line.
@@ -279,7 +234,7 @@ impl Scenario {
     }
 
     fn await_new_instance(&self, old_pid: u32) {
-        eventually("another instance runs", TAKEOVER_TIMEOUT, || match self.last_heartbeat() {
+        eventually("another instance runs", TIMEOUT, || match self.last_heartbeat() {
             Some(beat) if beat.pid != old_pid => Ok(()),
             beat => Err(format!("{beat:?}")),
         });

@@ -1,18 +1,20 @@
 //! Commands in agents that run on another computer.
 
-use std::{path::Path, time::Duration};
+use std::path::Path;
 
-use covey_cluster::{Cluster, Node, eventually};
+use covey_cluster::{
+    Cluster, Node, TestAgent,
+    api::{ExecOutput, OpenExec, ProgramPolicy, ReadExec, SetPrograms},
+    await_state, named,
+};
 use serde_json::{Value, json};
-
-const TIMEOUT: Duration = Duration::from_secs(90);
 
 #[test]
 fn command_runs_on_the_computer_of_the_agent_while_its_requester_has_the_rights() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
     let [first, second] = &*cluster.nodes else { panic!("two nodes") };
-    let runtime = json!({ "kind": "program", "command": ["sleep", "1000"], "env": { "A": "b" } });
-    start_on(first, second, &json!({ "name": "idle", "runtime": runtime }));
+    second.start_agent(TestAgent::program("idle", &["sleep", "1000"]).env("A", "b").on(second));
+    first.await_running_on("idle", second);
     let folder = tempfile::tempdir().unwrap();
 
     let script = "set -eo pipefail; head -c 1000000 /dev/urandom > sent
@@ -26,23 +28,15 @@ fn command_runs_on_the_computer_of_the_agent_while_its_requester_has_the_rights(
     let output = in_terminal(first, &steps, &format!("idle -- sh -c \"{script}\""));
     assert!(output.ends_with("exit code 7\n"), "{output}");
 
-    let id = first.get("exec.open", &json!({ "name": "idle" }));
-    second.get("node.programs", &json!({ "programs": "own" }));
-    eventually("the open command ends", TIMEOUT, || {
-        let output = first.get("exec.read", &id);
-        if output[0]["aborted"].is_object() { Ok(()) } else { Err(output.to_string()) }
-    });
-    assert!(first.ask("exec.open", &json!({ "name": "idle" })).is_err());
-}
-
-/// Starts an agent that belongs to `host`, and waits until `client` knows that it runs.
-pub(crate) fn start_on(client: &Node, host: &Node, spec: &Value) {
-    host.get("agent.start", &json!({ "spec": spec, "pin": host.id() }));
-    eventually("the agent runs", TIMEOUT, || {
-        let agent = client.agent(spec["name"].as_str().unwrap());
-        let is_running = agent["phase"] == "running" && agent["node"] == host.id();
-        if is_running { Ok(()) } else { Err(agent.to_string()) }
-    });
+    let open = OpenExec { name: named("idle"), command: None, service: None, terminal: None };
+    let read = ReadExec { id: first.request(&open).id };
+    second.request(&SetPrograms { programs: ProgramPolicy::Own });
+    await_state(
+        "the open command ends",
+        || first.request(&read),
+        |output| matches!(output.last(), Some(ExecOutput::Aborted { .. })),
+    );
+    assert!(first.try_request(&open).is_err());
 }
 
 /// Runs `covey exec` with `arguments` in a terminal, and plays the `steps` of `agents/terminal.py`.

@@ -1,12 +1,17 @@
 //! First hour with two computers: the commands of the README, with default settings.
 
-use std::{fs, path::Path, time::Duration};
+use std::{fs, path::Path};
 
-use covey_cluster::{Lan, Node, eventually};
-use serde_json::{Value, json};
+use covey_cluster::{
+    AgentViewExt as _, Lan, Node, TIMEOUT,
+    api::{CallAnswer, Role},
+    eventually, field, from_json, start_all,
+};
+use serde_json::Value;
+
+use crate::two_computers::await_work_without_majority;
 
 const README: &str = include_str!("../../README.md");
-const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The first computer founded the cluster, is its only voter, and runs the agents. Its loss is the
 /// worst case.
@@ -15,8 +20,7 @@ fn commands_of_the_readme_lead_to_agents_that_survive_the_loss_of_the_first_comp
     let Some(lan) = Lan::new(2) else { return };
     let mut nodes =
         [(1, "first"), (2, "second")].map(|(host, name)| Node::new(&lan, host, name, ""));
-    nodes.iter_mut().for_each(Node::launch);
-    nodes.iter_mut().for_each(Node::await_endpoint);
+    start_all(&mut nodes);
     let [mut first, second] = nodes;
     let folder = tempfile::tempdir().unwrap();
     // The nodes run in another folder than the programs, so `--file` is added to send each program
@@ -39,48 +43,40 @@ fn commands_of_the_readme_lead_to_agents_that_survive_the_loss_of_the_first_comp
 
     let address = format!("{}:{}", Lan::address(1), Node::LOBBY_PORT);
     let code = run(&second, join, &[("192.168.1.7", &address)]);
-    run(&second, confirm, &[("407915", code["digits"].as_str().unwrap())]);
-    run(&first, accept, &[("407915", code["digits"].as_str().unwrap())]);
+    run(&second, confirm, &[("407915", &field::<String>(&code, "/digits"))]);
+    run(&first, accept, &[("407915", &field::<String>(&code, "/digits"))]);
     let start_output = run(&first, serve, &[(" -- ", &hello)]);
     assert!(
-        start_output["url"].as_str().unwrap().starts_with("http://hello.localhost:"),
+        field::<String>(&start_output, "/url").starts_with("http://hello.localhost:"),
         "{start_output}"
     );
     run(&first, start, &[(" -- ", &greet)]);
     for agent in ["hello", "greeter"] {
         first.cli_ok(&["agent", "move", agent, "first"]);
     }
-    let url = run(&second, url, &[]);
+    second.await_running("hello");
+    let url: String = field(&run(&second, url, &[]), "/url");
     eventually("the page opens on the second computer, from the first", TIMEOUT, || {
         check_page(&second, &url, &first)
     });
     eventually("greeter answers the second computer from the first", TIMEOUT, || {
         check_greeting(&second, call, &first)
     });
-    eventually("the second takes part in consensus", TIMEOUT, || {
-        try_cli(&second, &["variable", "set", "greeting", "hello"])
-    });
+    second.await_cli(&["variable", "set", "greeting", "hello"]);
 
     first.kill();
 
-    eventually("greeter answers from the second", Duration::from_secs(5), || {
+    eventually("greeter answers from the second", TIMEOUT, || {
         check_greeting(&second, call, &second)
     });
-    eventually("the page opens from the second", Duration::from_secs(5), || {
-        check_page(&second, &url, &second)
-    });
-    eventually("the second continues without a majority", TIMEOUT, || {
-        let status = second.cli_ok(&["status"]);
-        let does_continue = status["problems"].to_string().contains("Jobs and schedules continue");
-        if does_continue { Ok(()) } else { Err(status.to_string()) }
-    });
+    eventually("the page opens from the second", TIMEOUT, || check_page(&second, &url, &second));
+    await_work_without_majority(&second);
     second.cli_ok(&["coordination", "recover", "--yes"]);
-    eventually("the second decides alone", TIMEOUT, || {
-        try_cli(&second, &["variable", "set", "greeting", "hi"])
-    });
+    second.await_cli(&["variable", "set", "greeting", "hi"]);
     second.cli_ok(&["node", "revoke", "first"]);
-    let status = second.cli_ok(&["status"]);
-    assert_eq!((&status["role"], &status["nodes_known"]), (&json!("admin"), &json!(1)), "{status}");
+    second.await_status("it is the only member, and an admin", |status| {
+        status.role == Role::Admin && status.nodes_known == 1
+    });
 }
 
 /// Returns the code block of the README that begins with `start`.
@@ -110,28 +106,27 @@ fn run(node: &Node, line: &str, replacements: &[(&str, &str)]) -> Value {
 fn check_greeting(caller: &Node, call: &str, host_node: &Node) -> Result<(), String> {
     let words = words(call, &[]);
     let output = caller.cli(&words.iter().map(String::as_str).collect::<Vec<_>>());
-    let is_expected = output.json["value"] == "Hello!" && output.json["node"] == host_node.id();
+    if output.code != Some(0) {
+        return Err(output.stderr);
+    }
+
+    let answer: CallAnswer = from_json(&output.json);
+    let is_expected = answer.value == "Hello!" && answer.node == host_node.id();
     if is_expected { Ok(()) } else { Err(format!("{output:?}")) }
 }
 
 /// Opens the page of `hello` on the computer of `caller`, as a browser does, and checks that the
 /// agent runs on `host_node`.
-fn check_page(caller: &Node, url: &Value, host_node: &Node) -> Result<(), String> {
-    let (_, port) = url["url"].as_str().unwrap().rsplit_once(':').unwrap();
+fn check_page(caller: &Node, url: &str, host_node: &Node) -> Result<(), String> {
+    let (_, port) = url.rsplit_once(':').unwrap();
     let script = format!(
         "exec 3<>/dev/tcp/127.0.0.1/{port}
         printf 'GET / HTTP/1.0\\r\\nHost: hello.localhost\\r\\n\\r\\n' >&3
         cat <&3"
     );
     let (_, page) = caller.shell(Path::new("/"), &script);
-    let is_expected =
-        page.contains("Hello from ") && caller.agent("hello")["node"] == host_node.id();
+    let is_expected = page.contains("Hello from ") && caller.agent("hello").runs_on(host_node);
     if is_expected { Ok(()) } else { Err(page) }
-}
-
-fn try_cli(node: &Node, arguments: &[&str]) -> Result<(), String> {
-    let output = node.cli(arguments);
-    if output.code == Some(0) { Ok(()) } else { Err(output.stderr) }
 }
 
 fn path(path: &Path) -> &str {

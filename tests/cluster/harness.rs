@@ -6,7 +6,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use covey_cluster::{Lan, eventually};
+use covey_cluster::{Lan, TIMEOUT, await_ok, eventually};
 
 #[test]
 fn hosts_reach_each_other_unless_a_cable_is_cut_or_the_network_is_split() {
@@ -17,12 +17,12 @@ fn hosts_reach_each_other_unless_a_cable_is_cut_or_the_network_is_split() {
     lan.unplug(2);
     assert_eq!(receives(&one, [&two, &three]), [false, true]);
     lan.plug(2);
-    eventually("the link is restored", Duration::from_secs(5), || check_reachable(&one, &two));
+    await_ok("the link is restored", || check_reachable(&one, &two));
     lan.split(&[&[1], &[2, 3]]);
     assert_eq!(receives(&one, [&two, &three]), [false, false]);
     assert_eq!(receives(&two, [&three]), [true]);
     lan.heal();
-    eventually("the split is healed", Duration::from_secs(5), || check_reachable(&one, &two));
+    await_ok("the split is healed", || check_reachable(&one, &two));
     lan.set_packet_loss(1, 100);
     assert_eq!(receives(&one, [&two]), [false]);
     lan.set_packet_loss(1, 0);
@@ -40,7 +40,7 @@ fn multicast_reaches_every_other_host() {
 
     // A port of the switch starts forwarding a moment after its cable is plugged in.
     for host in [two, three] {
-        eventually("multicast arrives", Duration::from_secs(5), || {
+        eventually("multicast arrives", TIMEOUT, || {
             one.socket
                 .send_to(b"who is there", (group, PORT))
                 .map_err(|error| error.to_string())?;

@@ -10,14 +10,17 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_cluster::{Caller, Cluster, ErrorResponse, eventually, hold, rounds};
+use covey_cluster::{
+    Caller, Cluster, ErrorResponse, TIMEOUT, acquire_lock, add_to_counter,
+    api::{
+        AcquireLease, CoordinationError, ErrorCode, LockKey, ReleaseLease, RenewLease, SetVariable,
+    },
+    eventually, get_counter, get_variable, hold, named, rounds, set_variable,
+};
 use covey_sim::{
     linear::{CounterOp, History, LockOp, LockRet, OpResult, Operation, VariableOp, VariableRet},
     rng::SimRng,
 };
-use serde_json::{Value, json};
-
-use crate::consensus::{await_full_voter_set, await_voters, leader_of};
 
 /// Clients of one node.
 const CLIENTS_PER_NODE: usize = 2;
@@ -31,15 +34,14 @@ const FAULT_DURATION: Duration = Duration::from_secs(4);
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(6);
 /// Lease of the locks: longer than a round, so that no lease expires.
 const LEASE: Duration = Duration::from_mins(10);
-const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[test]
 fn client_histories_are_linearizable_under_faults() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    await_full_voter_set(&cluster);
+    cluster.await_full_voter_set();
 
     for round in 1..=rounds().max(2) {
-        await_voters(&cluster, 3);
+        cluster.await_voters(3);
         let shared = Arc::new(RoundState::new(round, &cluster));
         let clients = shared.spawn_clients();
         hold(FAULT_FREE_TIME);
@@ -63,7 +65,7 @@ fn client_histories_are_linearizable_under_faults() {
 
 /// Injects one fault, and ends it.
 fn inject_fault(round: u32, cluster: &mut Cluster, shared: &RoundState) -> &'static str {
-    let leader = cluster.index_of(&leader_of(&cluster.nodes[0]));
+    let leader = cluster.leader_index();
     let followers: Vec<usize> = (0..3).filter(|node| *node != leader).collect();
     match round % 5 {
         0 => {
@@ -175,10 +177,9 @@ impl RoundState {
         operation: &Operation,
         session: usize,
     ) -> Option<OpResult> {
-        let (command, arguments) = request_for(object, operation, session);
         let call_id = self.history.lock().unwrap().begin(self.now(), object, operation);
-        let result = match caller.ask(command, &arguments, RESPONSE_TIMEOUT) {
-            Ok(response) => Some(parse_result(operation, &response)),
+        let result = match execute(caller, object, operation, session) {
+            Ok(result) => Some(result),
             Err(error) => result_of_error(operation, &error),
         };
         if let Some(result) = &result {
@@ -275,90 +276,81 @@ impl Client {
     }
 }
 
-/// Returns the command and the arguments for an operation.
-fn request_for(object: &str, operation: &Operation, session: usize) -> (&'static str, Value) {
-    match operation {
+/// Sends the request for an operation, and returns the result.
+fn execute(
+    caller: &Caller,
+    object: &str,
+    operation: &Operation,
+    session: usize,
+) -> Result<OpResult, ErrorResponse> {
+    let lock = LockKey::lock(named(object));
+    let result = match *operation {
         Operation::Lock(LockOp::Acquire { .. }) => {
-            let lease = u64::try_from(LEASE.as_millis()).unwrap();
-            let session = format!("s{session}");
-            let lock_key = lock(object);
-            ("lease.acquire", json!({ "lock": lock_key, "session": session, "lease_ms": lease }))
+            let request = AcquireLease {
+                session: Some(named(&format!("s{session}"))),
+                lease_ms: Some(LEASE.as_secs() * 1_000),
+                ..acquire_lock(object)
+            };
+            OpResult::Lock(LockRet::Held(caller.request(&request, RESPONSE_TIMEOUT)?.token))
         }
         Operation::Lock(LockOp::Renew { token, .. }) => {
-            ("lease.renew", json!({ "lock": lock(object), "token": token }))
+            caller.request(&RenewLease { lock, token }, RESPONSE_TIMEOUT)?;
+            OpResult::Lock(LockRet::Held(token))
         }
         Operation::Lock(LockOp::Release { token }) => {
-            ("lease.release", json!({ "lock": lock(object), "token": token }))
+            caller.request(&ReleaseLease { lock, token, key: None }, RESPONSE_TIMEOUT)?;
+            OpResult::Lock(LockRet::Freed)
         }
         Operation::Counter(CounterOp::Add(by)) => {
-            ("counter.add", json!({ "counter": object, "by": by }))
+            let counter = caller.request(&add_to_counter(object, by), RESPONSE_TIMEOUT)?;
+            OpResult::Counter(parse_number(&counter.value))
         }
-        Operation::Counter(CounterOp::Read) => ("counter.get", json!({ "counter": object })),
-        Operation::Variable(VariableOp::Write { value, expected }) => {
-            let value = value.to_string();
-            let arguments = json!({ "variable": object, "value": value, "expected": expected });
-            ("variable.set", arguments)
-        }
-        Operation::Variable(VariableOp::Read) => ("variable.get", json!({ "variable": object })),
-        Operation::Lock(_) | Operation::Variable(_) => panic!("no client issues {operation:?}"),
-    }
-}
-
-fn lock(object: &str) -> Value {
-    json!({ "kind": "lock", "name": object })
-}
-
-fn parse_result(operation: &Operation, response: &Value) -> OpResult {
-    let number = |field: &str| response[field].as_u64().unwrap_or_else(|| panic!("{response}"));
-    match operation {
-        Operation::Lock(LockOp::Acquire { .. }) => OpResult::Lock(LockRet::Held(number("token"))),
-        Operation::Lock(LockOp::Renew { token, .. }) => OpResult::Lock(LockRet::Held(*token)),
-        Operation::Lock(_) => OpResult::Lock(LockRet::Freed),
         Operation::Counter(CounterOp::Read) => {
-            OpResult::Counter(parse_field(&response["found"], "value"))
+            let counter = caller.request(&get_counter(object), RESPONSE_TIMEOUT)?.found;
+            OpResult::Counter(parse_number(&counter.value))
         }
-        Operation::Counter(_) => OpResult::Counter(parse_field(response, "value")),
+        Operation::Variable(VariableOp::Write { value, expected }) => {
+            let request = SetVariable { expected, ..set_variable(object, &value.to_string()) };
+            let version = caller.request(&request, RESPONSE_TIMEOUT)?.version;
+            OpResult::Variable(VariableRet::Wrote(version))
+        }
         Operation::Variable(VariableOp::Read) => {
-            let variable = &response["found"];
-            let version = variable["version"].as_u64();
-            OpResult::Variable(VariableRet::Read(
-                version.map(|variable_version| (parse_field(variable, "value"), variable_version)),
-            ))
+            let found = caller.request(&get_variable(object), RESPONSE_TIMEOUT)?.found;
+            let read =
+                found.map(|found| (parse_number(&found.value.unwrap_or_default()), found.version));
+            OpResult::Variable(VariableRet::Read(read))
         }
-        Operation::Variable(_) => OpResult::Variable(VariableRet::Wrote(number("version"))),
-    }
+        Operation::Lock(_) | Operation::Variable(_) => panic!("no client issues {operation:?}"),
+    };
+    Ok(result)
 }
 
 /// Returns the result that an error implies; `None` if the request may have been applied.
 fn result_of_error(operation: &Operation, error: &ErrorResponse) -> Option<OpResult> {
-    match error.code.as_str() {
-        "no_quorum" | "no_leader" => Some(OpResult::NoEffect),
-        "coordination_rejected" => {
-            Some(coordination_result(operation, &serde_json::from_str(&error.text).unwrap()))
+    match &error.code {
+        Some(ErrorCode::NoQuorum { .. } | ErrorCode::NoLeader) => Some(OpResult::NoEffect),
+        Some(ErrorCode::CoordinationRejected { reason }) => {
+            Some(coordination_result(operation, reason))
         }
-        "no_answer" | "unreachable_node" | "read_only" | "stopping" => None,
+        None | Some(ErrorCode::NoAnswer | ErrorCode::ReadOnly { .. } | ErrorCode::Stopping) => None,
         _ => panic!("{operation:?}: {error}"),
     }
 }
 
-fn coordination_result(operation: &Operation, body: &Value) -> OpResult {
-    let reason = &body["reason"];
-    let version = reason["version_conflict"]["version"].as_u64();
-    let session = reason["held"]["holder"]["session"].as_str();
-    let holder = session.and_then(|name| name.rsplit('s').next()?.parse().ok());
-    match (operation, holder, version) {
-        (Operation::Lock(_), Some(by), _) => OpResult::Lock(LockRet::Taken { by }),
-        (Operation::Lock(_), None, _) if reason["fenced"].is_object() => {
-            OpResult::Lock(LockRet::Fenced)
+fn coordination_result(operation: &Operation, reason: &CoordinationError) -> OpResult {
+    match (operation, reason) {
+        (Operation::Lock(_), CoordinationError::Held { holder, .. }) => {
+            let (_, client) = holder.session.as_str().rsplit_once('s').unwrap();
+            OpResult::Lock(LockRet::Taken { by: parse_number(client) })
         }
-        (Operation::Variable(_), _, Some(version)) => {
-            OpResult::Variable(VariableRet::Conflict(version))
+        (Operation::Lock(_), CoordinationError::Fenced { .. }) => OpResult::Lock(LockRet::Fenced),
+        (Operation::Variable(_), CoordinationError::VersionConflict { version, .. }) => {
+            OpResult::Variable(VariableRet::Conflict(*version))
         }
-        _ => panic!("{operation:?}: {body}"),
+        _ => panic!("{operation:?}: {reason}"),
     }
 }
 
-fn parse_field<T: std::str::FromStr>(response: &Value, field: &str) -> T {
-    let text = response[field].as_str().unwrap_or_default();
-    text.parse().ok().unwrap_or_else(|| panic!("{field} of {response}"))
+fn parse_number<T: std::str::FromStr>(text: &str) -> T {
+    text.parse().unwrap_or_else(|_| panic!("{text:?} is no number"))
 }

@@ -6,10 +6,7 @@ use std::{
     process::{Child, Command, Stdio},
 };
 
-use covey_cluster::{Cluster, Lan, Node, eventually, site};
-use serde_json::json;
-
-use crate::services::{Address, TIMEOUT, start};
+use covey_cluster::{Address, Cluster, Lan, Node, TestAgent, api::Port, lan_port, site};
 
 #[test]
 fn pages_and_grpc_calls_pass_over_http_2() {
@@ -17,16 +14,10 @@ fn pages_and_grpc_calls_pass_over_http_2() {
 
     let Some(cluster) = Cluster::new(2, 1) else { return };
     let [host_node, other_node] = &*cluster.nodes else { panic!("two nodes") };
-    let mut photos = site("photos");
-    photos["ports"] = json!([{ "reach": "lan" }]);
-    start(&cluster, &photos);
-    let runtime = json!({ "kind": "program", "command": ["node", script("grpc.mjs")] });
-    let echo = json!({ "name": "echo", "runtime": runtime, "ports": [{}] });
-    host_node.get("agent.start", &json!({ "spec": echo, "pin": host_node.id() }));
-    eventually("the other node knows the agent", TIMEOUT, || {
-        let row = other_node.agent("echo");
-        if row["phase"] == "running" { Ok(()) } else { Err(row.to_string()) }
-    });
+    cluster.serve(site("photos").ports([lan_port()]));
+    let echo = TestAgent::program("echo", &["node", &script("grpc.mjs")]);
+    cluster.start(echo.ports([Port::default()]).on(host_node));
+    other_node.await_running("echo");
 
     for node in [host_node, other_node] {
         for check in ["pages", "uploads", "calls"] {

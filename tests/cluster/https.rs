@@ -6,13 +6,17 @@ use std::{
     path::Path,
     process::{Command, Stdio},
     thread,
-    time::Duration,
 };
 
-use covey_cluster::{Cluster, Lan, Node, eventually, site};
+use covey_cluster::{
+    AgentViewExt as _, Cluster, Lan, Node, TIMEOUT,
+    api::{DeviceLink, HttpsView, Port},
+    eventually, field, lan_port, site, strings,
+};
 use serde_json::{Value, json};
 
-const TIMEOUT: Duration = Duration::from_secs(90);
+use crate::questions::approval;
+
 const PHONE_HOST: u8 = 3;
 
 #[test]
@@ -53,28 +57,29 @@ fn paired_browser_answers_and_restarts_and_gets_nothing_after_its_revocation() {
     let authority = turn_on_https(admin);
     start_photos(operator);
     check_walls(admin, &authority);
-    let pairing = admin.cli_ok(&["device", "pair", "phone"]);
-    let first_start = running_since(operator, &Value::Null);
+    let pairing: DeviceLink = admin.cli_as(&["device", "pair", "phone"]);
+    let first_start = operator.await_running("photos").since;
     let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("../panel/support");
     let mut command = Command::new("node");
-    command.arg(scripts.join("device.mjs")).arg(pairing["link"].as_str().unwrap());
+    command.arg(scripts.join("device.mjs")).arg(pairing.link);
     command.arg(Lan::address(admin.host()).to_string()).stdout(Stdio::piped());
 
     let mut browser = cluster.lan.inside(PHONE_HOST, || command.spawn()).unwrap();
     let mut steps = BufReader::new(browser.stdout.take().unwrap()).lines().map(Result::unwrap);
     assert_eq!(steps.next().as_deref(), Some("paired"));
-    let question =
-        json!({ "question": "Water the plants?", "default": false, "timeout_ms": 80_000 });
+    let question = approval("Water the plants?", 80_000);
     let answer = thread::scope(|scope| {
-        let asker = scope.spawn(|| operator.ask_within("person.ask", &question, TIMEOUT));
+        let asker = scope.spawn(|| operator.request(&question));
         assert_eq!(steps.next().as_deref(), Some("restarted"));
-        asker.join().unwrap().unwrap()
+        asker.join().unwrap()
     });
-    drop(running_since(operator, &first_start));
+    operator.await_agent("photos", "restarts", |agent| {
+        agent.is_running() && agent.since != first_start
+    });
     admin.cli_ok(&["device", "revoke", "phone"]);
 
     assert!(browser.wait().unwrap().success(), "the revoked browser still gets something");
-    assert_eq!([&answer["answer"], &answer["answered_by"]], [&json!(true), &json!(admin.id())]);
+    assert_eq!((answer.answer, answer.answered_by), (Some(json!(true)), Some(admin.id())));
 }
 
 /// Checks that the panel is off at first, and that a key opens only what its role permits.
@@ -86,11 +91,11 @@ fn check_walls(node: &Node, authority: &str) {
     let status = |request: &Value| send(node, request).unwrap().chars().take(3).collect::<String>();
     await_response(node, &request("/", ""), "401 This device is not paired");
 
-    let pairing = node.cli_ok(&["device", "pair", "hallway", "--role", "observer"]);
-    let (_, code) = pairing["link"].as_str().unwrap().split_once("#pair=").unwrap();
+    let pairing: DeviceLink = node.cli_as(&["device", "pair", "hallway", "--role", "observer"]);
+    let (_, code) = pairing.link.split_once("#pair=").unwrap();
     let response = send(node, &request("/api/pair", code)).unwrap();
     let reply: Value = serde_json::from_str(response.strip_prefix("200 ").unwrap()).unwrap();
-    let key = reply["key"].as_str().unwrap();
+    let key = &field::<String>(&reply, "/key");
 
     assert_eq!(status(&request("/api/command/agent.list", key)), "200");
     assert_eq!(status(&request("/api/pair", code)), "401");
@@ -106,23 +111,12 @@ fn check_walls(node: &Node, authority: &str) {
 
 /// Creates the authority, and returns its certificate in PEM.
 fn turn_on_https(admin: &Node) -> String {
-    admin.cli_ok(&["https", "on"])["authority"]["pem"].as_str().unwrap().to_owned()
+    admin.cli_as::<HttpsView>(&["https", "on"]).authority.unwrap().pem
 }
 
 fn start_photos(node: &Node) {
-    let mut spec = site("photos");
-    spec["ports"] = json!([{ "reach": "lan", "hosts": ["photos.example.org"] }]);
-    drop(node.get("agent.start", &json!({ "spec": spec, "pin": node.id() })));
-}
-
-/// Waits until `photos` runs since a different time than `former`, and returns that time.
-fn running_since(node: &Node, former: &Value) -> Value {
-    let runs = || {
-        let agent = node.agent("photos");
-        let is_new = agent["phase"] == "running" && agent["since"] != *former;
-        if is_new { Ok(agent["since"].clone()) } else { Err(agent.to_string()) }
-    };
-    eventually("the agent has started", TIMEOUT, runs).0
+    let port = Port { hosts: strings(&["photos.example.org"]), ..lan_port() };
+    node.start_agent(site("photos").ports([port]).on(node));
 }
 
 /// Adds a self-signed wildcard certificate with an RSA key, and returns the certificate in PEM.
@@ -137,7 +131,7 @@ fn add_own_certificate(node: &Node) -> String {
 }
 
 fn panel_host(node: &Node) -> String {
-    format!("covey-{}.local", node.id().chars().take(16).collect::<String>())
+    format!("covey-{}.local", &node.id().to_string()[..16])
 }
 
 fn await_response(node: &Node, request: &Value, start: &str) {

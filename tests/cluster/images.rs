@@ -1,13 +1,11 @@
 //! Images, converted on all computers while one of them is lost and another one joins.
 
-use std::{fs, path::Path, thread, time::Duration};
+use std::{fs, path::Path, thread};
 
-use covey_cluster::{Cluster, Node, eventually, pair};
-use serde_json::{Value, json};
+use covey_cluster::{Cluster, Node, pair};
 
-use crate::jobs::shell;
+use crate::jobs::{await_job_on, shell};
 
-const TIMEOUT: Duration = Duration::from_secs(60);
 const IMAGES: usize = 200;
 /// Number of images that the first call converts.
 const FIRST_CALL_IMAGES: usize = 150;
@@ -39,10 +37,10 @@ fn images_are_converted_once_although_one_computer_is_lost_and_one_joins() {
 
     thread::scope(|scope| {
         let conversion = scope.spawn(|| convert(caller, &folder, FIRST_CALL_IMAGES));
-        await_job(caller, victim);
+        await_job_on(caller, victim);
         victim.kill();
         pair(&joiner, caller);
-        await_job(caller, &joiner);
+        await_job_on(caller, &joiner);
         fs::write(scratch.path().join("joined"), "").unwrap();
         conversion.join().unwrap();
     });
@@ -74,17 +72,4 @@ fn convert(node: &Node, folder: &Path, count: usize) {
         cat *.jpg | cmp - ../expected"
     );
     shell(node, folder, &script);
-}
-
-/// Waits until a job runs on a node.
-fn await_job(observer: &Node, node: &Node) {
-    eventually(&format!("{} runs a job", node.name()), TIMEOUT, || {
-        let jobs = observer.get("job.list", &json!({ "limit": 1_000 }));
-        let runs_on_node = |job: &Value| job["state"] == "running" && job["node"] == node.id();
-        if jobs.as_array().unwrap().iter().any(runs_on_node) {
-            Ok(())
-        } else {
-            Err(jobs.to_string())
-        }
-    });
 }

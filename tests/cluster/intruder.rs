@@ -8,8 +8,11 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_cluster::{Cluster, Lan, Node, StopOnDrop, builtin, eventually};
-use serde_json::json;
+use covey_cluster::{
+    Cluster, Lan, Node, StopOnDrop, TIMEOUT,
+    api::{Builtin, EventKind},
+    builtin,
+};
 
 /// Maximum memory growth of a node under a flood. Non-members may hold 256 handshakes and 128
 /// connections, each with a Noise buffer of 64 KiB, which makes 24 MiB. The observed growth is
@@ -17,10 +20,6 @@ use serde_json::json;
 const MAX_GROWTH_KIB: u64 = 24 * 1024;
 /// The host that is no member.
 const STRANGER: u8 = 4;
-/// Maximum latency of a call between two members while one of them is flooded.
-const CALL_BOUND: Duration = Duration::from_secs(5);
-/// Timeout of steps without a specific bound.
-const TIMEOUT: Duration = Duration::from_secs(30);
 
 #[test]
 fn garbage_leaves_memory_bounded_and_members_unaffected() {
@@ -70,13 +69,11 @@ fn half_open_connections_leave_memory_bounded_and_members_unaffected() {
 fn check_under_attack(attack: impl Fn(&Lan, &Node)) {
     let Some(cluster) = Cluster::new(3, 1) else { return };
     let [target, caller, _] = cluster.nodes.as_slice() else { panic!("three nodes") };
-    let spec = builtin("echo", "echo");
-    drop(target.get("agent.start", &json!({ "spec": spec, "pin": target.id() })));
+    let spec = builtin("echo", Builtin::Echo);
+    target.start_agent(spec.on(target));
     // A node that does not know the agent yet reports it as unknown.
     for node in &cluster.nodes {
-        eventually(&format!("it answers {}", node.name()), TIMEOUT, || {
-            node.call("echo", "echo", CALL_BOUND).map_err(|error| error.text)
-        });
+        node.await_answer("echo", "echo");
     }
     let kib_before = target.reset_peak();
     let should_stop = AtomicBool::new(false);
@@ -87,7 +84,7 @@ fn check_under_attack(attack: impl Fn(&Lan, &Node)) {
             let mut slowest = Duration::ZERO;
             while !should_stop.load(Ordering::Relaxed) {
                 let start = Instant::now();
-                caller.call("echo", "echo", CALL_BOUND).unwrap();
+                caller.call("echo", "echo").unwrap();
                 slowest = slowest.max(start.elapsed());
                 calls.fetch_add(1, Ordering::Relaxed);
             }
@@ -106,10 +103,9 @@ fn check_under_attack(attack: impl Fn(&Lan, &Node)) {
     assert!(growth_kib < MAX_GROWTH_KIB, "grew from {kib_before} KiB to {peak_kib} KiB");
     assert!(calls > 0);
     for node in &cluster.nodes {
-        let status = node.get("status.get", &json!({}));
-        assert_eq!(status["nodes_alive"], 3, "{}: {status}", node.name());
-        let events = node.get("event.query", &json!({ "kinds": ["member_suspected"] }));
-        assert_eq!(events["events"], json!([]), "{}", node.name());
+        assert_eq!(node.status().nodes_alive, 3, "{}", node.name());
+        let suspicions = node.events(|event| matches!(event, EventKind::MemberSuspected { .. }));
+        assert_eq!(suspicions, [], "{}", node.name());
     }
 }
 

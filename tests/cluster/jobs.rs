@@ -1,14 +1,16 @@
 //! Jobs run on all computers, run again elsewhere after the loss of a computer, and end with their
 //! caller.
 
-use std::{fs, path::Path, thread, time::Duration};
+use std::{fs, path::Path, thread};
 
-use covey_cluster::{Cluster, Node, eventually};
-use serde_json::{Value, json};
+use covey_cluster::{
+    Cluster, Node,
+    api::{GetJob, JobSpec, ListJobs, RecoverGroup, RunJobs, TaskPhase},
+    await_eq, await_ok, await_state, field, strings,
+};
 
 use crate::consensus::read_counter;
 
-const TIMEOUT: Duration = Duration::from_secs(60);
 const JOBS: usize = 60;
 /// Command line of the processes that a test looks for.
 const SLEEP_CMDLINE: &[u8] = b"sleep\x0086399\0";
@@ -24,13 +26,7 @@ fn jobs_survive_the_loss_of_a_computer_and_end_with_their_caller() {
     let expected: Vec<String> = (1..=JOBS).map(|number| number.to_string()).collect();
     let outputs = thread::scope(|scope| {
         let map_thread = scope.spawn(|| map(caller, folder.path(), JOBS));
-        eventually("the computer to lose runs a job", TIMEOUT, || {
-            let jobs = caller.get("job.list", &json!({}));
-            let runs_on_victim =
-                |job: &Value| job["state"] == "running" && job["node"] == victim.id();
-            let has_job = jobs.as_array().unwrap().iter().any(runs_on_victim);
-            if has_job { Ok(()) } else { Err(jobs.to_string()) }
-        });
+        await_job_on(caller, victim);
         victim.kill();
         map_thread.join().unwrap()
     });
@@ -62,26 +58,13 @@ fn jobs_survive_the_loss_of_a_computer_and_end_with_their_caller() {
              while kill -0 $! && [ ! -s begun ]; do :; done; kill -{signal} $!; wait $!; rm begun"
         );
         shell(caller, folder.path(), &script);
-        let ((), elapsed) =
-            eventually("the processes of the job have ended", TIMEOUT, || match count_sleepers() {
-                0 => Ok(()),
-                count => Err(format!("{count} run after SIG{signal}")),
-            });
-        println!("SIG{signal}: all processes have ended after {} ms", elapsed.as_millis());
+        await_eq(&format!("the processes have ended after SIG{signal}"), count_sleepers, 0);
     }
 
-    let detached_job =
-        other_node.cli_ok(&["run", "--detach", "--", "sleep", "86399"])["job"].to_string();
-    eventually("the job runs without its caller", TIMEOUT, || match count_sleepers() {
-        1 => Ok(()),
-        count => Err(format!("{count} processes")),
-    });
-    caller.cli_ok(&["job", "cancel", &detached_job]);
-    let ((), elapsed) = eventually("the job is cancelled", TIMEOUT, || match count_sleepers() {
-        0 => Ok(()),
-        count => Err(format!("{count} processes")),
-    });
-    println!("cancel: all processes have ended after {} ms", elapsed.as_millis());
+    let job: u64 = field(&other_node.cli_ok(&["run", "--detach", "--", "sleep", "86399"]), "/job");
+    await_eq("the job runs without its caller", count_sleepers, 1);
+    caller.cli_ok(&["job", "cancel", &job.to_string()]);
+    await_eq("the job is cancelled", count_sleepers, 0);
 }
 
 /// A forced recovery writes a snapshot in which the job is running. The node restarts from that
@@ -94,29 +77,36 @@ fn job_does_not_begin_again_when_its_node_replays_the_log() {
     let starts = folder.path().join("starts");
     let gate = folder.path().join("gate");
     let script = r#"echo begun >> "$0"; until [ -e "$1" ]; do sleep 0.1; done"#;
-    let spec = json!({ "command": ["sh", "-c", script, starts, gate], "node": node.id() });
-    eventually("the Raft group commits", TIMEOUT, || read_counter(node));
-    let job = node.get("job.run", &json!({ "jobs": [spec] }))["tasks"][0].clone();
-    eventually("the job begins", TIMEOUT, || fs::read(&starts).map_err(|error| error.to_string()));
+    let command = strings(&["sh", "-c", script, starts.to_str().unwrap(), gate.to_str().unwrap()]);
+    let jobs = vec![JobSpec { command, node: Some(node.id()), ..JobSpec::default() }];
+    await_ok("the Raft group commits", || read_counter(node));
+    let job = node.request(&RunJobs { jobs, name: None, attempts: None, batch: None }).tasks[0];
+    await_ok("the job begins", || fs::read(&starts));
     voter.kill();
-    eventually("the recovery is accepted", TIMEOUT, || {
-        node.ask("coordination.recover", &json!({})).map_err(|error| error.text)
-    });
-    eventually("the new Raft group commits", TIMEOUT, || read_counter(node));
+    node.await_reply(&RecoverGroup {});
+    await_ok("the new Raft group commits", || read_counter(node));
     fs::write(&gate, "").unwrap();
-    eventually("the end is recorded", TIMEOUT, || {
-        let markers = fs::read_dir(node.data().join("jobs")).unwrap().count();
-        let view = node.ask("job.get", &json!({ "job": job })).map_err(|error| error.text)?;
-        if view["state"] == "done" && markers == 0 { Ok(()) } else { Err(view.to_string()) }
-    });
+    await_eq("the end is recorded", || node.await_reply(&GetJob { job }).state, TaskPhase::Done);
+    await_eq("no marker is left", || fs::read_dir(node.data().join("jobs")).unwrap().count(), 0);
 
     node.kill();
     node.start();
 
-    eventually("the Raft group commits again", TIMEOUT, || read_counter(node));
+    await_ok("the Raft group commits again", || read_counter(node));
     let timed_out_script = "covey run --timeout 3s -- sh -c 'echo so far; sleep 9999' || echo $?";
     assert_eq!(shell(node, folder.path(), timed_out_script), ["so far", "124"]);
     assert_eq!(fs::read_to_string(starts).unwrap(), "begun\n");
+}
+
+/// Waits until a job runs on `host`.
+pub(crate) fn await_job_on(observer: &Node, host: &Node) {
+    await_state(
+        &format!("{} runs a job", host.name()),
+        || observer.request(&ListJobs { before: None, limit: Some(1_000) }),
+        |jobs| {
+            jobs.iter().any(|job| job.state == TaskPhase::Running && job.node == Some(host.id()))
+        },
+    );
 }
 
 /// Runs one job for each number up to `last`, and returns the printed lines.

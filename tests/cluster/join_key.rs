@@ -1,11 +1,14 @@
 //! Unattended joining by a join key.
 
-use std::{fs, time::Duration};
+use std::fs;
 
-use covey_cluster::{Lan, Node, eventually};
-use serde_json::{Value, json};
+use covey_cluster::{
+    Lan, Node, TIMEOUT,
+    api::{InviteCreated, Role, SourceKind},
+    await_state, eventually, from_json,
+};
 
-const TIMEOUT: Duration = Duration::from_secs(60);
+use crate::doctor::await_source;
 
 #[test]
 fn key_from_settings_file_or_environment_admits_workers() {
@@ -26,11 +29,11 @@ fn key_from_settings_file_or_environment_admits_workers() {
 
     let mut joiners = [by_settings, by_file, by_variable];
     joiners.iter_mut().for_each(Node::await_endpoint);
-    let cluster = status(&founder)["cluster"].clone();
+    let cluster = founder.status().cluster;
     for node in &joiners {
-        await_members(node, 4);
-        let status = status(node);
-        assert_eq!((&status["cluster"], &status["role"]), (&cluster, &json!("worker")));
+        node.await_alive(4);
+        let status = node.status();
+        assert_eq!((status.cluster, status.role), (cluster, Role::Worker));
     }
     eventually("the key is removed from the settings", TIMEOUT, || {
         let settings = fs::read_to_string(joiners[0].data().join("covey.toml")).unwrap();
@@ -70,41 +73,27 @@ fn node_with_a_revoked_key_stays_outside_and_reports_it() {
 
     stranger.start();
 
-    eventually("the doctor reports the refusal", TIMEOUT, || {
-        let report = stranger.get("doctor.run", &json!({}));
-        let mut sources = report["sources"].as_array().unwrap().iter();
-        let source = sources.find(|source| source["kind"] == "join_key").unwrap();
-        let is_reported = source["error"].as_str().is_some_and(|error| error.contains("revoked"));
-        if is_reported { Ok(()) } else { Err(source.to_string()) }
+    await_source(&stranger, |source| {
+        source.kind == SourceKind::JoinKey
+            && source.error.as_ref().is_some_and(|error| error.contains("revoked"))
     });
-    assert_eq!(status(&stranger)["nodes_known"], 1);
-    assert_eq!(status(&founder)["nodes_known"], 1);
+    assert_eq!(stranger.status().nodes_known, 1);
+    assert_eq!(founder.status().nodes_known, 1);
 }
 
 /// Starts the first node of a cluster, and returns a join key for workers.
 pub(crate) fn start_founder(founder: &mut Node) -> String {
     founder.start();
-    let (key, _) = eventually("the founder creates a key with its address", TIMEOUT, || {
-        let invite = founder.cli(&["node", "invite", "--reusable"]);
-        let address = Lan::address(founder.host()).to_string();
-        let link = invite.json["link"].as_str().filter(|link| link.contains(&address));
-        link.map(str::to_owned).ok_or_else(|| format!("{invite:?}"))
-    });
-    key
+    let address = Lan::address(founder.host()).to_string();
+    let output = await_state(
+        "the founder creates a key with its address",
+        || founder.cli(&["node", "invite", "--reusable"]),
+        |output| output.code == Some(0) && output.stdout.contains(&address),
+    );
+    from_json::<InviteCreated>(&output.json).link
 }
 
 /// Returns the line of `covey.toml` that sets a join key.
 pub(crate) fn key_setting(key: &str) -> String {
     format!("join_key = {key:?}")
-}
-
-fn await_members(node: &Node, count: usize) {
-    eventually("all are in one cluster", TIMEOUT, || {
-        let status = status(node);
-        if status["nodes_alive"] == count { Ok(()) } else { Err(status.to_string()) }
-    });
-}
-
-fn status(node: &Node) -> Value {
-    node.get("status.get", &json!({}))
 }

@@ -1,11 +1,10 @@
 //! Merge of two clusters of one node: imported agents, archived state, and replayed data.
 
-use std::time::Duration;
-
-use covey_cluster::{Lan, Node, eventually, pair};
-use serde_json::{Value, json};
-
-const TIMEOUT: Duration = Duration::from_secs(40);
+use covey_cluster::{
+    AgentViewExt as _, Lan, Node,
+    api::{Archive, ArchiveRow, Builtin, EventKind, JoinPlan, Replayed, VariableRead},
+    await_state, builtin, get_counter, named, pair, start_all,
+};
 
 /// The host's Raft group continues. The entries of the guest's group are replayed or listed as
 /// conflicts, and the guest's old log is kept.
@@ -13,108 +12,79 @@ const TIMEOUT: Duration = Duration::from_secs(40);
 fn joiner_brings_its_agents_and_replays_what_the_cluster_lacks() {
     let Some(lan) = Lan::new(2) else { return };
     let mut nodes = [Node::new(&lan, 1, "host", ""), Node::new(&lan, 2, "guest", "")];
-    nodes.iter_mut().for_each(Node::launch);
-    nodes.iter_mut().for_each(Node::await_endpoint);
+    start_all(&mut nodes);
     let [host, guest] = &nodes;
     for (node, label) in [(host, "host's"), (guest, "guest's")] {
         fill(node, label);
     }
-    retry_cli(guest, &["counter", "add", "own", "3"]);
-    retry_cli(guest, &["counter", "add", "merged", "4", "--scope", "global"]);
-    retry_cli(guest, &["variable", "set", "alone", "kept", "--scope", "local"]);
-    let lone_spec = json!({ "name": "lone", "runtime": { "kind": "builtin", "agent": "counter" } });
-    guest.get("agent.start", &json!({ "spec": lone_spec }));
-    let old_cluster_id =
-        guest.get("status.get", &json!({}))["cluster"].as_str().unwrap().to_owned();
+    guest.await_cli(&["counter", "add", "own", "3"]);
+    guest.await_cli(&["counter", "add", "merged", "4", "--scope", "global"]);
+    guest.await_cli(&["variable", "set", "alone", "kept", "--scope", "local"]);
+    guest.start_agent(builtin("lone", Builtin::Counter));
+    let old_cluster_id = guest.status().cluster.to_string();
 
-    let plan = guest.cli_ok(&["join", "--plan"]);
+    let plan: JoinPlan = guest.cli_as(&["join", "--plan"]);
     pair(guest, host);
 
-    let names = |category: &str| plan[category]["names"].clone();
-    assert_eq!(names("agents"), json!(["lone", "shared"]), "{plan}");
-    assert_eq!((names("locals"), names("settings")), (json!(["alone"]), json!(["locks.lease"])));
-    assert_eq!((names("locks"), names("decisions")), (json!(["the lock door"]), json!(["who"])));
-    assert_eq!(
-        (names("counters"), names("variables")),
-        (json!(["hits", "own", "merged"]), json!(["mode"]),)
-    );
-    eventually("both nodes have the same agents", TIMEOUT, || check_merged_agents(&nodes));
-    eventually("the conflict is reported", TIMEOUT, || {
-        let query = json!({ "kinds": ["agent_conflicted"] });
-        let events = host.get("event.query", &query)["events"].clone();
-        if events[0]["payload"]["name"] == "shared" { Ok(()) } else { Err(events.to_string()) }
+    assert_eq!(plan.agents.names, ["lone", "shared"]);
+    assert_eq!(plan.locals.names, ["alone"]);
+    assert_eq!(plan.settings.names, ["locks.lease"]);
+    assert_eq!(plan.locks.names, ["the lock door"]);
+    assert_eq!(plan.decisions.names, ["who"]);
+    assert_eq!(plan.counters.names, ["hits", "own", "merged"]);
+    assert_eq!(plan.variables.names, ["mode"]);
+
+    for node in &nodes {
+        node.await_agent("shared", "runs in the host's version", |agent| {
+            agent.is_running() && agent.capabilities == ["host"]
+        });
+        assert!(node.await_running("lone").capabilities.is_empty());
+    }
+    host.await_event("the conflict is reported", |event| {
+        *event == EventKind::AgentConflicted { name: named("shared") }
     });
     assert!(guest.data().join("group").join(old_cluster_id).is_dir(), "the old log stays");
-    assert_eq!(guest.cli_ok(&["variable", "get", "alone"])["found"]["value"], "kept");
+    assert_eq!(variable(guest, "alone"), "kept");
 
-    let archives = guest.cli_ok(&["coordination", "archive"]);
-    let id = archives[0]["id"].to_string();
-    let archive = guest.cli_ok(&["coordination", "archive", &id]);
-    assert_eq!(archive["group"]["locks"][0]["lock"]["name"], "door", "{archive}");
-    assert_eq!(archive["state"]["agents"].as_array().map(Vec::len), Some(2));
-    eventually("the Raft group has admitted the node", TIMEOUT, || {
-        guest.ask("counter.get", &json!({ "counter": "hits" })).map_err(|error| error.text)
-    });
+    let archives: Vec<ArchiveRow> = guest.cli_as(&["coordination", "archive"]);
+    let id = archives[0].id.0.to_string();
+    let archive: Archive = guest.cli_as(&["coordination", "archive", &id]);
+    assert_eq!(archive.group.unwrap().locks[0].lock.name, named("door"));
+    assert_eq!(archive.state.agents.len(), 2);
+
+    guest.await_reply(&get_counter("hits"));
     // The first replay restores two counters; the second finds that both exist.
     for (expected_restored, existing_count) in [(["own", "merged"].as_slice(), 0), (&[], 2)] {
-        let report = guest.cli_ok(&["coordination", "replay", &id]);
-        assert_eq!(names_of(&report["restored"]), expected_restored, "{report}");
-        assert_eq!(names_of(&report["existing"]).len(), existing_count, "{report}");
-        let conflicts = names_of(&report["conflicts"]);
-        assert_eq!(conflicts, ["locks.lease", "hits", "mode", "who"], "{report}");
+        let report: Replayed = guest.cli_as(&["coordination", "replay", &id]);
+        let restored: Vec<_> = report.restored.iter().map(|item| item.name.as_str()).collect();
+        let conflicts: Vec<_> = report.conflicts.iter().map(|item| item.name.as_str()).collect();
+        assert_eq!(restored, expected_restored);
+        assert_eq!(report.existing.len(), existing_count, "{report:?}");
+        assert_eq!(conflicts, ["locks.lease", "hits", "mode", "who"]);
     }
 
     let values = ["hits", "own", "merged"].map(|counter| await_counter_value(host, counter));
     assert_eq!(values, ["1", "3", "4"], "the host's values stay, and missing ones are restored");
-    assert_eq!(host.cli_ok(&["variable", "get", "mode"])["found"]["value"], "host's");
+    assert_eq!(variable(host, "mode"), "host's");
 }
 
 /// Creates data that both clusters have under the same names.
 fn fill(node: &Node, label: &str) {
     // 1 for "host's", and 2 for "guest's".
     let count = label.len() - "host's".len() + 1;
-    retry_cli(node, &["counter", "add", "hits", &count.to_string()]);
-    retry_cli(node, &["variable", "set", "mode", label]);
-    retry_cli(node, &["decision", "propose", "who", label]);
-    retry_cli(node, &["lock", "acquire", "door"]);
-    retry_cli(node, &["setting", "set", &format!("locks.lease={}0s", count + 1)]);
-    let runtime = json!({ "kind": "builtin", "agent": "counter" });
-    let spec = json!({ "name": "shared", "runtime": runtime, "capabilities": [node.name()] });
-    node.get("agent.start", &json!({ "spec": spec }));
+    node.await_cli(&["counter", "add", "hits", &count.to_string()]);
+    node.await_cli(&["variable", "set", "mode", label]);
+    node.await_cli(&["decision", "propose", "who", label]);
+    node.await_cli(&["lock", "acquire", "door", "--lease", "10m"]);
+    node.await_cli(&["setting", "set", &format!("locks.lease={}0s", count + 1)]);
+    node.start_agent(builtin("shared", Builtin::Counter).capabilities(&[node.name()]));
 }
 
-fn retry_cli(node: &Node, arguments: &[&str]) {
-    eventually("the Raft group commits", TIMEOUT, || {
-        let output = node.cli(arguments);
-        if output.code == Some(0) { Ok(()) } else { Err(format!("{output:?}")) }
-    });
-}
-
-/// Checks that both agents run as seen by every node, and that the host's version of `shared` has
-/// won.
-fn check_merged_agents(nodes: &[Node]) -> Result<(), String> {
-    for node in nodes {
-        for (name, capabilities) in [("shared", json!(["host"])), ("lone", json!([]))] {
-            let agent = node.agent(name);
-            if agent["capabilities"] != capabilities || agent["phase"] != "running" {
-                return Err(format!("{}: {agent}", node.name()));
-            }
-        }
-    }
-    Ok(())
-}
-
-fn names_of(items: &Value) -> Vec<&str> {
-    let items = items.as_array().into_iter().flatten();
-    items.filter_map(|item| item["name"].as_str()).collect()
+fn variable(node: &Node, name: &str) -> String {
+    node.cli_as::<VariableRead>(&["variable", "get", name]).found.unwrap().value.unwrap()
 }
 
 fn await_counter_value(node: &Node, counter: &str) -> String {
-    let (value, _) = eventually("it is read", TIMEOUT, || {
-        let result = node.ask("counter.get", &json!({ "counter": counter }));
-        let value = result.map_err(|error| error.text)?["found"]["value"].clone();
-        let nonzero_value = value.as_str().filter(|value| *value != "0");
-        nonzero_value.map(str::to_owned).ok_or_else(|| value.to_string())
-    });
-    value
+    let read = || node.await_reply(&get_counter(counter)).found.value;
+    await_state("the counter has a value", read, |value| value != "0")
 }

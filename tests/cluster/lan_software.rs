@@ -6,17 +6,12 @@ use std::{
     fs,
     path::Path,
     process::{Child, Command, Stdio},
-    time::Duration,
 };
 
-use covey_cluster::{Cluster, Lan, Node, eventually};
-
-use crate::services::Address;
+use covey_cluster::{Address, Cluster, Lan, Node, TIMEOUT, eventually};
 
 const GUIDE: &str = include_str!("../../docs/devices.md");
 const PHONE: u8 = 3;
-/// Timeout of each wait: twice the start time of the slowest server.
-const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Host without Covey, and the computer by which it enters.
 struct Visit<'a> {
@@ -96,12 +91,7 @@ fn start_agents(admin: &Node, folder: &Path) {
 /// Waits until `node` knows both replicas: a client that arrived earlier might change its replica.
 fn await_replicas(node: &Node) {
     for replica in ["chat.1", "chat.2"] {
-        eventually(&format!("{replica} answers"), TIMEOUT, || {
-            match Address::of(node, replica).get() {
-                Ok((200, _)) => Ok(()),
-                response => Err(format!("{response:?}")),
-            }
-        });
+        node.await_page(replica);
     }
 }
 

@@ -9,15 +9,15 @@ use std::{
     time::Duration,
 };
 
-use covey_cluster::{Caller, Cluster, Node, Volume, eventually};
-use serde_json::json;
+use covey_cluster::{
+    Caller, Cluster, Node, TIMEOUT, Volume, api::ProblemKind, await_ok, eventually,
+};
 
 use crate::{consensus::increment_counter, content::StoredFile};
 
 const GIGABYTE: usize = 1 << 30;
 /// Timeout of a transfer. Four receivers share the CPUs with their publisher.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(600);
-const TIMEOUT: Duration = Duration::from_secs(60);
 /// Size of a small volume, in MiB.
 const VOLUME_MIB: u32 = 256;
 /// Sizes of a file that does not fit on the volume, and of one that does.
@@ -78,9 +78,9 @@ fn full_disk_damage_and_quota_stop_nothing_else() {
     let large_file = StoredFile::new(&source_caller, LARGE_FILE_BYTES, TIMEOUT).unwrap();
     let error = large_file.fetch(&full_caller, TIMEOUT).unwrap_err();
     assert_eq!(error.kind(), ErrorKind::Other, "no answer: {error}");
-    let status = full_node.get("status.get", &json!({}));
-    assert_eq!(status["writable"], true, "{status}");
-    eventually("the node takes part in consensus", TIMEOUT, || increment_counter(full_node));
+    let status = full_node.status();
+    assert!(status.writable, "{status:?}");
+    await_ok("the node takes part in consensus", || increment_counter(full_node));
 
     let small_file = StoredFile::new(&source_caller, SMALL_FILE_BYTES, TIMEOUT).unwrap();
     drop(small_file.fetch(&holder_caller, TIMEOUT).unwrap());
@@ -147,16 +147,11 @@ fn snapshot_of_a_stopped_agent_is_repaired_after_a_start() {
 
     host_node.kill();
     standby.start();
-    let has_problem = || standby.cli(&["status"]).json.to_string().contains("snapshot_damaged");
-    eventually("the damage is a problem", 2 * TIMEOUT, || {
-        has_problem().then_some(()).ok_or_else(String::new)
-    });
+    standby.await_problem(ProblemKind::SnapshotDamaged);
     host_node.start();
 
-    eventually("the problem ends", 2 * TIMEOUT, || {
-        (!has_problem()).then_some(()).ok_or_else(String::new)
-    });
-    eventually("all chunks are intact", 2 * TIMEOUT, || {
+    standby.await_no_problem(ProblemKind::SnapshotDamaged);
+    eventually("all chunks are intact", TIMEOUT, || {
         let is_damaged =
             |(chunk, bytes): &(&PathBuf, &Vec<u8>)| fs::read(chunk).ok().as_ref() != Some(*bytes);
         chunks
@@ -174,7 +169,7 @@ fn start_with_data(node: &Node) -> PathBuf {
     let start = ["start", "db", "--on", node.name(), "--keep-data", "--copy-every", "1s"];
     node.cli_ok(&[&start[..], &["--", "sh", "-c", &script]].concat());
     let read_path = || fs::read_to_string(&path_file).ok().filter(|folder| !folder.is_empty());
-    eventually("the program runs", TIMEOUT, || read_path().ok_or_else(String::new)).0.into()
+    await_ok("the program runs", || read_path().ok_or_else(String::new)).into()
 }
 
 /// Replaces the file in a data folder with random bytes, and waits until `standby` retains a
@@ -211,7 +206,7 @@ fn write_version(folder: &Path, version: u32, size: u64, standby: &Node) -> Vec<
             Err(format!("{arrived_bytes} bytes"))
         }
     };
-    eventually("the standby keeps the version", TIMEOUT, check_retained).0
+    await_ok("the standby keeps the version", check_retained)
 }
 
 /// Returns the files of all stored objects, relative to the data folder of the node.

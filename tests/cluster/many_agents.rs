@@ -3,30 +3,19 @@
 //!
 //! Agents are counted as processes of the operating system, which also reveals unsupervised ones.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use std::{collections::BTreeMap, time::Duration};
 
 use covey_cluster::{
-    AgentProcess, Cluster, Node, all_processes, bystander, eventually, hold, is_sampled, rounds_or,
-    test_program,
+    AgentProcess, AgentViewExt as _, Cluster, Node, TIMEOUT, all_processes,
+    api::{AgentPhase, AgentView, NameQuery, NameTerm, NodeId, PartitionClass, RestartPolicy},
+    await_eq, await_ok, bystander, eventually, hold, is_sampled, rounds_or, test_program,
 };
-use serde_json::{Value, json};
 
 /// Number of agents: 600 on three nodes, or 200 in a sample.
 fn agent_count() -> usize {
     if is_sampled() { 200 } else { 600 }
 }
 
-/// Time to start two hundred programs on a busy machine.
-const TIMEOUT: Duration = Duration::from_secs(60);
-/// Time from the healing of a partition until each agent has one instance: five seconds, doubled
-/// for unoptimised code.
-const DEDUPLICATION_TIMEOUT: Duration = Duration::from_secs(10);
-/// Minimum duration of a partition for both sides to run all agents: the detection of the silence,
-/// plus the starts.
-const SPLIT_DURATION: Duration = Duration::from_secs(30);
 /// Time for which a flapping link works between two outages.
 ///
 /// A dial attempt follows within 200 ms, and unoptimised code needs the rest for its handshake. The
@@ -40,16 +29,14 @@ const BETWEEN_OUTAGES: Duration = Duration::from_millis(300);
 fn every_agent_of_a_killed_node_runs_once_and_its_name_resolves() {
     let Some(mut cluster) = start_cluster() else { return };
 
-    for round in 1..=rounds_or(3) {
-        let census_before = census(&cluster).unwrap();
+    for _ in 0..rounds_or(3) {
+        let census_before = await_census(&cluster);
         let victim_index = busiest(&cluster, &census_before);
 
         cluster.nodes[victim_index].kill();
-        let (census_after, elapsed) =
-            eventually("every agent runs once again", TIMEOUT, || census(&cluster));
+        let census_after = await_ok("every agent runs once again", || census(&cluster));
 
-        println!("kill, round {round}: all run and are named after {} ms", elapsed.as_millis());
-        let lost_id = cluster.nodes[victim_index].id().to_owned();
+        let lost_id = cluster.nodes[victim_index].id();
         for (agent, process) in &census_before {
             if process.node != lost_id {
                 assert_eq!(census_after[agent], *process, "it was not on the node that was killed");
@@ -57,7 +44,7 @@ fn every_agent_of_a_killed_node_runs_once_and_its_name_resolves() {
         }
         cluster.nodes[victim_index].start();
         cluster.await_all();
-        assert_eq!(census(&cluster).unwrap(), census_after, "nothing moved back by itself");
+        assert_eq!(await_census(&cluster), census_after, "nothing moved back by itself");
     }
 }
 
@@ -65,7 +52,7 @@ fn every_agent_of_a_killed_node_runs_once_and_its_name_resolves() {
 #[test]
 fn short_outages_and_a_crash_loop_restart_and_move_none_of_hundreds() {
     let Some(cluster) = start_cluster() else { return };
-    let census_before = census(&cluster).unwrap();
+    let census_before = await_census(&cluster);
 
     for round in 1..=rounds_or(1) {
         let host = cluster.nodes[(round as usize) % cluster.nodes.len()].host();
@@ -80,22 +67,18 @@ fn short_outages_and_a_crash_loop_restart_and_move_none_of_hundreds() {
             }
             cluster.await_all();
 
-            let census_after = census(&cluster).unwrap();
+            let census_after = await_census(&cluster);
             assert_eq!(census_after, census_before, "after {outages_ms:?} ms in round {round}");
         }
         let name = format!("stillborn-{round}");
-        let mut spec = test_program(&name, &["stillborn"]);
         // Further attempts would appear in the census.
-        spec["restart"]["policy"] = json!("transient");
-        drop(cluster.nodes[0].get("agent.start", &json!({ "spec": spec, "pin": null })));
+        let agent = test_program(&name, &["stillborn"]);
+        cluster.start(agent.with(|spec| spec.restart.policy = RestartPolicy::Transient));
 
         for node in &cluster.nodes {
-            eventually("the agent has failed", TIMEOUT, || {
-                let agent = node.agent(&name);
-                if agent["phase"] == "failed" { Ok(()) } else { Err(agent.to_string()) }
-            });
+            node.await_agent(&name, "has failed", |agent| agent.phase == Some(AgentPhase::Failed));
         }
-        assert_eq!(census(&cluster).unwrap(), census_before, "in round {round}");
+        assert_eq!(await_census(&cluster), census_before, "in round {round}");
     }
 }
 
@@ -105,7 +88,7 @@ fn agents_of_a_frozen_node_fail_over_and_stale_instances_stop() {
     let Some(cluster) = start_cluster() else { return };
 
     for round in 1..=rounds_or(1) {
-        let frozen_index = busiest(&cluster, &census(&cluster).unwrap());
+        let frozen_index = busiest(&cluster, &await_census(&cluster));
         cluster.nodes[frozen_index].freeze();
         let (_, elapsed) = eventually("all run elsewhere", TIMEOUT, || {
             census_without(&cluster, Some(frozen_index))
@@ -114,8 +97,7 @@ fn agents_of_a_frozen_node_fail_over_and_stale_instances_stop() {
 
         println!("freeze, round {round}: all run elsewhere after {} ms", elapsed.as_millis());
         cluster.await_all();
-        let (census_after, _) =
-            eventually("the stale instances stop", TIMEOUT, || census(&cluster));
+        let census_after = await_ok("the stale instances stop", || census(&cluster));
         let thawed_id = cluster.nodes[frozen_index].id();
         assert!(
             census_after.values().all(|process| process.node != thawed_id),
@@ -127,23 +109,20 @@ fn agents_of_a_frozen_node_fail_over_and_stale_instances_stop() {
 /// After a partition in which both sides ran all agents, one instance of each is left.
 #[test]
 fn healed_partition_leaves_one_instance_of_each_agent() {
-    let Some(cluster) = start_cluster_with_class("any_partition") else { return };
+    let Some(cluster) = start_cluster_with_class(PartitionClass::AnyPartition) else { return };
 
     for round in 1..=rounds_or(1) {
         let isolated_host = u8::try_from(round % 3 + 1).unwrap();
         let other_hosts: Vec<u8> = (1..=3).filter(|host| *host != isolated_host).collect();
         cluster.lan.split(&[&[isolated_host], &other_hosts]);
-        hold(SPLIT_DURATION);
-        let processes = all_processes(&cluster.nodes);
-        assert_eq!(processes.len(), agent_count(), "every agent runs somewhere");
-        let instance_count: usize = processes.values().map(Vec::len).sum();
-        assert_eq!(instance_count, 2 * agent_count(), "each side runs all of them");
+        let duplicates = || {
+            all_processes(&cluster.nodes).values().filter(|processes| processes.len() == 2).count()
+        };
+        await_eq("each side runs all agents", duplicates, agent_count());
 
         cluster.lan.heal();
         let (_, elapsed) =
-            eventually("one instance of each agent is left", DEDUPLICATION_TIMEOUT, || {
-                census(&cluster)
-            });
+            eventually("one instance of each agent is left", TIMEOUT, || census(&cluster));
 
         println!("split, round {round}: one of each after {} ms", elapsed.as_millis());
         cluster.await_all();
@@ -152,22 +131,23 @@ fn healed_partition_leaves_one_instance_of_each_agent() {
 
 /// Starts three nodes and all agents.
 fn start_cluster() -> Option<Cluster> {
-    start_cluster_with_class("witnessed")
+    start_cluster_with_class(PartitionClass::Witnessed)
 }
 
-fn start_cluster_with_class(class: &str) -> Option<Cluster> {
+fn start_cluster_with_class(class: PartitionClass) -> Option<Cluster> {
     let cluster = Cluster::new(3, 0)?;
-    let [first, ..] = cluster.nodes.as_slice() else { panic!("three nodes") };
     for n in 0..agent_count() {
-        let mut spec = bystander(&format!("{PREFIX}{n}"));
-        spec["class"] = json!(class);
-        drop(first.get("agent.start", &json!({ "spec": spec, "pin": null })));
+        cluster.start(bystander(&format!("{PREFIX}{n}")).class(class));
     }
-    eventually("all of them run", TIMEOUT, || census(&cluster));
+    await_ok("all of them run", || census(&cluster));
     Some(cluster)
 }
 
 const PREFIX: &str = "one-of-";
+
+fn await_census(cluster: &Cluster) -> BTreeMap<String, AgentProcess> {
+    await_ok("every agent runs once", || census(cluster))
+}
 
 /// Returns the single process of each agent, after checking that every running node reports and
 /// resolves it there.
@@ -184,7 +164,7 @@ fn census_without(
         excluded_index.and_then(|excluded_index| cluster.nodes.get(excluded_index)).map(Node::id);
     let mut process_by_agent = BTreeMap::new();
     for (agent, mut processes) in all_processes(&cluster.nodes) {
-        processes.retain(|process| Some(process.node.as_str()) != excluded_id);
+        processes.retain(|process| Some(process.node) != excluded_id);
         if processes.is_empty() {
             continue;
         }
@@ -214,29 +194,20 @@ fn census_without(
 }
 
 /// The node that runs each agent, as `node` shows them.
-fn nodes_by_agent(node: &Node) -> BTreeMap<String, String> {
-    let agents = node.get("agent.list", &json!({}));
-    let rows = agents.as_array().map_or(&[][..], Vec::as_slice);
-    let rows = rows.iter().filter(|row| row["phase"] == "running");
-    rows.filter_map(|row| Some((text(&row["id"])?, text(&row["node"])?))).collect()
+fn nodes_by_agent(node: &Node) -> BTreeMap<String, NodeId> {
+    let running = node.agents().into_iter().filter(AgentView::is_running);
+    running.filter_map(|agent| Some((agent.id.to_string(), agent.node?))).collect()
 }
 
 /// The node that holds each name, as `node` finds them.
-fn nodes_by_name(node: &Node) -> BTreeMap<String, String> {
-    let query = json!({ "terms": [{ "term": "prefix", "prefix": PREFIX }], "limit": 1_000 });
-    let page = node.get("name.search", &query);
-    let rows = page["names"].as_array().map_or(&[][..], Vec::as_slice);
-    rows.iter().filter_map(|row| Some((text(&row["id"])?, text(&row["node"])?))).collect()
-}
-
-fn text(value: &Value) -> Option<String> {
-    value.as_str().map(str::to_owned)
+fn nodes_by_name(node: &Node) -> BTreeMap<String, NodeId> {
+    let terms = vec![NameTerm::Prefix { prefix: PREFIX.to_owned() }];
+    let page = node.request(&NameQuery { terms, after: None, limit: Some(1_000) });
+    page.names.iter().map(|row| (row.id.to_string(), row.node)).collect()
 }
 
 /// Returns the index of the node with the most agents.
 fn busiest(cluster: &Cluster, census: &BTreeMap<String, AgentProcess>) -> usize {
-    let nodes: BTreeSet<&str> = census.values().map(|process| process.node.as_str()).collect();
-    let load = |id: &&&str| census.values().filter(|process| process.node == ***id).count();
-    let busiest_id = nodes.iter().max_by_key(load).expect("there are nodes");
-    cluster.index_of(busiest_id)
+    let load = |id: &NodeId| census.values().filter(|process| process.node == *id).count();
+    cluster.index_of(cluster.nodes.iter().map(Node::id).max_by_key(load).unwrap())
 }

@@ -1,21 +1,24 @@
 //! Auctions on real nodes: loss of the steward, and secrecy of sealed bids.
 
-use std::{fs, path::Path, time::Duration};
+use std::{collections::BTreeMap, fs, path::Path};
 
-use covey_cluster::{Cluster, Node, Tap, builtin, eventually, is_sampled};
-use serde_json::{Value, json};
+use covey_cluster::{
+    Cluster, Node, Tap, agent_call,
+    api::{
+        AcceptPrice, Account, AuctionBidsView, AuctionPhase, AuctionView, AuditLedger,
+        BidInAuction, BidState, Builtin, CreateAuction, Credits, GetAuction, ListAccounts,
+    },
+    await_state, builtin, is_sampled, named,
+};
+use serde_json::json;
 
-use crate::consensus::{await_full_voter_set, await_voters};
-
-const TIMEOUT: Duration = Duration::from_secs(60);
 const KINDS: [&str; 4] = ["english", "dutch", "first_price", "vickrey"];
 
 /// Each node dies once during an auction of each kind, including the steward and the seller. The
 /// auction has the same outcome on all nodes, and is paid once.
 #[test]
 fn auction_ends_once_whichever_node_dies() {
-    let Some(cluster) = start_funded_cluster(3) else { return };
-    let mut cluster = cluster;
+    let Some(mut cluster) = start_funded_cluster(3) else { return };
 
     for (turn, kind) in KINDS.into_iter().enumerate() {
         // A sampled run has only one auction of each kind.
@@ -42,29 +45,21 @@ fn auction_ends_once_whichever_node_dies() {
             }
             cluster.nodes[victim].start();
 
-            let final_view = await_end(&cluster, auction);
-            let sale = &final_view["outcome"]["sale"];
-            let id = |node: usize| format!("owner/{}", cluster.nodes[node].id());
+            let sale = await_end(&cluster, auction).outcome.unwrap().sale.unwrap();
+            let id = |node: usize| Account::Owner(cluster.nodes[node].id());
             let (winner, price) = match kind {
                 "first_price" => (victim, 70),
                 "vickrey" => (victim, 60),
                 "english" => (rival, 60),
-                _ => (rival, sale["price"].as_i64().unwrap()),
+                _ => (rival, sale.price.signed()),
             };
-            println!("{kind}, {} died: {sale}", cluster.nodes[victim].name());
-            assert_eq!(sale["winner"], id(winner), "{kind}: {final_view:#}");
-            assert_eq!(sale["price"], price, "{kind}: {final_view:#}");
+            assert_eq!((sale.winner, sale.price.signed()), (id(winner), price), "{kind}");
+
             let balances_after = balances(&cluster.nodes[seller]);
-            assert_eq!(
-                balances_after[&id(seller)],
-                balances_before[&id(seller)].as_i64().unwrap() + price
-            );
-            assert_eq!(
-                balances_after[&id(winner)],
-                balances_before[&id(winner)].as_i64().unwrap() - price
-            );
+            assert_eq!(balances_after[&id(seller)], balances_before[&id(seller)] + price);
+            assert_eq!(balances_after[&id(winner)], balances_before[&id(winner)] - price);
             for node in &cluster.nodes {
-                assert_eq!(node.get("ledger.audit", &json!({}))["faults"], json!([]));
+                assert_eq!(node.await_reply(&AuditLedger {}).faults, []);
                 assert_eq!(balances(node), balances_after, "{kind}: all nodes have the same view");
             }
         }
@@ -80,10 +75,9 @@ fn sealed_amount_stays_on_the_bidders_node_until_the_reveal() {
     let [seller, bidder] = [&cluster.nodes[0], &cluster.nodes[1]];
     let owner = format!("owner/{}", bidder.id());
     seller.cli_ok(&["ledger", "issue", &owner, "1000000000000"]);
-    let terms = json!({
-        "kind": "vickrey", "lot": "a vase", "duration_ms": 300_000, "options": { "reveal": 20_000 },
-    });
-    let auction = seller.get("auction.create", &terms)["auction"].as_u64().unwrap();
+    let auction =
+        seller.request(&terms("vickrey", "a vase", 600_000, &[("reveal", 60_000)])).auction;
+    let query = GetAuction { auction, stale: false };
     let feeds: Vec<_> = cluster.nodes.iter().map(|node| node.watch("events")).collect();
 
     // The command sends the amount to the bidder's own node over loopback, so the tap on that host
@@ -91,14 +85,14 @@ fn sealed_amount_stays_on_the_bidders_node_until_the_reveal() {
     let seller_tap = Tap::on(&cluster.lan, seller.host());
     seal(bidder, auction, AMOUNT);
     let taps = vec![seller_tap, Tap::on(&cluster.lan, bidder.host())];
-    let view = bidder.get("auction.get", &json!({ "auction": auction }));
-    assert_eq!(view["bidding"]["rows"][0]["state"], "sealed", "{view:#}");
+    let bidding = bidder.request(&query).bidding;
+    let Some(AuctionBidsView::Sealed { rows, .. }) = bidding else { panic!("{bidding:?}") };
+    assert_eq!(rows[0].state, BidState::Sealed);
     let locations = search(&cluster, auction, AMOUNT, taps);
     let openings = bidder.data().join("market");
     let is_private = matches!(&locations[..], [file] if Path::new(file).starts_with(&openings));
     assert!(is_private, "before the reveal: {locations:?}");
-    let view = bidder.get("auction.get", &json!({ "auction": auction }));
-    assert_eq!(view["phase"], "open", "the search ended before the reveal: {view:#}");
+    assert_eq!(bidder.request(&query).phase, AuctionPhase::Open, "the search ended too late");
 
     let taps = tap(&cluster);
     seller.cli_ok(&["auction", "close", &auction.to_string()]);
@@ -121,17 +115,14 @@ fn agents_of_all_nodes_bid_when_they_are_asked() {
     let seller = &cluster.nodes[0];
     for (index, node) in cluster.nodes.iter().enumerate() {
         let name = format!("bidder-{index}");
-        let mut spec = builtin(&name, "bidder");
-        spec["capabilities"] = json!(["render"]);
-        start(seller, &spec, node);
+        cluster.start(builtin(&name, Builtin::Bidder).capabilities(&["render"]).on(node));
+        seller.await_running_on(&name, node);
         seller.cli_ok(&["ledger", "issue", &format!("agent/{name}"), "1000"]);
         let valuation = json!({ "lot": "a job", "credits": 100 * (index + 1) });
-        let value = json!({ "name": name, "method": "value", "params": valuation });
-        seller.get("agent.call", &value);
+        seller.request(&agent_call(&name, "value", valuation));
     }
-    let mut silent_spec = builtin("mute", "echo");
-    silent_spec["capabilities"] = json!(["render"]);
-    start(seller, &silent_spec, &cluster.nodes[1]);
+    cluster.start(builtin("mute", Builtin::Echo).capabilities(&["render"]).on(&cluster.nodes[1]));
+    seller.await_running_on("mute", &cluster.nodes[1]);
 
     // The English price depends on which bidder leads when the others drop out. The second bidder
     // stops at 200, so the last bid is above 150, and at most one step above that bidder's last.
@@ -141,56 +132,51 @@ fn agents_of_all_nodes_bid_when_they_are_asked() {
         ("first_price", 225..=225),
         ("vickrey", 200..=200),
     ] {
-        let options = match kind {
-            "dutch" => json!({ "start": 400, "step": 50, "interval": 1_000 }),
-            "english" => json!({ "reserve": 1, "increment": 50 }),
-            _ => json!({}),
+        let options: &[_] = match kind {
+            "dutch" => &[("start", 400), ("step", 50), ("interval", 2_000)],
+            "english" => &[("reserve", 1), ("increment", 50)],
+            _ => &[],
         };
-        let terms = json!({
-            "kind": kind, "lot": "a job", "duration_ms": 4_000, "options": options,
-            "capability": "render", "solicit": true,
-        });
-        let auction = seller.get("auction.create", &terms)["auction"].as_u64().unwrap();
+        let request = CreateAuction {
+            capability: Some(named("render")),
+            solicit: true,
+            ..terms(kind, "a job", 8_000, options)
+        };
+        let auction = seller.request(&request).auction;
 
         let final_view = await_end(&cluster, auction);
 
-        println!("{kind}: {}", final_view["outcome"]["sale"]);
-        assert_eq!(final_view["outcome"]["sale"]["winner"], "agent/bidder-2", "{final_view:#}");
-        let price = final_view["outcome"]["sale"]["price"].as_u64().unwrap();
-        assert!(prices.contains(&price), "{final_view:#}");
-        let solicitations = final_view["solicitations"].as_array().unwrap();
-        let silent: Vec<&Value> =
-            solicitations.iter().flat_map(|tally| tally["silent"].as_array().unwrap()).collect();
-        assert_eq!(
-            solicitations
-                .iter()
-                .filter_map(|solicitation| solicitation["solicited"].as_u64())
-                .sum::<u64>(),
-            4,
-            "{final_view:#}"
-        );
-        assert_eq!(silent, [&json!("mute")]);
+        let sale = final_view.outcome.unwrap().sale.unwrap();
+        assert_eq!(sale.winner, Account::Agent(named("bidder-2")), "{kind}");
+        assert!(prices.contains(&sale.price.get()), "{kind}: {sale:?}");
+
+        let tallies = final_view.solicitations;
+        let silent: Vec<_> = tallies.iter().flat_map(|tally| &tally.silent).collect();
+        assert_eq!(tallies.iter().map(|tally| tally.solicited).sum::<u32>(), 4, "{tallies:?}");
+        assert_eq!(silent, [&named("mute")]);
     }
 }
 
-/// Starts an agent on a node, and waits until it runs there.
-fn start(caller: &Node, spec: &Value, host_node: &Node) {
-    caller.get("agent.start", &json!({ "spec": spec, "pin": host_node.id() }));
-    let name = spec["name"].as_str().unwrap();
-    eventually("an agent runs", TIMEOUT, || {
-        let agent = host_node.agent(name);
-        let is_running = agent["phase"] == "running" && agent["node"] == host_node.id();
-        if is_running { Ok(()) } else { Err(agent.to_string()) }
-    });
+fn terms(kind: &str, lot: &str, duration_ms: u64, options: &[(&str, u64)]) -> CreateAuction {
+    CreateAuction {
+        kind: kind.to_owned(),
+        lot: lot.to_owned(),
+        duration_ms,
+        options: options.iter().map(|&(name, value)| (name.to_owned(), value)).collect(),
+        capability: None,
+        bidders: Vec::new(),
+        solicit: false,
+        key: None,
+    }
 }
 
 /// Starts a cluster in which each owner has a hundred thousand credits.
 fn start_funded_cluster(size: u8) -> Option<Cluster> {
     let cluster = Cluster::of_admins(size)?;
     if size < 3 {
-        await_voters(&cluster, 1);
+        cluster.await_voters(1);
     } else {
-        await_full_voter_set(&cluster);
+        cluster.await_full_voter_set();
     }
     for node in &cluster.nodes {
         let owner = format!("owner/{}", node.id());
@@ -200,37 +186,26 @@ fn start_funded_cluster(size: u8) -> Option<Cluster> {
 }
 
 fn open_auction(seller: &Node, kind: &str) -> u64 {
-    let options = match kind {
-        "dutch" => json!({ "start": 100, "floor": 40, "step": 10, "interval": 500 }),
-        "english" => json!({ "increment": 5 }),
-        _ => json!({ "reveal": 30_000 }),
+    let options: &[_] = match kind {
+        "dutch" => &[("start", 100), ("floor", 40), ("step", 10), ("interval", 500)],
+        "english" => &[("increment", 5)],
+        _ => &[("reveal", 60_000)],
     };
     // The durations leave a killed node enough time to return.
-    let duration_ms = if kind == "dutch" { 30_000 } else { 6_000 };
-    let terms = json!({
-        "kind": kind, "lot": format!("a {kind} vase"), "duration_ms": duration_ms,
-        "options": options,
-    });
-    let result = eventually("an auction is open", TIMEOUT, || {
-        seller.ask("auction.create", &terms).map_err(|error| error.text)
-    });
-    result.0["auction"].as_u64().unwrap()
+    let duration_ms = if kind == "dutch" { 60_000 } else { 10_000 };
+    seller.await_reply(&terms(kind, &format!("a {kind} vase"), duration_ms, options)).auction
 }
 
-fn bid(node: &Node, auction: u64, amount: u32) {
-    let key = format!("bid-{auction}-{amount}");
-    let request = json!({ "auction": auction, "amount": amount, "key": key });
-    eventually("a bid is accepted", TIMEOUT, || {
-        node.ask("auction.bid", &request).map_err(|error| error.text)
-    });
+pub(crate) fn bid(node: &Node, auction: u64, amount: u64) {
+    let key = Some(format!("bid-{auction}-{amount}"));
+    let amount = Credits::new(amount).unwrap();
+    node.await_reply(&BidInAuction { auction, amount, agent: None, key });
 }
 
 fn accept(node: &Node, auction: u64) {
-    let request =
-        json!({ "auction": auction, "max_price": 100, "key": format!("accept-{auction}") });
-    eventually("the price is accepted", TIMEOUT, || {
-        node.ask("auction.accept", &request).map_err(|error| error.text)
-    });
+    let key = Some(format!("accept-{auction}"));
+    let max_price = Credits::new(100).unwrap();
+    node.await_reply(&AcceptPrice { auction, max_price, agent: None, key });
 }
 
 fn seal(node: &Node, auction: u64, amount: u64) {
@@ -238,27 +213,21 @@ fn seal(node: &Node, auction: u64, amount: u64) {
 }
 
 /// Waits until the auction has ended with the same result on all nodes, and returns it.
-fn await_end(cluster: &Cluster, auction: u64) -> Value {
-    let request = json!({ "auction": auction });
-    let (final_view, _) = eventually("an auction is over", TIMEOUT, || {
-        let views: Vec<Value> =
-            cluster.nodes.iter().flat_map(|node| node.ask("auction.get", &request)).collect();
-        let first = views.first().cloned().unwrap_or_default();
-        let are_equal =
-            views.len() == cluster.nodes.len() && views.iter().all(|view| *view == first);
-        let has_ended = ["sold", "unsold"].contains(&first["phase"].as_str().unwrap_or_default());
-        if are_equal && has_ended { Ok(first) } else { Err(format!("{views:#?}")) }
+fn await_end(cluster: &Cluster, auction: u64) -> AuctionView {
+    let query = GetAuction { auction, stale: false };
+    let read = || cluster.nodes.iter().map(|node| node.await_reply(&query)).collect::<Vec<_>>();
+
+    let mut views = await_state("the auction is over", read, |views| {
+        let has_ended = matches!(views[0].phase, AuctionPhase::Sold | AuctionPhase::Unsold);
+        has_ended && views.iter().all(|view| *view == views[0])
     });
-    final_view
+    views.remove(0)
 }
 
 /// Returns the balance of every account.
-fn balances(node: &Node) -> Value {
-    let (accounts, _) = eventually("the accounts are listed", TIMEOUT, || {
-        node.ask("ledger.accounts", &json!({})).map_err(|error| error.text)
-    });
-    let rows = accounts.as_array().unwrap().iter();
-    rows.map(|row| (row["account"].as_str().unwrap().to_owned(), row["balance"].clone())).collect()
+fn balances(node: &Node) -> BTreeMap<Account, i64> {
+    let accounts = node.await_reply(&ListAccounts { stale: false });
+    accounts.into_iter().map(|row| (row.account, row.balance)).collect()
 }
 
 fn tap(cluster: &Cluster) -> Vec<Tap> {
@@ -292,7 +261,7 @@ fn search(cluster: &Cluster, auction: u64, amount: u64, taps: Vec<Tap>) -> Vec<S
             ("coordination.get", json!({})),
         ];
         for (command, arguments) in queries {
-            if node.get(command, &arguments).to_string().contains(&text) {
+            if node.ask(command, &arguments).unwrap().to_string().contains(&text) {
                 locations.push(format!("{}: {command}", node.name()));
             }
         }

@@ -1,11 +1,12 @@
 //! Every node offers all MCP servers as one server, which survives their restarts.
 
-use std::{path::Path, slice, thread, time::Duration};
+use std::{path::Path, slice, thread};
 
-use covey_cluster::{Cluster, eventually, processes_of};
-
-/// Longer than a server takes to start on another node.
-const TIMEOUT: Duration = Duration::from_secs(60);
+use covey_cluster::{
+    Cluster, TIMEOUT,
+    api::{EventKind, EventView},
+    await_some, eventually, named, processes_of,
+};
 
 #[test]
 fn assistant_calls_a_tool_while_its_server_moves_restarts_and_loses_its_node() {
@@ -45,11 +46,12 @@ fn assistant_calls_a_tool_while_its_server_moves_restarts_and_loses_its_node() {
 
         let (is_done, output) = assistant.join().unwrap();
         assert!(is_done, "{output}");
-        eventually("a call is recorded", TIMEOUT, || {
-            let calls = assistant_node.cli_ok(&["assistant", "calls", "editor"]);
-            let call = &calls[0]["payload"];
-            let is_recorded = call["agent"] == "dice" && call["tool"] == "where";
-            if is_recorded { Ok(()) } else { Err(calls.to_string()) }
+        let (agent, tool) = await_some("a call is recorded", || {
+            let calls: Vec<EventView> = assistant_node.cli_as(&["assistant", "calls", "editor"]);
+            let kind = calls.first()?.record.payload.base_kind();
+            let EventKind::AssistantCalled { agent, tool, .. } = kind else { panic!("{kind:?}") };
+            Some((agent.clone(), tool.clone()))
         });
+        assert_eq!((agent, tool.as_str()), (Some(named("dice")), "where"));
     });
 }

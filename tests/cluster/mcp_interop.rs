@@ -2,17 +2,19 @@
 //!
 //! The packages come from PyPI and npm.
 
-use std::{collections::BTreeSet, fs, path::Path, process::Command, thread, time::Duration};
+use std::{collections::BTreeSet, fs, path::Path, process::Command, thread};
 
-use covey_cluster::{Cluster, Node, all_processes, eventually};
+use covey_cluster::{
+    Address, AgentViewExt as _, Cluster, Node, TIMEOUT, all_processes,
+    api::{AnswerQuestion, ToolView},
+    eventually, field, until,
+};
 use rustix::process::{Pid, Signal, kill_process};
-use serde_json::{Value, json};
+use serde_json::json;
 use tempfile::TempDir;
 
-use crate::services::Address;
+use crate::questions::await_question;
 
-/// Twice the time in which a hundred clients start on a busy machine.
-const TIMEOUT: Duration = Duration::from_secs(90);
 /// Folder of the clients.
 const CLIENTS_FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/mcp_interop");
 /// Makes the installed programs available to a script. The clients keep files in the home folder.
@@ -213,8 +215,8 @@ fn client_uses_a_server_behind_oauth_after_a_sign_in_and_an_approval_elsewhere()
     host_node.cli_ok(&["start", "far", "--mcp", "--url", url, "--approve", "greet"]);
 
     // Only the first host reaches the example, whose redirect a browser follows on the second.
-    let link = await_question(person_node, "link")["link"].clone();
-    let script = format!("curl -s --noproxy '*' -o /dev/null -w '%{{redirect_url}}' {link}");
+    let link = await_question(person_node, |question| question.link.is_some()).link.unwrap();
+    let script = format!("curl -s --noproxy '*' -o /dev/null -w '%{{redirect_url}}' '{link}'");
     let (_, redirect) = host_node.shell(folder.path(), &script);
     let port = Address::of(person_node, "").port();
     let callback = redirect.replace(":4702/", &format!(":{port}/"));
@@ -223,37 +225,22 @@ fn client_uses_a_server_behind_oauth_after_a_sign_in_and_an_approval_elsewhere()
     assert!(has_answered, "{callback}: {page}");
     await_tools(client_node, &["far"]);
     // After a restart, the call needs the stored token.
-    let first_start = host_node.agent("far")["since"].clone();
+    let first_start = host_node.agent("far").since;
     host_node.cli_ok(&["agent", "restart", "far"]);
-    eventually("the agent has restarted", TIMEOUT, || {
-        let agent = host_node.agent("far");
-        let is_new = agent["phase"] == "running" && agent["since"] != first_start;
-        if is_new { Ok(()) } else { Err(agent.to_string()) }
-    });
+    host_node
+        .await_agent("far", "restarts", |agent| agent.is_running() && agent.since != first_start);
 
     let script = format!("{SCRIPT_PRELUDE}python {CLIENTS_FOLDER}/client.py covey mcp far");
     let (is_done, output) = thread::scope(|scope| {
         let client = scope.spawn(|| client_node.shell(folder.path(), &script));
-        let question = await_question(person_node, "details");
-        assert!(question["details"].as_str().unwrap().contains("Ada"), "{question}");
+        let question = await_question(person_node, |question| question.details.is_some());
+        assert!(question.details.as_ref().unwrap().contains("Ada"), "{question:?}");
         assert!(!client.is_finished());
-        person_node.get("person.answer", &json!({ "question": question["id"], "answer": true }));
+        person_node.request(&AnswerQuestion { question: question.id, answer: json!(true) });
         client.join().unwrap()
     });
 
     assert!(is_done && output.contains("Hello, Ada!"), "{output}");
-}
-
-/// Waits for a question that has `field`, which only open questions have.
-fn await_question(node: &Node, field: &str) -> Value {
-    let (question, _) = eventually("people are asked", TIMEOUT, || {
-        let questions = node.get("person.questions", &json!({}));
-        let mut all = questions.as_array().unwrap().iter();
-        all.find(|question| question[field].is_string())
-            .cloned()
-            .ok_or_else(|| questions.to_string())
-    });
-    question
 }
 
 #[test]
@@ -309,16 +296,14 @@ fn install(script: &str) -> TempDir {
 /// Creates a key with a scope. Returns the arguments of a client: the URL and the key.
 fn client_arguments(node: &Node, name: &str, scope: &str) -> String {
     let reply = node.cli_ok(&["assistant", "add", name, scope]);
-    // The values are formatted as JSON, whose quotes also quote them for the shell.
-    format!("{} {}", reply["url"], reply["authorization"])
+    let [url, key] = ["/url", "/authorization"].map(|pointer| field::<String>(&reply, pointer));
+    format!("'{url}' '{key}'")
 }
 
 fn await_tools(node: &Node, agents: &[&str]) {
     for agent in agents {
-        eventually(&format!("{} lists the tools of {agent}", node.name()), TIMEOUT, || {
-            let tools = node.cli_ok(&["agent", "tools", agent]);
-            let is_listed = tools.as_array().is_some_and(|tools| !tools.is_empty());
-            if is_listed { Ok(()) } else { Err(tools.to_string()) }
+        until(&format!("{} lists the tools of {agent}", node.name()), || {
+            !node.cli_as::<Vec<ToolView>>(&["agent", "tools", agent]).is_empty()
         });
     }
 }

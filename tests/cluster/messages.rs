@@ -1,13 +1,17 @@
 //! Messages between agents on different nodes.
 
-use std::time::Duration;
-
-use covey_cluster::{Cluster, eventually, messenger};
+use covey_cluster::{
+    Cluster, TIMEOUT, agent_call,
+    api::{
+        AgentView, CallAgent, CallAnswer, ErrorCode, EventsSubscribed, ListMembers, Notified,
+        Published,
+    },
+    await_eq, await_ok, broadcast_to, eventually, field, messenger, named,
+};
 use serde_json::{Value, json};
 
 use crate::{questions::check_first_answer_or_default_counts, traces::request_is_one_trace};
 
-const TIMEOUT: Duration = Duration::from_secs(60);
 const NAMES: [&str; 3] = ["m1", "m2", "m3"];
 
 /// One agent on each of three nodes. They call and notify each other, publish and subscribe.
@@ -16,7 +20,7 @@ fn agents_on_three_nodes_send_each_other_messages() {
     let Some(cluster) = cluster_with_agents() else { return };
 
     let call_response = ask(&cluster, 0, "agent.call", &json!({ "name": "m3", "method": "who" }));
-    assert_eq!(call_response["result"]["value"], "m3");
+    assert_eq!(field::<CallAnswer>(&call_response, "/result").value, "m3");
     let impersonating_call = json!({ "name": "m3", "method": "who", "session": "m2" });
     assert!(
         ask(&cluster, 0, "agent.call", &impersonating_call)["error"]["code"].is_i64(),
@@ -26,16 +30,15 @@ fn agents_on_three_nodes_send_each_other_messages() {
     for number in 0..100 {
         let notice = json!({ "name": "m2", "method": "note", "params": number });
         let response = ask(&cluster, 0, "agent.notify", &notice);
-        assert_eq!(response["result"]["node"], cluster.nodes[1].id());
+        assert_eq!(field::<Notified>(&response, "/result").node, cluster.nodes[1].id());
     }
     let notices = received_messages(&cluster, 1);
     assert_eq!(notices, json!((0..100).collect::<Vec<_>>()), "in their order, each once");
 
-    let broadcast = json!({ "capabilities": ["hear"], "method": "who" });
-    let outcomes = cluster.nodes[2].get("agent.broadcast", &broadcast);
+    let outcomes = cluster.nodes[2].request(&broadcast_to("hear", "who"));
     let responders: Vec<_> =
-        outcomes.as_array().unwrap().iter().map(|outcome| &outcome["answer"]["value"]).collect();
-    assert_eq!(responders, NAMES.map(Value::from).iter().collect::<Vec<_>>());
+        outcomes.into_iter().map(|outcome| outcome.answer.unwrap().value).collect();
+    assert_eq!(responders, NAMES);
 
     check_first_answer_or_default_counts(&cluster);
     request_is_one_trace(&cluster);
@@ -45,17 +48,16 @@ fn agents_on_three_nodes_send_each_other_messages() {
 #[test]
 fn call_with_an_idempotency_key_runs_once_through_any_node() {
     let Some(cluster) = cluster_with_agents() else { return };
-    let call = |key: &str| json!({ "name": "m2", "method": "note", "params": key, "key": key });
+    let call =
+        |key: &str| CallAgent { key: Some(key.to_owned()), ..agent_call("m2", "note", json!(key)) };
 
     for node in &cluster.nodes {
-        assert_eq!(node.get("agent.call", &call("one"))["value"], 1);
+        assert_eq!(node.request(&call("one")).value, 1);
     }
-    assert_eq!(cluster.nodes[2].get("agent.call", &call("two"))["value"], 2);
-    let conflicting_call = json!({ "name": "m2", "method": "note", "params": 7, "key": "one" });
-    assert_eq!(
-        cluster.nodes[0].ask("agent.call", &conflicting_call).unwrap_err().code,
-        "key_reused"
-    );
+    assert_eq!(cluster.nodes[2].request(&call("two")).value, 2);
+    let conflicting_call = CallAgent { params: json!(7), ..call("one") };
+    let error = cluster.nodes[0].try_request(&conflicting_call).unwrap_err();
+    assert!(matches!(error.code, Some(ErrorCode::KeyReused { .. })), "{error}");
 
     assert_eq!(received_messages(&cluster, 1), json!(["one", "two"]));
 }
@@ -72,10 +74,10 @@ fn subscribers_on_all_nodes_receive_a_publication() {
 
     let publish = |cluster: &Cluster, index: usize, body: u32| {
         let request = json!({ "topic": "news", "body": body });
-        ask(cluster, index, "topic.publish", &request)["result"].clone()
+        field::<Published>(&ask(cluster, index, "topic.publish", &request), "/result")
     };
     for (index, body) in [(0, 1), (1, 2), (2, 3)] {
-        assert_eq!(publish(&cluster, index, body), json!({ "delivered": 3, "failed": [] }));
+        assert_eq!(publish(&cluster, index, body), Published { delivered: 3, failed: Vec::new() });
     }
     for index in 0..3 {
         let bodies: Vec<_> = received_messages(&cluster, index)
@@ -99,23 +101,24 @@ fn subscribers_on_all_nodes_receive_a_publication() {
         if is_expected { Ok(()) } else { Err(event_kind.to_string()) }
     });
     check_resumed_subscription(&cluster);
-    let agents = ask(&cluster, 0, "agent.list", &json!({}))["result"].clone();
-    assert_eq!(agents.as_array().map(Vec::len), Some(3), "{agents}");
+    let agents: Vec<AgentView> = field(&ask(&cluster, 0, "agent.list", &json!({})), "/result");
+    assert_eq!(agents.len(), 3, "{agents:?}");
 
     cluster.nodes[2].kill();
     await_subscribers(&cluster, 2);
-    assert_eq!(publish(&cluster, 0, 4)["delivered"], 2);
+    assert_eq!(publish(&cluster, 0, 4).delivered, 2);
 }
 
 /// An agent on the last node continues after the event that the first agent has received.
 fn check_resumed_subscription(cluster: &Cluster) {
-    let position = received_messages(cluster, 0)[3]["position"].clone();
+    let position: String = field(&received_messages(cluster, 0), "/3/position");
     ask(cluster, 1, "event.append", &json!({ "events": [{ "type": "shop.missed" }] }));
 
     let request = json!({ "kinds": ["shop."], "position": position });
-    assert_eq!(ask(cluster, 2, "event.subscribe", &request)["result"]["position"], position);
+    let reply: EventsSubscribed = field(&ask(cluster, 2, "event.subscribe", &request), "/result");
+    assert_eq!(reply.position, position);
 
-    let (kind, _) = eventually("the agent receives an event", TIMEOUT, || {
+    let kind = await_ok("the agent receives an event", || {
         let messages = received_messages(cluster, 2);
         messages[3]["payload"].get("type").cloned().ok_or_else(|| messages.to_string())
     });
@@ -125,7 +128,7 @@ fn check_resumed_subscription(cluster: &Cluster) {
 pub(crate) fn cluster_with_agents() -> Option<Cluster> {
     let cluster = Cluster::new(3, 0)?;
     for (name, node) in NAMES.iter().zip(&cluster.nodes) {
-        cluster.run(&messenger(name), Some(node));
+        cluster.run(messenger(name).on(node));
     }
     Some(cluster)
 }
@@ -133,20 +136,16 @@ pub(crate) fn cluster_with_agents() -> Option<Cluster> {
 /// Lets the agent at `index` send a request to its node, and returns the response.
 fn ask(cluster: &Cluster, index: usize, method: &str, params: &Value) -> Value {
     let request = json!({ "method": method, "params": params });
-    let call = json!({ "name": NAMES[index], "method": "ask", "params": request });
-    cluster.nodes[index].get("agent.call", &call)["value"].clone()
+    cluster.nodes[index].request(&agent_call(NAMES[index], "ask", request)).value
 }
 
 fn received_messages(cluster: &Cluster, index: usize) -> Value {
-    cluster.nodes[index].call(NAMES[index], "heard", TIMEOUT).unwrap()["value"].clone()
+    cluster.nodes[index].call(NAMES[index], "heard").unwrap().value
 }
 
 fn await_subscribers(cluster: &Cluster, count: usize) {
-    for node in cluster.nodes.iter().filter(|node| node.is_running()) {
-        eventually("they are subscribed", TIMEOUT, || {
-            let members = node.get("group.members", &json!({ "group": "topic/news" }));
-            let member_count = members.as_array().unwrap().len();
-            if member_count == count { Ok(()) } else { Err(members.to_string()) }
-        });
+    for node in cluster.running() {
+        let query = ListMembers { group: named("topic/news") };
+        await_eq("the agents are subscribed", || node.request(&query).len(), count);
     }
 }

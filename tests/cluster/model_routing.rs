@@ -7,13 +7,14 @@ use std::{
     process::{Command, Stdio},
 };
 
-use covey_cluster::{Cluster, Node, eventually};
-use serde_json::{Value, json};
-
-use crate::{
-    models::{ForeignServer, TIMEOUT, ask, await_models},
-    services::read_to_end,
+use covey_cluster::{
+    Cluster, Node, TIMEOUT, TestAgent,
+    api::{Runtime, ServerPriority},
+    eventually, model_endpoint, read_to_end, until,
 };
+use serde_json::json;
+
+use crate::models::{ForeignServer, ask};
 
 /// Model server with the arguments LOG PORT MODEL TOKENS. Each answer claims TOKENS tokens, so that
 /// speeds differ by more than the load of the machine can hide. LOG gets a line for each chat.
@@ -56,18 +57,11 @@ fn requests_reach_the_fast_server_and_a_hosted_api_only_as_a_stated_fallback() {
     let fast = serve(second, &own_log, "9002", "1000000");
     let _api = serve(first, &api_log, "9003", "1000000");
     for (node, name, port) in [(first, "slow", 9_001), (second, "fast", 9_002)] {
-        let spec = json!({
-            "name": name,
-            "runtime": { "kind": "endpoint", "port": port },
-            "ports": [{ "protocol": "openai" }],
-            "placement": { "strategy": "pinned" },
-        });
-        node.get("agent.start", &json!({ "spec": spec, "pin": node.id() }));
+        node.start_agent(model_endpoint(name, node, port));
     }
-    let runtime = json!({ "kind": "endpoint", "port": 0, "url": "http://127.0.0.1:9003/v1" });
-    let spec = json!({ "name": "api", "runtime": runtime });
-    first.get("agent.start", &json!({ "spec": spec, "pin": first.id() }));
-    await_models(first, 3);
+    let url = Some("http://127.0.0.1:9003/v1".to_owned());
+    first.start_agent(TestAgent::new("api", Runtime::Endpoint { port: 0, url }).on(first));
+    first.await_models(3);
 
     let responses: Vec<String> = (0..20).map(|_| chat(first, "m")).collect();
     for response in &responses[10..] {
@@ -77,15 +71,17 @@ fn requests_reach_the_fast_server_and_a_hosted_api_only_as_a_stated_fallback() {
 
     first.cli_ok(&["setting", "set", "models.prefer=slow"]);
     first.cli_ok(&["setting", "set", "models.aliases=gpt-4o=m"]);
-    await_catalog(first, |catalog| catalog["aliases"][0]["name"] == "gpt-4o");
+    until("the alias is in effect", || {
+        first.catalog().aliases.iter().any(|alias| alias.name == "gpt-4o")
+    });
     let response = chat(first, "gpt-4o");
     assert_eq!(header(&response, "covey-server"), Some("slow"), "{response}");
     assert!(response.contains("served as m\""), "{response}");
     assert!(!fs::exists(&api_log).unwrap(), "the hosted API got a prompt");
 
     first.cli_ok(&["setting", "set", "models.fallback=api"]);
-    await_catalog(first, |catalog| {
-        catalog["models"].as_array().unwrap().iter().any(|row| row["priority"] == "fallback")
+    until("the fallback is in effect", || {
+        first.catalog().models.iter().any(|row| row.priority == ServerPriority::Fallback)
     });
     assert_eq!(header(&chat(first, "m"), "covey-server"), Some("slow"));
     drop((slow, fast));
@@ -102,13 +98,6 @@ fn serve(node: &Node, log: &Path, port: &str, tokens: &str) -> ForeignServer {
         node.lan().inside(node.host(), connect).map(drop).map_err(|error| error.to_string())
     });
     server
-}
-
-fn await_catalog(node: &Node, is_expected: impl Fn(&Value) -> bool) {
-    eventually("the setting is in effect", TIMEOUT, || {
-        let catalog = node.get("model.list", &json!({}));
-        if is_expected(&catalog) { Ok(()) } else { Err(catalog.to_string()) }
-    });
 }
 
 fn chat(node: &Node, model: &str) -> String {

@@ -4,19 +4,18 @@ use std::{
     fs,
     io::{self, Read as _, Write as _},
     net::{Ipv4Addr, TcpStream, UdpSocket},
+    path::Path,
     process::{Child, Command, Stdio},
-    time::Duration,
 };
 
-use covey_cluster::{Cluster, Node, eventually};
+use covey_cluster::{
+    Address, Cluster, Node, TIMEOUT, TestAgent,
+    api::{ErrorCode, NodeState, WakeError},
+    await_eq, await_ok, await_state, eventually, read_to_end,
+};
 use serde_json::{Value, json};
 
-use crate::{
-    secrets::{VALUE, assert_hidden},
-    services::{Address, read_to_end},
-};
-
-pub(crate) const TIMEOUT: Duration = Duration::from_secs(35);
+use crate::secrets::{VALUE, assert_hidden};
 
 /// Model server with the arguments FILE PORT MODEL…. A stream continues until its client leaves.
 /// The first server that is asked to die does so before its response; FILE remembers the death.
@@ -109,17 +108,11 @@ fn chat_streams_from_another_computer_survives_a_lost_server_and_wakes_a_lost_co
     let server = ["-c", SERVER, death_marker, "11434", "remote", "both"];
     let spawn = || Command::new("python3").args(server).stderr(Stdio::null()).spawn().unwrap();
     let _server = ForeignServer(first.lan().inside(first.host(), spawn));
-    let command = ["python3", "-c", SERVER, death_marker, "${PORT}", "both"];
-    let runtime = json!({ "kind": "program", "command": command });
-    let spec = json!({ "name": "own", "runtime": runtime, "ports": [{ "protocol": "openai" }] });
-    second.get("agent.start", &json!({ "spec": spec, "pin": second.id() }));
+    second.start_agent(model_server("own", Path::new(death_marker), &["both"]).on(second));
 
-    eventually("the server is found", TIMEOUT, || {
-        let listing = first.get("model.list", &json!({}));
-        if listing["offers"][0]["port"] == 11_434 { Ok(()) } else { Err(listing.to_string()) }
-    });
+    await_eq("the server is found", || Some(first.catalog().offers.first()?.port), Some(11_434));
     first.cli_ok(&["import", "--running", "--yes"]);
-    await_models(second, 3);
+    second.await_models(3);
 
     let chat = json!({ "model": "remote", "stream": true });
     let first_events = ask(second, &chat, three_events);
@@ -149,11 +142,11 @@ fn chat_streams_from_another_computer_survives_a_lost_server_and_wakes_a_lost_co
     let unknown_response =
         ask(second, &json!({ "model": "none", "messages": content("hi") }), read_to_end);
     assert!(unknown_response.unwrap().contains("model_not_found"));
-    let uses = second.get("model.list", &json!({}))["uses"].clone();
-    let is_counted = |usage_row: &Value| {
-        usage_row["usage"]["input_tokens"] == 3 && usage_row["user"]["program"] == "test"
-    };
-    assert!(uses.as_array().unwrap().iter().any(is_counted), "{uses}");
+    await_state(
+        "the request is counted",
+        || second.catalog().uses,
+        |uses| uses.iter().any(|row| row.usage.input_tokens == 3 && row.user.program == "test"),
+    );
 
     first.kill();
     check_wake_on_lan(first, second);
@@ -168,10 +161,7 @@ fn check_wake_on_lan(lost_node: &Node, awake_node: &Node) {
     let listen = || UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 9)).unwrap();
     let socket = lost_node.lan().inside(lost_node.host(), listen);
     socket.set_read_timeout(Some(TIMEOUT)).unwrap();
-    eventually("the computer is lost", TIMEOUT, || {
-        let state = awake_node.member(lost_node.id())["state"].clone();
-        if state == "down" { Ok(()) } else { Err(state.to_string()) }
-    });
+    awake_node.await_member(lost_node, NodeState::Down);
 
     let mut packet = [0; 256];
     let mut length = 0;
@@ -183,7 +173,7 @@ fn check_wake_on_lan(lost_node: &Node, awake_node: &Node) {
 
     assert_eq!(packet[..length], [[0xff; 6].to_vec(), packet[6..12].repeat(16)].concat());
     let second_wake = awake_node.cli(&["node", "wake", lost_node.name()]);
-    assert_eq!(second_wake.json["error"]["reason"], "too_soon", "{second_wake:?}");
+    assert_eq!(second_wake.refusal(), ErrorCode::WakeRejected { reason: WakeError::TooSoon });
 }
 
 #[test]
@@ -205,24 +195,21 @@ fn hosted_api_serves_every_computer_and_its_key_stays_secret() {
         let (_, stdout) = first.shell(folder.path(), curl);
         if stdout == clients { Ok(()) } else { Err(stdout) }
     };
-    eventually("the API listens", TIMEOUT, || check_disconnect_count("0"));
+    await_ok("the API listens", || check_disconnect_count("0"));
     let options = format!("--on {} --url http://127.0.0.1:9000/v1", first.name());
     let start = format!("covey start hosted {options} --secret API_TOKEN 2>&1");
     let script = format!("covey secret set API_TOKEN < key && {start}");
     let (is_started, stdout) = first.shell(folder.path(), &script);
     assert!(is_started && !stdout.contains(VALUE), "{stdout}");
 
-    eventually("the other computer knows the model", TIMEOUT, || {
-        let models = second.get("model.list", &json!({}))["models"].clone();
-        if models[0]["node"] == first.id() { Ok(()) } else { Err(models.to_string()) }
-    });
+    await_eq("the model is known", || second.catalog().models.first()?.node, Some(first.id()));
     let messages = json!([{ "role": "user", "content": "hi" }]);
     let response =
         ask(second, &json!({ "model": "hosted", "messages": messages }), read_to_end).unwrap();
     assert!(response.contains("alive"), "{response}");
     let first_events = ask(second, &json!({ "model": "hosted", "stream": true }), three_events);
     assert!(first_events.unwrap().starts_with("HTTP/1.1 200 "));
-    eventually("the API notices that its client has left", TIMEOUT, || check_disconnect_count("1"));
+    await_ok("the API notices that its client has left", || check_disconnect_count("1"));
 
     for (command, arguments) in [
         ("agent.list", json!({})),
@@ -230,7 +217,7 @@ fn hosted_api_serves_every_computer_and_its_key_stays_secret() {
         ("agent.logs", json!({ "name": "hosted" })),
         ("event.query", json!({ "limit": 500 })),
     ] {
-        let output = second.get(command, &arguments).to_string();
+        let output = second.ask(command, &arguments).unwrap().to_string();
         assert!(!output.contains(VALUE), "{command}: {output}");
     }
     assert_hidden(&cluster.nodes);
@@ -249,13 +236,10 @@ pub(crate) fn three_events(stream: &mut TcpStream) -> io::Result<String> {
     Ok(text)
 }
 
-/// Waits until a node lists `count` models. A model counts once for each server that offers it.
-pub(crate) fn await_models(node: &Node, count: usize) {
-    eventually("the servers are known", TIMEOUT, || {
-        let models = node.get("model.list", &json!({}))["models"].clone();
-        let served_models = models.as_array().unwrap().iter().filter(|row| row["node"].is_string());
-        if served_models.count() == count { Ok(()) } else { Err(models.to_string()) }
-    });
+/// Returns an agent that runs [`SERVER`] with `file` and `models`.
+pub(crate) fn model_server(name: &str, file: &Path, models: &[&str]) -> TestAgent {
+    let command = ["python3", "-c", SERVER, file.to_str().unwrap(), "${PORT}"];
+    TestAgent::program(name, &[&command, models].concat()).serve_models()
 }
 
 /// Sends a chat request to the model API of a node, and passes the connection to `read_response`.

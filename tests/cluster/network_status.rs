@@ -1,16 +1,13 @@
 //! Reports of nodes about their network (status, doctor, panel) match the real state after random
 //! cable cuts, node losses and blocked ports.
 
-use std::time::Duration;
-
-use covey_cluster::{Cluster, Node, Panel, eventually, rounds_or};
+use covey_cluster::{
+    Cluster, Node, Panel, PanelPage, TIMEOUT,
+    api::{CheckKind, CheckView, ProblemKind, ReadCounter, ReplicationScope, Subject, Verdict},
+    eventually, get_counter, rounds_or,
+};
 use covey_sim::rng::SimRng;
-use serde_json::{Value, json};
 
-use crate::consensus::await_full_voter_set;
-
-/// Longest time for which a report may be wrong.
-const ACCURACY_BOUND: Duration = Duration::from_secs(30);
 /// All traffic between members passes these ports, in both directions.
 const FABRIC_RULES: [&str; 2] = ["tcp dport 4101", "tcp sport 4101"];
 const LOBBY_RULES: [&str; 2] = ["tcp dport 4100", "tcp sport 4100"];
@@ -38,7 +35,7 @@ const ROUNDS: u32 = 50;
 #[test]
 fn reported_network_state_is_accurate_within_30_seconds() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    await_full_voter_set(&cluster);
+    cluster.await_full_voter_set();
     let mut panels: Vec<Panel> = cluster.nodes.iter().map(Panel::open).collect();
     let mut hosts = [Host::default(); 3];
 
@@ -49,7 +46,7 @@ fn reported_network_state_is_accurate_within_30_seconds() {
             toggle_fault(&mut cluster, index, &mut hosts[index], rng.below(4));
         }
 
-        let (_, elapsed) = eventually(&format!("round {round}: {hosts:?}"), ACCURACY_BOUND, || {
+        let (_, elapsed) = eventually(&format!("round {round}: {hosts:?}"), TIMEOUT, || {
             panels.iter_mut().enumerate().try_for_each(|(own_index, panel)| {
                 let comparison =
                     ActualNetwork::new(&cluster.nodes, &hosts, own_index).compare(panel);
@@ -105,7 +102,7 @@ impl<'a> ActualNetwork<'a> {
     /// Compares all reports of the node with the actual state. The error is the first wrong one.
     fn compare(&self, panel: &mut Panel) -> Result<(), String> {
         if self.own_host.killed {
-            let link = panel.read()["link"].clone();
+            let link = panel.read().link;
             return if link == "Live" { Err("its panel is live".to_owned()) } else { Ok(()) };
         }
         self.compare_status()?;
@@ -128,39 +125,36 @@ impl<'a> ActualNetwork<'a> {
 
     /// Returns `true` if a linearizable read succeeds, which needs a majority.
     fn has_majority(&self) -> bool {
-        let request = json!({ "counter": "visits", "scope": "cluster" });
-        self.node.ask("counter.get", &request).is_ok()
+        let request =
+            ReadCounter { scope: Some(ReplicationScope::Cluster), ..get_counter("visits") };
+        self.node.try_request(&request).is_ok()
     }
 
     fn compare_status(&self) -> Result<(), String> {
-        let status = self.node.get("status.get", &json!({}));
-        let problems = status["problems"].as_array().unwrap();
-        let has_problem = |kind: &str| problems.iter().any(|problem| problem["kind"] == kind);
+        let status = self.node.status();
+        let has_problem = |kind| status.problems.iter().any(|problem| problem.kind == kind);
         let is_reported_down = |node: &Node| {
-            let mut down_problems =
-                problems.iter().filter(|problem| problem["kind"] == "node_down");
-            down_problems.any(|problem| problem["subject"]["node"] == node.id())
+            status.problems.iter().any(|problem| {
+                problem.kind == ProblemKind::NodeDown && problem.subject == Subject::Node(node.id())
+            })
         };
         let alive_count = self.peers.len() + 1 - self.lost_peers().count();
         // A node that is cut off states nothing about the others.
-        let are_connections_correct = if has_problem("cut_off") {
-            alive_count == 1 && !has_problem("node_down")
+        let are_connections_correct = if has_problem(ProblemKind::CutOff) {
+            alive_count == 1 && !has_problem(ProblemKind::NodeDown)
         } else {
             self.peers.iter().all(|(node, host)| is_reported_down(node) != self.is_connected(*host))
         };
-        let is_correct = status["nodes_alive"] == alive_count
+        let is_correct = status.nodes_alive as usize == alive_count
             && are_connections_correct
-            && has_problem("no_quorum") != self.has_majority();
-        if is_correct { Ok(()) } else { Err(status.to_string()) }
+            && has_problem(ProblemKind::NoQuorum) != self.has_majority();
+        if is_correct { Ok(()) } else { Err(format!("{status:?}")) }
     }
 
     fn compare_doctor(&self) -> Result<(), String> {
-        let report = self.node.cli_ok(&["doctor"]);
-        let check = |kind: &str| {
-            let checks = report["checks"].as_array().unwrap();
-            checks.iter().find(|check| check["kind"] == kind).unwrap().clone()
-        };
-        let is_failing = |check: &Value| check["verdict"] == "warn" || check["verdict"] == "fail";
+        let report = self.node.doctor();
+        let check = |kind| report.checks.iter().find(|check| check.kind == kind).unwrap();
+        let is_failing = |check: &CheckView| matches!(check.verdict, Verdict::Warn | Verdict::Fail);
         let any_peer =
             |predicate: &dyn Fn(Host) -> bool| self.peers.iter().any(|(_, host)| predicate(*host));
         // Reachable nodes probe this node's ports, and get no response if their own ports are
@@ -175,40 +169,35 @@ impl<'a> ActualNetwork<'a> {
             self.is_audible(peer) && [self.own_host.blocked, peer.blocked].contains(&Ports::Both)
         };
         let statements = [
-            ("interface", self.own_host.unplugged),
-            ("members", self.lost_peers().next().is_some()),
-            ("firewall", any_peer(&is_only_fabric_blocked)),
-            ("one_way", any_peer(&is_only_audible)),
+            (CheckKind::Interface, self.own_host.unplugged),
+            (CheckKind::Members, self.lost_peers().next().is_some()),
+            (CheckKind::Firewall, any_peer(&is_only_fabric_blocked)),
+            (CheckKind::OneWay, any_peer(&is_only_audible)),
         ];
         for (kind, expected) in statements {
-            if is_failing(&check(kind)) != expected {
-                return Err(check(kind).to_string());
+            if is_failing(check(kind)) != expected {
+                return Err(format!("{:?}", check(kind)));
             }
         }
-        let one_way = check("one_way");
+        let one_way = check(CheckKind::OneWay);
         let is_named =
-            |node: &Node| one_way["evidence"].to_string().contains(&format!("“{}”", node.name()));
-        if is_failing(&one_way)
+            |node: &Node| one_way.evidence.concat().contains(&format!("“{}”", node.name()));
+        if is_failing(one_way)
             && self.peers.iter().any(|(node, host)| is_named(node) != is_only_audible(*host))
         {
-            return Err(one_way.to_string());
+            return Err(format!("{one_way:?}"));
         }
-        let multicast = check("multicast");
-        if is_failing(&multicast) && !self.own_host.unplugged {
-            Err(multicast.to_string())
+        let multicast = check(CheckKind::Multicast);
+        if is_failing(multicast) && !self.own_host.unplugged {
+            Err(format!("{multicast:?}"))
         } else {
             Ok(())
         }
     }
 
     /// Compares the first page of the panel, and the number of problems in its navigation.
-    fn compare_panel(&self, panel: &Value) -> Result<(), String> {
-        let problems: Vec<&str> = panel["problems"]
-            .as_array()
-            .unwrap()
-            .iter()
-            .map(|line| line.as_str().unwrap())
-            .collect();
+    fn compare_panel(&self, panel: &PanelPage) -> Result<(), String> {
+        let problems = &panel.problems;
         let has_problem = |words: &str| problems.iter().any(|line| line.starts_with(words));
         let node_count = self.peers.len() + 1;
         let lost_count = self.lost_peers().count();
@@ -221,9 +210,9 @@ impl<'a> ActualNetwork<'a> {
                 is_lost && line.split([' ', ',']).any(|word| word == name)
             });
             let state = if connected { "Up" } else { "Unreachable" };
-            offline != (connected || cut_off) && panel["nodes"][name] == state
+            offline != (connected || cut_off)
+                && panel.nodes.get(name).is_some_and(|shown| shown == state)
         };
-        let badge = panel["badge"].as_str().unwrap();
         let count = match problems.len() {
             0 => String::new(),
             1 => "1 problem".to_owned(),
@@ -236,13 +225,13 @@ impl<'a> ActualNetwork<'a> {
             problem_count => format!("{problem_count} problems are open"),
         };
         let statements = [
-            panel["link"] == "Live",
+            panel.link == "Live",
             !cut_off || lost_count + 1 == node_count,
-            badge == count,
-            panel["headline"] == headline,
+            panel.badge == count,
+            panel.headline == headline,
             self.peers.iter().all(is_peer_shown_correctly),
             has_problem("Too few computers") != self.has_majority(),
         ];
-        if statements == [true; 6] { Ok(()) } else { Err(format!("{statements:?}: {panel}")) }
+        if statements == [true; 6] { Ok(()) } else { Err(format!("{statements:?}: {panel:?}")) }
     }
 }

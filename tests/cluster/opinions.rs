@@ -3,15 +3,16 @@
 use std::{
     fs::{self, File},
     path::Path,
-    time::Duration,
 };
 
-use covey_cluster::{Cluster, Node, eventually};
+use covey_cluster::{
+    Cluster, Node, TIMEOUT, TestAgent,
+    api::{AnswerQuestion, AskModels, CancelSession, SessionView},
+    ask_model, eventually, from_json, session_of,
+};
 use serde_json::json;
 
-use crate::{consensus::await_full_voter_set, models::await_models};
-
-const TIMEOUT: Duration = Duration::from_secs(60);
+use crate::questions::await_question;
 
 /// Model server with the arguments FOLDER NAME PORT.
 ///
@@ -61,17 +62,15 @@ http.server.ThreadingHTTPServer(("127.0.0.1", port), Server).serve_forever()
 #[test]
 fn models_and_people_decide_on_whole_subjects_although_a_computer_is_lost() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    await_full_voter_set(&cluster);
+    cluster.await_full_voter_set();
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
     for (index, node) in cluster.nodes.iter().enumerate() {
         let name = format!("server{index}");
-        let command = json!(["python3", "-c", SERVER, folder, name, "${PORT}"]);
-        let runtime = json!({ "kind": "program", "command": command });
-        let spec = json!({ "name": name, "runtime": runtime, "ports": [{ "protocol": "openai" }] });
-        node.get("agent.start", &json!({ "spec": spec, "pin": node.id() }));
+        let command = ["python3", "-c", SERVER, folder.to_str().unwrap(), &name, "${PORT}"];
+        node.start_agent(TestAgent::program(&name, &command).serve_models().on(node));
     }
-    cluster.nodes.iter().for_each(|node| await_models(node, 12));
+    cluster.nodes.iter().for_each(|node| node.await_models(12));
 
     subjects_pass_whole_or_are_refused(&cluster.nodes[0], folder);
     nonsense_costs_one_ballot(&cluster.nodes[0], folder);
@@ -81,8 +80,8 @@ fn models_and_people_decide_on_whole_subjects_although_a_computer_is_lost() {
     for entry in fs::read_dir(folder).unwrap() {
         fs::remove_file(entry.unwrap().path()).unwrap();
     }
-    let question = json!({ "question": "Capital?\n".repeat(999), "models": ["slow"], "all": true });
-    let session = cluster.nodes[0].get("session.ask", &question)["session"].clone();
+    let question = AskModels { all: Some(true), ..ask_model("slow", &"Capital?\n".repeat(999)) };
+    let session = cluster.nodes[0].request(&question).session;
     // Each computer gets a request.
     for index in 0..3 {
         await_file(&folder.join(format!("server{index}")));
@@ -90,9 +89,8 @@ fn models_and_people_decide_on_whole_subjects_although_a_computer_is_lost() {
     cluster.nodes[2].kill();
     File::create(folder.join("gate")).unwrap();
 
-    let wait = json!({ "session": session, "wait_ms": 50_000 });
-    let view = cluster.nodes[1].ask_within("session.wait", &wait, TIMEOUT).unwrap();
-    assert_eq!(view["row"]["summary"], "Paris, with 5 of 5 answers", "{view}");
+    let view = cluster.nodes[1].await_session_end(session);
+    assert_eq!(view.row.summary, "Paris, with 5 of 5 answers", "{view:?}");
 }
 
 fn subjects_pass_whole_or_are_refused(node: &Node, folder: &Path) {
@@ -119,27 +117,24 @@ fn nonsense_costs_one_ballot(node: &Node, folder: &Path) {
 }
 
 fn person_on_another_computer_rejects(node: &Node, other: &Node) {
-    let participants = ["model:sage".to_owned(), format!("person:{}", other.name())];
-    let vote = json!({ "protocol": "vote", "subject": "Deploy?", "participants": participants });
-    let session = node.get("session.start", &vote)["session"].to_string();
-    let (question, _) = eventually("the person is asked", TIMEOUT, || {
-        let questions = other.get("person.questions", &json!({}));
-        questions[0]["id"].as_u64().ok_or_else(|| questions.to_string())
-    });
+    let mut vote = session_of("vote", &["model:sage", &format!("person:{}", other.name())], &[]);
+    vote.subject = "Deploy?".to_owned();
+    let session = node.request(&vote).session.to_string();
+    let question = await_question(other, |_| true).id;
 
-    other.get("person.answer", &json!({ "question": question, "answer": "reject" }));
+    other.request(&AnswerQuestion { question, answer: json!("reject") });
 
     let output = other.cli(&["session", "wait", &session]);
     assert_eq!(output.code, Some(1), "{output:?}");
-    assert_eq!(output.json["participants"][1]["remark"], "reject", "{output:?}");
+    assert_eq!(from_json::<SessionView>(&output.json).participants[1].remark, "reject");
 }
 
 fn cancellation_reaches_the_model(node: &Node, folder: &Path) {
-    let question = json!({ "question": "Capital?", "models": ["slow"], "answers": 1 });
-    let session = node.get("session.ask", &question)["session"].clone();
+    let question = AskModels { answers: Some(1), ..ask_model("slow", "Capital?") };
+    let session = node.request(&question).session;
     await_file(&folder.join("waiting"));
 
-    node.get("session.cancel", &json!({ "session": session }));
+    node.request(&CancelSession { session, reason: String::new() });
 
     await_file(&folder.join("left"));
 }

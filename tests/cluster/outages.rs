@@ -8,10 +8,12 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_cluster::{Cluster, Node, StopOnDrop, eventually, rounds_or, site};
-use serde_json::json;
+use covey_cluster::{
+    Address, Cluster, Node, StopOnDrop, TIMEOUT, api::NodeId, await_eq, await_state, eventually,
+    read_to_end, rounds_or, site,
+};
 
-use crate::services::{Address, ECHO_PORT, TIMEOUT, get, photos, read_to_end};
+use crate::services::{ECHO_PORT, photos};
 
 /// Rounds of the full run; the standard run makes one.
 const ROUNDS: u32 = 20;
@@ -33,11 +35,8 @@ const OUTAGES: [(&str, Outage); 3] = [("kill", kill), ("cut cable", cut), ("drai
 #[test]
 fn no_request_fails_while_a_service_moves_or_loses_its_node() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    let mut films = site("films");
-    films["replicas"] = json!(2);
-    for spec in [photos(), films] {
-        cluster.nodes[0].get("agent.start", &json!({ "spec": spec }));
-    }
+    cluster.start(photos());
+    cluster.start(site("films").replicas(2));
 
     for round in 0..rounds_or(ROUNDS) {
         for (label, outage) in OUTAGES {
@@ -59,23 +58,18 @@ fn no_request_fails_while_a_service_moves_or_loses_its_node() {
 /// without a replica.
 fn victim_and_client(cluster: &Cluster) -> (usize, usize) {
     let caller = &cluster.nodes[0];
-    let ((photos, replica_hosts), _) = eventually("two nodes run copies", TIMEOUT, || {
-        let replica_hosts =
-            [responding_node(caller, "films.1")?, responding_node(caller, "films.2")?];
-        if replica_hosts[0] == replica_hosts[1] {
-            Err(replica_hosts.concat())
-        } else {
-            Ok((responding_node(caller, "photos")?, replica_hosts))
-        }
-    });
-    let [photos, first_host, second_host] =
-        [&photos, &replica_hosts[0], &replica_hosts[1]].map(|id| cluster.index_of(id));
+    let host_of = |service| cluster.index_of(caller.await_page(service).parse().unwrap());
+    let [first_host, second_host] = await_state(
+        "two nodes run replicas",
+        || ["films.1", "films.2"].map(host_of),
+        |[first, second]| first != second,
+    );
+    let photos = host_of("photos");
+
     // The three indexes add up to 3.
     let client = 3 - first_host - second_host;
     for service in SERVICES {
-        eventually("the node of the clients has a route", TIMEOUT, || {
-            responding_node(&cluster.nodes[client], service)
-        });
+        cluster.nodes[client].await_page(service);
     }
     (if first_host == photos { second_host } else { first_host }, client)
 }
@@ -117,10 +111,7 @@ fn relocate(cluster: &mut Cluster, to: usize, client: usize) {
     let caller = &cluster.nodes[client];
     let to = &cluster.nodes[to];
     caller.cli_ok(&["agent", "move", "photos", to.name()]);
-    eventually("the agent has moved", TIMEOUT, || {
-        let responder = responding_node(caller, "photos")?;
-        if responder == to.id() { Ok(()) } else { Err(responder) }
-    });
+    caller.await_page_that("photos", |responder| responder == to.id().to_string());
     // Removes the preference for the node, which would bring the service back after each outage.
     caller.cli_ok(&["agent", "move", "photos", "--anywhere"]);
     assert_tcp_echo(cluster, to.id());
@@ -144,33 +135,20 @@ fn drain(cluster: &mut Cluster, victim: usize, client: usize) {
     let caller = &cluster.nodes[client];
     let drained_node = &cluster.nodes[victim];
     caller.cli_ok(&["node", "drain", drained_node.name()]);
-    eventually("the node is drained", TIMEOUT, || {
-        let row = caller.member(drained_node.id());
-        if row["scheduling"]["drain"]["remaining"] == 0 { Ok(()) } else { Err(row.to_string()) }
-    });
+    let remaining = || Some(caller.member(drained_node.id()).scheduling?.drain?.remaining);
+    await_eq("the node is drained", remaining, Some(0));
     await_failover(caller, drained_node.id());
     caller.cli_ok(&["node", "uncordon", drained_node.name()]);
 }
 
 /// Waits until `photos` answers from another node than `old_host`.
-fn await_failover(caller: &Node, old_host: &str) {
-    eventually("the agent answers from another node", TIMEOUT, || {
-        let responder = responding_node(caller, "photos")?;
-        if responder == old_host { Err(responder) } else { Ok(()) }
-    });
-}
-
-/// Returns the id of the node from which a service answers.
-fn responding_node(caller: &Node, service: &str) -> Result<String, String> {
-    match get(caller, service) {
-        Ok((200, node_id)) => Ok(node_id),
-        response => Err(format!("{service}: {response:?}")),
-    }
+fn await_failover(caller: &Node, old_host: NodeId) {
+    caller.await_page_that("photos", |responder| responder != old_host.to_string());
 }
 
 /// Checks that `photos` on `host_id` answers at the same TCP port of every node, also after the client
 /// has closed its half of the connection.
-fn assert_tcp_echo(cluster: &Cluster, host_id: &str) {
+fn assert_tcp_echo(cluster: &Cluster, host_id: NodeId) {
     let ask = || {
         let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, ECHO_PORT))?;
         stream.set_read_timeout(Some(TIMEOUT))?;

@@ -6,15 +6,16 @@ use std::{
     net::{Ipv4Addr, TcpStream},
     process::{Child, Command, Stdio},
     sync::Arc,
-    time::Duration,
 };
 
-use covey_cluster::{Cluster, Lan, Node, eventually, pair, site};
-use serde_json::{Value, json};
+use covey_cluster::{
+    Cluster, Lan, Node, TIMEOUT, TestAgent,
+    api::{AgentPhase, NodeState, ProblemKind},
+    await_ok, field, lan_port, pair, site, start_all, until,
+};
 
 use crate::services::resolve;
 
-const TIMEOUT: Duration = Duration::from_secs(60);
 const DESKTOP: u8 = 1;
 const LAPTOP: u8 = 2;
 const STRANGER: u8 = 3;
@@ -35,36 +36,34 @@ fn laptop_that_wakes_in_a_cafe_serves_no_stranger() {
         );
     }
     let [desktop, laptop] = start_paired_nodes(&lan, |_| {});
-    let mut album = lan_service("album");
-    album["data"] = json!({});
-    start(&desktop, &album, &laptop);
-    start(&desktop, &site("bot"), &laptop);
-    start(&desktop, &site("mail"), &desktop);
+    start(&desktop, site("album").ports([lan_port()]).keep_data(), &laptop);
+    start(&desktop, site("bot"), &laptop);
+    start(&desktop, site("mail"), &desktop);
     let address = Lan::address(LAPTOP);
     until("a guest at home opens the album", || is_album_open(&lan, address));
-    until("the laptop knows the mail", || laptop.agent("mail")["phase"] == "running");
+    laptop.await_running("mail");
 
     laptop.freeze();
     lan.unplug(LAPTOP);
     lan.split(&[&[LAPTOP, STRANGER, CAFE_ROUTER]]);
     lan.plug(LAPTOP);
-    let (early_connection, _) = eventually("the kernel accepts the stranger", TIMEOUT, || {
+    let early_connection = await_ok("the kernel accepts the stranger", || {
         request(&lan, address).map_err(|error| error.to_string())
     });
     laptop.thaw();
 
     assert_eq!(read_response(early_connection), "");
-    until("the laptop is away", || status(&laptop)["away"] == true);
+    laptop.await_status("it is away", |status| status.away);
     assert_eq!(request(&lan, address).unwrap_err().kind(), io::ErrorKind::ConnectionRefused);
     assert!(lan.inside(STRANGER, || resolve("album")).is_err());
     until("only the album is left", || {
-        ["bot", "mail"].iter().all(|agent| laptop.agent(agent)["node"].is_null())
-            && laptop.member(desktop.id())["state"] != "alive"
+        ["bot", "mail"].iter().all(|agent| laptop.agent(agent).node.is_none())
+            && laptop.member(desktop.id()).state != NodeState::Alive
     });
-    assert_eq!(laptop.agent("album")["phase"], "running");
+    assert_eq!(laptop.agent("album").phase, Some(AgentPhase::Running));
     let unconfirmed_stop = laptop.cli(&["stop", "mail"]);
     assert_eq!(unconfirmed_stop.code, Some(1), "{unconfirmed_stop:?}");
-    assert_eq!(laptop.agent("mail")["should_run"], true);
+    assert!(laptop.agent("mail").should_run);
     assert!(laptop.shell(&laptop.data(), "echo y | covey restart mail").0);
 
     lan.unplug(LAPTOP);
@@ -72,7 +71,7 @@ fn laptop_that_wakes_in_a_cafe_serves_no_stranger() {
     lan.unplug(CAFE_ROUTER);
     lan.plug(LAPTOP);
     until("the album is open at home again", || is_album_open(&lan, address));
-    assert_eq!(status(&laptop)["away"], Value::Null);
+    laptop.await_status("it is at home", |status| !status.away);
 }
 
 /// The computer has no battery, and the networks have no routers.
@@ -81,7 +80,7 @@ fn fixed_computer_serves_another_network_once_a_person_names_it() {
     let Some(lan) = Lan::new(STRANGER) else { return };
     let mut desktop = Node::new(&lan, DESKTOP, "desktop", "");
     desktop.start();
-    start(&desktop, &lan_service("album"), &desktop);
+    start(&desktop, site("album").ports([lan_port()]), &desktop);
     until("a guest at home opens the album", || is_album_open(&lan, Lan::address(DESKTOP)));
 
     let [new_address, neighbour] = [DESKTOP, STRANGER].map(|host| Ipv4Addr::new(10, 78, 0, host));
@@ -89,7 +88,7 @@ fn fixed_computer_serves_another_network_once_a_person_names_it() {
     lan.readdress(DESKTOP, new_address);
 
     assert!(!is_album_open(&lan, new_address));
-    until("a problem is reported", || status(&desktop).to_string().contains("unknown_network"));
+    desktop.await_problem(ProblemKind::UnknownNetwork);
     desktop.cli_ok(&["node", "home"]);
     desktop.kill();
     desktop.start();
@@ -105,31 +104,29 @@ fn logind_waits_for_the_hand_over_and_for_jobs() {
     let [desktop, mut laptop] =
         start_paired_nodes(&lan, |laptop| logind = Some(Logind::start(laptop)));
     let logind = logind.unwrap();
-    start(&desktop, &site("bot"), &laptop);
+    start(&desktop, site("bot"), &laptop);
     until("the node holds its locks", || logind.has_lock("sleep") && logind.has_lock("shutdown"));
 
     let job = laptop.cli_ok(&["run", "--detach", "--on", "laptop", "--", "sleep", "600"]);
     until("the job blocks idle sleep", || logind.has_lock("idle"));
-    laptop.cli_ok(&["job", "cancel", &job["job"].to_string()]);
+    laptop.cli_ok(&["job", "cancel", &field::<u64>(&job, "/job").to_string()]);
     until("the block ends with the job", || !logind.has_lock("idle"));
 
     logind.announce("PrepareForSleep", "true");
     until("the node lets the computer sleep", || !logind.has_lock("sleep"));
     laptop.freeze();
-    until("the desktop knows why", || desktop.member(laptop.id())["state"] == "sleeping");
-    assert_eq!(desktop.agent("bot")["node"], desktop.id());
+    desktop.await_member(&laptop, NodeState::Sleeping);
+    assert_eq!(desktop.agent("bot").node, Some(desktop.id()));
     laptop.thaw();
-    assert_ne!(laptop.agent("bot")["node"], laptop.id(), "the node has left before the sleep");
+    assert_ne!(laptop.agent("bot").node, Some(laptop.id()), "the node has left before the sleep");
     logind.announce("PrepareForSleep", "false");
     until("the node holds a new lock", || logind.has_lock("sleep"));
-    start(&desktop, &site("late"), &laptop);
+    start(&desktop, site("late"), &laptop);
 
     logind.announce("PrepareForShutdown", "true");
     assert_eq!(laptop.await_exit(TIMEOUT), Some(0));
-    until("the desktop has taken over", || {
-        desktop.member(laptop.id())["state"] == "left"
-            && desktop.agent("late")["node"] == desktop.id()
-    });
+    desktop.await_member(&laptop, NodeState::Left);
+    desktop.await_running_on("late", &desktop);
 }
 
 /// A snapshot is taken only once an hour, so only a hand-over carries the last write along.
@@ -142,23 +139,21 @@ fn computers_hand_their_data_over_before_they_leave_or_are_removed() {
     let options =
         ["start", "diary", "--keep-data", "--copy-every", "1h", "--on", leaving_node.name()];
     first.cli_ok(&[&options[..], &["--", "sh", "-c", script]].concat());
-    let has_last_write_of = |node: &Node| {
-        let logs = first.get("agent.logs", &json!({ "name": "diary" }));
-        logs.to_string().contains(&format!("stop-{}", node.id()))
-    };
+    let await_last_write_of =
+        |node: &Node| first.await_log_line("diary", &format!("stop-{}", node.id()));
     first.cli_ok(&["node", "cordon", first.name()]);
     until("the cordon is known", || {
-        leaving_node.member(first.id())["scheduling"]["cordoned"] == true
+        leaving_node.member(first.id()).scheduling.is_some_and(|scheduling| scheduling.cordoned)
     });
 
     leaving_node.cli_ok(&["node", "leave"]);
-    until("the next instance has the last write", || has_last_write_of(leaving_node));
+    await_last_write_of(leaving_node);
     first.cli_ok(&["node", "uncordon", first.name()]);
-    until("it runs", || first.agent("diary")["phase"] == "running");
+    first.await_running("diary");
     first.cli_ok(&["node", "revoke", removed_node.name()]);
 
-    assert_eq!(first.agent("diary")["node"], first.id());
-    until("the third instance has the last write", || has_last_write_of(removed_node));
+    assert_eq!(first.agent("diary").node, Some(first.id()));
+    await_last_write_of(removed_node);
 }
 
 /// Private system bus of a node, with a mock logind that lets inhibitor locks delay sleep for half
@@ -227,37 +222,16 @@ fn start_paired_nodes(lan: &Arc<Lan>, prepare: impl FnOnce(&Node)) -> [Node; 2] 
         Node::new(lan, LAPTOP, "laptop", "portable = true"),
     ];
     prepare(&nodes[1]);
-    nodes.iter_mut().for_each(Node::launch);
-    nodes.iter_mut().for_each(Node::await_endpoint);
+    start_all(&mut nodes);
     pair(&nodes[1], &nodes[0]);
     nodes
 }
 
 /// Starts an agent through the node `owner`, and waits until the agent runs on `host_node`.
-fn start(owner: &Node, spec: &Value, host_node: &Node) {
-    eventually("the node accepts the agent", TIMEOUT, || {
-        let start = json!({ "spec": spec, "pin": host_node.id() });
-        owner.ask("agent.start", &start).map_err(|error| error.text)
-    });
-    until("the agent runs", || {
-        let agent = owner.agent(spec["name"].as_str().unwrap());
-        agent["phase"] == "running" && agent["node"] == host_node.id()
-    });
-}
-
-/// Returns the specification of a web service that is open to the LAN.
-fn lan_service(name: &str) -> Value {
-    let mut spec = site(name);
-    spec["ports"] = json!([{ "reach": "lan" }]);
-    spec
-}
-
-fn status(node: &Node) -> Value {
-    node.get("status.get", &json!({}))
-}
-
-fn until(what: &str, mut condition: impl FnMut() -> bool) {
-    eventually(what, TIMEOUT, || condition().then_some(()).ok_or_else(String::new));
+fn start(owner: &Node, agent: TestAgent, host_node: &Node) {
+    let name = agent.name();
+    owner.await_reply(&agent.on(host_node).into_request());
+    owner.await_running_on(&name, host_node);
 }
 
 /// Sends the stranger's request for the album.

@@ -1,12 +1,13 @@
 //! Failures in the background are reported as problems, and commands that would lose data are
 //! refused.
 
-use std::{fs, time::Duration};
+use std::fs;
 
-use covey_cluster::{Cluster, Node, eventually};
-use serde_json::Value;
+use covey_cluster::{
+    AgentViewExt as _, Cluster,
+    api::{ErrorCode, FailoverTargetView, ProblemKind},
+};
 
-const TIMEOUT: Duration = Duration::from_secs(90);
 /// Program that has a file larger than the quota while the file `$0` exists.
 const WRITER: &str = r#"cd "$COVEY_DATA"; echo note >note
     while sleep 0.2; do
@@ -29,7 +30,7 @@ fn failing_snapshots_are_a_problem_and_keep_the_agent_with_its_data() {
     fs::write(&flag, "").unwrap();
 
     for node in [host_node, other_node] {
-        eventually("snapshots fail", TIMEOUT, || problem(node, "snapshot_failing"));
+        node.await_problem(ProblemKind::SnapshotFailing);
     }
     assert_eq!(other_node.cli(&["status"]).code, Some(5));
     for (node, line) in [
@@ -38,12 +39,12 @@ fn failing_snapshots_are_a_problem_and_keep_the_agent_with_its_data() {
         (other_node, &["node", "drain", host_node.name()]),
         (host_node, &["node", "stop"]),
     ] {
-        let output = node.cli(line);
-        let outcome = (output.code, output.json["error"]["code"].as_str());
-        assert_eq!(outcome, (Some(1), Some("data_at_risk")), "{line:?}: {output:?}");
+        let refusal = node.cli(line).refusal();
+        assert!(matches!(refusal, ErrorCode::DataAtRisk { .. }), "{line:?}: {refusal:?}");
     }
-    let preview = other_node.cli_ok(&["node", "what-if", host_node.name()]);
-    assert!(preview[0]["waiting"].to_string().contains("Data at risk"), "{preview}");
+    let preview: Vec<FailoverTargetView> =
+        other_node.cli_as(&["node", "what-if", host_node.name()]);
+    assert!(preview[0].waiting.concat().contains("Data at risk"), "{preview:?}");
     let forced_move = other_node.cli(&["agent", "move", "notes", other_node.name(), "--force"]);
     assert!(
         forced_move.code == Some(1) && forced_move.stderr.contains("did not move"),
@@ -52,13 +53,10 @@ fn failing_snapshots_are_a_problem_and_keep_the_agent_with_its_data() {
 
     fs::remove_file(&flag).unwrap();
     host_node.cli_ok(&["agent", "move", "notes", "--anywhere"]);
-    eventually("the problem ends with its cause", TIMEOUT, || {
-        problem(other_node, "snapshot_failing")
-            .map_or(Ok(()), |open_problem| Err(open_problem.to_string()))
-    });
+    other_node.await_no_problem(ProblemKind::SnapshotFailing);
     other_node.cli_ok(&["node", "drain", host_node.name()]);
     let agent = other_node.agent("notes");
-    assert!(agent["node"] == other_node.id() && agent["phase"] == "running", "{agent}");
+    assert!(agent.runs_on(other_node), "{agent:?}");
 }
 
 #[test]
@@ -72,20 +70,10 @@ fn failed_schedule_is_a_problem_until_its_remedy_succeeds() {
 
     node.cli_ok(&["schedule", "run", "backup"]);
 
-    let (failure, _) = eventually("it fails", TIMEOUT, || problem(node, "schedule_failed"));
+    let failure = node.await_problem(ProblemKind::ScheduleFailed);
     assert_eq!(node.cli(&["status"]).code, Some(5));
     fs::write(&share, "").unwrap();
-    let remedy = failure["remedies"][1]["line"].as_str().unwrap();
+    let remedy = &failure.remedies[1].line;
     node.cli_ok(&remedy.split(' ').skip(1).collect::<Vec<_>>());
-    eventually("the problem ends", TIMEOUT, || {
-        problem(node, "schedule_failed")
-            .map_or(Ok(()), |open_problem| Err(open_problem.to_string()))
-    });
-}
-
-/// Returns the open problem of a kind.
-fn problem(node: &Node, kind: &str) -> Result<Value, String> {
-    let problems = node.get("status.get", &serde_json::json!({}))["problems"].take();
-    let open_problem = problems.as_array().unwrap().iter().find(|problem| problem["kind"] == kind);
-    open_problem.cloned().ok_or_else(|| problems.to_string())
+    node.await_no_problem(ProblemKind::ScheduleFailed);
 }

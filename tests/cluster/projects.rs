@@ -10,8 +10,14 @@ use std::{
     time::Duration,
 };
 
-use covey_cluster::{Cluster, Lan, Node, Podman, eventually};
-use serde_json::{Value, json};
+use covey_cluster::{
+    AgentViewExt as _, Cluster, Lan, Node, Podman, TestAgent,
+    api::{
+        DataFolder, GetAgentServices, Project, ProjectService, PublishedPort, RestartPolicy,
+        Runtime, ServiceCheck, ServiceCondition, ServicePhase,
+    },
+    await_state, eventually, lan_port, move_agent, named, strings,
+};
 
 /// Timeout of each wait. Without an overlay file system, the engine copies the image for each container.
 const TIMEOUT: Duration = Duration::from_secs(300);
@@ -27,13 +33,13 @@ fn two_projects_run_side_by_side_and_one_survives_a_power_loss() {
     let _engines = start_engines(&cluster);
     let [first, second, _] = &*cluster.nodes else { panic!("three nodes") };
     for name in ["shop", "wiki"] {
-        second.get("agent.start", &json!({ "spec": project(name), "pin": first.id() }));
+        second.start_agent(project(name).on(first));
     }
     await_items(first, "shop", "apple", "apple");
     await_items(first, "wiki", "page", "page");
 
     restart_web_alone(first, second);
-    second.get("agent.move", &json!({ "name": "wiki", "to": second.id() }));
+    second.request(&move_agent("wiki", Some(second)));
     await_running_on(second, "wiki", second);
     await_items(second, "wiki", "", "page");
     lose_first_computer(&mut cluster, "apple");
@@ -48,7 +54,7 @@ fn volume_of_another_user_follows_nodes_without_root() {
     let programs = tempfile::tempdir().unwrap();
     drop_root(&mut cluster, programs.path());
     let [first, second, _] = &*cluster.nodes else { panic!("three nodes") };
-    second.get("agent.start", &json!({ "spec": project("shop"), "pin": first.id() }));
+    second.start_agent(project("shop").on(first));
     await_items(first, "shop", "apple", "apple");
     let volume = fs::metadata(first.data().join("data/shop/files/volumes/db")).unwrap();
     assert_eq!((volume.uid(), volume.mode() & 0o777), (999, 0o700));
@@ -56,7 +62,7 @@ fn volume_of_another_user_follows_nodes_without_root() {
     // On the way back, the first node finds its former files, which it may not change.
     for (node, item, items) in [(second, "pear", "apple,pear"), (first, "plum", "apple,pear,plum")]
     {
-        second.get("agent.move", &json!({ "name": "shop", "to": node.id() }));
+        second.request(&move_agent("shop", Some(node)));
         await_running_on(second, "shop", node);
         await_items(node, "shop", item, items);
     }
@@ -65,39 +71,46 @@ fn volume_of_another_user_follows_nodes_without_root() {
 }
 
 /// Returns a project whose web application starts after a one-time migration of the database.
-fn project(name: &str) -> Value {
-    let psql = |sql: &str| json!(["/bin/psql", "-h", "db", "-U", "postgres", "-c", sql]);
-    let services = json!({
-        "db": {
-            "image": IMAGE,
-            "command": ["/database"],
-            "user": "999:999",
-            "volumes": ["db:/var/lib/db"],
-            "health": { "test": ["CMD-SHELL", "/bin/psql -h 127.0.0.1 -U postgres -c ''"] },
-            "stop_signal": "SIGINT",
-            "stop_ms": 60_000,
-            "shm_mib": 128,
-        },
-        "migrate": {
-            "image": IMAGE,
-            "command": psql("create table if not exists items (name text primary key)"),
-            "restart": "transient",
-            "depends_on": { "db": "healthy" },
-        },
-        "web": {
-            "image": IMAGE,
-            "command": ["/bin/sh", "-c", "/busybox httpd -f -p 80 -h /www & wait"],
-            "ports": [{ "name": "web", "target": 80 }],
-            "stop_ms": 1_000,
-            "depends_on": { "migrate": "completed" },
-        },
-    });
-    json!({
-        "name": name,
-        "runtime": { "kind": "project", "services": services },
-        "ports": [{ "reach": "lan" }],
-        "limits": { "memory_mib": 1 << 20, "start_ms": 240_000, "stop_ms": 120_000 },
-        "data": { "takeover_after_s": 5, "max_loss_s": 600 },
+fn project(name: &str) -> TestAgent {
+    let service = |command: &[&str]| ProjectService {
+        image: IMAGE.to_owned(),
+        command: strings(command),
+        ..ProjectService::default()
+    };
+    let test = strings(&["CMD-SHELL", "/bin/psql -h 127.0.0.1 -U postgres -c ''"]);
+    let db = ProjectService {
+        user: Some("999:999".to_owned()),
+        volumes: strings(&["db:/var/lib/db"]),
+        health: ServiceCheck { test, ..ServiceCheck::default() },
+        stop_signal: Some("SIGINT".to_owned()),
+        stop_ms: Some(60_000),
+        shm_mib: Some(128),
+        ..service(&["/database"])
+    };
+    let migration = "create table if not exists items (name text primary key)";
+    let migrate = ProjectService {
+        restart: RestartPolicy::Transient,
+        depends_on: [("db".to_owned(), ServiceCondition::Healthy)].into(),
+        ..service(&["/bin/psql", "-h", "db", "-U", "postgres", "-c", migration])
+    };
+    let web = ProjectService {
+        ports: vec![PublishedPort { name: "web".to_owned(), target: 80 }],
+        stop_ms: Some(1_000),
+        depends_on: [("migrate".to_owned(), ServiceCondition::Completed)].into(),
+        ..service(&["/bin/sh", "-c", "/busybox httpd -f -p 80 -h /www & wait"])
+    };
+
+    let mut project = Project::default();
+    for (name, service) in [("db", db), ("migrate", migrate), ("web", web)] {
+        project.services.insert(name.to_owned(), service);
+    }
+
+    TestAgent::new(name, Runtime::Project(project)).ports([lan_port()]).with(|spec| {
+        spec.limits.memory_mib = 1 << 20;
+        spec.limits.start_ms = 240_000;
+        spec.limits.stop_ms = Some(120_000);
+        spec.data =
+            Some(DataFolder { takeover_after_s: 5, max_loss_s: 600, ..DataFolder::default() });
     })
 }
 
@@ -138,21 +151,21 @@ fn restart_web_alone(host: &Node, observer: &Node) {
     // The connection breaks with the server.
     drop(get(host, "shop", "/cgi-bin/quit"));
     eventually("only the web server has restarted", TIMEOUT, || {
-        let services = observer.ask("agent.services", &json!({ "name": "shop" }));
-        let services = services.map_err(|error| error.text)?;
-        let state = |index: usize| {
-            let status = &services[index]["status"];
-            (status["phase"].as_str(), status["restarts"].as_u64().map(|count| count > 0))
-        };
-        let expected = [("running", false), ("finished", false), ("running", true)];
-        let expected = expected.map(|(phase, restarted)| (Some(phase), Some(restarted)));
-        if [0, 1, 2].map(state) == expected { Ok(()) } else { Err(services.to_string()) }
+        let services = observer.try_request(&GetAgentServices { name: named("shop") })?;
+        let states =
+            services.iter().map(|service| (service.status.phase, service.status.restarts > 0));
+        let expected = [
+            (ServicePhase::Running, false),
+            (ServicePhase::Finished, false),
+            (ServicePhase::Running, true),
+        ];
+        if states.eq(expected) { Ok(()) } else { Err(format!("{services:?}")) }
     });
-    eventually("the log names the service of a line", TIMEOUT, || {
-        let log =
-            observer.get("agent.logs", &json!({ "name": "shop", "search": "[db]" })).to_string();
-        if log.contains("ready to accept connections") { Ok(()) } else { Err(log) }
-    });
+    await_state(
+        "the log names the service of a line",
+        || observer.agent_log("shop", "[db]"),
+        |lines| lines.iter().any(|line| line.text.contains("ready to accept connections")),
+    );
 }
 
 /// Cuts the power of the computer of `shop`, and checks that a device finds its items elsewhere.
@@ -163,10 +176,9 @@ fn lose_first_computer(cluster: &mut Cluster, items: &str) {
     let later_items = format!("{items},zest");
     await_items(first, "shop", "zest", &later_items);
     eventually("a second node has a snapshot with the items", TIMEOUT, || {
-        let data = second.agent("shop")["data"].take();
-        let is_later = data["taken"].as_u64().is_some_and(|taken| u128::from(taken) > now);
-        let is_copied = data["nodes"].as_array().is_some_and(|nodes| !nodes.is_empty());
-        if is_later && is_copied { Ok(()) } else { Err(data.to_string()) }
+        let agent = second.agent("shop");
+        let is_copied = agent.copied_at().is_some_and(|taken| u128::from(taken.0) > now);
+        if is_copied { Ok(()) } else { Err(format!("{:?}", agent.data)) }
     });
 
     first.unplug();
@@ -175,8 +187,7 @@ fn lose_first_computer(cluster: &mut Cluster, items: &str) {
     let (successor, _) = eventually("the project runs elsewhere", TIMEOUT, || {
         let agent = cluster.nodes[1].agent("shop");
         let mut survivors = cluster.nodes.iter().skip(1);
-        let host = survivors.find(|node| agent["node"] == node.id() && agent["phase"] == "running");
-        host.ok_or_else(|| agent.to_string())
+        survivors.find(|node| agent.runs_on(node)).ok_or_else(|| format!("{agent:?}"))
     });
     eventually("the device reads the items", TIMEOUT, || {
         let page = get(successor, "shop", "/cgi-bin/items").map_err(|error| error.to_string())?;
@@ -187,8 +198,7 @@ fn lose_first_computer(cluster: &mut Cluster, items: &str) {
 fn await_running_on(observer: &Node, name: &str, host: &Node) {
     eventually(&format!("{name} runs on {}", host.name()), TIMEOUT, || {
         let agent = observer.agent(name);
-        let is_there = agent["node"] == host.id() && agent["phase"] == "running";
-        if is_there { Ok(()) } else { Err(agent.to_string()) }
+        if agent.runs_on(host) { Ok(()) } else { Err(format!("{agent:?}")) }
     });
 }
 
@@ -197,7 +207,7 @@ fn await_items(node: &Node, name: &str, item: &str, items: &str) {
     eventually(&format!("{name} lists {items}"), TIMEOUT, || {
         match get(node, name, &format!("/cgi-bin/items?{item}")) {
             Ok(page) if page.contains(&format!("items:{items}\n")) => Ok(()),
-            result => Err(format!("{result:?}; {}", node.agent(name))),
+            result => Err(format!("{result:?}; {:?}", node.agent(name))),
         }
     });
 }

@@ -3,20 +3,16 @@
 use std::{
     path::Path,
     process::{Command, Stdio},
-    time::Duration,
 };
 
 use covey_cluster::{
-    Cluster, Lan, ModelSoftware, Node, Podman, RealServer, eventually, processes_of,
+    Address, Cluster, Lan, ModelSoftware, Node, Podman, RealServer, TIMEOUT,
+    api::{ListModelKeys, ModelKeyStatus, NewModelKey},
+    await_eq, await_some, eventually, processes_of, read_to_end,
 };
 use rustix::process::{Signal, kill_process_group};
-use serde_json::json;
 
-use crate::{
-    containers::runs_in_container,
-    models::await_models,
-    services::{Address, read_to_end},
-};
+use crate::containers::runs_in_container;
 
 const CLIENTS_SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/real_clients/clients.py");
 const PAGE_SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../panel/support/model_page.mjs");
@@ -25,7 +21,6 @@ const CLIENTS: [&str; 3] = ["openai", "anthropic", "ollama"];
 const OLLAMAS: [&str; 2] = ["first", "second"];
 /// Host without Covey.
 const PHONE: u8 = 4;
-const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Clients on one host, with the address and the key that they use.
 #[derive(Clone)]
@@ -46,7 +41,7 @@ fn clients_work_from_a_computer_a_container_and_a_device_with_a_key() {
     ollama.share(first, "ollama");
     let _llama = software.llama_server(second, "tiny", &["--api-key", "sesame"]);
     share_with_key(second, "sesame");
-    await_models(third, 3);
+    third.await_models(3);
     let local = ModelClients::on(&software, third);
 
     local.check(&["everything"]);
@@ -108,13 +103,7 @@ fn share_with_key(node: &Node, key: &str) {
 /// Runs the clients in the network of a container, whose image has no Python.
 fn check_container(local: &ModelClients<'_>, node: &Node) {
     let _podman = Podman::beside(node);
-    let spec = json!({
-        "name": "web",
-        "runtime": { "kind": "container", "image": Podman::IMAGE },
-        "ports": [{ "number": 80 }],
-        "limits": { "start_ms": 60_000 },
-    });
-    node.get("agent.start", &json!({ "spec": spec, "pin": node.id() }));
+    node.cli_ok(&["start", "web", "--on", node.name(), "--image", Podman::IMAGE, "--port", "80"]);
     let port = Address::of(node, "web").port();
     let version = format!("wget+-qO-+http://host.docker.internal:{port}/api/version");
     runs_in_container(node, &version, r#"{"version":"0.24.0"}"#);
@@ -134,8 +123,8 @@ fn check_keys(local: &ModelClients<'_>, admin: &Node, entrance: &Node) {
         ..local.clone()
     };
     let add_key = |arguments: &[&str]| {
-        let reply = admin.cli_ok(&[&["model", "key", "add"][..], arguments].concat());
-        device(reply["key"].as_str().unwrap())
+        let reply: NewModelKey = admin.cli_as(&[&["model", "key", "add"][..], arguments].concat());
+        device(&reply.key)
     };
     let ann = add_key(&["ann"]);
     let ben = add_key(&["ben", "--per-month", "100000"]);
@@ -157,10 +146,8 @@ fn check_keys(local: &ModelClients<'_>, admin: &Node, entrance: &Node) {
     ben.check(&["answered"]);
     admin.cli_ok(&["model", "key", "budget", "ben", "--per-month", "20"]);
     for node in [admin, entrance] {
-        eventually("the budget is used up", TIMEOUT, || {
-            let keys = node.get("model.keys", &json!({}));
-            if keys[1]["status"] == "used_up" { Ok(()) } else { Err(keys.to_string()) }
-        });
+        let status = || node.request(&ListModelKeys {})[1].status;
+        await_eq("the budget is used up", status, ModelKeyStatus::UsedUp);
     }
     ben.check(&["refused", "429"]);
     ann.check(&["answered"]);
@@ -177,19 +164,15 @@ fn await_servers(node: &Node) {
             }
         });
     }
-    await_models(node, 4);
+    node.await_models(4);
 }
 
 /// Waits for a request in flight, and returns the index of its server.
 fn await_request(node: &Node) -> usize {
-    let (index, _) = eventually("a server gets the request", TIMEOUT, || {
-        let uses = node.get("model.list", &json!({}))["uses"].take();
-        let row = uses.as_array().unwrap().iter().find(|row| row["usage"]["in_flight"] == 1);
-        let index =
-            row.and_then(|row| OLLAMAS.iter().position(|name| row["user"]["agent"] == *name));
-        index.ok_or_else(|| uses.to_string())
-    });
-    index
+    await_some("a server gets the request", || {
+        let row = node.catalog().uses.into_iter().find(|row| row.usage.in_flight == 1)?;
+        OLLAMAS.iter().position(|name| row.user.agent.as_str() == *name)
+    })
 }
 
 fn process_groups(servers: &[RealServer; 2]) -> [String; 2] {

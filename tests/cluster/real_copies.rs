@@ -8,13 +8,17 @@ use std::{
     time::Duration,
 };
 
-use covey_cluster::{Cluster, ModelSoftware, Node, RealServer, eventually};
-use serde_json::{Value, json};
-
-use crate::{
-    models::{ask, await_models},
-    services::read_to_end,
+use covey_cluster::{
+    Cluster, ModelSoftware, Node, RealServer,
+    api::{
+        CopyModel, ListModelCopies, ModelCopyState, ModelCopyView, ProblemKind, ProgramPolicy,
+        SetPrograms,
+    },
+    eventually, read_to_end,
 };
+use serde_json::json;
+
+use crate::models::ask;
 
 const TIMEOUT: Duration = Duration::from_secs(180);
 /// Timeout for the large file, which debug builds encrypt on a busy machine.
@@ -35,21 +39,21 @@ fn model_of_one_ollama_reaches_a_second_across_a_cut_and_answers_there() {
     let (mut full, empty) = (software.ollama(source), software.empty_ollama(receiver));
     full.share(source, "full");
     empty.share(receiver, "empty");
-    await_models(source, 2);
+    source.await_models(2);
     let weights = fs::metadata(software.gguf()).unwrap().len();
     let data_before = folder_bytes(&receiver.data());
     source.lan().limit(source.host(), SLOW_MBIT);
-    start_when_shared(source, &json!({ "model": MODEL, "to": receiver.id() }));
+    source.await_reply(&CopyModel { model: MODEL.to_owned(), from: None, to: Some(receiver.id()) });
 
-    await_copy(receiver, TIMEOUT, |copy| done_bytes(copy) > weights / 2);
+    await_copy(receiver, TIMEOUT, |copy| copy.done_bytes > weights / 2);
     source.unplug();
-    await_copy(receiver, TIMEOUT, |copy| copy["state"] == "waiting");
+    await_copy(receiver, TIMEOUT, |copy| copy.state == ModelCopyState::Waiting);
     receiver.kill();
     source.lan().limit(source.host(), FAST_MBIT);
     let received_before = received_bytes(receiver);
     source.plug();
     receiver.start();
-    await_copy(receiver, TIMEOUT, |copy| copy["state"] == "done");
+    await_copy(receiver, TIMEOUT, |copy| copy.state == ModelCopyState::Done);
 
     let received = received_bytes(receiver) - received_before;
     assert!(received < weights * 3 / 4, "{received} of {weights} bytes came after the cut");
@@ -60,10 +64,10 @@ fn model_of_one_ollama_reaches_a_second_across_a_cut_and_answers_there() {
     assert!(stored < data_before + weights * 3 / 2, "{stored} bytes hold a model of {weights}");
     full.kill();
     eventually("only the copy is listed for the second server", TIMEOUT, || {
-        let rows = receiver.get("model.list", &json!({}))["models"].clone();
-        let own = rows.as_array().unwrap().iter().filter(|row| row["agent"] == "empty");
-        let names: Vec<&str> = own.filter_map(|row| row["model"].as_str()).collect();
-        if names == [format!("{MODEL}:latest")] { Ok(()) } else { Err(rows.to_string()) }
+        let rows = receiver.catalog().models;
+        let own = rows.iter().filter(|row| row.agent.as_str() == "empty");
+        let names: Vec<&str> = own.map(|row| row.model.as_str()).collect();
+        if names == [format!("{MODEL}:latest")] { Ok(()) } else { Err(format!("{rows:?}")) }
     });
     let messages = json!([{ "role": "user", "content": "Hello" }]);
     let chat = json!({ "model": MODEL, "messages": messages, "max_tokens": 4 });
@@ -78,23 +82,20 @@ fn ollama_takes_no_damaged_model_and_none_against_the_policy_of_its_computer() {
     let software = ModelSoftware::install();
     let (full, empty) = (software.ollama(source), software.empty_ollama(receiver));
     damage_weights(&full, fs::metadata(software.gguf()).unwrap().len());
-    receiver.get("node.programs", &json!({ "programs": "own" }));
+    receiver.request(&SetPrograms { programs: ProgramPolicy::Own });
     full.share(source, "full");
     empty.share(receiver, "empty");
-    await_models(source, 2);
-    await_models(receiver, 2);
+    source.await_models(2);
+    receiver.await_models(2);
 
     let refusal = source.cli(&["model", "copy", MODEL, "--to", receiver.name()]);
-    start_when_shared(receiver, &json!({ "model": MODEL }));
-    let copy = await_copy(receiver, TIMEOUT, |copy| copy["state"] == "failed");
+    receiver.await_reply(&CopyModel { model: MODEL.to_owned(), from: None, to: None });
+    let copy = await_copy(receiver, TIMEOUT, |copy| copy.state == ModelCopyState::Failed);
 
     assert!(refusal.stderr.contains("start the copy on that computer"), "{refusal:?}");
-    assert!(copy["reason"].as_str().unwrap().contains("damaged"), "{copy}");
+    assert!(copy.reason.as_ref().unwrap().contains("damaged"), "{copy:?}");
     assert!(!empty.models_folder().join("manifests/registry.ollama.ai").exists());
-    eventually("the failure is a problem", TIMEOUT, || {
-        let status = receiver.get("status.get", &json!({})).to_string();
-        if status.contains("model_copy_failed") { Ok(()) } else { Err(status) }
-    });
+    receiver.await_problem(ProblemKind::ModelCopyFailed);
 }
 
 #[test]
@@ -104,11 +105,11 @@ fn model_of_llama_server_arrives_as_a_file() {
     let software = ModelSoftware::install();
     let server = software.llama_server(source, "small", &[]);
     server.share(source, "llama");
-    await_models(receiver, 1);
+    receiver.await_models(1);
 
-    let copies = receiver.cli_ok(&["model", "copy", "small"]);
+    let copies: Vec<ModelCopyView> = receiver.cli_as(&["model", "copy", "small"]);
 
-    assert_equal_files(&software.gguf(), &copies[0]["path"]);
+    assert_equal_files(&software.gguf(), &copies[0]);
 }
 
 #[test]
@@ -125,14 +126,14 @@ fn file_of_five_gibibytes_resumes_and_passes_with_flat_memory() {
     let memory_before = [source, receiver].map(Node::reset_peak);
 
     source.cli_ok(&["model", "copy", path.to_str().unwrap(), "--to", receiver.name(), "--detach"]);
-    await_copy(receiver, LARGE_TIMEOUT, |copy| done_bytes(copy) > LARGE_BYTES / 2);
+    await_copy(receiver, LARGE_TIMEOUT, |copy| copy.done_bytes > LARGE_BYTES / 2);
     source.unplug();
-    await_copy(receiver, TIMEOUT, |copy| copy["state"] == "waiting");
+    await_copy(receiver, TIMEOUT, |copy| copy.state == ModelCopyState::Waiting);
     let received_before = received_bytes(receiver);
     source.plug();
-    let copy = await_copy(receiver, LARGE_TIMEOUT, |copy| copy["state"] == "done");
+    let copy = await_copy(receiver, LARGE_TIMEOUT, |copy| copy.state == ModelCopyState::Done);
 
-    assert_equal_files(&path, &copy["path"]);
+    assert_equal_files(&path, &copy);
     assert!(received_bytes(receiver) - received_before < LARGE_BYTES * 3 / 4);
     assert!(folder_bytes(&receiver.data()) < LARGE_BYTES * 5 / 4);
     for (node, before) in [source, receiver].into_iter().zip(memory_before) {
@@ -141,25 +142,18 @@ fn file_of_five_gibibytes_resumes_and_passes_with_flat_memory() {
     }
 }
 
-/// Starts a copy, once the agent of the receiver's Ollama runs.
-fn start_when_shared(node: &Node, request: &Value) {
-    eventually("the copy starts", TIMEOUT, || {
-        node.ask("model.copy", request).map_err(|error| error.text)
-    });
-}
-
 /// Waits until the only copy of the cluster meets a condition, and returns that copy.
-fn await_copy(receiver: &Node, timeout: Duration, is_met: impl Fn(&Value) -> bool) -> Value {
+fn await_copy(
+    receiver: &Node,
+    timeout: Duration,
+    is_met: impl Fn(&ModelCopyView) -> bool,
+) -> ModelCopyView {
     let check = || {
-        let copy = receiver.get("model.copies", &json!({}))["copies"][0].clone();
-        assert!(is_met(&copy) || copy["state"] != "failed", "{copy}");
-        if is_met(&copy) { Ok(copy) } else { Err(copy.to_string()) }
+        let copy = receiver.request(&ListModelCopies {}).copies.pop().ok_or("no copy")?;
+        assert!(is_met(&copy) || copy.state != ModelCopyState::Failed, "{copy:?}");
+        if is_met(&copy) { Ok(copy) } else { Err(format!("{copy:?}")) }
     };
     eventually("the copy reaches the expected state", timeout, check).0
-}
-
-fn done_bytes(copy: &Value) -> u64 {
-    copy["done_bytes"].as_u64().unwrap_or_default()
 }
 
 /// Returns the bytes that the host of a node has received from the LAN.
@@ -176,8 +170,8 @@ fn folder_bytes(folder: &Path) -> u64 {
     String::from_utf8(output.stdout).unwrap().split('\t').next().unwrap().parse().unwrap()
 }
 
-fn assert_equal_files(original: &Path, copy: &Value) {
-    let status = Command::new("cmp").arg(original).arg(copy.as_str().unwrap()).status();
+fn assert_equal_files(original: &Path, copy: &ModelCopyView) {
+    let status = Command::new("cmp").arg(original).arg(copy.path.as_ref().unwrap()).status();
     assert!(status.unwrap().success());
 }
 

@@ -3,8 +3,6 @@
 use covey_cluster::{Cluster, ModelSoftware};
 use serde_json::Value;
 
-use crate::models::await_models;
-
 const CLIENT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/mcp_interop/second_opinion.py");
 
 #[test]
@@ -15,7 +13,7 @@ fn client_gets_a_second_opinion_from_a_different_computer() {
     let software = ModelSoftware::install();
     let ollama = software.ollama(host_node);
     ollama.share(host_node, "ollama");
-    await_models(client_node, 2);
+    client_node.await_models(2);
 
     let script = format!("{} {CLIENT} 2>&1", software.python().display());
     let (is_done, output) = client_node.shell(folder.path(), &script);
@@ -26,5 +24,8 @@ fn client_gets_a_second_opinion_from_a_different_computer() {
     // The model is too weak for a certain majority.
     assert!(reply["state"] == "settled" || reply["state"] == "unsettled", "{reply}");
     assert_eq!(answers.len(), 5, "{reply}");
-    assert!(answers.iter().any(|answer| answer["answer"] != ""), "{reply}");
+    assert!(
+        answers.iter().any(|answer| answer["answer"].as_str().is_some_and(|text| !text.is_empty())),
+        "{reply}"
+    );
 }

@@ -1,12 +1,15 @@
 //! Recovery of a node with a damaged database: one command, then replication from the other
 //! members.
 
-use std::{fs, time::Duration};
+use std::fs;
 
-use covey_cluster::{Cluster, Node, eventually};
-use serde_json::{Value, json};
+use covey_cluster::{
+    Cluster, Node, TIMEOUT,
+    api::{CheckEvents, EventQuery, NodeId, ProblemKind, ReadCounter, ReplicationScope},
+    append_event, await_eq, await_ok, eventually, field, get_counter, strings,
+};
+use serde_json::json;
 
-const TIMEOUT: Duration = Duration::from_secs(40);
 /// Number of events, each a separate commit in the write-ahead log, and the minimum size of one.
 const ORDERS: u64 = 30;
 const FRAME: u64 = 4_096 + 24;
@@ -22,10 +25,10 @@ fn damaged_database_of_a_member_is_filled_by_the_others() {
     first.cli_ok(&["start", "tally", "--builtin", "counter"]);
     first.cli_ok(&["counter", "add", "visits", "2", "--scope", "global"]);
     first.cli_ok(&["event", "append", "shop.order", "{\"order\": 7}", "--replicated"]);
-    eventually("the second has the sum", TIMEOUT, || check_visits(second, "2"));
-    let id = first.id().to_owned();
-    let status = first.get("status.get", &json!({}));
-    let order = order_seq(second, &id).unwrap();
+    await_visits(second, "2");
+    let id = first.id();
+    let status = first.status();
+    let order = await_ok("the second has the event", || order_seq(second, id));
     cluster.nodes[0].kill();
     let database = cluster.nodes[0].data().join("covey.db");
     let damaged_bytes = corrupt(&database);
@@ -35,44 +38,31 @@ fn damaged_database_of_a_member_is_filled_by_the_others() {
     assert!(start.stderr.contains("covey node store quarantine"), "{start:?}");
     assert_eq!(fs::read(&database).unwrap(), damaged_bytes, "it is left alone");
     let quarantine_output = cluster.nodes[0].cli_ok(&["node", "store", "quarantine"]);
-    assert_eq!(quarantine_output["knows_cluster"], true);
-    assert!(
-        fs::exists(quarantine_output["path"].as_str().unwrap()).unwrap(),
-        "{quarantine_output}"
-    );
+    assert!(field::<bool>(&quarantine_output, "/knows_cluster"));
+    assert!(fs::exists(field::<String>(&quarantine_output, "/path")).unwrap());
 
     cluster.nodes[0].start();
     cluster.await_all();
     let [first, second, third] = cluster.nodes.as_slice() else { panic!("three nodes") };
     assert_eq!(first.id(), id);
-    let new_status = first.get("status.get", &json!({}));
-    assert_eq!(
-        (&new_status["cluster"], &new_status["role"]),
-        (&status["cluster"], &status["role"])
-    );
-    assert_eq!(first.member(&id)["labels"]["rack"], "7");
-    eventually("the node has the sum", TIMEOUT, || check_visits(first, "2"));
+    let new_status = first.status();
+    assert_eq!((new_status.cluster, new_status.role), (status.cluster, status.role));
+    assert_eq!(first.member(id).labels["rack"], "7");
+    await_visits(first, "2");
     first.cli_ok(&["counter", "add", "visits", "3", "--scope", "global"]);
     for node in &cluster.nodes {
-        eventually("all have the new sum", TIMEOUT, || check_visits(node, "5"));
+        await_visits(node, "5");
     }
-    let agent = first.agent("tally");
-    assert_eq!(agent["should_run"], true, "{agent}");
-    eventually("the node has its own events again", TIMEOUT, || order_seq(first, &id).map(drop));
-    let loss_seq =
-        eventually("the node reports the loss of its disk", TIMEOUT, || loss_event_seq(third, &id))
-            .0;
+    assert!(first.agent("tally").should_run);
+    await_ok("the node has its own events again", || order_seq(first, id).map(drop));
+    let loss_seq = await_ok("the node reports the loss", || latest_seq(third, id, "events_lost"));
     assert!(loss_seq > order, "event {loss_seq} after {order}");
     for node in [first, second, third] {
-        assert_eq!(order_seq(node, &id), Ok(order), "{} keeps the event", node.name());
-        let check = node.get("event.check", &json!({}));
-        assert_eq!(check["faults"], json!([]), "{}: {check}", node.name());
+        assert_eq!(order_seq(node, id), Ok(order), "{} keeps the event", node.name());
+        let check = node.request(&CheckEvents {});
+        assert!(check.faults.is_empty(), "{}: {check:?}", node.name());
     }
-    eventually("the node accepts events again", TIMEOUT, || {
-        let result =
-            first.ask("event.append", &json!({ "events": [{ "type": "shop.paid", "body": {} }] }));
-        result.map(drop).map_err(|error| error.text)
-    });
+    first.await_reply(&append_event("shop.paid", None));
 }
 
 /// A disk lost the tail of its acknowledged writes, which looks like a crash. Peers reveal the
@@ -81,15 +71,15 @@ fn damaged_database_of_a_member_is_filled_by_the_others() {
 fn truncated_database_log_is_detected_by_peers() {
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
     let [first, second] = cluster.nodes.as_slice() else { panic!("two nodes") };
-    let id = first.id().to_owned();
+    let id = first.id();
     let recovery = first.data().join("recovery");
     let earlier_recovery = fs::read(&recovery).unwrap();
     for order in 1..=ORDERS {
         first.cli_ok(&["event", "append", "shop.order", &json!({ "order": order }).to_string()]);
     }
     let last_order = eventually("the other node has the last event", TIMEOUT, || {
-        let last_order = order_seq(second, &id)?;
-        if order_seq(first, &id) == Ok(last_order) {
+        let last_order = order_seq(second, id)?;
+        if order_seq(first, id) == Ok(last_order) {
             Ok(last_order)
         } else {
             Err(format!("event {last_order}"))
@@ -105,18 +95,10 @@ fn truncated_database_log_is_detected_by_peers() {
     cluster.nodes[0].start();
 
     let [first, second] = cluster.nodes.as_slice() else { panic!("two nodes") };
-    eventually("the node reports the lost events", TIMEOUT, || {
-        let status = first.get("status.get", &json!({}));
-        let problems = status["problems"].to_string();
-        if problems.contains("store_damaged") { Ok(()) } else { Err(problems) }
-    });
-    let result = first.ask("event.append", &json!({ "events": [{ "type": "a.b", "body": {} }] }));
+    first.await_problem(ProblemKind::StoreDamaged);
+    let result = first.try_request(&append_event("a.b", None));
     assert!(result.is_err(), "{result:?}");
-    assert_eq!(
-        order_seq(second, &id),
-        Ok(last_order.0),
-        "acknowledged events keep their positions"
-    );
+    assert_eq!(order_seq(second, id), Ok(last_order.0), "acknowledged events keep their positions");
     cluster.nodes[0].kill();
     let start = cluster.nodes[0].cli(&["node"]);
     assert_eq!(start.code, Some(1), "{start:?}");
@@ -124,7 +106,7 @@ fn truncated_database_log_is_detected_by_peers() {
     cluster.nodes[0].cli_ok(&["node", "store", "quarantine"]);
     cluster.nodes[0].start();
     let first = &cluster.nodes[0];
-    eventually("the node has its events again", TIMEOUT, || match order_seq(first, &id) {
+    eventually("the node has its events again", TIMEOUT, || match order_seq(first, id) {
         Ok(seq) if seq == last_order.0 => Ok(()),
         other => Err(format!("{other:?}")),
     });
@@ -150,7 +132,7 @@ fn intact_database_is_not_quarantined() {
 #[test]
 fn lone_node_keeps_its_cluster_after_database_damage() {
     let Some(mut cluster) = Cluster::new(1, 0) else { return };
-    let before = cluster.nodes[0].get("status.get", &json!({}));
+    let before = cluster.nodes[0].status();
     cluster.nodes[0].kill();
     let database = cluster.nodes[0].data().join("covey.db");
     corrupt(&database);
@@ -158,8 +140,8 @@ fn lone_node_keeps_its_cluster_after_database_damage() {
 
     cluster.nodes[0].start();
 
-    let after = cluster.nodes[0].get("status.get", &json!({}));
-    assert_eq!((&after["node"], &after["cluster"]), (&before["node"], &before["cluster"]));
+    let after = cluster.nodes[0].status();
+    assert_eq!((after.node, after.cluster), (before.node, before.cluster));
     cluster.nodes[0].cli_ok(&["start", "tally", "--builtin", "counter"]);
 }
 
@@ -182,25 +164,20 @@ fn truncate_by(path: &std::path::Path, bytes: u64) {
     file.set_len(length.checked_sub(bytes).unwrap()).unwrap();
 }
 
-/// Checks that the global counter `visits` has the value `sum` on `node`.
-fn check_visits(node: &Node, sum: &str) -> Result<(), String> {
-    let response = node.ask("counter.get", &json!({ "counter": "visits", "scope": "global" }));
-    let value = response.map_err(|error| error.text)?["found"]["value"].clone();
-    if value == sum { Ok(()) } else { Err(value.to_string()) }
+/// Waits until the global counter `visits` has the value `sum` on `node`.
+fn await_visits(node: &Node, sum: &str) {
+    let read = ReadCounter { scope: Some(ReplicationScope::Global), ..get_counter("visits") };
+    await_eq("the node has the sum", || node.await_reply(&read).found.value, sum);
 }
 
 /// Returns the sequence number of the latest `shop.order` event from `origin`.
-fn order_seq(node: &Node, origin: &str) -> Result<u64, String> {
-    first_event_seq(node, &json!({ "kinds": ["shop.order"], "origin": origin, "limit": 1 }))
+fn order_seq(node: &Node, origin: NodeId) -> Result<u64, String> {
+    latest_seq(node, origin, "shop.order")
 }
 
-/// Returns the sequence number of the latest `events_lost` event from `origin`.
-fn loss_event_seq(node: &Node, origin: &str) -> Result<u64, String> {
-    first_event_seq(node, &json!({ "kinds": ["events_lost"], "origin": origin, "limit": 1 }))
-}
-
-/// Returns the sequence number of the first event in the response to `query`.
-fn first_event_seq(node: &Node, query: &Value) -> Result<u64, String> {
-    let page = node.get("event.query", query);
-    page["events"][0]["seq"].as_u64().ok_or_else(|| page.to_string())
+/// Returns the sequence number of the latest event of a kind from `origin`.
+fn latest_seq(node: &Node, origin: NodeId, kind: &str) -> Result<u64, String> {
+    let query =
+        EventQuery { kinds: Some(strings(&[kind])), origin: Some(origin), ..EventQuery::default() };
+    node.query_events(query).first().map(|event| event.seq).ok_or_else(|| format!("no {kind}"))
 }

@@ -1,11 +1,12 @@
 //! Programs and images that only some computers have.
 
-use std::{os::unix::fs::symlink, time::Duration};
+use std::os::unix::fs::symlink;
 
-use covey_cluster::{Cluster, Node, Podman, eventually};
-use serde_json::json;
-
-const TIMEOUT: Duration = Duration::from_secs(60);
+use covey_cluster::{
+    Cluster, Node, Podman,
+    api::{FailoverTargetView, WhatIfLost},
+    await_eq, move_agent,
+};
 
 #[test]
 fn program_of_one_computer_is_reported_and_moves_once_it_is_installed() {
@@ -26,18 +27,16 @@ fn program_of_one_computer_is_reported_and_moves_once_it_is_installed() {
     for node in [desk, mini] {
         await_notice(node, "books can only run on a", "the program rare-shell is not installed");
     }
-    let forecast = desk.cli_ok(&["node", "what-if", "a"]);
-    assert!(forecast[0]["to"].is_null(), "{forecast}");
-    let refusal = desk.ask("agent.move", &json!({ "name": "books", "to": mini.id() })).unwrap_err();
+    let forecast: Vec<FailoverTargetView> = desk.cli_as(&["node", "what-if", "a"]);
+    assert_eq!(forecast[0].to, None);
+    let refusal = desk.try_request(&move_agent("books", Some(mini))).unwrap_err();
     assert!(refusal.text.contains("rare-shell is not installed"), "{refusal:?}");
     let row = desk.agent("books");
-    assert!(row["node"] == desk.id() && row["pin"] == desk.id(), "{row}");
+    assert_eq!([row.node, row.pin], [Some(desk.id()); 2]);
 
     install(1).unwrap();
-    eventually("the forecast names the second computer", TIMEOUT, || {
-        let forecast = desk.get("node.what_if", &json!({ "node": desk.id() }));
-        if forecast[0]["to"] == mini.id() { Ok(()) } else { Err(forecast.to_string()) }
-    });
+    let successor = || desk.request(&WhatIfLost { node: desk.id() })[0].to;
+    await_eq("the forecast names the second computer", successor, Some(mini.id()));
     desk.cli_ok(&["move", "books", "b"]);
 }
 
@@ -57,11 +56,7 @@ fn image_of_one_computer_is_reported() {
 
 /// Waits for the notice `text`, with `cause` in its detail.
 fn await_notice(node: &Node, text: &str, cause: &str) {
-    eventually(text, TIMEOUT, || {
-        let problems = node.get("status.get", &json!({}))["problems"].take();
-        let is_listed = problems.as_array().into_iter().flatten().any(|problem| {
-            problem["text"] == text && problem["detail"].to_string().contains(cause)
-        });
-        if is_listed { Ok(()) } else { Err(problems.to_string()) }
+    node.await_status(text, |status| {
+        status.problems.iter().any(|problem| problem.text == text && problem.detail.contains(cause))
     });
 }

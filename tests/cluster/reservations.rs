@@ -7,16 +7,21 @@ use std::{
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
-use covey_cluster::{Cluster, Node, eventually, hold};
-use serde_json::{Value, json};
+use covey_cluster::{
+    Address, Cluster, Node,
+    api::{
+        AskModels, AuditLedger, GetJob, GetStatement, JobExit, JobView, ListReservations,
+        NodeState, ReservationPhase, ReservationView, ReservationsOffered, TaskPhase, Wall,
+    },
+    ask_model, await_ok, await_state, field, hold, read_to_end,
+};
+use serde_json::json;
 
 use crate::{
-    consensus::await_full_voter_set,
-    models::{SERVER, ask, await_models},
-    services::{Address, read_to_end},
+    market::bid,
+    models::{ask, model_server},
 };
 
-const TIMEOUT: Duration = Duration::from_secs(90);
 /// Number of requests of each user during a reservation.
 const REQUESTS: usize = 20;
 /// Delay of a report that the metering tolerates, in milliseconds.
@@ -25,44 +30,44 @@ const REPORT_DELAY_MS: u64 = 30_000;
 #[test]
 fn winner_is_served_first_and_gets_half_back_when_the_computer_is_lost() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    await_full_voter_set(&cluster);
+    cluster.await_full_voter_set();
     let folder = tempfile::tempdir().unwrap();
     let [rival, winner, studio] = &*cluster.nodes else { panic!("three nodes") };
     let marker = folder.path().join("died");
-    let command = ["python3", "-c", SERVER, marker.to_str().unwrap(), "${PORT}", "llama"];
-    let runtime = json!({ "kind": "program", "command": command });
-    let spec = json!({ "name": "gpu", "runtime": runtime, "ports": [{ "protocol": "openai" }] });
-    studio.get("agent.start", &json!({ "spec": spec, "pin": studio.id() }));
+    studio.start_agent(model_server("gpu", &marker, &["llama"]).on(studio));
     for node in &cluster.nodes {
-        await_models(node, 1);
+        node.await_models(1);
         rival.cli_ok(&["ledger", "allow", &format!("owner/{}", node.id()), "500"]);
     }
     let gate = folder.path().join("gate");
     let wait_for_gate = format!("until [ -e {} ]; do sleep 0.1; done", gate.display());
     let running_job = submit(rival, studio, &wait_for_gate);
-    await_job(rival, running_job, "running");
+    await_job(rival, running_job, TaskPhase::Running);
 
     let hour = auction(&cluster, "1h");
     let waiting_jobs = [(); 5].map(|()| submit(rival, studio, "true"));
-    await_job(winner, submit(winner, studio, "true"), "done");
+    await_job(winner, submit(winner, studio, "true"), TaskPhase::Done);
     assert_eq!(count_answers([rival, winner, studio]), [0, REQUESTS, 0]);
     assert_eq!([rival, winner, studio].map(is_session_refused), [true, false, true]);
     let request = "GET /v1/models HTTP/1.1\r\nConnection: close\r\n";
     let refusal = Address::of(rival, "gpu").exchange(request, read_to_end).unwrap();
     assert!(refusal.contains("is reserved"), "at the own address of the server: {refusal}");
     for job in waiting_jobs {
-        let view = rival.get("job.get", &json!({ "job": job }));
-        assert!(view["reason"].as_str().unwrap().contains("reserved"), "{view}");
+        let view = rival.request(&GetJob { job });
+        assert!(view.reason.as_ref().unwrap().contains("reserved"), "{view:?}");
     }
     fs::write(gate, "").unwrap();
-    assert_eq!(await_job(rival, running_job, "done")["result"]["exit"]["code"], 0);
+    assert_eq!(
+        await_job(rival, running_job, TaskPhase::Done).result.unwrap().exit,
+        JobExit::Code(0)
+    );
 
     winner.cli_ok(&["reservation", "release", &hour.to_string()]);
     for node in &cluster.nodes {
-        await_phase(node, hour, "released");
+        await_phase(node, hour, ReservationPhase::Released);
     }
     for job in waiting_jobs {
-        await_job(rival, job, "done");
+        await_job(rival, job, TaskPhase::Done);
     }
     assert_eq!(count_answers([rival, winner, studio]), [REQUESTS; 3]);
 
@@ -72,31 +77,29 @@ fn winner_is_served_first_and_gets_half_back_when_the_computer_is_lost() {
 /// Kills the reserved computer half way, and compares the refund with the measured time of the loss.
 fn check_refund(cluster: &mut Cluster) {
     let number = auction(cluster, "2m");
-    let terms = await_phase(&cluster.nodes[1], number, "active")["terms"].take();
-    let [start, end] = ["start", "end"].map(|field| terms[field].as_u64().unwrap());
+    let terms = await_phase(&cluster.nodes[1], number, ReservationPhase::Active).terms;
+    let (Wall(start), Wall(end)) = (terms.start, terms.end);
     hold(Duration::from_millis(start.midpoint(end).saturating_sub(now_ms())));
     let killed = now_ms();
     cluster.nodes[2].kill();
     for node in &cluster.nodes[..2] {
-        eventually("the computer is lost", TIMEOUT, || {
-            let row = node.member(cluster.nodes[2].id());
-            if row["state"] == "down" { Ok(()) } else { Err(row.to_string()) }
-        });
+        node.await_member(&cluster.nodes[2], NodeState::Down);
     }
     let noticed = now_ms();
 
-    let view = await_phase(&cluster.nodes[1], number, "ended");
-    let refund = view["refund"].as_u64().unwrap();
+    let view = await_phase(&cluster.nodes[1], number, ReservationPhase::Ended);
+    let refund = view.refund.unwrap().get();
     let share_after = |time: u64| 100 * end.saturating_sub(time) / (end - start);
     // The time after the last report before the loss is refunded too.
     let expected = share_after(noticed).max(1)..=share_after(killed - REPORT_DELAY_MS) + 1;
-    assert!(expected.contains(&refund), "{expected:?}: {view}");
+    assert!(expected.contains(&refund), "{expected:?}: {view:?}");
     for node in &cluster.nodes[..2] {
-        await_phase(node, number, "ended");
-        let account = json!({ "account": view["holder"] });
-        assert_eq!(node.get("ledger.statement", &account)["balance"], 300 + refund);
-        let audit = node.get("ledger.audit", &json!({}));
-        assert_eq!((&audit["faults"], &audit["held"]), (&json!([]), &json!(0)));
+        await_phase(node, number, ReservationPhase::Ended);
+        let query =
+            GetStatement { account: view.holder.clone().unwrap(), limit: None, stale: false };
+        assert_eq!(node.request(&query).balance, 300 + refund.cast_signed());
+        let audit = node.request(&AuditLedger {});
+        assert!(audit.faults.is_empty() && audit.held.is_zero(), "{audit:?}");
     }
 }
 
@@ -106,12 +109,12 @@ fn auction(cluster: &Cluster, length: &str) -> u64 {
     let [rival, winner, studio] = &*cluster.nodes else { panic!("three nodes") };
     let offer =
         ["reservation", "offer", "--computer", studio.name(), "--at", "30s", "--for", length];
-    let number = rival.cli_ok(&offer)["reservations"][0].as_u64().unwrap();
+    let number = rival.cli_as::<ReservationsOffered>(&offer).reservations[0];
     for (node, amount) in [(rival, 40), (studio, 70), (winner, 100)] {
-        node.get("auction.bid", &json!({ "auction": number, "amount": amount }));
+        bid(node, number, amount);
     }
     for node in &cluster.nodes {
-        await_phase(node, number, "active");
+        await_phase(node, number, ReservationPhase::Active);
     }
     number
 }
@@ -120,35 +123,34 @@ fn now_ms() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis().try_into().unwrap()
 }
 
-fn await_phase(node: &Node, number: u64, phase: &str) -> Value {
-    let (view, _) = eventually("the reservation is in its next phase", TIMEOUT, || {
-        let list = node.get("reservation.list", &json!({ "stale": true }));
-        let is_match = |view: &&Value| view["reservation"] == number && view["phase"] == phase;
-        list.as_array().unwrap().iter().find(is_match).cloned().ok_or_else(|| list.to_string())
-    });
-    view
+fn await_phase(node: &Node, number: u64, phase: ReservationPhase) -> ReservationView {
+    await_ok(&format!("the reservation is {phase:?}"), || {
+        let list = node.request(&ListReservations { stale: true });
+        list.iter()
+            .find(|view| view.reservation == number && view.phase == phase)
+            .cloned()
+            .ok_or(list)
+    })
 }
 
 fn submit(from: &Node, on: &Node, script: &str) -> u64 {
     let arguments = ["run", "--detach", "--on", on.name(), "--", "sh", "-c", script];
-    from.cli_ok(&arguments)["job"].as_u64().unwrap()
+    field(&from.cli_ok(&arguments), "/job")
 }
 
-fn await_job(node: &Node, job: u64, state: &str) -> Value {
-    let (view, _) = eventually("the job is in its next state", TIMEOUT, || {
-        let view = node.ask("job.get", &json!({ "job": job })).map_err(|error| error.text)?;
-        if view["state"] == state { Ok(view) } else { Err(view.to_string()) }
-    });
-    view
+fn await_job(node: &Node, job: u64, state: TaskPhase) -> JobView {
+    await_state(
+        &format!("the job is {state:?}"),
+        || node.await_reply(&GetJob { job }),
+        |view| view.state == state,
+    )
 }
 
 /// Returns `true` if a reservation keeps a session of `node` from the model, on any steward.
 fn is_session_refused(node: &Node) -> bool {
-    let question =
-        json!({ "question": "Why?", "models": ["llama"], "answers": 1, "wait_ms": 60_000 });
-    let view = node.ask_within("session.ask", &question, TIMEOUT).unwrap()["view"].take();
-    assert_ne!(view["row"]["state"], "running", "{view}");
-    view["journal"].to_string().contains("is reserved")
+    let question = AskModels { answers: Some(1), ..ask_model("llama", "Why?") };
+    let view = node.await_session_end(node.request(&question).session);
+    view.journal.iter().any(|note| note.text.contains("is reserved"))
 }
 
 /// Sends requests from all nodes at once, and counts the answers of each. Every other response must

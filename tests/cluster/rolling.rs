@@ -9,10 +9,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_cluster::{Cluster, ErrorResponse, Node, StopOnDrop, builtin, eventually, is_sampled};
+use covey_cluster::{
+    AgentViewExt as _, Cluster, ErrorResponse, Node, StopOnDrop, TIMEOUT, agent_call,
+    api::{AgentView, Builtin},
+    await_eq, builtin, from_json, is_sampled,
+};
 use serde_json::{Value, json};
 
-const TIMEOUT: Duration = Duration::from_secs(120);
 const NODES: u8 = 5;
 /// Number of nodes that a shortened run (`is_sampled`) restarts. A full run restarts all nodes.
 const SAMPLED_RESTARTS: usize = 2;
@@ -22,8 +25,6 @@ const COUNTERS: usize = 100;
 const CALLERS: usize = 20;
 /// Interval between two calls of one caller. Together the callers make 200 calls per second.
 const CALL_INTERVAL: Duration = Duration::from_millis(100);
-/// Timeout of a call, including a hand-off.
-const CALL_TIMEOUT_MS: u64 = 10_000;
 
 /// No call fails beyond one retry, and no count is lost or duplicated.
 ///
@@ -35,11 +36,14 @@ fn rolling_restart_loses_and_doubles_no_count() {
     let Some(cluster) = Cluster::new(NODES, 0) else { return };
     let Cluster { nodes, .. } = cluster;
     for n in 0..COUNTERS {
-        let mut spec = builtin(&counter_name(n), "counter");
-        spec["handoff"] = json!({ "state": true });
-        drop(nodes[n % nodes.len()].get("agent.start", &json!({ "spec": spec })));
+        let counter =
+            builtin(&counter_name(n), Builtin::Counter).with(|spec| spec.handoff.state = true);
+        nodes[n % nodes.len()].start_agent(counter);
     }
-    eventually("all counters run", TIMEOUT, || check_all_running(&nodes[0]));
+    for node in &nodes {
+        let running = || node.agents().into_iter().filter(AgentView::is_running).count();
+        await_eq("all counters run", running, COUNTERS);
+    }
     let nodes: Vec<RwLock<Node>> = nodes.into_iter().map(RwLock::new).collect();
     let restarts = if is_sampled() { SAMPLED_RESTARTS } else { nodes.len() };
     let should_stop = AtomicBool::new(false);
@@ -79,20 +83,11 @@ fn restart(node: &RwLock<Node>, nodes: &[RwLock<Node>]) {
     node.read().unwrap().cli_ok(&["node", "stop"]);
     let mut node = node.write().unwrap();
     assert_eq!(node.await_exit(TIMEOUT), Some(0));
-    node.launch();
-    node.await_endpoint();
-    let count = nodes.len();
-    let ((), _) = eventually("the node sees every other", TIMEOUT, || {
-        let status = node.get("status.get", &json!({}));
-        if status["nodes_alive"] == count { Ok(()) } else { Err(status.to_string()) }
-    });
+    node.start();
+    node.await_alive(nodes.len());
     drop(node);
     for peer in nodes {
-        let peer = peer.read().unwrap();
-        let ((), _) = eventually("every node sees every other", TIMEOUT, || {
-            let status = peer.get("status.get", &json!({}));
-            if status["nodes_alive"] == count { Ok(()) } else { Err(status.to_string()) }
-        });
+        peer.read().unwrap().await_alive(nodes.len());
     }
 }
 
@@ -135,34 +130,22 @@ fn call_until_stopped(
 fn send_via_running_node(
     nodes: &[RwLock<Node>],
     start_index: usize,
-    ask: impl Fn(&Node) -> Result<u64, ErrorResponse>,
+    send: impl Fn(&Node) -> Result<u64, ErrorResponse>,
 ) -> Result<u64, String> {
     let candidates = (0..nodes.len()).map(|turn| &nodes[(start_index + turn) % nodes.len()]);
     let running_nodes =
         candidates.filter_map(|node| node.try_read().ok().filter(|node| node.is_running()));
-    let mut results = running_nodes.map(|node| ask(&node)).take(2);
-    let first_result =
-        results.find(|result| !matches!(result, Err(error) if error.code == "unreachable_node"));
+    let mut results = running_nodes.map(|node| send(&node)).take(2);
+    let first_result = results.find(|result| !matches!(result, Err(error) if error.code.is_none()));
     first_result.expect("one node at a time is restarted").map_err(|error| error.text)
 }
 
 /// Calls `method` of counter number `n` through `node`, and returns the count.
 fn call_counter(node: &Node, n: usize, method: &str) -> Result<u64, ErrorResponse> {
     let params = if method == "add" { json!({ "by": 1 }) } else { Value::Null };
-    let call = json!({
-        "name": counter_name(n), "method": method, "params": params, "timeout_ms": CALL_TIMEOUT_MS,
-    });
-    let response = node.ask("agent.call", &call)?;
-    Ok(response["value"].as_u64().unwrap_or_else(|| panic!("{response}")))
+    Ok(from_json(&node.try_request(&agent_call(&counter_name(n), method, params))?.value))
 }
 
 fn counter_name(n: usize) -> String {
     format!("counter-{n}")
-}
-
-fn check_all_running(node: &Node) -> Result<(), String> {
-    let agents = node.get("agent.list", &json!({}));
-    let rows = agents.as_array().map_or(&[][..], Vec::as_slice);
-    let running = rows.iter().filter(|row| row["phase"] == "running").count();
-    if running == COUNTERS { Ok(()) } else { Err(format!("{running} run")) }
 }

@@ -3,11 +3,11 @@
 
 use std::time::Duration;
 
-use covey_cluster::{Cluster, Node, eventually, hold, processes_of, test_program};
+use covey_cluster::{
+    AgentViewExt as _, Cluster, Node, TIMEOUT, api::Witness, eventually, hold, processes_of,
+    test_program,
+};
 
-use crate::witness::await_witness;
-
-const TIMEOUT: Duration = Duration::from_secs(60);
 /// Duration of the router outage, which is longer than the takeover wait of an agent with data.
 const OUTAGE: Duration = Duration::from_secs(40);
 /// Timeout for the return of the agents: the two minutes of uptime that their node needs first,
@@ -18,22 +18,22 @@ const WRITER_SCRIPT: &str = "while :; do echo line >> \"$COVEY_DATA/lines\"; sle
 #[test]
 fn restart_of_the_router_replaces_no_instance() {
     let Some(cluster) = cluster_with_agents() else { return };
-    let instance_counts =
-        || ["pupil", "notes"].map(|agent| processes_of(agent, &cluster.nodes).len());
+    let processes = || ["pupil", "notes"].map(|agent| processes_of(agent, &cluster.nodes));
     let start_times =
-        || ["pupil", "notes"].map(|agent| cluster.nodes[0].agent(agent)["since"].clone());
+        || ["pupil", "notes"].map(|agent| cluster.nodes[0].agent(agent).since.unwrap());
     let start_times_before = start_times();
-    let counts_before = instance_counts();
+    let processes_before = processes();
 
     cluster.lan.stop_router(&[]);
     hold(OUTAGE);
-    let counts_during_outage = instance_counts();
-    let reasons = cluster.nodes[1].agent("pupil")["waiting"].to_string();
+    cluster.nodes[1].await_agent("pupil", "waits for the router", |agent| {
+        agent.waiting.iter().any(|reason| reason.contains("does not reach its router"))
+    });
+    let processes_during_outage = processes();
     cluster.lan.start_router();
     cluster.await_all();
 
-    assert_eq!(counts_during_outage, counts_before);
-    assert!(reasons.contains("does not reach its router"), "{reasons}");
+    assert_eq!(processes_during_outage, processes_before);
     await_agents_on(&cluster.nodes[1], &cluster.nodes[0], TIMEOUT);
     assert_eq!(start_times(), start_times_before);
 }
@@ -56,8 +56,8 @@ fn agents_leave_a_lost_computer_and_return() {
 fn cluster_with_agents() -> Option<Cluster> {
     let cluster = Cluster::with_router(2)?;
     let [first, second] = &cluster.nodes[..] else { panic!("two nodes") };
-    cluster.nodes.iter().for_each(|node| await_witness(node, "router"));
-    cluster.run(&test_program("pupil", &[]), Some(first));
+    cluster.nodes.iter().for_each(|node| node.await_witness(Witness::Router));
+    cluster.run(test_program("pupil", &[]).on(first));
     first.cli_ok(&[
         "start",
         "notes",
@@ -69,11 +69,7 @@ fn cluster_with_agents() -> Option<Cluster> {
         "-c",
         WRITER_SCRIPT,
     ]);
-    eventually("the second node has a copy", TIMEOUT, || {
-        let agent = second.agent("notes");
-        let has_copy = agent["data"]["nodes"].as_array().is_some_and(|nodes| !nodes.is_empty());
-        if has_copy { Ok(()) } else { Err(agent.to_string()) }
-    });
+    second.await_agent("notes", "has a copy", |agent| agent.copied_at().is_some());
     Some(cluster)
 }
 
@@ -82,8 +78,7 @@ fn await_agents_on(observer: &Node, host: &Node, timeout: Duration) {
     eventually(&format!("the agents run on {}", host.name()), timeout, || {
         ["pupil", "notes"].into_iter().try_for_each(|name| {
             let agent = observer.agent(name);
-            let is_running = agent["node"] == host.id() && agent["phase"] == "running";
-            if is_running { Ok(()) } else { Err(agent.to_string()) }
+            if agent.runs_on(host) { Ok(()) } else { Err(format!("{agent:?}")) }
         })
     });
 }

@@ -2,10 +2,11 @@
 
 use std::{fs, time::Duration};
 
-use covey_cluster::{Cluster, eventually};
-use serde_json::json;
-
-use crate::consensus::await_full_voter_set;
+use covey_cluster::{
+    Cluster,
+    api::{GetJob, NodeId},
+    await_eq, eventually,
+};
 
 /// Timeout of each wait: the duration of a run's lease, doubled for a busy machine.
 const TIMEOUT: Duration = Duration::from_mins(4);
@@ -13,7 +14,7 @@ const TIMEOUT: Duration = Duration::from_mins(4);
 #[test]
 fn run_whose_computer_loses_its_network_never_runs_twice_at_once() {
     let Some(cluster) = Cluster::with_router(3) else { return };
-    await_full_voter_set(&cluster);
+    cluster.await_full_voter_set();
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name).display().to_string();
     let read_starts = |name: &str, count: usize| {
@@ -30,8 +31,8 @@ fn run_whose_computer_loses_its_network_never_runs_twice_at_once() {
     first.cli_ok(&["schedule", "add", "backup", "0 2 29 2 *", "--", "sh", "-c", script, &backup]);
     first.cli_ok(&["schedule", "run", "backup"]);
     let (start_nodes, _) = eventually("the run begins", TIMEOUT, || read_starts("backup", 1));
-    let lost_node = &cluster.nodes[cluster.index_of(&start_nodes[0])];
-    first.cli_ok(&["run", "--detach", "--on", lost_node.id(), "--", "sh", "-c", script, &once]);
+    let lost_node = &cluster.nodes[cluster.index_of(start_nodes[0].parse().unwrap())];
+    first.cli_ok(&["run", "--detach", "--on", lost_node.name(), "--", "sh", "-c", script, &once]);
     eventually("the job begins", TIMEOUT, || read_starts("once", 1));
 
     lost_node.unplug();
@@ -39,11 +40,10 @@ fn run_whose_computer_loses_its_network_never_runs_twice_at_once() {
     let (start_nodes, elapsed) =
         eventually("the run begins again", TIMEOUT, || read_starts("backup", 2));
     println!("the run began again after {} s", elapsed.as_secs());
-    assert_ne!(cluster.nodes[cluster.index_of(&start_nodes[1])].id(), lost_node.id());
+    let successor: NodeId = start_nodes[1].parse().expect("the runs do not overlap");
+    assert_ne!(successor, lost_node.id());
     lost_node.plug();
-    eventually("the lost computer knows the new attempt", TIMEOUT, || {
-        let job = lost_node.ask("job.get", &json!({ "job": 1 })).map_err(|error| error.text)?;
-        if job["node"] == *start_nodes[1] { Ok(()) } else { Err(job.to_string()) }
-    });
+    let host = || lost_node.await_reply(&GetJob { job: 1 }).node;
+    await_eq("the lost computer knows the new attempt", host, Some(successor));
     assert!(read_starts("backup", 2).is_ok() && read_starts("once", 1).is_ok());
 }

@@ -3,13 +3,11 @@
 use std::{
     fs,
     path::{Path, PathBuf},
-    time::Duration,
 };
 
-use covey_cluster::{Cluster, Node, eventually};
-use serde_json::{Value, json};
+use covey_cluster::{Cluster, Node, TestAgent};
+use serde_json::json;
 
-const TIMEOUT: Duration = Duration::from_secs(30);
 pub(crate) const VALUE: &str = "correct-horse-battery-staple";
 /// SHA-256 hash of [`VALUE`].
 const DIGEST: &str = "87cbebfeebc05f7c54ac9336c4b4bbec831227a641951a4bde7edd56020f8590";
@@ -19,24 +17,22 @@ fn program_has_its_secret_on_every_node_and_the_value_appears_nowhere_else() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("token"), format!("{VALUE}\n")).unwrap();
-    let first_id = cluster.nodes[0].id().to_owned();
+    let first_id = cluster.nodes[0].id();
 
     let set = "covey secret set API_TOKEN < token 2>&1";
     let (is_set, set_output) = cluster.nodes[0].shell(folder.path(), set);
     assert!(is_set, "{set_output}");
-    cluster.run(&reader_spec(), Some(&cluster.nodes[0]));
-    let response = cluster.nodes[1].call("reader", "digest", TIMEOUT).unwrap();
-    assert_eq!((&response["value"], &response["node"]), (&json!(DIGEST), &json!(first_id)));
+    cluster.run(reader_spec().on(&cluster.nodes[0]));
+    let answer = cluster.nodes[1].call("reader", "digest").unwrap();
+    assert_eq!((answer.value, answer.node), (json!(DIGEST), first_id));
 
     cluster.nodes[0].kill();
-    eventually("another node runs the program with the secret", TIMEOUT, || {
-        match cluster.nodes[1].call("reader", "digest", TIMEOUT) {
-            Ok(response) if response["value"] == DIGEST && response["node"] != first_id => Ok(()),
-            response => Err(format!("{response:?}")),
-        }
-    });
+    let survivor = &cluster.nodes[1];
+    let answer = survivor.await_answer_that("reader", "digest", |answer| answer.node != first_id);
+    assert_eq!(answer.value, DIGEST);
+    survivor.await_log_line("reader", "token is ***");
 
-    let get = |command: &str, arguments| cluster.nodes[1].get(command, &arguments).to_string();
+    let get = |command: &str, arguments| survivor.ask(command, &arguments).unwrap().to_string();
     let log = get("agent.logs", json!({ "name": "reader" }));
     assert!(log.contains("token is ***"), "{log}");
     let events = get("event.query", json!({ "limit": 500 }));
@@ -63,10 +59,10 @@ pub(crate) fn assert_hidden(nodes: &[Node]) {
 
 /// Returns the specification of a program that responds with the hash of its secret, and writes the
 /// secret to its log.
-fn reader_spec() -> Value {
-    let command = json!(["python3", "-c", include_str!("agents/reader.py")]);
-    let runtime = json!({ "kind": "program", "stdio": "json_rpc", "command": command });
-    json!({ "name": "reader", "runtime": runtime, "secrets": ["API_TOKEN"] })
+fn reader_spec() -> TestAgent {
+    TestAgent::program("reader", &["python3", "-c", include_str!("agents/reader.py")])
+        .json_rpc()
+        .with(|spec| spec.secrets.push("API_TOKEN".parse().unwrap()))
 }
 
 /// Lists all files below a folder. Errors are ignored, because running nodes may delete files

@@ -12,20 +12,22 @@ use std::{
     time::Duration,
 };
 
-use covey_cluster::{Cluster, Node, Podman, eventually, rounds};
+use covey_cluster::{
+    AgentViewExt as _, Cluster, Node, Podman, TIMEOUT, TestAgent,
+    api::{AgentSpec, AgentView, CloseExec, OpenExec, Project, ProjectService, Runtime},
+    eventually, field, named, rounds, strings, tcp_port,
+};
 use serde_json::{Value, json};
 
 use crate::{
     containers::runs_in_container,
     data::follow_data,
-    exec::{in_terminal, start_on},
+    exec::in_terminal,
     messages::cluster_with_agents,
     panel::{TcpServer, open_everywhere},
     traces::{export_to, spans_of_request},
 };
 
-/// Timeout of each wait: twice the start time of the slowest server.
-const TIMEOUT: Duration = Duration::from_secs(90);
 /// Timeout of one response. A request waits at most 30 seconds for its agent.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(35);
 
@@ -116,11 +118,10 @@ fn check_imported_project(cluster: &Cluster, engines: &[Podman], project: &str) 
     let folder = copy.path().join(name);
     let path = folder.join(file);
     let plan = first.cli_ok(&["apply", path.to_str().unwrap(), "--plan"]);
-    let spec = &plan["agents"][0]["spec"];
-    let agent = spec["name"].as_str().unwrap();
-    let services = spec["runtime"]["services"].as_object().unwrap();
-    let images: Vec<&str> =
-        services.values().filter_map(|service| service["image"].as_str()).collect();
+    let spec: AgentSpec = field(&plan, "/agents/0/spec");
+    let agent = spec.name.as_str();
+    let Runtime::Project(Project { services, .. }) = &spec.runtime else { panic!("{spec:?}") };
+    let images: Vec<&str> = services.values().map(|service| service.image.as_str()).collect();
     for engine in engines {
         engine.provide(&images);
     }
@@ -138,14 +139,14 @@ fn check_imported_project(cluster: &Cluster, engines: &[Podman], project: &str) 
             response => Err(format!("{response:?}")),
         }
     });
-    assert_eq!(first.cli_ok(&apply)["outcomes"], json!([]), "{project}");
+    assert_eq!(field::<Value>(&first.cli_ok(&apply), "/outcomes"), json!([]), "{project}");
     first.cli_ok(&["agent", "rm", agent, "--force"]);
 }
 
 /// Returns the entry of an override file that tells a stand-in its ports, and removes all that
 /// needs the real image or real hardware.
-fn stand_in_override(name: &str, service: &Value) -> String {
-    let targets = service["ports"].as_array().unwrap().iter().map(|port| &port["target"]);
+fn stand_in_override(name: &str, service: &ProjectService) -> String {
+    let targets = service.ports.iter().map(|port| port.target);
     let variables: Vec<String> = targets.map(|port| format!("PORT_{port}={port}")).collect();
     let keys = ["deploy", "devices", "group_add", "healthcheck", "init", "mem_limit", "ulimits"];
     let resets = keys.map(|key| format!("    {key}: !reset null\n")).concat();
@@ -162,17 +163,10 @@ fn check_services_reach_database(cluster: &Cluster) {
 
     for home in &cluster.nodes {
         first.cli_ok(&["agent", "move", "web", home.name()]);
-        eventually("the project runs there", TIMEOUT, || {
-            let row = first.agent("web");
-            let runs = row["phase"] == "running" && row["node"] == home.id();
-            if runs { Ok(()) } else { Err(row.to_string()) }
-        });
+        first.await_running_on("web", home);
         runs_in_container(first, "nc+db+5432", "row 7");
     }
-    eventually("the worker reads, too", TIMEOUT, || {
-        let log = first.get("agent.logs", &json!({ "name": "web" })).to_string();
-        if log.contains("row 7") { Ok(()) } else { Err(log) }
-    });
+    first.await_log_line("web", "row 7");
 }
 
 #[test]
@@ -191,12 +185,12 @@ fn interactive_psql_runs_in_an_agent_on_another_computer() {
     let [first, second] = &*cluster.nodes else { panic!("two nodes") };
     let data = tempfile::tempdir().unwrap();
     let server = format!("exec {} -D . -p 5432 -k ''", init_postgres(data.path()));
-    let runtime =
-        json!({ "kind": "program", "command": ["sh", "-c", server], "folder": data.path() });
-    let ports = json!([{ "name": "sql", "protocol": "tcp", "number": 5432 }]);
-    let limits = json!({ "start_ms": 60_000 });
-    let spec = json!({ "name": "db", "runtime": runtime, "ports": ports, "limits": limits });
-    start_on(first, second, &spec);
+    let database = TestAgent::program("db", &["sh", "-c", &server])
+        .with_program(|program| program.folder = Some(data.path().display().to_string()))
+        .ports([tcp_port("sql", 5_432)])
+        .with(|spec| spec.limits.start_ms = 60_000);
+    second.start_agent(database.on(second));
+    first.await_running_on("db", second);
     eventually("the database accepts clients", TIMEOUT, || {
         let (is_ready, output) = first.shell(data.path(), "covey exec db pg_isready -h localhost");
         if is_ready { Ok(()) } else { Err(output) }
@@ -219,9 +213,8 @@ fn command_runs_in_a_container_and_ends_with_its_client() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
     let [first, second] = &*cluster.nodes else { panic!("two nodes") };
     let _podman = Podman::beside(second);
-    let runtime = json!({ "kind": "container", "image": Podman::IMAGE });
-    let limits = json!({ "start_ms": 60_000 });
-    start_on(first, second, &json!({ "name": "web", "runtime": runtime, "limits": limits }));
+    second.cli_ok(&["start", "web", "--on", second.name(), "--image", Podman::IMAGE]);
+    first.await_running_on("web", second);
     let folder = tempfile::tempdir().unwrap();
 
     let script = "echo hi | covey exec web sh -c '/busybox cat; echo error >&2; exit 3'; echo $?";
@@ -230,7 +223,9 @@ fn command_runs_in_a_container_and_ends_with_its_client() {
     let output = in_terminal(first, &steps, "web");
     assert!(output.ends_with("exit code 4\n"), "{output}");
 
-    let id = first.get("exec.open", &json!({ "name": "web", "command": ["sleep", "777"] }));
+    let command = Some(strings(&["sleep", "777"]));
+    let id =
+        first.request(&OpenExec { name: named("web"), command, service: None, terminal: None }).id;
     let await_sleep = |is_expected: bool| {
         eventually("the command begins or ends", TIMEOUT, || {
             let (has_run, list) = first.shell(folder.path(), "covey exec web /busybox ps");
@@ -238,7 +233,7 @@ fn command_runs_in_a_container_and_ends_with_its_client() {
         });
     };
     await_sleep(true);
-    first.get("exec.close", &id);
+    first.request(&CloseExec { id });
     await_sleep(false);
 }
 
@@ -247,11 +242,19 @@ fn command_runs_in_the_chosen_service_of_a_project() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
     let [first, second] = &*cluster.nodes else { panic!("two nodes") };
     let _podman = Podman::beside(second);
-    let service = |role: &str| json!({ "image": Podman::IMAGE, "env": { "ROLE": role } });
-    let services = json!({ "db": service("store"), "web": service("front") });
-    let runtime = json!({ "kind": "project", "services": services });
-    let limits = json!({ "memory_mib": 1 << 20, "start_ms": 60_000 });
-    start_on(first, second, &json!({ "name": "shop", "runtime": runtime, "limits": limits }));
+    let service = |role: &str| ProjectService {
+        image: Podman::IMAGE.to_owned(),
+        env: [("ROLE".to_owned(), role.to_owned())].into(),
+        ..ProjectService::default()
+    };
+    let services =
+        [("db".to_owned(), service("store")), ("web".to_owned(), service("front"))].into();
+    let mut shop =
+        TestAgent::new("shop", Runtime::Project(Project { services, ..Project::default() }));
+    shop.spec.limits.memory_mib = 1 << 20;
+    shop.spec.limits.start_ms = 60_000;
+    second.start_agent(shop.on(second));
+    first.await_running_on("shop", second);
     let run = |arguments: &str| first.shell(&first.data(), &format!("covey exec {arguments} 2>&1"));
 
     assert_eq!(run("shop --service db sh -c 'echo $ROLE'"), (true, "store\n".to_owned()));
@@ -303,16 +306,17 @@ fn servers_run_unchanged_restart_and_move() {
     for agent in &agents {
         first.cli_ok(&["agent", "restart", agent]);
     }
-    for (agent, (_, before)) in agents.iter().zip(&instances) {
-        await_instance(&cluster, agent, |(_, since)| since != before);
+    for (agent, before) in agents.iter().zip(&instances) {
+        await_instance(&cluster, agent, |instance| instance.since != before.since);
     }
 
-    let other_node = |node_id: &str| &cluster.nodes[1 - cluster.index_of(node_id)];
-    for (agent, (node_id, _)) in agents.iter().zip(&instances) {
-        first.cli_ok(&["agent", "move", agent, other_node(node_id).name()]);
+    let other_node =
+        |before: &AgentView| &cluster.nodes[1 - cluster.index_of(before.node.unwrap())];
+    for (agent, before) in agents.iter().zip(&instances) {
+        first.cli_ok(&["agent", "move", agent, other_node(before).name()]);
     }
-    for (agent, (node_id, _)) in agents.iter().zip(&instances) {
-        await_instance(&cluster, agent, |(node, _)| node == other_node(node_id).id());
+    for (agent, before) in agents.iter().zip(&instances) {
+        await_instance(&cluster, agent, |instance| instance.runs_on(other_node(before)));
     }
 }
 
@@ -341,12 +345,9 @@ fn traces_arrive_at_an_opentelemetry_collector() {
 
     let ids = spans_of_request(&cluster);
 
-    eventually("the collector has logged every span", TIMEOUT, || {
-        let request = json!({ "name": "collector", "lines": 1_000 });
-        let log = cluster.nodes[0].get("agent.logs", &request).to_string();
-        let missing: Vec<_> = ids.iter().filter(|id| !log.contains(*id)).collect();
-        if missing.is_empty() { Ok(()) } else { Err(format!("{missing:?}")) }
-    });
+    for id in &ids {
+        cluster.nodes[0].await_log_line("collector", id);
+    }
 }
 
 /// Returns the `covey start` command lines from the table in `page`.
@@ -357,21 +358,14 @@ pub(crate) fn command_lines(page: &str) -> Vec<&str> {
 
 /// Waits until an instance of the agent runs that `is_expected` accepts, and until the agent
 /// responds on every node.
-///
-/// Returns the id of the instance's node and its start time, the same pair that `is_expected`
-/// receives.
 fn await_instance(
     cluster: &Cluster,
     agent: &str,
-    is_expected: impl Fn(&(String, String)) -> bool,
-) -> (String, String) {
-    let (instance, _) = eventually(&format!("{agent} runs"), TIMEOUT, || {
-        let row = cluster.nodes[0].agent(agent);
-        let node = row["node"].as_str().unwrap_or_default().to_owned();
-        let instance = (node, row["since"].to_string());
-        let is_running = row["phase"] == "running" && is_expected(&instance);
-        if is_running { Ok(instance) } else { Err(row.to_string()) }
-    });
+    is_expected: impl Fn(&AgentView) -> bool,
+) -> AgentView {
+    let instance = cluster.nodes[0]
+        .await_agent(agent, "runs", |agent| agent.is_running() && is_expected(agent));
+
     let &(_, request, part) = PROBES.iter().find(|(name, ..)| *name == agent).unwrap();
     let get = format!("GET / HTTP/1.1\r\nHost: {agent}.localhost\r\nConnection: close\r\n\r\n");
     let request: &str = if request.is_empty() { &get } else { request };
@@ -388,8 +382,8 @@ fn await_instance(
 
 /// Sends a request to the address of the agent, and reads until the response contains `part`.
 fn send_request(node: &Node, agent: &str, request: &str, part: &str) -> io::Result<String> {
-    let url = node.cli_ok(&["url", agent]);
-    let port = url["url"].as_str().and_then(|url| url.rsplit(':').next()?.parse::<u16>().ok());
+    let url: String = field(&node.cli_ok(&["url", agent]), "/url");
+    let port = url.rsplit(':').next().and_then(|port| port.parse::<u16>().ok());
     node.lan().inside(node.host(), || {
         let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, port.unwrap()))?;
         stream.set_read_timeout(Some(RESPONSE_TIMEOUT))?;

@@ -4,35 +4,32 @@
 use std::{
     io::{self, Read as _, Write as _},
     net::{Ipv4Addr, SocketAddr, TcpStream, UdpSocket},
-    sync::Arc,
     time::Duration,
 };
 
-use covey_cluster::{Cluster, Lan, Node, eventually, site};
-use serde_json::{Value, json};
+use covey_cluster::{
+    Address, Cluster, Lan, Node, TIMEOUT, TestAgent,
+    api::{EventKind, LogLine, NodeId, Port},
+    await_state, broadcast_to, eventually, field, lan_port, read_to_end, site, tcp_port,
+};
 
-/// Timeout of each wait and read; longer than the time for which a request waits for its agent.
-pub(crate) const TIMEOUT: Duration = Duration::from_secs(35);
 /// Number of the TCP port of [`photos`].
 pub(crate) const ECHO_PORT: u16 = 5_432;
 
 #[test]
 fn service_has_one_address_on_every_node() {
     let Some(mut cluster) = Cluster::new(3, 1) else { return };
-    let mut service = photos();
-    service["capabilities"] = json!(["pictures"]);
-    start(&cluster, &service);
+    cluster.serve(photos().capabilities(&["pictures"]));
 
     for node in &cluster.nodes {
-        assert_eq!(get(node, "photos").unwrap(), (200, cluster.nodes[0].id().to_owned()));
-        assert_eq!(get(node, "videos").unwrap().0, 404);
-        let url = node.cli_ok(&["url", "photos"]);
-        assert!(url["url"].as_str().unwrap().starts_with("http://photos.localhost:"), "{url}");
+        assert_eq!(node.http_get("photos").unwrap(), (200, cluster.nodes[0].id().to_string()));
+        assert_eq!(node.http_get("videos").unwrap().0, 404);
+        let url: String = field(&node.cli_ok(&["url", "photos"]), "/url");
+        assert!(url.starts_with("http://photos.localhost:"), "{url}");
     }
-    let logs = cluster.nodes[1].get("agent.logs", &json!({ "name": "photos" }));
-    assert!(logs.to_string().contains("listening on"), "{logs}");
+    cluster.nodes[1].await_log_line("photos", "listening on");
 
-    let error = cluster.nodes[2].call("photos", "ask", TIMEOUT).unwrap_err();
+    let error = cluster.nodes[2].call("photos", "ask").unwrap_err();
     assert!(error.text.contains("accepts no messages"), "{error:?}");
 
     check_broadcast_skips_the_service(&cluster.nodes[2]);
@@ -44,16 +41,13 @@ fn service_has_one_address_on_every_node() {
 }
 
 /// Returns the specification of a web service that also listens at the TCP port `ECHO_PORT`.
-pub(crate) fn photos() -> Value {
-    let mut service = site("photos");
-    service["ports"] = json!([{ "name": "echo", "protocol": "tcp", "number": ECHO_PORT }, {}]);
-    service
+pub(crate) fn photos() -> TestAgent {
+    site("photos").ports([tcp_port("echo", ECHO_PORT), Port::default()])
 }
 
 /// A capability does not make a web service the target of messages.
 fn check_broadcast_skips_the_service(node: &Node) {
-    let broadcast = json!({ "capabilities": ["pictures"], "method": "ask" });
-    assert_eq!(node.get("agent.broadcast", &broadcast), json!([]));
+    assert_eq!(node.request(&broadcast_to("pictures", "ask")), []);
 }
 
 /// A machine on the same network that is no member finds the ports of panel and service closed.
@@ -67,19 +61,6 @@ fn check_other_machines_reach_no_service(cluster: &Cluster) {
             let error_kind = connection.unwrap_err().kind();
             assert_eq!(error_kind, io::ErrorKind::ConnectionRefused, "{address}");
         }
-    }
-}
-
-/// Starts a service on the first node, and waits until it responds on every node.
-pub(crate) fn start(cluster: &Cluster, spec: &Value) {
-    let first = &cluster.nodes[0];
-    let name = spec["name"].as_str().unwrap();
-    first.get("agent.start", &json!({ "spec": spec, "pin": first.id() }));
-    for node in &cluster.nodes {
-        eventually("it answers", TIMEOUT, || match get(node, name) {
-            Ok((200, _)) => Ok(()),
-            response => Err(format!("{response:?}")),
-        });
     }
 }
 
@@ -129,30 +110,22 @@ fn check_log_outlives_its_node(cluster: &mut Cluster) {
     const MAX_LOST_LINES: u64 = 60;
 
     let script = "i=0; while sleep 0.05; do i=$((i + 1)); echo tick $i; done";
-    let runtime = json!({ "kind": "program", "command": ["sh", "-c", script] });
-    let lost_id = cluster.nodes[0].id().to_owned();
-    let spec = json!({ "name": "clock", "runtime": runtime });
-    cluster.nodes[0].get("agent.start", &json!({ "spec": spec, "pin": lost_id }));
-    let (last_tick, _) = eventually("the agent has logged enough lines", TIMEOUT, || {
-        let (_, last_tick) = ticks(&cluster.nodes[2], "tick").pop().unwrap_or_default();
-        if last_tick >= SAFE_LINE + MAX_LOST_LINES {
-            Ok(last_tick)
-        } else {
-            Err(last_tick.to_string())
-        }
-    });
+    let lost_id = cluster.nodes[0].id();
+    cluster.start(TestAgent::program("clock", &["sh", "-c", script]).on(&cluster.nodes[0]));
+    let last_tick = await_state(
+        "the agent has logged enough lines",
+        || ticks(&cluster.nodes[2], "tick").pop().map_or(0, |(_, tick)| tick),
+        |tick| *tick >= SAFE_LINE + MAX_LOST_LINES,
+    );
 
     cluster.nodes[0].kill();
 
     let reader = &cluster.nodes[2];
-    let (lines, _) = eventually("another node continues", TIMEOUT, || {
-        let lines = ticks(reader, "tick");
-        if lines.last().is_some_and(|(node, _)| *node != lost_id) {
-            Ok(lines)
-        } else {
-            Err(String::new())
-        }
-    });
+    let lines = await_state(
+        "another node continues",
+        || ticks(reader, "tick"),
+        |lines| lines.last().is_some_and(|(node, _)| *node != lost_id),
+    );
     let split_index = lines.iter().position(|(node, _)| *node != lost_id).unwrap();
     let (lines_before, lines_after) = lines.split_at(split_index);
     assert!(lines_after.iter().all(|(node, _)| *node != lost_id), "{lines:?}");
@@ -166,15 +139,9 @@ fn check_log_outlives_its_node(cluster: &mut Cluster) {
 
 /// Returns the `tick N` lines that `reader` finds for `search`, each as the id of the node that
 /// wrote the line, and `N`.
-fn ticks(reader: &Node, search: &str) -> Vec<(String, u64)> {
-    let request = json!({ "name": "clock", "search": search, "lines": 1_000 });
-    // A node may not know the agent yet.
-    let page = reader.ask("agent.logs", &request).unwrap_or_default();
-    let tick = |line: &Value| {
-        let number = line["text"].as_str()?.strip_prefix("tick ")?.parse().ok()?;
-        Some((line["node"].as_str()?.to_owned(), number))
-    };
-    page["lines"].as_array().into_iter().flatten().filter_map(tick).collect()
+fn ticks(reader: &Node, search: &str) -> Vec<(NodeId, u64)> {
+    let tick = |line: &LogLine| Some((line.node?, line.text.strip_prefix("tick ")?.parse().ok()?));
+    reader.agent_log("clock", search).iter().filter_map(tick).collect()
 }
 
 /// The agent notices that a client has disconnected, whether the client used the agent's node or
@@ -236,10 +203,8 @@ fn devices_on_the_network_open_a_shared_agent_and_nothing_else() {
 
     let Some(cluster) = Cluster::new(2, 1) else { return };
     let [first, second] = &*cluster.nodes else { panic!("two nodes") };
-    let mut shared_spec = site("photos");
-    shared_spec["ports"] = json!([{ "reach": "lan" }]);
-    start(&cluster, &shared_spec);
-    start(&cluster, &site("films"));
+    cluster.serve(site("photos").ports([lan_port()]));
+    cluster.serve(site("films"));
     let send_get = |node: &Node, host: &str| {
         let address = SocketAddr::from((Lan::address(node.host()), 4_703));
         cluster.lan.inside(PHONE_HOST, || {
@@ -260,7 +225,7 @@ fn devices_on_the_network_open_a_shared_agent_and_nothing_else() {
         let host_address = Lan::address(host_node.host()).to_string();
         for host in ["photos.local:4703", &host_address] {
             let response = send_get(host_node, host).unwrap();
-            assert!(response.ends_with(host_node.id()), "{host}: {response}");
+            assert!(response.ends_with(&host_node.id().to_string()), "{host}: {response}");
         }
         for host in ["films.local:4703", "films.localhost:4702", "localhost:4702", "example.org"] {
             let response = send_get(host_node, host).unwrap();
@@ -268,7 +233,7 @@ fn devices_on_the_network_open_a_shared_agent_and_nothing_else() {
         }
         eventually("the other computer serves the agent too", TIMEOUT, || {
             match send_get(other_node, "photos.local:4703") {
-                Ok(response) if response.ends_with(host_node.id()) => Ok(()),
+                Ok(response) if response.ends_with(&host_node.id().to_string()) => Ok(()),
                 response => Err(format!("{response:?}")),
             }
         });
@@ -306,82 +271,22 @@ fn hundreds_of_open_connections_leave_the_nodes_connected() {
     const COUNT: usize = 300;
 
     let Some(cluster) = Cluster::new(2, 0) else { return };
-    start(&cluster, &site("photos"));
-    start(&cluster, &site("films"));
-    let open = |address: &Address| {
-        let mut stream = TcpStream::connect(address.gateway)?;
-        stream.set_read_timeout(Some(TIMEOUT))?;
-        let head = "GET / HTTP/1.1\r\nConnection: Upgrade\r\nUpgrade: echo\r\n";
-        write!(stream, "{head}Host: {}.localhost\r\n\r\n", address.agent)?;
+    cluster.serve(site("photos"));
+    cluster.serve(site("films"));
+    let head = "GET / HTTP/1.1\r\nConnection: Upgrade\r\nUpgrade: echo\r\n";
+    let keep_open = |stream: &mut TcpStream| {
         let mut status = [0; 12];
         stream.read_exact(&mut status)?;
         assert_eq!(&status, b"HTTP/1.1 101");
-        io::Result::Ok(stream)
+        stream.try_clone()
     };
     let connections = ["photos", "films"].map(|agent| {
         let address = Address::of(&cluster.nodes[1], agent);
-        let open_all = || (0..COUNT).map_while(|_| open(&address).ok()).collect::<Vec<_>>();
-        address.lan.inside(address.host, open_all)
+        (0..COUNT).map_while(|_| address.exchange(head, keep_open).ok()).collect::<Vec<_>>()
     });
 
     assert_eq!(connections.each_ref().map(Vec::len), [COUNT; 2]);
-    assert_eq!(get(&cluster.nodes[1], "photos").unwrap().0, 200);
-    let events = cluster.nodes[1].cli_ok(&["event", "query", "--kind", "member_down"]);
-    assert_eq!(events["events"], json!([]));
+    assert_eq!(cluster.nodes[1].http_get("photos").unwrap().0, 200);
+    assert_eq!(cluster.nodes[1].events(|event| matches!(event, EventKind::MemberDown { .. })), []);
     drop(connections);
-}
-
-pub(crate) fn get(node: &Node, agent: &str) -> io::Result<(u16, String)> {
-    Address::of(node, agent).get()
-}
-
-/// Address of an agent, on the host of one node.
-pub(crate) struct Address {
-    lan: Arc<Lan>,
-    host: u8,
-    gateway: SocketAddr,
-    agent: String,
-}
-
-impl Address {
-    pub(crate) fn of(node: &Node, agent: &str) -> Self {
-        let panel = node.panel();
-        let authority = panel.trim_start_matches("http://").split('/').next().unwrap();
-        let gateway = authority.parse().unwrap();
-        Self { lan: Arc::clone(node.lan()), host: node.host(), gateway, agent: agent.to_owned() }
-    }
-
-    /// Returns the port of the panel, at which agents are opened.
-    pub(crate) fn port(&self) -> u16 {
-        self.gateway.port()
-    }
-
-    /// Returns status and body of the answer to a GET request.
-    pub(crate) fn get(&self) -> io::Result<(u16, String)> {
-        let response = self.exchange("GET / HTTP/1.1\r\nConnection: close\r\n", read_to_end)?;
-        let status = response.split(' ').nth(1).and_then(|status| status.parse().ok());
-        let body = response.split_once("\r\n\r\n").map(|(_, body)| body.to_owned());
-        status.zip(body).ok_or_else(|| io::Error::other(format!("no answer: {response:?}")))
-    }
-
-    /// Sends the request line and headers in `head`, adds the `Host` header, and leaves the rest of
-    /// the exchange to `work`.
-    pub(crate) fn exchange(
-        &self,
-        head: &str,
-        work: impl FnOnce(&mut TcpStream) -> io::Result<String> + Send,
-    ) -> io::Result<String> {
-        self.lan.inside(self.host, || {
-            let mut stream = TcpStream::connect(self.gateway)?;
-            stream.set_read_timeout(Some(TIMEOUT))?;
-            write!(stream, "{head}Host: {}.localhost\r\n\r\n", self.agent)?;
-            work(&mut stream)
-        })
-    }
-}
-
-/// Reads to the end of the connection.
-pub(crate) fn read_to_end(stream: &mut TcpStream) -> io::Result<String> {
-    let mut text = String::new();
-    stream.read_to_string(&mut text).map(|_| text)
 }

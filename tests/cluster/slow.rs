@@ -6,10 +6,7 @@
 
 use std::{env, fs, path::Path, thread, time::Duration};
 
-use covey_cluster::{Cluster, CpuShare, Delay, Node, eventually};
-use serde_json::{Value, json};
-
-use crate::consensus::await_full_voter_set;
+use covey_cluster::{Cluster, CpuShare, Delay, Node, api::NodeId, eventually};
 
 const DEFAULT_CPU_PERCENT: u32 = 20;
 const TIMEOUT: Duration = Duration::from_mins(4);
@@ -79,7 +76,7 @@ fn create_cpu_shares(test: &str) -> Option<Vec<CpuShare>> {
 
 /// Waits for three voters, and adds a schedule whose runs append a line to the returned file.
 fn add_schedule(cluster: &Cluster) -> tempfile::NamedTempFile {
-    await_full_voter_set(cluster);
+    cluster.await_full_voter_set();
     let runs = tempfile::NamedTempFile::new().unwrap();
     let script = format!("echo >> {}", runs.path().display());
     let add = ["schedule", "add", "tick", "*/10 * * * * *", "--", "sh", "-c", &script];
@@ -114,16 +111,16 @@ fn await_lines(file: &Path, count: usize) -> Duration {
 }
 
 /// Returns the leader and the term, once all nodes name the same.
-fn leadership(cluster: &Cluster) -> [Value; 2] {
+fn leadership(cluster: &Cluster) -> (Option<NodeId>, u64) {
     let leader_and_term = |node: &Node| {
-        let view = node.get("coordination.get", &json!({}));
-        ["leader", "term"].map(|field| view["group"][field].clone())
+        let group = node.raft_group();
+        (group.leader, group.term)
     };
     let (common_view, _) = eventually("all know one leader", TIMEOUT, || {
-        let views: Vec<[Value; 2]> = cluster.nodes.iter().map(leader_and_term).collect();
+        let views: Vec<_> = cluster.nodes.iter().map(leader_and_term).collect();
         let all_agree =
-            views.iter().all(|node_view| *node_view == views[0] && node_view[0].is_string());
-        if all_agree { Ok(views[0].clone()) } else { Err(format!("{views:?}")) }
+            views.iter().all(|node_view| *node_view == views[0] && node_view.0.is_some());
+        if all_agree { Ok(views[0]) } else { Err(format!("{views:?}")) }
     });
     println!("leader and term: {common_view:?}");
     common_view

@@ -2,13 +2,13 @@
 
 use std::time::{Duration, Instant};
 
-use covey_cluster::{Cluster, Node, hold};
-use serde_json::json;
-
-use crate::{
-    consensus::await_full_voter_set,
-    load::{self, Client},
+use covey_cluster::{
+    Cluster, Node,
+    api::{JobSpec, RestartAgent, RunJobs, TaskPhase, WaitForTasks},
+    hold, named, strings,
 };
+
+use crate::load::{self, Client};
 
 /// Default number of rounds of requests in a second, which unoptimised nodes sustain.
 const DEFAULT_RATE: u32 = 3;
@@ -28,7 +28,7 @@ fn memory_and_descriptors_are_flat_under_load() {
     let minutes = std::env::var("COVEY_SOAK_MINUTES").map_or(10, |text| text.parse().unwrap());
     let rate = std::env::var("COVEY_SOAK_RATE").map_or(DEFAULT_RATE, |text| text.parse().unwrap());
     let Some(cluster) = Cluster::new(3, 0) else { return };
-    await_full_voter_set(&cluster);
+    cluster.await_full_voter_set();
     let mut clients = load::start(&cluster);
     cluster.nodes[0].cli_ok(&["start", "sleeper", "--", "sleep", "3600"]);
     let mut round = 0;
@@ -66,12 +66,14 @@ fn memory_and_descriptors_are_flat_under_load() {
 
 fn work(client: &mut Client, round: usize) -> Result<(), String> {
     if round.is_multiple_of(ROUNDS_PER_JOB) {
-        client.ask("agent.restart", &json!({ "name": "sleeper" }))?;
-        let jobs = client.ask("job.run", &json!({ "jobs": [{ "command": ["echo", "done"] }] }))?;
-        let ends =
-            client.ask("task.wait", &json!({ "tasks": jobs["tasks"], "wait_ms": 60_000 }))?;
-        if ends["tasks"][0]["state"] != "done" {
-            return Err(ends.to_string());
+        client.request(&RestartAgent { name: named("sleeper") })?;
+
+        let jobs = vec![JobSpec { command: strings(&["echo", "done"]), ..JobSpec::default() }];
+        let tasks =
+            client.request(&RunJobs { jobs, name: None, attempts: None, batch: None })?.tasks;
+        let ends = client.request(&WaitForTasks { tasks, wait_ms: 60_000 })?;
+        if ends.tasks[0].state != TaskPhase::Done {
+            return Err(format!("{ends:?}"));
         }
     }
     client.round()

@@ -1,37 +1,30 @@
 //! Spare of a web service whose computer falls silent.
 
-use covey_cluster::{Cluster, eventually, site};
-use serde_json::json;
-
-use crate::{
-    services::{TIMEOUT, get, start},
-    witness::await_witness,
+use covey_cluster::{
+    Cluster,
+    api::{EventKind, PlacementReason, Witness},
+    site,
 };
 
 #[test]
 fn spare_answers_for_a_silent_computer_and_takes_over_without_a_restart() {
     let Some(cluster) = Cluster::with_router(3) else { return };
-    cluster.nodes.iter().for_each(|node| await_witness(node, "router"));
-    start(&cluster, &site("photos"));
+    cluster.nodes.iter().for_each(|node| node.await_witness(Witness::Router));
+    cluster.serve(site("photos"));
     let [lost, client, _] = &*cluster.nodes else { panic!("three nodes") };
 
     lost.unplug();
 
-    let (status, responder) = get(client, "photos").unwrap();
-    assert!(status == 200 && responder != lost.id(), "{status}: {responder}");
-    let successor = &cluster.nodes[cluster.index_of(&responder)];
-    eventually("the spare has taken over", TIMEOUT, || {
-        let row = successor.agent("photos");
-        let has_moved = row["node"] == responder && row["phase"] == "running";
-        if has_moved { Ok(()) } else { Err(row.to_string()) }
+    let (status, responder) = client.http_get("photos").unwrap();
+    assert_eq!(status, 200, "{responder}");
+    let successor = &cluster.nodes[cluster.index_of(responder.parse().unwrap())];
+    assert_ne!(successor.id(), lost.id());
+    successor.await_running_on("photos", successor);
+    successor.await_event("the start of the spare is recorded", |event| {
+        matches!(event, EventKind::AgentPlaced { reason: PlacementReason::Spare, .. })
     });
-    eventually("the start of the spare is recorded", TIMEOUT, || {
-        let events =
-            successor.get("event.query", &json!({ "kinds": ["agent_placed"] })).to_string();
-        if events.contains(r#""reason":"spare""#) { Ok(()) } else { Err(events) }
-    });
-    let request = json!({ "name": "photos", "search": "started as process" });
-    let log = successor.get("agent.logs", &request);
-    let lines = log["lines"].as_array().unwrap();
-    assert_eq!(lines.iter().filter(|line| line["node"] == responder).count(), 1, "{log}");
+
+    let mut starts = successor.agent_log("photos", "started as process");
+    starts.retain(|line| line.node == Some(successor.id()));
+    assert_eq!(starts.len(), 1, "{starts:?}");
 }

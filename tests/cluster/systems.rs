@@ -14,10 +14,7 @@ use std::{
     time::Duration,
 };
 
-use covey_cluster::{Lan, Node, eventually, hold, pair};
-use serde_json::json;
-
-use crate::services::get;
+use covey_cluster::{AgentViewExt as _, Lan, Node, api::NodeState, eventually, hold, pair};
 
 /// Timeout of a step. A takeover may wait a minute for evidence, and emulators are slow.
 const TIMEOUT: Duration = Duration::from_mins(3);
@@ -39,20 +36,20 @@ fn three_systems_share_a_map_and_take_over_a_service() {
     let mut pi = arm64(&lan);
     pair(&pi, &desk);
     for (node, system) in [(&pc, ["windows", "x86_64"]), (&pi, ["linux", "aarch64"])] {
-        await_value("system", &json!(system), || {
+        await_value("system", &system.map(str::to_owned), || {
             let member = desk.member(node.id());
-            json!([member["os"], member["arch"]])
+            [member.os, member.arch]
         });
     }
 
-    let nodes = BTreeSet::from([&desk, &pc, &pi].map(|node| node.id().to_owned()));
+    let nodes = BTreeSet::from([&desk, &pc, &pi].map(|node| node.id().to_string()));
     assert_eq!(nodes_of_map(&desk), nodes);
 
     // The architecture leaves one successor for each loss.
     start_service(&desk, "web", "--on pc --arch x86_64");
     start_service(&desk, "small", "--arch aarch64");
-    await_answer(&pi, "web", pc.id());
-    await_answer(&pc, "small", pi.id());
+    await_answer(&pi, "web", &pc.id().to_string());
+    await_answer(&pc, "small", &pi.id().to_string());
 
     cut_power(&mut pc);
     await_host(&pi, &desk, "");
@@ -73,7 +70,7 @@ fn windows_hands_a_service_over_before_a_sleep_and_a_shutdown() {
     await_host(&desk, &pc, "");
 
     announce(&pc, SLEEP);
-    await_value("state", &json!("sleeping"), || desk.member(pc.id())["state"].clone());
+    await_value("state", &NodeState::Sleeping, || desk.member(pc.id()).state);
     await_host(&desk, &desk, "");
     announce(&pc, WAKE);
     await_value("move", &Some(0), || desk.cli(&["move", "web", "pc"]).code);
@@ -218,15 +215,12 @@ fn announce(node: &Node, message: [&str; 2]) {
 
 /// Waits until the service `web` runs on `host`, and answers with these `starts`.
 fn await_host(client: &Node, host: &Node, starts: &str) {
-    await_value(&format!("web on {}", host.name()), &json!([host.id(), "running"]), || {
-        let agent = client.agent("web");
-        json!([agent["node"], agent["phase"]])
-    });
+    await_value(&format!("web on {}", host.name()), &true, || client.agent("web").runs_on(host));
     await_answer(client, "web", &format!("{}{starts}", host.id()));
 }
 
 fn await_answer(client: &Node, agent: &str, answer: &str) {
-    await_value(agent, &Some((200, answer.to_owned())), || get(client, agent).ok());
+    await_value(agent, &Some((200, answer.to_owned())), || client.http_get(agent).ok());
 }
 
 fn await_value<T: Debug + PartialEq>(subject: &str, expected: &T, read: impl Fn() -> T) {

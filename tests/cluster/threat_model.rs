@@ -15,13 +15,19 @@ use std::{
     process::{Command, Stdio},
     sync::Arc,
     thread,
-    time::Duration,
 };
 
-use covey_cluster::{Lan, Node, builtin, eventually, site};
+use covey_cluster::{
+    Lan, Node, TIMEOUT, TestAgent, agent_call,
+    api::{
+        AddAssistantKey, Builtin, Confinement, CreateAuthority, DeviceRole, Endpoint,
+        InviteCreated, McpAccess, McpScope, MetricsToken, PairDevice, Port, PortReach,
+        PreviewAgent, RevokeMember,
+    },
+    builtin, eventually, lan_port, named, site, start_all, strings, tcp_port,
+};
 use serde_json::{Map, Value, json};
 
-const TIMEOUT: Duration = Duration::from_secs(90);
 /// Interpreter of the system, which confined programs and other users may run.
 const PYTHON: &str = "/usr/bin/python3";
 /// User and group id of `nobody`.
@@ -49,7 +55,7 @@ struct Scene {
     rows: Vec<Row>,
     /// Folder of `probe.py`, which all users may read.
     folder: PathBuf,
-    assistant_key: Value,
+    assistant_key: String,
 }
 
 #[test]
@@ -63,8 +69,8 @@ fn every_party_can_do_what_the_table_states_and_nothing_else() {
     fs::write(&probe, include_str!("agents/probe.py")).unwrap();
     open_to_all(&folder);
     open_to_all(&probe);
-    let key = json!({ "name": "editor", "scope": { "covey": "read" } });
-    let assistant_key = nodes[0].get("assistant.add_key", &key)["key"].clone();
+    let scope = McpScope { covey: McpAccess::Read, ..McpScope::default() };
+    let assistant_key = nodes[0].request(&AddAssistantKey { name: named("editor"), scope }).key;
     let scene = Scene { nodes, rows, folder, assistant_key };
     scene.start_services();
     if !scene.start_confined_agent() {
@@ -100,50 +106,45 @@ impl Scene {
 
     /// Starts `wiki` on the operator, so that the admin listens on its behalf.
     fn start_services(&self) {
-        let mut wiki = site("wiki");
-        wiki["ports"] = json!([{ "name": "echo", "protocol": "tcp", "number": SERVICE_PORT }, {}]);
-        let mut photos = site("photos");
-        photos["ports"] = json!([
-            { "reach": "lan", "published": LAN_PORTS[1] },
-            { "reach": "lan", "name": "echo", "protocol": "tcp", "number": LAN_PORTS[0] },
+        let wiki = site("wiki").ports([tcp_port("echo", SERVICE_PORT), Port::default()]);
+        let photos = site("photos").ports([
+            Port { published: Some(LAN_PORTS[1]), ..lan_port() },
+            Port { reach: PortReach::Lan, ..tcp_port("echo", LAN_PORTS[0]) },
         ]);
-        self.start(&wiki, "operator");
-        self.start(&photos, "admin");
-        self.start(&builtin("echo", "echo"), "admin");
+        self.start(wiki, "operator");
+        self.start(photos, "admin");
+        self.start(builtin("echo", Builtin::Echo), "admin");
         let admin = self.node("admin");
-        drop(admin.get("https.create", &json!({ "domains": [], "replace": false })));
+        admin.request(&CreateAuthority { domains: Vec::new(), replace: false });
         // Without an open pairing the panel is off, and its refusals would prove little.
-        drop(admin.get("device.pair", &json!({ "name": "phone", "role": "operator" })));
+        admin.request(&PairDevice { name: named("phone"), role: DeviceRole::Operator });
     }
 
     /// Starts the probe as an agent; returns `false` if the system cannot confine programs.
     fn start_confined_agent(&self) -> bool {
-        let runtime = json!({
-            "kind": "program",
-            "stdio": "json_rpc",
-            "command": [PYTHON, self.folder.join("probe.py")],
-            "confinement": { "read": [&self.folder] },
-        });
-        let spec =
-            json!({ "name": "probe", "runtime": runtime, "limits": { "handle_ms": 60_000 } });
-        let preview = self.node("admin").get("agent.preview", &json!({ "spec": &spec }));
-        let can_confine = !preview.to_string().contains("cannot confine");
+        let folder = self.folder.to_str().unwrap();
+        let confinement = Confinement { read: strings(&[folder]), write: Vec::new() };
+        let probe = TestAgent::program("probe", &[PYTHON, &format!("{folder}/probe.py")])
+            .json_rpc()
+            .with_program(|program| program.confinement = Some(confinement))
+            .with(|spec| spec.limits.handle_ms = 60_000);
+
+        let preview =
+            self.node("admin").request(&PreviewAgent { spec: probe.spec.clone(), pin: None });
+        let can_confine = !format!("{preview:?}").contains("cannot confine");
         if can_confine {
-            self.start(&spec, "admin");
+            self.start(probe, "admin");
         }
         can_confine
     }
 
     /// Starts an agent, and waits until all members know that it runs: an earlier refusal would
     /// prove nothing.
-    fn start(&self, spec: &Value, host: &str) {
-        let request = json!({ "spec": spec, "pin": self.node(host).id() });
-        drop(self.node("admin").get("agent.start", &request));
+    fn start(&self, agent: TestAgent, host: &str) {
+        let name = agent.name();
+        self.node("admin").await_reply(&agent.on(self.node(host)).into_request());
         for role in ROLES {
-            eventually(&format!("{role} knows that the agent runs"), TIMEOUT, || {
-                let agent = self.node(role).agent(spec["name"].as_str().unwrap());
-                if agent["phase"] == "running" { Ok(()) } else { Err(agent.to_string()) }
-            });
+            self.node(role).await_running(&name);
         }
     }
 
@@ -201,11 +202,8 @@ impl Scene {
         let mut host = member;
         match party {
             "confined agent" => {
-                let call = json!({
-                    "name": "probe", "method": "probe", "params": config, "timeout_ms": 60_000,
-                });
-                let answer = admin.ask_within("agent.call", &call, TIMEOUT);
-                return parse_report(&answer.map_err(|error| error.text)?["value"].to_string());
+                let answer = admin.try_request(&agent_call("probe", "probe", config))?;
+                return parse_report(&answer.value.to_string());
             }
             "confined job" => return self.run_job("--confine --allow-read \"$PWD\"", &config),
             "unconfined program" => return self.run_job("", &config),
@@ -225,7 +223,10 @@ impl Scene {
                 config["tokens"] = json!([token]);
             }
             "other user" => config["login"] = json!(add_login_code(admin)),
-            "scraper" => config["tokens"] = json!([admin.cli_ok(&["metric", "token"])["token"]]),
+            "scraper" => {
+                let access: MetricsToken = admin.cli_as(&["metric", "token"]);
+                config["tokens"] = json!([access.token]);
+            }
             "assistant" => config["tokens"] = json!([&self.assistant_key]),
             _ => assert!(is_member, "the test does not know the column {party:?}"),
         }
@@ -303,27 +304,22 @@ fn start_nodes(lan: &Arc<Lan>) -> Vec<Node> {
     open_to_all(data.parent().unwrap());
     let settings = fs::read_to_string(data.join("covey.toml")).unwrap();
     fs::write(data.join("covey.toml"), settings.replace("same_machine = false\n", "")).unwrap();
-    nodes.iter_mut().for_each(Node::launch);
-    nodes.iter_mut().for_each(Node::await_endpoint);
+    start_all(&mut nodes);
     let admin = &nodes[0];
     for (node, role) in nodes[1..].iter().zip(["operator", "worker", "observer", "admin"]) {
-        let invite = admin.cli_ok(&["node", "invite", "--role", role]);
-        node.cli_ok(&["join", invite["link"].as_str().unwrap()]);
+        let invite: InviteCreated = admin.cli_as(&["node", "invite", "--role", role]);
+        node.cli_ok(&["join", &invite.link]);
     }
     await_members(&nodes[..5], 5);
-    drop(
-        admin.get("member.revoke", &json!({ "node": nodes[4].id(), "lost": true, "force": true })),
-    );
+    admin.request(&RevokeMember { node: nodes[4].id(), lost: true, force: true });
     await_members(&nodes[..4], 4);
     nodes
 }
 
-fn await_members(nodes: &[Node], count: usize) {
+fn await_members(nodes: &[Node], count: u32) {
     for node in nodes {
-        eventually(&format!("{} has {count} members", node.name()), TIMEOUT, || {
-            let status = node.get("status.get", &json!({}));
-            let is_complete = status["nodes_known"] == count && status["nodes_alive"] == count;
-            if is_complete { Ok(()) } else { Err(status.to_string()) }
+        node.await_status(&format!("the cluster has {count} members"), |status| {
+            status.nodes_known == count && status.nodes_alive == count
         });
     }
 }
@@ -337,20 +333,20 @@ fn parse_report(output: &str) -> Result<Map<String, Value>, String> {
     output.lines().find_map(|line| serde_json::from_str(line).ok()).ok_or_else(|| output.to_owned())
 }
 
-fn control_file(node: &Node) -> Value {
+fn control_file(node: &Node) -> Endpoint {
     serde_json::from_slice(&fs::read(node.data().join("control.json")).unwrap()).unwrap()
 }
 
 /// Returns the port and the token of a node's control interface.
 fn endpoint(node: &Node) -> (u16, String) {
     let file = control_file(node);
-    let (_, port) = file["url"].as_str().unwrap().rsplit_once(':').unwrap();
-    (port.parse().unwrap(), file["token"].as_str().unwrap().to_owned())
+    let (_, port) = file.url.rsplit_once(':').unwrap();
+    (port.parse().unwrap(), file.token)
 }
 
 /// Returns the folders of a node, their entries except `public`, and the memory of its process.
 fn private_paths(node: &Node) -> Vec<PathBuf> {
-    let process = PathBuf::from(format!("/proc/{}", control_file(node)["pid"]));
+    let process = PathBuf::from(format!("/proc/{}", control_file(node).pid));
     let entries = fs::read_dir(node.data()).unwrap().flatten().map(|entry| entry.path());
     let rendezvous_folder = node.data().with_file_name("covey");
     let others = [node.data(), rendezvous_folder, process.join("environ"), process.join("mem")];
@@ -382,7 +378,7 @@ fn listeners(node: &Node) -> Vec<String> {
     let list = || Command::new("ss").arg("-Hlnptuwx").output();
     let output = node.lan().inside(node.host(), list).unwrap();
     assert!(output.status.success(), "{output:?}");
-    let owner = format!("pid={},", control_file(node)["pid"]);
+    let owner = format!("pid={},", control_file(node).pid);
     let control_port = endpoint(node).0;
     let describe = |line: &str| {
         let fields: Vec<&str> = line.split_whitespace().collect();

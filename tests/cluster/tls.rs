@@ -7,21 +7,22 @@ use std::{
     net::{Ipv4Addr, TcpStream},
     process::Command,
     sync::Arc,
-    time::Duration,
 };
 
-use covey_cluster::{Lan, Node, eventually};
-use serde_json::{Value, json};
+use covey_cluster::{
+    Lan, Node, TIMEOUT, agent_call,
+    api::{Builtin, TestAlertTargets},
+    builtin, eventually, read_to_end, until,
+};
+use serde_json::json;
 use tempfile::TempDir;
 
 use crate::{
     models::{self, ForeignServer, ask, three_events},
     secrets::VALUE,
     servers::COLLECTOR,
-    services::read_to_end,
 };
 
-const TIMEOUT: Duration = Duration::from_secs(60);
 const FILES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tls");
 
 const NODE_HOST: u8 = 1;
@@ -74,14 +75,14 @@ fn bad_certificates_are_refused_with_their_reason() {
             log.lines().any(is_reason).then_some(()).ok_or(log)
         });
 
-        assert_contains(&fixture.notify(&format!("{origin}/hook")), reason);
+        assert_contains(fixture.notify(&format!("{origin}/hook")), reason);
 
         let (is_started, output) = fixture.start_api(&format!("api{port}"), &origin);
         assert!(!is_started && output.contains(reason), "{output}");
     }
-    assert_contains(&fixture.mail("smtps", ":8465"), "no authority that this computer trusts");
-    assert_contains(&fixture.mail("smtp", ":8587"), "for a different host name");
-    assert_contains(&fixture.mail("smtp", ":25"), "STARTTLS");
+    assert_contains(fixture.mail("smtps", ":8465"), "no authority that this computer trusts");
+    assert_contains(fixture.mail("smtp", ":8587"), "for a different host name");
+    assert_contains(fixture.mail("smtp", ":25"), "STARTTLS");
 
     assert_eq!(fixture.read("access.log"), "");
     assert!(!fixture.read("mail.log").contains("Subject"));
@@ -108,8 +109,7 @@ impl TlsFixture {
             Lan::address(PROXY_HOST),
         ));
         node.start();
-        let spec = json!({ "name": "echo", "runtime": { "kind": "builtin", "agent": "echo" } });
-        node.get("agent.start", &json!({ "spec": spec }));
+        node.start_agent(builtin("echo", Builtin::Echo));
         Some(Self { node, _servers: servers, folder })
     }
 
@@ -117,11 +117,11 @@ impl TlsFixture {
         let origin = format!("https://{}", Lan::address(SERVER_HOST));
         self.assert_uses_hosted_api(&origin);
 
-        assert_eq!(self.notify(&format!("{origin}/hook")), Value::Null);
-        assert_contains(&self.notify(&format!("{origin}/moved")), "307");
+        assert_eq!(self.notify(&format!("{origin}/hook")), None);
+        assert_contains(self.notify(&format!("{origin}/moved")), "307");
 
-        assert_eq!(self.mail("smtps", ""), Value::Null);
-        assert_eq!(self.mail("smtp", "?from=covey@example.org"), Value::Null);
+        assert_eq!(self.mail("smtps", ""), None);
+        assert_eq!(self.mail("smtp", "?from=covey@example.org"), None);
         let mails = self.read("mail.log");
         for line in [
             "port 465 from ann@example.org to ben@example.org",
@@ -130,7 +130,7 @@ impl TlsFixture {
         ] {
             assert!(mails.contains(line), "{mails}");
         }
-        let events = self.node.get("event.query", &json!({ "limit": 500 })).to_string();
+        let events = self.node.ask("event.query", &json!({ "limit": 500 })).unwrap().to_string();
         assert!(events.contains("alerts.smtp") && !events.contains(MAIL_PASSWORD), "{events}");
         assert!(!self.node.log().contains(MAIL_PASSWORD));
 
@@ -145,10 +145,7 @@ impl TlsFixture {
     fn assert_uses_hosted_api(&self, origin: &str) {
         let (is_started, output) = self.start_api("hosted", origin);
         assert!(is_started, "{output}");
-        eventually("the node knows the model", TIMEOUT, || {
-            let models = self.node.get("model.list", &json!({}))["models"].clone();
-            if models[0].is_object() { Ok(()) } else { Err(models.to_string()) }
-        });
+        until("the node knows the model", || !self.node.catalog().models.is_empty());
 
         let messages = json!([{ "role": "user", "content": "hi" }]);
         let response =
@@ -180,15 +177,15 @@ impl TlsFixture {
         self.node.shell(self.folder.path(), &script)
     }
 
-    /// Sends a test alert to `target`, and returns the error; null on success.
-    fn notify(&self, target: &str) -> Value {
+    /// Sends a test alert to `target`, and returns the error; `None` on success.
+    fn notify(&self, target: &str) -> Option<String> {
         self.set("alerts.notify", target);
-        self.node.get("alert.test", &json!({}))[0]["error"].clone()
+        self.node.request(&TestAlertTargets {}).remove(0).error
     }
 
     /// Sends a test alert by email, and returns the error. `scheme` and `suffix` are the parts of
     /// the SMTP server's URL before the credentials and after the host.
-    fn mail(&self, scheme: &str, suffix: &str) -> Value {
+    fn mail(&self, scheme: &str, suffix: &str) -> Option<String> {
         let host = Lan::address(SERVER_HOST);
         self.set("alerts.smtp", &format!("{scheme}://{MAIL_USER}:{MAIL_PASSWORD}@{host}{suffix}"));
         self.notify("mailto:ben@example.org")
@@ -196,8 +193,9 @@ impl TlsFixture {
 
     fn make_span(&self) {
         let traceparent = format!("00-{TRACE}-00f067aa0ba902b7-01");
-        let call = json!({ "name": "echo", "method": "echo", "traceparent": traceparent });
-        self.node.get("agent.call", &call);
+        let mut call = agent_call("echo", "echo", json!(null));
+        call.traceparent = Some(traceparent.parse().unwrap());
+        self.node.request(&call);
     }
 
     fn set(&self, key: &str, value: &str) {
@@ -248,6 +246,7 @@ fn start_servers(lan: &Arc<Lan>, folder: &TempDir) -> Vec<ForeignServer> {
 }
 
 #[track_caller]
-fn assert_contains(error: &Value, part: &str) {
-    assert!(error.as_str().is_some_and(|error| error.contains(part)), "{error}");
+fn assert_contains(error: Option<String>, part: &str) {
+    let error = error.expect("the delivery fails");
+    assert!(error.contains(part), "{error}");
 }

@@ -4,15 +4,15 @@ use std::{
     collections::BTreeSet,
     io::{BufRead as _, BufReader, Read as _, Write as _},
     net::{Ipv4Addr, TcpListener, TcpStream},
-    time::Duration,
 };
 
-use covey_cluster::{Cluster, Lan, Node, eventually, front};
-use serde_json::{Value, json};
+use covey_cluster::{
+    Address, Cluster, Lan, TIMEOUT,
+    api::{GetTrace, TraceSpan},
+    await_state, eventually, front, read_to_end,
+};
+use serde_json::Value;
 
-use crate::services::{Address, read_to_end};
-
-const TIMEOUT: Duration = Duration::from_secs(60);
 const TRACE: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
 /// Id of the client's span, which is the parent of the root span.
 const CLIENT_SPAN: &str = "00f067aa0ba902b7";
@@ -33,11 +33,8 @@ pub(crate) fn request_is_one_trace(cluster: &Cluster) {
 /// `m3` without a trace context. Returns the ids of the spans.
 pub(crate) fn spans_of_request(cluster: &Cluster) -> BTreeSet<String> {
     let first = &cluster.nodes[0];
-    first.get("agent.start", &json!({ "spec": front("front"), "pin": first.id() }));
-    eventually("the service runs", TIMEOUT, || {
-        let agent = first.agent("front");
-        if agent["phase"] == "running" { Ok(()) } else { Err(agent.to_string()) }
-    });
+    first.start_agent(front("front").on(first));
+    first.await_running("front");
 
     let context = format!("traceparent: 00-{TRACE}-{CLIENT_SPAN}-01");
     let head = format!("GET /shop?key=secret HTTP/1.1\r\nConnection: close\r\n{context}\r\n");
@@ -51,20 +48,21 @@ pub(crate) fn spans_of_request(cluster: &Cluster) -> BTreeSet<String> {
         ("agent.call who", "agent.call ask"),
         ("task", "GET /shop"),
     ];
-    let (spans, _) = eventually("every step is known", TIMEOUT, || {
-        let view = cluster.nodes[2].get("trace.get", &json!({ "trace": TRACE }));
-        let spans = view["spans"].as_array().unwrap().clone();
-        if spans.len() == expected.len() { Ok(spans) } else { Err(view.to_string()) }
-    });
+    let query = GetTrace { trace: TRACE.parse().unwrap() };
+    let spans = await_state(
+        "every step is known",
+        || cluster.nodes[2].request(&query).spans,
+        |spans| spans.len() == expected.len(),
+    );
     let mut links: Vec<(&str, &str)> =
         spans.iter().map(|span| (name(span), parent(span, &spans))).collect();
     links.sort_unstable();
     assert_eq!(links, expected);
-    assert_eq!((&spans[0]["parent"], &spans[0]["node"]), (&json!(CLIENT_SPAN), &json!(first.id())));
-    let m2_span = spans.iter().find(|span| span["agent"] == "m2").unwrap();
-    assert_eq!(m2_span["node"], cluster.nodes[1].id());
+    assert_eq!((spans[0].parent, spans[0].node), (Some(CLIENT_SPAN.parse().unwrap()), first.id()));
+    let m2_span = spans.iter().find(|span| span.agent.as_str() == "m2").unwrap();
+    assert_eq!(m2_span.node, cluster.nodes[1].id());
 
-    spans.iter().map(|span| span["id"].as_str().unwrap().to_owned()).collect()
+    spans.iter().map(|span| span.id.to_string()).collect()
 }
 
 /// Opens a collector on the host of the first node, to which all nodes send their spans.
@@ -81,12 +79,8 @@ fn open_collector(cluster: &Cluster) -> TcpListener {
 /// Sets the collector of all nodes.
 pub(crate) fn export_to(cluster: &Cluster, endpoint: &str) {
     cluster.nodes[0].cli_ok(&["setting", "set", &format!("traces.endpoint={endpoint}")]);
-    let has_endpoint =
-        |node: &Node| node.get("setting.list", &json!({})).to_string().contains(endpoint);
     for node in &cluster.nodes {
-        eventually("the node knows the collector", TIMEOUT, || {
-            if has_endpoint(node) { Ok(()) } else { Err(String::new()) }
-        });
+        node.await_setting("traces.endpoint", endpoint);
     }
 }
 
@@ -117,12 +111,11 @@ fn receive_span_ids(stream: &TcpStream) -> Vec<String> {
 }
 
 /// Name of a span, without the number of a task.
-fn name(span: &Value) -> &str {
-    let name = span["name"].as_str().unwrap();
-    if name.starts_with("task ") { "task" } else { name }
+fn name(span: &TraceSpan) -> &str {
+    if span.name.starts_with("task ") { "task" } else { &span.name }
 }
 
 /// Returns the name of the parent span; empty for a root.
-fn parent<'a>(span: &Value, spans: &'a [Value]) -> &'a str {
-    spans.iter().find(|candidate| candidate["id"] == span["parent"]).map_or("", name)
+fn parent<'a>(span: &TraceSpan, spans: &'a [TraceSpan]) -> &'a str {
+    spans.iter().find(|candidate| Some(candidate.id) == span.parent).map_or("", name)
 }

@@ -7,15 +7,17 @@ use std::{
     time::Duration,
 };
 
-use covey_cluster::{Cluster, Node, eventually, keeper, processes_of, site};
-use serde_json::{Value, json};
+use covey_cluster::{
+    Cluster, ErrorResponse, Node, acquire_lock,
+    api::{
+        AcquireLease, JobView, LeaseHeld, ListJobs, NodeId, RaftRole, ScheduleView, TaskPhase,
+        Witness,
+    },
+    eventually, keeper, processes_of, site,
+};
 use tempfile::TempDir;
 
-use crate::{
-    consensus::{group, read_counter},
-    jobs::shell,
-    services::get,
-};
+use crate::{consensus::read_counter, jobs::shell};
 
 /// Timeout of each wait: the guaranteed two minutes for a takeover, doubled for a busy machine.
 const TIMEOUT: Duration = Duration::from_mins(4);
@@ -30,24 +32,20 @@ fn survivor_continues_and_the_other_rejoins_with_everything_recorded_once() {
         let survivor = &home.cluster.nodes[survivor_index];
         lost_node.unplug();
         let name = lost_node.name().to_owned();
-        let id = survivor.id().to_owned();
+        let id = survivor.id();
         home.cluster.nodes[lost_index].kill();
 
-        let elapsed = home.await_runs("ticks", &id, 2);
+        let elapsed = home.await_runs("ticks", Some(id), 2);
         println!("{name} lost: two scheduled runs on the survivor after {} s", elapsed.as_secs());
         let survivor = &home.cluster.nodes[survivor_index];
-        eventually("the service answers", TIMEOUT, || match get(survivor, "photos") {
-            Ok((200, node)) if node == id => Ok(()),
-            response => Err(format!("{response:?}")),
-        });
+        survivor.await_page_that("photos", |responder| responder == id.to_string());
         home.run_jobs(survivor);
         if lost_index == 0 {
-            assert_eq!(acquire(survivor, "other").unwrap_err(), "no_quorum");
-            let problems = survivor.get("status.get", &json!({}))["problems"].to_string();
-            assert!(problems.contains("Jobs and schedules continue"), "{problems}");
+            assert!(acquire(survivor, "other").unwrap_err().is_no_quorum());
+            await_work_without_majority(survivor);
             home.restart(survivor_index);
             home.run_jobs(&home.cluster.nodes[survivor_index]);
-            home.await_runs("ticks", &id, 1);
+            home.await_runs("ticks", Some(id), 1);
         }
 
         home.cluster.nodes[lost_index].plug();
@@ -55,7 +53,7 @@ fn survivor_continues_and_the_other_rejoins_with_everything_recorded_once() {
 
         home.await_records();
         home.assert_each_time_ran_once("ticks");
-        assert_eq!(group(&home.cluster.nodes[1])["role"], "learner", "votes stay");
+        assert_eq!(home.cluster.nodes[1].raft_group().role, RaftRole::Learner, "votes stay");
     }
 }
 
@@ -66,7 +64,7 @@ fn computers_that_lose_each_other_hold_no_lock_and_no_exclusive_agent_twice() {
     home.add_schedule("both", "run");
     home.add_schedule("one", "wait");
     let ledger = home.folder.path().join("ledger");
-    drop(learner.get("agent.start", &json!({ "spec": keeper("keeper", &ledger) })));
+    learner.start_agent(keeper("keeper", &ledger));
     let instances = || processes_of("keeper", &home.cluster.nodes);
     eventually("the exclusive agent runs", TIMEOUT, || instances().pop().ok_or_else(String::new));
     acquire(learner, "door").unwrap();
@@ -78,15 +76,15 @@ fn computers_that_lose_each_other_hold_no_lock_and_no_exclusive_agent_twice() {
         [] | [_] => Err("elsewhere".to_owned()),
         duplicates => panic!("{duplicates:?}"),
     });
-    home.await_runs("both", learner.id(), 2);
-    let runs_at_learner = home.count_runs("one", learner.id());
-    home.await_runs("one", voter.id(), 2);
-    home.await_runs("both", voter.id(), 2);
-    assert_eq!(home.count_runs("one", learner.id()), runs_at_learner);
+    home.await_runs("both", Some(learner.id()), 2);
+    let runs_at_learner = home.count_runs("one", Some(learner.id()));
+    home.await_runs("one", Some(voter.id()), 2);
+    home.await_runs("both", Some(voter.id()), 2);
+    assert_eq!(home.count_runs("one", Some(learner.id())), runs_at_learner);
     assert_eq!(instances().len(), 1);
     assert!(acquire(voter, "door").is_err(), "the lease of the learner runs");
     acquire(voter, "window").unwrap();
-    assert_eq!(acquire(learner, "window").unwrap_err(), "no_quorum");
+    assert!(acquire(learner, "window").unwrap_err().is_no_quorum());
     home.run_jobs(learner);
     home.run_jobs(voter);
 
@@ -108,12 +106,10 @@ impl Home {
     fn new() -> Option<Self> {
         let cluster = Cluster::with_router(2)?;
         eventually("the Raft group commits", TIMEOUT, || read_counter(&cluster.nodes[1]));
-        drop(cluster.nodes[0].get("agent.start", &json!({ "spec": site("photos") })));
+        cluster.start(site("photos"));
         for node in &cluster.nodes {
-            eventually("the service answers", TIMEOUT, || match get(node, "photos") {
-                Ok((200, _)) => Ok(()),
-                response => Err(format!("{response:?}")),
-            });
+            node.await_page("photos");
+            node.await_witness(Witness::Router);
         }
         Some(Self { cluster, folder: tempfile::tempdir().unwrap() })
     }
@@ -127,7 +123,7 @@ impl Home {
              covey schedule add {name} '*/5 * * * * *' --alone {alone_policy} --send tick.sh -- sh tick.sh"
         );
         shell(&self.cluster.nodes[0], self.folder.path(), &add);
-        self.await_runs(name, "", 3);
+        self.await_runs(name, None, 3);
     }
 
     /// Runs a job and a map, and checks their output and exit codes.
@@ -142,7 +138,7 @@ impl Home {
              covey map -- sh -c '{record}; echo $0' ::: 1 2 3"
         );
         assert_eq!(shell(node, self.folder.path(), &script), ["out", "3", "1", "2", "3"]);
-        assert!(!node.cli_ok(&["job", "ls"]).as_array().unwrap().is_empty());
+        assert!(!node.cli_as::<Vec<JobView>>(&["job", "ls"]).is_empty());
     }
 
     fn restart(&mut self, node: usize) {
@@ -150,19 +146,19 @@ impl Home {
         self.cluster.nodes[node].start();
     }
 
-    /// Waits for `more` further runs of a schedule on the computers whose ids begin with
-    /// `id_prefix`, and returns the time taken. The empty prefix matches both computers.
-    fn await_runs(&self, schedule: &str, id_prefix: &str, more: usize) -> Duration {
-        let before = self.count_runs(schedule, id_prefix);
-        let has_run = || self.count_runs(schedule, id_prefix) >= before + more;
+    /// Waits for `more` further runs of a schedule on `host`, and returns the time taken. `None`
+    /// matches both computers.
+    fn await_runs(&self, schedule: &str, host: Option<NodeId>, more: usize) -> Duration {
+        let before = self.count_runs(schedule, host);
+        let has_run = || self.count_runs(schedule, host) >= before + more;
         let all_logs = || self.cluster.nodes.iter().map(Node::log).collect::<Vec<_>>().join("\n");
         eventually("the schedule runs", TIMEOUT, || has_run().then_some(()).ok_or_else(all_logs)).1
     }
 
-    fn count_runs(&self, schedule: &str, id_prefix: &str) -> usize {
+    fn count_runs(&self, schedule: &str, host: Option<NodeId>) -> usize {
         read_starts(&self.path(schedule))
             .iter()
-            .filter(|(_, node_id)| node_id.starts_with(id_prefix))
+            .filter(|(_, node)| host.is_none_or(|host| host == *node))
             .count()
     }
 
@@ -175,11 +171,12 @@ impl Home {
             ["ticks", "both", "one"].map(|schedule| read_starts(&self.path(schedule))).concat();
         for node in &self.cluster.nodes {
             eventually("all jobs are recorded", TIMEOUT, || {
-                let jobs = node.ask("job.list", &json!({ "limit": 1_000 }));
-                let jobs = jobs.map_err(|error| error.text)?.as_array().cloned().unwrap();
-                let find_job = |number: u64| jobs.iter().find(|job| job["job"] == number);
-                let is_done = |number| find_job(number).is_some_and(|job| job["state"] == "done");
-                let is_command = |job: &&Value| job["spec"]["command"][1] == "-c";
+                let jobs = node.try_request(&ListJobs { before: None, limit: Some(1_000) })?;
+                let find_job = |number: u64| jobs.iter().find(|job| job.job == number);
+                let is_done =
+                    |number| find_job(number).is_some_and(|job| job.state == TaskPhase::Done);
+                let is_command =
+                    |job: &&JobView| job.spec.command.get(1).is_some_and(|word| word == "-c");
                 let is_complete = numbers.iter().copied().all(is_done)
                     && jobs.iter().filter(is_command).count() == numbers.len()
                     && runs.iter().all(|(number, _)| find_job(*number).is_some());
@@ -190,11 +187,10 @@ impl Home {
 
     /// Checks, after two more runs, that no planned time has two records.
     fn assert_each_time_ran_once(&self, schedule: &str) {
-        self.await_runs(schedule, "", 2);
+        self.await_runs(schedule, None, 2);
         for node in &self.cluster.nodes {
-            let runs = node.cli_ok(&["schedule", "show", schedule])["runs"].clone();
-            let runs = runs.as_array().unwrap();
-            let times: BTreeSet<_> = runs.iter().map(|run| run["planned"].as_u64()).collect();
+            let runs = node.cli_as::<ScheduleView>(&["schedule", "show", schedule]).runs;
+            let times: BTreeSet<_> = runs.iter().map(|run| run.planned).collect();
             assert_eq!(times.len(), runs.len(), "{runs:#?}");
         }
     }
@@ -205,17 +201,24 @@ impl Home {
 }
 
 /// Returns the job number and the computer of each program that has written to a file.
-fn read_starts(file: &Path) -> Vec<(u64, String)> {
+fn read_starts(file: &Path) -> Vec<(u64, NodeId)> {
     let text = fs::read_to_string(file).unwrap_or_default();
     let start = |line: &str| {
         let (job, node) = line.split_once(' ')?;
-        Some((job.parse().ok()?, node.to_owned()))
+        Some((job.parse().ok()?, node.parse().ok()?))
     };
     text.lines().filter_map(start).collect()
 }
 
-/// Takes a lock for an hour, without waiting; returns the code of a refusal.
-fn acquire(node: &Node, lock: &str) -> Result<Value, String> {
-    let lease = json!({ "lock": { "kind": "lock", "name": lock }, "lease_ms": 3_600_000 });
-    node.ask("lease.acquire", &lease).map_err(|error| error.code)
+/// Takes a lock for an hour, without waiting.
+fn acquire(node: &Node, lock: &str) -> Result<LeaseHeld, ErrorResponse> {
+    node.try_request(&AcquireLease { lease_ms: Some(3_600_000), ..acquire_lock(lock) })
+}
+
+/// Waits until a problem tells the user that work continues without a majority.
+pub(crate) fn await_work_without_majority(survivor: &Node) {
+    survivor.await_status("work continues without a majority", |status| {
+        let mut texts = status.problems.iter().flat_map(|problem| [&problem.text, &problem.detail]);
+        texts.any(|text| text.contains("Jobs and schedules continue"))
+    });
 }

@@ -7,11 +7,11 @@ use std::{
     time::Duration,
 };
 
-use base64::{Engine as _, engine::general_purpose::STANDARD};
-use covey_cluster::{Cluster, Node, StopOnDrop, eventually, hold, is_sampled};
-use serde_json::{Value, json};
-
-use crate::services::{Address, TIMEOUT, get, start};
+use covey_cluster::{
+    Address, Cluster, Node, StopOnDrop, TestAgent,
+    api::{GetAgentHistory, Port, SpecVersionState, SpecVersionView},
+    await_state, hold, is_sampled, named,
+};
 
 /// Time between two requests of the load.
 const REQUEST_INTERVAL: Duration = Duration::from_millis(10);
@@ -20,17 +20,16 @@ const REQUEST_INTERVAL: Duration = Duration::from_millis(10);
 fn broken_update_ends_with_the_old_version_on_the_old_data() {
     let Some(cluster) = Cluster::new(1, 0) else { return };
     let node = &cluster.nodes[0];
-    let mut spec = release("app");
-    spec["data"] = json!({});
-    start(&cluster, &spec);
+    cluster.serve(release("app").keep_data());
 
     let output = node.cli(&["agent", "set", "app", "--env", "RELEASE=broken"]);
 
     assert_eq!(output.code, Some(1), "{output:?}");
     assert!(format!("{output:?}").contains("no module named missing"), "{output:?}");
-    assert_eq!(get(node, "app").unwrap(), (200, "first: first".to_owned()));
-    let history = node.cli_ok(&["agent", "history", "app"]);
-    assert_eq!([&history[0]["state"]["kind"], &history[1]["state"]["kind"]], ["failed", "current"]);
+    assert_eq!(node.http_get("app").unwrap(), (200, "first: first".to_owned()));
+    let history: Vec<SpecVersionView> = node.cli_as(&["agent", "history", "app"]);
+    assert!(matches!(history[0].state, SpecVersionState::Failed { .. }), "{history:?}");
+    assert_eq!(history[1].state, SpecVersionState::Current);
 }
 
 /// The shortened run has only the broken update of one replica, which needs no full trial.
@@ -38,9 +37,7 @@ fn broken_update_ends_with_the_old_version_on_the_old_data() {
 fn no_request_fails_during_updates_and_rollbacks() {
     let Some(mut cluster) = Cluster::new(if is_sampled() { 1 } else { 3 }, 0) else { return };
     for (name, replicas) in [("single", 1), ("triple", 3)] {
-        let mut spec = release(name);
-        spec["replicas"] = json!(replicas);
-        cluster.nodes[0].get("agent.start", &json!({ "spec": spec }));
+        cluster.start(release(name).replicas(replicas));
         await_page(&cluster.nodes[0], name, "first:");
         let address = Address::of(&cluster.nodes[0], name);
 
@@ -56,40 +53,45 @@ fn no_request_fails_during_updates_and_rollbacks() {
             node.cli_ok(&["agent", "rollback", name, "1"]);
             await_page(node, name, "first:");
         });
-        for (release, outcome) in [("stuck", "failed"), ("third", "current")] {
-            update_while_a_node_is_killed(&mut cluster, name, release, outcome);
-        }
+        update_while_a_node_is_killed(&mut cluster, name, "stuck", |state| {
+            matches!(state, SpecVersionState::Failed { .. })
+        });
+        update_while_a_node_is_killed(&mut cluster, name, "third", |state| {
+            *state == SpecVersionState::Current
+        });
     }
 }
 
 /// Kills the node of the first instance during its trial. The requests go to another node.
-fn update_while_a_node_is_killed(cluster: &mut Cluster, name: &str, release: &str, outcome: &str) {
+fn update_while_a_node_is_killed(
+    cluster: &mut Cluster,
+    name: &str,
+    release: &str,
+    is_outcome: fn(&SpecVersionState) -> bool,
+) {
     let instance = if name == "single" { name.to_owned() } else { format!("{name}.1") };
-    let (victim, _) = eventually("it has a node", TIMEOUT, || {
-        let agent = cluster.nodes[0].agent(&instance);
-        agent["node"].as_str().map(|id| cluster.index_of(id)).ok_or_else(|| agent.to_string())
-    });
+    let victim = cluster.host_index(&instance);
     let client = (victim + 1) % 3;
     let address = Address::of(&cluster.nodes[client], name);
     under_load(&address, || {
         let variable = format!("RELEASE={release}");
         cluster.nodes[client].cli_ok(&["agent", "set", name, "--env", &variable, "--wait", "0s"]);
-        await_state(&cluster.nodes[victim], name, "updating");
+        await_version(&cluster.nodes[victim], name, |state| {
+            matches!(state, SpecVersionState::Updating { .. })
+        });
         cluster.nodes[victim].kill();
-        await_state(&cluster.nodes[client], name, outcome);
+        await_version(&cluster.nodes[client], name, is_outcome);
     });
     cluster.nodes[victim].start();
     cluster.await_all();
 }
 
 /// Returns the specification of the first release of a web service.
-fn release(name: &str) -> Value {
-    let program = STANDARD.encode(include_bytes!("agents/release.py"));
-    let runtime = json!({
-        "kind": "program", "command": ["python3", "release.py"], "env": { "RELEASE": "first" },
-        "files": [{ "path": "release.py", "contents": program }],
-    });
-    json!({ "name": name, "runtime": runtime, "ports": [{}] })
+fn release(name: &str) -> TestAgent {
+    TestAgent::program(name, &["python3", "release.py"])
+        .file("release.py", include_bytes!("agents/release.py"))
+        .env("RELEASE", "first")
+        .ports([Port::default()])
 }
 
 #[track_caller]
@@ -99,17 +101,12 @@ fn set_release(node: &Node, name: &str, release: &str, exit_code: i32) {
 }
 
 fn await_page(node: &Node, name: &str, expected: &str) {
-    eventually(&format!("{name} answers {expected}"), TIMEOUT, || match get(node, name) {
-        Ok((200, page)) if page == expected => Ok(()),
-        response => Err(format!("{response:?}")),
-    });
+    node.await_page_that(name, |page| page == expected);
 }
 
-fn await_state(node: &Node, name: &str, expected: &str) {
-    eventually(&format!("the latest version of {name} is {expected}"), 3 * TIMEOUT, || {
-        let history = node.get("agent.history", &json!({ "name": name }));
-        if history[0]["state"]["kind"] == expected { Ok(()) } else { Err(history.to_string()) }
-    });
+fn await_version(node: &Node, name: &str, is_expected: fn(&SpecVersionState) -> bool) {
+    let latest = || node.request(&GetAgentHistory { name: named(name) }).remove(0).state;
+    await_state(&format!("the latest version of {name} changes its state"), latest, is_expected);
 }
 
 /// Sends a hundred requests a second while `work` runs, and asserts that all succeed.

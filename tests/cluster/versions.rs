@@ -14,20 +14,20 @@ use std::{
 };
 
 use covey_cluster::{
-    Cluster, Lan, Node, StopOnDrop, builtin, eventually, hold, pair, test_program,
+    Cluster, Lan, Node, StopOnDrop, TIMEOUT, api::Builtin, await_eq, await_ok, builtin, hold, pair,
+    test_program,
 };
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::{
     backup::run_block,
     compatibility,
-    consensus::{await_full_voter_set, await_reachable_voters, await_voters, increment_counter},
+    consensus::increment_counter,
     data::Journal,
     days::{await_stable, settle_conflicts},
     load::{self, Client},
 };
 
-const TIMEOUT: Duration = Duration::from_secs(60);
 /// Pause of a client between two rounds of requests.
 const ROUND_INTERVAL: Duration = Duration::from_millis(100);
 const GUIDE: &str = include_str!("../../docs/upgrading.md");
@@ -37,7 +37,7 @@ const GUIDE: &str = include_str!("../../docs/upgrading.md");
 fn update_of_each_node_and_a_way_back_fail_no_request() {
     let next = next_program();
     let Some(mut cluster) = Cluster::with_router(3) else { return };
-    await_full_voter_set(&cluster);
+    cluster.await_full_voter_set();
     let scratch = tempfile::tempdir().unwrap();
     let journals = [Journal::with_defaults(&cluster.nodes[0], "sqlite", scratch.path())];
     let mut clients = load::start(&cluster);
@@ -69,7 +69,7 @@ fn update_of_each_node_and_a_way_back_fail_no_request() {
 fn backups_bring_a_cluster_back_to_the_time_before_an_update() {
     let next = next_program();
     let Some(mut cluster) = Cluster::with_router(3) else { return };
-    await_full_voter_set(&cluster);
+    cluster.await_full_voter_set();
     let mut clients = load::start(&cluster);
     clients.iter_mut().for_each(|client| client.round().unwrap());
     let folders = [(); 3].map(|()| tempfile::tempdir().unwrap());
@@ -125,8 +125,8 @@ fn replace_program(node: &mut Node, program: Option<&Path>, folder: &Path) {
 /// Waits until all nodes are in sync and vote, and all agents run.
 fn await_cluster(cluster: &Cluster) {
     cluster.await_all();
-    await_voters(cluster, 3);
-    cluster.nodes.iter().for_each(|node| await_reachable_voters(node, 3));
+    cluster.await_voters(3);
+    cluster.nodes.iter().for_each(|node| node.await_reachable_voters(3));
     load::await_agents(cluster);
 }
 
@@ -147,9 +147,9 @@ fn two_versions_work_in_one_cluster() {
     cluster.await_all();
 
     for (agent, node) in [("next", 0), ("older", 1)] {
-        cluster.run(&test_program(agent, &[]), Some(&cluster.nodes[node]));
+        cluster.run(test_program(agent, &[]).on(&cluster.nodes[node]));
     }
-    await_full_voter_set(&cluster);
+    cluster.await_full_voter_set();
     for (count, node) in (1..).zip(&cluster.nodes) {
         assert_eq!(increment_counter(node), Ok(count), "{}", node.name());
     }
@@ -184,40 +184,37 @@ fn two_versions_work_in_one_cluster() {
 fn check_relay_through_older_node(cluster: &mut Cluster, from: usize, to: usize) {
     let agent = format!("diver-{from}");
     let skill = format!("dive-{from}");
-    let mut spec = builtin(&agent, "echo");
+    // The types of this version lack the additions of the next version.
+    let mut spec = json!(builtin(&agent, Builtin::Echo).spec);
     spec["skills"] = json!([skill]);
-    let origin = cluster.nodes[from].id().to_owned();
+    let origin = cluster.nodes[from].id().to_string();
     let last_seq = |node: &Node| last_tide_seq(node, &origin);
     let before = last_seq(&cluster.nodes[from]);
     cluster.nodes[to].kill();
     cluster.nodes[from].kill();
 
     cluster.nodes[from].start();
-    drop(cluster.nodes[from].get("agent.start", &json!({ "spec": spec })));
-    let (reported_seq, _) = eventually("its start is logged", TIMEOUT, || {
+    cluster.nodes[from].ask("agent.start", &json!({ "spec": spec })).unwrap();
+    let reported_seq = await_ok("its start is logged", || {
         let last_seq = last_seq(&cluster.nodes[from]);
         if last_seq > before { Ok(last_seq) } else { Err(format!("{last_seq:?}")) }
     });
-    let await_arrival = |node: &Node, capabilities: Value| {
-        eventually(&format!("{} has both", node.name()), TIMEOUT, || {
-            let last_seq = last_seq(node);
-            let row = node.agent(&agent);
-            let has_both = last_seq == reported_seq && row["capabilities"] == capabilities;
-            if has_both { Ok(()) } else { Err(format!("{last_seq:?}, {row}")) }
-        });
+    let await_arrival = |node: &Node, capabilities: &[&str]| {
+        await_eq("the event arrives", || last_seq(node), reported_seq);
+        node.await_agent(&agent, "arrives", |agent| agent.capabilities == capabilities);
     };
-    await_arrival(&cluster.nodes[1], json!([]));
+    await_arrival(&cluster.nodes[1], &[]);
     cluster.nodes[from].kill();
     cluster.nodes[to].start();
 
-    await_arrival(&cluster.nodes[to], json!([skill]));
+    await_arrival(&cluster.nodes[to], &[&skill]);
     cluster.nodes[from].start();
     cluster.await_all();
 }
 
 /// Returns the number of the last tide event from `origin`.
 fn last_tide_seq(node: &Node, origin: &str) -> Option<u64> {
-    let page = node.get("event.query", &json!({ "limit": 1000 }));
+    let page = node.ask("event.query", &json!({ "limit": 1000 })).ok()?;
     let events = page["events"].as_array()?.iter();
     let tides = events.filter(|event| event["payload"]["kind"] == "tide_turned");
     tides.filter(|event| event["origin"] == origin).filter_map(|event| event["seq"].as_u64()).max()

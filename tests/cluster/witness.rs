@@ -1,11 +1,7 @@
 //! The probe of the default gateway, against a real kernel.
 
-use std::time::Duration;
+use covey_cluster::{Cluster, Lan, Node, api::Witness};
 
-use covey_cluster::{Cluster, Lan, Node, eventually};
-use serde_json::json;
-
-const TIMEOUT: Duration = Duration::from_secs(60);
 const ECHO: &str = "icmp type echo-request";
 const TCP: &str = "ip protocol tcp";
 const UDP: &str = "ip protocol udp";
@@ -21,7 +17,7 @@ fn every_kind_of_reply_makes_the_router_a_witness() {
         let mut node = Node::new(&lan, 1, "a", "");
         node.start();
 
-        await_witness(&node, "router");
+        node.await_witness(Witness::Router);
     }
 }
 
@@ -29,18 +25,11 @@ fn every_kind_of_reply_makes_the_router_a_witness() {
 fn host_of_a_virtual_machine_is_no_witness() {
     let Some(cluster) = Cluster::with_router(2) else { return };
     let node = &cluster.nodes[0];
-    await_witness(node, "router");
+    node.await_witness(Witness::Router);
 
     cluster.lan.replace_router("52:55:0a:00:02:02");
-    await_witness(node, "none");
+    node.await_witness(Witness::None);
 
-    let report = node.get("doctor.run", &json!({})).to_string();
+    let report = format!("{:?}", node.doctor());
     assert!(report.contains("wait for a person"), "{report}");
-}
-
-pub(crate) fn await_witness(node: &Node, witness: &str) {
-    eventually(&format!("the witness is {witness}"), TIMEOUT, || {
-        let status = node.get("status.get", &json!({}));
-        if status["witness"] == witness { Ok(()) } else { Err(status.to_string()) }
-    });
 }

@@ -8,10 +8,12 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_cluster::{Cluster, eventually, hold, rounds_or};
+use covey_cluster::{
+    Cluster,
+    api::{CancelWorkflow, GetWorkflow, ListWorkflows, StartWorkflow, WorkflowPhase, WorkflowView},
+    from_json, hold, named, rounds_or,
+};
 use serde_json::{Value, json};
-
-use crate::consensus::await_full_voter_set;
 
 /// Number of rounds that the product's guarantee states.
 const ROUNDS: u32 = 20;
@@ -32,28 +34,30 @@ const EFFECT_SCRIPT: &str = r#"sleep 0.1; flock "$1" sh -c \
 #[test]
 fn effects_of_a_workflow_are_undone_in_reverse_while_nodes_are_killed() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    await_full_voter_set(&cluster);
+    cluster.await_full_voter_set();
     let folder = tempfile::tempdir().unwrap();
     for round in 0..rounds_or(ROUNDS) {
         let effects = folder.path().join(round.to_string());
         // The idempotency key keeps a retry from starting a second workflow.
         let key = format!("round-{round}");
-        let workflow = json!({ "name": "release", "steps": steps(&effects), "key": key });
-        eventually("the workflow starts", TIMEOUT, || {
-            cluster.nodes[0].ask("workflow.start", &workflow).map_err(|error| error.text)
+        let steps = from_json(&steps(&effects));
+        cluster.nodes[0].await_reply(&StartWorkflow {
+            name: named("release"),
+            steps,
+            key: Some(key),
         });
         // Every other workflow is stopped half way; the others fail at their last step.
         let is_stopped = round % 2 == 1;
 
         let view = await_end(&mut cluster, is_stopped.then_some(effects.as_path()));
 
-        let reason = view["workflow"]["reason"].as_str().unwrap();
+        let reason = view.workflow.reason.as_ref().unwrap().as_str();
         let expected = if is_stopped {
             "cancelled".to_owned()
         } else {
             format!("step {FAILING_STEP}: exit code 1")
         };
-        assert_eq!(reason, expected, "{view}");
+        assert_eq!(reason, expected, "{view:?}");
         check_effects(&fs::read_to_string(&effects).unwrap(), is_stopped);
     }
 }
@@ -103,36 +107,34 @@ fn name(layer: usize, column: usize) -> String {
 
 /// Kills a node every few seconds until the workflow has ended, and returns the workflow. If the
 /// file `effects` is given, cancels the workflow once half of the effects are written.
-fn await_end(cluster: &mut Cluster, mut effects: Option<&Path>) -> Value {
+fn await_end(cluster: &mut Cluster, mut effects: Option<&Path>) -> WorkflowView {
     let started_at = Instant::now();
     let mut victim = 0;
     loop {
-        let killed_at = Instant::now();
         cluster.nodes[victim].kill();
         cluster.nodes[victim].start();
+        let restarted_at = Instant::now();
         victim = (victim + 1) % cluster.nodes.len();
         let entry_node = &cluster.nodes[victim];
-        while killed_at.elapsed() < KILL_INTERVAL {
+        while restarted_at.elapsed() < KILL_INTERVAL {
             let lines = effects.and_then(|effects| fs::read_to_string(effects).ok());
             let is_half_done =
                 lines.is_some_and(|lines| lines.lines().count() > LAYERS * COLUMNS / 2);
-            let name = json!({ "name": "release" });
-            if is_half_done
-                && entry_node.ask_within("workflow.cancel", &name, KILL_INTERVAL).is_ok()
-            {
+            let cancel = CancelWorkflow { name: named("release") };
+            if is_half_done && entry_node.request_within(&cancel, KILL_INTERVAL).is_ok() {
                 effects = None;
             }
-            let get = json!({ "name": "release", "wait_ms": 100 });
-            match entry_node.ask_within("workflow.get", &get, KILL_INTERVAL) {
-                Ok(view) if view["workflow"]["state"] == "failed" => return view,
+            let get = GetWorkflow { name: named("release"), wait_ms: Some(100) };
+            match entry_node.request_within(&get, KILL_INTERVAL) {
+                Ok(view) if view.workflow.state == WorkflowPhase::Failed => return view,
                 Ok(_) => {}
                 Err(_) => hold(Duration::from_millis(100)),
             }
         }
         assert!(
             started_at.elapsed() < TIMEOUT,
-            "no end: {}",
-            entry_node.get("workflow.list", &json!({}))
+            "no end: {:?}",
+            entry_node.request(&ListWorkflows {})
         );
     }
 }

@@ -6,13 +6,13 @@ use std::{
     path::Path,
 };
 
-use crate::Node;
+use crate::{Node, api::NodeId};
 
 /// Process of an agent instance.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct AgentProcess {
     /// Id of the node that started the process.
-    pub node: String,
+    pub node: NodeId,
     /// Epoch of the instance.
     pub epoch: u64,
     /// Process id.
@@ -48,7 +48,7 @@ fn agent_process(entry: &DirEntry) -> Option<(String, AgentProcess)> {
     if !leads_its_group(&entry.path()) {
         return None;
     }
-    let node = environment.remove("COVEY_NODE")?;
+    let node = environment.get("COVEY_NODE")?.parse().ok()?;
     let epoch = environment.get("COVEY_EPOCH")?.parse().ok()?;
     Some((agent, AgentProcess { node, epoch, pid }))
 }

@@ -1,14 +1,12 @@
 //! Clusters of paired nodes.
 
-use std::{sync::Arc, time::Duration};
+use std::sync::Arc;
 
-use serde_json::{Value, json};
-
-use crate::{Lan, Node, eventually};
-
-/// Timeout of each pairing step on a busy machine; a separate test measures the duration of
-/// pairing.
-const STEP_TIMEOUT: Duration = Duration::from_secs(30);
+use crate::{
+    AgentProcess, Lan, Node, TestAgent,
+    api::{Accept, ConfirmCode, NodeId, NodeState, OwnRequestPhase, RaftRole, RequestJoin, Role},
+    await_ok, await_state, processes_of,
+};
 
 /// Members of one cluster on one network.
 #[derive(Debug)]
@@ -27,28 +25,27 @@ impl Cluster {
     /// not available.
     #[must_use]
     pub fn new(size: u8, strangers: u8) -> Option<Self> {
-        Some(Self::with_role("operator", size, Lan::new(size + strangers)?))
+        Some(Self::with_role(Role::Operator, size, Lan::new(size + strangers)?))
     }
 
     /// Returns a cluster of `size` admins, on a network without additional hosts.
     #[must_use]
     pub fn of_admins(size: u8) -> Option<Self> {
-        Some(Self::with_role("admin", size, Lan::new(size)?))
+        Some(Self::with_role(Role::Admin, size, Lan::new(size)?))
     }
 
     /// Returns a cluster of `size` admins on a network with a router.
     #[must_use]
     pub fn with_router(size: u8) -> Option<Self> {
-        Some(Self::with_role("admin", size, Lan::with_router(size)?))
+        Some(Self::with_role(Role::Admin, size, Lan::with_router(size)?))
     }
 
-    fn with_role(role: &str, size: u8, lan: Arc<Lan>) -> Self {
+    fn with_role(role: Role, size: u8, lan: Arc<Lan>) -> Self {
         let mut nodes: Vec<_> = (1..=size)
             .zip('a'..)
             .map(|(host, name)| Node::new(&lan, host, &name.to_string(), "programs = \"cluster\""))
             .collect();
-        nodes.iter_mut().for_each(Node::launch);
-        nodes.iter_mut().for_each(Node::await_endpoint);
+        start_all(&mut nodes);
         if let Some((first, others)) = nodes.split_first() {
             for other in others {
                 pair_as(role, other, first);
@@ -65,18 +62,12 @@ impl Cluster {
     ///
     /// If a node does not report that state within the timeout.
     pub fn await_all(&self) {
-        let node_count = u64::try_from(self.nodes.len()).ok();
+        let count = self.nodes.len();
         // The nodes are checked one after another: reported loads change every second, so all nodes
         // are seldom converged at the same moment.
         for node in &self.nodes {
-            eventually("the node sees all members alive and in sync", STEP_TIMEOUT, || {
-                let status = node.get("status.get", &json!({}));
-                let count = |field| status.get(field).and_then(Value::as_u64);
-                if count("nodes_alive") == node_count && count("converged") == node_count {
-                    Ok(())
-                } else {
-                    Err(format!("{} says {status}", node.name()))
-                }
+            node.await_status("all members are alive and in sync", |status| {
+                status.nodes_alive as usize == count && status.converged as usize == count
             });
         }
     }
@@ -87,27 +78,92 @@ impl Cluster {
     ///
     /// If no node has this id.
     #[must_use]
-    pub fn index_of(&self, id: &str) -> usize {
+    pub fn index_of(&self, id: NodeId) -> usize {
         let index = self.nodes.iter().position(|node| node.id() == id);
         index.unwrap_or_else(|| panic!("{id:?} is none of the nodes"))
     }
 
-    /// Starts an agent from the first node and waits until every node can call it.
-    ///
-    /// # Panics
-    ///
-    /// If the start is rejected, or the agent does not answer in time.
-    pub fn run(&self, spec: &Value, pin: Option<&Node>) {
-        let Some(first) = self.nodes.first() else { panic!("there is no node") };
-        let pin = pin.map(Node::id);
-        drop(first.get("agent.start", &json!({ "spec": spec, "pin": pin })));
-        let name = spec.get("name").and_then(Value::as_str).unwrap_or_default();
+    /// Returns the nodes whose process runs.
+    pub fn running(&self) -> impl Iterator<Item = &Node> {
+        self.nodes.iter().filter(|node| node.is_running())
+    }
+
+    /// Starts an agent from the first node, without waiting for the agent.
+    #[track_caller]
+    pub fn start(&self, agent: TestAgent) {
+        self.first().start_agent(agent);
+    }
+
+    /// Starts an agent from the first node, and waits until every node can call its method `where`.
+    pub fn run(&self, agent: TestAgent) {
+        let name = agent.name();
+        self.start(agent);
+
         for node in &self.nodes {
-            eventually(&format!("{} hears {name}", node.name()), STEP_TIMEOUT, || {
-                node.call(name, "where", STEP_TIMEOUT).map_err(|error| error.text)
+            node.await_answer(&name, "where");
+        }
+    }
+
+    /// Starts a web service on the first node, and waits until its page opens on every node.
+    pub fn serve(&self, service: TestAgent) {
+        let name = service.name();
+        self.start(service.on(self.first()));
+
+        for node in &self.nodes {
+            node.await_page(&name);
+        }
+    }
+
+    /// Returns the index of the node that runs an agent, once all running nodes agree.
+    #[must_use]
+    pub fn host_index(&self, agent: &str) -> usize {
+        let host = await_ok(&format!("all nodes know where {agent} runs"), || {
+            let mut hosts: Vec<_> =
+                self.running().map(|node| node.await_running(agent).node).collect();
+            hosts.dedup();
+            if let [Some(host)] = *hosts { Ok(host) } else { Err(hosts) }
+        });
+        self.index_of(host)
+    }
+
+    /// Waits until an agent has exactly `N` processes on all hosts together, and returns the processes.
+    pub fn await_processes<const N: usize>(&self, agent: &str) -> [AgentProcess; N] {
+        await_ok(&format!("{agent} has {N} processes"), || {
+            processes_of(agent, &self.nodes).try_into()
+        })
+    }
+
+    /// Returns the index of the leader, as the first node knows the leader.
+    #[must_use]
+    pub fn leader_index(&self) -> usize {
+        self.index_of(self.first().await_leader())
+    }
+
+    /// Shortens the probation from 30 seconds to a second, and waits until all nodes vote.
+    pub fn await_full_voter_set(&self) {
+        self.first().configure(&["voters.probation=1s"]);
+        self.await_voters(self.nodes.len());
+    }
+
+    /// Waits until every node reports `count` voters and a leader.
+    pub fn await_voters(&self, count: usize) {
+        for node in &self.nodes {
+            node.await_raft_group(&format!("{count} members vote"), |group| {
+                let voters = group.members.iter().filter(|member| member.role != RaftRole::Learner);
+                voters.count() == count && group.leader.is_some()
             });
         }
     }
+
+    fn first(&self) -> &Node {
+        self.nodes.first().unwrap_or_else(|| panic!("the cluster has no node"))
+    }
+}
+
+/// Starts nodes at the same instant, and waits for their control endpoints.
+pub fn start_all(nodes: &mut [Node]) {
+    nodes.iter_mut().for_each(Node::launch);
+    nodes.iter_mut().for_each(Node::await_endpoint);
 }
 
 /// Pairs two nodes: `joiner` requests to join, both show the same code, `host` accepts.
@@ -116,42 +172,26 @@ impl Cluster {
 ///
 /// If a step takes too long or the codes differ.
 pub fn pair(joiner: &Node, host: &Node) {
-    pair_as("operator", joiner, host);
+    pair_as(Role::Operator, joiner, host);
 }
 
 /// Pairs two nodes; `joiner` gets this role.
-fn pair_as(role: &str, joiner: &Node, host: &Node) {
-    let pairing = |node: &Node| node.get("pairing.get", &json!({}));
-    let find_row = |rows: Option<&Value>, id: &str| {
-        let rows = rows.and_then(Value::as_array).map(Vec::as_slice).unwrap_or_default();
-        rows.iter().find(|row| row.get("node").and_then(Value::as_str) == Some(id)).cloned()
-    };
-    eventually(&format!("{} sees {} nearby", joiner.name(), host.name()), STEP_TIMEOUT, || {
-        let view = pairing(joiner);
-        find_row(view.get("nearby"), host.id()).ok_or(view.to_string())
-    });
-    drop(joiner.get("pairing.request", &json!({ "node": host.id() })));
+fn pair_as(role: Role, joiner: &Node, host: &Node) {
+    joiner.await_nearby(host);
+    joiner.request(&RequestJoin { node: host.id() });
+
     let description = format!("{} and {} show one code", joiner.name(), host.name());
-    eventually(&description, STEP_TIMEOUT, || {
-        let host_view = pairing(host);
-        let joiner_view = pairing(joiner);
-        let state = || format!("host: {host_view}; joiner: {joiner_view}");
-        let request = find_row(host_view.get("requests"), joiner.id()).ok_or_else(state)?;
-        let is_shown =
-            joiner_view.pointer("/own_request/phase/kind").is_some_and(|phase| phase == "waiting");
-        let codes_match = ["/digits", "/words"].into_iter().all(|part| {
-            request.pointer(part)
-                == joiner_view.get("own_request").and_then(|own_request| own_request.pointer(part))
-        });
-        if is_shown && codes_match { Ok(()) } else { Err(state()) }
+    let read_requests = || (joiner.pairing().own_request, host.pairing().requests);
+    await_state(&description, read_requests, |(sent, received)| {
+        let received = received.iter().find(|request| request.node == joiner.id());
+        let (Some(sent), Some(received)) = (sent, received) else { return false };
+        sent.phase == OwnRequestPhase::Waiting
+            && sent.digits.as_ref() == Some(&received.digits)
+            && sent.words == received.words
     });
-    drop(joiner.get("pairing.confirm", &json!({})));
-    drop(host.get("pairing.accept", &json!({ "node": joiner.id(), "role": role })));
-    for (node, peer) in [(joiner, host), (host, joiner)] {
-        eventually(&format!("{} sees {} alive", node.name(), peer.name()), STEP_TIMEOUT, || {
-            let row = node.member(peer.id());
-            let is_alive = row.get("state").is_some_and(|state| state == "alive");
-            if is_alive { Ok(()) } else { Err(row.to_string()) }
-        });
-    }
+
+    joiner.request(&ConfirmCode {});
+    host.request(&Accept { node: joiner.id(), role: Some(role) });
+    joiner.await_member(host, NodeState::Alive);
+    host.await_member(joiner, NodeState::Alive);
 }

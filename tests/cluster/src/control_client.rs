@@ -1,8 +1,8 @@
 //! Direct client of a node's control endpoint, for tests that need an answer within a millisecond.
 
 use std::{
-    fmt, io,
-    io::{Read as _, Write as _},
+    fmt,
+    io::{self, Read as _, Write as _},
     net::{SocketAddr, TcpStream},
     sync::Arc,
     time::Duration,
@@ -10,7 +10,11 @@ use std::{
 
 use serde_json::{Value, json};
 
-use crate::Lan;
+use crate::{
+    Lan,
+    api::{CommandRequest, ErrorCode},
+    from_json,
+};
 
 /// Address and token of a control endpoint.
 #[derive(Clone, Debug)]
@@ -34,7 +38,16 @@ impl Caller {
     /// # Errors
     ///
     /// The error of the node, or a timeout.
-    pub fn ask(
+    pub fn request<R: CommandRequest>(
+        &self,
+        request: &R,
+        timeout: Duration,
+    ) -> Result<R::Reply, ErrorResponse> {
+        let reply = self.ask(R::COMMAND, &json!(request), timeout)?;
+        Ok(from_json(&reply))
+    }
+
+    pub(crate) fn ask(
         &self,
         command: &str,
         arguments: &Value,
@@ -61,11 +74,11 @@ impl Caller {
 }
 
 /// Error response of a node.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct ErrorResponse {
-    /// Error code of the control interface; `unreachable_node` if nothing was sent, and `no_answer`
-    /// if the connection broke before the answer.
-    pub code: String,
+    /// Error of the control interface; `None` if the request was not sent, and `NoAnswer` also if the
+    /// connection broke before the answer.
+    pub code: Option<ErrorCode>,
     /// Whole response.
     pub text: String,
 }
@@ -84,19 +97,17 @@ impl ControlEndpoint {
         arguments: &Value,
         timeout: Duration,
     ) -> Result<Value, ErrorResponse> {
-        let error_with_code = |code: &str| {
-            let code = code.to_owned();
+        let error_with_code = |code| {
             move |error| ErrorResponse { code, text: format!("no answer to {command}: {error}") }
         };
         let stream = TcpStream::connect_timeout(&self.address, timeout);
-        let stream = stream.map_err(error_with_code("unreachable_node"))?;
+        let stream = stream.map_err(error_with_code(None))?;
         let response = self.exchange(stream, command, arguments, timeout);
-        let (status, body) = response.map_err(error_with_code("no_answer"))?;
+        let (status, body) = response.map_err(error_with_code(Some(ErrorCode::NoAnswer)))?;
         if status == 200 {
             return Ok(body);
         }
-        let code = body.get("code").and_then(Value::as_str).unwrap_or("none").to_owned();
-        Err(ErrorResponse { code, text: body.to_string() })
+        Err(ErrorResponse { code: Some(from_json(&body)), text: body.to_string() })
     }
 
     fn exchange(
@@ -186,6 +197,20 @@ fn read_head(stream: &mut TcpStream, status: &str) -> io::Result<()> {
         Ok(())
     } else {
         Err(io::Error::other(head.into_owned()))
+    }
+}
+
+impl ErrorResponse {
+    /// Returns `true` if the node has refused the command for lack of a majority.
+    #[must_use]
+    pub fn is_no_quorum(&self) -> bool {
+        matches!(self.code, Some(ErrorCode::NoQuorum { .. }))
+    }
+}
+
+impl From<ErrorResponse> for String {
+    fn from(error: ErrorResponse) -> Self {
+        error.text
     }
 }
 

@@ -9,6 +9,25 @@
 //! `None`, and the test is skipped; with `COVEY_REQUIRE_NETNS=1`, as in CI, it fails instead.
 //! [`Podman`] needs Debian's Podman packages, and fails without them.
 //!
+//! # Writing a test
+//!
+//! Requests and replies are the product's own types, listed in [`api`], so the compiler finds a
+//! renamed field. JSON without such a type is read by [`field`], which fails on a missing field.
+//!
+//! ```text
+//! let Some(cluster) = Cluster::with_router(2) else { return };
+//! let [desk, attic] = &cluster.nodes[..] else { panic!("two nodes") };
+//! cluster.start(site("films").on(desk));
+//! attic.await_running_on("films", desk);
+//!
+//! desk.unplug();
+//!
+//! attic.await_running_on("films", attic);
+//! ```
+//!
+//! Tests share their machine. State that has to spread is awaited, by a verb of [`Node`] or by
+//! [`await_state`], and speed is left to the benchmark.
+//!
 //! # Not here
 //!
 //! Building the `covey` program: `cargo build --workspace` places it beside the test executable.
@@ -18,13 +37,19 @@
     reason = "a harness fails a test by panicking, and prints the reason to standard error"
 )]
 
+pub mod api;
+
 mod agent;
 mod capture;
 mod census;
 mod cleanup;
 mod cluster;
+mod commands;
 mod control_client;
+mod expect;
+mod gateway;
 mod ip;
+mod json;
 mod lan;
 mod memory;
 mod model_servers;
@@ -32,23 +57,36 @@ mod node;
 mod panel;
 mod podman;
 mod privileges;
+mod requests;
 mod slow;
+mod spec;
+mod views;
 mod volume;
 mod wait;
 
 pub use agent::{
-    author, builtin, bystander, clerk, delegate, front, keeper, messenger, scribe, site,
-    test_program, worker,
+    author, builtin, bystander, clerk, delegate, front, keeper, messenger, model_endpoint, scribe,
+    site, test_program, worker,
 };
 pub use capture::Tap;
 pub use census::{AgentProcess, all_processes, processes_of};
-pub use cluster::{Cluster, pair};
+pub use cluster::{Cluster, pair, start_all};
 pub use control_client::{Caller, ErrorResponse};
+pub use expect::{TIMEOUT, await_eq, await_ok, await_some, await_state, until};
+pub use gateway::{Address, read_to_end};
+pub use json::{field, from_json};
 pub use lan::Lan;
 pub use model_servers::{ModelSoftware, RealServer};
 pub use node::{CliOutput, Node};
-pub use panel::Panel;
+pub use panel::{Panel, PanelPage};
 pub use podman::Podman;
+pub use requests::{
+    acquire_lock, add_to_counter, agent_call, append_event, ask_model, broadcast_to, get_counter,
+    get_variable, move_agent, named, register_name, session_of, set_variable, strings,
+    submit_tasks, task_for,
+};
 pub use slow::{CpuShare, Delay};
+pub use spec::{TestAgent, lan_port, tcp_port};
+pub use views::AgentViewExt;
 pub use volume::Volume;
 pub use wait::{StopOnDrop, eventually, hold, is_sampled, rounds, rounds_or};

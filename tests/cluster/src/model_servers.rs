@@ -14,10 +14,9 @@ use std::{
 };
 
 use rustix::process::{Pid, Signal, kill_process_group};
-use serde_json::json;
 use tempfile::TempDir;
 
-use crate::{Node, eventually};
+use crate::{Node, eventually, model_endpoint};
 
 const INSTALL_SCRIPT: &str = include_str!("model_servers/install.sh");
 /// Time in which a server starts on a busy machine.
@@ -164,13 +163,7 @@ impl RealServer {
     ///
     /// If the node refuses the agent.
     pub fn share(&self, node: &Node, name: &str) {
-        let spec = json!({
-            "name": name,
-            "runtime": { "kind": "endpoint", "port": self.port },
-            "ports": [{ "protocol": "openai" }],
-            "placement": { "strategy": "pinned" },
-        });
-        node.get("agent.start", &json!({ "spec": spec, "pin": node.id() }));
+        node.start_agent(model_endpoint(name, node, self.port));
     }
 
     /// Returns the folder in which Ollama stores its models.

@@ -15,16 +15,13 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::{
-    Lan,
+    Lan, TIMEOUT,
+    api::NodeId,
     cleanup::{NODE_FOLDER, remove_folder},
-    control_client::{Caller, ControlEndpoint, ErrorResponse},
+    control_client::{Caller, ControlEndpoint},
     eventually,
 };
 
-/// Timeout for opening the control endpoint on a busy machine.
-const START_TIMEOUT: Duration = Duration::from_secs(30);
-/// Timeout of commands that the node answers without other nodes.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
 /// Number of log lines that a failed test prints.
 const LOG_LINES: usize = 80;
 
@@ -41,7 +38,7 @@ pub struct Node {
     folder: TempDir,
     process: Option<Child>,
     endpoint: Option<ControlEndpoint>,
-    id: String,
+    id: Option<NodeId>,
 }
 
 /// Result of a command line call.
@@ -82,7 +79,7 @@ impl Node {
             folder,
             process: None,
             endpoint: None,
-            id: String::new(),
+            id: None,
         };
         // The battery of the machine that runs the test must not make the node portable.
         let portable_setting =
@@ -178,7 +175,7 @@ impl Node {
     fn await_endpoint_of(&mut self, pid: Option<u32>) {
         let description = format!("{} opens its control endpoint", self.name);
         let file = self.data().join("control.json");
-        let (endpoint, _) = eventually(&description, START_TIMEOUT, || {
+        let (endpoint, _) = eventually(&description, TIMEOUT, || {
             if let Some(status) = self.process.as_mut().and_then(|child| child.try_wait().ok()?) {
                 panic!("{} ended: {status}", self.name);
             }
@@ -189,8 +186,7 @@ impl Node {
             ControlEndpoint::from_json(&control_file).filter(|_| is_own_process).ok_or(text)
         });
         self.endpoint = Some(endpoint);
-        let status = self.get("status.get", &json!({}));
-        self.id = status.get("node").and_then(Value::as_str).unwrap_or_default().to_owned();
+        self.id = Some(self.status().node);
     }
 
     /// Kills the process.
@@ -296,40 +292,6 @@ impl Node {
         output.json
     }
 
-    /// Executes a command of the control interface.
-    ///
-    /// # Errors
-    ///
-    /// The error of the node, or a timeout.
-    ///
-    /// # Panics
-    ///
-    /// If the node was not started.
-    pub fn ask(&self, command: &str, arguments: &Value) -> Result<Value, ErrorResponse> {
-        self.ask_within(command, arguments, RESPONSE_TIMEOUT)
-    }
-
-    /// Executes a command of the control interface, and waits at most `timeout`.
-    ///
-    /// # Errors
-    ///
-    /// As [`ask`](Self::ask).
-    ///
-    /// # Panics
-    ///
-    /// If the node was not started.
-    pub fn ask_within(
-        &self,
-        command: &str,
-        arguments: &Value,
-        timeout: Duration,
-    ) -> Result<Value, ErrorResponse> {
-        let endpoint = self.endpoint.as_ref();
-        let endpoint = endpoint
-            .unwrap_or_else(|| panic!("{} has no control endpoint: it is not running", self.name));
-        self.lan.inside(self.host, || endpoint.ask(command, arguments, timeout))
-    }
-
     /// Client of the control endpoint; `None` if the node does not run.
     #[must_use]
     pub fn caller(&self) -> Option<Caller> {
@@ -364,59 +326,20 @@ impl Node {
         stream.unwrap_or_else(|error| panic!("{} shows no {topic}: {error}", self.name))
     }
 
-    /// Executes a command that must succeed.
-    ///
-    /// # Panics
-    ///
-    /// If the command fails.
-    #[track_caller]
-    pub fn get(&self, command: &str, arguments: &Value) -> Value {
-        let response = self.ask(command, arguments);
-        response.unwrap_or_else(|error| panic!("{}: {command} {arguments}: {error}", self.name))
-    }
-
-    /// Calls an agent, and waits at most `timeout`.
-    ///
-    /// # Errors
-    ///
-    /// As [`ask`](Self::ask).
-    pub fn call(
-        &self,
-        agent: &str,
-        method: &str,
-        timeout: Duration,
-    ) -> Result<Value, ErrorResponse> {
-        let arguments = json!({
-            "name": agent,
-            "method": method,
-            "params": null,
-            "timeout_ms": u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX),
-        });
-        self.ask("agent.call", &arguments)
-    }
-
-    /// Agent in the view of this node; null if unknown.
-    #[must_use]
-    pub fn agent(&self, name: &str) -> Value {
-        find_row(self.get("agent.list", &json!({})), name)
-    }
-
-    /// Member in the view of this node; null if unknown.
-    #[must_use]
-    pub fn member(&self, id: &str) -> Value {
-        find_row(self.get("node.list", &json!({})), id)
-    }
-
     /// Returns `true` between start and kill.
     #[must_use]
     pub fn is_running(&self) -> bool {
         self.endpoint.is_some()
     }
 
-    /// Node id, after the first start.
+    /// Id of the node.
+    ///
+    /// # Panics
+    ///
+    /// Before the first start.
     #[must_use]
-    pub fn id(&self) -> &str {
-        &self.id
+    pub fn id(&self) -> NodeId {
+        self.id.unwrap_or_else(|| panic!("{} has never run", self.name))
     }
 
     /// Name of the node.
@@ -504,13 +427,6 @@ impl Drop for Node {
             remove_folder(self.folder.path());
         }
     }
-}
-
-fn find_row(rows: Value, id: &str) -> Value {
-    let rows = if let Value::Array(rows) = rows { rows } else { Vec::new() };
-    let matching_row =
-        rows.into_iter().find(|row| row.get("id").and_then(Value::as_str) == Some(id));
-    matching_row.unwrap_or_default()
 }
 
 /// The `covey` that was built beside the test.

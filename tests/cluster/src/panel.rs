@@ -1,12 +1,13 @@
 //! Panel of a node in a browser on the same machine.
 
 use std::{
+    collections::BTreeMap,
     io::{BufRead as _, BufReader, Write as _},
     path::Path,
     process::{Child, ChildStdin, ChildStdout, Command, Stdio},
 };
 
-use serde_json::Value;
+use serde::Deserialize;
 
 use crate::Node;
 
@@ -16,6 +17,19 @@ pub struct Panel {
     browser: Child,
     requests: Option<ChildStdin>,
     responses: BufReader<ChildStdout>,
+}
+
+/// Texts on the first page of a panel.
+#[derive(Debug, Deserialize)]
+pub struct PanelPage {
+    /// State of the connection to the node.
+    pub link: String,
+    /// Number of problems in the navigation.
+    pub badge: String,
+    pub headline: String,
+    pub problems: Vec<String>,
+    /// State of each node, by name.
+    pub nodes: BTreeMap<String, String>,
 }
 
 impl Panel {
@@ -37,12 +51,12 @@ impl Panel {
         Self { browser, requests, responses: BufReader::new(responses) }
     }
 
-    /// Returns the content of the page: `link`, `bar`, `headline`, `problems` and `nodes`.
+    /// Returns the content of the page.
     ///
     /// # Panics
     ///
     /// If the browser has ended; the reason is on standard error.
-    pub fn read(&mut self) -> Value {
+    pub fn read(&mut self) -> PanelPage {
         let mut line = String::new();
         let write_result = self.requests.as_mut().map(|requests| requests.write_all(b"\n"));
         let read_result = self.responses.read_line(&mut line);

@@ -23,7 +23,10 @@ const RULES: &[Rule] = &[
     },
     Rule { folder: "tests/support", banned: &["tokio::", "SystemTime::now", "Instant::now"] },
     Rule { folder: "tests/simulation", banned: &["tokio::", "SystemTime::now", "Instant::now"] },
-    Rule { folder: "tests/cluster", banned: &["covey_core::node"] },
+    Rule {
+        folder: "tests/cluster",
+        banned: &["covey_core::Node", "covey_node::driver", "covey_node::start"],
+    },
 ];
 
 /// Violations of the import rules in one file.
@@ -165,13 +168,13 @@ mod tests {
 
     #[test]
     fn import_in_a_group_is_found_on_its_line() {
-        let content = "//! A.\npub(crate) use {\n    clock,\n    covey_core::{net::{self as disk, Row}, node}, // sqlx::\n    wire::{a::{b}, c},\n};\n";
+        let content = "//! A.\npub(crate) use {\n    clock,\n    covey_core::{net::{self as disk, Row}, Node}, // sqlx::\n    wire::{a::{b}, c},\n};\n";
 
         let violations = findings("tests/cluster/agent.rs", content);
 
         assert_eq!(
             violations,
-            ["tests/cluster/agent.rs:4: tests/cluster does not know covey_core::node"]
+            ["tests/cluster/agent.rs:4: tests/cluster does not know covey_core::Node"]
         );
     }
 

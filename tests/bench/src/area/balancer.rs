@@ -19,11 +19,7 @@ use covey_state::balancer::{
     AgentWorker, Bid, LoadLimits, NewTask, Pool, QueueError, RandomSource, StrategyKind,
     TaskPayload, TaskPhase,
 };
-use covey_types::{
-    Name, NodeId,
-    agent::{AgentSpec, TaskPriority},
-    credits::Ask,
-};
+use covey_types::{Name, NodeId, agent::TaskPriority, credits::Ask};
 use tokio::time::sleep;
 
 use super::RUNS;
@@ -148,9 +144,7 @@ async fn start_worker(
     site: &Site,
     task_seconds: f64,
 ) -> Result<(), BenchError> {
-    let spec = worker(name.as_str(), &site.path().join("effects"), task_seconds);
-    let spec: AgentSpec =
-        serde_json::from_value(spec).map_err(|error| refused_error("agent.start", &error))?;
+    let spec = worker(name.as_str(), &site.path().join("effects"), task_seconds).spec;
     let start = Command::StartAgent { spec: Box::new(spec), pin: None, replace: false };
     node.command(node.id(), start).await?;
     until(format!("{name} runs"), STEP_TIMEOUT, async || {

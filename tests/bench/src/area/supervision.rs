@@ -9,7 +9,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_cluster::{Lan, builtin, test_program};
+use covey_cluster::{Lan, api::Builtin, builtin, test_program};
 use futures::future::try_join_all;
 use rustix::process::Signal;
 use serde_json::json;
@@ -104,8 +104,10 @@ async fn cluster(
         nodes.push(node);
     }
     await_convergence(&nodes).await?;
-    for (node, spec) in nodes.iter().zip([builtin("echo", "echo"), test_program("pupil", &[])]) {
-        node.ask("agent.start", &json!({ "spec": spec, "pin": null })).await?;
+    for (node, agent) in
+        nodes.iter().zip([builtin("echo", Builtin::Echo), test_program("pupil", &[])])
+    {
+        node.ask("agent.start", &json!(agent.into_request())).await?;
     }
     Ok(nodes)
 }

@@ -14,7 +14,7 @@ use covey_state::{
     balancer::{NewTask, Pay, StrategyKind, TaskPhase, TaskView},
     economics::ledger,
 };
-use covey_types::{Credits, NodeId, account::Account, agent::AgentSpec};
+use covey_types::{Credits, NodeId, account::Account};
 
 use super::{RUNS, refused_error, task_for_queue};
 use crate::{
@@ -76,12 +76,8 @@ async fn start(
 ) -> Result<(), BenchError> {
     let name = name("bidder", number)?;
     let effects = site.path().join(format!("effects-{number}"));
-    let mut spec = worker(name.as_str(), &effects, task_seconds);
-    if let Some(capabilities) = spec.get_mut("capabilities") {
-        *capabilities = serde_json::json!(["work", exclusive_capability(number)]);
-    }
-    let spec: AgentSpec =
-        serde_json::from_value(spec).map_err(|error| refused_error("agent.start", &error))?;
+    let mut spec = worker(name.as_str(), &effects, task_seconds).spec;
+    spec.capabilities.push(exclusive_capability(number));
     let start = Command::StartAgent { spec: Box::new(spec), pin: Some(node_id), replace: false };
     node.command(node.id(), start).await?;
     until(format!("{name} runs"), STEP_TIMEOUT, async || {

@@ -1,0 +1,95 @@
+//! Requests and replies of the control interface: the only types of the product that tests use.
+
+pub use covey_core::{
+    monitor::AlertState,
+    node::{
+        AgentTraffic, AgentView, FailoverTargetView, NodeState, NodeView, SpecVersionState,
+        SpecVersionView, StatusView,
+    },
+    pairing::{NearbyView, OwnRequestPhase, PairingView},
+    problems::ProblemView,
+    registry::{NameQuery, NameTerm},
+};
+pub use covey_net::{SourceKind, SourceReport, SourceState};
+pub use covey_node::{
+    archive::{Archive, ArchiveRow, JoinPlan},
+    control::{
+        Accept, AcceptPrice, AcquireLease, AddAssistantKey, AddToCounter, AgentLogs,
+        AnswerInSession, AnswerQuestion, AppendEvents, AskModels, AskPerson, AuditLedger,
+        BarrierPassed, BidInAuction, Broadcast, CallAgent, CallAnswer, CancelSession, CancelTasks,
+        CancelWorkflow, CheckEvents, CloseExec, CommandRequest, ConfirmCode, CopyModel,
+        CreateAuction, CreateAuthority, DataHistory, Deregister, DeviceLink, ErrorCode, EventPage,
+        EventQuery, EventView, EventsSubscribed, ExportLedger, Fence, GetAgentHistory,
+        GetAgentServices, GetAuction, GetCoordination, GetDataHistory, GetGuard, GetHeat, GetJob,
+        GetMetrics, GetMetricsToken, GetPairing, GetRecovery, GetSession, GetStatement, GetStatus,
+        GetTask, GetTrace, GetWorkflow, GroupQuarantined, HeatRow, HttpsView, InviteCreated,
+        IssueCredits, LabelNode, LeaseHeld, ListAccounts, ListAgents, ListAlerts, ListArchives,
+        ListJobs, ListMembers, ListModelCopies, ListModelKeys, ListModels, ListNamespaces,
+        ListNodes, ListPastAlerts, ListQuestions, ListReservations, ListSchedules,
+        ListSettingVersions, ListSettings, ListTasks, ListWorkflows, LogPage, Lookup, MetricsToken,
+        ModelCatalog, ModelCopyState, ModelCopyView, ModelKeyStatus, MoveAgent, NameToRegister,
+        NewEvent, NewModelKey, NewTaskRequest, Notified, OpenExec, PairDevice, PreviewAgent,
+        Published, ReadCounter, ReadDecision, ReadExec, ReadVariable, RecoverGroup, Refuse,
+        Register, ReleaseLease, RenewLease, RequestJoin, ReservationsOffered, RestartAgent,
+        RevokeMember, RunJobs, ScheduleView, SeriesView, SetBalancer, SetPrograms, SetVariable,
+        SnapshotStanding, SnapshotView, StartAgent, StartSession, StartWorkflow, StopAgent,
+        SubmitTasks, TestAlertTargets, ToolView, VariableRead, VariableSet, WaitAtBarrier,
+        WaitForSession, WaitForTasks, WhatIfLost, WrittenSnapshot, endpoint::Endpoint,
+        http::StoredTree,
+    },
+    handle::Replayed,
+    observe::{
+        doctor::{CheckKind, CheckView, DoctorReport, Verdict},
+        traces::TraceSpan,
+    },
+    serve::{
+        https::DeviceRole,
+        mcp::{McpAccess, McpScope},
+        models::ServerPriority,
+        wake::WakeError,
+    },
+};
+pub use covey_raft::{AgentLeaseView, CoordinationView, GroupView, RaftRole};
+pub use covey_state::{
+    balancer::{JobView, StrategyKind, TaskPhase, TaskView},
+    coordination::CoordinationError,
+    economics::{
+        auction::{AuctionBidsView, AuctionPhase, AuctionView, BidState},
+        ledger::{PostingReason, Statement},
+        reservation::{ReservationPhase, ReservationView},
+    },
+    guard::{BreakerPhase, RateView},
+    questions::{QuestionState, QuestionView},
+    request_key::IdempotencyKey,
+    schedules::RunState,
+    sessions::{
+        NoteKind, NoteView, SessionEnd, SessionError, SessionState, SessionView, TextResult,
+    },
+    settings::SettingsVersionView,
+    workflows::{WorkflowPhase, WorkflowView},
+};
+pub use covey_types::{
+    Credits, Name, NodeId, Wall,
+    account::Account,
+    agent::{
+        AgentKind, AgentPhase, AgentSpec, Builtin, Confinement, DataFolder, ExitReason, Handoff,
+        LogLine, LogStream, PartitionClass, PlacementStrategy, Port, PortProtocol, PortReach,
+        Program, ProgramPolicy, Project, ProjectService, PublishedPort, RestartPolicy, RestartRule,
+        Runtime, ServiceCheck, ServiceCondition, ServicePhase, SpecFile, Stdio, TaskPriority,
+    },
+    alert::{AlertRule, ProblemKind, Subject},
+    certificate::Role,
+    event::{
+        BarrierBreak, BarrierOutcome, BreakerTransition, DownCause, EventClass, EventKind,
+        EventRecord, PlacementReason,
+    },
+    exec::ExecOutput,
+    job::{JobExit, JobSpec},
+    lease::{LeaseHolder, LockKey},
+    metadata::Metadata,
+    metric::Metric,
+    name_claim::NameBackend,
+    node_summary::{DiskState, RequestView},
+    scope::ReplicationScope,
+    uplink::Witness,
+};
