@@ -246,7 +246,7 @@ fn search(cluster: &Cluster, auction: u64, amount: u64, taps: Vec<Tap>) -> Vec<S
         let mut files = Vec::new();
         walk(&node.data(), &mut files);
         for file in files {
-            let bytes = fs::read(&file).unwrap_or_default();
+            let bytes = read_without_padding(&file);
             if encodings(amount).iter().any(|form| contains(&bytes, form)) {
                 locations.push(file.display().to_string());
             }
@@ -294,6 +294,18 @@ fn encodings(amount: u64) -> Vec<Vec<u8>> {
         amount.to_le_bytes().to_vec(),
         varint,
     ]
+}
+
+/// Reads a file without the zeros at its end, except for a page. A journal is padded to 64 MiB, and
+/// unoptimised code takes many seconds to search those.
+fn read_without_padding(file: &Path) -> Vec<u8> {
+    const PAGE: usize = 4_096;
+
+    let mut bytes = fs::read(file).unwrap_or_default();
+    while bytes.ends_with(&[0; 2 * PAGE]) {
+        bytes.truncate(bytes.len() - PAGE);
+    }
+    bytes
 }
 
 fn contains(bytes: &[u8], needle: &[u8]) -> bool {
