@@ -18,6 +18,11 @@ impl StartFailure {
                 "Another Covey uses this data folder, perhaps without a window. Close it and try \
                  again, or start this one with --profile and another name.",
             ),
+            Self::Node(StartError::Outdated { .. }) => (
+                "Your data is from an older Covey",
+                "This version cannot read your data folder, and has changed nothing in it. The \
+                 text below says what you can do.",
+            ),
             Self::Options(_) => (
                 "The settings cannot be used",
                 "The text below names the file and what is wrong in it. Correct it and try again.",

@@ -1,11 +1,7 @@
-//! Compatibility with data folders of earlier versions.
-//!
-//! Each file in `compatibility/` is the data folder of a node after a power failure, with data of every
-//! kind. `cargo xtask test versions` fills such a folder with the current version, and stores it as
-//! `debug/kept.tar.gz` in the target folder. A release with a changed format adds this file to
-//! `compatibility/`, and never replaces a file there.
+//! Data folders of other versions: the refusal of an older format, and a folder with data of every
+//! kind, which `versions.rs` opens with the next version.
 
-use std::{fs, path::Path, process::Command, time::Duration};
+use std::{path::Path, process::Command, time::Duration};
 
 use covey_cluster::{
     Lan, Node,
@@ -21,17 +17,27 @@ use crate::consensus::{increment_counter, read_counter};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
+/// The archive is the folder of a node after a power failure, so an open would replay its logs.
 #[test]
-fn data_folder_of_an_earlier_version_opens_with_everything_in_it() {
-    let archives = Path::new(env!("CARGO_MANIFEST_DIR")).join("compatibility");
-    for file in fs::read_dir(archives).unwrap() {
-        let Some(lan) = Lan::new(1) else { return };
-        let mut node = Node::new(&lan, 1, "ben", "");
-        tar(&node, &["-xzf", file.unwrap().path().to_str().unwrap()]);
+fn data_folder_of_an_older_format_is_refused_and_left_intact() {
+    let Some(lan) = Lan::new(1) else { return };
+    let node = Node::new(&lan, 1, "ben", "");
+    let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join("compatibility/format-7.tar.gz");
+    tar(&node, &["--no-same-owner", "-xzf", archive.to_str().unwrap()]);
+    // An archive has the names, contents, modes and times of all files.
+    let pack = || tar(&node, &["--sort=name", "-cf", "-", "."]);
+    let before = pack();
 
-        node.start();
+    for line in ["node", "node store quarantine", "node store refill --yes"] {
+        let output = node.cli(&line.split(' ').collect::<Vec<_>>());
 
-        check(&node);
+        assert_eq!(output.code, Some(1), "{line}: {output:?}");
+        for text in ["an older Covey (format 7)", "nothing in it was changed", "rename the folder"]
+        {
+            assert!(output.stderr.contains(text), "{line}: {output:?}");
+        }
+        let is_intact = pack() == before;
+        assert!(is_intact, "`covey {line}` has changed the folder");
     }
 }
 
@@ -100,7 +106,7 @@ pub(crate) fn create_filled_node() -> Option<Node> {
     Some(ben)
 }
 
-/// Checks all data that [`filled`] put into a data folder.
+/// Checks all data that [`create_filled_node`] put into a data folder.
 pub(crate) fn check(node: &Node) {
     assert_eq!(node.await_answer("tally", "get").value, 9);
     await_eq("the single node commits", || read_counter(node), Ok(1));
@@ -148,19 +154,11 @@ pub(crate) fn check(node: &Node) {
     assert_eq!(fault, None);
 }
 
-/// Archives the data folder of a stopped node, without the files of its process.
-pub(crate) fn archive_data_folder(node: &Node, file: &Path) {
-    let excludes =
-        ["covey.db-shm", "control.json", "lock"].map(|name| format!("--exclude=./{name}"));
-    let mut arguments: Vec<&str> = excludes.iter().map(String::as_str).collect();
-    arguments.extend(["--sparse", "-czf", file.to_str().unwrap(), "."]);
-    tar(node, &arguments);
-}
-
-/// Runs `tar` in the data folder of a node.
-fn tar(node: &Node, arguments: &[&str]) {
-    let status = Command::new("tar").arg("-C").arg(node.data()).args(arguments).status();
-    assert!(status.unwrap().success(), "tar {arguments:?}");
+/// Runs `tar` in the data folder of a node, and returns its output.
+fn tar(node: &Node, arguments: &[&str]) -> Vec<u8> {
+    let output = Command::new("tar").arg("-C").arg(node.data()).args(arguments).output().unwrap();
+    assert!(output.status.success(), "tar: {}", String::from_utf8_lossy(&output.stderr));
+    output.stdout
 }
 
 /// Runs a script in an empty folder.

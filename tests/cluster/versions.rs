@@ -224,7 +224,6 @@ fn last_tide_seq(node: &Node, origin: &str) -> Option<u64> {
 fn data_folder_opens_with_the_next_version_and_no_longer_with_this_one() {
     let next = next_program();
     let Some(mut node) = compatibility::create_filled_node() else { return };
-    compatibility::archive_data_folder(&node, &next.with_file_name("kept.tar.gz"));
 
     node.set_program(Some(&next));
     node.start();

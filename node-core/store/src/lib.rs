@@ -14,7 +14,7 @@
 //!   acknowledged.
 //! - **S5 Contiguous.** The events of each node are on disk without gaps, from the first to the
 //!   last; removal starts with the oldest.
-//! - **S4 Careful.** A damaged database, or one of a later version, is refused and left unchanged.
+//! - **S4 Careful.** A damaged database, or one of another format, is refused and left unchanged.
 //! - **S6 Never again.** An incarnation or event number is in the recovery file beside the database
 //!   before any member learns of it, so that a node that lost its database repeats none.
 //!
@@ -33,6 +33,7 @@ pub mod fuzz;
 mod integrity;
 mod load;
 mod open;
+mod outdated;
 mod quarantine;
 mod query;
 mod recovery_file;
@@ -49,6 +50,7 @@ pub use columns::StoredAddresses;
 pub use error::{Damage, EventReadError, StoreError, StoreFault};
 pub use follow::{EventGap, FollowPage, FollowPosition, FollowPositionError};
 pub use open::{Edge, Store};
+pub use outdated::outdated_format;
 pub use quarantine::{
     QuarantineDatabaseError, QuarantinedDatabase, quarantine_database, quarantine_later_stores,
 };

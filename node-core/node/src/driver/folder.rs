@@ -27,6 +27,14 @@ pub enum StartError {
     /// Repair the folder's permissions, or choose another folder.
     #[error("the folder {} cannot be used", path.display())]
     Folder { path: PathBuf, source: io::Error },
+    /// Start the version that wrote the folder, or choose another folder. Nothing was written.
+    #[error(
+        "the data folder {} was written by an older Covey (format {format}), and this version \
+         cannot read it; nothing in it was changed. To keep using it, start the Covey that wrote \
+         it. To start over, rename the folder; the files of your agents stay in its subfolder `data`",
+        path.display()
+    )]
+    Outdated { path: PathBuf, format: i64 },
     /// The identity is unusable.
     #[error("there is no identity to start with")]
     Identity(#[from] IdentityError),
@@ -59,6 +67,12 @@ pub(crate) fn open_folder(options: &StartOptions) -> Result<Lock, StartError> {
         move |source| StartError::Folder { path, source }
     };
     let path = &options.data_dir;
+
+    // This check comes first, because even taking the lock writes to the folder.
+    if let Some(format) = covey_store::outdated_format(&options.path(DATABASE)) {
+        return Err(StartError::Outdated { path: path.clone(), format });
+    }
+
     if folder::make_private(path).map_err(folder_error(path))? {
         tracing::info!("access of other users to the data folder is removed");
     }

@@ -8,7 +8,7 @@ use super::{A, Folder, SeqRange, edit, event, open, started, wait_until_closed};
 use crate::{
     QuarantineDatabaseError, Store, StoreError,
     open::writer_options,
-    quarantine_later_stores,
+    outdated_format, quarantine_later_stores,
     schema::{FORMAT, STEPS, apply_migrations, copy_of, format},
     sql::{self, ConnectOptions as _, Connection as _},
 };
@@ -53,6 +53,23 @@ async fn database_of_any_other_format_is_refused_and_left_unchanged() {
 
         assert_eq!(fs::read(folder.database()).unwrap(), before);
     }
+}
+
+#[tokio::test]
+async fn outdated_format_is_found_in_the_database_and_in_its_log() {
+    let current = folder_with_one_event().await;
+    assert_eq!(outdated_format(&current.database()), None);
+
+    let folder = Folder::new();
+    let path = folder.database();
+    let mut connection = writer_options(&path).connect().await.unwrap();
+    assert_eq!(outdated_format(&path), None, "an empty database has no format");
+
+    sql::raw_sql("PRAGMA user_version = 7").execute(&mut connection).await.unwrap();
+    assert_eq!(outdated_format(&path), Some(7));
+
+    connection.close().await.unwrap();
+    assert_eq!(outdated_format(&path), Some(7));
 }
 
 #[tokio::test]

@@ -1,0 +1,66 @@
+//! Detection of a database that is too old to read, without a write to its folder.
+//!
+//! SQLite creates files beside a database in write-ahead mode even for a read-only connection, so
+//! this module reads the bytes itself. The offsets are those of "Database File Format" in the
+//! documentation of SQLite, sections 1.3 and 4.1.
+
+use std::{
+    fs::{self, File},
+    io::Read as _,
+    path::Path,
+};
+
+use super::schema::OLDEST_FORMAT;
+
+/// Beginning of the first page of a database.
+const MAGIC: &[u8] = b"SQLite format 3\0";
+/// Offset of `user_version`, which holds the format, in the first page.
+const FORMAT_OFFSET: usize = 60;
+/// Length of the header of the write-ahead log.
+const LOG_HEADER_LEN: usize = 32;
+/// Offset of the page size in that header.
+const PAGE_SIZE_OFFSET: usize = 8;
+/// Length of the header before each page in the log, which begins with the number of the page.
+const FRAME_HEADER_LEN: usize = 24;
+
+/// Returns the format of the database at `path` if it is older than all that this version reads.
+///
+/// A missing or damaged database yields `None`, and is left to [`Store::open`](crate::Store::open).
+#[must_use]
+pub fn outdated_format(path: &Path) -> Option<i64> {
+    let mut header = [0; FORMAT_OFFSET + 4];
+    File::open(path).ok()?.read_exact(&mut header).ok()?;
+    let format = format_in_page(&header)?;
+    if format >= OLDEST_FORMAT {
+        return None;
+    }
+
+    // After a crash, the latest first page may be only in the log.
+    let format = format.max(format_in_log(path).unwrap_or(0));
+    (1..OLDEST_FORMAT).contains(&format).then_some(format)
+}
+
+/// Returns the highest format in the write-ahead log of the database at `path`.
+fn format_in_log(path: &Path) -> Option<i64> {
+    let mut log_path = path.as_os_str().to_owned();
+    log_path.push("-wal");
+    let log = fs::read(log_path).ok()?;
+    let page_size = usize::try_from(number_at(&log, PAGE_SIZE_OFFSET)?).ok()?;
+    let frame_len = page_size.checked_add(FRAME_HEADER_LEN)?;
+
+    let mut format = None;
+    for frame in log.get(LOG_HEADER_LEN..)?.chunks_exact(frame_len) {
+        if number_at(frame, 0) == Some(1) {
+            format = format.max(format_in_page(frame.get(FRAME_HEADER_LEN..)?));
+        }
+    }
+    format
+}
+
+fn format_in_page(page: &[u8]) -> Option<i64> {
+    number_at(page, FORMAT_OFFSET).filter(|_| page.starts_with(MAGIC)).map(i64::from)
+}
+
+fn number_at(bytes: &[u8], offset: usize) -> Option<u32> {
+    Some(u32::from_be_bytes(*bytes.get(offset..)?.first_chunk()?))
+}
