@@ -3,13 +3,13 @@
 use std::{
     io::{self, Read as _, Write as _},
     net::{Shutdown, TcpStream},
+    path::Path,
 };
 
 use covey_cluster::{
     Address, Cluster, Lan, Node, Podman, TIMEOUT, eventually, processes_of, read_to_end,
 };
 use rustix::process::{Pid, Signal, kill_process};
-use serde_json::json;
 
 use crate::services::{ECHO_PORT, photos};
 
@@ -19,19 +19,8 @@ fn container_is_reachable_on_every_node_and_ends_with_its_host_node() {
     // Only the first node has an engine. If the agent is placed on the other node, the start fails
     // and is retried on the first.
     let podman = Podman::beside(&cluster.nodes[0]);
-    let command = ["/busybox", "httpd", "-f", "-p", "${PORT}", "-h", "/www"];
-    let spec = json!({
-        "name": "notes",
-        "runtime": {
-            "kind": "container",
-            "image": Podman::IMAGE,
-            "command": command,
-            "volumes": ["notes:/notes"],
-        },
-        "ports": [{ "number": 80 }],
-        "limits": { "memory_mib": 1 << 20, "start_ms": 60_000, "stop_ms": 5_000 },
-    });
-    cluster.nodes[1].ask("agent.start", &json!({ "spec": spec })).unwrap();
+    let command = "/busybox httpd -f -p ${PORT} -h /www";
+    start(&cluster.nodes[1], "notes", &format!("--port 0 --wait 0s -- {command}"));
     await_page(&cluster.nodes[1]);
 
     let old_processes = processes_of("notes", &cluster.nodes);
@@ -54,6 +43,45 @@ fn container_is_reachable_on_every_node_and_ends_with_its_host_node() {
     assert_eq!(podman.count(), 1, "containers of earlier instances are removed");
 }
 
+#[test]
+fn named_volume_keeps_its_files_over_an_update_and_a_move() {
+    let Some(cluster) = Cluster::new(2, 0) else { return };
+    let [first, second] = &*cluster.nodes else { panic!("two nodes") };
+    let engines = [first, second].map(Podman::beside);
+    start(first, "notes", &format!("--port 80 --volume notes:/www --on {}", first.name()));
+    await_page(second);
+    exec(first, "echo milk > /www/list; echo tea > $COVEY_DATA/list");
+
+    first.cli_ok(&["agent", "set", "notes", "--env", "SHOP=corner"]);
+    first.cli_ok(&["agent", "move", "notes", second.name()]);
+
+    await_page(first);
+    let output = exec(first, "/busybox cat /www/list $COVEY_DATA/list; echo $SHOP $COVEY_NODE");
+    assert_eq!(output, format!("milk\ntea\ncorner {}\n", second.id()));
+
+    first.cli_ok(&["agent", "rm", "notes", "--force"]);
+    eventually("no container is left", TIMEOUT, || match engines.each_ref().map(Podman::count) {
+        [0, 0] => Ok(()),
+        counts => Err(format!("{counts:?}")),
+    });
+}
+
+/// Starts the image of the engine, with `options` that are separated by spaces.
+fn start(node: &Node, name: &str, options: &str) {
+    // The server of the image ignores the request to stop.
+    let mut arguments = vec!["start", name, "--image", Podman::IMAGE, "--stop-timeout", "1s"];
+    arguments.extend(options.split(' '));
+    node.cli_ok(&arguments);
+}
+
+/// Runs a script in the container of the agent `notes`, and returns its output.
+fn exec(node: &Node, script: &str) -> String {
+    let line = format!("covey exec notes sh -ec '{script}' 2>&1");
+    let (succeeded, output) = node.shell(Path::new("/"), &line);
+    assert!(succeeded, "{script}: {output}");
+    output
+}
+
 fn await_page(node: &Node) {
     eventually("the page of the container opens", TIMEOUT, || match node.http_get("notes") {
         Ok((200, page)) if page == Podman::PAGE => Ok(()),
@@ -68,14 +96,7 @@ fn container_reaches_an_agent_by_name_wherever_the_agent_runs() {
     let [first, second] = &*cluster.nodes else { panic!("two nodes") };
     let _podman = Podman::beside(first);
     second.start_agent(photos().on(second));
-    let spec = json!({
-        "name": "web",
-        "runtime": { "kind": "container", "image": Podman::IMAGE },
-        "ports": [{ "number": 80 }],
-        "limits": { "start_ms": 60_000 },
-        "depends_on": [{ "on": "photos" }],
-    });
-    first.ask("agent.start", &json!({ "spec": spec })).unwrap();
+    start(first, "web", "--port 80 --depends-on photos --wait 0s");
 
     let port = Address::of(first, "photos").port();
     let assert_reachable_on = |host_node: &Node| {

@@ -94,7 +94,7 @@ fn project(name: &str) -> TestAgent {
         ..service(&["/bin/psql", "-h", "db", "-U", "postgres", "-c", migration])
     };
     let web = ProjectService {
-        ports: vec![PublishedPort { name: "web".to_owned(), target: 80 }],
+        ports: vec![PublishedPort { name: "web".to_owned(), target: Some(80) }],
         stop_ms: Some(1_000),
         depends_on: [("migrate".to_owned(), ServiceCondition::Completed)].into(),
         ..service(&["/bin/sh", "-c", "/busybox httpd -f -p 80 -h /www & wait"])

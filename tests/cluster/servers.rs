@@ -146,7 +146,7 @@ fn check_imported_project(cluster: &Cluster, engines: &[Podman], project: &str) 
 /// Returns the entry of an override file that tells a stand-in its ports, and removes all that
 /// needs the real image or real hardware.
 fn stand_in_override(name: &str, service: &ProjectService) -> String {
-    let targets = service.ports.iter().map(|port| port.target);
+    let targets = service.ports.iter().map(|port| port.target.unwrap());
     let variables: Vec<String> = targets.map(|port| format!("PORT_{port}={port}")).collect();
     let keys = ["deploy", "devices", "group_add", "healthcheck", "init", "mem_limit", "ulimits"];
     let resets = keys.map(|key| format!("    {key}: !reset null\n")).concat();

@@ -6,7 +6,7 @@ use covey_core::{Command, CommandOutcome, node::SpecVersionState, problems::Prob
 use covey_sim::{World, invariant::Violation, workload};
 use covey_types::{
     Name,
-    agent::{AgentSpec, Container, DataFolder, Port, Program, ProgramPolicy, Runtime},
+    agent::{AgentSpec, DataFolder, Port, Program, ProgramPolicy, ProjectService, Runtime},
 };
 
 use crate::harness::{all_run, each_seed, machine_of, name, settle, setup, start_agent, starts};
@@ -213,8 +213,12 @@ fn unchanged_instances_keep_running() {
 fn first_digest_restarts_no_container_and_the_next_one_does() {
     let container = |digit: Option<&str>| {
         let digest = digit.map(|digit| format!("sha256:{}", digit.repeat(64)));
-        let container = Container { image: "app:1".to_owned(), digest, ..Container::default() };
-        AgentSpec { runtime: Runtime::Container(container), ..service("first", 1) }
+        let container =
+            ProjectService { image: "app:1".to_owned(), digest, ..ProjectService::default() };
+        let runtime = Runtime::standalone(container);
+        let mut spec = AgentSpec { runtime, ports: Vec::new(), ..service("first", 1) };
+        spec.add_port(Port::default());
+        spec
     };
     let agent = name("site");
     let mut world = cluster_with(1, &container(None));

@@ -199,10 +199,7 @@ async fn addresses(client: &Client, name: &Name) -> CliResult<Vec<String>> {
                 "{name} has no address of its own; programs use its models at \
                  http://localhost:4702/v1"
             ),
-            Runtime::Builtin { .. }
-            | Runtime::Program(_)
-            | Runtime::Container(_)
-            | Runtime::Project(_) => {
+            Runtime::Builtin { .. } | Runtime::Program(_) | Runtime::Project(_) => {
                 format!("{name} has no port; start it with `--port` or `--tcp`, and `--replace`")
             }
         }));
@@ -246,11 +243,13 @@ async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
         spec.placement.keepers = keepers;
     }
     spec::describe_files(&spec).iter().for_each(|line| out.note(line));
+    spec::container::describe_volumes(&spec).iter().for_each(|line| out.note(line));
     spec::folders::send(client, out, &mut spec, &args.file).await?;
     spec::store_large_files(client, &mut spec).await?;
     let lacks_readiness_check = spec.ports.is_empty()
         && !spec.reads_input()
-        && matches!(spec.runtime, Runtime::Program(_) | Runtime::Container(_));
+        && (matches!(spec.runtime, Runtime::Program(_))
+            || spec.runtime.standalone_service().is_some());
     let agent_name = spec.name.clone();
     let is_on_lan = Port::is_any_on_lan(&spec.ports);
     let start_time =

@@ -1,5 +1,6 @@
 //! Builds agent specifications from arguments.
 
+pub(crate) mod container;
 pub(crate) mod folders;
 
 use std::{
@@ -10,8 +11,8 @@ use std::{
 use covey_content::append_files;
 use covey_import::SERVER_START_MS;
 use covey_types::agent::{
-    AgentLimits, AgentSpec, Container, HealthCheck, McpOptions, Port, PortProtocol, PortReach,
-    Program, Runtime, SpecError, SpecFile, Stdio, relative_program,
+    AgentLimits, AgentSpec, HealthCheck, McpOptions, Port, PortProtocol, PortReach, Program,
+    ProjectService, Runtime, SpecError, SpecFile, Stdio, relative_program,
 };
 use serde_json::Value;
 
@@ -48,11 +49,11 @@ pub(super) fn from_args(args: &StartArgs) -> CliResult<AgentSpec> {
         spec.limits.memory_mib = memory;
     }
     spec.limits.cpu_percent = args.cpu_percent.or(spec.limits.cpu_percent);
-    if let Some(folder) = args.data.folder() {
-        spec.data = Some(folder);
-    }
+    add_data(&mut spec, args)?;
     spec.capabilities.extend(args.cap.iter().cloned());
-    spec.secrets.extend(args.secret.iter().cloned());
+    for secret in &args.secret {
+        spec.add_secret(secret);
+    }
     spec.placement.os.extend(args.os.iter().cloned());
     spec.placement.arch.extend(args.arch.iter().cloned());
     spec.placement.labels.extend(args.label.iter().cloned());
@@ -68,6 +69,24 @@ pub(super) fn from_args(args: &StartArgs) -> CliResult<AgentSpec> {
         Ok(()) | Err(SpecError::TooBig { .. }) => Ok(spec),
         Err(error) => Err(CliError::Usage(error.to_string())),
     }
+}
+
+/// Gives the agent a data folder if `--keep-data` or a named volume asks for one.
+fn add_data(spec: &mut AgentSpec, args: &StartArgs) -> CliResult<()> {
+    let has_volumes = args.image.is_some() && !container::data_volumes(spec).is_empty();
+    if !args.data.keep_data && !has_volumes {
+        let Some(option) = args.data.stated_option() else { return Ok(()) };
+        let text = format!("`--{option}` needs `--keep-data`, or a named volume (`--volume`)");
+        return Err(CliError::Usage(text));
+    }
+
+    if let Some(folder) = &args.data.data_from
+        && !args.data.keep_data
+    {
+        container::check_seed(spec, folder)?;
+    }
+    spec.data = Some(args.data.folder());
+    Ok(())
 }
 
 /// Moves the files of a program to the node's content store if they make the specification too
@@ -106,12 +125,10 @@ fn program_spec(args: &StartArgs) -> CliResult<AgentSpec> {
             let text = "an MCP server in a container serves HTTP: state its port with `--port`";
             return Err(CliError::Usage(text.to_owned()));
         }
-        Some(image) => {
-            let volumes = args.volume.clone();
-            let container =
-                Container { image, command, env, volumes, stdio, ..Container::default() };
-            Runtime::Container(container)
-        }
+        Some(image) => container::runtime(
+            ProjectService { image, command, env, ..ProjectService::default() },
+            args,
+        )?,
         None => {
             let folder = folder.transpose()?;
             Runtime::Program(Program { command, env, files, stdio, folder, ..Program::default() })
@@ -132,7 +149,7 @@ fn program_spec(args: &StartArgs) -> CliResult<AgentSpec> {
             (false, true) => PortProtocol::Openai,
             (false, false) => PortProtocol::Http,
         };
-        spec.ports.push(Port {
+        spec.add_port(Port {
             number: fixed_number(number),
             protocol,
             health,
@@ -144,9 +161,9 @@ fn program_spec(args: &StartArgs) -> CliResult<AgentSpec> {
     if let Some(number) = args.tcp {
         let name = "tcp".to_owned();
         let protocol = PortProtocol::Tcp;
-        spec.ports.push(Port { name, protocol, number: fixed_number(number), ..Port::default() });
+        spec.add_port(Port { name, protocol, number: fixed_number(number), ..Port::default() });
     }
-    if !spec.ports.is_empty() || args.reach.mcp {
+    if !spec.ports.is_empty() || args.reach.mcp || args.image.is_some() {
         spec.limits.start_ms = SERVER_START_MS;
     }
     with_clients(spec, args)

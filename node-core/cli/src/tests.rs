@@ -442,13 +442,32 @@ fn image_makes_the_agent_a_container() {
     let args = ["--image", "postgres:16", "--tcp", "5432", "--volume", "data:/data"];
     let spec = spec::from_args(&start(&args)).unwrap();
 
-    let Runtime::Container(container) = spec.runtime else { panic!("no container") };
+    let container = spec.runtime.standalone_service().unwrap();
     assert_eq!(container.image, "postgres:16");
     assert_eq!(container.volumes, ["data:/data"]);
     assert_eq!(spec.ports[0].number, Some(5432));
     let error = spec::from_args(&start(&["--image", "search:1", "--mcp"])).unwrap_err();
     assert!(error.to_string().contains("--port"), "{error}");
     assert!(spec::from_args(&start(&["--image", "search:1", "--mcp", "--port", "80"])).is_ok());
+}
+
+#[test]
+fn named_volume_is_the_data_of_a_container() {
+    let interval = |line: &str| {
+        let args: Vec<&str> = ["--image", "notes:1"].into_iter().chain(line.split(' ')).collect();
+        spec::from_args(&start(&args)).map(|spec| spec.data.map(|data| data.copy_every_s))
+    };
+
+    assert_eq!(interval("-v notes:/data --secret KEY --cpus 1").unwrap(), Some(5));
+    assert_eq!(interval("-v notes:/data --copy-every 9s").unwrap(), Some(9));
+    assert_eq!(interval("-v /srv:/srv --external-volume old:/data").unwrap(), None);
+    for line in [
+        "-v /srv:/srv --copy-every 9s",
+        "-v notes:/data --data-from src",
+        "-v notes:/data --external-volume notes:/old",
+    ] {
+        assert!(interval(line).is_err(), "{line}");
+    }
 }
 
 #[test]

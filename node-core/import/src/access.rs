@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use covey_types::{
-    agent::{Container, PortReach, Program, ProjectService, Runtime, ServiceNetwork},
+    agent::{PortReach, ProjectService, Runtime, ServiceNetwork},
     secret::{SecretName, SecretValue},
 };
 
@@ -122,12 +122,12 @@ pub(crate) fn derive(
     let stored = spec.secrets.iter().filter(|name| !agent.supplies(name));
     access.extend(stored.map(|name| ImportAccess::Secret { name: name.clone() }));
     let ImportedAgent { spec, secrets, .. } = &mut *agent;
-    if let Runtime::Program(Program { env, .. }) | Runtime::Container(Container { env, .. }) =
-        &mut spec.runtime
-    {
+    if let Some(env) = variables_mut(&mut spec.runtime) {
         let (variables, concealed) = conceal(spec.name.as_str(), env, origins);
         access.extend(variables);
-        spec.secrets.extend(concealed.iter().map(|secret| secret.name.clone()));
+        for secret in &concealed {
+            spec.add_secret(&secret.name);
+        }
         secrets.extend(concealed);
     }
     for entry in access {
@@ -136,6 +136,14 @@ pub(crate) fn derive(
         }
     }
     agent.spec.check().map_err(|error| format!("{}: {error}", agent.service))
+}
+
+/// Returns the variables of a program or a single container.
+pub(crate) fn variables_mut(runtime: &mut Runtime) -> Option<&mut BTreeMap<String, String>> {
+    if let Runtime::Program(program) = runtime {
+        return Some(&mut program.env);
+    }
+    runtime.standalone_service_mut().map(|service| &mut service.env)
 }
 
 /// Removes the credentials from `env`. Returns the variables that a plan lists, and the secrets.
@@ -198,7 +206,6 @@ fn runtime_access(runtime: &Runtime) -> Vec<ImportAccess> {
         }
     };
     match runtime {
-        Runtime::Container(container) => container.volumes.iter().map(volume_access).collect(),
         Runtime::Project(project) => {
             let volumes = project.services.values().flat_map(|service| &service.volumes);
             let is_own = |volume: &&String| {
@@ -235,9 +242,6 @@ fn privileges(service: &ProjectService) -> Vec<String> {
 /// Returns the commands that the file states, for display; those of images are absent.
 fn command_lines(runtime: &Runtime) -> Vec<String> {
     let commands = match runtime {
-        Runtime::Container(container) => {
-            vec![[&*container.entrypoint, &*container.command].concat()]
-        }
         Runtime::Project(project) => {
             let services = project.services.values();
             services.map(|service| [&*service.entrypoint, &*service.command].concat()).collect()

@@ -2,10 +2,7 @@
 //!
 //! Agents have the fields of their specification, so this module names none of them.
 
-use covey_types::{
-    Name,
-    agent::{AgentSpec, Container, Program, Runtime},
-};
+use covey_types::{Name, agent::AgentSpec};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::{Map, Value};
 
@@ -99,9 +96,7 @@ impl Extension {
             }
             let origins = VariableOrigins { references, sources: [].into(), plain };
             let mut plain = plain.to_vec();
-            if let Runtime::Program(Program { env, .. })
-            | Runtime::Container(Container { env, .. }) = &agent.spec.runtime
-            {
+            if let Some(env) = access::variables_mut(&mut agent.spec.runtime) {
                 let stated =
                     env.iter().filter(|(name, value)| origins.source(name, value).is_none());
                 plain.extend(stated.map(|(name, _)| name.clone()));

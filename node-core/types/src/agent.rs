@@ -4,7 +4,6 @@ pub mod address;
 pub(crate) mod blob;
 mod catalog;
 mod confinement;
-mod container;
 pub(crate) mod cpu_limit;
 mod data;
 pub mod difference;
@@ -33,7 +32,6 @@ use serde::{Deserialize, Serialize};
 
 pub use catalog::{Capture, Catalog, FolderState};
 pub use confinement::{Confinement, Isolation};
-pub use container::Container;
 pub use data::{DataFolder, DataOperation, DataOutcome, DataReport, DataStart};
 pub use kind::AgentKind;
 pub use lineage::{

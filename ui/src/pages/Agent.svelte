@@ -272,7 +272,7 @@
     {:else if tab === "versions"}
       <Versions
         name={specName}
-        hasImages={["container", "project"].includes(agent.runtime.kind)}
+        hasImages={agent.runtime.kind === "project"}
         hasData={Boolean(spec?.data)}
         now={now()}
         {nodeName}

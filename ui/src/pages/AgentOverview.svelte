@@ -95,7 +95,7 @@
     <Findings name={agent.id} findings={findingsOf(agent, metrics.value.series, methods)} />
   {/if}
 {/if}
-{#if singleName !== undefined && agent.runtime.kind === "project"}
+{#if singleName !== undefined && agent.runtime.kind === "project" && !agent.runtime.standalone}
   {#key singleName}<Services name={singleName} project={agent.runtime} />{/key}
 {/if}
 {#if agent.kind === "mcp"}

@@ -1,6 +1,6 @@
 //! Changes of single fields of a specification, for `covey agent set`.
 
-use covey_types::agent::{AgentSpec, Container, Program, Runtime};
+use covey_types::agent::{AgentSpec, Runtime};
 use serde_json::{Map, Value};
 
 use crate::args::SetAgentArgs;
@@ -9,15 +9,17 @@ use crate::args::SetAgentArgs;
 pub(super) fn changed(mut spec: AgentSpec, args: &SetAgentArgs) -> Result<AgentSpec, String> {
     spec.replicas = args.replicas.unwrap_or(spec.replicas);
     if let Some(image) = &args.image {
-        let Runtime::Container(container) = &mut spec.runtime else {
+        let Some(service) = spec.runtime.standalone_service_mut() else {
             return Err(needs_field(&spec, "a single container"));
         };
-        container.image.clone_from(image);
+        service.image.clone_from(image);
     }
     if !(args.env.is_empty() && args.unset.is_empty() && args.command.is_empty()) {
-        let (Runtime::Program(Program { command, env, .. })
-        | Runtime::Container(Container { command, env, .. })) = &mut spec.runtime
-        else {
+        let (command, env) = if let Runtime::Program(program) = &mut spec.runtime {
+            (&mut program.command, &mut program.env)
+        } else if let Some(service) = spec.runtime.standalone_service_mut() {
+            (&mut service.command, &mut service.env)
+        } else {
             return Err(needs_field(&spec, "a program or a single container"));
         };
         for name in &args.unset {
@@ -78,7 +80,7 @@ fn place<'a>(tree: &'a mut Value, field: &str) -> Option<&'a mut Value> {
 mod tests {
     use covey_types::{
         Name,
-        agent::{Port, difference},
+        agent::{Port, Program, difference},
     };
 
     use super::*;

@@ -40,7 +40,9 @@ pub(super) async fn run(client: &Client, out: &Out, name: &Name) -> CliResult<Ve
     for agent in &agents {
         let lease = client.request(&GetAgentLease { name: agent.id.clone() }).await?;
         let mut services = Vec::new();
-        if matches!(agent.runtime, Runtime::Project(_)) && agent.node.is_some() {
+        let has_services =
+            matches!(&agent.runtime, Runtime::Project(project) if !project.standalone);
+        if has_services && agent.node.is_some() {
             match client.request(&GetAgentServices { name: agent.id.clone() }).await {
                 Ok(reply) => services = reply,
                 Err(error) => out.note(&format!("the state of the services is unknown: {error}")),
@@ -85,18 +87,20 @@ fn specification_text(runtime: &Runtime, addresses: &[String]) -> String {
             ("folder", program.folder.clone().unwrap_or_default()),
             ("variables", program.env.keys().cloned().collect::<Vec<_>>().join(" ")),
         ],
-        Runtime::Container(container) => vec![
-            ("image", container.image.clone()),
-            ("command", shell_join(&container.command)),
-            ("volumes", shell_join(&container.volumes)),
-            ("variables", container.env.keys().cloned().collect::<Vec<_>>().join(" ")),
-        ],
-        Runtime::Project(project) => {
-            let services = project.services.iter();
-            services
-                .map(|(name, service)| ("service", format!("{name}: {}", service.image)))
-                .collect()
-        }
+        Runtime::Project(project) => match runtime.standalone_service() {
+            Some(service) => vec![
+                ("image", service.image.clone()),
+                ("command", shell_join(&service.command)),
+                ("volumes", shell_join(&service.volumes)),
+                ("variables", service.env.keys().cloned().collect::<Vec<_>>().join(" ")),
+            ],
+            None => {
+                let services = project.services.iter();
+                services
+                    .map(|(name, service)| ("service", format!("{name}: {}", service.image)))
+                    .collect()
+            }
+        },
         Runtime::Endpoint { port, url } => {
             vec![("server", url.clone().unwrap_or_else(|| format!("localhost:{port}")))]
         }

@@ -125,6 +125,7 @@ pub(crate) enum AgentVerb {
 
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new(RUNTIME).args(RUNTIME_ARGUMENTS).multiple(true))]
+#[command(group = ArgGroup::new("kept").args(["keep_data", "volume"]).multiple(true))]
 #[command(mut_args = require_runtime)]
 #[command(
     after_help = "With a name alone, a stopped agent runs again, with the state that it exported.
@@ -161,10 +162,13 @@ pub(crate) struct StartArgs {
     /// image
     #[arg(long, conflicts_with_all = ["builtin", "spec", "file", "folder", "messages"])]
     pub(crate) image: Option<String>,
-    /// Volume of the container: `NAME:/PATH`, or `/FOLDER:/PATH` for a folder of the node; `:ro` at
-    /// the end makes it read-only
+    /// Volume of the container: `NAME:/PATH` has snapshots and follows the agent to other computers;
+    /// `/FOLDER:/PATH` mounts a folder of the computer; `:ro` at the end makes it read-only
     #[arg(long, short, requires = "image")]
     pub(crate) volume: Vec<String>,
+    /// Volume that already exists in Docker or Podman; it stays on its computer, without snapshots
+    #[arg(long, value_name = "NAME:/PATH", requires = "image")]
+    pub(crate) external_volume: Vec<String>,
     /// File or folder to send with the agent into its folder; `FROM=NAME` renames a file
     #[arg(long, value_name = "PATH", conflicts_with_all = ["builtin", "spec"])]
     pub(crate) file: Vec<String>,
@@ -227,7 +231,7 @@ pub(crate) struct StartArgs {
     #[arg(long, value_parser = choice::<RestartPolicy>(RESTARTS))]
     pub(crate) restart: Option<RestartPolicy>,
     /// Maximum time until the program listens on its port, or answers `initialize`; default: 60s
-    /// with `--port`, `--tcp` or `--mcp`, otherwise 10s
+    /// with `--port`, `--tcp`, `--mcp` or `--image`, otherwise 10s
     #[arg(long, value_name = "SPAN", value_parser = parse_span, conflicts_with = "builtin")]
     pub(crate) start_timeout: Option<Duration>,
     /// Time for the program to end after the request to stop, before it is killed; default: 30s, or

@@ -86,9 +86,8 @@ pub(crate) const SESSION_PRIORITIES: Choices = &[
 pub(crate) const RUNTIMES: Choices = &[
     ("builtin", "Built into the node"),
     ("program", "Program on the node"),
-    ("container", "Container on the node"),
     ("endpoint", "Server that runs on the node already"),
-    ("project", "Containers on the node that form a unit"),
+    ("project", "One or more containers on the node"),
 ];
 pub(crate) const NAME_STATES: Choices = &[
     ("registered", "Held by a node, for itself or for an agent"),

@@ -133,7 +133,6 @@ fn agent_rows(agent: &ImportedAgent) -> Vec<Vec<String>> {
             [shell, option, line] if shell == "sh" && option == "-c" => line.clone(),
             command => command.join(" "),
         },
-        Runtime::Container(container) => container.image.clone(),
         Runtime::Builtin { .. } => "-".to_owned(),
         Runtime::Endpoint { port, url } => url.clone().unwrap_or_else(|| format!("port {port}")),
         Runtime::Project(project) => {

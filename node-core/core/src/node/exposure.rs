@@ -128,7 +128,6 @@ fn holds(status: &DataStatus, node: NodeId) -> bool {
 
 fn has_variables(runtime: &Runtime) -> bool {
     matches!(runtime, Runtime::Program(program) if !program.env.is_empty())
-        || matches!(runtime, Runtime::Container(container) if !container.env.is_empty())
         || matches!(runtime, Runtime::Project(project)
             if project.services.values().any(|service| !service.env.is_empty()))
 }

@@ -622,10 +622,7 @@ fn displayed_state(state: PeerState) -> NodeState {
 /// Returns a runtime for display, without the contents of its files.
 fn without_contents(runtime: &Runtime) -> Runtime {
     match runtime {
-        Runtime::Builtin { .. }
-        | Runtime::Container(_)
-        | Runtime::Endpoint { .. }
-        | Runtime::Project(_) => runtime.clone(),
+        Runtime::Builtin { .. } | Runtime::Endpoint { .. } | Runtime::Project(_) => runtime.clone(),
         Runtime::Program(program) => {
             let strip = |spec_file: &SpecFile| SpecFile {
                 path: spec_file.path.clone(),

@@ -196,7 +196,6 @@ fn would_run_here(name: &Name, me: NodeId, gossip: &GossipState) -> bool {
 /// only on loopback, so they do not collide with the listeners for containers and devices.
 fn is_published_by_engine(spec: &AgentSpec) -> bool {
     match &spec.runtime {
-        Runtime::Container(_) => true,
         Runtime::Project(project) => {
             project.services.values().all(|service| service.network != ServiceNetwork::Host)
         }
@@ -270,14 +269,9 @@ fn hosts_of(summary: Option<&NodeSummary>) -> impl Iterator<Item = &str> {
     addresses.filter_map(|address| Some(address.split_once("/tcp/")?.0))
 }
 
-/// Returns the stated ports of an agent on loopback of its node: all of a program, and the TCP ports
-/// of a container, whose HTTP ports are published at free numbers.
+/// Returns the stated ports of an agent on loopback of its node.
 pub(super) fn loopback_ports(spec: &AgentSpec) -> impl Iterator<Item = (u16, &Port)> {
-    let is_container = spec.runtime.kind() == RuntimeKind::Container;
-    spec.ports.iter().filter_map(move |port| {
-        let number = if is_container { port.tcp_number() } else { port.number };
-        Some((number?, port))
-    })
+    spec.ports.iter().filter_map(|port| Some((port.number?, port)))
 }
 
 /// Checks the numbers of an agent's ports, and chooses those that the specification leaves open. A

@@ -4,9 +4,9 @@ use std::{collections::BTreeMap, sync::LazyLock, time::Duration};
 
 use covey_types::{
     agent::{
-        AgentExit, AgentSpec, Builtin, Confinement, Container, DataFolder, ExitConsequence,
-        ExitReason, Intent, PartitionClass, Placement, Program, ProgramPolicy, RestartPolicy,
-        RestartRule, Runtime, replica::base_of,
+        AgentExit, AgentSpec, Builtin, Confinement, DataFolder, ExitConsequence, ExitReason,
+        Intent, PartitionClass, Placement, Program, ProgramPolicy, Project, ProjectService,
+        RestartPolicy, RestartRule, Runtime, replica::base_of,
     },
     certificate::{Certificate, Role},
     ids::{Name, NodeId},
@@ -146,7 +146,7 @@ fn program_of_another_user_stays_off_a_node_that_allows_none() {
     let nodes = candidates(&summaries);
     let intent = Intent { owner: nodes[0].node, ..intent() };
     let program = Runtime::Program(Program::default());
-    for runtime in [program, Runtime::Container(Container::default())] {
+    for runtime in [program, Runtime::Project(Project::default())] {
         let spec = AgentSpec { runtime, ..spec("a") };
 
         assert_eq!(exclusions(&spec, &intent, &nodes[0]), []);
@@ -169,7 +169,7 @@ fn node_that_demands_confinement_opens_no_path_to_others() {
     };
     let container = |volume: &str| {
         let (image, volumes) = ("notes:1".to_owned(), vec![volume.to_owned()]);
-        Runtime::Container(Container { image, volumes, ..Container::default() })
+        Runtime::standalone(ProjectService { image, volumes, ..ProjectService::default() })
     };
     let reads_home = Confinement { read: vec!["/home".to_owned()], write: Vec::new() };
 
@@ -183,7 +183,8 @@ fn node_that_demands_confinement_opens_no_path_to_others() {
         (container("../..:/host"), false),
         (Runtime::Endpoint { port: 22, url: None }, false),
     ] {
-        let spec = AgentSpec { runtime, ..spec("a") };
+        let data = runtime.standalone_service().map(|_| DataFolder::default());
+        let spec = AgentSpec { runtime, data, ..spec("a") };
 
         let expected = if is_accepted { Vec::new() } else { vec![Exclusion::Unconfined] };
         assert_eq!(exclusions(&spec, &intent, &nodes[1]), expected, "{:?}", spec.runtime);
@@ -200,7 +201,7 @@ fn windows_is_excluded_for_each_feature_that_it_lacks() {
         let program = Program { command: vec![command.to_owned()], ..Program::default() };
         AgentSpec { runtime: Runtime::Program(program), ..spec("a") }
     };
-    let container = AgentSpec { runtime: Runtime::Container(Container::default()), ..spec("a") };
+    let container = AgentSpec { runtime: Runtime::Project(Project::default()), ..spec("a") };
     let exclusive = AgentSpec { class: PartitionClass::Exclusive, ..program("node") };
     let with_data = AgentSpec { data: Some(DataFolder::default()), ..program("node") };
     let mut consenting = with_data.clone();

@@ -174,12 +174,12 @@ pub(crate) fn needs_restart(running: &AgentSpec, wanted: &AgentSpec) -> bool {
 }
 
 /// Returns `true` if an instance may run beside another one of its agent on the same node. Two such
-/// instances would share the fixed port numbers, and the volumes of the engine.
+/// instances would share the fixed port numbers, and the volumes.
 pub(super) fn may_share_node(spec: &AgentSpec) -> bool {
     let shares_no_files = match &spec.runtime {
         Runtime::Program(_) => true,
-        Runtime::Container(container) => container.volumes.is_empty(),
-        Runtime::Builtin { .. } | Runtime::Endpoint { .. } | Runtime::Project(_) => false,
+        Runtime::Project(project) => project.is_disposable(),
+        Runtime::Builtin { .. } | Runtime::Endpoint { .. } => false,
     };
     shares_no_files && spec.may_overlap() && loopback_ports(spec).next().is_none()
 }

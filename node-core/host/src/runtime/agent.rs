@@ -80,9 +80,7 @@ impl InstanceRuntime {
                 let api = HostedApi::new(url, &spec.secrets, Arc::clone(node));
                 Self::Endpoint(EndpointServer::Api(Arc::new(api)))
             }
-            Runtime::Program(_) | Runtime::Container(_) | Runtime::Project(_) => {
-                Self::Process(Mailbox::new(&spec.limits))
-            }
+            Runtime::Program(_) | Runtime::Project(_) => Self::Process(Mailbox::new(&spec.limits)),
         }
     }
 

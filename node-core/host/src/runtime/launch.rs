@@ -59,9 +59,6 @@ pub(crate) async fn run_process(
 
     let programs = &host.programs;
     let (reason, was_handling) = match &context.spec.runtime {
-        Runtime::Container(container) => {
-            (container::run_to_end(programs, context, container, orders, started).await, false)
-        }
         Runtime::Project(services) => {
             (project::run_to_end(programs, context, services, orders, started).await, false)
         }

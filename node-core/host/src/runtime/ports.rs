@@ -24,7 +24,7 @@ use super::{
 pub(crate) struct AssignedPort {
     pub(crate) local: LocalPort,
     variable: String,
-    /// Number in the container, whose engine publishes the port; `None` for a program.
+    /// Number in the container, whose engine publishes the port; `None` if it is the local one.
     in_container: Option<u16>,
 }
 
@@ -84,20 +84,6 @@ async fn bind(number: u16) -> io::Result<TcpListener> {
     }
 }
 
-/// Assigns the numbers on the host under which the ports of a container are published.
-///
-/// A TCP port has the same number on every node, and HTTP ports get free numbers. A port without a
-/// number in the specification uses the host's number inside the container too.
-pub(crate) async fn publish(ports: &[Port]) -> Result<Vec<AssignedPort>, ProgramStartError> {
-    let host_ports = ports.iter().map(|port| Port { number: port.tcp_number(), ..port.clone() });
-    let mut assigned_ports = assign(&host_ports.collect::<Vec<_>>()).await?;
-    for (assigned_port, port) in assigned_ports.iter_mut().zip(ports) {
-        assigned_port.in_container = Some(port.number.unwrap_or(assigned_port.local.number));
-        assigned_port.local.is_published = true;
-    }
-    Ok(assigned_ports)
-}
-
 /// Assigns the numbers on the host under which the ports of a project are published: those of the
 /// specification, or else free ones.
 pub(crate) async fn publish_project(
@@ -118,7 +104,7 @@ pub(crate) async fn publish_project(
         assigned_port.local.number = port.number.unwrap_or(assigned_port.local.number);
         assigned_port.local.is_published =
             service.is_some_and(|service| service.network != ServiceNetwork::Host);
-        assigned_port.in_container = target.map(|(_, number)| number);
+        assigned_port.in_container = target.and_then(|(_, number)| number);
     }
     Ok(assigned_ports)
 }

@@ -165,7 +165,7 @@ fn describe_timeout(context: ProgramParts<'_>) -> String {
     let limit = Duration::from_millis(context.instance.limits.start_ms);
     if !context.spec.reads_input() {
         let address = match context.spec.runtime {
-            Runtime::Container(_) | Runtime::Project(_) => "0.0.0.0 in its container",
+            Runtime::Project(_) => "0.0.0.0 in its container",
             Runtime::Program(_) | Runtime::Builtin { .. } | Runtime::Endpoint { .. } => "127.0.0.1",
         };
         let expectations = context.instance.ports().iter().map(|port| {

@@ -78,7 +78,9 @@ impl ServiceReader<'_> {
                     service.udp_ports.push(UdpPort { number, target, reach });
                 } else {
                     let port = self.tcp_port(service, mapping, entry)?;
-                    service.ports.push(PublishedPort { name: port.name.clone(), target });
+                    service
+                        .ports
+                        .push(PublishedPort { name: port.name.clone(), target: Some(target) });
                     self.parts.ports.push(port);
                 }
             }

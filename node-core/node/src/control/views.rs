@@ -4,7 +4,7 @@ use covey_core::{
     node::{AgentView, NodeView, StatusView},
     pairing::PairingView,
 };
-use covey_types::agent::{Container, Program, ProjectService, Runtime};
+use covey_types::agent::{Program, ProjectService, Runtime};
 
 use super::{
     ApiResult, Control, GetPairing, GetStatus, ListAgents, ListNodes, RunDoctor, caller::Caller,
@@ -35,11 +35,6 @@ fn remove_private(agent: &mut AgentView) {
             command.clear();
             env.clear();
             *tree = None;
-        }
-        Runtime::Container(Container { command, entrypoint, env, .. }) => {
-            command.clear();
-            entrypoint.clear();
-            env.clear();
         }
         Runtime::Project(project) => {
             for service in project.services.values_mut() {

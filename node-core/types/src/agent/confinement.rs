@@ -92,10 +92,7 @@ impl Runtime {
                     if program.folder.is_some() { Isolation::SharedPaths } else { Isolation::Full };
                 Isolation::from_confinement(self.confinement()).min(limit)
             }
-            Self::Container(container) if container.node_paths().next().is_some() => {
-                Isolation::SharedPaths
-            }
-            Self::Builtin { .. } | Self::Container(_) => Isolation::Full,
+            Self::Builtin { .. } => Isolation::Full,
             Self::Project(project) => project.isolation(),
             Self::Endpoint { .. } => Isolation::Unconfined,
         }

@@ -25,9 +25,9 @@ impl AgentSpec {
     pub(super) fn check_cpu_limit(&self) -> Result<(), SpecError> {
         const FIELD: &str = "limits.cpu_percent";
 
-        let can_be_limited = matches!(self.runtime, Runtime::Program(_) | Runtime::Container(_));
+        let can_be_limited = matches!(self.runtime, Runtime::Program(_) | Runtime::Project(_));
         if self.limits.cpu_percent.is_some() && !can_be_limited {
-            let needs = "a program or a container; each service of a project has its own limit";
+            let needs = "a program or a container";
             return Err(SpecError::Needs { field: FIELD, needs });
         }
         check_limit(FIELD, self.limits.cpu_percent, AgentLimits::MAX_CPU_PERCENT)

@@ -28,15 +28,9 @@ impl Runtime {
     /// Returns the images that are named by a tag, each with its digest if it is fixed.
     #[must_use]
     pub fn tagged_images(&self) -> Vec<(&str, Option<&str>)> {
-        let images = match self {
-            Self::Container(container) => vec![(&container.image, &container.digest)],
-            Self::Project(project) => {
-                project.services.values().map(|service| (&service.image, &service.digest)).collect()
-            }
-            Self::Builtin { .. } | Self::Program(_) | Self::Endpoint { .. } => Vec::new(),
-        };
-        let tagged = images.into_iter().filter(|(image, _)| !image.contains('@'));
-        tagged.map(|(image, digest)| (image.as_str(), digest.as_deref())).collect()
+        let Self::Project(project) = self else { return Vec::new() };
+        let tagged = project.services.values().filter(|service| !service.image.contains('@'));
+        tagged.map(|service| (service.image.as_str(), service.digest.as_deref())).collect()
     }
 
     /// Returns the digests of the images that are fixed.
@@ -74,21 +68,16 @@ impl Runtime {
     }
 
     fn images_mut(&mut self) -> Vec<(&str, &mut Option<String>)> {
-        match self {
-            Self::Container(container) => vec![(container.image.as_str(), &mut container.digest)],
-            Self::Project(project) => {
-                let services = project.services.values_mut();
-                services.map(|service| (service.image.as_str(), &mut service.digest)).collect()
-            }
-            Self::Builtin { .. } | Self::Program(_) | Self::Endpoint { .. } => Vec::new(),
-        }
+        let Self::Project(project) = self else { return Vec::new() };
+        let services = project.services.values_mut();
+        services.map(|service| (service.image.as_str(), &mut service.digest)).collect()
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::agent::Container;
+    use crate::agent::ProjectService;
 
     #[test]
     fn digest_takes_the_place_of_the_tag() {
@@ -106,7 +95,7 @@ mod tests {
     fn digest_stays_with_its_image_and_never_passes_to_another() {
         let runtime = |image: &str, digest: Option<&str>| {
             let (image, digest) = (image.to_owned(), digest.map(str::to_owned));
-            Runtime::Container(Container { image, digest, ..Container::default() })
+            Runtime::standalone(ProjectService { image, digest, ..ProjectService::default() })
         };
         let old = runtime("app:1", Some("old"));
         let next = |mut runtime: Runtime| {

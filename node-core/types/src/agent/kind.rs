@@ -55,7 +55,7 @@ impl AgentSpec {
         } else {
             match self.runtime {
                 Runtime::Builtin { .. } => AgentKind::Builtin,
-                Runtime::Container(_) | Runtime::Project(_) => AgentKind::Container,
+                Runtime::Project(_) => AgentKind::Container,
                 Runtime::Program(_) | Runtime::Endpoint { .. } => AgentKind::Program,
             }
         }
@@ -72,7 +72,7 @@ impl AgentSpec {
 mod tests {
     use super::*;
     use crate::{
-        agent::{Container, Port, PortProtocol},
+        agent::{Port, PortProtocol, Project},
         ids::Name,
     };
 
@@ -80,7 +80,7 @@ mod tests {
     fn most_specific_service_decides_the_kind() {
         let container = |protocols: &[PortProtocol]| {
             let port = |protocol: &PortProtocol| Port { protocol: *protocol, ..Port::default() };
-            let runtime = Runtime::Container(Container::default());
+            let runtime = Runtime::Project(Project::default());
             let spec = AgentSpec::new(Name::new("photos").unwrap(), runtime);
             AgentSpec { ports: protocols.iter().map(port).collect(), ..spec }
         };

@@ -1,10 +1,11 @@
 //! Projects: containers that run on one computer, in a network of their own, as one agent.
 //!
-//! The model is that of the Compose specification. All values are final: the host expands no
-//! variables in them.
+//! The model is that of the Compose specification. A single container is a project of one service:
+//! see [`Project::standalone`].
 
 mod check;
 mod service;
+mod standalone;
 mod status;
 #[cfg(test)]
 mod tests;
@@ -37,8 +38,8 @@ use crate::{
 ///   engine publishes it on loopback, at its `number` or else at a free one.
 /// - `secrets` are those of all services; a service gets only its own.
 /// - `data` holds the named volumes.
-/// - `limits.memory_mib` applies to each service without a limit of its own. `limits.start_ms` and
-///   `limits.stop_ms` bound the start and the stop of the whole project.
+/// - `limits.memory_mib` and `limits.cpu_percent` apply to each service without a limit of its own.
+///   `limits.start_ms` and `limits.stop_ms` bound the start and the stop of the whole project.
 /// - A service that exits restarts alone, after `restart.backoff_ms` and then after growing delays.
 ///   The project fails once a service has kept exiting for `limits.start_ms`; a run of
 ///   `restart.window_ms` ends that count.
@@ -50,6 +51,12 @@ pub struct Project {
     /// named volumes are in the data folder.
     #[serde(default)]
     pub external_volumes: BTreeSet<String>,
+    /// `true` if the only service is treated like a program: it gets `PORT` and `COVEY_DATA`, also in
+    /// place of `${PORT}`, must answer at all its ports, and has the stop timeout of the agent. In
+    /// other projects all values are final, as Compose expects.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(as = "Option<bool>", optional)]
+    pub standalone: bool,
 }
 
 impl Project {
@@ -114,7 +121,7 @@ impl Project {
 
     /// Returns the service to which the agent's port `name` leads, and the port in that service.
     #[must_use]
-    pub fn target_of(&self, name: &str) -> Option<(&str, u16)> {
+    pub fn target_of(&self, name: &str) -> Option<(&str, Option<u16>)> {
         self.services.iter().find_map(|(service_name, service)| {
             let port = service.ports.iter().find(|port| port.name == name)?;
             Some((service_name.as_str(), port.target))

@@ -47,11 +47,6 @@ impl AgentSpec {
                 let cpu_limit = self.limits.cpu_percent.map(|_| Requirement::CpuLimit);
                 folder.into_iter().chain(executable).chain(cpu_limit).collect()
             }
-            Runtime::Container(container) => {
-                let image =
-                    Requirement::Image(reference(&container.image, container.digest.as_deref()));
-                container.node_paths().map(path).chain([image]).collect()
-            }
             Runtime::Project(project) => {
                 let image =
                     |service: &ProjectService| reference(&service.image, service.digest.as_deref());
@@ -98,7 +93,7 @@ fn interpreter(script: &[u8]) -> Option<String> {
 mod tests {
     use super::*;
     use crate::{
-        agent::{Container, Project, SpecFile},
+        agent::{Project, SpecFile},
         ids::Name,
     };
 
@@ -147,13 +142,10 @@ mod tests {
         let volumes = vec!["data:/data".to_owned(), "/srv/site:/www:ro".to_owned()];
         let expected =
             [Requirement::Path("/srv/site".to_owned()), Requirement::Image(image.clone())];
-        let container =
-            Container { image: image.clone(), volumes: volumes.clone(), ..Container::default() };
         let service = ProjectService { image, volumes, ..ProjectService::default() };
         let project =
             Project { services: [("db".to_owned(), service)].into(), ..Project::default() };
 
-        assert_eq!(requirements(Runtime::Container(container)), expected);
         assert_eq!(requirements(Runtime::Project(project)), expected);
     }
 

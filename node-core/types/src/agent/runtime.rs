@@ -7,7 +7,7 @@ use ts_rs::TS;
 
 use crate::{
     ContentId,
-    agent::{Confinement, Container, Port, PortProtocol, Project, blob},
+    agent::{Confinement, Port, PortProtocol, Project, blob},
 };
 
 /// Runtime of an agent.
@@ -18,8 +18,6 @@ pub enum Runtime {
     Builtin { agent: Builtin },
     /// Program on the node.
     Program(Program),
-    /// Container on the node.
-    Container(Container),
     /// HTTP server that runs already, and that Covey neither starts nor ends.
     Endpoint {
         /// Number of its port on loopback; 0 for an API at `url`.
@@ -30,7 +28,7 @@ pub enum Runtime {
         #[ts(optional)]
         url: Option<String>,
     },
-    /// Containers on the node that form a unit, as the services of a compose file do.
+    /// Containers on the node: a single one, or the services of a compose file.
     Project(Project),
 }
 
@@ -87,11 +85,9 @@ pub enum RuntimeKind {
     Builtin,
     /// Program on the node.
     Program,
-    /// Container on the node.
-    Container,
     /// Server that runs on the node already.
     Endpoint,
-    /// Containers on the node that form a unit.
+    /// One or more containers on the node.
     Project,
 }
 
@@ -102,7 +98,6 @@ impl Runtime {
         match self {
             Self::Builtin { .. } => RuntimeKind::Builtin,
             Self::Program(_) => RuntimeKind::Program,
-            Self::Container(_) => RuntimeKind::Container,
             Self::Endpoint { .. } => RuntimeKind::Endpoint,
             Self::Project(_) => RuntimeKind::Project,
         }

@@ -8,15 +8,15 @@ impl AgentSpec {
     /// Beyond the limits of [`Self::may_overlap`], these agents get no spare:
     /// - Agents with replicas, which stand in for each other.
     /// - Agents whose clients depend on the instance: at a TCP or MCP port, or with affinity.
-    /// - Model servers and projects, which take longer to start than a takeover does.
+    /// - Model servers and compose projects, which take longer to start than a takeover does.
     /// - Containers with a volume, which holds data.
     /// - Members of a supervision group, whose order of starts is fixed.
     #[must_use]
     pub fn may_have_spare(&self) -> bool {
         let is_disposable = match &self.runtime {
             Runtime::Program(_) => true,
-            Runtime::Container(container) => container.volumes.is_empty(),
-            Runtime::Builtin { .. } | Runtime::Endpoint { .. } | Runtime::Project(_) => false,
+            Runtime::Project(project) => project.is_disposable(),
+            Runtime::Builtin { .. } | Runtime::Endpoint { .. } => false,
         };
         let is_stateless = |port: &Port| port.protocol == PortProtocol::Http && !port.affinity;
         is_disposable
@@ -31,7 +31,7 @@ impl AgentSpec {
 mod tests {
     use super::*;
     use crate::{
-        agent::{Container, DataFolder, PartitionClass, Program},
+        agent::{DataFolder, PartitionClass, Program, ProjectService},
         ids::Name,
     };
 
@@ -42,10 +42,13 @@ mod tests {
             ..AgentSpec::new(Name::new("a").unwrap(), Runtime::Program(Program::default()))
         };
         let tcp = Port { protocol: PortProtocol::Tcp, ..Port::default() };
+        let without_volume = Runtime::standalone(ProjectService::default());
         let volumes = vec!["data:/data".to_owned()];
-        let container = Runtime::Container(Container { volumes, ..Container::default() });
+        let container =
+            Runtime::standalone(ProjectService { volumes, ..ProjectService::default() });
 
         assert!(service().may_have_spare());
+        assert!(AgentSpec { runtime: without_volume, ..service() }.may_have_spare());
         for spec in [
             AgentSpec { ports: Vec::new(), ..service() },
             AgentSpec { ports: vec![Port::default(), tcp], ..service() },

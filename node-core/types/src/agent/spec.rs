@@ -7,9 +7,9 @@ use ts_rs::TS;
 
 use crate::{
     agent::{
-        Confinement, Container, DataFolder, Dependency, Handoff, McpOptions, PartitionClass,
-        Placement, PlacementStrategy, Port, PortProtocol, Program, RestartPolicy, RestartRule,
-        Runtime, RuntimeKind, Stdio, SupervisionGroup, relative_program,
+        Confinement, DataFolder, Dependency, Handoff, McpOptions, PartitionClass, Placement,
+        PlacementStrategy, Port, PortProtocol, Program, RestartPolicy, RestartRule, Runtime,
+        RuntimeKind, Stdio, SupervisionGroup, relative_program,
     },
     ids::Name,
     metadata::{self, Metadata, MetadataError},
@@ -314,9 +314,6 @@ impl AgentSpec {
     }
 
     fn check_program(&self) -> Result<(), SpecError> {
-        if let Runtime::Container(container) = &self.runtime {
-            return container.check(self.class);
-        }
         if let Runtime::Project(project) = &self.runtime {
             return project.check(self);
         }
@@ -440,15 +437,12 @@ impl AgentSpec {
             {
                 needs_error("a program, or an API at runtime.url")
             }
-            Runtime::Program(Program { env, .. }) | Runtime::Container(Container { env, .. })
+            Runtime::Program(Program { env, .. })
                 if variables.iter().any(|name| env.contains_key(*name)) =>
             {
                 needs_error("variables that runtime.env does not set")
             }
-            Runtime::Builtin { .. }
-            | Runtime::Program(_)
-            | Runtime::Container(_)
-            | Runtime::Endpoint { .. } => Ok(()),
+            Runtime::Builtin { .. } | Runtime::Program(_) | Runtime::Endpoint { .. } => Ok(()),
         }
     }
 
@@ -508,8 +502,7 @@ impl AgentSpec {
     pub fn accepts_no_messages(&self) -> bool {
         match &self.runtime {
             Runtime::Builtin { .. } => false,
-            Runtime::Program(Program { stdio, .. })
-            | Runtime::Container(Container { stdio, .. }) => *stdio != Stdio::JsonRpc,
+            Runtime::Program(Program { stdio, .. }) => *stdio != Stdio::JsonRpc,
             Runtime::Endpoint { .. } | Runtime::Project(_) => true,
         }
     }
@@ -566,7 +559,6 @@ impl AgentSpec {
         let uses_folder = match &self.runtime {
             Runtime::Builtin { .. } | Runtime::Endpoint { .. } => false,
             Runtime::Program(program) => program.folder.is_some(),
-            Runtime::Container(container) => container.node_paths().next().is_some(),
             Runtime::Project(project) => project.uses_computer(),
         };
         self.accepts_no_messages()

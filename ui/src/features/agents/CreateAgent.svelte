@@ -23,6 +23,7 @@
   import type { AddStep } from "$lib/state/ui.svelte";
 
   import Changes from "./Changes.svelte";
+  import { needsJson } from "./container";
   import DataFields from "./DataFields.svelte";
   import { additionsOf, changesOf, draftOf, applyDraft, formOf, withEntries } from "./edit";
   import Environment from "./Environment.svelte";
@@ -33,7 +34,7 @@
   import PlacementFields from "./PlacementFields.svelte";
   import ProgramFields from "./ProgramFields.svelte";
   import ProgramFiles from "./ProgramFiles.svelte";
-  import { emptyDraft, filled, isBuiltin, switchTemplate, toSpec } from "./spec";
+  import { emptyDraft, filled, hasDataVolumes, isBuiltin, switchTemplate, toSpec } from "./spec";
   import { TITLES } from "./titles";
 
   type Props = {
@@ -58,7 +59,7 @@
    * JSON text of the specification while the JSON editor is open; undefined in the form view.
    */
   let jsonText = $state(
-    model?.spec.runtime.kind === "project" ? JSON.stringify(model.spec, null, 2) : undefined,
+    model && needsJson(model.spec) ? JSON.stringify(model.spec, null, 2) : undefined,
   );
   /** Folder that seeds the agent's data. */
   let dataFrom = $state("");
@@ -238,7 +239,12 @@
         {/if}
         <Environment bind:draft {faults} {tried} />
         {#if draft.template !== "endpoint"}
-          <DataFields bind:keeps={draft.data} bind:folder={dataFrom} isNew={!exists} />
+          <DataFields
+            bind:keeps={draft.data}
+            bind:folder={dataFrom}
+            isNew={!exists}
+            hasVolumes={hasDataVolumes(draft)}
+          />
         {/if}
         {#if otherNodes.length > 0 && restrictedCount > 0}
           <p class="note">

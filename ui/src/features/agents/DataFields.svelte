@@ -9,20 +9,26 @@
     folder: string;
     /** False for an agent that exists, whose data is never seeded. */
     isNew: boolean;
+    /** True for a container with named volumes, which always keeps its data. */
+    hasVolumes: boolean;
   };
-  let { keeps = $bindable(), folder = $bindable(), isNew }: Props = $props();
+  let { keeps = $bindable(), folder = $bindable(), isNew, hasVolumes }: Props = $props();
 </script>
 
-<CheckField
-  label="Keep the files that it writes"
-  hint="Files in the folder $COVEY_DATA follow the agent when it moves or its computer is lost."
-  bind:checked={keeps}
-/>
-{#if keeps && isNew}
+{#if !hasVolumes}
+  <CheckField
+    label="Keep the files that it writes"
+    hint="Files in the folder $COVEY_DATA follow the agent when it moves or its computer is lost."
+    bind:checked={keeps}
+  />
+{/if}
+{#if (keeps || hasVolumes) && isNew}
   <PathField
     label="Begin with the files of"
     kind="folder"
-    hint="A folder on this computer, which is copied before the program starts. Empty: no files."
+    hint={hasVolumes
+      ? "A folder on this computer, with the files of each volume in volumes/NAME. Empty: the files of the image."
+      : "A folder on this computer, which is copied before the program starts. Empty: no files."}
     bind:value={folder}
   />
 {/if}

@@ -13,7 +13,14 @@
 
   import type { Faults } from "./faults";
   import Rows from "./Rows.svelte";
-  import { type Draft, defaultStartTimeoutMs, hasTools, newPort } from "./spec";
+  import {
+    type Draft,
+    defaultStartTimeoutMs,
+    hasTools,
+    isNamedVolume,
+    newPort,
+    type VolumeRow,
+  } from "./spec";
 
   type Props = {
     draft: Draft;
@@ -59,7 +66,7 @@
   const speaksHttp = $derived(draft.protocol !== "" && draft.protocol !== "tcp");
 
   function setProtocol(protocol: Draft["protocol"]) {
-    if (draft.startMs === defaultStartTimeoutMs(draft.protocol))
+    if (!isContainer && draft.startMs === defaultStartTimeoutMs(draft.protocol))
       draft.startMs = defaultStartTimeoutMs(protocol);
     draft.protocol = protocol;
   }
@@ -192,9 +199,9 @@
   {#if isContainer}
     <Rows
       noun="volume"
-      hint="Files that outlast the container. They stay on their computer."
+      hint="A named volume has snapshots and follows the container. A folder stays on its computer."
       fault={tried ? faults.volumes : undefined}
-      create={() => ({ key: "", value: "" })}
+      create={(): VolumeRow => ({ key: "", value: "" })}
       bind:rows={draft.volumes}
     >
       {#snippet fields(row)}
@@ -205,6 +212,13 @@
           bind:value={row.key}
         />
         <TextField label="Path in the container" placeholder="/data" code bind:value={row.value} />
+        {#if isNamedVolume(row)}
+          <CheckField
+            label="External"
+            hint="Exists in Docker or Podman, and stays there."
+            bind:checked={() => row.isExternal ?? false, (isOn) => (row.isExternal = isOn)}
+          />
+        {/if}
       {/snippet}
     </Rows>
   {/if}

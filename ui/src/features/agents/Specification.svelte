@@ -3,10 +3,12 @@
   import Properties from "$design/Properties.svelte";
   import { restartSentence, runtimeLabel } from "$lib/format/agent";
   import { count } from "$lib/format/number";
+  import { accessOf, standaloneService } from "$lib/format/project";
   import { span } from "$lib/format/time";
   import type { AgentSpec, AgentView } from "$lib/ipc/bindings";
   import { nodeHref, pageHref } from "$lib/state/route.svelte";
 
+  import { listeningPorts } from "./container";
   import { draftOf } from "./edit";
   import ServiceProperties from "./ServiceProperties.svelte";
   import { describePlacement } from "./spec";
@@ -19,15 +21,24 @@
   const { agent, spec, nodeName }: Props = $props();
 
   const runtime = $derived(agent.runtime);
+  const container = $derived(standaloneService(runtime));
+  const access = $derived(container ? accessOf(container) : []);
   const variables = $derived(spec ? draftOf(spec).variables : []);
 </script>
 
 <Properties>
-  {#if runtime.kind === "container"}
+  {#if container}
     <dt>Image</dt>
-    <dd><code>{runtime.image}</code></dd>
-  {/if}
-  {#if runtime.kind === "project"}
+    <dd><code>{container.image}</code></dd>
+    <dt>Command</dt>
+    <dd>
+      {#if container.command.length > 0}
+        <code>{container.command.join(" ")}</code>
+      {:else}
+        That of the image
+      {/if}
+    </dd>
+  {:else if runtime.kind === "project"}
     <ServiceProperties project={runtime} />
   {:else}
     <dt>Command</dt>
@@ -36,16 +47,18 @@
         {runtimeLabel(runtime)} (built in)
       {:else if runtime.kind === "endpoint"}
         None: the server at {runtime.url ?? `port ${runtime.port}`} runs by itself
-      {:else if runtime.command.length > 0}
-        <code>{runtime.command.join(" ")}</code>
       {:else}
-        That of the image
+        <code>{runtime.command.join(" ")}</code>
       {/if}
     </dd>
   {/if}
-  {#if runtime.kind === "container" && runtime.volumes.length > 0}
+  {#if container && container.volumes.length > 0}
     <dt>Volumes</dt>
-    <dd>{@render lines(runtime.volumes)}</dd>
+    <dd>{@render lines(container.volumes)}</dd>
+  {/if}
+  {#if access.length > 0}
+    <dt>Gets from its computer</dt>
+    <dd>{access.join(", ")}</dd>
   {/if}
   {#if runtime.kind === "program" && runtime.folder !== undefined}
     <dt>Working folder</dt>
@@ -63,7 +76,7 @@
       <dd>{@render lines(runtime.confinement.write)}</dd>
     {/if}
   {/if}
-  {#each agent.ports as { name, number, protocol, health } (name)}
+  {#each listeningPorts(agent) as { name, number, protocol, health } (name)}
     <dt>{protocol === "tcp" ? "TCP port" : "HTTP port"}</dt>
     <dd>
       {number ?? "Automatic"}{health.path === null ? "" : `, health check at ${health.path}`}

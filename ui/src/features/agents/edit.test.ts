@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 
 import type { AgentSpec } from "$lib/ipc/bindings";
 
+import { containerRuntime, withLinkedPorts } from "./container";
 import { changesOf, draftOf, applyDraft, formOf } from "./edit";
 import { emptyDraft, toSpec } from "./spec";
 
@@ -73,23 +74,45 @@ test("program written in the panel opens as its source", () => {
 });
 
 test("edit keeps stored files, the options of a container, and the address of an API", () => {
-  const container = { kind: "container", image: "db:1", stdio: "log", env: { A: "a\nb" } } as const;
   const runtimes: AgentSpec["runtime"][] = [
     { kind: "program", command: ["./run"], env: {}, files: [], stdio: "log", tree: "ab12" },
-    {
-      ...container,
-      command: ["a b"],
-      entrypoint: ["sh"],
-      volumes: ["/my files:/d:ro,z"],
-      user: "7",
-    },
+    containerRuntime(
+      {
+        image: "db:1",
+        env: { A: "a\nb" },
+        secrets: ["KEY"],
+        command: ["a b"],
+        entrypoint: ["sh"],
+        volumes: ["/my files:/d:ro,z", "old:/old"],
+        user: "7",
+      },
+      ["old"],
+    ),
     { kind: "endpoint", port: 0, url: "https://api.example.org/v1" },
   ];
 
   for (const runtime of runtimes) {
-    const spec = { ...base, runtime, secrets: ["KEY"] };
+    const spec = withLinkedPorts({ ...base, runtime, secrets: ["KEY"] });
     expect(applyDraft(spec, { ...draftOf(spec), replicas: 2 })).toEqual({ ...spec, replicas: 2 });
   }
+});
+
+test("container opens in the form, and a named volume gives it a data folder", () => {
+  const spec = toSpec({ ...emptyDraft("container"), image: "notes:1", port: 80 }) as AgentSpec;
+  const { draft } = formOf(JSON.stringify(spec))!;
+  const volume = { key: "notes", value: "/data" };
+
+  const after = applyDraft(spec, { ...draft, port: 81, volumes: [volume] });
+
+  expect(draft).toMatchObject({ template: "container", port: 80, data: false });
+  expect(after).toMatchObject({
+    runtime: { services: { main: { ports: [{ target: 81 }], volumes: ["notes:/data"] } } },
+    ports: [{ number: null }],
+    data: { copy_every_s: 5 },
+  });
+  expect(
+    applyDraft(spec, { ...draft, volumes: [{ ...volume, isExternal: true }] }).data,
+  ).toBeNull();
 });
 
 test("removal of a port or a dependency leaves the others as they are", () => {

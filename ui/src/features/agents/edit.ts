@@ -2,10 +2,12 @@
 
 import { confinementDraft } from "$features/files/confinement";
 import { pluralize } from "$lib/format/number";
+import { standaloneService } from "$lib/format/project";
 import { shellQuote } from "$lib/format/shell";
 import type { AgentSpec, Program } from "$lib/ipc/bindings";
 
 import { addressDraft } from "./addresses";
+import { listeningPorts, needsJson, withLinkedPorts } from "./container";
 import {
   type Draft,
   emptyDraft,
@@ -13,7 +15,9 @@ import {
   type Pair,
   type Template,
   toSpec,
+  toUnlinkedSpec,
   UNLIMITED_MIB,
+  type VolumeRow,
 } from "./spec";
 
 /** Changed value at a path such as `limits.memory_mib`. */
@@ -29,7 +33,7 @@ const MAX_VALUE_LENGTH = 80;
 /** Returns the form values for an existing specification. */
 export function draftOf(spec: AgentSpec): Draft {
   const { runtime, placement, limits, handoff, group } = spec;
-  const [port, ...morePorts] = spec.ports;
+  const [port, ...morePorts] = listeningPorts(spec);
   const labels = Object.entries(placement.labels).map((pair) => pair.join("="));
   return {
     ...emptyDraft(templateOf(spec)),
@@ -43,7 +47,7 @@ export function draftOf(spec: AgentSpec): Draft {
     lan: port?.reach === "lan",
     origins: joinList(port?.origins ?? []),
     addresses: addressDraft(port),
-    morePorts: morePorts.map((entry) => ({ ...entry })),
+    morePorts,
     healthPath: port?.health.path ?? "",
     healthMs: port?.health.timeout_ms ?? null,
     data: spec.data !== null,
@@ -78,7 +82,7 @@ const joinList = (names: readonly string[]): string => names.join(", ");
 
 function templateOf({ runtime, ports }: AgentSpec): Template {
   if (runtime.kind === "builtin") return runtime.agent;
-  if (runtime.kind === "container" || runtime.kind === "project") return "container";
+  if (runtime.kind === "project") return "container";
   if (runtime.kind === "endpoint") return "endpoint";
   if (runtime.stdio === "mcp" && ports.length === 0) return "mcp";
   if (sourceOf(runtime) !== undefined && ports.length === 0) return "python";
@@ -88,17 +92,19 @@ function templateOf({ runtime, ports }: AgentSpec): Template {
 function runtimeDraft(runtime: AgentSpec["runtime"]): Partial<Draft> {
   switch (runtime.kind) {
     case "builtin":
-    case "project":
       return {};
     case "endpoint":
       return { url: runtime.url ?? "", endpointPort: runtime.port };
-    case "container":
+    case "project": {
+      const service = standaloneService(runtime);
+      if (service === undefined) return {};
       return {
-        image: runtime.image,
-        command: joinCommand(runtime.command),
-        variables: pairsOf(runtime.env),
-        volumes: runtime.volumes.map(volumePair),
+        image: service.image,
+        command: joinCommand(service.command),
+        variables: pairsOf(service.env),
+        volumes: service.volumes.map((volume) => volumeRow(volume, runtime.external_volumes)),
       };
+    }
     case "program": {
       const { command, files, tree = "", folder = "", stdio } = runtime;
       return {
@@ -119,9 +125,9 @@ function runtimeDraft(runtime: AgentSpec["runtime"]): Partial<Draft> {
 const pairsOf = (env: Program["env"] | undefined): Pair[] =>
   Object.entries(env ?? {}).map(([key, value]) => ({ key, value }));
 
-function volumePair(volume: string): Pair {
+function volumeRow(volume: string, externalVolumes: readonly string[]): VolumeRow {
   const [key = "", ...rest] = volume.split(":");
-  return { key, value: rest.join(":") };
+  return { key, value: rest.join(":"), isExternal: externalVolumes.includes(key) };
 }
 
 /** Returns the source of a program that was written in the form. */
@@ -154,11 +160,10 @@ export function duplicate(spec: AgentSpec, name: string): AgentSpec {
 export function formOf(text: string): { spec: AgentSpec; draft: Draft } | undefined {
   try {
     const parsed = JSON.parse(text) as AgentSpec;
-    if ((parsed as Partial<AgentSpec>).runtime?.kind === "project") return undefined;
     const defaults = toSpec(emptyDraft("program"));
     const placement = { ...defaults.placement, ...parsed.placement };
     const spec = { ...defaults, ...parsed, placement };
-    return { spec, draft: draftOf(spec) };
+    return needsJson(spec) ? undefined : { spec, draft: draftOf(spec) };
   } catch {
     return undefined;
   }
@@ -170,7 +175,8 @@ export function formOf(text: string): { spec: AgentSpec; draft: Draft } | undefi
  */
 export function applyDraft(base: AgentSpec, draft: Draft): AgentSpec {
   const before = draftOf(base);
-  const spec = applyDiff(base, toSpec(before), toSpec(draft)) as AgentSpec;
+  const unlinked = { ...base, ports: listeningPorts(base) };
+  const spec = applyDiff(unlinked, toUnlinkedSpec(before), toUnlinkedSpec(draft)) as AgentSpec;
   // Lists are compared by position, which would give hidden values to another entry after a removal.
   const [firstPort] = draft.protocol === "" ? [] : spec.ports;
   const ports = [...(firstPort ? [firstPort] : []), ...draft.morePorts];
@@ -178,7 +184,7 @@ export function applyDraft(base: AgentSpec, draft: Draft): AgentSpec {
     const old = base.depends_on.find((dependency) => dependency.on === on);
     return old && draft.onLoss === before.onLoss ? old : { on, loss: draft.onLoss };
   });
-  return { ...spec, ports, depends_on };
+  return withLinkedPorts({ ...spec, ports, depends_on });
 }
 
 /** Returns `draft` with the entries of `old` that no specification contains. */

@@ -3,6 +3,7 @@
 import { confinementFault } from "$features/files/confinement";
 import { nameFault, secretNameFault } from "$lib/format/id";
 import { count } from "$lib/format/number";
+import { standaloneService } from "$lib/format/project";
 
 import { hostsFault, publishedFault } from "./addresses";
 import {
@@ -10,7 +11,7 @@ import {
   filled,
   keepsState,
   MAX_STOP_MS,
-  toSpec,
+  toUnlinkedSpec,
   UNLIMITED_MIB,
   splitList,
 } from "./spec";
@@ -66,11 +67,12 @@ const PAGE = /^(?:[\w.-]+|[a-z][a-z\d+.-]*:\/\/[\w.:[\]-]+|(?!https?:)[a-z][a-z\
  */
 export function faultsOf(draft: Draft): Faults {
   // The specification omits the fields that the template hides.
-  const spec = toSpec(draft);
+  const spec = toUnlinkedSpec(draft);
   const { runtime } = spec;
   const port = spec.ports?.[0];
   const folder = runtime.kind === "program" ? (runtime.folder ?? "") : "";
-  const volumes = runtime.kind === "container" ? runtime.volumes : [];
+  const container = standaloneService(runtime);
+  const volumes = container?.volumes ?? [];
   const near = splitList(draft.near);
   const apart = splitList(draft.apart);
   const conflictingName = near.find((name) => apart.includes(name));
@@ -81,7 +83,8 @@ export function faultsOf(draft: Draft): Faults {
   const isImage = draft.template !== "container" || IMAGE.test(draft.image.trim());
   const invalidVolume = volumes.find((volume) => !VOLUME.test(volume));
   const secrets = spec.secrets ?? [];
-  const variables = "env" in runtime ? filled(draft.variables).map(({ key }) => key) : [];
+  const variables =
+    "env" in (container ?? runtime) ? filled(draft.variables).map(({ key }) => key) : [];
   const hasFiles = draft.files.length + draft.paths.length > 0 || draft.tree !== "";
   const hasSlash = draft.protocol === "http" && spec.name.includes("/");
   const faults: Record<keyof Faults, string | undefined> = {

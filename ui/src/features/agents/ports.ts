@@ -24,7 +24,6 @@ export function portsOnRequest(
 
 /** Returns `true` for a container or a confined program that gets no path of its computer. */
 function isIsolated(runtime: Runtime): boolean {
-  if (runtime.kind === "container") return !runtime.volumes.some((text) => text.startsWith("/"));
   if (runtime.kind === "project")
     return servicesOf(runtime).every(([, service]) => accessOf(service).length === 0);
   if (runtime.kind !== "program" || !runtime.confinement) return false;

@@ -91,7 +91,19 @@ test("container has an image, volumes and a port, and programs get secrets", () 
   expect(
     toSpec({ ...draft, protocol: "tcp", secrets: [pair("TOKEN"), pair("KEY")] }),
   ).toMatchObject({
-    runtime: { kind: "container", image: "db:1", volumes: ["data:/data"], stdio: "log" },
+    runtime: {
+      kind: "project",
+      standalone: true,
+      services: {
+        main: {
+          image: "db:1",
+          volumes: ["data:/data"],
+          secrets: ["TOKEN", "KEY"],
+          ports: [{ name: "tcp", target: null }],
+        },
+      },
+    },
+    data: { copy_every_s: 5 },
     ports: [{ name: "tcp", protocol: "tcp", number: 5_432 }],
     secrets: ["TOKEN", "KEY"],
   });

@@ -22,12 +22,15 @@ import type { SpecDraft } from "$lib/ipc/protocol";
 import type { NewTemplate } from "$lib/state/ui.svelte";
 
 import { type AddressDraft, addressDraft, addressFields } from "./addresses";
+import { containerRuntime, withLinkedPorts } from "./container";
 
 /** Kind of the form. `endpoint` edits a shared model server or a hosted API. */
 export type Template = NewTemplate | "endpoint";
 
 /** Row of two fields. */
 export type Pair = { key: string; value: string };
+/** Row of a volume. An external volume exists in Docker or Podman, and stays on its computer. */
+export type VolumeRow = Pair & { isExternal?: boolean };
 /** File or folder of this computer. With `unpacks`, a folder gives its contents without its name. */
 export type PickedPath = { path: string; isFolder: boolean; unpacks: boolean };
 
@@ -49,7 +52,7 @@ export type Draft = {
   stdio: Stdio;
   image: string;
   /** Volume or folder of the computer, and the path in the container with its options. */
-  volumes: Pair[];
+  volumes: VolumeRow[];
   /** URL of a hosted API; empty for a server at `endpointPort`. */
   url: string;
   endpointPort: number;
@@ -229,7 +232,10 @@ export function switchTemplate(draft: Draft, template: Template): Draft {
   return { ...emptyDraft(template), ...Object.fromEntries(entries), data };
 }
 
-export function toSpec(draft: Draft): SpecDraft {
+export const toSpec = (draft: Draft): SpecDraft => withLinkedPorts(toUnlinkedSpec(draft));
+
+/** Returns the specification with the port numbers of the form, which are those in a container. */
+export function toUnlinkedSpec(draft: Draft): SpecDraft {
   const capabilities = splitList(draft.capabilities);
   const handoff = keepsState(draft);
   const requirements = splitList(draft.labels);
@@ -284,12 +290,21 @@ export function toSpec(draft: Draft): SpecDraft {
     depends_on: splitList(draft.dependsOn).map((on) => ({ on, loss: draft.onLoss })),
     ports: [...(draft.protocol === "" ? [] : [portOf(draft, draft.protocol)]), ...draft.morePorts],
     secrets: isBuiltin(draft.template) ? [] : filled(draft.secrets).map(({ key }) => key),
-    data: draft.data
+    data: keepsData(draft)
       ? { copy_every_s: 5, exclude: [], takeover_after_s: 30, max_loss_s: 60, unattended: false }
       : null,
     ...mcpField(draft),
   };
 }
+
+/** Returns `true` if a row names a volume, and not a folder of the computer. */
+export const isNamedVolume = ({ key }: Pair): boolean => /^[^/]/.test(key.trim());
+
+/** Returns `true` if a container has volumes that are kept in its data folder. */
+export const hasDataVolumes = ({ template, volumes }: Draft): boolean =>
+  template === "container" && volumes.some((row) => isNamedVolume(row) && !row.isExternal);
+
+const keepsData = (draft: Draft): boolean => draft.data || hasDataVolumes(draft);
 
 /** Returns `true` if the form describes an MCP server. */
 export const hasTools = ({ stdio, protocol, isRemoteMcp, morePorts }: Draft): boolean =>
@@ -357,7 +372,7 @@ export function describePlacement(draft: Draft): string {
     draft.class === "majority_only" ? "larger side only" : "",
     draft.class === "exclusive" ? "exclusive" : "",
     keepsState(draft) ? "state saved" : "",
-    draft.data ? "data kept" : "",
+    keepsData(draft) ? "data kept" : "",
   ].filter((part) => part !== "");
   return parts.length === 1 ? `${parts.join()}, on any computer` : parts.join(", ");
 }
@@ -384,15 +399,12 @@ function runtime(draft: Draft): SpecDraft["runtime"] {
     }
     case "container": {
       const volumes = filled(draft.volumes).map(({ key, value }) => `${key}:${value.trim()}`);
-      return {
-        kind: "container",
-        image: draft.image.trim(),
-        command: splitCommand(draft.command),
-        env,
-        volumes,
-        stdio: "log",
-        entrypoint: [],
-      };
+      const external = draft.volumes.filter((row) => isNamedVolume(row) && row.isExternal);
+      const secrets = filled(draft.secrets).map(({ key }) => key);
+      return containerRuntime(
+        { image: draft.image.trim(), command: splitCommand(draft.command), env, secrets, volumes },
+        [...new Set(external.map(({ key }) => key.trim()))].sort(),
+      );
     }
     case "web":
     case "mcp":

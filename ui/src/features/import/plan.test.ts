@@ -30,7 +30,12 @@ test("notes name no command, and a field replaces its note", () => {
 
 test("each volume says where its data is", () => {
   const volumes = ["shop-db:/data", "/srv/new:/uploads", "/srv/site:/www:ro"];
-  const spec = { runtime: { kind: "container", volumes } } as AgentSpec;
+  const runtime: unknown = {
+    kind: "project",
+    services: { db: { volumes } },
+    external_volumes: ["shop-db"],
+  };
+  const spec = { runtime } as AgentSpec;
 
   expect(dataOf(spec, ["/srv/new"])).toEqual([
     "Keeps /data in the volume shop-db, on this computer only.",

@@ -56,7 +56,6 @@ function noteText({ need, text }: ImportNote): string | undefined {
 
 /** Returns the image or the command of an agent. */
 export function workloadOf({ runtime }: AgentSpec): string {
-  if (runtime.kind === "container") return runtime.image;
   if (runtime.kind === "project")
     return Object.values(runtime.services)
       .map(({ image }) => image)
@@ -82,14 +81,12 @@ export function addressesOf({ name, ports }: AgentSpec): AgentAddress[] {
 
 /** Describes where containers keep their data. `newFolders` are created at the start. */
 export function dataOf({ runtime }: AgentSpec, newFolders: readonly string[]): string[] {
-  if (runtime.kind !== "container" && runtime.kind !== "project") return [];
-  const containers = runtime.kind === "project" ? Object.values(runtime.services) : [runtime];
+  if (runtime.kind !== "project") return [];
+  const containers = Object.values(runtime.services);
   const volumes = [...new Set(containers.flatMap(({ volumes }) => volumes))];
   if (volumes.length === 0) return ["Keeps no data: its files end with the container."];
   const follows = (source: string) =>
-    runtime.kind === "project" &&
-    !source.startsWith("/") &&
-    !runtime.external_volumes.includes(source);
+    !source.startsWith("/") && !runtime.external_volumes.includes(source);
   return volumes.map((volume) => {
     const [source = "", target = "", options = ""] = volume.split(":");
     const folder = newFolders.includes(source) ? `the new, empty folder ${source}` : source;

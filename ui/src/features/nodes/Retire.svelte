@@ -99,7 +99,8 @@
   {#if left.length > 0}
     <div>
       <p class="fault">
-        <strong>Covey does not copy the volumes of containers.</strong> Their data stays on
+        <strong>Covey does not copy mounted folders and external volumes.</strong> Their data stays
+        on
         {node.name}, and the agents run without it elsewhere. Save it yourself:
       </p>
       {#each left as { agent, volumes, isCertain } (agent)}
@@ -120,7 +121,7 @@
       </p>
       {@render volumeWarning()}
       <p>
-        <strong>Save your own files first:</strong> the results of jobs and the volumes of containers,
+        <strong>Save your own files first:</strong> the results of jobs and the external volumes of containers,
         also of removed ones, are only on its disk. The disk also has copies of your data and secrets,
         so before you give it away, erase it with the reset function of its operating system.
       </p>

@@ -49,8 +49,9 @@ export const STATUSES = {
 export function runtimeLabel(runtime: Runtime): string {
   if (runtime.kind === "builtin") return runtime.agent;
   if (runtime.kind === "endpoint") return runtime.url ?? `port ${runtime.port}`;
-  if (runtime.kind === "project") return Object.keys(runtime.services).join(", ");
-  return runtime.kind === "container" ? runtime.image : programName(runtime.command);
+  if (runtime.kind === "program") return programName(runtime.command);
+  const services = Object.entries(runtime.services);
+  return services.map(([name, { image }]) => (runtime.standalone ? image : name)).join(", ");
 }
 
 export const KINDS = {

@@ -1,6 +1,6 @@
 // Projects: states of their services, and what ties them to a computer.
 
-import type { Project, ProjectService, ServicePhase } from "$lib/ipc/bindings";
+import type { Project, ProjectService, Runtime, ServicePhase } from "$lib/ipc/bindings";
 
 import type { Tone } from "./agent";
 
@@ -16,6 +16,10 @@ export const SERVICE_PHASES = {
 /** Returns the services with their names. */
 export const servicesOf = (project: Project): [string, ProjectService][] =>
   Object.entries(project.services);
+
+/** Returns the service of a single container; `undefined` for all other runtimes. */
+export const standaloneService = (runtime: Runtime): ProjectService | undefined =>
+  runtime.kind === "project" && runtime.standalone ? Object.values(runtime.services)[0] : undefined;
 
 /** Returns the text with which the log lines of a service begin. */
 export const logPrefix = (service: string): string => `[${service}]`;

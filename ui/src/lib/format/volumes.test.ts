@@ -5,11 +5,16 @@ import type { EventKind, Runtime } from "$lib/ipc/bindings";
 import { leftVolumes, moveWarning } from "./volumes";
 
 function container(id: string, node: string | null, volumes: string[]) {
-  return { id, node, pin: null, runtime: { kind: "container", volumes } as Runtime };
+  const runtime: unknown = {
+    kind: "project",
+    services: { main: { volumes } },
+    external_volumes: ["rows"],
+  };
+  return { id, node, pin: null, runtime: runtime as Runtime };
 }
 
-test("move warns of volumes and mounted folders only", () => {
-  expect(moveWarning([container("web", "a", [])])).toBe("");
+test("move warns of external volumes and mounted folders only", () => {
+  expect(moveWarning([container("web", "a", ["notes:/data"])])).toBe("");
   expect(moveWarning([container("db", "a", ["rows:/data", "/srv/site:/www:ro"])])).toBe(
     "db moves without the data in the volume rows, the folder /srv/site. That data stays behind.",
   );

@@ -1,4 +1,4 @@
-// Volumes and mounted folders of containers. They stay on their computer when an agent moves.
+// External volumes and mounted folders. They stay on their computer when an agent moves.
 
 import type { AgentView, EventRecord } from "$lib/ipc/bindings";
 
@@ -11,12 +11,8 @@ export type LeftVolumes = { agent: string; volumes: string; isCertain: boolean }
 
 /** Names the volumes and mounted folders of an agent; an empty text if it has none. */
 function describeVolumes({ runtime }: Agent): string {
-  if (runtime.kind !== "container" && runtime.kind !== "project") return "";
-  const sources =
-    runtime.kind === "project"
-      ? localVolumes(runtime)
-      : runtime.volumes.map((volume) => volume.replace(/:\/[^:]*(?::[^:]*)?$/u, ""));
-  return sources
+  if (runtime.kind !== "project") return "";
+  return localVolumes(runtime)
     .map((source) => `the ${/[/\\]/u.test(source) ? "folder" : "volume"} ${source}`)
     .join(", ");
 }

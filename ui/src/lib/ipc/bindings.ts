@@ -2034,57 +2034,6 @@ by: string,
 at: number, };
 
 /**
- * Container, run by the engine of the node: Docker or Podman.
- */
-export type Container = { 
-/**
- * Name of the image, such as `postgres:16`; an engine without the image pulls it.
- */
-image: string, 
-/**
- * Arguments that replace the default arguments of the image. `${PORT}` stands for the number
- * of the agent's first port in the container, `${PORT_WEB}` for that of its port `web`.
- */
-command: Array<string>, 
-/**
- * Environment variables in addition to those of the image; their values may contain `${PORT}`,
- * too.
- */
-env: { [key in string]: string }, 
-/**
- * Volumes of the engine (`NAME:/PATH`) and folders of the node (`/FOLDER:/PATH`), with `:ro` if
- * they are read-only.
- */
-volumes: Array<string>, 
-/**
- * Always `log`: containers accept no messages.
- */
-stdio: Stdio, 
-/**
- * Program and first arguments that replace the entry point of the image; the default arguments
- * of the image are then dropped, too. If empty, the image's entry point is used.
- */
-entrypoint: Array<string>, 
-/**
- * Host names under which the container reaches the TCP ports of all agents, such as `db` for
- * `db:5432`. The names of the agents in `depends_on` work in the same way.
- */
-hosts?: Array<string>, 
-/**
- * User that runs the program, as in `1000:1000`; `None`: the one of the image.
- */
-user?: string, 
-/**
- * Absolute path of the working folder in the container; `None`: the one of the image.
- */
-folder?: string, 
-/**
- * Digest that fixes the image on all computers, as `sha256:` and 64 hexadecimal digits. The
- * node of the agent's owner adds it after the first start.
- */
-digest?: string, };
-
-/**
  * Error of a coordination command; nothing changed. For replicated state, every node returns the
  * same error.
  */
@@ -6751,8 +6700,8 @@ export type ProgramPolicy = "own" | "cluster" | "confined";
  *   engine publishes it on loopback, at its `number` or else at a free one.
  * - `secrets` are those of all services; a service gets only its own.
  * - `data` holds the named volumes.
- * - `limits.memory_mib` applies to each service without a limit of its own. `limits.start_ms` and
- *   `limits.stop_ms` bound the start and the stop of the whole project.
+ * - `limits.memory_mib` and `limits.cpu_percent` apply to each service without a limit of its own.
+ *   `limits.start_ms` and `limits.stop_ms` bound the start and the stop of the whole project.
  * - A service that exits restarts alone, after `restart.backoff_ms` and then after growing delays.
  *   The project fails once a service has kept exiting for `limits.start_ms`; a run of
  *   `restart.window_ms` ends that count.
@@ -6766,7 +6715,13 @@ services: { [key in string]: ProjectService },
  * Names of volumes that exist in the engine already, and stay on their computer. All other
  * named volumes are in the data folder.
  */
-external_volumes: Array<string>, };
+external_volumes: Array<string>, 
+/**
+ * `true` if the only service is treated like a program: it gets `PORT` and `COVEY_DATA`, also in
+ * place of `${PORT}`, must answer at all its ports, and has the stop timeout of the agent. In
+ * other projects all values are final, as Compose expects.
+ */
+standalone?: boolean, };
 
 /**
  * Service of a project: one container. An empty value leaves the default of the image or engine.
@@ -6851,7 +6806,8 @@ restart: RestartPolicy,
  */
 stop_signal: string | null, 
 /**
- * Time from that signal until the service is killed, in milliseconds; `None`: ten seconds.
+ * Time from that signal until the service is killed, in milliseconds; `None`: ten seconds, or
+ * in a standalone project the stop timeout of the agent.
  */
 stop_ms: number | null, 
 /**
@@ -6863,7 +6819,7 @@ init: boolean,
  */
 memory_mib: number | null, 
 /**
- * CPU limit in thousandths of a core.
+ * CPU limit in thousandths of a core; `None`: `limits.cpu_percent` of the agent.
  */
 cpu_millis: number | null, 
 /**
@@ -6978,9 +6934,10 @@ export type PublishedPort = {
  */
 name: string, 
 /**
- * Number at which the service listens.
+ * Number at which the service listens; `None` in a standalone project: the number on the
+ * computer.
  */
-target: number, };
+target: number | null, };
 
 /**
  * Pulls the images of a running agent on its node, and updates the agent if they have changed.
@@ -8001,7 +7958,7 @@ threshold: Threshold | null, };
 /**
  * Runtime of an agent.
  */
-export type Runtime = { "kind": "builtin", agent: Builtin, } | { "kind": "program" } & Program | { "kind": "container" } & Container | { "kind": "endpoint", 
+export type Runtime = { "kind": "builtin", agent: Builtin, } | { "kind": "program" } & Program | { "kind": "endpoint", 
 /**
  * Number of its port on loopback; 0 for an API at `url`.
  */
@@ -8014,7 +7971,7 @@ url?: string, } | { "kind": "project" } & Project;
 /**
  * Kind of a runtime.
  */
-export type RuntimeKind = "builtin" | "program" | "container" | "endpoint" | "project";
+export type RuntimeKind = "builtin" | "program" | "endpoint" | "project";
 
 /**
  * Sale of a lot.
@@ -8230,7 +8187,7 @@ export type ServiceGpus = "all" | { "count": number } | { "ids": Array<string> }
 /**
  * Network of a service.
  */
-export type ServiceNetwork = "project" | "host" | "none" | { "service": string };
+export type ServiceNetwork = "project" | "bridge" | "host" | "none" | { "service": string };
 
 /**
  * Phase of a service.

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::{
     agent::{
-        AgentSpec, Container, ExitReason, Port, PortProtocol, PortReach, Program, Project,
-        ProjectService, PublishedPort, Runtime, ServiceNetwork, SpecError,
+        AgentSpec, ExitReason, Port, PortProtocol, PortReach, Program, Project, ProjectService,
+        PublishedPort, Runtime, ServiceNetwork, SpecError,
     },
     ids::Name,
 };
@@ -132,7 +132,7 @@ fn tcp_port_for_devices_is_closed_while_its_program_starts() {
 fn starting_project_closes_ports_only_in_the_network_of_the_computer() {
     for (network, open_count) in [(ServiceNetwork::Project, 1), (ServiceNetwork::Host, 0)] {
         let mut node = TestNode::start();
-        let ports = vec![PublishedPort { name: "mqtt".to_owned(), target: 1_883 }];
+        let ports = vec![PublishedPort { name: "mqtt".to_owned(), target: Some(1_883) }];
         let image = "mosquitto:2".to_owned();
         let service = ProjectService { image, ports, network, ..ProjectService::default() };
         let project =
@@ -184,9 +184,10 @@ fn web_port_in_a_container_takes_no_number_of_its_node() {
     node.command(start(remote_spec, false));
 
     let image = "nginx:1".to_owned();
-    let runtime = Runtime::Container(Container { image, ..Container::default() });
-    let port = Port { number: Some(5_432), ..Port::default() };
-    node.command(start(AgentSpec { runtime, ports: vec![port], ..echo("site") }, false));
+    let runtime = Runtime::standalone(ProjectService { image, ..ProjectService::default() });
+    let mut spec = AgentSpec { runtime, ..echo("site") };
+    spec.add_port(Port { number: Some(5_432), ..Port::default() });
+    node.command(start(spec, false));
 
     assert_eq!((node.started.len(), node.listeners.len()), (1, 1));
 }

@@ -30,7 +30,7 @@ pub fn system_limit(spec: &AgentSpec, os: &str) -> Option<SystemLimit> {
     }
     match &spec.runtime {
         Runtime::Builtin { .. } | Runtime::Endpoint { .. } => None,
-        Runtime::Container(_) | Runtime::Project(_) => Some(SystemLimit::Containers),
+        Runtime::Project(_) => Some(SystemLimit::Containers),
         Runtime::Program(_) if spec.class == PartitionClass::Exclusive => {
             Some(SystemLimit::Exclusive)
         }

@@ -1,15 +1,19 @@
 //! Limit on the CPU time of a container.
 
+use covey_types::agent::{AgentLimits, ProjectService};
 use serde_json::Value;
 
 use super::engine::Engine;
 use crate::runtime::lifecycle::ProgramStartError;
 
-/// Returns the field `CpuQuota` for a limit in percent of one CPU: microseconds in each period of
+/// Returns the field `CpuQuota` for a service of an agent: microseconds in each period of
 /// 100 ms, the default of the engines, or 0 for no limit. Docker refuses `NanoCpus` above the number
 /// of CPUs, which differs between computers.
-pub(super) fn quota(percent: Option<u32>) -> u64 {
-    percent.map_or(0, |percent| u64::from(percent) * 1_000)
+pub(super) fn quota(service: &ProjectService, limits: &AgentLimits) -> u64 {
+    match service.cpu_millis {
+        Some(millis) => u64::from(millis) * 100,
+        None => limits.cpu_percent.map_or(0, |percent| u64::from(percent) * 1_000),
+    }
 }
 
 impl Engine {

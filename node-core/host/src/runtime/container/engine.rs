@@ -27,8 +27,11 @@ use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::Value;
 use tokio::time::timeout;
 
-use super::{request::NODE_LABEL, socket::connect};
+use super::socket::connect;
 use crate::runtime::{lifecycle::ProgramStartError, memory::GroupUsage};
+
+/// Label with the id of the node that created a container.
+pub(super) const NODE_LABEL: &str = "covey.node";
 
 /// Client of a container engine that listens on a Unix socket.
 #[derive(Clone, Debug)]

@@ -1,4 +1,4 @@
-//! Agents that are projects: one container for each service, in a network of their own.
+//! Agents that are projects: one container for each service, usually in a network of their own.
 //!
 //! All containers and the network are created for one instance, and removed at its end. The instance
 //! supervises its services: it starts them in order, and restarts one that exits while the others
@@ -24,14 +24,22 @@ use tokio::{
 
 pub(crate) use self::containers::ProjectContainers;
 use self::{request::ProjectPlan, service::RunningService};
-use super::{DRAIN_TIMEOUT, SIGNAL_CAPACITY, engine::Engine, sweep};
-use crate::runtime::{
-    lifecycle::{ProgramStartError, TerminateOrder, ended_by},
-    ports::{self, AssignedPort},
-    programs::{ProgramParts, Programs},
-    supervisor::{Supervisor, Verdict, stop_reason, wait_for_kill_order},
-    workload::Workload,
+use super::{cpu_limit, engine::Engine, sweep};
+use crate::{
+    log::InstanceLog,
+    runtime::{
+        lifecycle::{ProgramStartError, TerminateOrder, ended_by},
+        ports::{self, AssignedPort},
+        programs::{ProgramParts, Programs},
+        supervisor::{Supervisor, Verdict, classify_early_exit, stop_reason, wait_for_kill_order},
+        workload::Workload,
+    },
 };
+
+/// Capacity of the channel of signals. An instance sends at most two: its start and its end.
+const SIGNAL_CAPACITY: usize = 2;
+/// Time for the remaining output to arrive after the end.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Runs a project until its end, and calls `started` once all its services are ready.
 pub(crate) async fn run_to_end(
@@ -101,6 +109,7 @@ async fn create(
     let volumes = volumes::prepare(programs, engine, &context.spec.name, project).await?;
     let is_podman = engine.podman_version().await?.is_some();
     let node_address = network::create(programs, context.spec, project, containers).await?;
+    let bridge_route = network::bridge_route(programs, engine, project).await?;
     let ports = ports::publish_project(&context.spec.ports, project).await?;
     let plan = ProjectPlan {
         context,
@@ -110,6 +119,7 @@ async fn create(
         volumes: &volumes,
         ports: &ports,
         node_address: node_address.as_deref(),
+        bridge_route: bridge_route.as_ref(),
         is_podman,
     };
     for name in project.stages().concat() {
@@ -118,7 +128,7 @@ async fn create(
         programs.spawner()?.guard_container(container.clone(), Some(engine.socket.clone())).await;
         let result = engine.create(&container, &plan.creation_body(name, service)).await;
         result.map_err(|error| service::start_error(name, error.into()))?;
-        if service.cpu_millis.is_some() {
+        if cpu_limit::quota(service, &context.spec.limits) > 0 {
             let result = engine.check_cpu_limit(&container).await;
             result.map_err(|error| service::start_error(name, error))?;
         }
@@ -157,7 +167,7 @@ impl RunningProject<'_> {
         let containers = Arc::clone(self.containers);
         // Compose files publish ports at which nothing listens, so only stated checks are made.
         let mut checked_ports = self.ports.clone();
-        checked_ports.retain(|port| port.local.has_path());
+        checked_ports.retain(|port| self.project.standalone || port.local.has_path());
         tasks.spawn(async move {
             containers.until_ready().await;
             ports::watch_start(checked_ports, signal_sender).await;
@@ -181,7 +191,12 @@ impl RunningProject<'_> {
             // The services that did start are stopped in order, because they may be databases.
             Verdict::Kill(ExitReason::NotStarted { error }) => {
                 let error = self.containers.describe_wait(context).unwrap_or(error);
-                self.stop(grace, ExitReason::NotStarted { error }, orders).await
+                let reason = ExitReason::NotStarted { error };
+                if self.project.standalone {
+                    reason
+                } else {
+                    self.stop(grace, reason, orders).await
+                }
             }
             Verdict::Kill(reason) => reason,
             Verdict::Stop(grace, reason) => self.stop(grace, reason, orders).await,
@@ -191,7 +206,18 @@ impl RunningProject<'_> {
         context.instance.set_workload(None);
         let drains: Vec<_> = services.iter_mut().map(RunningService::drain).collect();
         let _incomplete = timeout(DRAIN_TIMEOUT, join_all(drains)).await;
+
+        // The last line of the log explains an exit only if no other service writes there.
+        if self.project.standalone && !supervisor.has_started() {
+            return classify_early_exit(reason, context.log);
+        }
         reason
+    }
+
+    /// Returns the log of a service, whose lines begin with its name unless it stands alone.
+    fn log_of(&self, service: &str) -> InstanceLog {
+        let log = self.context.log;
+        if self.project.standalone { log.clone() } else { log.for_service(service) }
     }
 
     /// Stops the services for `reason`, within `grace` in total. Returns the exit reason.
@@ -203,7 +229,7 @@ impl RunningProject<'_> {
     ) -> ExitReason {
         self.context.instance.refuse_calls();
         let kill_reason = tokio::select! {
-            result = timeout(grace, self.stop_services()) => {
+            result = timeout(grace, self.stop_services(grace)) => {
                 result.unwrap_or_else(|_elapsed| Some(ExitReason::stop_timeout(grace)))
             }
             kill_reason = wait_for_kill_order(orders) => Some(kill_reason),
@@ -213,24 +239,28 @@ impl RunningProject<'_> {
 
     /// Stops each service before those that it depends on. Returns a reason if a service that writes
     /// to the data folder had to be killed.
-    async fn stop_services(&self) -> Option<ExitReason> {
+    async fn stop_services(&self, grace: Duration) -> Option<ExitReason> {
         let _not_paused = self.containers.gate.read().await;
         let mut kill_reason = None;
         for stage in self.project.stages().into_iter().rev() {
-            let stops: Vec<_> = stage.into_iter().map(|name| self.stop_service(name)).collect();
+            let stops: Vec<_> =
+                stage.into_iter().map(|name| self.stop_service(name, grace)).collect();
             kill_reason = join_all(stops).await.into_iter().flatten().next().or(kill_reason);
         }
         kill_reason
     }
 
-    async fn stop_service(&self, name: &str) -> Option<ExitReason> {
-        let grace = self.project.services.get(name)?.stop_grace();
+    async fn stop_service(&self, name: &str, total_grace: Duration) -> Option<ExitReason> {
+        let service = self.project.services.get(name)?;
+        let inherits_grace = self.project.standalone && service.stop_ms.is_none();
+        let grace = if inherits_grace { total_grace } else { service.stop_grace() };
+
         let container = self.containers.container(name);
         if container.engine.has_ended(&container.name).await || container.stop(grace).await {
             return None;
         }
         let reason = ExitReason::stop_timeout(grace);
-        self.context.log.for_service(name).write(LogStream::Host, reason.to_string());
+        self.log_of(name).write(LogStream::Host, reason.to_string());
         self.containers.is_writer(name).then_some(reason)
     }
 }

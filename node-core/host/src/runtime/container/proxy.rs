@@ -25,8 +25,7 @@ use tokio::{
 
 use super::{
     RETRY_INTERVAL,
-    engine::{Engine, EngineError},
-    request::NODE_LABEL,
+    engine::{Engine, EngineError, NODE_LABEL},
     sweep,
 };
 use crate::{

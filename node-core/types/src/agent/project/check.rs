@@ -2,13 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use super::{Project, ProjectService, ServiceCondition, ServiceGpus, ServiceNetwork};
+use super::{
+    Project, ProjectService, PublishedPort, ServiceCondition, ServiceGpus, ServiceNetwork,
+};
 use crate::{
-    agent::{
-        AgentLimits, AgentSpec, PartitionClass, RestartPolicy, SpecError,
-        container::{is_image, is_volume},
-        image::is_digest,
-    },
+    agent::{AgentLimits, AgentSpec, PartitionClass, RestartPolicy, SpecError, image::is_digest},
     secret::SecretName,
 };
 
@@ -18,6 +16,9 @@ const MAX_SERVICES: usize = 128;
 const MAX_NAME_LEN: usize = 63;
 /// Maximum of the times of a health check, in milliseconds: a day.
 const MAX_CHECK_MS: u64 = 86_400_000;
+/// Options of a volume: its access, and its label on systems that label files (`z` for a shared
+/// volume, `Z` for a private one).
+const VOLUME_OPTIONS: [&str; 4] = ["ro", "rw", "z", "Z"];
 
 /// Rule of a service: `true` if it is met, and the requirement.
 type Rule = (bool, &'static str);
@@ -43,6 +44,10 @@ impl Project {
                 return Err(SpecError::Volume { volume: volume.clone() });
             }
         }
+
+        // A standalone service can replace its volumes by links, which only a new instance checks.
+        let never_restarts =
+            self.services.values().all(|service| service.restart == RestartPolicy::Temporary);
         let rules = [
             (
                 spec.class != PartitionClass::Exclusive,
@@ -50,6 +55,11 @@ impl Project {
                 "a program: a container engine may end a container later than its lease",
             ),
             ((1..=MAX_SERVICES).contains(&self.services.len()), "a project", "1 to 128 services"),
+            (
+                !self.standalone || self.services.len() == 1 && never_restarts,
+                "a standalone project",
+                "exactly one service, with \"restart\": \"temporary\": the agent restarts it",
+            ),
             (
                 self.stages().iter().map(Vec::len).sum::<usize>() == self.services.len(),
                 "a project",
@@ -81,6 +91,8 @@ impl Project {
         let port = |name: &str| spec.ports.iter().find(|port| port.name == name);
         let has_own_network = service.network == ServiceNetwork::Project;
         let is_on_host = service.network == ServiceNetwork::Host;
+        let has_target =
+            |link: &PublishedPort| link.target.map_or(self.standalone, |number| number > 0);
         let can_meet = |(name, condition): (&str, ServiceCondition)| {
             let restart = self.services.get(name).map(|other| other.restart);
             condition != ServiceCondition::Completed || restart != Some(RestartPolicy::Permanent)
@@ -95,17 +107,18 @@ impl Project {
                 "a service that ends, if it waits for its completion: the other always restarts",
             ),
             (
-                service.ports.iter().all(|link| link.target > 0 && port(&link.name).is_some()),
+                service.ports.iter().all(|link| has_target(link) && port(&link.name).is_some()),
                 "ports that the specification lists, each with a target above 0",
             ),
             (
-                has_own_network || is_on_host || service.ports.is_empty(),
+                service.network.publishes_ports() || is_on_host || service.ports.is_empty(),
                 "the network of the project or of the computer for its ports",
             ),
             (
                 !is_on_host
                     || service.ports.iter().all(|link| {
-                        port(&link.name).is_some_and(|port| port.number == Some(link.target))
+                        port(&link.name)
+                            .is_some_and(|port| link.target.is_none() || port.number == link.target)
                     }),
                 "ports whose number is their target, in the network of the computer",
             ),
@@ -205,4 +218,21 @@ fn limit_rules(service: &ProjectService) -> [Rule; 6] {
 fn is_name(text: &str) -> bool {
     text.starts_with(|c: char| c.is_ascii_alphanumeric())
         && text.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c))
+}
+
+fn is_image(text: &str) -> bool {
+    text.starts_with(|c: char| c.is_ascii_alphanumeric())
+        && text.chars().all(|c| c.is_ascii_alphanumeric() || "._-/:@".contains(c))
+}
+
+fn is_volume(text: &str) -> bool {
+    let parts: Vec<&str> = text.split(':').collect();
+    let (source, target, options) = match *parts {
+        [source, target] => (source, target, "rw"),
+        [source, target, options] => (source, target, options),
+        _ => return false,
+    };
+    (is_name(source) || source.starts_with('/'))
+        && target.starts_with('/')
+        && options.split(',').all(|option| VOLUME_OPTIONS.contains(&option))
 }

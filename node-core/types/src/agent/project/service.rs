@@ -57,13 +57,14 @@ pub struct ProjectService {
     pub restart: RestartPolicy,
     /// Signal that requests a stop, such as `SIGINT`.
     pub stop_signal: Option<String>,
-    /// Time from that signal until the service is killed, in milliseconds; `None`: ten seconds.
+    /// Time from that signal until the service is killed, in milliseconds; `None`: ten seconds, or
+    /// in a standalone project the stop timeout of the agent.
     pub stop_ms: Option<u64>,
     /// `true` if the first process is an init of the engine, which forwards signals.
     pub init: bool,
     /// Memory limit in MiB; `None`: `limits.memory_mib` of the agent.
     pub memory_mib: Option<u32>,
-    /// CPU limit in thousandths of a core.
+    /// CPU limit in thousandths of a core; `None`: `limits.cpu_percent` of the agent.
     pub cpu_millis: Option<u32>,
     /// Size of `/dev/shm` in MiB.
     pub shm_mib: Option<u32>,
@@ -81,6 +82,9 @@ pub enum ServiceNetwork {
     /// Private network of the project.
     #[default]
     Project,
+    /// Default network of the engine, in which services have no names. `host.docker.internal` leads
+    /// to the node.
+    Bridge,
     /// Network of the computer. A published port then has the number of its target.
     Host,
     /// Loopback only.
@@ -94,8 +98,9 @@ pub enum ServiceNetwork {
 pub struct PublishedPort {
     /// Name of the port in the specification.
     pub name: String,
-    /// Number at which the service listens.
-    pub target: u16,
+    /// Number at which the service listens; `None` in a standalone project: the number on the
+    /// computer.
+    pub target: Option<u16>,
 }
 
 /// UDP port, which the engine publishes only on the computer that runs the project.
@@ -235,6 +240,12 @@ impl ProjectService {
 }
 
 impl ServiceNetwork {
+    /// Returns `true` if the engine forwards ports of the computer into this network.
+    #[must_use]
+    pub fn publishes_ports(&self) -> bool {
+        matches!(self, Self::Project | Self::Bridge)
+    }
+
     /// Returns the name of the service whose network is shared.
     #[must_use]
     pub fn owner(&self) -> Option<&str> {

@@ -79,6 +79,34 @@ fn least_isolated_service_decides_the_isolation() {
     }
 }
 
+#[test]
+fn volumes_are_names_and_absolute_folders() {
+    let check = |volume: &str| spec(&json!({ "a": { "image": "a", "volumes": [volume] } })).check();
+
+    for volume in ["data:/data", "/srv/site:/www:ro", "/srv:/srv:rw,Z"] {
+        assert_eq!(check(volume), Ok(()), "{volume}");
+    }
+    for volume in ["data", "./data:/data", "~/data:/data", "data:data", "a:/b:nocopy", ""] {
+        assert_eq!(check(volume), Err(SpecError::Volume { volume: volume.to_owned() }));
+    }
+}
+
+#[test]
+fn standalone_project_has_one_service_that_the_agent_restarts() {
+    let service = json!({ "image": "a", "restart": "temporary" });
+
+    for (services, is_valid) in [
+        (json!({ "a": service }), true),
+        (json!({ "a": service, "b": service }), false),
+        (json!({ "a": { "image": "a" } }), false),
+    ] {
+        let project = Project { standalone: true, ..project(&services) };
+        let spec = project.into_spec(Name::new("a").unwrap(), Vec::new());
+
+        assert_eq!(spec.check().is_ok(), is_valid, "{services}");
+    }
+}
+
 fn project(services: &Value) -> Project {
     serde_json::from_value(json!({ "services": services })).unwrap()
 }

@@ -21,8 +21,9 @@ use crate::runtime::{
     programs::ProgramParts,
 };
 
-/// Interval of the metrics. It is longer than for a single container, because each service costs a
-/// request.
+/// Interval of the metrics of a project with one service.
+const SINGLE_MEASURE_INTERVAL: Duration = Duration::from_secs(1);
+/// Interval of the metrics of several services, each of which costs a request.
 const MEASURE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Containers of one instance of a project.
@@ -204,8 +205,11 @@ impl ProjectContainers {
     pub(super) async fn measure(self: Arc<Self>, instance: Arc<Instance>) {
         let mut cpu_times = BTreeMap::<String, Duration>::new();
         let mut total_cpu = None;
+        let interval =
+            if self.statuses().len() == 1 { SINGLE_MEASURE_INTERVAL } else { MEASURE_INTERVAL };
+
         loop {
-            sleep(MEASURE_INTERVAL).await;
+            sleep(interval).await;
             let mut total_kib = None;
             for (name, status) in self.statuses() {
                 let container = container_name(&self.prefix, &name);

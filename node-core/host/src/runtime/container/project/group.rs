@@ -10,10 +10,7 @@ use futures::future::BoxFuture;
 use tokio::sync::mpsc;
 
 use super::ProjectContainers;
-use crate::runtime::{
-    container::InstanceContainer,
-    workload::{ContainerGroup, NO_SERVICES, PreparedExec},
-};
+use crate::runtime::workload::{ContainerGroup, PreparedExec};
 
 impl ContainerGroup for ProjectContainers {
     fn pause(&self) -> BoxFuture<'_, Result<(), String>> {
@@ -38,9 +35,7 @@ impl ContainerGroup for ProjectContainers {
         };
 
         let container = self.container(service);
-        Ok(Box::pin(
-            async move { InstanceContainer::exec(&container, &command, input, &output).await },
-        ))
+        Ok(Box::pin(async move { container.exec(&command, input, &output).await }))
     }
 
     fn health(&self) -> ProjectHealth {
@@ -49,37 +44,5 @@ impl ContainerGroup for ProjectContainers {
 
     fn statuses(&self) -> BTreeMap<String, ServiceStatus> {
         Self::statuses(self)
-    }
-}
-
-impl ContainerGroup for InstanceContainer {
-    fn pause(&self) -> BoxFuture<'_, Result<(), String>> {
-        Box::pin(Self::pause(self))
-    }
-
-    fn resume(&self) -> BoxFuture<'_, ()> {
-        Box::pin(Self::resume(self))
-    }
-
-    fn exec(
-        &self,
-        command: ExecCommand,
-        input: mpsc::Receiver<ExecInput>,
-        output: mpsc::Sender<ExecOutput>,
-    ) -> Result<PreparedExec, String> {
-        if command.service.is_some() {
-            return Err(NO_SERVICES.to_owned());
-        }
-
-        let container = self.clone();
-        Ok(Box::pin(async move { Self::exec(&container, &command, input, &output).await }))
-    }
-
-    fn health(&self) -> ProjectHealth {
-        ProjectHealth::Ready
-    }
-
-    fn statuses(&self) -> BTreeMap<String, ServiceStatus> {
-        BTreeMap::new()
     }
 }

@@ -1,4 +1,4 @@
-//! Private network of a project.
+//! Networks of a project: its private one, and the default one of the engine.
 
 use covey_types::{
     NodeId,
@@ -10,13 +10,35 @@ use serde_json::{Value, json};
 use super::{ProjectContainers, request::HOST_GATEWAY};
 use crate::runtime::{
     container::{
-        engine::{Engine, EngineError, node_filter},
-        request::NODE_LABEL,
+        engine::{Engine, EngineError, NODE_LABEL, node_filter},
+        route::NodeRoute,
     },
     programs::Programs,
 };
 
-/// Creates the network, if a service uses it. Returns the address at which the services reach the
+/// Returns the route to the node from the default network; `None` if no service is in that network.
+pub(super) async fn bridge_route(
+    programs: &Programs,
+    engine: &Engine,
+    project: &Project,
+) -> Result<Option<NodeRoute>, EngineError> {
+    const DEFAULT_NETWORK: &str = "bridge";
+
+    if project.services.values().all(|service| service.network != ServiceNetwork::Bridge) {
+        return Ok(None);
+    }
+
+    let route = engine.route_from(DEFAULT_NETWORK).await?;
+    if let Some(bridge) = route.bridge {
+        // The node opens its ports on the bridge while the engine creates the containers.
+        programs.container_networks.send_if_modified(|networks| {
+            networks.insert(DEFAULT_NETWORK.to_owned(), bridge) != Some(bridge)
+        });
+    }
+    Ok(Some(route))
+}
+
+/// Creates the private network, if a service uses it. Returns the address at which the services reach the
 /// node; `None` if they need none, or the engine has no such route.
 pub(super) async fn create(
     programs: &Programs,

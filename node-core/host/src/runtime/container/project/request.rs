@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, net::Ipv4Addr, path::Path};
 use covey_types::{
     NodeId,
     agent::{
-        AgentLimits, PortReach, Project, ProjectService, ServiceGpus, ServiceNetwork,
+        AgentLimits, DataFolder, PortReach, Project, ProjectService, ServiceGpus, ServiceNetwork,
         ServicePrivileges, image::reference,
     },
 };
@@ -13,13 +13,18 @@ use serde_json::{Value, json};
 
 use super::volumes::Mount;
 use crate::runtime::{
-    container::request::{LOG_SIZE, NODE_LABEL},
-    ports::AssignedPort,
+    container::{cpu_limit, engine::NODE_LABEL, route::NodeRoute},
+    ports::{self, AssignedPort},
     programs::ProgramParts,
 };
 
 /// Ending of an entry of `extra_hosts` that stands for the computer.
 pub(super) const HOST_GATEWAY: &str = ":host-gateway";
+/// Host name under which containers in the default network reach the node.
+const NODE_NAME: &str = "host.docker.internal";
+/// Maximum size of the log that the engine keeps. It can be small, because the node reads it at
+/// once and keeps its own.
+const LOG_SIZE: &str = "10m";
 
 /// Values that all containers of an instance share.
 #[derive(Clone, Copy, Debug)]
@@ -29,12 +34,14 @@ pub(super) struct ProjectPlan<'a> {
     pub(super) node: NodeId,
     /// Name of the network, and beginning of the names of the containers.
     pub(super) prefix: &'a str,
-    /// Folder that contains the named volumes.
+    /// Folder in the data folder that contains the named volumes.
     pub(super) volumes: &'a Path,
     /// Published ports, in the order of the specification.
     pub(super) ports: &'a [AssignedPort],
     /// Address at which the network of the project reaches the node.
     pub(super) node_address: Option<&'a str>,
+    /// Route to the node from the default network of the engine.
+    pub(super) bridge_route: Option<&'a NodeRoute>,
     pub(super) is_podman: bool,
 }
 
@@ -55,9 +62,11 @@ impl ProjectPlan<'_> {
         let mut secrets = self.context.secrets.to_vec();
         secrets.retain(|(secret, _)| service.secrets.contains(secret));
         let context = ProgramParts { secrets: &secrets, ..self.context };
-        let variables = context.variables(self.node, &service.env, &BTreeMap::new());
+        let substitutions = self.substitutions();
+        let variables = context.variables(self.node, &service.env, &substitutions);
         let variables: Vec<_> =
             variables.into_iter().map(|(name, value)| format!("{name}={value}")).collect();
+
         let mut labels = service.labels.clone();
         labels.extend([
             (NODE_LABEL.to_owned(), self.node.to_string()),
@@ -65,18 +74,23 @@ impl ProjectPlan<'_> {
             ("covey.epoch".to_owned(), context.instance.epoch.0.to_string()),
             ("covey.service".to_owned(), name.to_owned()),
         ]);
+
         let bindings = self.port_bindings(service);
         let exposed_ports: BTreeMap<_, _> = bindings.keys().map(|port| (port, json!({}))).collect();
         let aliases: Vec<&str> = service.aliases.iter().map(String::as_str).chain([name]).collect();
         let network = self.prefix;
         let networking = (service.network == ServiceNetwork::Project)
             .then(|| json!({ "EndpointsConfig": { network: { "Aliases": aliases } } }));
+
+        let expand = |words: &[String]| -> Vec<String> {
+            words.iter().map(|word| ports::expand(word, &substitutions)).collect()
+        };
         // An empty list would remove the entry point of the image.
-        let entrypoint = Some(&service.entrypoint).filter(|words| !words.is_empty());
+        let entrypoint = Some(expand(&service.entrypoint)).filter(|words| !words.is_empty());
         json!({
             "Image": image(service),
             "Entrypoint": entrypoint,
-            "Cmd": service.command,
+            "Cmd": expand(&service.command),
             "Env": variables,
             "User": service.user,
             "WorkingDir": service.folder,
@@ -90,6 +104,19 @@ impl ProjectPlan<'_> {
         })
     }
 
+    /// Returns the variables that a standalone service gets, also in place of `${NAME}`.
+    fn substitutions(&self) -> BTreeMap<&str, String> {
+        if !self.project.standalone {
+            return BTreeMap::new();
+        }
+
+        let mut variables = ports::variables(self.ports);
+        if self.context.spec.data.is_some() {
+            variables.insert(DataFolder::VARIABLE, DataFolder::CONTAINER_PATH.to_owned());
+        }
+        variables
+    }
+
     fn host_config(
         &self,
         service: &ProjectService,
@@ -100,14 +127,6 @@ impl ProjectPlan<'_> {
             AgentLimits::MAX_MEMORY_MIB => 0,
             mib => u64::from(mib) << 20,
         };
-        let network_mode = match &service.network {
-            ServiceNetwork::Project => self.prefix.to_owned(),
-            ServiceNetwork::Host => "host".to_owned(),
-            ServiceNetwork::None => "none".to_owned(),
-            ServiceNetwork::Service(owner) => {
-                format!("container:{}", container_name(self.prefix, owner))
-            }
-        };
         let tmpfs =
             service.tmpfs.iter().map(|text| text.split_once(':').unwrap_or((text.as_str(), "")));
         let tmpfs: BTreeMap<&str, &str> = tmpfs.collect();
@@ -116,21 +135,19 @@ impl ProjectPlan<'_> {
             .iter()
             .map(|(name, limit)| json!({ "Name": name, "Soft": limit.soft, "Hard": limit.hard }))
             .collect();
-        let binds: Vec<String> = service.volumes.iter().map(|text| self.bind(text)).collect();
         let privileges = &service.privileges;
         let (devices, device_requests) = self.devices(privileges);
         json!({
-            "Binds": binds,
+            "Binds": self.binds(service),
             "Tmpfs": tmpfs,
             "ReadonlyRootfs": service.read_only,
-            "NetworkMode": network_mode,
+            "NetworkMode": self.network_mode(service),
             "PortBindings": bindings,
             "ExtraHosts": self.extra_hosts(service),
             "Dns": service.dns,
             "Init": service.init,
             "Memory": memory,
-            // Microseconds in each period of 100 ms.
-            "CpuQuota": service.cpu_millis.map_or(0, |millis| u64::from(millis) * 100),
+            "CpuQuota": cpu_limit::quota(service, &limits),
             "ShmSize": service.shm_mib.map(|mib| u64::from(mib) << 20),
             "Ulimits": ulimits,
             "Privileged": privileges.privileged,
@@ -144,6 +161,39 @@ impl ProjectPlan<'_> {
             "DeviceRequests": device_requests,
             "LogConfig": { "Type": "json-file", "Config": { "max-size": LOG_SIZE } },
         })
+    }
+
+    /// Returns the field `NetworkMode`; `None` for the default of the engine.
+    fn network_mode(&self, service: &ProjectService) -> Option<String> {
+        Some(match &service.network {
+            ServiceNetwork::Project => self.prefix.to_owned(),
+            ServiceNetwork::Bridge => self.bridge_route_of(service)?.network_mode?.to_owned(),
+            ServiceNetwork::Host => "host".to_owned(),
+            ServiceNetwork::None => "none".to_owned(),
+            ServiceNetwork::Service(owner) => {
+                format!("container:{}", container_name(self.prefix, owner))
+            }
+        })
+    }
+
+    /// Returns the route to the node for a service in the default network. A route with a special
+    /// network mode opens all of loopback, so only a service that connects to agents gets it.
+    fn bridge_route_of(&self, service: &ProjectService) -> Option<&NodeRoute> {
+        let connects_to_agents = !self.context.spec.depends_on.is_empty()
+            || service.extra_hosts.iter().any(|host| host.ends_with(HOST_GATEWAY));
+        self.bridge_route.filter(|route| route.network_mode.is_none() || connects_to_agents)
+    }
+
+    /// Returns the mounts of a service: its volumes, and for a standalone one the data folder.
+    fn binds(&self, service: &ProjectService) -> Vec<String> {
+        let mut binds: Vec<String> = service.volumes.iter().map(|text| self.bind(text)).collect();
+        if self.project.standalone
+            && self.context.spec.data.is_some()
+            && let Some(folder) = self.volumes.parent()
+        {
+            binds.push(format!("{}:{}:rw,z", folder.display(), DataFolder::CONTAINER_PATH));
+        }
+        binds
     }
 
     /// Replaces the name of a volume by its folder. The option `z` lets all services access the
@@ -160,7 +210,7 @@ impl ProjectPlan<'_> {
     /// Returns the addresses on the computer by the port in the container, such as `80/tcp`.
     fn port_bindings(&self, service: &ProjectService) -> BTreeMap<String, Vec<Value>> {
         let mut bindings = BTreeMap::<String, Vec<Value>>::new();
-        if service.network != ServiceNetwork::Project {
+        if !service.network.publishes_ports() {
             return bindings;
         }
         let mut add = |port: String, address: Ipv4Addr, number: u16| {
@@ -168,9 +218,9 @@ impl ProjectPlan<'_> {
             bindings.entry(port).or_default().push(binding);
         };
         for (port, assigned_port) in self.context.spec.ports.iter().zip(self.ports) {
-            if let Some(link) = service.ports.iter().find(|link| link.name == port.name) {
+            if service.ports.iter().any(|link| link.name == port.name) {
                 add(
-                    format!("{}/tcp", link.target),
+                    format!("{}/tcp", assigned_port.own_number()),
                     Ipv4Addr::LOCALHOST,
                     assigned_port.local.number,
                 );
@@ -191,6 +241,9 @@ impl ProjectPlan<'_> {
     fn extra_hosts(&self, service: &ProjectService) -> Vec<String> {
         let address = match service.network {
             ServiceNetwork::Project => self.node_address,
+            ServiceNetwork::Bridge => {
+                self.bridge_route_of(service).map(|route| route.address.as_str())
+            }
             ServiceNetwork::Host => Some("127.0.0.1"),
             ServiceNetwork::None | ServiceNetwork::Service(_) => None,
         };
@@ -200,10 +253,15 @@ impl ProjectPlan<'_> {
             None => host.clone(),
         };
         let mut hosts: Vec<String> = service.extra_hosts.iter().map(resolve).collect();
+        let is_on_bridge = service.network == ServiceNetwork::Bridge;
+        if is_on_bridge {
+            hosts.push(format!("{NODE_NAME}:{address}"));
+        }
+
         for dependency in &self.context.spec.depends_on {
             let agent = dependency.on.as_str().rsplit('/').next().unwrap_or_default();
             hosts.push(format!("{agent}.localhost:{address}"));
-            if !self.project.services.contains_key(agent) {
+            if is_on_bridge || !self.project.services.contains_key(agent) {
                 hosts.push(format!("{agent}:{address}"));
             }
         }
@@ -253,14 +311,14 @@ fn device(text: &str) -> Value {
 mod tests {
     use covey_types::{
         Epoch, Name, Wall,
-        agent::{Dependency, OnLoss, Port},
+        agent::{AgentSpec, Dependency, OnLoss, Port, Runtime},
         secret::{SecretName, SecretValue},
     };
 
     use super::*;
     use crate::{
         log::AgentLogStore,
-        runtime::{instance::Instance, mailbox::Mailbox, ports},
+        runtime::{instance::Instance, mailbox::Mailbox},
     };
 
     #[tokio::test]
@@ -288,6 +346,7 @@ mod tests {
         assert_eq!(endpoint["Aliases"], json!(["front", "web"]));
         let variables = request["Env"].to_string();
         assert!(variables.contains("KEY=web/KEY") && !variables.contains("db/"), "{variables}");
+        assert!(!variables.contains("PORT"), "{variables}");
     }
 
     #[tokio::test]
@@ -312,11 +371,55 @@ mod tests {
         assert_eq!(podman["HostConfig"]["Devices"][1]["PathOnHost"], "nvidia.com/gpu=all");
     }
 
+    #[tokio::test]
+    async fn single_container_gets_the_ports_data_and_limits_of_its_agent() {
+        let service = json!({
+            "image": "notes",
+            "command": ["--port=${PORT}", "${COVEY_DATA}"],
+            "env": { "UI": "${PORT_UI}" },
+            "volumes": ["notes:/notes"],
+            "extra_hosts": ["cache:host-gateway"],
+        });
+        let runtime = Runtime::standalone(serde_json::from_value(service).unwrap());
+        let mut spec = AgentSpec::new(Name::new("shop").unwrap(), runtime);
+        spec.add_port(Port { number: Some(80), ..Port::default() });
+        spec.add_port(Port { name: "ui".to_owned(), ..Port::default() });
+        spec.add_secret(&SecretName::new("web/KEY").unwrap());
+        spec.data = Some(DataFolder::default());
+        spec.limits.cpu_percent = Some(150);
+
+        let (docker, podman) = requests_of(spec, "main").await;
+
+        let config = &docker["HostConfig"];
+        assert_eq!(docker["Entrypoint"], Value::Null, "the one of the image");
+        assert_eq!(docker["Cmd"], json!(["--port=80", "/covey-data"]));
+        let binds = ["/data/volumes/notes:/notes:rw,z", "/data:/covey-data:rw,z"];
+        assert_eq!(config["Binds"], json!(binds));
+        assert_eq!((&config["Memory"], &config["CpuQuota"]), (&json!(512 << 20), &json!(150_000)));
+
+        let variables: Vec<String> = serde_json::from_value(docker["Env"].clone()).unwrap();
+        assert!(variables.contains(&"KEY=web/KEY".to_owned()), "{variables:?}");
+        let ui_port = variables.iter().find_map(|text| text.strip_prefix("UI=")).unwrap();
+        assert_eq!(config["PortBindings"][format!("{ui_port}/tcp")][0]["HostPort"], ui_port);
+        assert_ne!(config["PortBindings"]["80/tcp"][0]["HostPort"].as_str().unwrap(), "80");
+
+        let hosts = ["cache", "host.docker.internal", "db.localhost", "db"];
+        assert_eq!(config["ExtraHosts"], json!(hosts.map(|name| format!("{name}:10.88.0.1"))));
+        assert_eq!(config["NetworkMode"], Value::Null);
+        assert_eq!(podman["HostConfig"]["NetworkMode"], "pasta");
+    }
+
     /// Returns the requests to Docker and to Podman for `web`, in a project with a service `db`.
     async fn requests(web: &Value) -> (Value, Value) {
         let services = json!({ "web": web, "db": { "image": "db", "secrets": ["db/PASSWORD"] } });
         let project: Project = serde_json::from_value(json!({ "services": services })).unwrap();
-        let mut spec = project.clone().into_spec(Name::new("shop").unwrap(), vec![Port::default()]);
+        requests_of(project.into_spec(Name::new("shop").unwrap(), vec![Port::default()]), "web")
+            .await
+    }
+
+    /// Returns the requests to Docker and to Podman without root for the service `name`.
+    async fn requests_of(mut spec: AgentSpec, name: &str) -> (Value, Value) {
+        let Runtime::Project(project) = spec.runtime.clone() else { panic!("{spec:?}") };
         spec.depends_on = vec![Dependency { on: Name::new("db").unwrap(), loss: OnLoss::Ignore }];
         let mailbox = &Mailbox::new(&spec.limits);
         let (instance, _orders) = Instance::new(&spec, Epoch(7), None);
@@ -327,6 +430,8 @@ mod tests {
             (SecretName::new(name).unwrap(), SecretValue::new(name.to_owned()).unwrap())
         });
         let ports = ports::publish_project(&spec.ports, &project).await.unwrap();
+        let route = NodeRoute { address: "10.88.0.1".to_owned(), network_mode: None, bridge: None };
+        let rootless_route = NodeRoute { network_mode: Some("pasta"), ..route.clone() };
         let docker = ProjectPlan {
             context: ProgramParts { instance: &instance, spec: &spec, mailbox, log: &log, secrets },
             project: &project,
@@ -335,10 +440,11 @@ mod tests {
             volumes: Path::new("/data/volumes"),
             ports: &ports,
             node_address: Some("10.89.0.1"),
+            bridge_route: Some(&route),
             is_podman: false,
         };
-        let podman = ProjectPlan { is_podman: true, ..docker };
-        let service = &project.services["web"];
-        (docker.creation_body("web", service), podman.creation_body("web", service))
+        let podman = ProjectPlan { bridge_route: Some(&rootless_route), is_podman: true, ..docker };
+        let service = &project.services[name];
+        (docker.creation_body(name, service), podman.creation_body(name, service))
     }
 }

@@ -59,7 +59,7 @@ impl<'a> RunningService<'a> {
         service: &'a ProjectService,
     ) -> Self {
         let container = project.containers.container(name);
-        let log = project.context.log.for_service(name);
+        let log = project.log_of(name);
         Self { project, name, service, container, log, output: None }
     }
 
@@ -142,6 +142,7 @@ impl<'a> RunningService<'a> {
             name: self.name,
             log: self.log.clone(),
             ports: self.ports(),
+            is_standalone: self.project.project.standalone,
         };
         let output = self.output.insert(output);
         tokio::select! {
@@ -179,6 +180,8 @@ struct ServiceWatcher<'a> {
     name: &'a str,
     log: InstanceLog,
     ports: Vec<LocalPort>,
+    /// `true` if the instance itself waits for all ports of the service.
+    is_standalone: bool,
 }
 
 impl ServiceWatcher<'_> {
@@ -188,7 +191,17 @@ impl ServiceWatcher<'_> {
         if let Some(check) = check {
             return self.follow_check(&check).await;
         }
-        sleep(SETTLE_TIME).await;
+
+        if !self.is_standalone {
+            sleep(SETTLE_TIME).await;
+            self.until_any_port_answers().await;
+        }
+        let phase = ServicePhase::Running;
+        self.containers.update(self.name, |status| (status.phase, status.fault) = (phase, None));
+        pending::<()>().await;
+    }
+
+    async fn until_any_port_answers(&self) {
         let mut waits = Vec::new();
         for port in &self.ports {
             waits.push(Box::pin(port.until_healthy(PORT_CHECK_INTERVAL)));
@@ -196,9 +209,6 @@ impl ServiceWatcher<'_> {
         if !waits.is_empty() {
             select_all(waits).await;
         }
-        let phase = ServicePhase::Running;
-        self.containers.update(self.name, |status| (status.phase, status.fault) = (phase, None));
-        pending::<()>().await;
     }
 
     /// Runs the check again and again. As under Compose, an unhealthy service keeps running.

@@ -17,10 +17,7 @@ use tokio::{fs, task};
 
 use super::request;
 use crate::runtime::{
-    container::{
-        engine::{Engine, EngineError},
-        request::NODE_LABEL,
-    },
+    container::engine::{Engine, EngineError, NODE_LABEL},
     lifecycle::ProgramStartError,
     programs::Programs,
 };
@@ -45,10 +42,11 @@ impl<'a> Mount<'a> {
     }
 }
 
-/// Returns `true` if a service may write to the data folder.
+/// Returns `true` if a service may write to the data folder. A standalone one mounts all of it.
 pub(super) fn writes_data(project: &Project, service: &ProjectService) -> bool {
     let mut mounts = service.volumes.iter().map(|volume| Mount::parse(volume));
-    mounts.any(|mount| project.is_data_volume(mount.source) && !mount.is_read_only)
+    project.standalone
+        || mounts.any(|mount| project.is_data_volume(mount.source) && !mount.is_read_only)
 }
 
 /// Checks that this computer has the paths and external volumes of a project. The engine would

@@ -1,0 +1,68 @@
+//! Single containers and their volumes, for `covey start --image`.
+
+use std::{collections::BTreeSet, path::Path};
+
+use covey_types::agent::{AgentSpec, Project, ProjectService, Runtime};
+
+use crate::{CliError, CliResult, args::StartArgs};
+
+/// Returns the project that runs `service` with the volumes that `args` name.
+pub(super) fn runtime(mut service: ProjectService, args: &StartArgs) -> CliResult<Runtime> {
+    service.volumes.clone_from(&args.volume);
+
+    let mut external_volumes = BTreeSet::new();
+    for volume in &args.external_volume {
+        let name = volume.split(':').next().unwrap_or_default();
+        if name.starts_with('/') || service.volume_sources().any(|source| source == name) {
+            let text =
+                format!("`--external-volume` needs a name that no `--volume` has, not {name}");
+            return Err(CliError::Usage(text));
+        }
+        external_volumes.insert(name.to_owned());
+    }
+    service.volumes.extend_from_slice(&args.external_volume);
+
+    let mut runtime = Runtime::standalone(service);
+    if let Runtime::Project(project) = &mut runtime {
+        project.external_volumes = external_volumes;
+    }
+    Ok(runtime)
+}
+
+/// Returns the names of the volumes in the data folder of a single container.
+pub(super) fn data_volumes(spec: &AgentSpec) -> BTreeSet<&str> {
+    if let Runtime::Project(project) = &spec.runtime
+        && project.standalone
+    {
+        return project.data_volumes();
+    }
+    BTreeSet::new()
+}
+
+/// Checks that the folder of `--data-from` has files for a volume.
+pub(super) fn check_seed(spec: &AgentSpec, folder: &Path) -> CliResult<()> {
+    let parent = folder.join(Project::VOLUMES_FOLDER);
+    let names = data_volumes(spec);
+    if names.iter().any(|name| parent.join(name).is_dir()) {
+        return Ok(());
+    }
+
+    let name = names.first().copied().unwrap_or_default();
+    Err(CliError::Usage(format!(
+        "`--data-from` found no files for the volume {name}: put them into {}",
+        parent.join(name).display()
+    )))
+}
+
+/// Describes each named volume, which a user of `docker run` may take for a volume of the engine.
+pub(crate) fn describe_volumes(spec: &AgentSpec) -> Vec<String> {
+    let mut lines = Vec::new();
+    for name in data_volumes(spec) {
+        lines.push(format!(
+            "the volume {name} belongs to {} and moves with it; for a volume that Docker or Podman \
+             already has, use `--external-volume`",
+            spec.name
+        ));
+    }
+    lines
+}
