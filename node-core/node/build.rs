@@ -24,7 +24,7 @@ fn main() -> io::Result<()> {
     fs::write(Path::new(&out).join("panel.rs"), format!("&[{}]", files.concat()))
 }
 
-/// Appends the files below `folder`, as values of `File` in `src/control/http/panel.rs`.
+/// Appends the files below `folder`, as values of `File` in `src/endpoints/http/panel.rs`.
 fn collect_files(folder: &Path, prefix: &str, files: &mut Vec<String>) -> io::Result<()> {
     let mut entries = fs::read_dir(folder)?.collect::<io::Result<Vec<_>>>()?;
     // A stable order makes builds reproducible.

@@ -11,12 +11,9 @@ use std::{
 use covey_node::{
     NodeHandle, StartOptions,
     base::{options::OptionsError, threads},
-    control::{
-        Control, Local,
-        endpoint::EndpointFile,
-        http::{HttpEndpoint, HttpEndpointError},
-    },
+    control::{Control, Local, endpoint::EndpointFile},
     driver::{self, StartError, StopCause},
+    endpoints::http::{HttpEndpoint, HttpEndpointError},
 };
 use tokio::runtime::Handle;
 

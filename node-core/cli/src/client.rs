@@ -18,11 +18,10 @@ use cap_std::{
 use covey_host::HostConfig;
 use covey_node::{
     control::{
-        ApiError, CommandRequest, Frame, FrameError, Token, Topic, TopicView,
-        endpoint::Endpoint,
-        http::{StoredTree, streamed},
+        ApiError, CommandRequest, Frame, FrameError, Token, Topic, TopicView, endpoint::Endpoint,
     },
     driver::Holder,
+    endpoints::http::{StoredTree, streamed},
 };
 use covey_os::{entropy, task::TaskSet};
 use covey_types::{Name, ids::hex};

@@ -4,8 +4,9 @@ use std::{error::Error, io, process::ExitCode};
 
 use covey_node::{
     base::options::OptionsError,
-    control::{ApiError, ErrorCode, http::HttpEndpointError},
+    control::{ApiError, ErrorCode},
     driver::{Holder, StartError, StoreQuarantineError},
+    endpoints::http::HttpEndpointError,
     work::batches::JobSetupError,
 };
 

@@ -3,7 +3,8 @@
 use std::{io, pin::pin, thread, time::Duration};
 
 use covey_node::{
-    control::{ListTools, McpMessage, ToolView, mcp_answer},
+    control::{ListTools, ToolView},
+    endpoints::mcp::{McpMessage, answer},
     serve::mcp::McpError,
 };
 use covey_types::Name;
@@ -180,7 +181,7 @@ impl AssistantSession {
 
     /// Closes all open requests, and returns an error for each.
     fn fail_pending(&mut self, reason: &str) -> Vec<String> {
-        let error_response = |id| mcp_answer(id, Err(McpError::failed(reason.to_owned())));
+        let error_response = |id| answer(id, Err(McpError::failed(reason.to_owned())));
         self.pending_ids.drain(..).map(error_response).collect()
     }
 }

@@ -2,8 +2,8 @@
 //!
 //! One list ([`COMMANDS`]) defines the arguments, reply, role and confirmation tier of each
 //! command; dispatch, routes, permissions, TypeScript and the command palette derive from the list.
-//! Two endpoints serve the commands alike: [`http`] for browsers and the command line, [`Local`]
-//! for the window.
+//! Two endpoints serve the commands alike: [`http`](crate::endpoints::http) for browsers and the
+//! command line, [`Local`] for the window.
 //!
 //! # Invariants
 //!
@@ -19,9 +19,8 @@
 
 pub mod bindings;
 pub mod endpoint;
-pub mod http;
 
-mod access;
+pub(crate) mod access;
 mod agent;
 mod agent_api;
 mod agent_files;
@@ -30,13 +29,13 @@ mod archive;
 mod assistant;
 mod batch;
 mod caller;
-mod command;
+pub(crate) mod command;
 mod commands;
 mod coordination;
 mod core;
 mod data;
 mod departure;
-mod device;
+pub(crate) mod device;
 mod error;
 mod event;
 mod exec;
@@ -46,10 +45,9 @@ mod group;
 mod guard;
 mod https;
 mod import;
-mod job;
+pub(crate) mod job;
 mod local;
 mod market;
-mod mcp;
 mod message;
 mod metrics;
 mod model;
@@ -58,20 +56,21 @@ mod model_key;
 mod name;
 mod node;
 mod pairing;
-mod person;
+pub(crate) mod person;
 mod precondition;
-mod program;
+pub(crate) mod program;
 mod requests;
 mod retirement;
 mod rows;
 mod schedule;
 mod scheduling;
 mod secret;
-mod session;
+pub(crate) mod session;
 mod setting;
 mod subscription;
 mod task;
 mod token;
+mod tool;
 mod topic;
 mod trace;
 mod update;
@@ -115,8 +114,6 @@ pub use https::*;
 pub use import::*;
 pub use job::*;
 pub use market::*;
-pub use mcp::{ListTools, ToolView};
-pub use mcp::{McpMessage, answer as mcp_answer};
 pub use message::*;
 pub use metrics::*;
 pub use model::*;
@@ -134,6 +131,7 @@ pub use secret::*;
 pub use session::*;
 pub use setting::*;
 pub use task::*;
+pub use tool::*;
 pub use trace::*;
 pub use update::*;
 pub use workflow::*;

@@ -3,11 +3,11 @@
 //! [`start()`] opens the data folder, starts the networks ([`covey_net`]), the store
 //! ([`covey_store`]), the agent runtimes ([`covey_host`]) and the features, and runs the event loop
 //! ([`driver`]) that feeds a [`covey_core::Node`] and executes its effects. [`NodeHandle`] is the API
-//! of a running node; [`control`] exposes it as typed commands over HTTP and over the desktop's IPC.
+//! of a running node; [`control`] exposes it as typed commands, which [`endpoints`] serves over HTTP.
 //!
 //! The modules form layers, and each imports only earlier ones: [`base`], `guard`, [`rpc`], `content`,
 //! [`settings`], [`archive`], [`observe`], [`serve`], [`work`], [`decide`], [`driver`], [`handle`],
-//! [`control`], `start`.
+//! [`control`], [`endpoints`], `start`.
 
 pub mod archive;
 pub mod base;
@@ -15,6 +15,7 @@ mod content;
 pub mod control;
 pub mod decide;
 pub mod driver;
+pub mod endpoints;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 mod guard;

@@ -9,16 +9,30 @@ use super::imports::{imports, is_test, paths_in_code, without_tests};
 /// Source folder of `covey-node`.
 const NODE: &str = "node-core/node/src/";
 /// Modules of `covey-node`; each imports only earlier ones.
-const LAYERS: [&str; 15] = [
-    "base", "guard", "rpc", "content", "settings", "archive", "observe", "serve", "work", "decide",
-    "driver", "handle", "control", "start", "fuzz",
+const LAYERS: [&str; 16] = [
+    "base",
+    "guard",
+    "rpc",
+    "content",
+    "settings",
+    "archive",
+    "observe",
+    "serve",
+    "work",
+    "decide",
+    "driver",
+    "handle",
+    "control",
+    "endpoints",
+    "start",
+    "fuzz",
 ];
 /// Source folder of `covey-host`.
 const HOST: &str = "node-core/host/src/";
 /// Top-level modules that consist of several independent modules, by crate. Each is checked for
 /// cycles among its modules.
 const GROUPS: [(&str, &[&str]); 2] =
-    [(NODE, &["base", "observe", "serve", "work", "decide"]), (HOST, &["runtime"])];
+    [(NODE, &["base", "observe", "serve", "work", "decide", "endpoints"]), (HOST, &["runtime"])];
 /// Root files of crates.
 const ROOTS: [&str; 2] = ["lib.rs", "main.rs"];
 

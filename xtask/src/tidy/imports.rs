@@ -17,6 +17,7 @@ struct Rule {
 const RULES: &[Rule] = &[
     Rule { folder: "node-core/node/src/driver", banned: &["libp2p", "sqlx"] },
     Rule { folder: "node-core/node/src/control", banned: &["covey_net", "libp2p", "sqlx"] },
+    Rule { folder: "node-core/node/src/endpoints", banned: &["covey_net", "libp2p", "sqlx"] },
     Rule {
         folder: "src-tauri/src",
         banned: &["covey_types", "covey_state", "covey_core", "libp2p", "sqlx", "tokio::sync"],

@@ -5,8 +5,9 @@ use std::env;
 use covey_node::{
     StartOptions,
     base::{invite::InviteLink, logging, options},
-    control::{Control, endpoint::Endpoint, http::HttpEndpoint},
+    control::{Control, endpoint::Endpoint},
     driver::StopCause,
+    endpoints::http::HttpEndpoint,
 };
 
 use crate::{CliError, CliResult, args::NodeArgs, out::Out};

@@ -4,7 +4,8 @@ use std::{io::Read as _, process::ExitCode};
 
 use covey_node::{
     StartOptions,
-    control::{Control, Token, http::HttpEndpoint},
+    control::{Control, Token},
+    endpoints::http::HttpEndpoint,
 };
 use covey_types::ids::unhex;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};

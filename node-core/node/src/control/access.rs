@@ -35,7 +35,7 @@ pub struct MetricsToken {
 
 /// Access token that an HTTP endpoint accepts now.
 #[derive(Debug)]
-pub(super) struct CurrentToken {
+pub(crate) struct CurrentToken {
     token: watch::Sender<Token>,
     address: SocketAddr,
     /// Data folder that stores the token. The lock also keeps two replacements apart.
@@ -43,26 +43,26 @@ pub(super) struct CurrentToken {
 }
 
 impl CurrentToken {
-    pub(super) fn new(token: Token, address: SocketAddr) -> Self {
+    pub(crate) fn new(token: Token, address: SocketAddr) -> Self {
         Self { token: watch::Sender::new(token), address, data_dir: Mutex::new(None) }
     }
 
     /// Makes every replacement write the files of the endpoint in `data_dir`.
-    pub(super) fn store_in(&self, data_dir: &Path) {
+    pub(crate) fn store_in(&self, data_dir: &Path) {
         *self.data_dir.lock() = Some(data_dir.to_owned());
     }
 
-    pub(super) fn get(&self) -> Token {
+    pub(crate) fn get(&self) -> Token {
         *self.token.borrow()
     }
 
     /// Returns `true` if `text` is the current token.
-    pub(super) fn is(&self, text: &str) -> bool {
+    pub(crate) fn is(&self, text: &str) -> bool {
         self.get().is(text)
     }
 
     /// Returns a future that completes at the first replacement after this call.
-    pub(super) fn replaced(&self) -> impl Future<Output = ()> + Send + use<> {
+    pub(crate) fn replaced(&self) -> impl Future<Output = ()> + Send + use<> {
         let mut token = self.token.subscribe();
         async move {
             // An error means that the endpoint was dropped, which ends its token as well.

@@ -24,11 +24,11 @@ pub(crate) struct Caller {
     pub(super) party: TradingParty,
     /// Program whose access token the request carries; `None` for the user, and for a request on the
     /// standard output of an agent.
-    pub(super) program: Option<ProgramIdentity>,
-    pub(super) primitives: ScopedPrimitives,
+    pub(crate) program: Option<ProgramIdentity>,
+    pub(crate) primitives: ScopedPrimitives,
     pub(super) market: Market,
     pub(super) session_client: SessionClient,
-    pub(super) task_client: TaskClient,
+    pub(crate) task_client: TaskClient,
     pub(super) store: Store,
     pub(super) monitor: Monitor,
     /// Source of default leases and timeouts.

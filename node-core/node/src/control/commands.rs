@@ -143,7 +143,7 @@ commands! {
     "agent.services" agent::services: GetAgentServices => Vec<ServiceView>,
         Observer Read "Show a project's services" "Show the state, restarts and memory of each \
         service of a project." ["compose", "containers", "stack", "health"];
-    "agent.tools" mcp::tools: ListTools => Vec<ToolView>,
+    "agent.tools" tool::list: ListTools => Vec<ToolView>,
         Observer Read "List the tools of MCP servers" "List or search the tools of MCP servers, with \
         their arguments." ["mcp", "assistant", "schema", "methods"] => Programs;
     "agent.state" agent::state: GetAgentState => AgentStateText,

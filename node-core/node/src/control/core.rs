@@ -19,12 +19,12 @@ use crate::{NodeHandle, Views};
 /// Control interface of a node; cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Control {
-    pub(super) node: NodeHandle,
+    pub(crate) node: NodeHandle,
     /// User of the node, or the program of [`Self::for_token`].
-    pub(super) caller: Caller,
+    pub(crate) caller: Caller,
     pub(super) data: DataOperations,
     /// Token of the HTTP endpoint; `None` until that is open.
-    pub(super) token: Arc<Mutex<Option<Arc<CurrentToken>>>>,
+    pub(crate) token: Arc<Mutex<Option<Arc<CurrentToken>>>>,
     stop: Arc<watch::Sender<bool>>,
 }
 
@@ -43,7 +43,7 @@ impl Control {
     }
 
     /// Returns the control interface with the rights of the running program that holds `token`.
-    pub(super) fn for_token(&self, token: &str) -> Option<Self> {
+    pub(crate) fn for_token(&self, token: &str) -> Option<Self> {
         let program = self.node.parts.host.token_holder(token)?;
         Some(Self { caller: self.caller.for_program(program), ..self.clone() })
     }
@@ -94,12 +94,12 @@ impl Control {
         self.stop.send_replace(true);
     }
 
-    pub(super) async fn view_now(&self) -> ApiResult<Arc<Views>> {
+    pub(crate) async fn view_now(&self) -> ApiResult<Arc<Views>> {
         Ok(self.node.view_now().await?)
     }
 
     /// Returns [`ErrorCode::Forbidden`] early if the node lacks the role.
-    pub(super) async fn authorise(&self, required_role: Role) -> ApiResult<()> {
+    pub(crate) async fn authorise(&self, required_role: Role) -> ApiResult<()> {
         if required_role > Role::Observer && self.view_now().await?.status.role < required_role {
             return Err(ErrorCode::Forbidden { required_role }.into());
         }
@@ -112,7 +112,7 @@ impl Control {
     }
 
     /// Executes a command whose only outcome is success.
-    pub(super) async fn execute(&self, command: Command) -> ApiResult<()> {
+    pub(crate) async fn execute(&self, command: Command) -> ApiResult<()> {
         let outcome = self.command(command).await?;
         if matches!(outcome, CommandOutcome::Done) { Ok(()) } else { Err(unexpected(&outcome)) }
     }

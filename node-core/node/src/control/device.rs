@@ -89,7 +89,7 @@ pub(super) async fn revoke(control: &Control, request: RevokeDevice) -> ApiResul
 }
 
 /// Runs an operation on the devices, on a thread that may block.
-pub(super) async fn with_devices<T: Send + 'static>(
+pub(crate) async fn with_devices<T: Send + 'static>(
     control: &Control,
     operation: impl FnOnce(&Devices) -> Result<T, KeyFileError> + Send + 'static,
 ) -> ApiResult<T> {
@@ -99,7 +99,7 @@ pub(super) async fn with_devices<T: Send + 'static>(
 }
 
 /// Checks that a device with `role` may execute `command`.
-pub(super) fn check_command(role: DeviceRole, command: &str) -> ApiResult<()> {
+pub(crate) fn check_command(role: DeviceRole, command: &str) -> ApiResult<()> {
     let Some(entry) = COMMANDS.iter().find(|entry| entry.name == command) else {
         return Err(ErrorCode::UnknownCommand { command: command.to_owned() }.into());
     };

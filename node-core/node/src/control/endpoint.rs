@@ -27,8 +27,8 @@ pub struct Endpoint {
 
 /// Port and token that the panel keeps across restarts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct PersistedEndpoint {
-    pub(super) port: u16,
+pub(crate) struct PersistedEndpoint {
+    pub(crate) port: u16,
     token: String,
 }
 
@@ -43,11 +43,11 @@ impl Endpoint {
     /// File name in the data folder.
     pub const FILE: &str = "control.json";
 
-    pub(super) fn new(address: SocketAddr, token: Token) -> Self {
+    pub(crate) fn new(address: SocketAddr, token: Token) -> Self {
         Self { url: format!("http://{address}"), token: token.reveal(), pid: std::process::id() }
     }
 
-    pub(super) fn write(&self, data_dir: &Path) -> io::Result<()> {
+    pub(crate) fn write(&self, data_dir: &Path) -> io::Result<()> {
         volume::replace_private(&data_dir.join(Self::FILE), &serde_json::to_vec_pretty(self)?)
     }
 
@@ -94,19 +94,19 @@ impl Endpoint {
 impl PersistedEndpoint {
     const FILE: &str = "panel.json";
 
-    pub(super) fn new(port: u16, token: Token) -> Self {
+    pub(crate) fn new(port: u16, token: Token) -> Self {
         Self { port, token: token.reveal() }
     }
 
     /// Returns the persistent port and token; `None` if the file is missing or invalid.
-    pub(super) fn read(data_dir: &Path) -> Option<(Self, Token)> {
+    pub(crate) fn read(data_dir: &Path) -> Option<(Self, Token)> {
         let persisted: Self =
             serde_json::from_slice(&fs::read(data_dir.join(Self::FILE)).ok()?).ok()?;
         let token = Token::read(&persisted.token)?;
         Some((persisted, token))
     }
 
-    pub(super) fn write(&self, data_dir: &Path) -> io::Result<()> {
+    pub(crate) fn write(&self, data_dir: &Path) -> io::Result<()> {
         volume::replace_private(&data_dir.join(Self::FILE), &serde_json::to_vec_pretty(self)?)
     }
 }

@@ -271,7 +271,7 @@ pub enum ErrorCode {
 
 impl ErrorCode {
     /// Returns the cause for a field with an invalid value.
-    pub(super) fn bad_value(field: &str, value: impl Into<String>) -> Self {
+    pub(crate) fn bad_value(field: &str, value: impl Into<String>) -> Self {
         Self::BadValue { field: field.to_owned(), value: value.into() }
     }
 }

@@ -92,7 +92,7 @@ const DEFAULT_LIST_LIMIT: u32 = 100;
 /// Maximum number of listed jobs.
 const MAX_LIST_LIMIT: u32 = 1_000;
 /// Capacity of the channels that carry frames of output to a reader.
-pub(super) const FRAME_QUEUE_CAPACITY: usize = 16;
+pub(crate) const FRAME_QUEUE_CAPACITY: usize = 16;
 
 pub(super) async fn run(control: &Control, request: RunJobs) -> ApiResult<TasksSubmitted> {
     let RunJobs { jobs, name, attempts, batch } = request;
@@ -217,7 +217,7 @@ fn describe_needs(spec: &JobSpec) -> String {
 }
 
 /// Returns the binary message for a piece of output.
-pub(super) fn to_message(frame: OutputFrame) -> Vec<u8> {
+pub(crate) fn to_message(frame: OutputFrame) -> Vec<u8> {
     let number = match frame.stream {
         JobStream::Stdout => 1,
         JobStream::Stderr => 2,

@@ -67,7 +67,7 @@ pub struct ListQuestions {
 }
 
 /// Default time for an answer; long, because people are not always at a computer.
-pub(super) const ANSWER_TIMEOUT_MS: u64 = 60 * 60 * 1_000;
+pub(crate) const ANSWER_TIMEOUT_MS: u64 = 60 * 60 * 1_000;
 /// Maximum time between two checks of an open question. Polling is needed because a forced recovery
 /// replaces the Raft group that is being watched.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
@@ -81,7 +81,7 @@ pub(super) async fn ask(caller: &Caller, request: AskPerson) -> ApiResult<Questi
 }
 
 /// Asks a question. Returns the cluster, and the number of the question in that cluster.
-pub(super) async fn open_question(
+pub(crate) async fn open_question(
     primitives: &Primitives,
     plan: QuestionPlan,
     key: Option<IdempotencyKey>,
@@ -95,7 +95,7 @@ pub(super) async fn open_question(
     Ok((group.cluster(), question))
 }
 
-pub(super) async fn answer(control: &Control, request: AnswerQuestion) -> ApiResult<()> {
+pub(crate) async fn answer(control: &Control, request: AnswerQuestion) -> ApiResult<()> {
     let AnswerQuestion { question, answer } = request;
     let group = control.node.primitives().wait_for_group().await?;
     let find = |state: &ClusterState| {
@@ -118,7 +118,7 @@ pub(super) async fn answer(control: &Control, request: AnswerQuestion) -> ApiRes
     Ok(())
 }
 
-pub(super) async fn questions(
+pub(crate) async fn questions(
     control: &Control,
     request: ListQuestions,
 ) -> ApiResult<Vec<QuestionView>> {
@@ -134,7 +134,7 @@ pub(super) async fn questions(
 }
 
 /// Withdraws a question. After a failure, the question ends at its deadline.
-pub(super) async fn withdraw(primitives: &Primitives, cluster: ClusterId, question: u64) {
+pub(crate) async fn withdraw(primitives: &Primitives, cluster: ClusterId, question: u64) {
     let Ok(group) = primitives.wait_for_group().await else { return };
     let command = QuestionCommand::Withdraw { question };
     // In a different cluster, the number belongs to a different question.
@@ -146,7 +146,7 @@ pub(super) async fn withdraw(primitives: &Primitives, cluster: ClusterId, questi
 }
 
 /// Waits until a question is answered on any node, or expires.
-pub(super) async fn wait_for_end(
+pub(crate) async fn wait_for_end(
     primitives: &Primitives,
     cluster: ClusterId,
     id: u64,

@@ -22,7 +22,7 @@ const REFUSAL_EVENT: &str = "program.refused";
 
 impl Caller {
     /// Checks that the caller may execute `command`, and records a refused change as an event.
-    pub(super) async fn check_command(&self, command: &str) -> ApiResult<()> {
+    pub(crate) async fn check_command(&self, command: &str) -> ApiResult<()> {
         let is_permitted = match (&self.program, program_access(command)) {
             (Some(ProgramIdentity::Job(job)), _) if job.has_ended() => {
                 return Err(ErrorCode::Unauthorized.into());
@@ -48,7 +48,7 @@ impl Caller {
 
     /// Checks that the caller may read the command and the output of the job `id`, which may contain
     /// passwords. A program may read only the jobs that it has submitted.
-    pub(super) fn check_job_access(&self, id: u64) -> ApiResult<()> {
+    pub(crate) fn check_job_access(&self, id: u64) -> ApiResult<()> {
         if self.name().is_none() || self.job().is_some_and(|job| job.has_child(id)) {
             return Ok(());
         }
@@ -95,7 +95,7 @@ impl Caller {
 }
 
 /// Returns the error for a request that exceeds the rights of a program.
-pub(super) fn refusal(reason: String) -> ApiError {
+pub(crate) fn refusal(reason: String) -> ApiError {
     ErrorCode::ForbiddenToProgram { reason }.into()
 }
 

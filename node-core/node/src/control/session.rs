@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 pub use self::ask::AskModels;
-pub(super) use self::ask::ask_models;
+pub(crate) use self::ask::ask_models;
 use self::participants::NamedParticipant;
 use super::{
     ApiError, ApiResult, Control, ErrorCode, ListParticipantRecords, ListProtocols, ListSessions,
@@ -195,7 +195,7 @@ pub(super) async fn whole_subject(
     subject::load(&sessions.content, stored.content, origin).await.map_err(subject_error)
 }
 
-pub(super) async fn wait_for(caller: &Caller, request: WaitForSession) -> ApiResult<SessionView> {
+pub(crate) async fn wait_for(caller: &Caller, request: WaitForSession) -> ApiResult<SessionView> {
     let wait = wait_time("wait_ms", request.wait_ms.unwrap_or(60_000), MAX_WAIT)?;
     view_or_error(request.session, caller.session_client.session(request.session, wait).await?)
 }

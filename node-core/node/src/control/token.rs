@@ -24,7 +24,7 @@ impl Token {
     }
 
     /// Derives the token that reads `/metrics` alone, and does not reveal this token.
-    pub(super) fn for_metrics(&self) -> Self {
+    pub(crate) fn for_metrics(&self) -> Self {
         Self(blake3::derive_key("covey 1 token for metrics", &self.0))
     }
 

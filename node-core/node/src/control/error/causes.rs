@@ -1,5 +1,8 @@
 //! Conversions of errors to the causes that commands return.
 
+use std::io;
+
+use covey_content::ContentError;
 use covey_core::{CommandError, outbox::NameError};
 use covey_raft::{ConsensusError, ProposeError, QuarantineError, RecoveryError};
 use covey_state::{
@@ -21,6 +24,7 @@ use super::{ApiError, ErrorCode};
 use crate::{
     archive::ArchiveError,
     base::requests::AskError,
+    content::ContentFetchError,
     decide::market::MarketError,
     handle::{ChangeError, DialAddressError, ReplayError},
     rpc::AgentCallError,
@@ -324,6 +328,38 @@ impl From<DialAddressError> for ApiError {
     }
 }
 
+impl From<ContentFetchError> for ApiError {
+    fn from(error: ContentFetchError) -> Self {
+        match error {
+            ContentFetchError::Store(error) => error.into(),
+            ContentFetchError::NoHolder(_) => {
+                let target = "a computer that has all of these files".to_owned();
+                ErrorCode::Unreachable { target }.into()
+            }
+        }
+    }
+}
+
+impl From<ContentError> for ApiError {
+    fn from(error: ContentError) -> Self {
+        let reason = error.to_string();
+        match error {
+            ContentError::Corrupt(_)
+            | ContentError::Path { .. }
+            | ContentError::NoFile { .. }
+            | ContentError::Pattern { .. } => ErrorCode::BadArguments { reason },
+            ContentError::Reserve { .. } => ErrorCode::ReadOnly { reason },
+            ContentError::Io(error) if error.kind() == io::ErrorKind::StorageFull => {
+                ErrorCode::ReadOnly { reason }
+            }
+            ContentError::NoSpace { .. } | ContentError::Missing(_) | ContentError::Io(_) => {
+                ErrorCode::Unavailable { reason }
+            }
+        }
+        .into()
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -349,7 +385,7 @@ mod tests {
 
     #[test]
     fn disk_error_of_the_market_is_reported_as_read_only() {
-        let error = std::io::Error::from(std::io::ErrorKind::StorageFull);
+        let error = io::Error::from(io::ErrorKind::StorageFull);
         let error = ApiError::from(MarketError::from(error));
 
         assert!(matches!(error.cause, ErrorCode::ReadOnly { .. }), "{error}");

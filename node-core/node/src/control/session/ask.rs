@@ -53,10 +53,7 @@ struct ModelCandidate {
     is_reserved: bool,
 }
 
-pub(in crate::control) async fn ask_models(
-    caller: &Caller,
-    request: AskModels,
-) -> ApiResult<SessionStarted> {
+pub(crate) async fn ask_models(caller: &Caller, request: AskModels) -> ApiResult<SessionStarted> {
     let AskModels { question, stored_question, models, answers, all, timeout_ms, wait_ms } =
         request;
     let default_answers = if models.len() > 1 { models.len() } else { DEFAULT_ANSWERS };

@@ -14,7 +14,7 @@ use super::{
     endpoints::{exchange, open},
     eventually, lone_node, start, until,
 };
-use crate::control::{Control, http::HttpEndpoint};
+use crate::{control::Control, endpoints::http::HttpEndpoint};
 
 #[tokio::test]
 async fn name_in_a_join_request_does_not_reach_an_assistant() {

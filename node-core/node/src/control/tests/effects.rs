@@ -17,7 +17,10 @@ use super::{
     endpoints::{open, post},
     eventually, expect_error,
 };
-use crate::control::{COMMANDS, Control, ErrorCode, http::HttpEndpoint};
+use crate::{
+    control::{COMMANDS, Control, ErrorCode},
+    endpoints::http::HttpEndpoint,
+};
 
 /// Executes commands on one node as the command line does, and records their names.
 struct Person<'a> {

@@ -21,11 +21,13 @@ use super::{
     Site, eventually, join, lone_node,
     views::{FakeViews, agent},
 };
-use crate::control::{
-    COMMANDS, ConfirmationLevel, Control, Frame, FrameRows, Local, Subscription, Token,
-    endpoint::{Endpoint, PersistedEndpoint},
-    http::HttpEndpoint,
-    to_json,
+use crate::{
+    control::{
+        COMMANDS, ConfirmationLevel, Control, Frame, FrameRows, Local, Subscription, Token,
+        endpoint::{Endpoint, PersistedEndpoint},
+        to_json,
+    },
+    endpoints::http::HttpEndpoint,
 };
 
 const TOKEN: [u8; 32] = [0xab; 32];

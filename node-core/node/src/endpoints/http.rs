@@ -40,16 +40,19 @@ use serde_json::Value;
 use tokio::sync::watch;
 
 use self::{login::LoginCodes, mcp::OpenMcpCalls};
-use super::{
-    ApiError, ApiResult, Control, ErrorCode, Token,
-    access::CurrentToken,
-    endpoint::{EndpointFile, PersistedEndpoint},
-};
-use crate::serve::{
-    gateway::{
-        self, ClientSource, Downstream, Gateway, LoopbackListener, agent_of, is_local_model_request,
+use crate::{
+    control::{
+        ApiError, ApiResult, Control, ErrorCode, Token,
+        access::CurrentToken,
+        endpoint::{Endpoint, EndpointFile, PersistedEndpoint},
     },
-    scrape,
+    serve::{
+        gateway::{
+            self, ClientSource, Downstream, Gateway, LoopbackListener, agent_of,
+            is_local_model_request,
+        },
+        scrape,
+    },
 };
 
 /// Maximum size of a request in bytes. The files of an agent take up to 1 MiB, and base64 adds a
@@ -220,8 +223,8 @@ impl HttpEndpoint {
 
     /// Returns the content of the endpoint file, for the command line.
     #[must_use]
-    pub fn endpoint(&self) -> super::endpoint::Endpoint {
-        super::endpoint::Endpoint::new(self.address, self.token.get())
+    pub fn endpoint(&self) -> Endpoint {
+        Endpoint::new(self.address, self.token.get())
     }
 
     /// Stops accepting requests, ends subscriptions, and waits up to two seconds for pending

@@ -33,14 +33,12 @@ use tokio::{
     time::timeout,
 };
 
-use super::{
-    super::{
-        ApiResult, ErrorCode,
-        mcp::{ClusterServer, McpMessage, answer, lifecycle, stated_revision, status_of},
-    },
-    HttpContext, HttpState, MAX_BODY_LEN, guard, socket,
+use super::{HttpContext, HttpState, MAX_BODY_LEN, guard, socket};
+use crate::{
+    control::{ApiResult, ErrorCode},
+    endpoints::mcp::{ClusterServer, McpMessage, answer, lifecycle, stated_revision, status_of},
+    serve::mcp::{McpError, McpKey, McpResult, McpScope, parse_response},
 };
-use crate::serve::mcp::{McpError, McpKey, McpResult, McpScope, parse_response};
 
 const REVISION_HEADER: &str = "mcp-protocol-version";
 const SESSION_HEADER: &str = "mcp-session-id";

@@ -14,7 +14,8 @@ use covey_os::sockets;
 use parking_lot::Mutex;
 use tokio::{task::spawn_blocking, time::Instant};
 
-use super::{super::Token, HttpContext};
+use super::HttpContext;
+use crate::control::Token;
 
 /// Codes of addresses that were not opened yet, with the time of their creation.
 #[derive(Debug, Default)]

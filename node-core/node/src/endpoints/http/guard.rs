@@ -9,11 +9,11 @@ use axum::{
     response::{IntoResponse as _, Response},
 };
 
-use super::{
-    super::{ApiResult, CommandRequest as _, Control, ErrorCode, ReplaceToken, program::refusal},
-    HttpState,
+use super::HttpState;
+use crate::{
+    control::{ApiResult, CommandRequest as _, Control, ErrorCode, ReplaceToken, program::refusal},
+    serve::gateway::is_loopback,
 };
-use crate::serve::gateway::is_loopback;
 
 /// Rejects requests with a foreign host name or origin.
 ///

@@ -2,7 +2,7 @@
 //! MCP servers, and tools of Covey itself, as far as the scope of the assistant has them.
 //!
 //! The name of each tool and prompt begins with the name of its agent, unless the scope has a single
-//! server. List requests are served from memory, so they never wait for a server. The endpoints are
+//! server. List requests are served from memory, so they never wait for a server. The transports are
 //! in `http/mcp.rs`.
 
 mod advice;
@@ -12,53 +12,14 @@ mod revision;
 mod screening;
 mod server;
 
-use std::collections::BTreeMap;
-
-use covey_core::Node;
-use covey_types::{
-    Name,
-    agent::McpOptions,
-    mcp::{Members, encode, object},
-};
-use serde::{Deserialize, Deserializer, Serialize};
+use covey_types::mcp::{Members, encode, object};
+use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
-use ts_rs::TS;
 
-use super::{ApiResult, Control};
-use crate::serve::mcp::{McpError, McpList, McpResult, McpTool, find_tools};
+use crate::serve::mcp::{McpError, McpResult};
 
 pub(super) use revision::{lifecycle, stated_revision, status_of};
 pub(super) use server::ClusterServer;
-
-/// Lists the tools of MCP servers.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
-#[serde(deny_unknown_fields, default)]
-#[ts(optional_fields)]
-pub struct ListTools {
-    /// Agent with the server; default: all.
-    pub name: Option<Name>,
-    /// Words of the name or the description; the best match is first.
-    pub search: Option<String>,
-}
-
-/// Tool of an MCP server. A call of the agent with the name as method runs the tool.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-#[ts(optional_fields)]
-pub struct ToolView {
-    pub agent: Name,
-    pub name: String,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub title: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub description: Option<String>,
-    /// JSON Schema of the arguments. It is kept as text, because forms follow the order of its
-    /// members.
-    pub schema: String,
-    /// `true` if a call waits for the approval of a person.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[ts(optional, as = "Option<bool>")]
-    pub needs_approval: bool,
-}
 
 /// JSON-RPC message of a client. The command line also uses this type for messages of the node.
 #[derive(Debug, Deserialize)]
@@ -105,29 +66,6 @@ impl McpMessage {
 
 fn members_or_null<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Members, D::Error> {
     Ok(Option::deserialize(deserializer)?.unwrap_or_default())
-}
-
-pub(super) async fn tools(control: &Control, request: ListTools) -> ApiResult<Vec<ToolView>> {
-    let ListTools { name, search } = request;
-    let options_by_agent = |node: &Node| -> BTreeMap<Name, McpOptions> {
-        node.specs().filter_map(|spec| Some((spec.name.clone(), spec.mcp.clone()?))).collect()
-    };
-    let options = control.node.read(options_by_agent).await?;
-    let lists = control.node.parts.mcp.lists().borrow().clone();
-    let lists = lists.iter().filter(|(agent, _)| name.as_ref().is_none_or(|name| name == *agent));
-    let tools = lists.flat_map(|(agent, lists)| {
-        let tools = lists.get(&McpList::Tools).into_iter().flatten();
-        tools.filter_map(move |tool| Some((agent.clone(), serde_json::from_str(tool).ok()?)))
-    });
-    let matches = find_tools(tools.collect(), search.as_deref().unwrap_or_default());
-    let view = |(agent, tool): (Name, McpTool)| {
-        let McpTool { name, title, description, input_schema } = tool;
-        let needs_approval =
-            options.get(&agent).is_some_and(|options| options.needs_approval(&name));
-        let schema = input_schema.get().to_owned();
-        ToolView { agent, name, title, description, schema, needs_approval }
-    };
-    Ok(matches.into_iter().map(view).collect())
 }
 
 /// Encodes the response to the request `id`.

@@ -18,11 +18,11 @@ use tokio::{
     time::sleep,
 };
 
-use super::{
-    super::{ApiResult, Control, ErrorCode, Frame, Viewport},
-    HttpState, guard,
+use super::{HttpState, guard};
+use crate::{
+    base::json::to_json,
+    control::{ApiResult, Control, ErrorCode, Frame, Viewport},
 };
-use crate::base::json::to_json;
 
 /// Maximum number of subscriptions per socket; enough for every topic, and a log in each pane of a
 /// screen.

@@ -12,7 +12,6 @@ use axum::{
     http::{Uri, header},
     response::{IntoResponse as _, Response},
 };
-use covey_content::ContentError;
 use covey_types::{ContentId, NodeId, certificate::Role};
 use futures::{Stream, StreamExt as _, stream};
 use serde::{Deserialize, Serialize};
@@ -24,8 +23,7 @@ use tokio::{
 };
 use tokio_util::io::{ReaderStream, StreamReader, SyncIoBridge};
 
-use super::super::{ApiError, ApiResult, Control, ErrorCode};
-use crate::content::ContentFetchError;
+use crate::control::{ApiResult, Control, ErrorCode};
 
 /// Minimum role for exchanging files. The role is high because the content includes the data
 /// folders of agents.
@@ -155,38 +153,6 @@ pub fn streamed(
         Ok::<_, io::Error>(Bytes::new())
     });
     Body::from_stream(ReaderStream::with_capacity(read_end, PIPE_LEN).chain(end))
-}
-
-impl From<ContentFetchError> for ApiError {
-    fn from(error: ContentFetchError) -> Self {
-        match error {
-            ContentFetchError::Store(error) => error.into(),
-            ContentFetchError::NoHolder(_) => {
-                let target = "a computer that has all of these files".to_owned();
-                ErrorCode::Unreachable { target }.into()
-            }
-        }
-    }
-}
-
-impl From<ContentError> for ApiError {
-    fn from(error: ContentError) -> Self {
-        let reason = error.to_string();
-        match error {
-            ContentError::Corrupt(_)
-            | ContentError::Path { .. }
-            | ContentError::NoFile { .. }
-            | ContentError::Pattern { .. } => ErrorCode::BadArguments { reason },
-            ContentError::Reserve { .. } => ErrorCode::ReadOnly { reason },
-            ContentError::Io(error) if error.kind() == io::ErrorKind::StorageFull => {
-                ErrorCode::ReadOnly { reason }
-            }
-            ContentError::NoSpace { .. } | ContentError::Missing(_) | ContentError::Io(_) => {
-                ErrorCode::Unavailable { reason }
-            }
-        }
-        .into()
-    }
 }
 
 #[cfg(test)]

@@ -18,14 +18,15 @@ use tokio::{
     time::{Instant, sleep, sleep_until},
 };
 
-use super::{
-    super::{
+use super::{HttpState, socket};
+use crate::{
+    base::json::to_json,
+    control::{
         ApiResult, Control, TasksSubmitted, command,
         job::{self, FRAME_QUEUE_CAPACITY, JobReply, JobRequest},
     },
-    HttpState, socket,
+    work::jobs::OutputPart,
 };
-use crate::{base::json::to_json, work::jobs::OutputPart};
 
 /// Maximum size of a client message in bytes; fits the jobs of one submission.
 const MAX_MESSAGE_LEN: usize = 256 << 10;

@@ -16,14 +16,14 @@ use axum::{
 };
 use serde_json::{Value, json};
 
-use super::{
-    super::{
+use super::{MAX_BODY_LEN, guard, panel, socket};
+use crate::{
+    control::{
         ApiResult, Control, ErrorCode,
         device::{check_command, with_devices},
     },
-    MAX_BODY_LEN, guard, panel, socket,
+    serve::https::DeviceKey,
 };
-use crate::serve::https::DeviceKey;
 
 /// Returns the routes. The listener has checked that the host is a name of this node's panel.
 pub(super) fn router(control: Control) -> Router {

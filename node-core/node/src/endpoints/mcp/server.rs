@@ -23,7 +23,7 @@ use crate::{
 
 /// MCP server of the cluster, as one client sees it; cheap to clone.
 #[derive(Clone, Debug)]
-pub(in crate::control) struct ClusterServer {
+pub(crate) struct ClusterServer {
     pub(super) control: Control,
     /// Name of the assistant in the record of its calls.
     pub(super) client: Name,
@@ -47,7 +47,7 @@ const CHANGES: [(McpList, &str, &str); 4] = [
 ];
 
 impl ClusterServer {
-    pub(in crate::control) fn new(control: Control, client: Name, scope: McpScope) -> Self {
+    pub(crate) fn new(control: Control, client: Name, scope: McpScope) -> Self {
         Self { control, client, scope }
     }
 
@@ -56,7 +56,7 @@ impl ClusterServer {
     }
 
     /// Handles a request, and sends notifications about its progress to `sender`.
-    pub(in crate::control) async fn handle(
+    pub(crate) async fn handle(
         &self,
         lifecycle: McpLifecycle,
         id: &RawValue,
@@ -135,7 +135,7 @@ impl ClusterServer {
     ///
     /// With a subscription `id`, only the lists whose keys are in `filter_keys` are reported; with
     /// `None`, all lists are.
-    pub(in crate::control) async fn notify_changes(
+    pub(crate) async fn notify_changes(
         &self,
         id: Option<&RawValue>,
         filter_keys: &[&str],
@@ -284,7 +284,7 @@ impl ClusterServer {
     }
 
     /// Returns the JSON Schema of the arguments of a server's tool, by the name that the client uses.
-    pub(in crate::control) fn schema(&self, tool: &str) -> Option<Box<RawValue>> {
+    pub(crate) fn schema(&self, tool: &str) -> Option<Box<RawValue>> {
         let params = Members::from([("name".to_owned(), encode(tool))]);
         let (agent, params) = self.resolve(McpList::Tools, params).ok()?;
         let name = string_param(&params, "name").ok()?;

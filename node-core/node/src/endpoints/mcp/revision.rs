@@ -16,7 +16,7 @@ const MISSING_CAPABILITY: i64 = -32_021;
 const UNKNOWN_REVISION: i64 = -32_022;
 
 /// Returns the revision that a request states in its metadata.
-pub(in crate::control) fn stated_revision(params: &Members) -> Option<String> {
+pub(crate) fn stated_revision(params: &Members) -> Option<String> {
     serde_json::from_str(meta(params).ok()?.get(REVISION)?.get()).ok()
 }
 
@@ -28,10 +28,7 @@ pub(in crate::control) fn stated_revision(params: &Members) -> Option<String> {
 /// # Errors
 ///
 /// The revision is unknown, or the metadata are incomplete.
-pub(in crate::control) fn lifecycle(
-    header: Option<&str>,
-    params: &Members,
-) -> Result<McpLifecycle, McpError> {
+pub(crate) fn lifecycle(header: Option<&str>, params: &Members) -> Result<McpLifecycle, McpError> {
     let meta = meta(params).map_err(|error| McpError::invalid(format!("`_meta`: {error}")))?;
     let meta_revision = stated_revision(params);
     match (header, meta_revision.as_deref()) {
@@ -70,7 +67,7 @@ pub(super) fn revisions() -> Vec<&'static str> {
 }
 
 /// Returns the HTTP status of an error, as the revision without sessions defines it.
-pub(in crate::control) fn status_of(error: &McpError) -> u16 {
+pub(crate) fn status_of(error: &McpError) -> u16 {
     match error.code {
         McpError::METHOD_NOT_FOUND => 404,
         headers::MISMATCH | MISSING_CAPABILITY | UNKNOWN_REVISION => 400,

@@ -1,0 +1,7 @@
+//! Servers through which other programs reach the [control interface](crate::control).
+//!
+//! [`http`] serves browsers and the command line, and carries the messages of [`mcp`], which offers
+//! the cluster to assistants.
+
+pub mod http;
+pub mod mcp;
