@@ -104,6 +104,13 @@ impl NodeHandle {
         self.messages.request_queue().command(actor, command).await
     }
 
+    /// Executes a command of this node's user whose only outcome is success.
+    pub(crate) async fn execute(&self, command: Command) -> Result<(), AskError> {
+        let outcome = self.command(self.id, command).await?;
+        assert!(matches!(outcome, CommandOutcome::Done), "C1: unexpected outcome: {outcome:?}");
+        Ok(())
+    }
+
     /// Subscribes to the views, which are updated at most twenty times a second while something
     /// changes; the first value may be stale.
     pub fn views(&self) -> watch::Receiver<Arc<Views>> {

@@ -7,7 +7,7 @@
 //!
 //! The modules form layers, and each imports only earlier ones: [`base`], `guard`, [`rpc`], `content`,
 //! [`settings`], [`archive`], [`observe`], [`serve`], [`work`], [`decide`], [`driver`], [`handle`],
-//! [`control`], [`endpoints`], `start`.
+//! `operations`, [`control`], [`endpoints`], `start`.
 
 pub mod archive;
 pub mod base;
@@ -21,6 +21,7 @@ pub mod fuzz;
 mod guard;
 pub mod handle;
 pub mod observe;
+mod operations;
 pub mod rpc;
 pub mod serve;
 pub mod settings;

@@ -9,7 +9,7 @@ use super::imports::{imports, is_test, paths_in_code, without_tests};
 /// Source folder of `covey-node`.
 const NODE: &str = "node-core/node/src/";
 /// Modules of `covey-node`; each imports only earlier ones.
-const LAYERS: [&str; 16] = [
+const LAYERS: [&str; 17] = [
     "base",
     "guard",
     "rpc",
@@ -22,6 +22,7 @@ const LAYERS: [&str; 16] = [
     "decide",
     "driver",
     "handle",
+    "operations",
     "control",
     "endpoints",
     "start",
@@ -31,8 +32,10 @@ const LAYERS: [&str; 16] = [
 const HOST: &str = "node-core/host/src/";
 /// Top-level modules that consist of several independent modules, by crate. Each is checked for
 /// cycles among its modules.
-const GROUPS: [(&str, &[&str]); 2] =
-    [(NODE, &["base", "observe", "serve", "work", "decide", "endpoints"]), (HOST, &["runtime"])];
+const GROUPS: [(&str, &[&str]); 2] = [
+    (NODE, &["base", "observe", "serve", "work", "decide", "operations", "endpoints"]),
+    (HOST, &["runtime"]),
+];
 /// Root files of crates.
 const ROOTS: [&str; 2] = ["lib.rs", "main.rs"];
 
@@ -258,6 +261,23 @@ mod tests {
             [
                 "node-core/node/src/decide/market.rs:1: decide imports the higher layer handle",
                 "node-core/node/src/serve/mcp.rs:3: serve imports the higher layer work",
+            ]
+        );
+    }
+
+    #[test]
+    fn control_lies_between_operations_and_endpoints() {
+        let files = [
+            ("lib.rs", ""),
+            ("control/tool.rs", "use crate::{endpoints::mcp, operations::apply};\n"),
+            ("operations/apply.rs", "use crate::{control::ApiError, handle::NodeHandle};\n"),
+        ];
+
+        assert_eq!(
+            findings_in(NODE, &files),
+            [
+                "node-core/node/src/control/tool.rs:1: control imports the higher layer endpoints",
+                "node-core/node/src/operations/apply.rs:1: operations imports the higher layer control",
             ]
         );
     }

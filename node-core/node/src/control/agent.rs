@@ -21,13 +21,13 @@ use super::{
     ApiError, ApiResult, Control, ErrorCode,
     core::{up_to, wait_time},
     market::close_account,
-    precondition,
     requests::requests_with,
 };
 use crate::{
     observe::inspect::{
         AgentStateText, MethodProfile, MethodsQuery, ServiceView, ServicesQuery, StateQuery,
     },
+    operations::retire::precondition,
     rpc::{AgentCallError, MAX_LOG_LINES, PeerQuery},
     work::preflight::PreflightQuery,
 };
@@ -194,7 +194,8 @@ pub(super) async fn resume(control: &Control, request: ResumeAgent) -> ApiResult
 /// Removes an agent after its credits are transferred to its owner. A later agent of the same name
 /// thus starts without credits.
 pub(super) async fn remove(control: &Control, request: RemoveAgent) -> ApiResult<()> {
-    precondition::check(control, Operation::Remove(request.name.clone()), request.force).await?;
+    precondition::check(&control.node, Operation::Remove(request.name.clone()), request.force)
+        .await?;
     let views = control.view_now().await?;
     let is_agent_or_replica =
         |agent: &&AgentView| *agent.replica_of.as_ref().unwrap_or(&agent.id) == request.name;
@@ -206,7 +207,8 @@ pub(super) async fn remove(control: &Control, request: RemoveAgent) -> ApiResult
 
 pub(super) async fn relocate(control: &Control, request: MoveAgent) -> ApiResult<()> {
     if let Some(node) = request.to {
-        precondition::check(control, Operation::Move(request.name.clone()), request.force).await?;
+        precondition::check(&control.node, Operation::Move(request.name.clone()), request.force)
+            .await?;
         check_target(control, request.name.clone(), node).await?;
     }
     control.execute(Command::MoveAgent { name: request.name, to: request.to }).await

@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 use tokio::time::sleep;
 use ts_rs::TS;
 
-use super::{ApiResult, Control, data::local_folder};
+use super::{ApiResult, Control};
+use crate::operations::backup::paths::local_folder;
 
 /// Time for which a new tree is spared from eviction. The client starts its agent at once, and the
 /// node looks for the trees of agents every five seconds.

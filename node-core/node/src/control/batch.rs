@@ -8,9 +8,10 @@ use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 use ts_rs::TS;
 
-use super::{ApiError, ApiResult, Control, ErrorCode, data::local_folder, requests::requests_with};
-use crate::work::batches::{
-    BatchError, BatchItemView, BatchPlan, BatchView, JobSetupError, find_inputs,
+use super::{ApiError, ApiResult, Control, ErrorCode, requests::requests_with};
+use crate::{
+    operations::backup::paths::local_folder,
+    work::batches::{BatchError, BatchItemView, BatchPlan, BatchView, JobSetupError, find_inputs},
 };
 
 /// Number of commands in a preview.

@@ -12,9 +12,9 @@ use tokio::sync::watch;
 
 use super::{
     ApiError, ApiResult, ErrorCode, Subscription, Topic, access::CurrentToken, caller::Caller,
-    commands, data::DataOperations,
+    commands,
 };
-use crate::{NodeHandle, Views};
+use crate::{NodeHandle, Views, operations::backup::DataOperations};
 
 /// Control interface of a node; cheap to clone.
 #[derive(Clone, Debug)]
@@ -113,8 +113,7 @@ impl Control {
 
     /// Executes a command whose only outcome is success.
     pub(crate) async fn execute(&self, command: Command) -> ApiResult<()> {
-        let outcome = self.command(command).await?;
-        if matches!(outcome, CommandOutcome::Done) { Ok(()) } else { Err(unexpected(&outcome)) }
+        Ok(self.node.execute(command).await?)
     }
 }
 

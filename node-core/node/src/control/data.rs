@@ -4,43 +4,27 @@
 //! interface also runs. The node reads and writes these folders itself, which preserves all file
 //! names and attributes.
 
-mod error;
-mod evacuation;
-mod export;
-mod files;
 mod folder;
-mod history;
-mod operations;
-mod paths;
-mod replace;
-mod selector;
-mod view;
 
-use covey_core::Command;
 use covey_types::{Name, NodeId, agent::AgentSpec};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-pub use self::{
-    error::BackupError,
-    folder::{FolderEntry, FolderListing, ListFolder},
-    view::*,
+pub(super) use self::folder::list_folder;
+pub use self::folder::{FolderEntry, FolderListing, ListFolder};
+use super::{ApiResult, Control, core::up_to, requests::requests_with};
+pub use crate::operations::backup::{BackupError, view::*};
+use crate::operations::backup::{
+    export, files,
+    history::{self, History},
+    replace,
 };
-pub(super) use self::{
-    evacuation::{evacuate, sole_snapshots},
-    export::{export, import},
-    files::{diff, download, files},
-    folder::list_folder,
-    operations::DataOperations,
-    paths::local_folder,
-    replace::{put, restore, start},
-};
-use self::{history::History, selector::SnapshotSelector};
-use super::{ApiResult, Control, requests::requests_with};
 
 /// Maximum number of files in a reply. With paths of 100 bytes, such a reply takes half of the 16
 /// MiB that a client accepts.
 pub const MAX_LISTED_FILES: u32 = 50_000;
+/// Default number of files in a reply: more than a person scrolls through.
+const DEFAULT_LIMIT: u32 = 1_000;
 
 requests_with! {
     {}
@@ -169,24 +153,61 @@ pub(super) async fn history(control: &Control, request: GetDataHistory) -> ApiRe
 
 pub(super) async fn discard(control: &Control, request: DiscardData) -> ApiResult<()> {
     let DiscardData { name, id } = request;
-    let history = History::collect(&control.node, &name).await?;
-    if id.is_empty() {
-        return Err(BackupError::Selector { text: id }.into());
-    }
-    let selection = history.find(&SnapshotSelector::Id(id.to_ascii_lowercase()))?;
-    if !selection.view.standing.is_undecided() {
-        return Err(BackupError::NotDiscardable { id }.into());
-    }
-    control.execute(Command::DiscardSnapshot { name, id: selection.snapshot.id() }).await
+    Ok(history::discard(&control.node, name, id).await?)
 }
 
 pub(super) async fn accept_loss(
     control: &Control,
     request: AcceptDataLoss,
 ) -> ApiResult<DataWaitView> {
-    let AcceptDataLoss { name } = request;
-    let wait = History::tips(&control.node, &name).await?.view.wait;
-    let wait = wait.ok_or_else(|| BackupError::NotWaiting { name: name.clone() })?;
-    control.execute(Command::AcceptDataLoss { name }).await?;
-    Ok(wait)
+    Ok(history::accept_loss(&control.node, request.name).await?)
+}
+
+pub(super) async fn files(control: &Control, request: ListDataFiles) -> ApiResult<FileListing> {
+    let ListDataFiles { name, snapshot, path, limit } = request;
+    let limit = checked_limit(limit)?;
+    Ok(files::list(&control.node, name, snapshot, path, limit).await?)
+}
+
+pub(super) async fn diff(control: &Control, request: DiffData) -> ApiResult<FileChanges> {
+    let DiffData { name, from, to, limit } = request;
+    let limit = checked_limit(limit)?;
+    Ok(files::diff(&control.node, name, from, to, limit).await?)
+}
+
+pub(super) async fn download(
+    control: &Control,
+    request: DownloadData,
+) -> ApiResult<WrittenSnapshot> {
+    let DownloadData { name, snapshot, path, folder } = request;
+    Ok(files::download(&control.node, name, snapshot, path, &folder).await?)
+}
+
+pub(super) async fn put(control: &Control, request: PutData) -> ApiResult<SnapshotView> {
+    let PutData { name, folder } = request;
+    Ok(replace::put(&control.node, &control.data, name, &folder).await?)
+}
+
+pub(super) async fn restore(control: &Control, request: RestoreData) -> ApiResult<SnapshotView> {
+    let RestoreData { name, snapshot, path } = request;
+    Ok(replace::restore(&control.node, &control.data, name, snapshot, path).await?)
+}
+
+pub(super) async fn start(control: &Control, request: StartWithData) -> ApiResult<()> {
+    let StartWithData { spec, pin, folder } = request;
+    Ok(replace::start(&control.node, &control.data, spec, pin, &folder).await?)
+}
+
+pub(super) async fn export(control: &Control, request: ExportData) -> ApiResult<WrittenSnapshot> {
+    let ExportData { name, folder } = request;
+    Ok(export::export(&control.node, &control.data, name, &folder).await?)
+}
+
+pub(super) async fn import(control: &Control, request: ImportData) -> ApiResult<Vec<ImportedData>> {
+    let ImportData { folder, names } = request;
+    Ok(export::import(&control.node, &control.data, &folder, names).await?)
+}
+
+fn checked_limit(limit: Option<u32>) -> ApiResult<usize> {
+    Ok(up_to("limit", limit.unwrap_or(DEFAULT_LIMIT), MAX_LISTED_FILES)? as usize)
 }

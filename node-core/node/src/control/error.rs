@@ -2,6 +2,7 @@
 
 mod advice;
 mod causes;
+mod operations;
 mod sentences;
 
 use covey_core::message::Refusal;

@@ -1,25 +1,24 @@
 //! Commands that apply compose files, Procfiles and the MCP servers of assistants, and the export of
 //! a cluster as such a file.
 
-mod contents;
 mod steps;
 
-use std::{
-    collections::BTreeMap,
-    env, fs, io,
-    path::{Path, PathBuf},
-};
+use std::{collections::BTreeMap, env, fs, io, path::Path};
 
 use covey_import::{
-    ClusterFile, FileFormat, ImportAction, ImportComparison, ImportError, ImportOptions,
-    ImportPlan, ImportSubject,
+    ClusterFile, FileFormat, ImportComparison, ImportError, ImportOptions, ImportPlan,
 };
 use covey_types::Name;
 use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 use ts_rs::TS;
 
-use super::{ApiError, ApiResult, Control, ErrorCode, data::local_folder, requests::requests_with};
+use super::{ApiError, ApiResult, Control, ErrorCode, requests::requests_with};
+pub use crate::operations::apply::ImportOutcome;
+use crate::operations::{
+    apply::{self, contents},
+    backup::paths::local_folder,
+};
 
 /// Maximum size of a file whose kind is recognized, in bytes: that of a file to import.
 const MAX_FILE_LEN: u64 = 2 << 20;
@@ -102,16 +101,6 @@ requests_with! {
     ExportCluster
 }
 
-/// Outcome of one step that changes something. The steps after a failure have no outcome.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-pub struct ImportOutcome {
-    pub name: Name,
-    pub subject: ImportSubject,
-    pub action: ImportAction,
-    /// Cause of the failure; `None` if the step has succeeded.
-    pub error: Option<String>,
-}
-
 pub(super) async fn identify(_: &Control, request: IdentifyFile) -> ApiResult<FileIdentity> {
     let IdentifyFile { path, text } = request;
     if let Some(text) = text {
@@ -154,7 +143,7 @@ pub(super) async fn plan(control: &Control, request: PlanImport) -> ApiResult<Im
     };
     Ok(match blocking(read).await? {
         Ok(plan) => {
-            let (_, comparison) = contents::compare(control, &plan).await?;
+            let (_, comparison) = contents::compare(&control.node, &plan).await?;
             ImportPreview { plan: Some(plan), comparison: Some(comparison), error: None }
         }
         Err(error) => ImportPreview { plan: None, comparison: None, error: Some(error) },
@@ -165,13 +154,13 @@ pub(super) async fn compare(
     control: &Control,
     request: CompareImport,
 ) -> ApiResult<ImportComparison> {
-    let (_, comparison) = contents::compare(control, &request.plan).await?;
+    let (_, comparison) = contents::compare(&control.node, &request.plan).await?;
     Ok(comparison)
 }
 
 pub(super) async fn export(control: &Control, _: ExportCluster) -> ApiResult<ClusterFile> {
-    let mut contents = contents::read(control, Vec::new()).await?;
-    contents.schedules = contents::schedules(control).await?;
+    let mut contents = contents::read(&control.node, Vec::new()).await?;
+    contents.schedules = contents::schedules(&control.node).await?;
     blocking(move || Ok(contents.export())).await
 }
 
@@ -190,48 +179,9 @@ pub(super) async fn start(
     request: StartImport,
 ) -> ApiResult<Vec<ImportOutcome>> {
     let StartImport { plan, replace, remove } = request;
-    let (contents, comparison) = contents::compare(control, &plan).await?;
-    check(&comparison, replace.unwrap_or(false))?;
-    let folders: Vec<PathBuf> = plan
-        .missing_folders()
-        .iter()
-        .map(|folder| local_folder(folder))
-        .collect::<Result<_, _>>()?;
-    blocking(move || {
-        folders
-            .iter()
-            .try_for_each(|path| fs::create_dir_all(path).map_err(|error| path_error(path, &error)))
-    })
-    .await?;
+    let replace = replace.unwrap_or(false);
     let remove = remove.unwrap_or_default();
-    let mut steps = comparison.steps;
-    steps.retain(|step| match step.action {
-        ImportAction::Add | ImportAction::Change | ImportAction::Replace => true,
-        ImportAction::Keep => false,
-        ImportAction::Remove => remove.contains(&step.name),
-    });
-    let agents = steps.iter().filter(|step| step.subject == ImportSubject::Agent);
-    let names: Vec<Name> = agents.map(|step| step.name.clone()).collect();
-    let owned_control = control.clone();
-    let work = async move { Ok(steps::take(&owned_control, &plan, &contents, steps).await) };
-    control.data.run(names, Box::pin(work)).await
-}
-
-/// Checks that nothing prevents the steps.
-fn check(comparison: &ImportComparison, replace: bool) -> ApiResult<()> {
-    if let Some(name) = comparison.names(ImportAction::Replace).into_iter().next()
-        && !replace
-    {
-        return Err(ErrorCode::AgentExists { name }.into());
-    }
-    if let Some(name) = comparison.missing_secrets.first() {
-        return Err(ErrorCode::UnknownSecret { name: name.clone() }.into());
-    }
-    if comparison.obstacles.is_empty() {
-        Ok(())
-    } else {
-        Err(ErrorCode::BadArguments { reason: comparison.obstacles.join("; ") }.into())
-    }
+    Ok(apply::run(Box::new(control.clone()), &control.data, plan, replace, &remove).await?)
 }
 
 /// Runs `work` on a thread that may block.

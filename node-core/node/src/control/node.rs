@@ -11,8 +11,12 @@ use covey_types::{NodeId, agent::ProgramPolicy, certificate::Role};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{ApiResult, Control, ErrorCode, GetSuccession, data, departure, precondition};
-use crate::{observe::inspect::NodeLogQuery, serve::wake::WakeTarget};
+use super::{ApiResult, Control, ErrorCode, GetSuccession};
+use crate::{
+    observe::inspect::NodeLogQuery,
+    operations::retire::{departure, evacuation, precondition},
+    serve::wake::WakeTarget,
+};
 
 /// Revokes the membership of a node permanently.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -151,18 +155,21 @@ pub struct WakeNode {
 }
 
 pub(super) async fn revoke(control: &Control, request: RevokeMember) -> ApiResult<()> {
-    precondition::check(control, Operation::Retire(request.node), request.force).await?;
+    precondition::check(&control.node, Operation::Retire(request.node), request.force).await?;
     if request.lost {
         // A thief must not be able to delay the removal, or to hand over forged data.
         control.execute(Command::Revoke { node: request.node }).await?;
         return control.execute(Command::UninviteAll).await;
     }
-    precondition::check_hand_over(departure::drain(control, request.node).await, request.force)?;
+    precondition::check_hand_over(
+        departure::drain(&control.node, request.node).await,
+        request.force,
+    )?;
     let is_alive = |node: &NodeView| node.id == request.node && node.state == NodeState::Alive;
     let has_reachable_history = control.view_now().await?.nodes.iter().any(is_alive);
     if has_reachable_history && request.node != control.node.id() && !request.force {
-        data::evacuate(control, request.node).await?;
-        if departure::dismiss(control, request.node).await? {
+        evacuation::evacuate(&control.node, request.node).await?;
+        if departure::dismiss(&control.node, request.node).await? {
             return Ok(());
         }
     }
@@ -202,7 +209,7 @@ pub(super) async fn home(control: &Control, request: SetHome) -> ApiResult<()> {
 }
 
 pub(super) async fn stop(control: &Control, request: StopNode) -> ApiResult<()> {
-    precondition::check(control, Operation::Stop, request.force).await?;
+    precondition::check(&control.node, Operation::Stop, request.force).await?;
     control.request_stop();
     Ok(())
 }

@@ -8,12 +8,11 @@ use covey_types::{ClusterId, DurationExt as _, NodeId, Wall, certificate::Role};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{
-    ApiResult, ConfirmCode, Control, ErrorCode, Withdraw, core::unexpected, departure, precondition,
-};
+use super::{ApiResult, ConfirmCode, Control, ErrorCode, Withdraw, core::unexpected};
 use crate::{
     Views,
     base::invite::{InviteLink, LinkError, to_short_address},
+    operations::retire::{departure, precondition},
 };
 
 /// Leaves the cluster permanently: this node then forms a new cluster alone.
@@ -141,12 +140,12 @@ pub(super) async fn confirm(control: &Control, _: ConfirmCode) -> ApiResult<()> 
 }
 
 pub(super) async fn leave(control: &Control, request: LeaveCluster) -> ApiResult<()> {
-    precondition::check(control, Operation::Leave, request.force).await?;
+    precondition::check(&control.node, Operation::Leave, request.force).await?;
     precondition::check_hand_over(
-        departure::hand_over_foreign_agents(control).await,
+        departure::hand_over_foreign_agents(&control.node).await,
         request.force,
     )?;
-    departure::transfer_vote(control).await;
+    departure::transfer_vote(&control.node).await;
     control.execute(Command::LeaveCluster).await
 }
 

@@ -12,7 +12,8 @@ use covey_types::NodeId;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{ApiResult, Control, GetRebalance, PreviewRebalance, precondition};
+use super::{ApiResult, Control, GetRebalance, PreviewRebalance};
+use crate::operations::retire::precondition;
 
 /// Cordons or uncordons a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -83,7 +84,7 @@ pub(super) async fn cordon(control: &Control, request: CordonNode) -> ApiResult<
 }
 
 pub(super) async fn drain(control: &Control, request: DrainNode) -> ApiResult<()> {
-    precondition::check(control, Operation::Retire(request.node), request.force).await?;
+    precondition::check(&control.node, Operation::Retire(request.node), request.force).await?;
     let deadline = request
         .deadline_ms
         .map_or_else(|| control.node.settings().values().drain_deadline, Duration::from_millis);

@@ -26,9 +26,9 @@ use super::{
     ApiResult, Control, ErrorCode, ListWorkflows,
     caller::Caller,
     core::{key, wait_time},
-    data::local_folder,
     task::NewTaskRequest,
 };
+use crate::operations::backup::paths::local_folder;
 
 /// Starts a workflow: steps that depend on others, and undo their effects after a failure.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]

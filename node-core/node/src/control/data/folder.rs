@@ -6,8 +6,10 @@ use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 use ts_rs::TS;
 
-use super::paths::{local_folder, unusable_folder};
-use crate::control::{ApiResult, Control, ErrorCode};
+use crate::{
+    control::{ApiResult, Control, ErrorCode},
+    operations::backup::paths::{local_folder, unusable_folder},
+};
 
 /// Maximum number of entries in a reply. A page draws this many rows without a visible delay.
 const MAX_ENTRIES: usize = 2_000;

@@ -1,305 +1,72 @@
-//! Steps that make the cluster equal a plan.
+//! Commands by which the steps of a plan are taken.
 
-use std::time::Duration;
+use covey_import::ImportedSchedule;
+use covey_types::{Name, NodeId, agent::AgentSpec, job::JobSpec};
 
-use covey_core::{
-    Command,
-    node::{AgentHealth, AgentView, SpecVersionState},
-};
-use covey_import::{
-    ClusterContents, ExistingAgent, ImportPlan, ImportStep, ImportSubject, ImportedAgent,
-    ImportedSchedule, ImportedSecret,
-};
-use covey_types::{Name, NodeId, agent::AgentPhase, job::JobSpec, secret::SecretName};
-use tokio::time::{sleep, timeout};
-
-use super::ImportOutcome;
-use crate::control::{
-    AddSchedule, ApiError, ApiResult, Control, ErrorCode, MoveAgent, NewTaskRequest, RemoveAgent,
-    RemoveSchedule, ScheduledWork, SetSecret, StartAgent, agent, schedule, secret,
+use crate::{
+    NodeHandle,
+    base::requests::AskError,
+    control::{
+        AddSchedule, ApiError, ApiResult, Control, MoveAgent, NewTaskRequest, RemoveAgent,
+        RemoveSchedule, ScheduledWork, StartAgent, agent, schedule,
+    },
+    operations::apply::{StepCommands, StepFuture},
 };
 
-/// Interval between two checks of a starting agent; short beside the start of a container.
-const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+impl StepCommands for Control {
+    fn node(&self) -> &NodeHandle {
+        &self.node
+    }
 
-/// Takes the steps up to the first failure.
-pub(super) async fn take(
-    control: &Control,
-    plan: &ImportPlan,
-    contents: &ClusterContents,
-    steps: Vec<ImportStep>,
-) -> Vec<ImportOutcome> {
-    let mut outcomes = Vec::new();
-    for ImportStep { name, subject, action, .. } in steps {
-        let planned_agent = plan.agents.iter().find(|agent| agent.spec.name == name);
-        let planned_schedule = plan.schedules.iter().find(|schedule| schedule.name == name);
-        let result = match (subject, planned_agent, planned_schedule) {
-            (ImportSubject::Agent, Some(planned), _) => {
-                Box::pin(apply_agent(control, planned, contents)).await
-            }
-            (ImportSubject::Agent, None, _) => {
-                let request = RemoveAgent { name: name.clone(), force: false };
-                Box::pin(agent::remove(control, request)).await.map_err(cause)
-            }
-            (ImportSubject::Schedule, _, Some(planned)) => {
-                Box::pin(apply_schedule(control, planned, contents)).await.map_err(cause)
-            }
-            (ImportSubject::Schedule, _, None) => {
-                let request = RemoveSchedule { name: name.clone() };
-                Box::pin(schedule::remove(control, request)).await.map_err(cause)
-            }
+    fn explain(&self, error: AskError) -> String {
+        ApiError::from(error).why.into_string()
+    }
+
+    fn start_agent(&self, spec: AgentSpec, pin: Option<NodeId>) -> StepFuture<'_> {
+        step(agent::start(self, StartAgent { spec, pin, replace: None, wait_for_quorum_ms: None }))
+    }
+
+    fn move_agent(&self, name: Name, to: Option<NodeId>) -> StepFuture<'_> {
+        step(agent::relocate(self, MoveAgent { name, to, force: false }))
+    }
+
+    fn remove_agent(&self, name: Name) -> StepFuture<'_> {
+        step(agent::remove(self, RemoveAgent { name, force: false }))
+    }
+
+    fn set_schedule(
+        &self,
+        planned: ImportedSchedule,
+        node: Option<NodeId>,
+        replace: bool,
+    ) -> StepFuture<'_> {
+        let ImportedSchedule { name, cron, zone, missed, overlap, alone, job, task, .. } = planned;
+        let work = match task {
+            Some(task) => ScheduledWork::Task(NewTaskRequest {
+                capabilities: task.capabilities,
+                method: task.method,
+                params: task.params,
+                priority: task.priority,
+                ttl_ms: task.ttl_ms,
+                timeout_ms: Some(task.timeout_ms),
+                attempts: Some(task.attempts),
+                key: None,
+                pay: None,
+                check: task.check,
+            }),
+            None => ScheduledWork::Job(JobSpec { node, ..job.unwrap_or_default() }),
         };
-        let has_failed = result.is_err();
-        outcomes.push(ImportOutcome { name, subject, action, error: result.err() });
-        if has_failed {
-            break;
-        }
-    }
-    outcomes
-}
 
-/// Sets the secrets of an agent that differ, and then starts or changes the agent.
-///
-/// After a failure the secrets get their former values: the former version stays in effect, and the
-/// next comparison shows the change again.
-async fn apply_agent(
-    control: &Control,
-    planned: &ImportedAgent,
-    contents: &ClusterContents,
-) -> Result<(), String> {
-    let mut new_secrets = planned.secrets.clone();
-    new_secrets.retain(|secret| !contents.has_secret(&secret.name, &secret.value));
-    let before = control.view_now().await.map_err(cause)?.agents.clone();
-    let change = async {
-        set_secrets(control, new_secrets.clone()).await?;
-        match contents.agent(&planned.spec.name) {
-            Some(old) => {
-                change_agent(control, planned, old, contents, !new_secrets.is_empty()).await
-            }
-            None => add_agent(control, planned).await,
-        }
-    };
-    let minutes = ImportedAgent::START_TIMEOUT.as_secs() / 60;
-    let result = timeout(ImportedAgent::START_TIMEOUT, change).await;
-    // The start continues in the cluster, and needs the new secrets.
-    let result = result.map_err(|_| format!("It has not started within {minutes} minutes."))?;
-    let Err(error) = result else { return Ok(()) };
-    let Some(old) = contents.agent(&planned.spec.name) else { return Err(error) };
-    let names: Vec<SecretName> = new_secrets.into_iter().map(|secret| secret.name).collect();
-    match restore_secrets(control, &names, old, contents, &before).await {
-        Ok(()) => Err(error),
-        Err(reason) => Err(format!("{error} It may run with the secrets of the file: {reason}")),
+        let request = AddSchedule { name, cron, zone, missed, overlap, alone, work, replace };
+        step(schedule::add(self, request))
+    }
+
+    fn remove_schedule(&self, name: Name) -> StepFuture<'_> {
+        step(schedule::remove(self, RemoveSchedule { name }))
     }
 }
 
-/// Gives secrets their former values, and restarts each instance of `old` that has changed since
-/// `before`. Its node returns to the former version by itself, and may have read the new values.
-async fn restore_secrets(
-    control: &Control,
-    names: &[SecretName],
-    old: &ExistingAgent,
-    contents: &ClusterContents,
-    before: &[AgentView],
-) -> Result<(), String> {
-    let former = |name: &SecretName| {
-        let value = contents.secrets.get(name)?.clone()?;
-        Some(ImportedSecret { name: name.clone(), value })
-    };
-    let former_secrets: Vec<ImportedSecret> = names.iter().filter_map(former).collect();
-    let is_used = former_secrets.iter().any(|secret| old.spec.secrets.contains(&secret.name));
-    set_secrets(control, former_secrets).await?;
-    let now = control.view_now().await.map_err(cause)?.agents.clone();
-    let instances: Vec<Name> = old.spec.instances().collect();
-    for name in instances {
-        if is_used && may_have_restarted(&name, before, &now) {
-            control.execute(Command::RestartAgent { name }).await.map_err(cause)?;
-        }
-    }
-    let is_unreadable = |name: &SecretName| contents.secrets.get(name).is_some_and(Option::is_none);
-    match names.iter().find(|name| is_unreadable(name) && old.spec.secrets.contains(name)) {
-        Some(name) => Err(format!("this computer could not read the former value of {name}")),
-        None => Ok(()),
-    }
-}
-
-/// Returns `true` if an instance should run, and has not kept its state between two views.
-fn may_have_restarted(name: &Name, before: &[AgentView], now: &[AgentView]) -> bool {
-    let [old, new] = [before, now].map(|views| views.iter().find(|view| view.id == *name));
-    let state = |view: &AgentView| (view.node, view.phase, view.since);
-    new.is_some_and(|view| view.should_run) && old.map(state) != new.map(state)
-}
-
-async fn set_secrets(control: &Control, secrets: Vec<ImportedSecret>) -> Result<(), String> {
-    for ImportedSecret { name, value } in secrets {
-        secret::set(control, SetSecret { name, value, audience: None }).await.map_err(cause)?;
-    }
-    Ok(())
-}
-
-async fn add_agent(control: &Control, planned: &ImportedAgent) -> Result<(), String> {
-    let pin = chosen_computer(control, planned).await.map_err(cause)?;
-    let spec = planned.spec.clone();
-    if planned.is_stopped {
-        let command = Command::CreateAgent { spec: Box::new(spec), pin };
-        return control.execute(command).await.map_err(cause);
-    }
-    let request = StartAgent { spec, pin, replace: None, wait_for_quorum_ms: None };
-    agent::start(control, request).await.map_err(cause)?;
-    await_instances(control, planned, &[]).await
-}
-
-/// Updates an agent, or restarts it if only its secrets are new. A stopped agent stays stopped.
-async fn change_agent(
-    control: &Control,
-    planned: &ImportedAgent,
-    old: &ExistingAgent,
-    contents: &ClusterContents,
-    has_new_secrets: bool,
-) -> Result<(), String> {
-    let spec = contents.complete(&planned.spec);
-    let name = &planned.spec.name;
-    let is_same = spec == old.spec;
-    let is_stopped = planned.is_stopped || old.is_stopped;
-    let mut previous = control.view_now().await.map_err(cause)?.agents.clone();
-    if planned.is_stopped && !old.is_stopped {
-        control.execute(Command::StopAgent { name: name.clone() }).await.map_err(cause)?;
-    }
-    let needs_pin = if planned.on.is_some() {
-        planned.on != old.on
-    } else {
-        planned.is_pinned() && old.on.is_none()
-    };
-    if needs_pin {
-        let to = chosen_computer(control, planned).await.map_err(cause)?;
-        let request = MoveAgent { name: name.clone(), to, force: false };
-        agent::relocate(control, request).await.map_err(cause)?;
-    }
-    if !is_same {
-        control.execute(Command::UpdateAgent { spec: Box::new(spec) }).await.map_err(cause)?;
-    }
-    if is_stopped {
-        return Ok(());
-    }
-    if is_same && has_new_secrets {
-        control.execute(Command::RestartAgent { name: name.clone() }).await.map_err(cause)?;
-    } else if is_same {
-        return Ok(());
-    } else {
-        await_update(control, name).await?;
-        // An update leaves the running instances that it does not concern.
-        previous.retain(|view| view.phase != Some(AgentPhase::Running));
-    }
-    await_instances(control, planned, &previous).await
-}
-
-/// Returns the computer that the file names, or this one for an agent that must stay on one.
-async fn chosen_computer(control: &Control, planned: &ImportedAgent) -> ApiResult<Option<NodeId>> {
-    let named = computer_id(control, planned.on.as_deref()).await?;
-    Ok(named.or_else(|| planned.is_pinned().then(|| control.node.id())))
-}
-
-async fn computer_id(control: &Control, name: Option<&str>) -> ApiResult<Option<NodeId>> {
-    let Some(name) = name else { return Ok(None) };
-    match control.view_now().await?.nodes.iter().find(|node| node.name == name) {
-        Some(node) => Ok(Some(node.id)),
-        None => {
-            Err(ErrorCode::BadArguments { reason: format!("there is no computer {name}") }.into())
-        }
-    }
-}
-
-/// Waits until the latest version of an agent is in effect, or has failed.
-async fn await_update(control: &Control, name: &Name) -> Result<(), String> {
-    loop {
-        let name = name.clone();
-        let versions = control.node.read(move |node| node.spec_versions(&name)).await;
-        let versions = versions.map_err(|error| cause(error.into()))?;
-        match versions.into_iter().next().map(|version| version.state) {
-            Some(SpecVersionState::Updating { .. }) => {}
-            Some(SpecVersionState::Failed { reason, .. }) => {
-                return Err(format!("The previous version stays in effect. The new one: {reason}"));
-            }
-            Some(_) | None => return Ok(()),
-        }
-        sleep(CHECK_INTERVAL).await;
-    }
-}
-
-/// Waits until each instance runs or has done its work. The states in `previous` do not count.
-async fn await_instances(
-    control: &Control,
-    planned: &ImportedAgent,
-    previous: &[AgentView],
-) -> Result<(), String> {
-    let names: Vec<Name> = planned.spec.instances().collect();
-    for name in names {
-        let previous = previous.iter().find(|view| view.id == name);
-        loop {
-            let views = control.view_now().await.map_err(cause)?;
-            if is_ready(planned, previous, views.agents.iter().find(|view| view.id == name))? {
-                break;
-            }
-            sleep(CHECK_INTERVAL).await;
-        }
-    }
-    Ok(())
-}
-
-/// Returns `true` once an instance after `previous` has started, and an error if none will.
-fn is_ready(
-    planned: &ImportedAgent,
-    previous: Option<&AgentView>,
-    view: Option<&AgentView>,
-) -> Result<bool, String> {
-    let view = view.ok_or("It was removed.")?;
-    let is_new = previous.is_none_or(|old| (old.node, old.since) != (view.node, view.since));
-    if is_new && planned.has_started(view.phase, view.last_exit.as_ref()) {
-        return Ok(true);
-    }
-    if is_new && matches!(view.phase, Some(AgentPhase::Failed | AgentPhase::Finished)) {
-        let reason = view.last_exit.as_ref().map(|exit| format!(": {}", exit.reason));
-        return Err(format!("It ended{}.", reason.unwrap_or_default()));
-    }
-    if is_new && view.health == AgentHealth::Unhealthy {
-        let reason =
-            view.last_exit.as_ref().map(|exit| format!(" Its last exit: {}.", exit.reason));
-        let note = view.health_note.as_deref().unwrap_or("is unhealthy");
-        return Err(format!("It {note}.{}", reason.unwrap_or_default()));
-    }
-    if view.should_run { Ok(false) } else { Err("It was stopped.".to_owned()) }
-}
-
-/// Adds a schedule, or changes it and keeps its runs.
-async fn apply_schedule(
-    control: &Control,
-    planned: &ImportedSchedule,
-    contents: &ClusterContents,
-) -> ApiResult<()> {
-    let ImportedSchedule { name, cron, zone, missed, overlap, alone, on, job, task } =
-        planned.clone();
-    let node = computer_id(control, on.as_deref()).await?;
-    let work = match task {
-        Some(task) => ScheduledWork::Task(NewTaskRequest {
-            capabilities: task.capabilities,
-            method: task.method,
-            params: task.params,
-            priority: task.priority,
-            ttl_ms: task.ttl_ms,
-            timeout_ms: Some(task.timeout_ms),
-            attempts: Some(task.attempts),
-            key: None,
-            pay: None,
-            check: task.check,
-        }),
-        None => ScheduledWork::Job(JobSpec { node, ..job.unwrap_or_default() }),
-    };
-    let old = contents.schedule(&name);
-    let zone = zone.or_else(|| old?.zone.clone());
-    let replace = old.is_some();
-    let request = AddSchedule { name, cron, zone, missed, overlap, alone, work, replace };
-    schedule::add(control, request).await.map(drop)
-}
-
-fn cause(error: ApiError) -> String {
-    error.why.into_string()
+/// Drops the reply of a command, and reduces its error to the sentence on the cause.
+fn step<'a, T>(command: impl Future<Output = ApiResult<T>> + Send + 'a) -> StepFuture<'a> {
+    Box::pin(async move { command.await.map(drop).map_err(|error| error.why.into_string()) })
 }

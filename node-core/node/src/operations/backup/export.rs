@@ -28,16 +28,14 @@ use covey_types::{
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use super::{
-    BackupError, ExportData, ImportData, ImportedData, LeftOutPaths, WrittenSnapshot,
+    BackupError, DataOperationError, DataOperations,
     files::{fetch_intact, folder_error},
     history::History,
     paths::{local_folder, unusable_folder},
     replace::{self, NewAgent},
+    view::{ImportedData, LeftOutPaths, WrittenSnapshot},
 };
-use crate::{
-    NodeHandle,
-    control::{ApiResult, Control},
-};
+use crate::NodeHandle;
 
 const LATEST: &str = "latest";
 const PREVIOUS: &str = "previous";
@@ -71,17 +69,23 @@ struct FoundExport {
     spec: AgentSpec,
 }
 
-pub(in crate::control) async fn export(
-    control: &Control,
-    request: ExportData,
-) -> ApiResult<WrittenSnapshot> {
-    let ExportData { name, folder } = request;
-    let folder = local_folder(&folder)?.join(folder_name(&name));
-    let work = write_export(control.node.clone(), name.clone(), folder);
-    control.data.run([name], work).await
+/// Writes the newest snapshot and the specification of an agent below a folder.
+pub(crate) async fn export(
+    node: &NodeHandle,
+    running: &DataOperations,
+    name: Name,
+    folder: &str,
+) -> Result<WrittenSnapshot, DataOperationError> {
+    let folder = local_folder(folder)?.join(folder_name(&name));
+    let work = write_export(node.clone(), name.clone(), folder);
+    running.run([name], work).await
 }
 
-async fn write_export(node: NodeHandle, name: Name, folder: PathBuf) -> ApiResult<WrittenSnapshot> {
+async fn write_export(
+    node: NodeHandle,
+    name: Name,
+    folder: PathBuf,
+) -> Result<WrittenSnapshot, DataOperationError> {
     let spec = replace::data_spec(&node, &name).await?;
     let history = History::tips(&node, &name).await?;
     let newest_snapshot = history.select(None)?;
@@ -214,18 +218,20 @@ fn lock(folder: &Path) -> io::Result<File> {
     }
 }
 
-pub(in crate::control) async fn import(
-    control: &Control,
-    request: ImportData,
-) -> ApiResult<Vec<ImportedData>> {
-    let folder = local_folder(&request.folder)?;
-    let node = control.node.clone();
+/// Starts the agents `names` of an export, or with `None` all its agents.
+pub(crate) async fn import(
+    node: &NodeHandle,
+    running: &DataOperations,
+    folder: &str,
+    names: Option<Vec<Name>>,
+) -> Result<Vec<ImportedData>, DataOperationError> {
+    let folder = local_folder(folder)?;
     let search_folder = folder.clone();
-    let names = request.names.clone();
-    let search = move |_: &ContentStore| Ok(find_all(&search_folder, names.as_deref())?);
+    let search_names = names.clone();
+    let search = move |_: &ContentStore| Ok(find_all(&search_folder, search_names.as_deref())?);
     let exports = node.parts.content.run(search).await;
     let mut exports = exports.map_err(|error| unusable_folder(&folder, error))?;
-    if let Some(names) = request.names {
+    if let Some(names) = names {
         if let Some(name) =
             names.iter().find(|name| exports.iter().all(|item| item.spec.name != **name))
         {
@@ -237,7 +243,7 @@ pub(in crate::control) async fn import(
         return Err(unusable_folder(&folder, "it has no export").into());
     }
     for export in &exports {
-        replace::prepare_start(control, &export.spec).await?;
+        replace::prepare_start(node, &export.spec).await?;
     }
     let secrets = node.read(Node::secrets).await?;
     let row = |FoundExport { record, spec, .. }: &FoundExport| {
@@ -248,12 +254,15 @@ pub(in crate::control) async fn import(
     };
     let rows: Vec<ImportedData> = exports.iter().map(row).collect();
     let names: Vec<Name> = rows.iter().map(|agent| agent.name.clone()).collect();
-    control.data.run(names, start_exports(node, exports)).await?;
+    running.run(names, start_exports(node.clone(), exports)).await?;
     Ok(rows)
 }
 
 /// Reads and checks all exports, and then starts their agents.
-async fn start_exports(node: NodeHandle, exports: Vec<FoundExport>) -> ApiResult<()> {
+async fn start_exports(
+    node: NodeHandle,
+    exports: Vec<FoundExport>,
+) -> Result<(), DataOperationError> {
     let content = &node.parts.content;
     let _guard = content.store().guard();
     let mut agents = BTreeMap::<Name, NewAgent>::new();

@@ -5,16 +5,17 @@ use std::cmp::Reverse;
 use covey_core::{Node, node::NodeState};
 use covey_types::{Name, NodeId, agent::DataSnapshot};
 
-use super::history::History;
+use super::RetireError;
 use crate::{
-    control::{ApiResult, Control, ErrorCode},
+    NodeHandle,
+    operations::backup::history::History,
     work::retirement::{SnapshotCopy, copy_to},
 };
 
 /// Snapshots of an agent that would be lost with a member.
 #[derive(Debug)]
-pub(in crate::control) struct SoleSnapshots {
-    pub(in crate::control) agent: Name,
+pub(crate) struct SoleSnapshots {
+    pub(crate) agent: Name,
     /// Snapshots, latest first.
     snapshots: Vec<DataSnapshot>,
     /// Live members that may store the snapshots, best first.
@@ -23,25 +24,25 @@ pub(in crate::control) struct SoleSnapshots {
 
 impl SoleSnapshots {
     /// Returns the number of snapshots.
-    pub(in crate::control) fn count(&self) -> usize {
+    pub(crate) fn count(&self) -> usize {
         self.snapshots.len()
     }
 
     /// Returns `true` if another member may store the snapshots.
-    pub(in crate::control) fn has_keeper(&self) -> bool {
+    pub(crate) fn has_keeper(&self) -> bool {
         !self.keepers.is_empty()
     }
 }
 
 /// Returns the snapshots that only `member` stores, also of stopped and removed agents.
-pub(in crate::control) async fn sole_snapshots(
-    control: &Control,
+pub(crate) async fn sole_snapshots(
+    handle: &NodeHandle,
     member: NodeId,
-) -> ApiResult<Vec<SoleSnapshots>> {
-    let views = control.view_now().await?;
+) -> Result<Vec<SoleSnapshots>, RetireError> {
+    let views = handle.view_now().await?;
     let mut found = Vec::new();
-    for agent in control.node.read(Node::data_names).await? {
-        let history = history_with(control, &agent, member).await?;
+    for agent in handle.read(Node::data_names).await? {
+        let history = history_with(handle, &agent, member).await?;
         let snapshots = retained_only_on(&history, member);
         if snapshots.is_empty() {
             continue;
@@ -59,17 +60,17 @@ pub(in crate::control) async fn sole_snapshots(
             keepers.retain(|keeper| node.may_keep_data(&name, *keeper));
             keepers
         };
-        let keepers = control.node.read(retain_allowed).await?;
+        let keepers = handle.read(retain_allowed).await?;
         found.push(SoleSnapshots { agent, snapshots, keepers });
     }
     Ok(found)
 }
 
 /// Copies the snapshots that only `member` stores to other members.
-pub(in crate::control) async fn evacuate(control: &Control, member: NodeId) -> ApiResult<()> {
-    let parts = &control.node.parts;
+pub(crate) async fn evacuate(handle: &NodeHandle, member: NodeId) -> Result<(), RetireError> {
+    let parts = &handle.parts;
     let mut risks = Vec::new();
-    for SoleSnapshots { agent, snapshots, keepers } in sole_snapshots(control, member).await? {
+    for SoleSnapshots { agent, snapshots, keepers } in sole_snapshots(handle, member).await? {
         'snapshots: for snapshot in snapshots {
             for keeper in &keepers {
                 let (agent, snapshot) = (agent.clone(), snapshot.clone());
@@ -79,22 +80,25 @@ pub(in crate::control) async fn evacuate(control: &Control, member: NodeId) -> A
                 }
             }
             // A running agent adds snapshots meanwhile, which can thin this one out.
-            let history = history_with(control, &agent, member).await?;
+            let history = history_with(handle, &agent, member).await?;
             if retained_only_on(&history, member).contains(&snapshot) {
                 risks.push(format!("No other computer could store all snapshots of {agent}"));
                 break;
             }
         }
     }
-    if risks.is_empty() { Ok(()) } else { Err(ErrorCode::DataAtRisk { risks }.into()) }
+    if risks.is_empty() { Ok(()) } else { Err(RetireError::DataAtRisk { risks }) }
 }
 
 /// Returns the history of an agent; an error if it lacks the snapshots of `member`.
-async fn history_with(control: &Control, agent: &Name, member: NodeId) -> ApiResult<History> {
-    let history = History::collect(&control.node, agent).await?;
+async fn history_with(
+    handle: &NodeHandle,
+    agent: &Name,
+    member: NodeId,
+) -> Result<History, RetireError> {
+    let history = History::collect(handle, agent).await?;
     if history.view.silent.contains(&member) {
-        let reason = format!("computer {} did not list its snapshots", member.short());
-        return Err(ErrorCode::Unavailable { reason }.into());
+        return Err(RetireError::Silent { member });
     }
     Ok(history)
 }

@@ -1,19 +1,19 @@
 //! Operations on data that outlive their requests, so that an agent does not stay stopped because a
 //! client disconnected.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{collections::BTreeSet, fmt::Display, sync::Arc};
 
 use covey_types::Name;
 use parking_lot::Mutex;
 use tokio::{sync::oneshot, task::JoinSet};
 
 use super::BackupError;
-use crate::control::{ApiResult, ErrorCode};
+use crate::base::requests::AskError;
 
 /// Running operations, at most one for each agent; cheap to clone. Dropping the last clone aborts
 /// the operations.
 #[derive(Clone, Debug, Default)]
-pub(in crate::control) struct DataOperations {
+pub(crate) struct DataOperations {
     tasks: Arc<Mutex<JoinSet<()>>>,
     names: Arc<Mutex<BTreeSet<Name>>>,
 }
@@ -33,11 +33,15 @@ impl Drop for ClaimedNames {
 
 impl DataOperations {
     /// Runs `work` on the data of the agents `names` to its end, also if this future is dropped.
-    pub(in crate::control) async fn run<T: Send + 'static>(
+    pub(crate) async fn run<T, E>(
         &self,
         names: impl IntoIterator<Item = Name>,
-        work: impl Future<Output = ApiResult<T>> + Send + 'static,
-    ) -> ApiResult<T> {
+        work: impl Future<Output = Result<T, E>> + Send + 'static,
+    ) -> Result<T, E>
+    where
+        T: Send + 'static,
+        E: From<BackupError> + From<AskError> + Display + Send + 'static,
+    {
         let claim = self.claim(names.into_iter().collect())?;
         let (reply, result) = oneshot::channel();
         self.spawn(async move {
@@ -52,7 +56,7 @@ impl DataOperations {
                 );
             }
         });
-        result.await.unwrap_or_else(|_| Err(ErrorCode::Stopping.into()))
+        result.await.unwrap_or_else(|_| Err(AskError::Stopped.into()))
     }
 
     fn claim(&self, own_names: BTreeSet<Name>) -> Result<ClaimedNames, BackupError> {
@@ -76,6 +80,7 @@ mod tests {
     use futures::FutureExt as _;
 
     use super::*;
+    use crate::operations::backup::DataOperationError;
 
     #[tokio::test]
     async fn operation_ends_without_its_client_and_excludes_another() {
@@ -85,13 +90,14 @@ mod tests {
         let (end_sender, end_receiver) = oneshot::channel();
         let work = async move {
             start_receiver.await.unwrap_or(());
-            Ok(end_sender.send(()).is_ok())
+            Ok::<_, DataOperationError>(end_sender.send(()).is_ok())
         };
 
         assert!(operations.run([name.clone()], work).now_or_never().is_none());
 
         let second = operations.run([name.clone()], async { Ok(()) }).await;
-        assert_eq!(second, Err(BackupError::InProgress { name }.into()));
+        let Err(DataOperationError::Refused(reason)) = second else { panic!("{second:?}") };
+        assert_eq!(reason, BackupError::InProgress { name });
         start_sender.send(()).unwrap();
         end_receiver.await.unwrap();
     }

@@ -6,8 +6,9 @@ use covey_core::{Command, Node, migration::HandOverReason};
 use covey_types::{Name, NodeId, agent::AgentPhase};
 use tokio::time::{Instant, sleep};
 
-use super::{ApiResult, Control, ErrorCode};
+use super::RetireError;
 use crate::{
+    NodeHandle,
     base::requests::{AskError, DriverRequest},
     work::retirement,
 };
@@ -21,10 +22,10 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Hands over the agents on this node that belong to other users. The agents of this node's user
 /// move with the node to its new cluster.
-pub(super) async fn hand_over_foreign_agents(control: &Control) -> ApiResult<()> {
-    let actor = control.node.id();
+pub(crate) async fn hand_over_foreign_agents(handle: &NodeHandle) -> Result<(), RetireError> {
+    let actor = handle.id();
     let command = Command::HandOver { before: HandOverReason::Departure, limit: HAND_OVER_TIMEOUT };
-    let queue = control.node.messages.request_queue();
+    let queue = handle.messages.request_queue();
     let start = Instant::now();
     let outcome = queue.request(|reply| DriverRequest::Command { actor, command, reply }).await?;
     outcome.map_err(AskError::from)?;
@@ -33,57 +34,57 @@ pub(super) async fn hand_over_foreign_agents(control: &Control) -> ApiResult<()>
         agents.retain(|name| node.agent_owner(name) != Some(actor));
         agents
     };
-    let agents = control.node.read(remaining_foreign_agents).await?;
+    let agents = handle.read(remaining_foreign_agents).await?;
     if !agents.is_empty() && start.elapsed() >= HAND_OVER_TIMEOUT {
-        return Err(ErrorCode::HandOverIncomplete { agents }.into());
+        return Err(RetireError::HandOverIncomplete { agents });
     }
     Ok(())
 }
 
 /// Passes this node's vote on, so that the remaining members keep their majority.
-pub(super) async fn transfer_vote(control: &Control) {
-    if let Some(group) = control.node.parts.consensus.group() {
+pub(crate) async fn transfer_vote(handle: &NodeHandle) {
+    if let Some(group) = handle.parts.consensus.group() {
         group.leave(VOTE_TIMEOUT).await;
     }
 }
 
 /// Asks another member to retire. Returns `true` if it is no longer a member.
-pub(super) async fn dismiss(control: &Control, member: NodeId) -> ApiResult<bool> {
-    retirement::dismiss(&control.node.parts.net, member).await;
-    Ok(control.node.read(move |node| node.role_of(member).is_none()).await?)
+pub(crate) async fn dismiss(handle: &NodeHandle, member: NodeId) -> Result<bool, RetireError> {
+    retirement::dismiss(&handle.parts.net, member).await;
+    Ok(handle.read(move |node| node.role_of(member).is_none()).await?)
 }
 
 /// Drains another member, and waits until its agents run elsewhere. The member must stay in the
 /// cluster until then, because the new nodes may need its files.
-pub(super) async fn drain(control: &Control, member: NodeId) -> ApiResult<()> {
-    let agents = control.node.read(move |node| movable_agents(node, member)).await?;
-    if agents.is_empty() || member == control.node.id() {
+pub(crate) async fn drain(handle: &NodeHandle, member: NodeId) -> Result<(), RetireError> {
+    let agents = handle.read(move |node| movable_agents(node, member)).await?;
+    if agents.is_empty() || member == handle.id() {
         return Ok(());
     }
-    move_agents(control, member, agents).await
+    move_agents(handle, member, agents).await
 }
 
 /// Drains a member, and waits until `agents` run elsewhere.
-pub(super) async fn move_agents(
-    control: &Control,
+pub(crate) async fn move_agents(
+    handle: &NodeHandle,
     member: NodeId,
     mut agents: Vec<Name>,
-) -> ApiResult<()> {
-    let deadline = control.node.settings().values().drain_deadline;
-    control.execute(Command::Drain { node: member, deadline }).await?;
+) -> Result<(), RetireError> {
+    let deadline = handle.settings().values().drain_deadline;
+    handle.execute(Command::Drain { node: member, deadline }).await?;
     let timeout_at = Instant::now() + HAND_OVER_TIMEOUT;
     while Instant::now() < timeout_at {
         let retain_pending = move |node: &Node| {
             agents.retain(|name| !has_left(node, name, member));
             agents
         };
-        agents = control.node.read(retain_pending).await?;
+        agents = handle.read(retain_pending).await?;
         if agents.is_empty() {
             return Ok(());
         }
         sleep(POLL_INTERVAL).await;
     }
-    Err(ErrorCode::HandOverIncomplete { agents }.into())
+    Err(RetireError::HandOverIncomplete { agents })
 }
 
 /// Returns the running agents of a present member that another node can run.

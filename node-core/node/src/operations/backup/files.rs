@@ -6,31 +6,36 @@ use std::{
 };
 
 use covey_content::{ContentError, ContentStore, FileChange, FileInfo, FileKind, StoredFolder};
-use covey_types::ContentId;
+use covey_types::{ContentId, Name};
 
 use super::{
-    BackupError, DiffData, DownloadData, FileChanges, FileListing, LeftOutPaths, ListDataFiles,
-    ListedFile, ListedKind, MAX_LISTED_FILES, PathChange, PathChangeKind, WrittenSnapshot,
+    BackupError, DataOperationError,
     history::{History, SelectedSnapshot},
     paths::{escape, local_folder, parse_snapshot_path, unusable_folder},
+    view::{
+        FileChanges, FileListing, LeftOutPaths, ListedFile, ListedKind, PathChange, PathChangeKind,
+        WrittenSnapshot,
+    },
 };
 use crate::{
+    NodeHandle,
     content::{Content, ContentFetchError},
-    control::{ApiError, ApiResult, Control, core::up_to},
 };
 
-/// Default number of files in a reply: more than a person scrolls through.
-const DEFAULT_LIMIT: u32 = 1_000;
+/// Maximum number of skipped paths that a download lists: more than a person scrolls through.
+const MAX_SKIPPED_PATHS: usize = 1_000;
 
-pub(in crate::control) async fn files(
-    control: &Control,
-    request: ListDataFiles,
-) -> ApiResult<FileListing> {
-    let ListDataFiles { name, snapshot, path, limit } = request;
-    let limit = checked_limit(limit)?;
-    let content = &control.node.parts.content;
+/// Lists up to `limit` entries of one folder of a snapshot.
+pub(crate) async fn list(
+    node: &NodeHandle,
+    name: Name,
+    snapshot: Option<String>,
+    path: Option<String>,
+    limit: usize,
+) -> Result<FileListing, DataOperationError> {
+    let content = &node.parts.content;
     let path = parse_snapshot_path(path.as_deref())?.unwrap_or_default();
-    let history = History::collect(&control.node, &name).await?;
+    let history = History::collect(node, &name).await?;
     let selection = history.select(snapshot.as_deref())?;
     let _guard = content.store().guard();
     let id = fetch_pages(content, &selection).await?;
@@ -42,14 +47,16 @@ pub(in crate::control) async fn files(
     Ok(FileListing { entries, total })
 }
 
-pub(in crate::control) async fn diff(
-    control: &Control,
-    request: DiffData,
-) -> ApiResult<FileChanges> {
-    let DiffData { name, from, to, limit } = request;
-    let limit = checked_limit(limit)?;
-    let content = &control.node.parts.content;
-    let history = History::collect(&control.node, &name).await?;
+/// Lists up to `limit` differences between two snapshots.
+pub(crate) async fn diff(
+    node: &NodeHandle,
+    name: Name,
+    from: String,
+    to: Option<String>,
+    limit: usize,
+) -> Result<FileChanges, DataOperationError> {
+    let content = &node.parts.content;
+    let history = History::collect(node, &name).await?;
     let from = history.select(Some(&from))?;
     let to = history.select(to.as_deref())?;
     let _guard = content.store().guard();
@@ -70,18 +77,21 @@ pub(in crate::control) async fn diff(
     })
 }
 
-pub(in crate::control) async fn download(
-    control: &Control,
-    request: DownloadData,
-) -> ApiResult<WrittenSnapshot> {
-    let DownloadData { name, snapshot, path, folder } = request;
+/// Writes the intact files of a snapshot to a new or empty folder of this computer.
+pub(crate) async fn download(
+    node: &NodeHandle,
+    name: Name,
+    snapshot: Option<String>,
+    path: Option<String>,
+    folder: &str,
+) -> Result<WrittenSnapshot, DataOperationError> {
     let path = parse_snapshot_path(path.as_deref())?;
-    let folder = local_folder(&folder)?;
-    let content = &control.node.parts.content;
+    let folder = local_folder(folder)?;
+    let content = &node.parts.content;
     let target = folder.clone();
     let check_result = content.run(move |_| Ok(check_empty(&target)?)).await;
     check_result.map_err(|error| unusable_folder(&folder, error))?;
-    let history = History::collect(&control.node, &name).await?;
+    let history = History::collect(node, &name).await?;
     let selection = history.select(snapshot.as_deref())?;
     let _guard = content.store().guard();
     let id = match path {
@@ -96,8 +106,7 @@ pub(in crate::control) async fn download(
     let target = folder.clone();
     let skipped_paths = content.run(move |store| store.salvage(id, &target)).await;
     let skipped_paths = skipped_paths.map_err(|error| folder_error(&folder, error))?;
-    let paths =
-        skipped_paths.iter().take(DEFAULT_LIMIT as usize).map(ToString::to_string).collect();
+    let paths = skipped_paths.iter().take(MAX_SKIPPED_PATHS).map(ToString::to_string).collect();
     Ok(WrittenSnapshot {
         snapshot: selection.view,
         folder: folder.display().to_string(),
@@ -123,7 +132,7 @@ pub(super) async fn tree_with_only_path(
     history: &History,
     source: &SelectedSnapshot,
     path: PathBuf,
-) -> ApiResult<StoredFolder> {
+) -> Result<StoredFolder, DataOperationError> {
     let id = source.snapshot.files.content;
     let graft_path = path.clone();
     // Ignore a failed fetch: the local pages may cover `path`, and `graft` fails if they do not.
@@ -133,7 +142,7 @@ pub(super) async fn tree_with_only_path(
 }
 
 /// Converts an error that occurred while reading or writing the local `folder`.
-pub(super) fn folder_error(folder: &Path, error: ContentError) -> ApiError {
+pub(super) fn folder_error(folder: &Path, error: ContentError) -> DataOperationError {
     if matches!(error, ContentError::Io(_)) {
         unusable_folder(folder, error).into()
     } else {
@@ -145,7 +154,7 @@ pub(super) fn folder_error(folder: &Path, error: ContentError) -> ApiError {
 pub(super) async fn fetch_pages(
     content: &Content,
     source: &SelectedSnapshot,
-) -> ApiResult<ContentId> {
+) -> Result<ContentId, DataOperationError> {
     let id = source.snapshot.files.content;
     let missing = move |store: &ContentStore| store.missing_pages(id);
     content.fetch_objects(id, &source.view.nodes, missing).await?;
@@ -158,7 +167,7 @@ async fn with_snapshot_hint<T>(
     history: &History,
     path: &Path,
     result: Result<T, ContentError>,
-) -> ApiResult<T> {
+) -> Result<T, DataOperationError> {
     if !matches!(result, Err(ContentError::NoFile { .. })) {
         return Ok(result?);
     }
@@ -203,8 +212,4 @@ fn check_empty(folder: &Path) -> io::Result<()> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         Err(error) => Err(error),
     }
-}
-
-fn checked_limit(limit: Option<u32>) -> ApiResult<usize> {
-    Ok(up_to("limit", limit.unwrap_or(DEFAULT_LIMIT), MAX_LISTED_FILES)? as usize)
 }

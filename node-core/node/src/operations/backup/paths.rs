@@ -13,7 +13,7 @@ use super::BackupError;
 const ESCAPE: &str = "\\x";
 
 /// Returns the folder of this computer that a text names; `~` is the home folder.
-pub(in crate::control) fn local_folder(text: &str) -> Result<PathBuf, BackupError> {
+pub(crate) fn local_folder(text: &str) -> Result<PathBuf, BackupError> {
     let path = Path::new(text);
     let path = match (path.strip_prefix("~"), env::home_dir()) {
         (Ok(rest), Some(home)) => home.join(rest),
@@ -27,7 +27,7 @@ pub(in crate::control) fn local_folder(text: &str) -> Result<PathBuf, BackupErro
 }
 
 /// Returns the error for a folder of this computer that cannot be used.
-pub(super) fn unusable_folder(folder: &Path, reason: impl Display) -> BackupError {
+pub(crate) fn unusable_folder(folder: &Path, reason: impl Display) -> BackupError {
     BackupError::Folder { folder: folder.display().to_string(), reason: reason.to_string() }
 }
 

@@ -15,25 +15,22 @@ use covey_state::{
 };
 use covey_types::{Name, NodeId, agent::AgentSpec, job::JobSpec, secret::SecretName};
 
-use crate::{
-    Views,
-    control::{ApiResult, Control},
-    work::schedules::Calendar,
-};
+use super::PlanError;
+use crate::{NodeHandle, Views, work::schedules::Calendar};
 
 /// Returns the contents of the cluster, and their comparison with `plan`.
-pub(super) async fn compare(
-    control: &Control,
+pub(crate) async fn compare(
+    handle: &NodeHandle,
     plan: &ImportPlan,
-) -> ApiResult<(ClusterContents, ImportComparison)> {
+) -> Result<(ClusterContents, ImportComparison), PlanError> {
     for agent in &plan.agents {
         agent.spec.check()?;
     }
     let supplied = plan.agents.iter().flat_map(|agent| &agent.secrets);
     let supplied: Vec<SecretName> = supplied.map(|secret| secret.name.clone()).collect();
-    let mut contents = read(control, supplied).await?;
+    let mut contents = read(handle, supplied).await?;
     if !matches!(plan.scope, ImportScope::Listed | ImportScope::File { namespace: None, .. }) {
-        contents.schedules = schedules(control).await?;
+        contents.schedules = schedules(handle).await?;
     }
     let mut comparison = contents.compare(plan);
     for ImportedSchedule { name, cron, zone, .. } in &plan.schedules {
@@ -45,7 +42,10 @@ pub(super) async fn compare(
 }
 
 /// Reads all but the schedules, with the values of the secrets `opened`.
-pub(super) async fn read(control: &Control, opened: Vec<SecretName>) -> ApiResult<ClusterContents> {
+pub(crate) async fn read(
+    handle: &NodeHandle,
+    opened: Vec<SecretName>,
+) -> Result<ClusterContents, PlanError> {
     let read_node = move |node: &Node| {
         let specs: Vec<AgentSpec> = node.specs().map(|spec| AgentSpec::clone(spec)).collect();
         let mut secrets: BTreeMap<_, _> =
@@ -55,8 +55,8 @@ pub(super) async fn read(control: &Control, opened: Vec<SecretName>) -> ApiResul
         secrets.extend(values.map(|(name, value)| (name, Some(value))));
         (specs, secrets)
     };
-    let (specs, secrets) = control.node.read(read_node).await?;
-    let views = control.view_now().await?;
+    let (specs, secrets) = handle.read(read_node).await?;
+    let views = handle.view_now().await?;
     let mut instances: BTreeMap<&Name, Vec<&AgentView>> = BTreeMap::new();
     for view in &views.agents {
         instances.entry(view.replica_of.as_ref().unwrap_or(&view.id)).or_default().push(view);
@@ -77,9 +77,9 @@ pub(super) async fn read(control: &Control, opened: Vec<SecretName>) -> ApiResul
 }
 
 /// Reads the schedules.
-pub(super) async fn schedules(control: &Control) -> ApiResult<Vec<ImportedSchedule>> {
-    let group = control.node.primitives().wait_for_group().await?;
-    let views = control.view_now().await?;
+pub(crate) async fn schedules(handle: &NodeHandle) -> Result<Vec<ImportedSchedule>, PlanError> {
+    let group = handle.primitives().wait_for_group().await?;
+    let views = handle.view_now().await?;
     let read_state = |state: &ClusterState| -> Vec<ImportedSchedule> {
         state.schedules().iter().map(|(name, entry)| schedule(name, &entry.plan, &views)).collect()
     };

@@ -7,7 +7,10 @@ use chrono_tz::Tz;
 use covey_state::settings;
 use covey_types::{DurationExt as _, Wall};
 
-use super::{BackupError, DataHistory, SnapshotStanding, SnapshotView};
+use super::{
+    BackupError,
+    view::{DataHistory, SnapshotStanding, SnapshotView},
+};
 
 /// Snapshot that a person names.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -68,7 +68,7 @@ pub enum SnapshotStanding {
 
 impl SnapshotStanding {
     /// Returns `true` for a snapshot that stays until a person discards it.
-    pub(super) fn is_undecided(self) -> bool {
+    pub(crate) fn is_undecided(self) -> bool {
         matches!(self, Self::Conflict | Self::LastSeconds | Self::Removed)
     }
 }

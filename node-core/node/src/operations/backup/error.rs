@@ -1,10 +1,13 @@
-//! Error of commands about data, with its effect and its remedy.
+//! Errors of operations on data.
 
-use covey_types::Name;
+use std::io;
+
+use covey_content::ContentError;
+use covey_types::{Name, agent::SpecError};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::control::{ApiError, ErrorCode};
+use crate::{base::requests::AskError, content::ContentFetchError};
 
 /// Reason why a command about data failed. The data of the agent is unchanged.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS, thiserror::Error)]
@@ -52,45 +55,24 @@ pub enum BackupError {
     ChangedExport { folder: String },
 }
 
-impl BackupError {
-    /// Returns the sentence on the effect of the error.
-    pub(in crate::control) fn effect(&self) -> &'static str {
-        if matches!(self, Self::StaleExport { .. }) {
-            "The newest snapshot was exported."
-        } else {
-            "Nothing was changed."
-        }
-    }
-
-    /// Returns the sentence on the remedy.
-    pub(in crate::control) fn remedy(&self) -> &'static str {
-        match self {
-            Self::Selector { .. } => "Use a form such as 3f2a91c0, 2h or 2026-01-31T12:00.",
-            Self::NoSnapshot { .. } | Self::AmbiguousId { .. } => {
-                "Take an id from the list of its snapshots."
-            }
-            Self::NoFile { .. } => "Choose another snapshot, or a path within the data folder.",
-            Self::NoDataFolder { .. } => {
-                "Start an agent that keeps its files; of several copies name one, as in notes.1."
-            }
-            Self::NotDiscardable { .. } => {
-                "No action is needed: the history is thinned out in time."
-            }
-            Self::NotWaiting { .. } => "Look at the state of the agent again.",
-            Self::InProgress { .. } => "Wait until that command has ended.",
-            Self::Unsaved { .. } | Self::StaleExport { .. } => {
-                "Resolve the problem that the status shows for the agent, and try again."
-            }
-            Self::Folder { .. } => "Check the folder, or choose another.",
-            Self::ChangedExport { .. } => {
-                "Use the export before it, or start the agent from these files as they are."
-            }
-        }
-    }
-}
-
-impl From<BackupError> for ApiError {
-    fn from(reason: BackupError) -> Self {
-        ErrorCode::DataRejected { reason: Box::new(reason) }.into()
-    }
+/// Reason why an operation on data failed. The former files of the agent are in its history, or still
+/// in its folder.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum DataOperationError {
+    #[error(transparent)]
+    Refused(#[from] BackupError),
+    /// The name of a new agent is taken: choose another.
+    #[error("an agent {name} exists already")]
+    AgentExists { name: Name },
+    #[error(transparent)]
+    Spec(#[from] SpecError),
+    /// The files were not recorded as a snapshot: check the disk, and try again.
+    #[error(transparent)]
+    Record(io::Error),
+    #[error(transparent)]
+    Content(#[from] ContentError),
+    #[error(transparent)]
+    Fetch(#[from] ContentFetchError),
+    #[error(transparent)]
+    Ask(#[from] AskError),
 }

@@ -15,16 +15,16 @@ use covey_types::{
 use tokio::time::{Instant, sleep};
 
 use super::{
-    BackupError, PutData, RestoreData, SnapshotView, StartWithData,
+    BackupError, DataOperationError, DataOperations,
     files::{fetch_intact, folder_error, tree_with_only_path},
     history::History,
     paths::{local_folder, parse_snapshot_path},
+    view::SnapshotView,
 };
 use crate::{
     NodeHandle,
     base::requests::AskError,
     content::Content,
-    control::{ApiError, ApiResult, Control, ErrorCode},
     work::data::{self, PutError},
 };
 
@@ -51,13 +51,16 @@ struct Replacement {
     cause: SnapshotCause,
 }
 
-pub(in crate::control) async fn put(
-    control: &Control,
-    request: PutData,
-) -> ApiResult<SnapshotView> {
-    let node = control.node.clone();
-    let name = request.name.clone();
-    let folder = local_folder(&request.folder)?;
+/// Replaces the files of an agent by a copy of a folder, and returns the new snapshot.
+pub(crate) async fn put(
+    node: &NodeHandle,
+    running: &DataOperations,
+    name: Name,
+    folder: &str,
+) -> Result<SnapshotView, DataOperationError> {
+    let node = node.clone();
+    let agent = name.clone();
+    let folder = local_folder(folder)?;
     let work = async move {
         let spec = data_spec(&node, &name).await?;
         let _guard = node.parts.content.store().guard();
@@ -66,15 +69,18 @@ pub(in crate::control) async fn put(
             .await?;
         Ok(History::tips(&node, &name).await?.select(None)?.view)
     };
-    control.data.run([request.name], work).await
+    running.run([agent], work).await
 }
 
-pub(in crate::control) async fn restore(
-    control: &Control,
-    request: RestoreData,
-) -> ApiResult<SnapshotView> {
-    let RestoreData { name, snapshot, path } = request;
-    let node = control.node.clone();
+/// Puts the files of a snapshot back, or only `path`, and returns that snapshot.
+pub(crate) async fn restore(
+    node: &NodeHandle,
+    running: &DataOperations,
+    name: Name,
+    snapshot: String,
+    path: Option<String>,
+) -> Result<SnapshotView, DataOperationError> {
+    let node = node.clone();
     let agent = name.clone();
     let path = parse_snapshot_path(path.as_deref())?;
     let work = async move {
@@ -97,14 +103,20 @@ pub(in crate::control) async fn restore(
             .await?;
         Ok(source.view)
     };
-    control.data.run([agent], work).await
+    running.run([agent], work).await
 }
 
-pub(in crate::control) async fn start(control: &Control, request: StartWithData) -> ApiResult<()> {
-    let StartWithData { spec, pin, folder } = request;
-    let node = control.node.clone();
-    let folder = local_folder(&folder)?;
-    prepare_start(control, &spec).await?;
+/// Starts a new agent whose data begins as a copy of a folder.
+pub(crate) async fn start(
+    node: &NodeHandle,
+    running: &DataOperations,
+    spec: AgentSpec,
+    pin: Option<NodeId>,
+    folder: &str,
+) -> Result<(), DataOperationError> {
+    let node = node.clone();
+    let folder = local_folder(folder)?;
+    prepare_start(&node, &spec).await?;
     let names: Vec<Name> = spec.instances().collect();
     let work = async move {
         let _guard = node.parts.content.store().guard();
@@ -113,25 +125,31 @@ pub(in crate::control) async fn start(control: &Control, request: StartWithData)
         let folders = spec.instances().map(|name| (name, content)).collect();
         start_agents(&node, vec![NewAgent { spec, pin, folders }]).await
     };
-    control.data.run(names, work).await
+    running.run(names, work).await
 }
 
 /// Checks that an agent with data can be created, before its files are read.
-pub(super) async fn prepare_start(control: &Control, spec: &AgentSpec) -> ApiResult<()> {
+pub(super) async fn prepare_start(
+    node: &NodeHandle,
+    spec: &AgentSpec,
+) -> Result<(), DataOperationError> {
     spec.check()?;
     let name = spec.name.clone();
     if spec.data.is_none() {
         return Err(BackupError::NoDataFolder { name }.into());
     }
-    if control.node.read(move |node| node.spec(&name).is_some()).await? {
-        return Err(ErrorCode::AgentExists { name: spec.name.clone() }.into());
+    if node.read(move |node| node.spec(&name).is_some()).await? {
+        return Err(DataOperationError::AgentExists { name: spec.name.clone() });
     }
     Ok(())
 }
 
 /// Creates agents, gives them their files, and then starts them. If creating an agent or storing
 /// its files fails, all created agents are removed again.
-pub(super) async fn start_agents(node: &NodeHandle, agents: Vec<NewAgent>) -> ApiResult<()> {
+pub(super) async fn start_agents(
+    node: &NodeHandle,
+    agents: Vec<NewAgent>,
+) -> Result<(), DataOperationError> {
     let mut created_names = Vec::new();
     let create = async {
         for NewAgent { spec, pin, folders } in agents {
@@ -150,7 +168,7 @@ pub(super) async fn start_agents(node: &NodeHandle, agents: Vec<NewAgent>) -> Ap
                 result.map_err(|error| put_error(&name, error))?;
             }
         }
-        Ok::<(), ApiError>(())
+        Ok::<(), DataOperationError>(())
     };
     let preparation = create.await;
     resume_or_remove(created_names, preparation, |command| node.command(node.id(), command)).await
@@ -160,9 +178,9 @@ pub(super) async fn start_agents(node: &NodeHandle, agents: Vec<NewAgent>) -> Ap
 /// returns the first error.
 async fn resume_or_remove<F>(
     names: Vec<Name>,
-    preparation: ApiResult<()>,
+    preparation: Result<(), DataOperationError>,
     mut execute: impl FnMut(Command) -> F,
-) -> ApiResult<()>
+) -> Result<(), DataOperationError>
 where
     F: Future<Output = Result<CommandOutcome, AskError>>,
 {
@@ -185,7 +203,10 @@ where
 }
 
 /// Returns the specification of an agent, or of a replica, with a data folder.
-pub(super) async fn data_spec(node: &NodeHandle, name: &Name) -> ApiResult<AgentSpec> {
+pub(super) async fn data_spec(
+    node: &NodeHandle,
+    name: &Name,
+) -> Result<AgentSpec, DataOperationError> {
     let agent = name.clone();
     let spec = node.read(move |node| node.spec(&agent).cloned()).await?;
     let spec = spec
@@ -201,7 +222,7 @@ pub(super) async fn store_folder(
     name: &Name,
     folder: PathBuf,
     exclude: Vec<String>,
-) -> ApiResult<StoredFolder> {
+) -> Result<StoredFolder, DataOperationError> {
     let name = name.clone();
     let source = folder.clone();
     let task = node.parts.content.run(move |store| {
@@ -216,7 +237,11 @@ pub(super) async fn store_folder(
 
 /// Stops an agent, records `files` as the child of its last snapshot, and starts the agent again if
 /// it should run.
-async fn replace(node: &NodeHandle, name: &Name, files: Replacement) -> ApiResult<()> {
+async fn replace(
+    node: &NodeHandle,
+    name: &Name,
+    files: Replacement,
+) -> Result<(), DataOperationError> {
     let history = History::tips(node, name).await?;
     // Refuse early only if the agent waits for an absent holder. If snapshots merely failed, the
     // snapshot at the stop may still succeed.
@@ -239,7 +264,11 @@ async fn replace(node: &NodeHandle, name: &Name, files: Replacement) -> ApiResul
     result
 }
 
-async fn replace_stopped(node: &NodeHandle, name: &Name, files: Replacement) -> ApiResult<()> {
+async fn replace_stopped(
+    node: &NodeHandle,
+    name: &Name,
+    files: Replacement,
+) -> Result<(), DataOperationError> {
     let current = last_snapshot(node, name).await?;
     let content = match files.path {
         Some(path) => with_path(&node.parts.content, &current, files.content, path).await?,
@@ -256,7 +285,7 @@ async fn with_path(
     current: &DataStart,
     source: ContentId,
     path: PathBuf,
-) -> ApiResult<ContentId> {
+) -> Result<ContentId, DataOperationError> {
     let base = current.snapshot.as_ref().map(|snapshot| snapshot.files.content);
     if let Some(base) = base {
         content.fetch(base, &current.sources).await?;
@@ -265,7 +294,7 @@ async fn with_path(
 }
 
 /// Waits until an agent has stopped, and returns its final snapshot.
-async fn last_snapshot(node: &NodeHandle, name: &Name) -> ApiResult<DataStart> {
+async fn last_snapshot(node: &NodeHandle, name: &Name) -> Result<DataStart, DataOperationError> {
     let deadline = Instant::now() + data_spec(node, name).await?.stop_grace() + SNAPSHOT_TIMEOUT;
     loop {
         let agent = name.clone();
@@ -276,7 +305,7 @@ async fn last_snapshot(node: &NodeHandle, name: &Name) -> ApiResult<DataStart> {
     }
 }
 
-fn put_error(name: &Name, error: PutError) -> ApiError {
+fn put_error(name: &Name, error: PutError) -> DataOperationError {
     let name = name.clone();
     match error {
         PutError::Refused(DataError::NoFolder { .. }) => BackupError::NoDataFolder { name }.into(),
@@ -284,7 +313,7 @@ fn put_error(name: &Name, error: PutError) -> ApiError {
             BackupError::Unsaved { name, reason }.into()
         }
         PutError::Refused(error) => BackupError::Unsaved { name, reason: error.to_string() }.into(),
-        PutError::Io(error) => ErrorCode::Unavailable { reason: error.to_string() }.into(),
+        PutError::Io(error) => DataOperationError::Record(error),
     }
 }
 
@@ -301,16 +330,16 @@ mod tests {
     #[tokio::test]
     async fn failed_removal_skips_no_agent_and_hides_no_error() {
         let names = ["a", "b"].map(|text| Name::new(text).unwrap());
-        let cause = ErrorCode::Unavailable { reason: "disk full".to_owned() };
+        let cause = DataOperationError::Record(io::Error::other("disk full"));
         let mut commands = Vec::new();
         let execute = |command| {
             commands.push(command);
             ready(Err(AskError::TimedOut))
         };
 
-        let result = resume_or_remove(names.to_vec(), Err(cause.clone().into()), execute).await;
+        let result = resume_or_remove(names.to_vec(), Err(cause), execute).await;
 
-        assert_eq!(result.unwrap_err().cause, cause);
+        assert_eq!(result.unwrap_err().to_string(), "disk full");
         assert_eq!(commands, names.map(|name| Command::RemoveAgent { name }));
     }
 }

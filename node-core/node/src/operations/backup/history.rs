@@ -6,7 +6,7 @@ use std::{
 };
 
 use covey_core::{
-    Node,
+    Command, Node,
     data::{DataRisk, DataStatus, StoredSnapshot},
     node::NodeState,
 };
@@ -18,26 +18,27 @@ use covey_types::{
 use futures::future::join_all;
 
 use super::{
-    BackupError, DataHistory, DataWaitView, SnapshotOffer, SnapshotSelector, SnapshotStanding,
-    SnapshotView,
+    BackupError, DataOperationError,
+    selector::SnapshotSelector,
+    view::{DataHistory, DataWaitView, SnapshotOffer, SnapshotStanding, SnapshotView},
 };
-use crate::{NodeHandle, Views, control::ApiResult, work::catalogs};
+use crate::{NodeHandle, Views, base::requests::AskError, work::catalogs};
 
 /// Snapshots of an agent, and their view.
 #[derive(Debug)]
-pub(super) struct History {
-    pub(super) view: DataHistory,
+pub(crate) struct History {
+    pub(crate) view: DataHistory,
     /// Reason why the agent's latest changes may be missing from all reachable snapshots.
-    pub(super) unsaved: Option<String>,
+    pub(crate) unsaved: Option<String>,
     /// Snapshots by their ids.
     snapshots: BTreeMap<String, StoredSnapshot>,
 }
 
 /// Snapshot that a person selected.
 #[derive(Clone, Debug)]
-pub(super) struct SelectedSnapshot {
-    pub(super) snapshot: DataSnapshot,
-    pub(super) view: SnapshotView,
+pub(crate) struct SelectedSnapshot {
+    pub(crate) snapshot: DataSnapshot,
+    pub(crate) view: SnapshotView,
 }
 
 /// State of the data of one agent name, as this node knows it without querying other members.
@@ -97,7 +98,7 @@ impl KnownData {
 
 impl History {
     /// Returns the newest snapshot, the conflicts and the data of removed agents of every name.
-    pub(super) async fn all_tips(node: &NodeHandle) -> ApiResult<Vec<Self>> {
+    pub(crate) async fn all_tips(node: &NodeHandle) -> Result<Vec<Self>, AskError> {
         let views = node.view_now().await?;
         let agents: Vec<Name> = views.agents.iter().map(|agent| agent.id.clone()).collect();
         let read_local_data = |node: &Node| {
@@ -115,14 +116,14 @@ impl History {
     }
 
     /// Returns the newest snapshot, the conflicts and the data of removed agents of one name.
-    pub(super) async fn tips(node: &NodeHandle, name: &Name) -> ApiResult<Self> {
+    pub(crate) async fn tips(node: &NodeHandle, name: &Name) -> Result<Self, AskError> {
         let name = name.clone();
         let local_data = node.read(move |node| KnownData::from_node(node, name)).await?;
         Ok(Self::new(local_data, BTreeMap::new(), &*node.view_now().await?))
     }
 
     /// Returns all snapshots of a name on the live members.
-    pub(super) async fn collect(node: &NodeHandle, name: &Name) -> ApiResult<Self> {
+    pub(crate) async fn collect(node: &NodeHandle, name: &Name) -> Result<Self, AskError> {
         let views = node.view_now().await?;
         let mut queries = Vec::new();
         for member in &views.nodes {
@@ -212,28 +213,25 @@ impl History {
     }
 
     /// Returns the snapshot that the selector `text` names; by default the newest.
-    pub(super) fn select(&self, text: Option<&str>) -> Result<SelectedSnapshot, BackupError> {
+    pub(crate) fn select(&self, text: Option<&str>) -> Result<SelectedSnapshot, BackupError> {
         let parse = |text| SnapshotSelector::parse_local(text, clock::wall());
         self.find(&text.map_or(Ok(SnapshotSelector::Newest), parse)?)
     }
 
     /// Returns the snapshot that a selector selects.
-    pub(super) fn find(
-        &self,
-        selector: &SnapshotSelector,
-    ) -> Result<SelectedSnapshot, BackupError> {
+    fn find(&self, selector: &SnapshotSelector) -> Result<SelectedSnapshot, BackupError> {
         let selection = self.selection_for(selector.select(&self.view)?);
         selection.ok_or_else(|| BackupError::NoSnapshot { name: self.view.name.clone() })
     }
 
     /// Returns all snapshots in the order of the view.
-    pub(super) fn all(&self) -> impl Iterator<Item = SelectedSnapshot> {
+    pub(crate) fn all(&self) -> impl Iterator<Item = SelectedSnapshot> {
         self.view.snapshots.iter().filter_map(|view| self.selection_for(view))
     }
 
     /// Returns the catalog of a node that has received every snapshot, also those that are later
     /// than the newest one in the view.
-    pub(super) fn as_catalog(&self) -> Catalog {
+    pub(crate) fn as_catalog(&self) -> Catalog {
         let mut stored: Vec<&StoredSnapshot> = self.snapshots.values().collect();
         stored.sort_by_key(|stored| stored.snapshot.taken);
         let mut catalog = Catalog::default();
@@ -247,6 +245,34 @@ impl History {
         let snapshot = self.snapshots.get(&view.id)?.snapshot.clone();
         Some(SelectedSnapshot { snapshot, view: view.clone() })
     }
+}
+
+/// Deletes the other side of a conflict, or the data of a removed agent.
+pub(crate) async fn discard(
+    node: &NodeHandle,
+    name: Name,
+    id: String,
+) -> Result<(), DataOperationError> {
+    let history = History::collect(node, &name).await?;
+    if id.is_empty() {
+        return Err(BackupError::Selector { text: id }.into());
+    }
+    let selection = history.find(&SnapshotSelector::Id(id.to_ascii_lowercase()))?;
+    if !selection.view.standing.is_undecided() {
+        return Err(BackupError::NotDiscardable { id }.into());
+    }
+    Ok(node.execute(Command::DiscardSnapshot { name, id: selection.snapshot.id() }).await?)
+}
+
+/// Starts a waiting agent from the best reachable snapshot, and returns the wait that this ends.
+pub(crate) async fn accept_loss(
+    node: &NodeHandle,
+    name: Name,
+) -> Result<DataWaitView, DataOperationError> {
+    let wait = History::tips(node, &name).await?.view.wait;
+    let wait = wait.ok_or_else(|| BackupError::NotWaiting { name: name.clone() })?;
+    node.execute(Command::AcceptDataLoss { name }).await?;
+    Ok(wait)
 }
 
 /// Returns `false` for a member that is known to be absent.

@@ -5,7 +5,8 @@ use std::time::Duration;
 use covey_core::problems::Operation;
 use tokio::time::{Instant, sleep};
 
-use super::{ApiResult, Control, ErrorCode};
+use super::RetireError;
+use crate::NodeHandle;
 
 /// Time to wait for a replication in progress. A snapshot follows a change within ten seconds.
 const COPY_TIMEOUT: Duration = Duration::from_secs(10);
@@ -13,20 +14,24 @@ const COPY_TIMEOUT: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Returns once the operation endangers no data, or at once if a person forces the operation.
-pub(super) async fn check(control: &Control, operation: Operation, force: bool) -> ApiResult<()> {
+pub(crate) async fn check(
+    handle: &NodeHandle,
+    operation: Operation,
+    force: bool,
+) -> Result<(), RetireError> {
     if force {
         return Ok(());
     }
     let deadline = Instant::now() + COPY_TIMEOUT;
     loop {
         let operation = operation.clone();
-        let at_stake = control.node.read(move |node| node.data_at_stake(&operation)).await?;
+        let at_stake = handle.read(move |node| node.data_at_stake(&operation)).await?;
         if at_stake.is_empty() {
             return Ok(());
         }
         if at_stake.iter().any(|data| data.is_lasting) || Instant::now() >= deadline {
             let risks = at_stake.into_iter().map(|data| data.text).collect();
-            return Err(ErrorCode::DataAtRisk { risks }.into());
+            return Err(RetireError::DataAtRisk { risks });
         }
         sleep(POLL_INTERVAL).await;
     }
@@ -34,11 +39,12 @@ pub(super) async fn check(control: &Control, operation: Operation, force: bool) 
 
 /// Checks the result of the hand-over before a departure. With `force`, an incomplete hand-over is
 /// not an error.
-pub(super) fn check_hand_over(result: ApiResult<()>, force: bool) -> ApiResult<()> {
+pub(crate) fn check_hand_over(
+    result: Result<(), RetireError>,
+    force: bool,
+) -> Result<(), RetireError> {
     match result {
-        Err(error) if force && matches!(error.cause, ErrorCode::HandOverIncomplete { .. }) => {
-            Ok(())
-        }
+        Err(RetireError::HandOverIncomplete { .. }) if force => Ok(()),
         result => result,
     }
 }

@@ -1,0 +1,106 @@
+//! Causes, effects and remedies for the errors of operations.
+
+use super::{ApiError, ErrorCode};
+use crate::operations::{
+    apply::PlanError,
+    backup::{BackupError, DataOperationError},
+    retire::RetireError,
+};
+
+impl BackupError {
+    /// Returns the sentence on the effect of the error.
+    pub(super) fn effect(&self) -> &'static str {
+        if matches!(self, Self::StaleExport { .. }) {
+            "The newest snapshot was exported."
+        } else {
+            "Nothing was changed."
+        }
+    }
+
+    /// Returns the sentence on the remedy.
+    pub(super) fn remedy(&self) -> &'static str {
+        match self {
+            Self::Selector { .. } => "Use a form such as 3f2a91c0, 2h or 2026-01-31T12:00.",
+            Self::NoSnapshot { .. } | Self::AmbiguousId { .. } => {
+                "Take an id from the list of its snapshots."
+            }
+            Self::NoFile { .. } => "Choose another snapshot, or a path within the data folder.",
+            Self::NoDataFolder { .. } => {
+                "Start an agent that keeps its files; of several copies name one, as in notes.1."
+            }
+            Self::NotDiscardable { .. } => {
+                "No action is needed: the history is thinned out in time."
+            }
+            Self::NotWaiting { .. } => "Look at the state of the agent again.",
+            Self::InProgress { .. } => "Wait until that command has ended.",
+            Self::Unsaved { .. } | Self::StaleExport { .. } => {
+                "Resolve the problem that the status shows for the agent, and try again."
+            }
+            Self::Folder { .. } => "Check the folder, or choose another.",
+            Self::ChangedExport { .. } => {
+                "Use the export before it, or start the agent from these files as they are."
+            }
+        }
+    }
+}
+
+impl From<BackupError> for ApiError {
+    fn from(reason: BackupError) -> Self {
+        ErrorCode::DataRejected { reason: Box::new(reason) }.into()
+    }
+}
+
+impl From<DataOperationError> for ApiError {
+    fn from(error: DataOperationError) -> Self {
+        match error {
+            DataOperationError::AgentExists { name } => ErrorCode::AgentExists { name }.into(),
+            DataOperationError::Record(error) => {
+                ErrorCode::Unavailable { reason: error.to_string() }.into()
+            }
+            DataOperationError::Refused(error) => error.into(),
+            DataOperationError::Spec(error) => error.into(),
+            DataOperationError::Content(error) => error.into(),
+            DataOperationError::Fetch(error) => error.into(),
+            DataOperationError::Ask(error) => error.into(),
+        }
+    }
+}
+
+impl From<PlanError> for ApiError {
+    fn from(error: PlanError) -> Self {
+        match error {
+            PlanError::AgentExists { name } => ErrorCode::AgentExists { name }.into(),
+            PlanError::UnknownSecret { name } => ErrorCode::UnknownSecret { name }.into(),
+            PlanError::Blocked { .. } => {
+                ErrorCode::BadArguments { reason: error.to_string() }.into()
+            }
+            PlanError::Folder { path, source } => {
+                ErrorCode::BadArguments { reason: format!("{}: {source}", path.display()) }.into()
+            }
+            PlanError::Refused(error) => error.into(),
+            PlanError::Spec(error) => error.into(),
+            PlanError::Ask(error) => error.into(),
+            PlanError::Propose(error) => error.into(),
+        }
+    }
+}
+
+impl From<RetireError> for ApiError {
+    fn from(error: RetireError) -> Self {
+        match error {
+            RetireError::UnknownNode { node } => ErrorCode::UnknownNode { node }.into(),
+            RetireError::DataAtRisk { risks } => ErrorCode::DataAtRisk { risks }.into(),
+            RetireError::HandOverIncomplete { agents } => {
+                ErrorCode::HandOverIncomplete { agents }.into()
+            }
+            RetireError::Silent { .. } => {
+                ErrorCode::Unavailable { reason: error.to_string() }.into()
+            }
+            RetireError::NoOtherAdmin => {
+                ErrorCode::Unreachable { target: "another admin".to_owned() }.into()
+            }
+            RetireError::Ask(error) => error.into(),
+            RetireError::Propose(error) => error.into(),
+        }
+    }
+}

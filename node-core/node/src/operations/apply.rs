@@ -1,0 +1,86 @@
+//! Application of a plan: its comparison with the cluster, and the steps that make both equal.
+
+pub(crate) mod contents;
+mod error;
+mod steps;
+
+use covey_import::{ImportAction, ImportComparison, ImportPlan, ImportSubject};
+use covey_types::Name;
+use serde::{Deserialize, Serialize};
+use tokio::fs;
+use ts_rs::TS;
+
+pub(crate) use self::{
+    error::PlanError,
+    steps::{StepCommands, StepFuture},
+};
+use super::backup::{DataOperations, paths::local_folder};
+
+/// Outcome of one step that changes something. The steps after a failure have no outcome.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ImportOutcome {
+    pub name: Name,
+    pub subject: ImportSubject,
+    pub action: ImportAction,
+    /// Cause of the failure; `None` if the step has succeeded.
+    pub error: Option<String>,
+}
+
+/// Takes the steps of a plan up to the first failure, also if this future is dropped meanwhile.
+///
+/// With `replace`, replaces agents that do not belong to the file. Of the agents and schedules that
+/// the file no longer has, removes only those in `remove`.
+pub(crate) async fn run(
+    commands: Box<dyn StepCommands>,
+    running: &DataOperations,
+    plan: ImportPlan,
+    replace: bool,
+    remove: &[Name],
+) -> Result<Vec<ImportOutcome>, PlanError> {
+    let (contents, comparison) = contents::compare(commands.node(), &plan).await?;
+    check(&comparison, replace)?;
+    create_folders(&plan).await?;
+
+    let mut steps = comparison.steps;
+    steps.retain(|step| match step.action {
+        ImportAction::Add | ImportAction::Change | ImportAction::Replace => true,
+        ImportAction::Keep => false,
+        ImportAction::Remove => remove.contains(&step.name),
+    });
+
+    let agents = steps.iter().filter(|step| step.subject == ImportSubject::Agent);
+    let names: Vec<Name> = agents.map(|step| step.name.clone()).collect();
+    let work = async move { Ok(steps::take(&*commands, &plan, &contents, steps).await) };
+    running.run(names, Box::pin(work)).await
+}
+
+/// Checks that nothing prevents the steps.
+fn check(comparison: &ImportComparison, replace: bool) -> Result<(), PlanError> {
+    if let Some(name) = comparison.names(ImportAction::Replace).into_iter().next()
+        && !replace
+    {
+        return Err(PlanError::AgentExists { name });
+    }
+    if let Some(name) = comparison.missing_secrets.first() {
+        return Err(PlanError::UnknownSecret { name: name.clone() });
+    }
+    if !comparison.obstacles.is_empty() {
+        return Err(PlanError::Blocked { obstacles: comparison.obstacles.clone() });
+    }
+    Ok(())
+}
+
+/// Creates the missing folders of a plan, or none if a path is invalid.
+async fn create_folders(plan: &ImportPlan) -> Result<(), PlanError> {
+    let mut paths = Vec::new();
+    for folder in &plan.missing_folders() {
+        paths.push(local_folder(folder)?);
+    }
+
+    for path in paths {
+        if let Err(source) = fs::create_dir_all(&path).await {
+            return Err(PlanError::Folder { path, source });
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,323 @@
+//! Steps that make the cluster equal a plan.
+
+use std::{sync::Arc, time::Duration};
+
+use covey_core::{
+    Command,
+    node::{AgentHealth, AgentView, SpecVersionState},
+};
+use covey_import::{
+    ClusterContents, ExistingAgent, ImportPlan, ImportStep, ImportSubject, ImportedAgent,
+    ImportedSchedule, ImportedSecret,
+};
+use covey_types::{
+    Name, NodeId,
+    agent::{AgentPhase, AgentSpec},
+    secret::SecretName,
+};
+use futures::future::BoxFuture;
+use tokio::time::{sleep, timeout};
+
+use super::ImportOutcome;
+use crate::{NodeHandle, Views, base::requests::AskError};
+
+/// Interval between two checks of a starting agent; short beside the start of a container.
+const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+
+/// Commands that steps share with people, so that both pass the same checks.
+pub(crate) trait StepCommands: Send + Sync {
+    /// Returns the node that takes the steps.
+    fn node(&self) -> &NodeHandle;
+
+    /// Returns the sentence on the cause of an error.
+    fn explain(&self, error: AskError) -> String;
+
+    /// Starts a new agent.
+    fn start_agent(&self, spec: AgentSpec, pin: Option<NodeId>) -> StepFuture<'_>;
+
+    /// Moves an agent, unless that endangers its data.
+    fn move_agent(&self, name: Name, to: Option<NodeId>) -> StepFuture<'_>;
+
+    /// Removes an agent, unless that endangers its data.
+    fn remove_agent(&self, name: Name) -> StepFuture<'_>;
+
+    /// Adds a schedule whose job runs on `node`, or with `replace` changes it.
+    fn set_schedule(
+        &self,
+        planned: ImportedSchedule,
+        node: Option<NodeId>,
+        replace: bool,
+    ) -> StepFuture<'_>;
+
+    /// Removes a schedule.
+    fn remove_schedule(&self, name: Name) -> StepFuture<'_>;
+}
+
+/// Command in progress. Its error is the sentence for [`ImportOutcome::error`].
+pub(crate) type StepFuture<'a> = BoxFuture<'a, Result<(), String>>;
+
+/// Takes the steps up to the first failure.
+pub(super) async fn take(
+    commands: &dyn StepCommands,
+    plan: &ImportPlan,
+    contents: &ClusterContents,
+    steps: Vec<ImportStep>,
+) -> Vec<ImportOutcome> {
+    let mut outcomes = Vec::new();
+    for ImportStep { name, subject, action, .. } in steps {
+        let planned_agent = plan.agents.iter().find(|agent| agent.spec.name == name);
+        let planned_schedule = plan.schedules.iter().find(|schedule| schedule.name == name);
+        let result = match (subject, planned_agent, planned_schedule) {
+            (ImportSubject::Agent, Some(planned), _) => {
+                Box::pin(apply_agent(commands, planned, contents)).await
+            }
+            (ImportSubject::Agent, None, _) => commands.remove_agent(name.clone()).await,
+            (ImportSubject::Schedule, _, Some(planned)) => {
+                Box::pin(apply_schedule(commands, planned, contents)).await
+            }
+            (ImportSubject::Schedule, _, None) => commands.remove_schedule(name.clone()).await,
+        };
+        let has_failed = result.is_err();
+        outcomes.push(ImportOutcome { name, subject, action, error: result.err() });
+        if has_failed {
+            break;
+        }
+    }
+    outcomes
+}
+
+/// Sets the secrets of an agent that differ, and then starts or changes the agent.
+///
+/// After a failure the secrets get their former values: the former version stays in effect, and the
+/// next comparison shows the change again.
+async fn apply_agent(
+    commands: &dyn StepCommands,
+    planned: &ImportedAgent,
+    contents: &ClusterContents,
+) -> Result<(), String> {
+    let mut new_secrets = planned.secrets.clone();
+    new_secrets.retain(|secret| !contents.has_secret(&secret.name, &secret.value));
+    let before = view_now(commands).await?.agents.clone();
+    let change = async {
+        set_secrets(commands, new_secrets.clone()).await?;
+        match contents.agent(&planned.spec.name) {
+            Some(old) => {
+                change_agent(commands, planned, old, contents, !new_secrets.is_empty()).await
+            }
+            None => add_agent(commands, planned).await,
+        }
+    };
+    let minutes = ImportedAgent::START_TIMEOUT.as_secs() / 60;
+    let result = timeout(ImportedAgent::START_TIMEOUT, change).await;
+    // The start continues in the cluster, and needs the new secrets.
+    let result = result.map_err(|_| format!("It has not started within {minutes} minutes."))?;
+    let Err(error) = result else { return Ok(()) };
+    let Some(old) = contents.agent(&planned.spec.name) else { return Err(error) };
+    let names: Vec<SecretName> = new_secrets.into_iter().map(|secret| secret.name).collect();
+    match restore_secrets(commands, &names, old, contents, &before).await {
+        Ok(()) => Err(error),
+        Err(reason) => Err(format!("{error} It may run with the secrets of the file: {reason}")),
+    }
+}
+
+/// Gives secrets their former values, and restarts each instance of `old` that has changed since
+/// `before`. Its node returns to the former version by itself, and may have read the new values.
+async fn restore_secrets(
+    commands: &dyn StepCommands,
+    names: &[SecretName],
+    old: &ExistingAgent,
+    contents: &ClusterContents,
+    before: &[AgentView],
+) -> Result<(), String> {
+    let former = |name: &SecretName| {
+        let value = contents.secrets.get(name)?.clone()?;
+        Some(ImportedSecret { name: name.clone(), value })
+    };
+    let former_secrets: Vec<ImportedSecret> = names.iter().filter_map(former).collect();
+    let is_used = former_secrets.iter().any(|secret| old.spec.secrets.contains(&secret.name));
+    set_secrets(commands, former_secrets).await?;
+    let now = view_now(commands).await?.agents.clone();
+    let instances: Vec<Name> = old.spec.instances().collect();
+    for name in instances {
+        if is_used && may_have_restarted(&name, before, &now) {
+            execute(commands, Command::RestartAgent { name }).await?;
+        }
+    }
+    let is_unreadable = |name: &SecretName| contents.secrets.get(name).is_some_and(Option::is_none);
+    match names.iter().find(|name| is_unreadable(name) && old.spec.secrets.contains(name)) {
+        Some(name) => Err(format!("this computer could not read the former value of {name}")),
+        None => Ok(()),
+    }
+}
+
+/// Returns `true` if an instance should run, and has not kept its state between two views.
+fn may_have_restarted(name: &Name, before: &[AgentView], now: &[AgentView]) -> bool {
+    let [old, new] = [before, now].map(|views| views.iter().find(|view| view.id == *name));
+    let state = |view: &AgentView| (view.node, view.phase, view.since);
+    new.is_some_and(|view| view.should_run) && old.map(state) != new.map(state)
+}
+
+async fn set_secrets(
+    commands: &dyn StepCommands,
+    secrets: Vec<ImportedSecret>,
+) -> Result<(), String> {
+    for ImportedSecret { name, value } in secrets {
+        execute(commands, Command::SetSecret { name, value, audience: None }).await?;
+    }
+    Ok(())
+}
+
+async fn add_agent(commands: &dyn StepCommands, planned: &ImportedAgent) -> Result<(), String> {
+    let pin = chosen_computer(commands, planned).await?;
+    let spec = planned.spec.clone();
+    if planned.is_stopped {
+        let command = Command::CreateAgent { spec: Box::new(spec), pin };
+        return execute(commands, command).await;
+    }
+    commands.start_agent(spec, pin).await?;
+    await_instances(commands, planned, &[]).await
+}
+
+/// Updates an agent, or restarts it if only its secrets are new. A stopped agent stays stopped.
+async fn change_agent(
+    commands: &dyn StepCommands,
+    planned: &ImportedAgent,
+    old: &ExistingAgent,
+    contents: &ClusterContents,
+    has_new_secrets: bool,
+) -> Result<(), String> {
+    let spec = contents.complete(&planned.spec);
+    let name = &planned.spec.name;
+    let is_same = spec == old.spec;
+    let is_stopped = planned.is_stopped || old.is_stopped;
+    let mut previous = view_now(commands).await?.agents.clone();
+    if planned.is_stopped && !old.is_stopped {
+        execute(commands, Command::StopAgent { name: name.clone() }).await?;
+    }
+    let needs_pin = if planned.on.is_some() {
+        planned.on != old.on
+    } else {
+        planned.is_pinned() && old.on.is_none()
+    };
+    if needs_pin {
+        let to = chosen_computer(commands, planned).await?;
+        commands.move_agent(name.clone(), to).await?;
+    }
+    if !is_same {
+        execute(commands, Command::UpdateAgent { spec: Box::new(spec) }).await?;
+    }
+    if is_stopped {
+        return Ok(());
+    }
+    if is_same && has_new_secrets {
+        execute(commands, Command::RestartAgent { name: name.clone() }).await?;
+    } else if is_same {
+        return Ok(());
+    } else {
+        await_update(commands, name).await?;
+        // An update leaves the running instances that it does not concern.
+        previous.retain(|view| view.phase != Some(AgentPhase::Running));
+    }
+    await_instances(commands, planned, &previous).await
+}
+
+/// Returns the computer that the file names, or this one for an agent that must stay on one.
+async fn chosen_computer(
+    commands: &dyn StepCommands,
+    planned: &ImportedAgent,
+) -> Result<Option<NodeId>, String> {
+    let named = computer_id(commands, planned.on.as_deref()).await?;
+    Ok(named.or_else(|| planned.is_pinned().then(|| commands.node().id())))
+}
+
+async fn computer_id(
+    commands: &dyn StepCommands,
+    name: Option<&str>,
+) -> Result<Option<NodeId>, String> {
+    let Some(name) = name else { return Ok(None) };
+    match view_now(commands).await?.nodes.iter().find(|node| node.name == name) {
+        Some(node) => Ok(Some(node.id)),
+        None => Err(format!("There is no computer {name}.")),
+    }
+}
+
+/// Waits until the latest version of an agent is in effect, or has failed.
+async fn await_update(commands: &dyn StepCommands, name: &Name) -> Result<(), String> {
+    loop {
+        let name = name.clone();
+        let versions = commands.node().read(move |node| node.spec_versions(&name)).await;
+        let versions = versions.map_err(|error| commands.explain(error))?;
+        match versions.into_iter().next().map(|version| version.state) {
+            Some(SpecVersionState::Updating { .. }) => {}
+            Some(SpecVersionState::Failed { reason, .. }) => {
+                return Err(format!("The previous version stays in effect. The new one: {reason}"));
+            }
+            Some(_) | None => return Ok(()),
+        }
+        sleep(CHECK_INTERVAL).await;
+    }
+}
+
+/// Waits until each instance runs or has done its work. The states in `previous` do not count.
+async fn await_instances(
+    commands: &dyn StepCommands,
+    planned: &ImportedAgent,
+    previous: &[AgentView],
+) -> Result<(), String> {
+    let names: Vec<Name> = planned.spec.instances().collect();
+    for name in names {
+        let previous = previous.iter().find(|view| view.id == name);
+        loop {
+            let views = view_now(commands).await?;
+            if is_ready(planned, previous, views.agents.iter().find(|view| view.id == name))? {
+                break;
+            }
+            sleep(CHECK_INTERVAL).await;
+        }
+    }
+    Ok(())
+}
+
+/// Returns `true` once an instance after `previous` has started, and an error if none will.
+fn is_ready(
+    planned: &ImportedAgent,
+    previous: Option<&AgentView>,
+    view: Option<&AgentView>,
+) -> Result<bool, String> {
+    let view = view.ok_or("It was removed.")?;
+    let is_new = previous.is_none_or(|old| (old.node, old.since) != (view.node, view.since));
+    if is_new && planned.has_started(view.phase, view.last_exit.as_ref()) {
+        return Ok(true);
+    }
+    if is_new && matches!(view.phase, Some(AgentPhase::Failed | AgentPhase::Finished)) {
+        let reason = view.last_exit.as_ref().map(|exit| format!(": {}", exit.reason));
+        return Err(format!("It ended{}.", reason.unwrap_or_default()));
+    }
+    if is_new && view.health == AgentHealth::Unhealthy {
+        let reason =
+            view.last_exit.as_ref().map(|exit| format!(" Its last exit: {}.", exit.reason));
+        let note = view.health_note.as_deref().unwrap_or("is unhealthy");
+        return Err(format!("It {note}.{}", reason.unwrap_or_default()));
+    }
+    if view.should_run { Ok(false) } else { Err("It was stopped.".to_owned()) }
+}
+
+/// Adds a schedule, or changes it and keeps its runs.
+async fn apply_schedule(
+    commands: &dyn StepCommands,
+    planned: &ImportedSchedule,
+    contents: &ClusterContents,
+) -> Result<(), String> {
+    let node = computer_id(commands, planned.on.as_deref()).await?;
+    let old = contents.schedule(&planned.name);
+    let zone = planned.zone.clone().or_else(|| old?.zone.clone());
+    commands.set_schedule(ImportedSchedule { zone, ..planned.clone() }, node, old.is_some()).await
+}
+
+async fn execute(commands: &dyn StepCommands, command: Command) -> Result<(), String> {
+    commands.node().execute(command).await.map_err(|error| commands.explain(error))
+}
+
+async fn view_now(commands: &dyn StepCommands) -> Result<Arc<Views>, String> {
+    commands.node().view_now().await.map_err(|error| commands.explain(error))
+}

@@ -1,0 +1,14 @@
+//! History, restore and export of the data folders of agents.
+
+mod error;
+pub(crate) mod export;
+pub(crate) mod files;
+pub(crate) mod history;
+pub(crate) mod paths;
+pub(crate) mod replace;
+mod running;
+mod selector;
+pub(crate) mod view;
+
+pub use self::error::BackupError;
+pub(crate) use self::{error::DataOperationError, running::DataOperations};

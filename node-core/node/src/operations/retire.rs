@@ -1,0 +1,200 @@
+//! Retirement of a member: its agents and snapshots move to other members, and then it is removed.
+//!
+//! The removal is the last step, so a retirement that fails or is interrupted loses no data, and
+//! can be repeated.
+
+pub(crate) mod departure;
+mod error;
+pub(crate) mod evacuation;
+pub(crate) mod precondition;
+
+use covey_core::{
+    Command, Node,
+    node::{NodeState, NodeView},
+    problems::Operation,
+};
+use covey_state::{balancer::TaskPayload, cluster_state::ClusterState};
+use covey_types::{Name, NodeId, certificate::Role};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+pub(crate) use self::error::RetireError;
+use crate::{NodeHandle, Views, work::retirement::request_revocation};
+
+/// Agents, snapshots and duties that still depend on a member.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct RetirementView {
+    /// Agents that run on the member.
+    pub agents: Vec<Name>,
+    /// Agents, also stopped and removed, with snapshots that no other member stores.
+    pub data: Vec<Name>,
+    /// Number of these snapshots.
+    pub snapshots: usize,
+    /// Conditions that a person must resolve first.
+    pub obstacles: Vec<RetirementObstacle>,
+}
+
+/// Condition that prevents a retirement.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct RetirementObstacle {
+    pub kind: RetirementObstacleKind,
+    /// Name of the agent or the schedule.
+    pub name: Option<Name>,
+    /// Sentence without a full stop.
+    pub text: String,
+}
+
+/// Subject of a [`RetirementObstacle`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum RetirementObstacleKind {
+    /// The member is not up, or is the only member.
+    Computer,
+    Agent,
+    Data,
+    Schedule,
+    /// No other admin is up.
+    Admin,
+}
+
+impl RetirementObstacle {
+    fn new(kind: RetirementObstacleKind, name: Option<&Name>, text: String) -> Self {
+        Self { kind, name: name.cloned(), text }
+    }
+}
+
+/// Returns the agents, snapshots and duties that still depend on the member `id`.
+pub(crate) async fn preview(
+    handle: &NodeHandle,
+    id: NodeId,
+) -> Result<RetirementView, RetireError> {
+    let views = handle.view_now().await?;
+    let member = views.nodes.iter().find(|node| node.id == id);
+    let member = member.ok_or(RetireError::UnknownNode { node: id })?;
+    let hosted = views.agents.iter().filter(|agent| agent.should_run && agent.node == Some(id));
+    let agents: Vec<Name> = hosted.map(|agent| agent.id.clone()).collect();
+    let mut view = RetirementView { agents, data: Vec::new(), snapshots: 0, obstacles: Vec::new() };
+    if let Some(text) = unavailability(member, &views) {
+        view.obstacles.push(RetirementObstacle::new(RetirementObstacleKind::Computer, None, text));
+        return Ok(view);
+    }
+
+    let mut stranded = view.agents.clone();
+    let retain_stranded = move |node: &Node| {
+        stranded.retain(|name| !node.has_other_node(name, id));
+        stranded
+    };
+    for name in handle.read(retain_stranded).await? {
+        let text = format!("No other computer can run {name} now");
+        let kind = RetirementObstacleKind::Agent;
+        view.obstacles.push(RetirementObstacle::new(kind, Some(&name), text));
+    }
+    for sole in evacuation::sole_snapshots(handle, id).await? {
+        if !sole.has_keeper() {
+            let text = format!("No other computer may store the snapshots of {}", sole.agent);
+            let kind = RetirementObstacleKind::Data;
+            view.obstacles.push(RetirementObstacle::new(kind, Some(&sole.agent), text));
+        }
+        view.snapshots += sole.count();
+        view.data.push(sole.agent);
+    }
+    let group = handle.primitives().wait_for_group().await?;
+    view.obstacles.extend(group.read_tasks(|state| bound_schedules(state, member)));
+    if other_admin(&views, id).is_none() {
+        let text = "No other computer that is on has the role Admin".to_owned();
+        view.obstacles.push(RetirementObstacle::new(RetirementObstacleKind::Admin, None, text));
+    }
+    Ok(view)
+}
+
+/// Moves the agents and snapshots of a member to other members, and then removes the member.
+pub(crate) async fn run(handle: &NodeHandle, node: NodeId) -> Result<(), RetireError> {
+    let RetirementView { agents, obstacles, .. } = preview(handle, node).await?;
+    refuse_obstacles(obstacles)?;
+
+    departure::move_agents(handle, node, agents).await?;
+    // A pin to a removed member would show as a preference that can never be met.
+    let views = handle.view_now().await?;
+    for agent in &views.agents {
+        if agent.pin == Some(node) {
+            handle.execute(Command::MoveAgent { name: agent.id.clone(), to: None }).await?;
+        }
+    }
+    evacuation::evacuate(handle, node).await?;
+    precondition::check(handle, Operation::Retire(node), false).await?;
+
+    // The steps above may take an hour, in which agents and schedules can appear.
+    let rest = preview(handle, node).await?;
+    refuse_obstacles(rest.obstacles)?;
+    if !rest.agents.is_empty() {
+        return Err(RetireError::HandOverIncomplete { agents: rest.agents });
+    }
+    if !rest.data.is_empty() {
+        let risk = |name| format!("Some snapshots of {name} are on no other computer yet");
+        return Err(RetireError::DataAtRisk { risks: rest.data.iter().map(risk).collect() });
+    }
+    if node == handle.id() { remove_self(handle).await } else { remove_other(handle, node).await }
+}
+
+async fn remove_other(handle: &NodeHandle, member: NodeId) -> Result<(), RetireError> {
+    if departure::dismiss(handle, member).await? {
+        return Ok(());
+    }
+    // An admin that stays may be retiring this node at the same time.
+    if handle.read(move |node| node.role_of(member) == Some(Role::Admin)).await? {
+        let risk = "The computer did not confirm, and may be retiring this one".to_owned();
+        return Err(RetireError::DataAtRisk { risks: vec![risk] });
+    }
+    Ok(handle.execute(Command::Revoke { node: member }).await?)
+}
+
+async fn remove_self(handle: &NodeHandle) -> Result<(), RetireError> {
+    let views = handle.view_now().await?;
+    let admin = other_admin(&views, handle.id()).ok_or(RetireError::NoOtherAdmin)?;
+    departure::transfer_vote(handle).await;
+    if !request_revocation(&handle.parts.net, admin).await {
+        return Err(RetireError::NoOtherAdmin);
+    }
+    Ok(handle.execute(Command::Retire).await?)
+}
+
+fn refuse_obstacles(obstacles: Vec<RetirementObstacle>) -> Result<(), RetireError> {
+    let risks: Vec<String> = obstacles.into_iter().map(|obstacle| obstacle.text).collect();
+    if risks.is_empty() { Ok(()) } else { Err(RetireError::DataAtRisk { risks }) }
+}
+
+/// Returns the reason why a member cannot pass on its agents and snapshots.
+fn unavailability(member: &NodeView, views: &Views) -> Option<String> {
+    let name = &member.name;
+    if views.nodes.len() == 1 {
+        Some(format!("{name} is the only computer of this cluster"))
+    } else if member.state == NodeState::Alive {
+        None
+    } else {
+        Some(format!("{name} is not reachable, so its snapshots cannot be copied"))
+    }
+}
+
+fn other_admin(views: &Views, member: NodeId) -> Option<NodeId> {
+    let is_live_admin =
+        |node: &&NodeView| node.role == Role::Admin && node.state == NodeState::Alive;
+    views.nodes.iter().filter(is_live_admin).map(|node| node.id).find(|id| *id != member)
+}
+
+/// Returns the schedules that run only on a member, or that send files from its disk.
+fn bound_schedules(state: &ClusterState, member: &NodeView) -> Vec<RetirementObstacle> {
+    let computer = &member.name;
+    let mut obstacles = Vec::new();
+    for (name, schedule) in state.schedules().iter() {
+        let TaskPayload::Job(job) = &schedule.plan.task.payload else { continue };
+        let text = if job.node == Some(member.id) {
+            format!("The schedule {name} runs only on {computer}")
+        } else if job.send.is_some() && schedule.owner == member.id {
+            format!("The schedule {name} sends files that {computer} keeps")
+        } else {
+            continue;
+        };
+        obstacles.push(RetirementObstacle::new(RetirementObstacleKind::Schedule, Some(name), text));
+    }
+    obstacles
+}

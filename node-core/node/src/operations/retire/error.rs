@@ -1,0 +1,30 @@
+//! Error of a retirement, and of its steps.
+
+use covey_raft::ProposeError;
+use covey_types::{Name, NodeId};
+
+use crate::base::requests::AskError;
+
+/// Reason why a retirement or one of its steps failed. Agents may have moved, but no data is lost.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum RetireError {
+    /// The node is no member: choose another.
+    #[error("there is no computer {node}")]
+    UnknownNode { node: NodeId },
+    /// Data would be lost or stranded: resolve each risk.
+    #[error("{}", risks.join("; "))]
+    DataAtRisk { risks: Vec<String> },
+    /// The agents have not moved in time: try again.
+    #[error("{} agents have not moved", agents.len())]
+    HandOverIncomplete { agents: Vec<Name> },
+    /// The snapshots of the member are unknown: try again.
+    #[error("computer {} did not list its snapshots", member.short())]
+    Silent { member: NodeId },
+    /// Only another admin can remove this node: switch one on.
+    #[error("no other admin is reachable")]
+    NoOtherAdmin,
+    #[error(transparent)]
+    Ask(#[from] AskError),
+    #[error(transparent)]
+    Propose(#[from] ProposeError),
+}
