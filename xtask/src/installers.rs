@@ -77,7 +77,7 @@ fn link_statically(folder: &Path) -> Result<PathBuf, Failure> {
     }
     for (name, inputs) in [
         ("covey", "node-core/cli/src/main.rs -Clink-arg=node-core/cli/static_resolver.c"),
-        ("covey-guard", "node-core/node/src/bin/covey-guard.rs"),
+        ("covey-guard", "node-core/host/src/bin/covey-guard.rs"),
     ] {
         let call = cmd("rustc").words("--edition=2024 -Cstrip=symbols").arg(headless::STATIC_FLAG);
         call.args(&flags).words(inputs).arg("-o").arg(programs.join(name)).run()?;

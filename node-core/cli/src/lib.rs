@@ -53,7 +53,7 @@ mod workflow;
 
 use std::{env, ffi::OsString, process::ExitCode};
 
-use clap::{FromArgMatches as _, Parser as _};
+use clap::FromArgMatches as _;
 
 use args::{AgentVerb, Covey, EverydayVerb, Verb};
 use auction::reservation;
@@ -105,16 +105,6 @@ fn print_usage(error: &clap::Error, arguments: &[OsString]) -> ExitCode {
     let error = CliError::Usage(error.to_string().trim_start_matches("error: ").to_owned());
     Out::new(json).json_error(&error);
     error.exit_code()
-}
-
-/// Returns `true` if `line` is a valid command line: the arguments of `covey`, separated by spaces.
-#[must_use]
-pub fn is_valid_command(line: &str) -> bool {
-    let Ok(covey) = Covey::try_parse_from(["covey"].into_iter().chain(line.split(' '))) else {
-        return false;
-    };
-    let Verb::Coordination { verb: Some(verb) } = covey.verb else { return true };
-    coordination::check_confirmed(&verb).is_ok()
 }
 
 async fn run(covey: Covey, out: &Out) -> CliResult<()> {

@@ -543,10 +543,11 @@ fn open_passes_the_panel_to_the_browser_without_the_token() {
     eventually("the browser gets the address", || address().ends_with('\n'));
     let stdout = String::from_utf8(with_browser.stdout.clone()).unwrap();
     let panel = stdout.trim();
-    let endpoint =
-        covey_node::control::endpoint::Endpoint::find(node.folder.path()).unwrap().unwrap();
-    let token = endpoint.token.as_str();
-    assert_eq!(panel, endpoint.url, "only a terminal gets the token");
+    // The file is parsed here, because a use of `covey_node` would link the node into these tests.
+    let endpoint = fs::read(node.folder.path().join("control.json")).unwrap();
+    let endpoint: serde_json::Value = serde_json::from_slice(&endpoint).unwrap();
+    let token = endpoint["token"].as_str().unwrap();
+    assert_eq!(endpoint["url"], panel, "only a terminal gets the token");
     assert!(address().starts_with(&format!("{panel}/login/")), "{}", address());
     assert!(!address().contains(token), "other users can read command lines");
     fs::remove_file(&opener).unwrap();

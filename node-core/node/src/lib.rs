@@ -26,6 +26,8 @@ pub mod rpc;
 pub mod serve;
 pub mod settings;
 mod start;
+#[cfg(test)]
+mod tests;
 pub mod work;
 
 pub use base::{options::StartOptions, views::Views};

@@ -4,6 +4,7 @@ use clap::Parser as _;
 use covey_core::problems::Remedy;
 use covey_node::{
     StartOptions,
+    control::COMMANDS,
     driver::{self, StartError},
 };
 use covey_store::{Damage, StoreError};
@@ -11,7 +12,7 @@ use covey_store::{Damage, StoreError};
 use super::{
     super::{
         args::{NodeVerb, StoreVerb, Verb},
-        is_valid_command,
+        coordination,
         node::store,
         out::{Out, failure},
         run,
@@ -101,7 +102,41 @@ fn remedy_is_a_valid_command_line_and_a_known_command() {
         assert!(is_valid_command(remedy.line.strip_prefix("covey ").unwrap()), "{remedy:?}");
         let Some(action) = &remedy.action else { continue };
         let command = &serde_json::json!(action)["command"];
-        let is_known = covey_node::control::COMMANDS.iter().any(|entry| command == entry.name);
+        let is_known = COMMANDS.iter().any(|entry| command == entry.name);
         assert!(is_known || command == "open", "{remedy:?}");
     }
+}
+
+#[test]
+fn every_command_has_a_command_line() {
+    for entry in COMMANDS {
+        assert!(is_valid_command(&format!("api {} {{}}", entry.name)), "{}", entry.name);
+    }
+    assert!(!is_valid_command("api node.list {bad"));
+}
+
+#[test]
+fn commands_that_the_doctor_quotes_are_valid() {
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../node/src/observe/doctor");
+    let mut count = 0;
+
+    for entry in fs::read_dir(folder).unwrap() {
+        let source = fs::read_to_string(entry.unwrap().path()).unwrap();
+        for quote in source.split("`covey ").skip(1) {
+            let (line, _) = quote.split_once('`').unwrap();
+            assert!(is_valid_command(line), "covey {line}");
+            count += 1;
+        }
+    }
+
+    assert!(count > 0, "the advice of the doctor has moved");
+}
+
+/// Returns `true` if `line` is a valid command line: the arguments of `covey`, separated by spaces.
+fn is_valid_command(line: &str) -> bool {
+    let Ok(covey) = Covey::try_parse_from(["covey"].into_iter().chain(line.split(' '))) else {
+        return false;
+    };
+    let Verb::Coordination { verb: Some(verb) } = covey.verb else { return true };
+    coordination::check_confirmed(&verb).is_ok()
 }

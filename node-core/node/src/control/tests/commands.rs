@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use covey_cli::is_valid_command;
 use covey_core::crdt::CrdtCommand;
 use covey_host::{AgentIdentity, JobIdentity, ProgramIdentity};
 use covey_os::clock;
@@ -107,14 +106,6 @@ fn commands_have_unique_names_and_descriptions() {
     assert!(
         COMMANDS.iter().all(|entry| entry.description.ends_with('.') && !entry.title.is_empty())
     );
-}
-
-#[test]
-fn every_command_has_a_command_line() {
-    for entry in COMMANDS {
-        assert!(is_valid_command(&format!("api {} {{}}", entry.name)), "{}", entry.name);
-    }
-    assert!(!is_valid_command("api node.list {bad"));
 }
 
 #[tokio::test]

@@ -68,13 +68,11 @@ impl Case {
     }
 }
 
-/// Commands and settings that the advice quotes must be valid.
+/// Settings that the advice quotes must be valid. The tests of `covey-cli` check its commands.
 #[track_caller]
 fn assert_usable(advice: &str) {
     for quoted in advice.split('`').skip(1).step_by(2) {
-        if let Some(line) = quoted.strip_prefix("covey ") {
-            assert!(covey_cli::is_valid_command(line), "{quoted}");
-        } else if quoted.contains(" = ") {
+        if quoted.contains(" = ") {
             assert!(toml::from_str::<crate::StartOptions>(quoted).is_ok(), "{quoted}");
         }
     }

@@ -1,6 +1,5 @@
 //! Everyday use of one to three whole nodes, in one process on loopback.
 
-#[cfg(test)]
 mod support;
 
 use std::time::Duration;
@@ -9,11 +8,6 @@ use covey_core::{
     Command, CommandOutcome,
     node::{AgentView, NodeState},
 };
-use covey_node::{
-    base::invite::InviteLink,
-    driver::{self, StartError, StopCause},
-    rpc::AgentCallError,
-};
 use covey_store::StoreEventQuery;
 use covey_types::{
     agent::{AgentPhase, Builtin},
@@ -21,6 +15,12 @@ use covey_types::{
     event::EventKind,
 };
 use support::{Site, call, counter, echo, join, name, wait_until};
+
+use crate::{
+    base::invite::InviteLink,
+    driver::{self, StartError, StopCause},
+    rpc::AgentCallError,
+};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn lone_node_runs_an_agent_and_answers_for_it() {
@@ -125,7 +125,7 @@ async fn second_instance_reports_the_holder_of_the_folder() {
     let site = Site::new();
     let node = site.start("a").await;
 
-    let result = covey_node::start(site.options("a")).await;
+    let result = crate::start(site.options("a")).await;
 
     let pid = std::process::id();
     let Err(StartError::Locked { holder, .. }) = result else { panic!("{result:?}") };
@@ -140,7 +140,7 @@ async fn damaged_identity_keeps_a_node_from_starting() {
     let identity = site.options("a").path("identity");
     std::fs::write(&identity, b"not a key").unwrap();
 
-    let result = covey_node::start(site.options("a")).await;
+    let result = crate::start(site.options("a")).await;
 
     assert!(matches!(result, Err(StartError::Identity(_))));
     assert_eq!(std::fs::read(&identity).unwrap(), b"not a key");
@@ -320,6 +320,6 @@ async fn join_key_admits_without_a_person() {
     b.stop("test").await;
 }
 
-fn alive_count(views: &covey_node::Views) -> usize {
+fn alive_count(views: &crate::Views) -> usize {
     views.nodes.iter().filter(|node| node.state == NodeState::Alive).count()
 }

@@ -4,7 +4,6 @@ use std::{net::Ipv4Addr, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use covey_core::{Command, node::NodeState, pairing::OwnRequestPhase};
-use covey_node::{NodeHandle, StartOptions, Views, rpc::RpcCall};
 use covey_types::{
     Name,
     agent::{AgentSpec, Builtin, Runtime},
@@ -13,6 +12,8 @@ use covey_types::{
 use tempfile::TempDir;
 use tokio::time::timeout;
 use tracing_subscriber::EnvFilter;
+
+use crate::{NodeHandle, StartOptions, Views, rpc::RpcCall};
 
 /// Timeout of every wait. Most steps take milliseconds, but the machine may be busy.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
@@ -50,7 +51,7 @@ impl Site {
     ) -> NodeHandle {
         let mut options = self.options(node);
         configure(&mut options);
-        covey_node::start(options).await.unwrap()
+        crate::start(options).await.unwrap()
     }
 }
 
