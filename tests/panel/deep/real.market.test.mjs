@@ -3,14 +3,14 @@
 
 import assert from "node:assert/strict";
 
-import { go, findSeriousFaults } from "./support/harness.mjs";
+import { go, findSeriousFaults } from "../support/harness.mjs";
 import {
   readCells,
   TIMEOUT_MS,
   startAgents,
   setUpStory,
-} from "./support/three.mjs";
-import { until } from "./support/webdriver.mjs";
+} from "../support/three.mjs";
+import { until } from "../support/webdriver.mjs";
 
 const { three, step, takeScreenshot } = setUpStory("market");
 const LONG_DURATION = { "Duration (minutes)": 10 };

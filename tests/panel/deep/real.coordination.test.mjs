@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 
-import { launch, open } from "./support/browser.mjs";
-import { Cluster } from "./support/cluster.mjs";
-import { go } from "./support/harness.mjs";
-import { until } from "./support/webdriver.mjs";
+import { launch, open } from "../support/browser.mjs";
+import { Cluster } from "../support/cluster.mjs";
+import { go } from "../support/harness.mjs";
+import { until } from "../support/webdriver.mjs";
 
 const TIMEOUT_MS = 60_000;
 const cluster = new Cluster();

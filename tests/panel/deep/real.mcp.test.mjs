@@ -6,9 +6,9 @@ import { createServer } from "node:http";
 import { json } from "node:stream/consumers";
 import { after, test } from "node:test";
 
-import { launch, open } from "./support/browser.mjs";
-import { Cluster } from "./support/cluster.mjs";
-import { go } from "./support/harness.mjs";
+import { launch, open } from "../support/browser.mjs";
+import { Cluster } from "../support/cluster.mjs";
+import { go } from "../support/harness.mjs";
 
 const TIMEOUT_MS = 60_000;
 const RESULTS = {

@@ -4,11 +4,11 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 
-import { launch, open } from "./support/browser.mjs";
-import { Cluster } from "./support/cluster.mjs";
-import { go } from "./support/harness.mjs";
-import { findAgent, join, waitForLeader } from "./support/seed.mjs";
-import { until } from "./support/webdriver.mjs";
+import { launch, open } from "../support/browser.mjs";
+import { Cluster } from "../support/cluster.mjs";
+import { go } from "../support/harness.mjs";
+import { findAgent, join, waitForLeader } from "../support/seed.mjs";
+import { until } from "../support/webdriver.mjs";
 
 const AGENTS = 8;
 const TIMEOUT_MS = 30_000;

@@ -7,14 +7,14 @@ import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { after, before, describe, test } from "node:test";
 
-import { launch, open } from "./support/browser.mjs";
-import { Cluster } from "./support/cluster.mjs";
-import { go, findSeriousFaults } from "./support/harness.mjs";
-import { findCard } from "./support/home.mjs";
-import { matchRow, waitForListPaint } from "./support/paint.mjs";
-import { PROGRAM } from "./support/program.mjs";
-import { review } from "./support/review.mjs";
-import { findAgent, waitUntil } from "./support/seed.mjs";
+import { launch, open } from "../support/browser.mjs";
+import { Cluster } from "../support/cluster.mjs";
+import { go, findSeriousFaults } from "../support/harness.mjs";
+import { findCard } from "../support/home.mjs";
+import { matchRow, waitForListPaint } from "../support/paint.mjs";
+import { PROGRAM } from "../support/program.mjs";
+import { review } from "../support/review.mjs";
+import { findAgent, waitUntil } from "../support/seed.mjs";
 
 /** The test times this many starts, crashes and calls, and this many losses of a node. */
 const SAMPLES = 10;

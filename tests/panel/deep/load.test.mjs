@@ -6,10 +6,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { tick } from "./replay/generate.mjs";
-import { setUpPanel, waitUntilSettled } from "./support/harness.mjs";
-import { measureHeapGrowth, watchWrites, readWrites } from "./support/load.mjs";
-import { until } from "./support/webdriver.mjs";
+import { tick } from "../replay/generate.mjs";
+import { setUpPanel, waitUntilSettled } from "../support/harness.mjs";
+import { measureHeapGrowth, watchWrites, readWrites } from "../support/load.mjs";
+import { until } from "../support/webdriver.mjs";
 
 const { replay } = setUpPanel();
 

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 
-import { launch, open } from "./support/browser.mjs";
-import { Cluster } from "./support/cluster.mjs";
-import { go } from "./support/harness.mjs";
+import { launch, open } from "../support/browser.mjs";
+import { Cluster } from "../support/cluster.mjs";
+import { go } from "../support/harness.mjs";
 
 const TIMEOUT_MS = 60_000;
 const cluster = new Cluster();

@@ -9,9 +9,9 @@ import { get } from "node:http";
 import { join as joinPath } from "node:path";
 import { after, before, test } from "node:test";
 
-import { launch, open } from "./support/browser.mjs";
-import { Cluster, readClock } from "./support/cluster.mjs";
-import { go } from "./support/harness.mjs";
+import { launch, open } from "../support/browser.mjs";
+import { Cluster, readClock } from "../support/cluster.mjs";
+import { go } from "../support/harness.mjs";
 import {
   findAgent,
   join,
@@ -20,7 +20,7 @@ import {
   TIMEOUT_MS,
   waitForLeader,
   waitUntil,
-} from "./support/seed.mjs";
+} from "../support/seed.mjs";
 
 const ROUNDS = Number(process.env.COVEY_ROUNDS ?? 10);
 const SEED = Number.parseInt(process.env.COVEY_SEED ?? "1");

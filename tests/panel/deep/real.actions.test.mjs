@@ -7,18 +7,18 @@ import { createServer } from "node:http";
 import * as consumers from "node:stream/consumers";
 import { test } from "node:test";
 
-import { dropScript, dropText } from "./support/drop.mjs";
-import { findSeriousFaults, setUpPanel } from "./support/harness.mjs";
-import { review } from "./support/review.mjs";
+import { dropScript, dropText } from "../support/drop.mjs";
+import { findSeriousFaults, setUpPanel } from "../support/harness.mjs";
+import { review } from "../support/review.mjs";
 import {
   findAgent,
   moveAgent,
   waitUntil,
   pythonRuntime,
   startAgents,
-} from "./support/seed.mjs";
+} from "../support/seed.mjs";
 
-const EXAMPLES = new URL("../../examples/import/", import.meta.url).pathname;
+const EXAMPLES = new URL("../../../examples/import/", import.meta.url).pathname;
 /** Logs a variable, and the length of a secret. */
 const BOT = `import os, time
 print(os.environ["CITY"], len(os.environ["BOT_TOKEN"]), flush=True)

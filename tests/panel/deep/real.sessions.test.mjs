@@ -7,9 +7,9 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { go, findSeriousFaults } from "./support/harness.mjs";
-import { serveModel } from "./support/models.mjs";
-import { namesOf, startAgents, setUpStory } from "./support/three.mjs";
+import { go, findSeriousFaults } from "../support/harness.mjs";
+import { serveModel } from "../support/models.mjs";
+import { namesOf, startAgents, setUpStory } from "../support/three.mjs";
 
 /** Built-in delegates decide by the load of their machine, Python delegates by their arguments. */
 const BUILTIN = namesOf("clerk", 2);

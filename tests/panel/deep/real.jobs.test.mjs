@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { setUpPanel } from "./support/harness.mjs";
-import { startAgents } from "./support/seed.mjs";
+import { setUpPanel } from "../support/harness.mjs";
+import { startAgents } from "../support/seed.mjs";
 
 const { real } = setUpPanel({
   nodes: 1,
