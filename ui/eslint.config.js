@@ -10,6 +10,9 @@ const never = (message, ...patterns) => ({
   "no-restricted-imports": ["error", { patterns: [{ group: patterns, message }] }],
 });
 
+/** Names of the functions that take the user to another page or dialog. */
+const NAVIGATION = /^(go|inspect|setQuery|onclose|closeSheet|open(Sheet|Add|Create|Model))$/;
+
 const features = [
   "agents",
   "assistants",
@@ -120,6 +123,10 @@ export default ts.config(
         {
           selector: "ImportDeclaration[source.value=/^@tauri-apps/]",
           message: "Only lib/ipc/tauri.ts knows the desktop shell.",
+        },
+        {
+          selector: `:function[async=true]:not(:has(NewExpression[callee.name="Place"])) CallExpression[callee.name=${NAVIGATION}]:not(ArrowFunctionExpression[async=false] > *)`,
+          message: "The user may have moved on during an await. Ask a Place (lib/state/place.ts).",
         },
       ],
     },

@@ -28,6 +28,7 @@
   import { cluster, replicasOf } from "$lib/state/cluster.svelte";
   import * as commands from "$lib/state/commands";
   import { isOnOtherDevice, link } from "$lib/state/link.svelte";
+  import { Place } from "$lib/state/place";
   import { go, inspect, listHref, route, setQuery } from "$lib/state/route.svelte";
   import { openModel } from "$lib/state/ui.svelte";
 
@@ -138,7 +139,9 @@
     restart: () => commands.restartAgent(id),
     move: (to: string | null) => commands.moveAgent(id, to),
     remove: async () => {
-      if (await commands.removeAgent(id)) inspect(null);
+      const place = new Place();
+      const isRemoved = await commands.removeAgent(id);
+      if (isRemoved && place.hasSameAddress()) inspect(null);
     },
   };
   const remedies = {

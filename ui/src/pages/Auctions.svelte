@@ -24,6 +24,7 @@
   import { adminReason, operatorReason, workerReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { market } from "$lib/state/market.svelte";
+  import { Place } from "$lib/state/place";
   import { reservations } from "$lib/state/reservations.svelte";
   import {
     follow,
@@ -274,8 +275,10 @@
   <CreateAuction
     kinds={market.kinds}
     oncreate={async (terms) => {
+      const place = new Place();
       const result = await market.create(terms);
-      if (result.ok) go({ page: "auctions", id: String(result.value.auction) });
+      if (result.ok && place.isCurrent())
+        go({ page: "auctions", id: String(result.value.auction) });
       return result;
     }}
     onclose={() => (creating = false)}

@@ -27,6 +27,7 @@
   import { cluster } from "$lib/state/cluster.svelte";
   import { models } from "$lib/state/models.svelte";
   import { notify } from "$lib/state/notices.svelte";
+  import { Place } from "$lib/state/place";
   import { inspect, pageHref, route, setQuery, takeIntent } from "$lib/state/route.svelte";
   import { sessions } from "$lib/state/sessions.svelte";
 
@@ -87,20 +88,26 @@
   const candidates = $derived(candidatesOf(agents, modelNames, cluster.nodes));
 
   async function repeatSession(session: Parameters<typeof presetOf>[0]) {
+    const place = new Place();
     const subject = await sessions.subjectOf(session);
-    if (subject !== undefined) formPreset = presetOf(session, subject, cluster.nodes);
+    if (subject !== undefined && place.isCurrent())
+      formPreset = presetOf(session, subject, cluster.nodes);
   }
 
-  function openStarted(result: Awaited<ReturnType<typeof sessions.begin>>) {
-    if (result.ok) inspect(String(result.value.session));
+  async function openStarted(request: ReturnType<typeof sessions.begin>) {
+    const place = new Place();
+    const result = await request;
+    if (result.ok && place.isCurrent()) inspect(String(result.value.session));
     return result;
   }
 
   async function importFile(file: File | undefined) {
     if (file === undefined) return;
+
+    const place = new Place();
     importedSession = readSession(await file.text());
     if (importedSession === undefined) notify("bad", `${file.name} is not an exported session.`);
-    else inspect(FILE_ROUTE_ID);
+    else if (place.isCurrent()) inspect(FILE_ROUTE_ID);
   }
 
   let isStartingSamples = $state(false);
@@ -114,8 +121,10 @@
   }
 
   async function trySamples() {
+    const place = new Place();
     const participants = await startSamples();
-    if (participants.length > 0) formPreset = { protocol: "vote", participants };
+    if (participants.length > 0 && place.isCurrent())
+      formPreset = { protocol: "vote", participants };
   }
 </script>
 
@@ -230,7 +239,7 @@
     protocols={sessions.protocols}
     {candidates}
     preset={formPreset === "new" ? undefined : formPreset}
-    onbegin={async (plan) => openStarted(await sessions.begin(plan))}
+    onbegin={(plan) => openStarted(sessions.begin(plan))}
     onsamples={startSamples}
     {samplesReason}
     onclose={() => (formPreset = null)}
@@ -239,7 +248,7 @@
 {#if isAsking}
   <AskModels
     models={modelNames}
-    onask={async (request) => openStarted(await sessions.ask(request))}
+    onask={(request) => openStarted(sessions.ask(request))}
     onclose={() => (isAsking = false)}
   />
 {/if}

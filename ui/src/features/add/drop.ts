@@ -6,6 +6,7 @@ import { notifyError } from "$lib/state/commands";
 import type { Dropped } from "$lib/state/files.svelte";
 import { identifyFile, importFileOf, UNREADABLE_DROP } from "$lib/state/import";
 import { notify } from "$lib/state/notices.svelte";
+import { Place } from "$lib/state/place";
 import { go } from "$lib/state/route.svelte";
 import { closeSheet, openAdd } from "$lib/state/ui.svelte";
 
@@ -24,10 +25,14 @@ export async function openDropped(items: readonly Dropped[]): Promise<void> {
   if (item === undefined) return;
   const reason = operatorReason();
   if (reason !== null) return notify("bad", reason);
+
+  const place = new Place();
   const file = await importFileOf(item);
   if (file === undefined) return notify("bad", UNREADABLE_DROP);
   const identity = await identifyFile(file);
   if (!identity.ok) return notifyError(identity);
+  if (!place.isCurrent()) return;
+
   const { format, names, uses_port } = identity.value;
   const serviceFile = SERVICE_FILES.find((name) => names?.includes(name));
   if (items.length === 1 && format === "workflow") {
@@ -41,6 +46,7 @@ export async function openDropped(items: readonly Dropped[]): Promise<void> {
   } else {
     const isWeb =
       names === null ? uses_port || file.path.endsWith(".html") : await serves(file.path, names);
+    if (!place.isCurrent()) return;
     openAdd({ kind: "form", template: isWeb ? "web" : "program", dropped: items });
   }
 }

@@ -16,9 +16,11 @@
   import { hostOf, pinSentence } from "$lib/format/agent";
   import { jsonFault } from "$lib/format/fault";
   import { nameFault } from "$lib/format/id";
-  import { pluralize } from "$lib/format/number";
+  import { count, pluralize } from "$lib/format/number";
   import { startAgent } from "$lib/state/commands";
   import { type Dropped, onDrop } from "$lib/state/files.svelte";
+  import { notify } from "$lib/state/notices.svelte";
+  import { Place } from "$lib/state/place";
   import { secrets } from "$lib/state/secrets.svelte";
   import type { AddStep } from "$lib/state/ui.svelte";
 
@@ -43,7 +45,8 @@
     nodes: readonly NodeView[];
     /** Returns `true` for the name of an agent or a replicated service. */
     known: (name: string) => boolean;
-    onstarted: (name: string, copies: number) => void;
+    /** Called only if the user still waits for the start. */
+    onstarted: (name: string) => void;
     onback: () => void;
     onclose: () => void;
   };
@@ -156,6 +159,8 @@
     const element = event.currentTarget as HTMLElement;
     // A refusal of files stops the start only if the user has not seen it yet.
     const seenError = fileError;
+
+    const place = new Place();
     if (!(await adding) && fileError !== seenError) return;
     tried = true;
     const spec = jsonText === undefined ? currentSpec() : parsed?.spec;
@@ -166,7 +171,23 @@
     busy = true;
     startError = await start(spec);
     busy = false;
-    if (startError === undefined) onstarted(spec.name, spec.replicas ?? 1);
+
+    if (startError === undefined) {
+      notifyStart(spec);
+      if (place.isCurrent()) onstarted(spec.name);
+    }
+    place.finishDialog(startError, onclose);
+  }
+
+  function notifyStart(spec: SpecDraft) {
+    if (model?.edits) {
+      notify("ok", `Edited ${spec.name}`, () => startAgent(model.spec, model.pin, true));
+      return;
+    }
+
+    const copies = spec.replicas ?? 1;
+    const subject = copies === 1 ? spec.name : `${count(copies)} copies of ${spec.name}`;
+    notify("ok", `Starting ${subject}…`);
   }
 
   async function showFault(element: HTMLElement) {

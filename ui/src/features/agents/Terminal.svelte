@@ -8,6 +8,7 @@
   import TextField from "$design/TextField.svelte";
   import type { AgentView } from "$lib/ipc/bindings";
   import { ExecSession, toBinary } from "$lib/state/exec";
+  import { Place } from "$lib/state/place";
 
   import { splitCommand } from "./spec";
 
@@ -58,6 +59,8 @@
     };
     const opened = new ExecSession();
     [session, end, isOpen, hasScreen] = [opened, undefined, true, true];
+
+    const place = new Place();
     const emulator = await createEmulator().catch(() => undefined);
     if (session !== opened) return emulator?.dispose();
     if (emulator === undefined) return finish("The terminal could not be loaded.");
@@ -65,7 +68,7 @@
     emulator.onData((text) => opened.type(toBinary(text)));
     emulator.onBinary((bytes) => opened.type(bytes));
     emulator.onResize(({ cols, rows }) => opened.resize(cols, rows));
-    emulator.focus();
+    if (place.isCurrent()) emulator.focus();
     const size = { columns: emulator.cols, rows: emulator.rows };
     const show = (bytes: Uint8Array) => new Promise<void>((done) => emulator.write(bytes, done));
     const sentence = await opened.run({ ...request, terminal: size }, show);

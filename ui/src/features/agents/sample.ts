@@ -1,6 +1,7 @@
 // Sample of a web service: a page that names the computer that serves it.
 
 import { runCommand, removeAgent } from "$lib/state/commands";
+import { Place } from "$lib/state/place";
 import { go } from "$lib/state/route.svelte";
 
 import source from "./sample.py?raw";
@@ -13,11 +14,13 @@ export async function startSample(): Promise<void> {
   const contents = base64(new TextEncoder().encode(source));
   const files = [{ path: "sample.py", contents, executable: false }];
   const draft = { ...emptyDraft("web"), name: NAME, command: "python3 sample.py", files };
+
+  const place = new Place();
   const started = await runCommand(
     "Starting the sample…",
     "agent.start",
     { spec: toSpec(draft) },
     () => removeAgent(NAME),
   );
-  if (started) go({ page: "agents", id: NAME });
+  if (started && place.isCurrent()) go({ page: "agents", id: NAME });
 }

@@ -7,6 +7,7 @@
   import { readMetricList, type RulesEdit } from "$lib/state/alerts.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import type { Result } from "$lib/state/commands";
+  import { Place } from "$lib/state/place";
 
   import {
     describeRule,
@@ -71,8 +72,11 @@
   async function add(event: SubmitEvent) {
     event.preventDefault();
     if ((reason ?? incompleteReason) !== null) return;
-    if (await change((definitions) => [...definitions, ruleText(draft, definitions)]))
-      draft = { ...EMPTY };
+    const rule = { ...draft };
+
+    const place = new Place(() => draft);
+    const isAdded = await change((definitions) => [...definitions, ruleText(rule, definitions)]);
+    if (isAdded && place.hasSameInput()) draft = { ...EMPTY };
   }
 </script>
 

@@ -14,6 +14,7 @@
   } from "$lib/format/variable";
   import type { Result } from "$lib/state/commands";
   import type { Args } from "$lib/ipc/protocol";
+  import { Place } from "$lib/state/place";
 
   type Props = {
     onmake: (draft: Args<"variable.register">) => Promise<Result<unknown>>;
@@ -37,10 +38,12 @@
     if (busy || rule === null) return;
     busy = true;
     const mergeOptions = scope === "global" ? { strategy } : {};
+
+    const place = new Place();
     const result = await onmake({ variable: name.trim(), value, scope, rule, ...mergeOptions });
     busy = false;
     fault = result.ok ? null : result.text;
-    if (result.ok) onclose();
+    place.finishDialog(fault, onclose);
   }
 </script>
 

@@ -18,6 +18,7 @@
   import type { VariableView } from "$lib/ipc/bindings";
   import { ruleHint, SCOPES, isVersionConflict } from "$lib/format/variable";
   import { count } from "$lib/format/number";
+  import { Place } from "$lib/state/place";
 
   import VariableWrites from "./VariableWrites.svelte";
 
@@ -47,9 +48,10 @@
     return undefined;
   }
 
-  async function reload(): Promise<void> {
+  /** Reads the variable again. Keeps what the user has typed since `place`. */
+  async function reload(place?: Place): Promise<void> {
     view = await read();
-    text = view?.value ?? "";
+    if (place?.hasSameInput() ?? true) text = view?.value ?? "";
   }
 
   $effect(() => void reload());
@@ -57,17 +59,22 @@
   async function submit<T>(request: Promise<Result<T>>, onSuccess: () => unknown): Promise<void> {
     busy = true;
     fault = null;
+
+    const place = new Place();
     const result = await request;
     busy = false;
-    if (result.ok) onSuccess();
+
+    if (!place.isDialogOpen()) place.finishDialog(result.ok ? null : result.text, onclose);
+    else if (result.ok) onSuccess();
     else if (isVersionConflict(result.fault)) concurrentWrite = await read();
     else fault = result.text;
   }
 
   function write(expected: number): void {
+    const place = new Place(() => text);
     void submit(actions.write(row, text, expected), () => {
       concurrentWrite = undefined;
-      void reload();
+      void reload(place);
     });
   }
 

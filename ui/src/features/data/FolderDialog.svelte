@@ -9,6 +9,7 @@
   import CommandLine from "$design/CommandLine.svelte";
   import Modal from "$design/Modal.svelte";
   import PathField from "$features/files/PathField.svelte";
+  import { Place } from "$lib/state/place";
 
   type Props = {
     title: string;
@@ -45,10 +46,12 @@
   async function submit(event: SubmitEvent) {
     event.preventDefault();
     if (busy || path === "") return;
+
+    const place = new Place();
     busy = true;
     errorText = await onsubmit(path);
     busy = false;
-    if (errorText === null) onclose();
+    place.finishDialog(errorText, onclose);
   }
 </script>
 

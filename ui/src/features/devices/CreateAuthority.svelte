@@ -7,6 +7,7 @@
   import TextField from "$design/TextField.svelte";
   import type { AuthorityView } from "$lib/ipc/bindings";
   import { https } from "$lib/state/https.svelte";
+  import { Place } from "$lib/state/place";
 
   type Props = { present: AuthorityView | null; onclose: () => void };
   const { present, onclose }: Props = $props();
@@ -27,10 +28,12 @@
     if (busy) return;
     busy = true;
     const domains = text.toLowerCase().split(/[\s,]+/u);
+
+    const place = new Place();
     const result = await https.createAuthority(domains.filter(Boolean), replaced !== null);
     busy = false;
-    if (result.ok) onclose();
-    else error = result.text;
+    error = result.ok ? undefined : result.text;
+    place.finishDialog(error, onclose);
   }
 </script>
 

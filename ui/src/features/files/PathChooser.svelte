@@ -16,6 +16,7 @@
   import type { FolderListing } from "$lib/ipc/bindings";
   import { pluralize } from "$lib/format/number";
   import { listFolder, type PathPrompt } from "$lib/state/files.svelte";
+  import { Place } from "$lib/state/place";
 
   type Props = { prompt: PathPrompt };
   const { prompt }: Props = $props();
@@ -37,13 +38,16 @@
 
   async function open(folder: string) {
     const request = ++latestRequest;
+
+    const place = new Place(() => typed);
     const result = await listFolder(folder);
     if (request !== latestRequest) return;
     fault = result.ok ? undefined : result.text;
     if (!result.ok) return;
     const hadFocus = list?.contains(document.activeElement);
     listing = result.value;
-    typed = lastFolder = listing.folder;
+    lastFolder = listing.folder;
+    if (place.hasSameInput()) typed = listing.folder;
     selected = [];
     await tick();
     list?.scrollTo(0, 0);

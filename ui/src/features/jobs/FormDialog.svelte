@@ -5,6 +5,7 @@
   import Button from "$design/Button.svelte";
   import Modal from "$design/Modal.svelte";
   import { operatorReason } from "$lib/state/actions";
+  import { Place } from "$lib/state/place";
 
   type Props = {
     title: string;
@@ -25,10 +26,12 @@
     if (event.target !== event.currentTarget) return;
     event.preventDefault();
     if (isSending) return;
+
+    const place = new Place();
     isSending = true;
     fault = await onsubmit();
     isSending = false;
-    if (fault === null) onclose();
+    place.finishDialog(fault, onclose);
   }
 </script>
 

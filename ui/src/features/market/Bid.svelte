@@ -7,6 +7,7 @@
   import type { AuctionView } from "$lib/ipc/bindings";
   import { adminReason, workerReason } from "$lib/state/actions";
   import { market } from "$lib/state/market.svelte";
+  import { Place } from "$lib/state/place";
 
   type Props = {
     auction: AuctionView;
@@ -67,10 +68,12 @@
 
   async function offer(): Promise<void> {
     if (busy || !isAmountValid) return;
+
+    const place = new Place(() => text);
     busy = true;
     fault = await market.offer(auction, amount, { ownId: me, agent: bidder?.agent ?? null });
     busy = false;
-    if (fault === null) text = "";
+    if (fault === null && place.hasSameInput()) text = "";
   }
 </script>
 

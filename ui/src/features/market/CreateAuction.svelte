@@ -13,6 +13,7 @@
   import { auctionLine } from "$lib/format/shell";
   import type { AuctionKindView } from "$lib/ipc/bindings";
   import type { Args } from "$lib/ipc/protocol";
+  import { Place } from "$lib/state/place";
 
   type Outcome = { ok: true } | { ok: false; text: string };
   type Props = {
@@ -78,11 +79,13 @@
 
   async function create(): Promise<void> {
     if (busy || terms === null) return;
+
+    const place = new Place();
     busy = true;
     const result = await oncreate(terms);
     busy = false;
     fault = result.ok ? undefined : result.text;
-    if (result.ok) onclose();
+    place.finishDialog(fault, onclose);
   }
 </script>
 

@@ -8,6 +8,7 @@
   import TextField from "$design/TextField.svelte";
   import { kindLabel } from "$lib/format/auction";
   import type { ReservationTarget } from "$lib/ipc/bindings";
+  import { Place } from "$lib/state/place";
   import { reservations } from "$lib/state/reservations.svelte";
 
   type Props = { nodes: readonly { id: string; name: string }[]; onclose: () => void };
@@ -65,6 +66,8 @@
   async function offer(): Promise<void> {
     if (busy || reason !== null || choice === undefined) return;
     const everyHours = REPEAT_HOURS[repeat];
+
+    const place = new Place();
     busy = true;
     fault = await reservations.offerSlots({
       target: choice.target,
@@ -75,7 +78,7 @@
       kind,
     });
     busy = false;
-    if (fault === null) onclose();
+    place.finishDialog(fault, onclose);
   }
 </script>
 

@@ -5,6 +5,7 @@
   import TextField from "$design/TextField.svelte";
   import { findAccount, formatAccount } from "$lib/format/market";
   import type { Account } from "$lib/ipc/bindings";
+  import { Place } from "$lib/state/place";
 
   type PayCommand = "ledger.issue" | "ledger.transfer";
   type Props = {
@@ -47,10 +48,12 @@
 
   async function pay(command: PayCommand): Promise<void> {
     if (target === null) return;
+
+    const place = new Place(() => text);
     busy = true;
     const isPaid = await onpay(command, target, amount, formatAccount(target, nodeName));
     busy = false;
-    if (isPaid) text = "";
+    if (isPaid && place.hasSameInput()) text = "";
   }
 </script>
 

@@ -9,6 +9,7 @@
   import { operatorReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { copies } from "$lib/state/copies.svelte";
+  import { Place } from "$lib/state/place";
 
   type Props = {
     /** Models of the servers in the cluster, without those of hosted APIs. */
@@ -57,12 +58,14 @@
   async function copy(event: SubmitEvent) {
     event.preventDefault();
     if (reason !== null) return;
+
+    const place = new Place();
     busy = true;
     fault = await (model === FILE
       ? copies.copyFile(path.trim(), to)
       : copies.copy(model, from, to));
     busy = false;
-    if (fault === null) onclose();
+    place.finishDialog(fault, onclose);
   }
 </script>
 

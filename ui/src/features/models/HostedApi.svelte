@@ -9,6 +9,7 @@
   import { operatorReason } from "$lib/state/actions";
   import { models } from "$lib/state/models.svelte";
   import { freeAgentName } from "$lib/state/names";
+  import { Place } from "$lib/state/place";
 
   type Props = { onclose: () => void };
   const { onclose }: Props = $props();
@@ -57,10 +58,12 @@
   async function add(event: SubmitEvent) {
     event.preventDefault();
     if (reason !== null || url === undefined) return;
+
+    const place = new Place();
     busy = true;
     fault = await models.addHosted(name.trim(), url, key.trim());
     busy = false;
-    if (fault === null) onclose();
+    place.finishDialog(fault, onclose);
   }
 </script>
 

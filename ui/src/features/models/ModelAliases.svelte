@@ -6,6 +6,7 @@
   import TextField from "$design/TextField.svelte";
   import type { ModelAlias } from "$lib/ipc/bindings";
   import { notifyError } from "$lib/state/commands";
+  import { Place } from "$lib/state/place";
   import { removeAlias, setAlias } from "$lib/state/routing";
 
   type Props = {
@@ -38,11 +39,13 @@
   async function add(event: SubmitEvent) {
     event.preventDefault();
     if (addReason !== null) return;
+
+    const place = new Place();
     busy = true;
     const result = await setAlias(name.trim(), chosen);
     busy = false;
-    if (result.ok) isAdding = false;
-    else fault = result.text;
+    fault = result.ok ? null : result.text;
+    place.finishDialog(fault, () => (isAdding = false));
   }
 
   async function remove(alias: string) {

@@ -9,6 +9,7 @@
   import type { ModelKeyView } from "$lib/ipc/bindings";
   import { operatorReason } from "$lib/state/actions";
   import { modelKeys } from "$lib/state/modelKeys.svelte";
+  import { Place } from "$lib/state/place";
 
   import BudgetFields from "./BudgetFields.svelte";
 
@@ -27,7 +28,10 @@
   async function save(event: SubmitEvent) {
     event.preventDefault();
     if (reason !== null || edited === undefined || budget === undefined) return;
-    if (await modelKeys.setBudget(edited, budget)) edited = undefined;
+
+    const place = new Place();
+    if (await modelKeys.setBudget(edited, budget))
+      place.finishDialog(null, () => (edited = undefined));
   }
 
   $effect(() => modelKeys.follow());

@@ -7,6 +7,7 @@
   import { pluralize } from "$lib/format/number";
   import type { AgentView, ModelRow } from "$lib/ipc/bindings";
   import { notifyError, readAgentSpec, removeAgent } from "$lib/state/commands";
+  import { Place } from "$lib/state/place";
   import { agentHref, go } from "$lib/state/route.svelte";
 
   import PrioritySelect from "./PrioritySelect.svelte";
@@ -41,8 +42,11 @@
   }
 
   async function changeKey(name: string) {
+    const place = new Place();
     const spec = await readAgentSpec(name);
     if (!spec.ok) return notifyError(spec);
+    if (!place.isCurrent()) return;
+
     const [secret] = spec.value.secrets;
     go({
       page: "settings",

@@ -7,6 +7,7 @@
   import { APPROVAL_HINT, KEY_HEADER_HINT } from "$lib/format/assistant";
   import { operatorReason } from "$lib/state/actions";
   import { models } from "$lib/state/models.svelte";
+  import { Place } from "$lib/state/place";
 
   type Props = { onclose: () => void };
   const { onclose }: Props = $props();
@@ -40,13 +41,15 @@
   async function add(event: SubmitEvent) {
     event.preventDefault();
     if (reason !== null) return;
+
+    const place = new Place();
     busy = true;
     fault = await models.addRemoteTools(name.trim(), url, key.trim(), {
       approve: approve.split(/[\s,]+/u).filter((tool) => tool !== ""),
       header: hasKey ? header.trim() || null : null,
     });
     busy = false;
-    if (fault === null) onclose();
+    place.finishDialog(fault, onclose);
   }
 </script>
 

@@ -8,6 +8,7 @@
   import { operatorReason } from "$lib/state/actions";
   import { models } from "$lib/state/models.svelte";
   import { freeAgentName } from "$lib/state/names";
+  import { Place } from "$lib/state/place";
 
   import ModelOffers from "./ModelOffers.svelte";
 
@@ -31,13 +32,15 @@
   async function share(event: SubmitEvent) {
     event.preventDefault();
     if (reason !== null || address === undefined) return;
+
+    const place = new Place();
     busy = true;
     fault =
       key.trim() === ""
         ? await models.shareAt(name.trim(), address)
         : await models.addHosted(name.trim(), address.url, key.trim());
     busy = false;
-    if (fault === null) onclose();
+    place.finishDialog(fault, onclose);
   }
 </script>
 
@@ -55,7 +58,8 @@
         {offers}
         reason={operatorReason()}
         onshare={async (offer, offerKey) => {
-          if (await models.share(offer, offerKey)) onclose();
+          const place = new Place();
+          if (await models.share(offer, offerKey)) place.finishDialog(null, onclose);
         }}
       />
     {/if}

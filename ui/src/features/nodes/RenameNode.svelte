@@ -6,6 +6,7 @@
   import Modal from "$design/Modal.svelte";
   import TextField from "$design/TextField.svelte";
   import { renameNode } from "$lib/state/commands";
+  import { Place } from "$lib/state/place";
 
   type Props = { name: string; onclose: () => void };
   const { name, onclose }: Props = $props();
@@ -16,7 +17,10 @@
   async function submit(event: SubmitEvent) {
     event.preventDefault();
     const newName = draft.trim();
-    if (newName === name || (newName !== "" && (await renameNode(newName)))) onclose();
+
+    const place = new Place();
+    if (newName === name || (newName !== "" && (await renameNode(newName))))
+      place.finishDialog(null, onclose);
   }
 </script>
 

@@ -4,6 +4,7 @@
   import Field from "$design/Field.svelte";
   import Modal from "$design/Modal.svelte";
   import { inviteAddresses } from "$lib/format/joining";
+  import { Place } from "$lib/state/place";
   import { route } from "$lib/state/route.svelte";
 
   type Props = {
@@ -41,10 +42,12 @@
 
   async function connect() {
     isConfirming = false;
+
+    const place = new Place(() => text);
     busy = true;
     const succeeded = await (isLink ? onlink(input) : onaddress(input));
     busy = false;
-    if (succeeded) text = "";
+    if (succeeded && place.hasSameInput()) text = "";
   }
 </script>
 

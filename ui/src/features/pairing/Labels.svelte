@@ -2,6 +2,7 @@
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Field from "$design/Field.svelte";
+  import { Place } from "$lib/state/place";
 
   type Props = {
     labels: Readonly<Record<string, string | undefined>>;
@@ -37,7 +38,10 @@
       const separator = pair.indexOf("=");
       return [pair.slice(0, separator), pair.slice(separator + 1)];
     });
-    if (await onset(Object.fromEntries(entries))) draft = undefined;
+
+    const place = new Place(() => draft);
+    const isSaved = await onset(Object.fromEntries(entries));
+    if (isSaved && place.hasSameInput()) draft = undefined;
   }
 </script>
 

@@ -19,6 +19,7 @@
   import type { SchedulePreview, ScheduleView } from "$lib/ipc/bindings";
   import { cluster } from "$lib/state/cluster.svelte";
   import { tryCommand } from "$lib/state/commands";
+  import { Place } from "$lib/state/place";
   import { schedules } from "$lib/state/schedules.svelte";
 
   import { cronOf, defaultName, draftFault, draftOf, requestOf } from "./draft";
@@ -67,8 +68,10 @@
 
   async function submit() {
     const request = requestOf(draft, schedule);
+
+    const place = new Place();
     const fault = draftFault(draft) ?? (await schedules.save(request));
-    if (fault === null) onsaved(request.name);
+    if (fault === null && place.isCurrent()) onsaved(request.name);
     return fault;
   }
 </script>

@@ -16,6 +16,7 @@
   import { cluster } from "$lib/state/cluster.svelte";
   import { restartAgent } from "$lib/state/commands";
   import { notify } from "$lib/state/notices.svelte";
+  import { Place } from "$lib/state/place";
   import { secrets } from "$lib/state/secrets.svelte";
 
   type Props = { name?: string | undefined; onclose: () => void };
@@ -50,15 +51,19 @@
     if (busy || nameFault !== undefined || value === "") return;
     // Agents that wait for a new secret start by themselves.
     const users = existing?.agents.filter(hasProcess) ?? [];
+
+    const place = new Place();
     busy = true;
     error = await secrets.set([{ name, value, ...(audience === undefined ? {} : { audience }) }]);
     busy = false;
-    if (error !== undefined) return;
+    if (error !== undefined) return place.finishDialog(error, onclose);
+
     value = "";
     outdated = users;
-    if (users.length > 0) return;
+    if (users.length > 0 && place.isDialogOpen()) return;
+
     notify("ok", `${name} saved`);
-    onclose();
+    place.finishDialog(null, onclose);
   }
 
   function restart() {

@@ -6,6 +6,7 @@
   import Modal from "$design/Modal.svelte";
   import AudienceField from "$features/audience/AudienceField.svelte";
   import type { SecretView } from "$lib/ipc/bindings";
+  import { Place } from "$lib/state/place";
   import { secrets } from "$lib/state/secrets.svelte";
 
   type Props = { secret: SecretView; onclose: () => void };
@@ -15,8 +16,9 @@
   let error = $state<string>();
 
   async function save() {
+    const place = new Place();
     error = await secrets.share(secret.name, audience);
-    if (error === undefined) onclose();
+    place.finishDialog(error, onclose);
   }
 </script>
 

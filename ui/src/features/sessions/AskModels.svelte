@@ -6,6 +6,7 @@
   import TextField from "$design/TextField.svelte";
   import { type SubjectDocument, wholeSubject } from "$lib/format/session";
   import type { Args } from "$lib/ipc/protocol";
+  import { Place } from "$lib/state/place";
 
   import SubjectFile from "./SubjectFile.svelte";
 
@@ -34,6 +35,8 @@
 
   async function ask(): Promise<void> {
     if (reason !== null) return;
+
+    const place = new Place();
     busy = true;
     const result = await onask({
       question: wholeSubject(question, document),
@@ -41,7 +44,7 @@
     });
     busy = false;
     fault = result.ok ? undefined : result.text;
-    if (result.ok) onclose();
+    place.finishDialog(fault, onclose);
   }
 </script>
 

@@ -23,6 +23,7 @@
   import { withSpaces, toTitle } from "$lib/format/text";
   import type { ProtocolView } from "$lib/ipc/bindings";
   import type { Args } from "$lib/ipc/protocol";
+  import { Place } from "$lib/state/place";
 
   import Participants from "./Participants.svelte";
   import SubjectFile from "./SubjectFile.svelte";
@@ -129,13 +130,21 @@
     optionInputs = { ...defaultsOf(name) };
   }
 
+  async function chooseSamples(): Promise<void> {
+    const place = new Place(() => chosen);
+    const samples = await onsamples();
+    if (place.hasSameInput()) chosen = samples;
+  }
+
   async function begin(): Promise<void> {
     if (busy || plan === null) return;
+
+    const place = new Place();
     busy = true;
     const result = await onbegin(plan);
     busy = false;
     fault = result.ok ? undefined : result.text;
-    if (result.ok) onclose();
+    place.finishDialog(fault, onclose);
   }
 </script>
 
@@ -165,9 +174,7 @@
     <Participants candidates={eligible} {invited} onchange={(agents) => (chosen = agents)} />
     {#if candidates.every(({ kind }) => kind !== "agent") && chosen.length === 0}
       <div>
-        <Button reason={samplesReason} onclick={async () => (chosen = await onsamples())}>
-          Add sample agents
-        </Button>
+        <Button reason={samplesReason} onclick={chooseSamples}>Add sample agents</Button>
       </div>
     {/if}
     <Folded bind:open={showsMore}>

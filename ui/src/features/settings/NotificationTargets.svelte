@@ -7,6 +7,7 @@
   import TextField from "$design/TextField.svelte";
   import { parseTarget, type TargetKind, targetText } from "$lib/format/notification";
   import type { AlertTargetOutcome } from "$lib/ipc/bindings";
+  import { Place } from "$lib/state/place";
   import { settings } from "$lib/state/settings.svelte";
 
   type Props = { reason: string | null };
@@ -54,9 +55,11 @@
     const target = targetText(kind, typed);
     fieldFault = target === undefined ? KINDS[kind].fault : undefined;
     if (target === undefined) return;
+
+    const place = new Place(() => typed);
     const result = await settings.changeTargets((all) => [...all, target]);
-    if (result.ok) typed = "";
-    else fieldFault = result.text;
+    if (!result.ok) fieldFault = result.text;
+    else if (place.hasSameInput()) typed = "";
   }
 
   async function remove(target: string) {

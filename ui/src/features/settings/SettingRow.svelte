@@ -4,6 +4,7 @@
   import { describeValue, type Target } from "$lib/format/setting";
   import type { SettingView } from "$lib/ipc/bindings";
   import { cluster } from "$lib/state/cluster.svelte";
+  import { Place } from "$lib/state/place";
   import { settings } from "$lib/state/settings.svelte";
 
   import SettingControl from "./SettingControl.svelte";
@@ -46,10 +47,18 @@
 
   async function save(where: Target, value: string | null, queue = false) {
     if (busy) return;
+
+    const place = new Place(() => [draft, scope]);
     busy = true;
     const result = await settings.set(setting.key, where, value, queue);
     busy = false;
-    if (result.ok) return close();
+
+    if (result.ok) {
+      [fault, canQueue] = [undefined, false];
+      if (place.hasSameInput()) close();
+      return;
+    }
+
     fault = result.text;
     canQueue = value !== null && ["no_quorum", "no_leader"].includes(result.fault.code);
   }

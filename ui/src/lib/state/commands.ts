@@ -88,6 +88,7 @@ export function notifyError({ text, fault }: { text: string; fault: CommandFault
 
 /** Applies the remedy of a problem: opens its page, or sends its command. */
 export async function applyRemedy(label: string, action: RemedyAction): Promise<void> {
+  // eslint-disable-next-line no-restricted-syntax -- Nothing is awaited before the navigation.
   if (action.command === "open") go(parseRoute(action.arguments.place));
   else await runCommand(`${label}: requested`, action.command, action.arguments);
 }
