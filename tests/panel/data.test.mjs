@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { nodeId } from "./replay/generate.mjs";
-import { setUpPanel, findSeriousFaults } from "./support/harness.mjs";
-import { until } from "./support/webdriver.mjs";
+import { expect } from "./support/expect.mjs";
+import { expectAccessible, setUpPanel } from "./support/harness.mjs";
 
 const { replay } = setUpPanel();
 const MINUTE_MS = 60_000;
@@ -36,7 +36,7 @@ test("conflict shows what differs, and its side is restored before it is discard
     const card = page.getByRole("region", { name: /^Conflict with/ });
     await card.getByText(/between .* and /).waitFor();
     await card.getByText("calendars/ann/dentist.ics").waitFor();
-    assert.deepEqual(await findSeriousFaults(page), []);
+    await expectAccessible(page);
 
     await card.getByRole("button", { name: "Use this one…" }).click();
     await page.getByRole("button", { name: /^Use the files of/ }).click();
@@ -71,9 +71,9 @@ test("waiting agent names its computer, and starts after a confirmation", async 
       .getByRole("button", { name: `Start without ${thirdName}` })
       .click();
 
-    const readRequests = () => node.requestsOf("data.accept_loss");
-    await until("the loss is accepted", () => readRequests().length > 0);
-    assert.deepEqual(readRequests(), [{ name: "notes" }]);
+    await expect
+      .poll(() => node.requestsOf("data.accept_loss"))
+      .toEqual([{ name: "notes" }]);
   });
 });
 
@@ -95,6 +95,6 @@ test("data of a removed agent is found from the list of agents", async () => {
     await page.getByLabel("Open the snapshot").click();
 
     await page.getByRole("dialog").getByText("index.db").waitFor();
-    assert.deepEqual(await findSeriousFaults(page), []);
+    await expectAccessible(page);
   });
 });

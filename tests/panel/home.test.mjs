@@ -1,10 +1,11 @@
-// Tests the picture on Home on recorded nodes: takeovers, moves, broken links, and large clusters.
+// Tests the picture on Home on recorded nodes: takeovers and moves.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { emit, nodeId, setAgents } from "./replay/generate.mjs";
-import { setUpPanel, findSeriousFaults } from "./support/harness.mjs";
+import { expect } from "./support/expect.mjs";
+import { expectAccessible, setUpPanel } from "./support/harness.mjs";
 import { findCard, findChip } from "./support/home.mjs";
 
 const { replay } = setUpPanel();
@@ -56,66 +57,37 @@ test("agent is moved by dragging and by keyboard, after a confirmation", async (
 });
 
 test("move leaves a ghost and a story, and a sleeping computer can be woken", async () => {
-  await replay("three", {}, async ({ page, node }) => {
-    keepSite(node);
-    node.stub("node.wake");
-    const [from, to] = [nodeId(1), nodeId(2)];
-    node.patch("nodes", from, { state: "sleeping" });
-    node.patch("agents", "site", { node: to });
-    const move = {
-      kind: "agent_moved",
-      name: "site",
-      from,
-      to,
-      downtime_ms: 400,
-    };
-    emit(node, move, { sentence: [{ node: from }, " went to sleep"] });
+  await replay(
+    "three",
+    { reducedMotion: "no-preference" },
+    async ({ page, node }) => {
+      keepSite(node);
+      node.stub("node.wake");
+      const [from, to] = [nodeId(1), nodeId(2)];
+      node.patch("nodes", from, { state: "sleeping" });
+      node.patch("agents", "site", { node: to });
+      const move = {
+        kind: "agent_moved",
+        name: "site",
+        from,
+        to,
+        downtime_ms: 400,
+      };
+      emit(node, move, { sentence: [{ node: from }, " went to sleep"] });
 
-    const card = findCard(page, "brisk-heron");
-    await findChip(card, "site", "Moved away")
-      .getByText("moved in 0.4 s")
-      .waitFor();
-    await findChip(findCard(page, "calm-lynx"), "site").waitFor();
-    await page
-      .getByRole("status", { name: "Recent moves" })
-      .getByText("brisk-heron went to sleep")
-      .waitFor();
-    assert.doesNotMatch(await card.innerText(), /CPU/);
-    assert.deepEqual(await findSeriousFaults(page), []);
-    await card.getByRole("button", { name: "Wake" }).click();
-    await page.getByText("Wake-up signal sent to brisk-heron").waitFor();
-  });
-});
-
-test("broken link between two other computers is shown on both", async () => {
-  await replay("three", {}, async ({ page, node }) => {
-    node.patch("nodes", nodeId(2), {
-      seen_by: [{ node: nodeId(1), state: "down" }],
-    });
-
-    await findCard(page, "brisk-heron")
-      .getByText("Does not reach calm-lynx")
-      .waitFor();
-    await findCard(page, "calm-lynx")
-      .getByText("Does not reach brisk-heron")
-      .waitFor();
-  });
-});
-
-test("fifty computers are tiles, and a card counts the agents that it hides", async () => {
-  await replay("load", {}, async ({ page, node }) => {
-    node.patch("agents", "planner-951", { health: "unhealthy" });
-    const card = findCard(page, "brisk-heron");
-    await card.getByText("1 unhealthy").waitFor();
-
-    await card.getByRole("button").click();
-
-    const chips = card
-      .getByRole("list", { name: "Running" })
-      .getByRole("listitem");
-    assert.match(await chips.first().innerText(), /planner-951/);
-    await card.getByRole("button", { name: "Show 14 more" }).first().click();
-    assert.equal(await chips.count(), 20);
-    assert.deepEqual(await findSeriousFaults(page), []);
-  });
+      const card = findCard(page, "brisk-heron");
+      await findChip(card, "site", "Moved away")
+        .getByText("moved in 0.4 s")
+        .waitFor();
+      await findChip(findCard(page, "calm-lynx"), "site").waitFor();
+      await page
+        .getByRole("status", { name: "Recent moves" })
+        .getByText("brisk-heron went to sleep")
+        .waitFor();
+      await expect(card).not.toHaveText(/CPU/, { useInnerText: true });
+      await expectAccessible(page);
+      await card.getByRole("button", { name: "Wake" }).click();
+      await page.getByText("Wake-up signal sent to brisk-heron").waitFor();
+    },
+  );
 });

@@ -13,7 +13,6 @@ import {
   measureUnderLoad,
   setHidden,
 } from "./support/load.mjs";
-import { matchRow } from "./support/paint.mjs";
 import { PROGRAM } from "./support/program.mjs";
 import { watchScreen } from "./support/screen.mjs";
 import { join } from "./support/seed.mjs";
@@ -21,6 +20,9 @@ import { until } from "./support/webdriver.mjs";
 import { tick } from "./replay/generate.mjs";
 import { SCENES } from "./replay/scenes.mjs";
 import { serve } from "./replay/server.mjs";
+
+/** Matches the text of a numbered agent's row, in which no space separates the cells. */
+const matchRow = (name, state) => new RegExp(`${name}(?!\\d).*${state}`);
 
 /** This many runs are measured, after one warm-up run. */
 const RUNS = 5;

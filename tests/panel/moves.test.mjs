@@ -1,20 +1,13 @@
-// Tests placement on recorded nodes: timeline, failover preview, drain, conflicts and agent form.
+// Tests placement on recorded nodes: timeline, failover preview and drain.
 
 import assert from "node:assert/strict";
-import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 
-import { emit, nodeId, setAgents } from "./replay/generate.mjs";
-import { queryEvents } from "./replay/node.mjs";
-import {
-  setUpPanel,
-  findSeriousFaults,
-  waitUntilSettled,
-} from "./support/harness.mjs";
+import { nodeId } from "./replay/generate.mjs";
+import { expect } from "./support/expect.mjs";
+import { pressSequence, setUpPanel } from "./support/harness.mjs";
 
 const { replay } = setUpPanel();
-const DRAINED_NODE = `#/computers/${"00a5".repeat(16)}`;
-const DOWN_NODE = `#/computers/${"00a3".repeat(16)}`;
 const HEALTHY_NODE = `#/computers/${"00a4".repeat(16)}?view=list`;
 
 /** Lets the agents of a node fail over to the first node, except for `stuckAgent`. */
@@ -33,13 +26,12 @@ function stubFailover(node, stuckAgent) {
 
 test("timeline has a lane for each node, and gives the reason for a move", async () => {
   await replay("moves", {}, async ({ page, go }) => {
-    await page.keyboard.press("g");
-    await page.keyboard.press("t");
+    await pressSequence(page, "g", "t");
     const chart = page.getByRole("group", {
       name: /^Placement of the last 15/,
     });
     await chart.waitFor();
-    assert.equal(await chart.locator(".lane").count(), 5);
+    await expect(chart.locator(".lane")).toHaveCount(5);
     await chart
       .getByRole("link", { name: /^ticker-17 on amber-otter/ })
       .hover();
@@ -55,156 +47,11 @@ test("timeline has a lane for each node, and gives the reason for a move", async
     await chart
       .getByRole("link", { name: /^counter-4 on early-finch.*handed over/ })
       .waitFor();
-    assert.equal(await chart.locator(".shade").count(), 3);
+    await expect(chart.locator(".shade")).toHaveCount(3);
     await go("#/activity?q=ticker-17");
-    await page.waitForFunction(
-      () => document.querySelectorAll(".chart [data-stop]").length === 2,
-    );
+    await expect(page.locator(".chart [data-stop]")).toHaveCount(2);
   });
 });
-
-test("timeline is one stop of the Tab key, and arrows go from bar to bar", async () => {
-  await replay("moves", {}, async ({ page, go }) => {
-    await go("#/activity");
-    const stops = page.locator(".chart [data-stop]");
-    await stops.first().waitFor();
-    assert.equal(
-      await page.locator('.chart [data-stop][tabindex="0"]').count(),
-      1,
-    );
-    await stops.first().focus();
-    const readLane = () =>
-      page.evaluate(() => document.activeElement.dataset.lane.slice(0, 4));
-    assert.equal(await readLane(), "00a1");
-    await page.keyboard.press("ArrowDown");
-    assert.equal(await readLane(), "00a2");
-    await page.keyboard.press("End");
-    assert.equal(await readLane(), "00a5");
-    await page
-      .locator(".description")
-      .getByText(/on early-finch/)
-      .waitFor();
-    await page.keyboard.press("Shift+T");
-    await page.getByRole("grid", { name: "Timeline as a table" }).waitFor();
-    await page.keyboard.press("Shift+T");
-    await stops.first().waitFor();
-  });
-});
-
-test("table of the timeline has as many instances as the chart", async () => {
-  await replay("moves", {}, async ({ page, go }) => {
-    await go("#/activity");
-    const stops = page.locator(".chart [data-stop]");
-    await stops.first().waitFor();
-    await waitUntilSettled(page);
-    const barCount = await stops.count();
-    await go("#/activity?view=table");
-    const grid = page.getByRole("grid", { name: "Timeline as a table" });
-    await grid.waitFor();
-    assert.equal(
-      Number(await grid.getAttribute("aria-rowcount")),
-      barCount + 1,
-    );
-    await grid
-      .getByText("calm-lynx: its computer went offline")
-      .first()
-      .waitFor();
-
-    // The document holds only the visible rows, so the test counts those of the export.
-    const download = page.waitForEvent("download");
-    await page.keyboard.press("Control+k");
-    await page.keyboard.type("export timeline");
-    await page.keyboard.press("Enter");
-    const fileText = await readFile(await (await download).path(), "utf8");
-    assert.equal(fileText.trim().split("\r\n").length, barCount + 1);
-  });
-});
-
-test("range of the timeline is chosen by button and by key", async () => {
-  await replay("moves", {}, async ({ page, node, go }) => {
-    // The timeline needs several pages.
-    node.stub("event.query", (query) =>
-      queryEvents(node.rows("events"), { ...query, limit: 10 }),
-    );
-    await go("#/activity");
-    const chart = page.getByRole("group", { name: /^Placement of / });
-    const oldBars = chart.getByRole("link", {
-      name: /^importer on amber-otter/,
-    });
-    const lostBars = chart.getByRole("link", {
-      name: /lost with its computer$/,
-    });
-    await lostBars.first().waitFor();
-    assert.equal(await oldBars.count(), 0);
-
-    await page.getByText("1 h", { exact: true }).click();
-    await page
-      .getByRole("group", { name: /^Placement of the last hour, 5 lanes/ })
-      .waitFor();
-    await oldBars.waitFor();
-    // The selected range has the focus, and the shortcuts still work.
-    await page.keyboard.press("+");
-    await page.keyboard.press("+");
-    await page
-      .getByRole("group", { name: /^Placement of the last 5 minutes/ })
-      .waitFor();
-    await page.waitForURL((url) => url.href.includes("range=5m"));
-    assert.equal(await lostBars.count(), 0);
-    await page.keyboard.press("+");
-    for (const range of ["15m", "1h", "all"]) {
-      await page.keyboard.press("-");
-      await page.waitForURL((url) => url.href.includes(`range=${range}`));
-    }
-    await page
-      .getByRole("group", { name: /^Placement of all events since/ })
-      .waitFor();
-    assert.equal(await oldBars.count(), 2);
-
-    await page.keyboard.press("Shift+T");
-    const grid = page.getByRole("grid", { name: "Timeline as a table" });
-    // The table draws only visible rows, so the oldest must come first.
-    await grid.getByRole("button", { name: "From" }).click();
-    await grid.getByText("importer").first().waitFor();
-    assert.equal(await grid.getByText("importer").count(), 2);
-    await page.getByText("15 min", { exact: true }).click();
-    await grid.getByText("importer").first().waitFor({ state: "detached" });
-    assert.deepEqual(await findSeriousFaults(page), []);
-  });
-});
-
-for (const size of ["phone", "desk"]) {
-  test(`axis labels neither overlap nor clip in any range, ${size}`, async () => {
-    await replay("moves", { size }, async ({ page, go }) => {
-      for (const range of ["5m", "15m", "1h", "all"]) {
-        await go(`#/activity?range=${range}`);
-        await page.locator(".chart [data-stop]").first().waitFor();
-        await waitUntilSettled(page);
-        const { labels, edge } = await page.evaluate(() => {
-          const boxes = [...document.querySelectorAll(".axis span")].map(
-            (label) => {
-              const { left, right } = label.getBoundingClientRect();
-              return { left, right, text: label.textContent };
-            },
-          );
-          const labels = boxes.toSorted((a, b) => a.left - b.left);
-          const { left, right } = document
-            .querySelector(".axis")
-            .getBoundingClientRect();
-          return { labels, edge: { left, right } };
-        });
-        const message = `${range}: ${labels.map(({ text }) => text).join(" | ")}`;
-        assert.ok(labels.length >= 3, message);
-        assert.equal(labels.at(-1).text, "now", message);
-        assert.ok(labels[0].left >= edge.left, message);
-        assert.ok(labels.at(-1).right <= edge.right, message);
-        for (const [i, label] of labels.slice(1).entries()) {
-          assert.ok(label.left - labels[i].right >= 8, message);
-          assert.notEqual(label.text, labels[i].text, message);
-        }
-      }
-    });
-  });
-}
 
 test("agent that cannot be placed shows the reason in the list and on its page", async () => {
   await replay("moves", {}, async ({ page, node, go }) => {
@@ -300,193 +147,5 @@ test("node is cordoned, drained after a preview, and uncordoned", async () => {
       { node: id, on: true },
       { node: id, on: false },
     ]);
-  });
-});
-
-test("failed hand-off of a drain shows its reason", async () => {
-  await replay("moves", {}, async ({ page, go }) => {
-    await go(DRAINED_NODE);
-    await page.getByText("it gave no state within 10 s").waitFor();
-  });
-});
-
-test("members that disagree, lag, or have another version are named", async () => {
-  await replay("moves", {}, async ({ page, node, go }) => {
-    // The recording may have caught any member in the middle of a sync.
-    for (const id of [1, 4].map(nodeId)) {
-      const { link } = node.row("nodes", id);
-      node.patch("nodes", id, { link: { ...link, converged: true } });
-    }
-    await go(DOWN_NODE);
-    await page.getByText("early-finch reports").waitFor();
-    await go("#/computers?view=membership");
-    const card = page.getByRole("region", { name: "Sync" });
-    await card.getByText("In sync with 2 of 4 other members.").waitFor();
-    await card.getByRole("row", { name: /calm-lynx.* 7 behind/ }).waitFor();
-    await card
-      .getByRole("row", { name: /dusty-wren Syncing .* Complete 1 s ago/ })
-      .waitFor();
-    await card.getByText("Conflicting reports").waitFor();
-
-    node.patch("nodes", nodeId(1), { version: "0.2.0" });
-    await go("#/computers?view=list");
-    await page
-      .getByRole("row", { name: /brisk-heron.* 0\.2\.0 1 h/ })
-      .waitFor();
-    await page.getByText(/^Behind version 0\.2\.0: .*calm-lynx/).waitFor();
-  });
-});
-
-test("conflict names winner, loser, reason and both values", async () => {
-  await replay("moves", {}, async ({ page, node, go }) => {
-    node.stub("agent.move");
-    await go("#/activity?kind=claim_lost");
-    await page.getByRole("row", { name: /studio\/printer/ }).click();
-    const event = page.getByRole("complementary");
-    await event.getByText("claimed first").waitFor();
-    await event.getByRole("row", { name: "port 9100 9101" }).waitFor();
-
-    await page.getByRole("row", { name: /duplicate of planner-3/ }).click();
-    await event.getByRole("button", { name: "Move to brisk-heron…" }).click();
-    await event
-      .getByRole("button", { name: "Move to brisk-heron", exact: true })
-      .click();
-    await page.getByText("planner-3 can run on brisk-heron").waitFor();
-  });
-});
-
-test("more options are validated as they are typed, and sent", async () => {
-  await replay("three", {}, async ({ page, node, go }) => {
-    node.stub("agent.start", () => {
-      const echo = node.row("agents", "echo-0");
-      const replicas = [1, 2, 3].map((number) => ({
-        ...echo,
-        id: `worker.${number}`,
-        replica_of: "worker",
-      }));
-      setAgents(node, [...node.rows("agents"), ...replicas]);
-    });
-    await go("#/agents");
-    await page.keyboard.press("n");
-    await page.getByText("Echo", { exact: true }).click();
-    await page.getByLabel("Name").fill("worker");
-    await page.getByText("More options").click();
-    await page.getByText("Placement", { exact: true }).click();
-    await page.getByLabel("Copies").fill("300");
-    await page.getByText("A whole number from 1 to 256").waitFor();
-    assert.deepEqual(await findSeriousFaults(page), []);
-    await page.getByLabel("Copies").fill("3");
-    await page
-      .getByLabel("Placement strategy")
-      .selectOption({ label: "Spread" });
-    await page.getByLabel("Spread by label").fill("room");
-    await page.getByLabel("Group").fill("pipeline");
-    await page.getByLabel("Depends on").fill("echo-0");
-    await page.getByLabel("State when moved").selectOption("yes");
-    await page.getByRole("button", { name: "Start worker" }).click();
-    await page.getByRole("dialog").waitFor({ state: "detached" });
-    // The replicas have a page of their own, and one row in the list.
-    await page.getByRole("row", { name: /^worker\.3/ }).waitFor();
-    assert.equal(await page.getByRole("row", { name: /^worker/ }).count(), 3);
-    await go("#/agents");
-    await page.getByRole("row", { name: /worker · 3 copies/ }).waitFor();
-    const { spec } = node.requestsOf("agent.start").at(-1);
-    assert.equal(spec.replicas, 3);
-    assert.equal(spec.placement.spread_by, "room");
-    assert.deepEqual(spec.depends_on, [{ on: "echo-0", loss: "ignore" }]);
-    assert.equal(spec.handoff.state, true);
-    assert.equal(spec.group.name, "pipeline");
-  });
-});
-
-test("placement fields are validated, summarized, and sent", async () => {
-  await replay("three", {}, async ({ page, node, go }) => {
-    node.stub("agent.start");
-    await go("#/agents");
-    await page.keyboard.press("n");
-    const dialog = page.getByRole("dialog");
-    await dialog.getByText("Echo", { exact: true }).click();
-    await dialog.getByText("one copy, on any computer").waitFor();
-    assert.equal(
-      await dialog.getByLabel("Same computer as").isVisible(),
-      false,
-    );
-    await dialog.getByText("Placement", { exact: true }).click();
-    await dialog.getByLabel("Same computer as").fill("echo-0, tomorrow");
-    await dialog
-      .getByText("Waits for tomorrow, which does not exist yet.")
-      .waitFor();
-    await dialog.getByLabel("Different computer from").fill("echo-0 counter-1");
-    await dialog.getByLabel("Name").fill("worker");
-    await dialog.getByRole("button", { name: "Start worker" }).click();
-    await dialog
-      .getByText("echo-0 cannot be on the same and on a different computer")
-      .waitFor();
-    assert.equal(node.requestsOf("agent.start").length, 0);
-    assert.deepEqual(await findSeriousFaults(page), []);
-
-    await dialog.getByLabel("Different computer from").fill("counter-1");
-    await dialog.getByLabel("Required labels").fill("gpu room=lab");
-    await dialog
-      .getByLabel("During a network split")
-      .selectOption({ label: "Larger side only" });
-    await dialog.getByText("Waits where less than half").waitFor();
-    await dialog
-      .getByText(
-        "one copy, same computer as echo-0 and tomorrow, different computer from counter-1, on matching computers, larger side only",
-      )
-      .waitFor();
-    await dialog.getByRole("button", { name: "JSON", exact: true }).click();
-    const specText = await dialog
-      .getByLabel("Specification (JSON)")
-      .inputValue();
-    assert.deepEqual(JSON.parse(specText).placement.near, [
-      "echo-0",
-      "tomorrow",
-    ]);
-    await dialog.getByRole("button", { name: "Form", exact: true }).click();
-    await dialog.getByRole("button", { name: "Start worker" }).click();
-    await dialog.waitFor({ state: "detached" });
-    const { spec } = node.requestsOf("agent.start").at(-1);
-    assert.deepEqual(spec.placement.near, ["echo-0", "tomorrow"]);
-    assert.deepEqual(spec.placement.apart, ["counter-1"]);
-    assert.deepEqual(spec.placement.capabilities, ["gpu"]);
-    assert.deepEqual(spec.placement.labels, { room: "lab" });
-    assert.equal(spec.class, "majority_only");
-  });
-});
-
-test("partition of 311 agents leaves nothing to dismiss", async () => {
-  await replay("three", {}, async ({ page, node, go }) => {
-    const pages = ["#/", "#/agents", "#/computers"];
-    const readButtons = async () => {
-      const labels = [];
-      for (const hash of pages) {
-        await go(hash);
-        await waitUntilSettled(page);
-        labels.push(await page.getByRole("button").allInnerTexts());
-      }
-      return labels;
-    };
-    const initialButtons = await readButtons();
-
-    const thirdId = nodeId(2);
-    emit(node, { kind: "member_down", node: thirdId, cause: "silent" });
-    const names = Array.from({ length: 311 }, (_, i) => `worker.${i}`);
-    for (const name of names) {
-      emit(node, { kind: "agent_placed", name, reason: "node_down" });
-      emit(node, { kind: "agent_started", name });
-    }
-    emit(node, { kind: "member_up", node: thirdId });
-    for (const name of names) {
-      const claim = { winner: thirdId, reason: "epoch", won: {}, lost: {} };
-      emit(node, { kind: "claim_lost", name, ...claim });
-    }
-
-    await go("#/");
-    await page
-      .getByText("311 agents ran twice during a network split.")
-      .waitFor();
-    assert.deepEqual(await readButtons(), initialButtons);
   });
 });

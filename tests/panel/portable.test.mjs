@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { nodeId } from "./replay/generate.mjs";
-import { setUpPanel, findSeriousFaults } from "./support/harness.mjs";
+import { expectAccessible, setUpPanel } from "./support/harness.mjs";
 
 const { replay } = setUpPanel();
 
@@ -55,7 +55,7 @@ test("computer that is away asks before it stops an agent at home", async () => 
       await page.getByRole("button", { name: "Stop", exact: true }).click();
       await page.getByRole("button", { name: "Stop echo-0" }).click();
       await page.getByText("cannot see echo-0").waitFor();
-      assert.deepEqual(await findSeriousFaults(page), []);
+      await expectAccessible(page);
       await page.getByRole("button", { name: answer }).click();
     };
     await go("#/agents/echo-0");

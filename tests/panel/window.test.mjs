@@ -104,7 +104,9 @@ describe("the window", () => {
     desktop.close();
 
     await app.switchToWindow("Quit");
-    assert.match(await app.text(), /no tray for Covey/);
+    await until("the window gives the reason", async () =>
+      (await app.text()).includes("no tray for Covey"),
+    );
     await desktop.call("status.get");
     await app.clickAway("Quit Covey");
     await until("the node leaves gracefully", () => desktop.isGone());
@@ -119,7 +121,10 @@ describe("the window", () => {
       (await app.text()).includes("Home"),
     );
     assert.equal(desktop.windows(), 1);
-    assert.equal(await app.run("return innerWidth"), window.width);
+    await until(
+      "the page fills the window",
+      async () => (await app.run("return innerWidth")) === window.width,
+    );
 
     desktop.close();
 
@@ -149,7 +154,9 @@ describe("the window", () => {
     });
 
     await otherApp.switchToWindow("running already");
-    assert.match(await otherApp.text(), /Another Covey uses this data folder/);
+    await until("the window gives the reason", async () =>
+      (await otherApp.text()).includes("Another Covey uses this data folder"),
+    );
     await desktop.call("status.get");
   });
 
@@ -159,7 +166,9 @@ describe("the window", () => {
     const app = await desktop.openAnother({});
 
     await app.switchToWindow("settings cannot be used");
-    assert.match(await app.text(), /nmae/);
+    await until("the window gives the reason", async () =>
+      (await app.text()).includes("nmae"),
+    );
   });
 });
 

@@ -7,9 +7,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { tick } from "../replay/generate.mjs";
+import { expect } from "../support/expect.mjs";
 import { setUpPanel, waitUntilSettled } from "../support/harness.mjs";
-import { measureHeapGrowth, watchWrites, readWrites } from "../support/load.mjs";
-import { until } from "../support/webdriver.mjs";
+import {
+  measureHeapGrowth,
+  readWrites,
+  watchWrites,
+} from "../support/load.mjs";
+import { waitUntil } from "../support/seed.mjs";
 
 const { replay } = setUpPanel();
 
@@ -51,10 +56,12 @@ test("a tick writes only the changes of visible rows", async () => {
       await waitForRestarts(page, 1 + second);
     }
 
-    assert.deepEqual(await readWrites(page), {
-      texts: rows * TICKS,
-      others: [],
-    });
+    await expect
+      .poll(() => readWrites(page))
+      .toEqual({
+        texts: rows * TICKS,
+        others: [],
+      });
   });
 });
 
@@ -62,8 +69,7 @@ test("ten thousand agents are filtered, and only visible rows exist", async () =
   await replay("many", {}, async ({ page, go }) => {
     await go("#/agents");
     await page.locator('[role="row"][aria-rowindex="2"]').waitFor();
-    const rows = await page.locator('[role="grid"] [role="row"]').count();
-    assert.ok(rows < 60, `${rows} rows exist of 10,000`);
+    await expect.poll(() => page.getByRole("row").count()).toBeLessThan(60);
     await page.locator("[data-filter]").fill("planner-99");
     await page.locator('[role="grid"][aria-rowcount="30"]').waitFor();
   });
@@ -71,7 +77,7 @@ test("ten thousand agents are filtered, and only visible rows exist", async () =
 
 /** Waits until the table is filled, and each of its rows shows `count` restarts. */
 async function waitForRestarts(page, count) {
-  await until(`each row shows ${count} restarts`, async () => {
+  await waitUntil(`each row shows ${count} restarts`, async () => {
     const titles = await page.getByRole("columnheader").allInnerTexts();
     const column = `[aria-colindex="${titles.indexOf("Restarts") + 1}"]`;
     const texts = await page.locator(`${ROWS} ${column}`).allInnerTexts();

@@ -1,24 +1,25 @@
-// Tests actions on two real nodes: agents, logs, members, events and settings.
+// Tests actions on real nodes: agents, logs, members, events and settings.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import * as consumers from "node:stream/consumers";
 import { test } from "node:test";
 
-import { dropScript, dropText } from "../support/drop.mjs";
-import { findSeriousFaults, setUpPanel } from "../support/harness.mjs";
+import { dropText } from "../support/drop.mjs";
+import { eventually, expect } from "../support/expect.mjs";
+import { expectAccessible, setUpPanel } from "../support/harness.mjs";
 import { review } from "../support/review.mjs";
 import {
   findAgent,
   moveAgent,
-  waitUntil,
   pythonRuntime,
-  startAgents,
+  waitUntil,
+  withAgents,
 } from "../support/seed.mjs";
 
-const EXAMPLES = new URL("../../../examples/import/", import.meta.url).pathname;
 /** Logs a variable, and the length of a secret. */
 const BOT = `import os, time
 print(os.environ["CITY"], len(os.environ["BOT_TOKEN"]), flush=True)
@@ -37,28 +38,20 @@ for line in sys.stdin:
         print(json.dumps({"jsonrpc": "2.0", "id": message["id"], "result": {}}), flush=True)
 `;
 
-const { real } = setUpPanel({
-  nodes: 2,
-  seed: (node) =>
-    startAgents(
-      node,
-      ["echo-0", "counter-1", "planner-3", "echo-4", "dice"],
-      node.id,
-    ),
-});
+const { real } = setUpPanel();
 
 test("admin changes the role of a member and undoes it, but not while observing", async () => {
-  await real({}, async ({ page, node, other, go }) => {
+  await real({ nodes: 2 }, async ({ page, node, other, go }) => {
     await go("#/computers?view=membership");
     const { name, id } = other;
     await page.getByLabel(`Role of ${name}`).selectOption("admin");
     await page.getByText(`${name} has the role Admin`).waitFor();
     const readRole = async () =>
       (await node.call("node.get", { node: id })).node.role;
-    assert.equal(await readRole(), "admin");
+    await expect.poll(readRole).toEqual("admin");
     await page.getByRole("button", { name: "Undo" }).click();
     await page.getByText(`${name} has the role Operator`).waitFor();
-    assert.equal(await readRole(), "operator");
+    await expect.poll(readRole).toEqual("operator");
 
     await page.keyboard.press("Control+k");
     await page.keyboard.type("observe only");
@@ -74,10 +67,13 @@ test("admin changes the role of a member and undoes it, but not while observing"
 
 test("program written in the panel starts on the chosen node, and its errors are shown", async () => {
   await real(
-    { expected: /status of [45]/ },
+    { nodes: 2, expected: /status of [45]/ },
     async ({ page, node, other, go }) => {
       await go("#/agents");
-      await page.getByRole("button", { name: "Start an agent" }).click();
+      await page
+        .getByRole("button", { name: "Start an agent" })
+        .first()
+        .click();
       await page.getByText("Python", { exact: true }).click();
       await page.getByLabel("Name").fill("Greeter");
       await page.getByRole("button", { name: "Start Greeter" }).click();
@@ -116,7 +112,7 @@ test("program written in the panel starts on the chosen node, and its errors are
 });
 
 test("tool of an MCP server has a form, and assistants get their configuration", async () => {
-  await real({}, async ({ page, go }) => {
+  await real({ seed: withAgents("dice") }, async ({ page, go }) => {
     await go("#/agents/dice?tab=try");
     await page
       .getByLabel("dice", { exact: true })
@@ -133,7 +129,7 @@ test("tool of an MCP server has a form, and assistants get their configuration",
 });
 
 test("key of an assistant opens the chosen server until it is revoked", async () => {
-  await real({}, async ({ page, node, go }) => {
+  await real({ seed: withAgents("dice") }, async ({ page, node, go }) => {
     await go("#/models");
     await page.getByRole("button", { name: "Connect…" }).click();
     const dialog = page.getByRole("dialog", { name: "Connect an assistant" });
@@ -160,7 +156,7 @@ test("key of an assistant opens the chosen server until it is revoked", async ()
 });
 
 test("log is searched, and names the computers that wrote it", async () => {
-  await real({}, async ({ page, node, other, go }) => {
+  await real({ nodes: 2 }, async ({ page, node, other, go }) => {
     const spec = { name: "logger", runtime: pythonRuntime(LOGGER) };
     await node.call("agent.start", { spec, pin: node.id });
     for (const [host, text] of [
@@ -199,22 +195,25 @@ test("log is searched, and names the computers that wrote it", async () => {
 });
 
 test("log of another computer is searched, and its level is changed", async () => {
-  await real({}, async ({ page, other, go }) => {
+  await real({ nodes: 2 }, async ({ page, other, go }) => {
     const { id, name } = other;
     await go(`#/computers/${id}`);
     await page.getByRole("button", { name: "Log", exact: true }).click();
     const log = page.getByRole("log");
     const lines = log.locator(".line");
-    await lines.nth(1).waitFor();
-    // The time of the oldest line occurs in no later line.
-    const texts = await lines.allTextContents();
-    const [time] = /\d\d:\d\d:\d\d\.\d+/.exec(texts[0]);
-    const matches = texts.filter((text) => text.includes(time));
-    assert.ok(matches.length < texts.length);
+    const { time, matches } = await eventually(async () => {
+      // The time of the oldest line occurs in no later line.
+      const texts = await lines.allTextContents();
+      const [time] = /\d\d:\d\d:\d\d\.\d+/.exec(texts[0]);
+      const matches = texts.filter((text) => text.includes(time));
+      assert.ok(matches.length < texts.length);
+      return { time, matches };
+    });
+
     await page.getByLabel(`Search the log of ${name}`).fill(time);
     await page.keyboard.press("Enter");
-    await lines.nth(matches.length).waitFor({ state: "detached" });
-    assert.deepEqual(await lines.allTextContents(), matches);
+
+    await expect(lines).toHaveText(matches);
     await page.getByLabel("Log level").selectOption("debug");
     await page.getByText(`${name} logs from level debug on`).waitFor();
   });
@@ -248,12 +247,11 @@ test("silenced alert becomes a notice", async () => {
       .click();
 
     await waitForSeverity("notice");
-    await setRules(null);
   });
 });
 
 test("agent shows the calls of its methods, and its state on request", async () => {
-  await real({}, async ({ page, node, go }) => {
+  await real({ seed: withAgents("counter-1") }, async ({ page, node, go }) => {
     const call = { name: "counter-1", method: "add", params: { by: 4_812 } };
     await node.call("agent.call", call);
     await go("#/agents/counter-1");
@@ -266,40 +264,43 @@ test("agent shows the calls of its methods, and its state on request", async () 
 });
 
 test("agent is stopped, resumed, moved, and removed only after its name is typed", async () => {
-  await real({ expected: /status of 404/ }, async ({ page, node, go }) => {
-    await go("#/agents/echo-0");
-    await page.getByRole("button", { name: "Stop", exact: true }).click();
-    await page.getByRole("button", { name: "Stop echo-0" }).click();
-    await page.locator("main .state", { hasText: "Stopped" }).waitFor();
-    await page.getByRole("button", { name: "Undo" }).click();
-    await page.locator("main .state", { hasText: "Running" }).waitFor();
+  await real(
+    { nodes: 2, seed: withAgents("echo-0"), expected: /status of 404/ },
+    async ({ page, node, go }) => {
+      await go("#/agents/echo-0");
+      await page.getByRole("button", { name: "Stop", exact: true }).click();
+      await page.getByRole("button", { name: "Stop echo-0" }).click();
+      await page.locator("main .state", { hasText: "Stopped" }).waitFor();
+      await page.getByRole("button", { name: "Undo" }).click();
+      await page.locator("main .state", { hasText: "Running" }).waitFor();
 
-    await page.getByRole("button", { name: "Move…", exact: true }).click();
-    await page
-      .getByLabel("Run echo-0 on")
-      .selectOption({ label: "brisk-heron" });
-    await page.getByRole("button", { name: "Move echo-0" }).click();
-    await page.locator("main .state", { hasText: "brisk-heron" }).waitFor();
+      await page.getByRole("button", { name: "Move…", exact: true }).click();
+      await page
+        .getByLabel("Run echo-0 on")
+        .selectOption({ label: "brisk-heron" });
+      await page.getByRole("button", { name: "Move echo-0" }).click();
+      await page.locator("main .state", { hasText: "brisk-heron" }).waitFor();
 
-    await page.getByRole("button", { name: "More actions" }).click();
-    await page.getByRole("button", { name: "Remove…" }).click();
-    await page.getByRole("button", { name: "Remove echo-0" }).click();
-    assert.ok(
-      await findAgent(node, "echo-0"),
-      "a click alone must not remove it",
-    );
-    await page.getByLabel("Type echo-0 to confirm").fill("echo-0");
-    await page.getByRole("button", { name: "Remove echo-0" }).click();
-    await page.getByRole("grid", { name: "Agents" }).waitFor();
-    await waitUntil(
-      "echo-0 is gone",
-      async () => !(await findAgent(node, "echo-0")),
-    );
-    await page
-      .getByText("Just removed:")
-      .getByRole("link", { name: "echo-0" })
-      .waitFor();
-  });
+      await page.getByRole("button", { name: "More actions" }).click();
+      await page.getByRole("button", { name: "Remove…" }).click();
+      await page.getByRole("button", { name: "Remove echo-0" }).click();
+      assert.ok(
+        await findAgent(node, "echo-0"),
+        "a click alone must not remove it",
+      );
+      await page.getByLabel("Type echo-0 to confirm").fill("echo-0");
+      await page.getByRole("button", { name: "Remove echo-0" }).click();
+      await page.getByRole("grid", { name: "Agents" }).waitFor();
+      await waitUntil(
+        "echo-0 is gone",
+        async () => !(await findAgent(node, "echo-0")),
+      );
+      await page
+        .getByText("Just removed:")
+        .getByRole("link", { name: "echo-0" })
+        .waitFor();
+    },
+  );
 });
 
 test("frozen placement is shown in the top bar, which ends it", async () => {
@@ -336,50 +337,18 @@ test("bot starts with a variable and a secret, and restarts with a changed secre
     await row.getByRole("link", { name: "bot" }).waitFor();
     await row.getByRole("button", { name: "Change" }).click();
     await dialog.getByLabel("New value").fill("the-second-token");
-    assert.deepEqual(await findSeriousFaults(page), []);
-    assert.doesNotMatch(await page.content(), /first-token|second-token/);
+    await expectAccessible(page);
+    await expect
+      .poll(() => page.content())
+      .not.toMatch(/first-token|second-token/);
     await dialog.getByRole("button", { name: "Save" }).click();
     await dialog.getByRole("button", { name: "Restart bot" }).click();
     await waitForLog("Bern 16");
   });
 });
 
-// Containers are started from a dropped compose file in `tests/cluster/panel.rs`, which has an engine.
-test("dropped compose file shows its plan, and a Procfile starts from its plan", async () => {
-  await real({}, async ({ page, node }) => {
-    const dialog = page.getByRole("dialog");
-    const compose = await readFile(`${EXAMPLES}compose.yaml`, "utf8");
-    await dropText(page, "compose.yaml", compose.replace(":-changeme", ":?"));
-    await dialog.getByLabel("DB_PASSWORD").fill("changed");
-    await dialog.getByText("Covey starts 1 agent.").waitFor();
-    const project = dialog.getByRole("listitem", { name: "library" });
-    await project.getByText("localhost:8080").waitFor();
-    await project.getByText("in the volume data").waitFor();
-    assert.deepEqual(await findSeriousFaults(page), []);
-
-    await node.call("agent.start", {
-      spec: { name: "clock", runtime: { kind: "builtin", agent: "ticker" } },
-    });
-    await page.evaluate(dropScript(`${EXAMPLES}Procfile`));
-    await dialog.getByText("clock exists already").waitFor();
-    await dialog.getByLabel("Prefix for the new names").fill("lab");
-    await dialog.getByRole("listitem", { name: "lab-clock" }).waitFor();
-    await dialog.getByRole("button", { name: "Start 2 agents" }).click();
-    await dialog.getByText("2 agents started.").waitFor();
-    await dialog
-      .getByRole("listitem", { name: "lab-web" })
-      .getByText("Running on")
-      .waitFor();
-
-    await dialog.getByRole("button", { name: "Done" }).click();
-    await page.evaluate(dropScript(`${EXAMPLES}Procfile`));
-    await dialog.getByLabel("Prefix for the new names").fill("lab");
-    await dialog.getByText("The cluster has all of it already.").waitFor();
-  });
-});
-
 test("edit lists its changes, and replaces the agent with them", async () => {
-  await real({}, async ({ page, node, go }) => {
+  await real({ seed: withAgents("planner-3") }, async ({ page, node, go }) => {
     await go("#/agents/planner-3?tab=settings");
     await page.getByText("one copy, on any computer").waitFor();
     await page.getByRole("button", { name: "Edit", exact: true }).click();
@@ -398,26 +367,29 @@ test("edit lists its changes, and replaces the agent with them", async () => {
 });
 
 test("marked agents are stopped together, and a failure shows its cause", async () => {
-  await real({ expected: /status of 4/ }, async ({ page, node, go }) => {
-    await go("#/agents");
-    for (const name of ["counter-1", "echo-4"])
-      await page.getByLabel(`Mark ${name}`, { exact: true }).check();
-    // The node does not know the first agent, as if it had been removed a moment ago.
-    await page.route("**/agent.stop", (route) =>
-      route.continue({
-        postData: route.request().postData().replace("counter-1", "gone"),
-      }),
-    );
-    await page
-      .getByRole("region", { name: "Marked agents" })
-      .getByRole("button", { name: "Stop", exact: true })
-      .click();
-    await page.getByRole("button", { name: "Stop 2 agents" }).click();
-    const progress = page.getByRole("region", { name: "Progress" });
-    await progress.getByText("1 of 2 agents done, 1 failed").waitFor();
-    await progress.getByText("There is no agent gone").waitFor();
-    assert.equal((await findAgent(node, "echo-4")).should_run, false);
-  });
+  await real(
+    { seed: withAgents("counter-1", "echo-4"), expected: /status of 4/ },
+    async ({ page, node, go }) => {
+      await go("#/agents");
+      for (const name of ["counter-1", "echo-4"])
+        await page.getByLabel(`Mark ${name}`, { exact: true }).check();
+      // The node does not know the first agent, as if it had been removed a moment ago.
+      await page.route("**/agent.stop", (route) =>
+        route.continue({
+          postData: route.request().postData().replace("counter-1", "gone"),
+        }),
+      );
+      await page
+        .getByRole("region", { name: "Marked agents" })
+        .getByRole("button", { name: "Stop", exact: true })
+        .click();
+      await page.getByRole("button", { name: "Stop 2 agents" }).click();
+      const progress = page.getByRole("region", { name: "Progress" });
+      await progress.getByText("1 of 2 agents done, 1 failed").waitFor();
+      await progress.getByText("There is no agent gone").waitFor();
+      assert.equal((await findAgent(node, "echo-4")).should_run, false);
+    },
+  );
 });
 
 test("invite is shown once with its link, and revoked", async () => {
@@ -434,7 +406,7 @@ test("invite is shown once with its link, and revoked", async () => {
       .getByRole("button", { name: /^Revoke invite/ })
       .waitFor({ state: "detached" });
     const link = page.getByText(/^covey:\/\/join\//);
-    assert.equal(await link.count(), 0, "the revoked link is hidden");
+    await expect(link, "the revoked link is hidden").toHaveCount(0);
 
     await page.getByRole("button", { name: "Create invite" }).click();
     await link.waitFor();
@@ -490,7 +462,7 @@ test("setting is rejected with its bounds, changed, overridden, and rolled back"
     await page.getByRole("searchbox", { name: "Search" }).fill("lock renewal");
     const row = page.locator('[data-key="locks.lease"]');
     await row.waitFor();
-    assert.equal(await page.locator("[data-key]").count(), 1);
+    await expect(page.locator("[data-key]")).toHaveCount(1);
     const value = row.getByRole("spinbutton", { name: "Lease of a lock" });
     const unit = row.getByLabel("Unit of");
     await value.fill("13");
@@ -576,12 +548,11 @@ test("address is added and tested, and is notified when a service fails", async 
     await waitUntil("the failure is notified", () =>
       bodies.some((body) => body.includes("shaky")),
     );
-    await node.call("agent.remove", { name: "shaky" });
   });
 });
 
 test("owner narrows the readers of a secret, and is told to change it", async () => {
-  await real({}, async ({ page, node, other, go }) => {
+  await real({ nodes: 2 }, async ({ page, node, other, go }) => {
     const name = "MAIL_TOKEN";
     await node.call("secret.set", { name, value: "first-token" });
     await waitUntil(`${other.name} reads the secret`, async () => {
@@ -597,9 +568,9 @@ test("owner narrows the readers of a secret, and is told to change it", async ()
     await row.getByRole("button", { name: "Readers" }).click();
     const dialog = page.getByRole("dialog", { name: `Readers of ${name}` });
     await dialog.getByLabel("Who can read it").selectOption("only");
-    assert.ok(
-      await dialog.getByRole("checkbox", { name: node.name }).isDisabled(),
-    );
+    await expect(
+      dialog.getByRole("checkbox", { name: node.name }),
+    ).toBeDisabled();
     await review(page, "secret-readers");
     await dialog.getByRole("button", { name: "Save" }).click();
 
@@ -607,12 +578,12 @@ test("owner narrows the readers of a secret, and is told to change it", async ()
     await row
       .getByText(`Change it: ${other.name} may no longer read it`)
       .waitFor();
-    assert.deepEqual(await findSeriousFaults(page), []);
+    await expectAccessible(page);
   });
 });
 
 test("program is confined to a folder, and its owner chooses who keeps its data", async () => {
-  await real({}, async ({ page, node, other, go }) => {
+  await real({ nodes: 2 }, async ({ page, node, other, go }) => {
     await go("#/agents");
     await page.getByRole("button", { name: "Start an agent" }).first().click();
     const dialog = page.getByRole("dialog");
@@ -642,5 +613,36 @@ test("program is confined to a folder, and its owner chooses who keeps its data"
     assert.deepEqual(placement.keepers, { only: [other.id] });
     await go("#/agents/reader?tab=settings");
     await page.getByText("Confined", { exact: true }).waitFor();
+  });
+});
+
+test("versions of an agent show their difference, and the first one comes back", async () => {
+  await real({}, async ({ page, node, cluster, go }) => {
+    const modeFile = `${cluster.home}/mode`;
+    const script = `echo "$MODE" > ${modeFile}; exec sleep 900`;
+    const command = ["sh", "-c", script];
+    await node.covey("start", "shop", "--env", "MODE=slow", "--", ...command);
+    const runsIn = (mode) =>
+      waitUntil(
+        `shop runs in the mode ${mode}`,
+        async () =>
+          readFileSync(modeFile, "utf8") === `${mode}\n` &&
+          (await findAgent(node, "shop"))?.phase === "running",
+      );
+    await runsIn("slow");
+    await node.covey("agent", "set", "shop", "--env", "MODE=fast");
+    await runsIn("fast");
+
+    const version = (number) =>
+      page.getByRole("listitem", { name: `Version ${number}` });
+
+    await go("#/agents/shop?tab=versions");
+    await version(2).getByText("In use").waitFor();
+    await version(2).getByText("runtime.env.MODE slow → fast").waitFor();
+    await version(1).getByRole("button", { name: "Roll back…" }).click();
+    await page.getByRole("button", { name: "Roll back", exact: true }).click();
+
+    await version(3).getByText("runtime.env.MODE fast → slow").waitFor();
+    await runsIn("slow");
   });
 });

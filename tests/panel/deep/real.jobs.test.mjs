@@ -1,15 +1,22 @@
-// Tests tasks, strategies, jobs, schedules and workflows on a real node.
+// Tests tasks, strategies, jobs, schedules and workflows on real nodes.
 
 import assert from "node:assert/strict";
+import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 
-import { setUpPanel } from "../support/harness.mjs";
-import { startAgents } from "../support/seed.mjs";
+import { expect } from "../support/expect.mjs";
+import { fill, press } from "../support/forms.mjs";
+import {
+  expectAccessible,
+  go,
+  setUpPanel,
+  THREE_ADMINS,
+} from "../support/harness.mjs";
+import { takeScreenshot } from "../support/review.mjs";
+import { pythonRuntime, withAgents } from "../support/seed.mjs";
 
-const { real } = setUpPanel({
-  nodes: 1,
-  seed: (node) => startAgents(node, ["planner-3"]),
-});
+const { real } = setUpPanel();
 
 /** Submits one task that needs `capability`, and returns its number. */
 async function submit(node, capability) {
@@ -26,10 +33,10 @@ async function runJob(node, script) {
 const rowOf = (page, name) => page.getByRole("listitem", { name, exact: true });
 
 test("tasks offer a payment only where they are auctioned", async () => {
-  await real({}, async ({ page, node, go }) => {
+  await real({ seed: withAgents("planner-3") }, async ({ page, node, go }) => {
     await go("#/jobs?tab=tasks");
     await page.getByText("No tasks yet").waitFor();
-    assert.equal(await page.getByLabel("Budget").count(), 0);
+    await expect(page.getByLabel("Budget")).toHaveCount(0);
 
     await node.call("ledger.issue", { to: `owner/${node.id}`, amount: 100 });
     await node.call("balancer.set", { strategy: "auction" });
@@ -47,12 +54,11 @@ test("tasks offer a payment only where they are auctioned", async () => {
     await page
       .getByRole("cell", { name: `${price} of 10`, exact: true })
       .waitFor();
-    await node.call("balancer.set", { strategy: "power_of_two" });
   });
 });
 
 test("another strategy is previewed before it is chosen", async () => {
-  await real({}, async ({ page, node, go }) => {
+  await real({ seed: withAgents("planner-3") }, async ({ page, node, go }) => {
     await submit(node, "plan");
     await go("#/jobs?tab=tasks");
     await page
@@ -85,7 +91,7 @@ test("task without a suitable agent shows the reason, and is cancelled", async (
 });
 
 test("job shows its exit code and its output, and is cancelled", async () => {
-  await real({}, async ({ page, node, go }) => {
+  await real({ seed: withAgents("planner-3") }, async ({ page, node, go }) => {
     await runJob(node, "exec sleep 900");
     await go("#/jobs?do=run");
     await page
@@ -105,8 +111,7 @@ test("job shows its exit code and its output, and is cancelled", async () => {
 
     await go("#/jobs?tab=tasks");
     await page.getByRole("combobox", { name: "Strategy" }).waitFor();
-    assert.doesNotMatch(
-      await page.getByRole("main").textContent(),
+    await expect(page.getByRole("main")).not.toHaveText(
       /covey-run|[0-9a-f]{64}/,
     );
   });
@@ -165,5 +170,98 @@ test("workflow shows its steps, and is cancelled", async () => {
       .locator("p", { hasText: /^Cancelled\.$/ })
       .first()
       .waitFor();
+  });
+});
+
+test("the page Load tells which computer was busy, and with what", async () => {
+  await real(THREE_ADMINS, async ({ page, node, cluster }) => {
+    const [, , attic] = cluster.nodes;
+    const burn = "import time\nwhile time.process_time() < 2: pass";
+    const runtime = pythonRuntime(`${burn}\ntime.sleep(900)`, "log");
+    await node.call("agent.start", {
+      spec: { name: "burner", runtime },
+      pin: node.id,
+    });
+    await node.call("job.run", {
+      jobs: [{ command: ["python3", "-c", burn], node: attic.id }],
+    });
+    const busyWith = (name) =>
+      page.getByRole("table", { name: `What kept ${name} busy` });
+    const job = { name: /^python3 job/ };
+
+    await go(page, "#/load");
+    await busyWith("attic").getByRole("row", job).waitFor();
+    // A day is read by the minute, as last night is.
+    await page.getByText("24 h", { exact: true }).click();
+    await page.locator('main [aria-busy="false"]').waitFor();
+
+    await busyWith("attic").getByRole("row", job).waitFor();
+    await busyWith("studio")
+      .getByRole("link", { name: "burner" })
+      .first()
+      .waitFor();
+    await expect(busyWith("studio").getByRole("row", job)).toHaveCount(0);
+    await expect(page.getByText("Busiest", { exact: true })).toHaveCount(1);
+    await takeScreenshot(page, "tasks-load");
+    await expectAccessible(page);
+  });
+});
+
+test("a nightly backup fails, shows why, and is mended", async () => {
+  await real({}, async ({ page, cluster }) => {
+    const [photos, disk] = ["photos", "disk"].map((name) =>
+      join(cluster.home, name),
+    );
+    for (const folder of [photos, disk]) mkdirSync(folder);
+    writeFileSync(join(photos, "cat.jpg"), "cat");
+    await page
+      .getByRole("navigation")
+      .getByRole("link", { name: "Jobs" })
+      .click();
+    await press(page, "Add a schedule");
+    await fill(page, "Folder to back up", photos);
+    await fill(page, "Save backups in", `${disk}-unplugged`);
+    await page.getByText(/Runs every day at 02:00.*Next:/s).waitFor();
+    await expectAccessible(page);
+    await press(page, "Save");
+
+    const row = rowOf(page, "backup-photos");
+    await press(row, "Run now");
+    await row
+      .getByText(`The folder ${disk}-unplugged does not exist.`)
+      .waitFor();
+    await takeScreenshot(page, "tasks-backup");
+    await press(row, "Edit…");
+    await fill(page, "Save backups in", disk);
+    await press(page, "Save");
+    await press(row, "Run now");
+
+    await row.getByText(`Saved ${disk}/photos-`).waitFor();
+    assert.match(readdirSync(disk).join(), /^photos-[\d-]+\.tar\.gz$/);
+    await row.getByTitle(/failed: exit code 1/).waitFor();
+  });
+});
+
+test("a workflow from a file shows the step that failed", async () => {
+  await real({}, async ({ page, cluster }) => {
+    await go(page, "#/jobs");
+    const file = join(cluster.home, "album.yaml");
+    writeFileSync(
+      file,
+      `name: album
+steps:
+  scan: { run: echo scanned }
+  print: { needs: [scan], run: "echo The printer has no paper.; exit 3" }
+  send: { needs: [print], run: echo sent }`,
+    );
+    await press(page, "Start a workflow");
+    await fill(page, "Workflow file", file);
+    await press(page, "Start");
+
+    await page.getByRole("img", { name: "Graph of 3 steps" }).waitFor();
+    await rowOf(page, "print").getByText("Failed", { exact: true }).waitFor();
+    await rowOf(page, "print").getByText("The printer has no paper.").waitFor();
+    await rowOf(page, "send").getByText("Skipped").waitFor();
+    await takeScreenshot(page, "tasks-workflow");
   });
 });

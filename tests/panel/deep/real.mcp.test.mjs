@@ -4,66 +4,59 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { json } from "node:stream/consumers";
-import { after, test } from "node:test";
+import { test } from "node:test";
 
-import { launch, open } from "../support/browser.mjs";
-import { Cluster } from "../support/cluster.mjs";
-import { go } from "../support/harness.mjs";
+import { go, setUpPanel } from "../support/harness.mjs";
+import { TIMEOUT_MS } from "../support/seed.mjs";
 
-const TIMEOUT_MS = 60_000;
 const RESULTS = {
   "server/discover": { capabilities: { tools: {} } },
   "tools/list": { tools: [{ name: "send", inputSchema: { type: "object" } }] },
   "tools/call": { content: [{ type: "text", text: "sent" }] },
 };
 
-const cluster = new Cluster();
-const methods = [];
-const server = createServer(async (request, response) => {
-  const { id, method } = await json(request);
-  if (request.headers["x-key"] !== "horse")
-    return response.writeHead(401).end();
-  methods.push(method);
-  response.end(JSON.stringify({ jsonrpc: "2.0", id, result: RESULTS[method] }));
-});
-let browser;
+const { real } = setUpPanel();
 
-after(async () => {
-  await browser?.close();
-  await cluster.end();
-  server.close();
-});
-
-test("tool of a remote server runs once a person has allowed its arguments", async () => {
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  browser = await launch();
-  const studio = await cluster.start("studio");
-  const { page } = await open(browser, studio.panel);
-  page.setDefaultTimeout(TIMEOUT_MS);
-  await go(page, "#/models");
-  await page.getByRole("button", { name: "Remote server…" }).click();
-  const form = page.getByRole("dialog");
-  await form
-    .getByLabel("Address")
-    .fill(`http://127.0.0.1:${server.address().port}/mcp`);
-  await form.getByLabel("Name", { exact: true }).fill("mail");
-  await form.getByLabel("Key (optional)").fill("horse");
-  await form.getByLabel("Header of the key").fill("X-Key");
-  await form.getByLabel("Tools that need approval").fill("send");
-  await form.getByRole("button", { name: "Add server" }).click();
-  await page.getByRole("list", { name: "Tools of mail" }).waitFor();
-  await go(page, "#/");
-
-  const call = studio.call("agent.call", {
-    name: "mail",
-    method: "send",
-    params: { to: "ada" },
-    timeout_ms: TIMEOUT_MS,
+test("tool of a remote server runs once a person has allowed its arguments", async (t) => {
+  const methods = [];
+  const server = createServer(async (request, response) => {
+    const { id, method } = await json(request);
+    if (request.headers["x-key"] !== "horse")
+      return response.writeHead(401).end();
+    methods.push(method);
+    response.end(
+      JSON.stringify({ jsonrpc: "2.0", id, result: RESULTS[method] }),
+    );
   });
-  const question = page.getByRole("region", { name: /Allow mail to run/u });
-  await question.getByText('{"to":"ada"}').waitFor();
-  assert.ok(!methods.includes("tools/call"));
-  await question.getByRole("button", { name: "Yes" }).click();
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close().closeAllConnections());
 
-  assert.match(JSON.stringify(await call), /sent/u);
+  await real({}, async ({ page, node }) => {
+    await go(page, "#/models");
+    await page.getByRole("button", { name: "Remote server…" }).click();
+    const form = page.getByRole("dialog");
+    await form
+      .getByLabel("Address")
+      .fill(`http://127.0.0.1:${server.address().port}/mcp`);
+    await form.getByLabel("Name", { exact: true }).fill("mail");
+    await form.getByLabel("Key (optional)").fill("horse");
+    await form.getByLabel("Header of the key").fill("X-Key");
+    await form.getByLabel("Tools that need approval").fill("send");
+    await form.getByRole("button", { name: "Add server" }).click();
+    await page.getByRole("list", { name: "Tools of mail" }).waitFor();
+    await go(page, "#/");
+
+    const call = node.call("agent.call", {
+      name: "mail",
+      method: "send",
+      params: { to: "ada" },
+      timeout_ms: TIMEOUT_MS,
+    });
+    const question = page.getByRole("region", { name: /Allow mail to run/u });
+    await question.getByText('{"to":"ada"}').waitFor();
+    assert.ok(!methods.includes("tools/call"));
+    await question.getByRole("button", { name: "Yes" }).click();
+
+    assert.match(JSON.stringify(await call), /sent/u);
+  });
 });

@@ -1,149 +1,236 @@
-// Runs one session of each protocol on three real nodes, with five agents of two runtimes. All
-// windows must show the same result, which must follow from the responses. The same cluster
-// then shares models.
+// Tests sessions and questions to people on real nodes.
 
 import assert from "node:assert/strict";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { test } from "node:test";
 
-import { go, findSeriousFaults } from "../support/harness.mjs";
+import { eventually, expect } from "../support/expect.mjs";
+import { namesOf, startFromForm } from "../support/forms.mjs";
+import {
+  expectAccessible,
+  go,
+  setUpPanel,
+  THREE_ADMINS,
+} from "../support/harness.mjs";
 import { serveModel } from "../support/models.mjs";
-import { namesOf, startAgents, setUpStory } from "../support/three.mjs";
+import { takeScreenshot } from "../support/review.mjs";
+import { LONG_DURATION_MS, withAgents } from "../support/seed.mjs";
 
 /** Built-in delegates decide by the load of their machine, Python delegates by their arguments. */
 const BUILTIN = namesOf("clerk", 2);
 const PYTHON = namesOf("envoy", 3);
 const AGENTS = [...BUILTIN, ...PYTHON];
-const { three, step, takeScreenshot } = setUpStory("sessions");
+const { real } = setUpPanel();
 
 /** Returns the page without the headline, which names the computer of the window. */
 const sheetOf = ({ page }) => page.locator("main > .content");
 
-/** Starts a session in one window and opens it in all. Returns the responses and the result. */
-async function runSession(
-  { page },
-  subject,
-  protocol,
-  { fields = {}, choices = {} },
-) {
-  await go(page, "#/sessions");
-  await page
-    .getByRole("button", { name: "Start a session", exact: true })
-    .click();
-  const dialog = page.getByRole("dialog", { name: "Start a session" });
-  await dialog.getByLabel("Question").fill(subject);
-  await dialog.getByText("More options").click();
-  await dialog.getByLabel("Kind").selectOption(protocol);
-  for (const [label, value] of Object.entries(fields))
-    await dialog.getByLabel(label, { exact: true }).fill(value);
-  for (const [label, value] of Object.entries(choices))
-    await dialog.getByLabel(label, { exact: true }).selectOption(value);
-  for (const agent of AGENTS) await dialog.getByLabel(agent).check();
-  await takeScreenshot(page, `${protocol}-start`);
-  await dialog.getByRole("button", { name: "Start session" }).click();
-  await dialog.waitFor({ state: "detached" });
-
-  const texts = [];
-  for (const window of three.windows) {
-    await go(window.page, "#/sessions");
-    await window.page.getByRole("row", { name: subject }).click();
-    const sheet = sheetOf(window);
-    await sheet.getByRole("heading", { name: subject }).waitFor();
-    await sheet.getByText("Completed", { exact: true }).waitFor();
-    texts.push(await sheet.innerText());
-  }
-  for (const text of texts) assert.equal(text, texts[0]);
-  await takeScreenshot(page, protocol);
-  return readResult(page);
-}
-
-/** Returns the result, the tally, and all words of each participant. */
-async function readResult(page) {
-  const region = (name) => page.getByRole("region", { name });
-  const conversation = page.getByRole("log", { name: "Conversation" });
-  const participants = [];
-  for (const agent of AGENTS) {
-    const turns = await conversation
-      .getByRole("article", { name: agent })
-      .allInnerTexts();
-    const response = turns.join("\n");
-    // Each contribution has a bar in the lane of its agent.
-    const lane = region("Timeline").getByRole("img", { name: `${agent}: ` });
-    assert.equal(
-      await lane.locator(".turn:not(.open)").count(),
-      turns.length,
-      agent,
-    );
-    participants.push({
-      agent,
-      node: /^on (\w+)$/m.exec(response)[1],
-      response,
+test("response is rated, and participants are ranked by their records", async () => {
+  await real({ seed: withAgents("clerk-1") }, async ({ page, node, go }) => {
+    const { session } = await node.call("session.start", {
+      protocol: "vote",
+      participants: ["clerk-1"],
+      answer_timeout_ms: LONG_DURATION_MS / 2,
+      timeout_ms: LONG_DURATION_MS,
     });
-  }
-  return {
-    summary: await region("Result").getByRole("paragraph").first().innerText(),
-    tally: await region("Tally").getByRole("definition").allInnerTexts(),
-    participants,
-  };
-}
+    await go(`#/sessions/${session}`);
+    await page.getByRole("button", { name: "Rate a participant…" }).click();
+    const dialog = page.getByRole("dialog", { name: "Rate a participant" });
+    await dialog.getByLabel("Accuracy (%)").fill("90");
+    await dialog.getByRole("button", { name: "Rate clerk-1" }).click();
+    await page.getByText("clerk-1 rated").waitFor();
 
-/** Returns the numbers that `pattern` captures in each participant's response. */
-function parseNumbers(participants, pattern) {
-  return participants.flatMap(({ agent, response }) => {
-    const [, ...numbers] = pattern.exec(response) ?? [];
-    return numbers.length === 0
-      ? []
-      : [{ agent, numbers: numbers.map(Number) }];
+    await go("#/sessions?view=participants");
+    const row = page.getByRole("row", { name: /clerk-1/ });
+    await row.getByText("90 %", { exact: true }).waitFor();
+  });
+});
+
+test("session is started with the options of its protocol, cancelled, and repeated", async () => {
+  await real(
+    { seed: withAgents("echo-0", "counter-1", "scout") },
+    async ({ page, node, go }) => {
+      // The session must outlast the test, however slow the machine is.
+      await page.route("**/session.start", (route) => {
+        const timeouts = {
+          answer_timeout_ms: LONG_DURATION_MS / 2,
+          timeout_ms: LONG_DURATION_MS,
+        };
+        const postData = { ...route.request().postDataJSON(), ...timeouts };
+        return route.continue({ postData });
+      });
+      await go("#/sessions");
+      await page
+        .getByRole("button", { name: "Start a session", exact: true })
+        .click();
+      const dialog = page.getByRole("dialog", { name: "Start a session" });
+      await dialog.getByLabel("Question").fill("paint it blue");
+      await dialog.getByText("More options").click();
+      await dialog
+        .getByLabel("Rule", { exact: true })
+        .selectOption("unanimous");
+      const startButton = dialog.getByRole("button", { name: "Start session" });
+      await expect(startButton).toHaveAttribute(
+        "title",
+        "Choose participants.",
+      );
+      await dialog.getByRole("checkbox", { name: "scout" }).check();
+      await expect(
+        dialog.getByRole("checkbox", { name: /echo|ticker|counter/ }),
+        "these agents cannot take part in a session",
+      ).toHaveCount(0);
+      await dialog
+        .getByText("covey session start vote --with scout --about")
+        .waitFor();
+      await startButton.click();
+
+      await page.getByText("Session started").first().waitFor();
+      const [{ id: session }] = await node.call("session.list");
+      const readSession = () => node.call("session.get", { session });
+      const view = await readSession();
+      assert.equal(view.row.subject, "paint it blue");
+      assert.equal(view.options.rule, "unanimous");
+      await page.getByRole("button", { name: "Cancel…" }).click();
+      await page.getByRole("button", { name: "Cancel session" }).click();
+      await page.getByText("Session cancelled").first().waitFor();
+      assert.equal((await readSession()).row.state, "cancelled");
+
+      await page.getByRole("button", { name: "Start again…" }).click();
+      const subject = dialog.getByLabel("Question");
+      await expect(subject).toHaveValue("paint it blue");
+      await expect(
+        dialog.getByRole("checkbox", { name: "scout" }),
+      ).toBeChecked();
+    },
+  );
+});
+
+test("models answer about a file, and a person votes", async () => {
+  const server = await serveModel("sage");
+  await real({}, async ({ page, node, go }) => {
+    const spec = {
+      name: "models",
+      runtime: { kind: "endpoint", port: server.port },
+      ports: [{ protocol: "openai" }],
+      placement: { strategy: "pinned" },
+    };
+    await node.call("agent.start", { spec });
+    await go("#/sessions?do=ask");
+    const dialog = page.getByRole("dialog");
+    await dialog.getByLabel("Question").fill("Which planet?");
+    const buffer = Buffer.from(
+      `${"A line of notes.\n".repeat(99)}The last line.`,
+    );
+    const file = { name: "notes.txt", mimeType: "text/plain", buffer };
+    await dialog.locator("input[type=file]").setInputFiles(file);
+    await dialog.getByText("notes.txt").waitFor();
+    await dialog.getByLabel("Model", { exact: true }).selectOption("sage");
+    await dialog.getByRole("button", { name: "Ask", exact: true }).click();
+
+    await page.getByText(/^[345] of 5 answers agree\.$/).waitFor();
+    await page.getByRole("button", { name: "Show the whole subject" }).click();
+    await page.getByText("The last line.").waitFor();
+    await node.call("agent.remove", { name: "models" });
+
+    await go("#/sessions?do=start");
+    await dialog.getByLabel("Question").fill("Pizza?");
+    await dialog.getByRole("checkbox", { name: "Any person" }).check();
+    await dialog.getByRole("button", { name: "Start session" }).click();
+    await page.getByRole("heading", { name: "Pizza?", level: 1 }).waitFor();
+    const [{ id: session }] = await node.call("session.list");
+    await go("#/");
+    await page.getByRole("button", { name: "no", exact: true }).click();
+    await page
+      .getByRole("heading", { name: `Session ${session}: Pizza?` })
+      .waitFor({ state: "detached" });
+    await go(`#/sessions/${session}`);
+    await page.getByText("The answer is “no”, with 1 of 1 vote.").waitFor();
+  }).finally(() => server.close());
+});
+
+test("questions to people stay on Home until they are answered", async () => {
+  await real({}, async ({ page, node, go }) => {
+    const schema = {
+      type: "object",
+      properties: { port: { type: "integer" } },
+      required: ["port"],
+    };
+    // A question from the control endpoint names no agent, so the test adds one.
+    await page.route("**/person.questions", async (route) => {
+      const questions = await (await route.fetch()).json();
+      const json = questions.map((question) => ({
+        ...question,
+        agent: "deployer",
+      }));
+      await route.fulfill({ json });
+    });
+    const answers = Promise.all([
+      node.call("person.ask", {
+        question: "Deploy 2.4?",
+        timeout_ms: LONG_DURATION_MS,
+      }),
+      node.call("person.ask", {
+        question: "Which port?",
+        schema,
+        timeout_ms: LONG_DURATION_MS,
+      }),
+    ]);
+    await go("#/");
+
+    await page.getByText("Asked by deployer.").first().waitFor();
+    await page.getByRole("button", { name: "Yes", exact: true }).click();
+    await page
+      .getByRole("heading", { name: "Deploy 2.4?" })
+      .waitFor({ state: "detached" });
+    await page.getByLabel("Port (required)").fill("80");
+    await page.getByRole("button", { name: "Send answer" }).click();
+    await page
+      .getByRole("heading", { name: "Which port?" })
+      .waitFor({ state: "detached" });
+
+    assert.deepEqual(
+      (await answers).map(({ answer }) => answer),
+      [true, { port: 80 }],
+    );
+  });
+});
+
+test("result of each protocol follows from the responses, in all windows", async () => {
+  await real(THREE_ADMINS, async ({ openAllWindows }) => {
+    const windows = await openAllWindows();
+    await startDelegates(windows);
+
+    await runVote(windows);
+    await runWeightedVote(windows);
+    await runContractNet(windows);
+    await runAllocation(windows);
+  });
+});
+
+/** Five agents of two runtimes run on three nodes. */
+async function startDelegates([studio, kitchen]) {
+  await startFromForm(studio.page, {
+    template: "Delegate",
+    name: "clerk",
+    copies: BUILTIN.length,
+  });
+  await startFromForm(kitchen.page, {
+    template: "Program",
+    name: "envoy",
+    copies: PYTHON.length,
+    command: "python3 agent.py --price 12 --want cpu=3",
+    example: "delegate/agent.py",
   });
 }
 
-const sum = (numbers) => numbers.reduce((total, number) => total + number, 0);
-
-step(
-  "newcomer runs a vote with sample agents, and reads who said what",
-  async ([{ page }]) => {
-    await go(page, "#/sessions");
-    await page.getByText("No sessions yet").waitFor();
-    await takeScreenshot(page, "none");
-    await page
-      .getByRole("button", { name: "Try a vote with sample agents" })
-      .click();
-    await page.getByLabel("Question").fill("Pizza tonight?");
-    await page.getByRole("checkbox", { checked: true }).nth(2).waitFor();
-    await page.getByRole("button", { name: "Start session" }).click();
-
-    await page
-      .getByRole("heading", { name: "Pizza tonight?", level: 1 })
-      .waitFor();
-    await page
-      .getByText(/^The answer is “(yes|no)”, with [23] of 3 votes\.$/)
-      .waitFor();
-    for (const name of ["sample-ada", "sample-ben", "sample-cleo"]) {
-      const turn = page.getByRole("article", { name });
-      await turn.getByText(/^Votes (yes|no)$/).waitFor();
-      await turn.getByText("busy within the last minute").waitFor();
-    }
-  },
-);
-
-step(
-  "five agents of two runtimes run on three nodes",
-  async ([studio, kitchen]) => {
-    await startAgents(studio.page, {
-      ...{ template: "Delegate", name: "clerk", copies: BUILTIN.length },
-    });
-    await startAgents(kitchen.page, {
-      ...{ template: "Program", name: "envoy", copies: PYTHON.length },
-      ...{ command: "python3 agent.py --price 12 --want cpu=3" },
-      ...{ example: "delegate/agent.py" },
-    });
-  },
-);
-
-step("vote is settled by the ballots of more than half", async ([studio]) => {
+/** Vote is settled by the ballots of more than half. */
+async function runVote(windows) {
+  const [studio] = windows;
   const { summary, tally, participants } = await runSession(
-    ...[studio, "deploy 2.4", "vote", { choices: { "End early": "no" } }],
+    windows,
+    studio,
+    "deploy 2.4",
+    "vote",
+    { choices: { "End early": "no" } },
   );
   const nodes = new Set(participants.map(({ node }) => node));
   assert.equal(nodes.size, 3);
@@ -159,11 +246,17 @@ step("vote is settled by the ballots of more than half", async ([studio]) => {
     tally,
     ["yes", "no"].map((option) => `${countVotes(option)} of 5`),
   );
-});
+}
 
-step("support is weighted by each agent's record", async ([, kitchen]) => {
+/** Support is weighted by each agent's record. */
+async function runWeightedVote(windows) {
+  const [, kitchen] = windows;
   const { summary, tally, participants } = await runSession(
-    ...[kitchen, "buy a rack", "weighted", { choices: { "End early": "no" } }],
+    windows,
+    kitchen,
+    "buy a rack",
+    "weighted",
+    { choices: { "End early": "no" } },
   );
   // Weights in thousandths keep the sums exact at the limit between two verdicts.
   const responses = parseNumbers(
@@ -190,16 +283,17 @@ step("support is weighted by each agent's record", async ([, kitchen]) => {
   );
   assert.match(summary, permille >= 700 ? /^Strong approve/ : /^Approve/);
   assert.deepEqual(tally, [`${Math.round(shownPermille / 10)} %`, "100 %"]);
-});
+}
 
-step("contract goes to the lowest price", async ([, , attic]) => {
+/** Contract goes to the lowest price. */
+async function runContractNet(windows) {
+  const [, , attic] = windows;
   const { summary, participants } = await runSession(
-    ...[
-      attic,
-      "render scene 7",
-      "contract_net",
-      { fields: { "Price limit": "50" } },
-    ],
+    windows,
+    attic,
+    "render scene 7",
+    "contract_net",
+    { fields: { "Price limit": "50" } },
   );
   const bids = parseNumbers(participants, /^Offers (\d+)$/m);
   const lowestPrice = Math.min(...bids.map(({ numbers: [price] }) => price));
@@ -212,11 +306,16 @@ step("contract goes to the lowest price", async ([, , attic]) => {
     winnerRow.response,
     new RegExp(`^Offers ${price}$.*^Accepts$`, "ms"),
   );
-});
+}
 
-step("resources are allocated fairly", async ([studio]) => {
+/** Resources are allocated fairly. */
+async function runAllocation(windows) {
+  const [studio] = windows;
   const { summary, tally, participants } = await runSession(
-    ...[studio, "tonight's processors", "allocation"],
+    windows,
+    studio,
+    "tonight's processors",
+    "allocation",
     { fields: { Resources: "cpu=8" } },
   );
   const shares = parseNumbers(participants, /^Gets cpu (\d+) of (\d+)$/m).map(
@@ -236,135 +335,87 @@ step("resources are allocated fairly", async ([studio]) => {
       `${share} of ${demand}`,
     );
   }
-  assert.deepEqual(await findSeriousFaults(studio.page), []);
-  three.assertNoFaults();
-});
+  await expectAccessible(studio.page);
+}
 
-step(
-  "model server is shared, a hosted API is added, and both answer",
-  async ([{ page }, kitchen]) => {
-    const local = await serveModel("llama");
-    const hosted = await serveModel("gpt", "sk-test");
-    try {
-      await go(page, "#/models");
-      await page.getByRole("button", { name: "Share a model server" }).click();
-      const dialog = page.getByRole("dialog");
-      await dialog.getByLabel("Address").fill(`localhost:${local.port}`);
-      await dialog.getByRole("button", { name: "Share server" }).click();
-      await page.getByRole("button", { name: "Add a hosted API" }).click();
-      await dialog.getByLabel("Provider").selectOption("Another provider");
-      await dialog.getByLabel("API key").fill("sk-test");
-      await dialog
-        .getByLabel("Address")
-        .fill(`http://127.0.0.1:${hosted.port}`);
-      await dialog.getByRole("button", { name: "Add API" }).click();
-
-      await go(kitchen.page, "#/models");
-      const chat = kitchen.page.getByRole("region", { name: "Chat" });
-      // The second model gets the first message and its answer as well.
-      for (const [model, messages] of [
-        ["llama", 1],
-        ["gpt", 3],
-      ]) {
-        await chat.getByLabel("Model").selectOption(model);
-        await chat.getByLabel("Message").fill("Hello,\nmodel");
-        await kitchen.page.keyboard.press("Enter");
-        await chat
-          .locator("strong", { hasText: `${model} read ${messages}` })
-          .waitFor();
-      }
-      assert.equal(await chat.locator("img").count(), 0);
-      assert.deepEqual(await chat.getByRole("link").allInnerTexts(), [
-        "pixel",
-        "pixel",
-      ]);
-      assert.deepEqual(await findSeriousFaults(kitchen.page), []);
-
-      await chat.getByText(/^hosted on /u).waitFor();
-
-      const servers = page.getByRole("region", { name: "Servers and APIs" });
-      await servers.getByLabel("Use of hosted").selectOption("fallback");
-      await kitchen.page.waitForFunction(
-        (select) => select.value === "fallback",
-        await kitchen.page.getByLabel("Use of hosted").elementHandle(),
-      );
-      await page.getByRole("button", { name: "Add a name…" }).click();
-      await dialog.getByLabel("Name that programs use").fill("gpt-4o");
-      await dialog.getByLabel("llama").check();
-      await dialog.getByRole("button", { name: "Add name" }).click();
-      const names = page.getByRole("region", { name: "Other names" });
-      await names.getByText("gpt-4o stands for llama").waitFor();
-      await names.getByRole("button", { name: "Remove" }).click();
-      await names.getByRole("listitem").waitFor({ state: "detached" });
-
-      for (const name of ["hosted", "models"]) {
-        const item = servers
-          .getByRole("listitem")
-          .filter({ has: page.getByRole("link", { name }) });
-        await item.getByRole("button", { name: "Remove…" }).click();
-        await page.getByRole("button", { name: `Remove ${name}` }).click();
-      }
-      await page.getByText("No shared models yet").waitFor();
-      three.assertNoFaults();
-    } finally {
-      local.close();
-      hosted.close();
-    }
-  },
-);
-
-step("key for the models gets a budget, and is revoked", async ([{ page }]) => {
-  await go(page, "#/models");
-  await page.getByRole("button", { name: "New key…" }).click();
-  const dialog = page.getByRole("dialog");
-  await dialog.getByLabel("Name").fill("Phone of Ann");
-  await dialog.getByRole("button", { name: "Create key" }).click();
-  await dialog.getByText(/^sk-covey-[\da-f]{64}$/u).waitFor();
-  await dialog.getByRole("button", { name: "Done" }).click();
-
-  const keys = page.getByRole("list", { name: "Keys for the models" });
-  await keys.getByRole("button", { name: "Budget…" }).click();
-  await dialog.getByRole("combobox").selectOption("Each month");
-  await dialog.getByLabel("Tokens").fill("500");
-  await dialog.getByRole("button", { name: "Save budget" }).click();
-  await keys.getByText("0 of 500 tokens this month").waitFor();
-
-  await keys.getByRole("button", { name: "Revoke…" }).click();
+/** Starts a session in one window and opens it in all. Returns the responses and the result. */
+async function runSession(
+  windows,
+  { page },
+  subject,
+  protocol,
+  { fields = {}, choices = {} },
+) {
+  await go(page, "#/sessions");
   await page
-    .getByRole("button", { name: "Revoke the key of phone-of-ann" })
+    .getByRole("button", { name: "Start a session", exact: true })
     .click();
-  await keys.waitFor({ state: "detached" });
-  three.assertNoFaults();
-});
+  const dialog = page.getByRole("dialog", { name: "Start a session" });
+  await dialog.getByLabel("Question").fill(subject);
+  await dialog.getByText("More options").click();
+  await dialog.getByLabel("Kind").selectOption(protocol);
+  for (const [label, value] of Object.entries(fields))
+    await dialog.getByLabel(label, { exact: true }).fill(value);
+  for (const [label, value] of Object.entries(choices))
+    await dialog.getByLabel(label, { exact: true }).selectOption(value);
+  for (const agent of AGENTS) await dialog.getByLabel(agent).check();
+  await takeScreenshot(page, `${protocol}-start`);
+  await dialog.getByRole("button", { name: "Start session" }).click();
+  await dialog.waitFor({ state: "detached" });
 
-step(
-  "model file is copied to another computer",
-  async ([{ page }, kitchen]) => {
-    const folder = await mkdtemp(join(tmpdir(), "covey-model-"));
-    try {
-      const file = join(folder, "tiny.gguf");
-      await writeFile(file, "GGUF weights");
-      await go(page, "#/models");
-      await page.getByRole("button", { name: "Copy a model" }).click();
-      const dialog = page.getByRole("dialog");
-      const select = (name) =>
-        dialog.getByRole("combobox", { name, exact: true });
-      await select("Model").selectOption("A GGUF file of this computer");
-      await dialog.getByRole("textbox", { name: "File" }).fill(file);
-      await select("To").selectOption("kitchen");
-      await dialog.getByRole("button", { name: "Copy model" }).click();
+  for (const window of windows) {
+    await go(window.page, "#/sessions");
+    await window.page.getByRole("row", { name: subject }).click();
+    const sheet = sheetOf(window);
+    await sheet.getByRole("heading", { name: subject }).waitFor();
+    await sheet.getByText("Completed", { exact: true }).waitFor();
+  }
+  await eventually(async () => {
+    const texts = await Promise.all(
+      windows.map((window) => sheetOf(window).innerText()),
+    );
+    for (const text of texts) assert.equal(text, texts[0]);
+  });
 
-      await go(kitchen.page, "#/models");
-      const copies = kitchen.page.getByRole("region", { name: "Copies" });
-      const copy = await copies.locator("code").innerText();
-      assert.deepEqual(await findSeriousFaults(kitchen.page), []);
-      await copies.getByRole("button", { name: "Dismiss" }).click();
-      await copies.waitFor({ state: "detached" });
+  await takeScreenshot(page, protocol);
+  return eventually(() => readResult(page));
+}
 
-      assert.equal(await readFile(copy, "utf8"), "GGUF weights");
-      three.assertNoFaults();
-    } finally {
-      await rm(folder, { recursive: true });
-    }
-  },
-);
+/** Returns the result, the tally, and all words of each participant. */
+async function readResult(page) {
+  const region = (name) => page.getByRole("region", { name });
+  const conversation = page.getByRole("log", { name: "Conversation" });
+  const participants = [];
+  for (const agent of AGENTS) {
+    const turns = await conversation
+      .getByRole("article", { name: agent })
+      .allInnerTexts();
+    const response = turns.join("\n");
+    // Each contribution has a bar in the lane of its agent.
+    const lane = region("Timeline").getByRole("img", { name: `${agent}: ` });
+    const barCount = await lane.locator(".turn:not(.open)").count();
+    assert.equal(barCount, turns.length, agent);
+    participants.push({
+      agent,
+      node: /^on (\w+)$/m.exec(response)[1],
+      response,
+    });
+  }
+  return {
+    summary: await region("Result").getByRole("paragraph").first().innerText(),
+    tally: await region("Tally").getByRole("definition").allInnerTexts(),
+    participants,
+  };
+}
+
+/** Returns the numbers that `pattern` captures in each participant's response. */
+function parseNumbers(participants, pattern) {
+  return participants.flatMap(({ agent, response }) => {
+    const [, ...numbers] = pattern.exec(response) ?? [];
+    return numbers.length === 0
+      ? []
+      : [{ agent, numbers: numbers.map(Number) }];
+  });
+}
+
+const sum = (numbers) => numbers.reduce((total, number) => total + number, 0);

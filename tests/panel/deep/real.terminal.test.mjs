@@ -1,65 +1,47 @@
 // Terminal in an agent of a real node, under the content security policy of the panel.
 
-import assert from "node:assert/strict";
-import { after, test } from "node:test";
+import { test } from "node:test";
 
-import { launch, open } from "../support/browser.mjs";
-import { Cluster } from "../support/cluster.mjs";
-import { go } from "../support/harness.mjs";
+import { expect } from "../support/expect.mjs";
+import { go, setUpPanel } from "../support/harness.mjs";
 
-const TIMEOUT_MS = 60_000;
-const cluster = new Cluster();
-let browser;
-
-after(async () => {
-  await browser?.close();
-  await cluster.end();
-});
+const { real } = setUpPanel();
 
 test("shell in an agent shows its output in colour, and outlasts a look at the log", async () => {
-  browser = await launch();
-  const studio = await cluster.start("studio");
-  const { page, faults } = await open(browser, studio.panel);
-  page.setDefaultTimeout(TIMEOUT_MS);
-  await go(page, "#/agents");
-  await page.getByRole("button", { name: "Start an agent" }).first().click();
-  const form = page.getByRole("dialog");
-  await form.getByText("Program", { exact: true }).click();
-  await form.getByLabel("Name", { exact: true }).fill("notes");
-  await form.getByLabel("Command").fill("sleep 900");
-  await form.getByRole("button", { name: "Start notes" }).click();
-  // The reply closes the form and opens the overview, whichever part was open before.
-  await form.waitFor({ state: "detached" });
-  await go(page, "#/agents/notes?tab=logs");
-  await page.getByText("started as process").first().waitFor();
-  const showPart = (name) =>
-    page.locator("label").getByText(name, { exact: true }).click();
+  await real({ names: ["studio"] }, async ({ page }) => {
+    await go(page, "#/agents");
+    await page.getByRole("button", { name: "Start an agent" }).first().click();
+    const form = page.getByRole("dialog");
+    await form.getByText("Program", { exact: true }).click();
+    await form.getByLabel("Name", { exact: true }).fill("notes");
+    await form.getByLabel("Command").fill("sleep 900");
+    await form.getByRole("button", { name: "Start notes" }).click();
+    await form.waitFor({ state: "detached" });
+    await go(page, "#/agents/notes?tab=logs");
+    await page.getByText("started as process").first().waitFor();
+    const showPart = (name) =>
+      page.locator("label").getByText(name, { exact: true }).click();
 
-  await showPart("Terminal");
-  await page.getByRole("button", { name: "Open a terminal" }).click();
-  await page.locator(".xterm textarea:focus").waitFor({ state: "attached" });
-  await page.keyboard.type(
-    "printf '\\033[38;2;0;0;200m%s\\n' $((6 * 7))$COVEY_AGENT\n",
-  );
-  await page.locator(".xterm-rows").getByText("42notes").waitFor();
-  await showPart("Logs");
-  await page
-    .getByText("studio opened a terminal in the agent")
-    .first()
-    .waitFor();
-  await showPart("Terminal");
-  await page.locator(".xterm-screen").click();
-  await page.keyboard.type("exit 3\n");
+    await showPart("Terminal");
+    await page.getByRole("button", { name: "Open a terminal" }).click();
+    await page.locator(".xterm textarea:focus").waitFor({ state: "attached" });
+    await page.keyboard.type(
+      "printf '\\033[38;2;0;0;200m%s\\n' $((6 * 7))$COVEY_AGENT\n",
+    );
+    await page.locator(".xterm-rows").getByText("42notes").waitFor();
+    await showPart("Logs");
+    await page
+      .getByText("studio opened a terminal in the agent")
+      .first()
+      .waitFor();
+    await showPart("Terminal");
+    await page.locator(".xterm-screen").click();
+    await page.keyboard.type("exit 3\n");
 
-  await page.getByText("The command has ended with exit code 3.").waitFor();
-  const rows = page.locator(".xterm-rows");
-  const font = await rows.evaluate(
-    (element) => getComputedStyle(element).fontFamily,
-  );
-  assert.match(
-    font,
-    /JetBrains Mono/u,
-    "the style sheets of the emulator apply",
-  );
-  assert.deepEqual(faults, []);
+    await page.getByText("The command has ended with exit code 3.").waitFor();
+    await expect(
+      page.locator(".xterm-rows"),
+      "the style sheets of the emulator apply",
+    ).toHaveCSS("font-family", /JetBrains Mono/u);
+  });
 });

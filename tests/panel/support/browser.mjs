@@ -1,6 +1,11 @@
 // Starts the browser under test, and collects the faults of each page.
 
-import { chromium } from "playwright-core";
+import { existsSync } from "node:fs";
+import { delimiter, join } from "node:path";
+
+import { chromium } from "playwright";
+
+import { TIMEOUT_MS } from "./seed.mjs";
 
 /** Every page must read well at these sizes. */
 export const SIZES = {
@@ -11,9 +16,32 @@ export const SIZES = {
 /** A test that names no size runs in a window between a desk and a tablet. */
 const DEFAULT_VIEWPORT = { width: 1280, height: 800 };
 
+/** The headless shell comes first, because it opens a page with far less work. */
+const CHROMIUM_NAMES = [
+  "chromium-headless-shell",
+  "chrome-headless-shell",
+  "chromium",
+  "chromium-browser",
+  "google-chrome",
+];
+
+function findChromium() {
+  if (process.env.CHROMIUM) return process.env.CHROMIUM;
+
+  for (const name of CHROMIUM_NAMES) {
+    for (const folder of (process.env.PATH ?? "").split(delimiter)) {
+      const path = join(folder, name);
+      if (existsSync(path)) return path;
+    }
+  }
+  throw new Error(
+    "Chromium is not on PATH. Install it, or set CHROMIUM to its executable.",
+  );
+}
+
 export function launch(furtherArguments = []) {
   return chromium.launch({
-    executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium",
+    executablePath: findChromium(),
     args: [
       "--no-sandbox",
       "--disable-gpu",
@@ -29,7 +57,7 @@ export function launch(furtherArguments = []) {
 
 const feeds = new WeakMap();
 
-/** Returns the unanswered subscriptions of a page, and its number of patches by topic. */
+/** Returns the unanswered subscriptions and requests of a page, and its number of patches by topic. */
 export function feedOf(page) {
   return feeds.get(page);
 }
@@ -37,6 +65,11 @@ export function feedOf(page) {
 function listen(page) {
   const feed = { unanswered: new Set(), patches: new Map() };
   feeds.set(page, feed);
+
+  page.on("request", (request) => feed.unanswered.add(request));
+  for (const end of ["requestfinished", "requestfailed"])
+    page.on(end, (request) => feed.unanswered.delete(request));
+
   page.on("websocket", (socket) => {
     feed.unanswered.clear();
     socket.on("framesent", ({ payload }) => {
@@ -66,6 +99,8 @@ export async function open(
     bypassCSP: false,
     ...contextOptions,
   });
+  context.setDefaultTimeout(TIMEOUT_MS);
+
   const page = await context.newPage();
   const faults = [];
   listen(page);
@@ -79,8 +114,12 @@ export async function open(
     if (hostname !== "127.0.0.1")
       faults.push(`foreign request: ${request.url()}`);
   });
+
   await page.goto(url);
-  await page.locator("nav").waitFor();
-  await page.locator("main h1").first().waitFor({ state: "attached" });
+  await page.waitForFunction(
+    () =>
+      document.querySelector("main h1") !== null &&
+      document.querySelector("main .page > .loading") === null,
+  );
   return { page, faults, close: () => context.close() };
 }

@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 
 import { launch, open } from "./browser.mjs";
+import { expect } from "./expect.mjs";
 import { go } from "./harness.mjs";
 
 const TIMEOUT_MS = 90_000;
@@ -23,7 +24,7 @@ try {
     .getByText("photos")
     .first()
     .waitFor({ state: "attached" });
-  assert.ok(!page.url().includes("pair="));
+  await expect(page).not.toHaveURL(/pair=/);
   const key = await page.evaluate(() => localStorage.getItem("covey.device"));
   console.log("paired");
 
@@ -41,7 +42,7 @@ try {
   console.log("restarted");
 
   await page.getByText("This device is not paired.").waitFor();
-  assert.equal(await page.getByText("photos").count(), 0);
+  await expect(page.getByText("photos")).toHaveCount(0);
   const status = await page.evaluate(async (key) => {
     const headers = { authorization: `Bearer ${key}` };
     const request = { method: "POST", headers };

@@ -1,6 +1,7 @@
-// Gives a test file one browser, and each test a panel on a real node or on a replayed node.
+// Gives a test file one browser, and each test its own windows on its own real or replayed nodes.
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { after, before } from "node:test";
 
@@ -8,66 +9,67 @@ import { SCENES } from "../replay/scenes.mjs";
 import { serve } from "../replay/server.mjs";
 import { feedOf, launch, open } from "./browser.mjs";
 import { Cluster } from "./cluster.mjs";
-import { join, NAMES, waitForLeader, TIMEOUT_MS } from "./seed.mjs";
-import { until } from "./webdriver.mjs";
+import { expect } from "./expect.mjs";
+import { join, NAMES, waitForLeader, waitUntil } from "./seed.mjs";
 
 const AXE = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
 
+/** Options of `real` for three computers with equal rights. */
+export const THREE_ADMINS = {
+  names: ["studio", "kitchen", "attic"],
+  role: "admin",
+};
+
 /**
- * Returns the functions `real` and `replay`, which run a test on a new page. The test fails on
- * console errors other than `options.expected`.
+ * Returns the functions that run a test: `replay`, `real` and `withCluster`.
  *
- * The tests of a file share a cluster of `nodes` real nodes, which `seed` prepares.
+ * A test fails on console errors that do not match the option `expected`. Options that these
+ * functions do not name go to {@link open}.
  */
-export function setUpPanel({ nodes: count = 0, seed } = {}) {
+export function setUpPanel() {
   let browser;
-  let cluster;
-  let nodes;
   before(async () => {
     browser = await launch();
-    if (count > 0) nodes = await startCluster();
   });
-  after(() => Promise.all([browser?.close(), cluster?.end()]));
+  after(() => browser?.close());
 
-  async function startCluster() {
-    cluster = new Cluster();
-    const starts = NAMES.slice(0, count).map((name) => cluster.start(name));
-    const [first, ...others] = await Promise.all(starts);
-    await waitForLeader(first);
-    for (const other of others) await join(first, other);
-    await seed?.(first, ...others);
-    return [first, ...others];
-  }
+  /** Runs `act` with a function that opens a window, and closes all windows afterwards. */
+  async function withWindows({ expected, ...options }, act) {
+    const windows = [];
+    async function openUrl(url) {
+      const window = await open(browser, url, {
+        reducedMotion: "reduce",
+        ...options,
+      });
+      windows.push(window);
+      return { ...window, go: (hash) => go(window.page, hash) };
+    }
 
-  async function run(url, options, act) {
-    const { page, faults, close } = await open(browser, url, options);
     try {
-      await act({ page, go: (hash) => go(page, hash) });
+      await act(openUrl);
+
+      const faults = windows.flatMap((window) => window.faults);
       assert.deepEqual(
-        faults.filter((fault) => !options.expected?.test(fault)),
+        faults.filter((fault) => !expected?.test(fault)),
         [],
       );
+    } catch (error) {
+      for (const { page } of windows) await printPage(page);
+      throw error;
     } finally {
-      await close();
+      for (const window of windows) await window.close();
     }
-  }
-
-  /** Runs `act` on the panel of the first real node. */
-  function real(options, act) {
-    const [node, other] = nodes;
-    return run(node.panel, options, (window) => {
-      window.page.setDefaultTimeout(TIMEOUT_MS);
-      return act({ ...window, node, other });
-    });
   }
 
   /** Runs `act` on a node that replays `scene`. Each command needs a recorded reply or a stub. */
   async function replay(scene, options, act) {
     const node = SCENES[scene]();
     const server = await serve(node);
+
     try {
-      await run(server.url, options, async (window) => {
-        await act({ ...window, node, server });
+      await withWindows(options, async (openUrl) => {
+        const openWindow = () => openUrl(server.url);
+        await act({ ...(await openWindow()), node, server, openWindow });
         assert.deepEqual([...node.unanswered], []);
       });
     } finally {
@@ -75,7 +77,89 @@ export function setUpPanel({ nodes: count = 0, seed } = {}) {
     }
   }
 
-  return { real, replay };
+  /** Runs `act` with an empty cluster, for a test that starts and joins its nodes itself. */
+  async function withCluster({ env, ...options }, act) {
+    const cluster = new Cluster(env);
+
+    try {
+      await withWindows(options, (openUrl) => {
+        const openWindow = async (node) => ({
+          ...(await openUrl(node.panel)),
+          name: node.name,
+        });
+        return act({ cluster, openWindow });
+      });
+    } catch (error) {
+      console.error(cluster.logs());
+      throw error;
+    } finally {
+      await cluster.end();
+    }
+  }
+
+  /**
+   * Runs `act` on the panel of the first node of a new cluster. The cluster has a number of `nodes`,
+   * or nodes with `names`. The others join with `role`, and `seed` then prepares them all.
+   */
+  function real(
+    { nodes: count = 1, names = NAMES.slice(0, count), role, seed, ...options },
+    act,
+  ) {
+    return withCluster(options, async ({ cluster, openWindow }) => {
+      const nodes = await startMembers(cluster, names, role);
+      await seed?.(...nodes);
+
+      const [node, other] = nodes;
+      const window = await openWindow(node);
+      const openAllWindows = () =>
+        Promise.all([window, ...nodes.slice(1).map(openWindow)]);
+      await act({
+        ...window,
+        node,
+        other,
+        cluster,
+        openWindow,
+        openAllWindows,
+      });
+    });
+  }
+
+  return { real, replay, withCluster };
+}
+
+/** Starts nodes, joins them to the first, and waits until each sees all. */
+async function startMembers(cluster, names, role) {
+  const nodes = await Promise.all(names.map((name) => cluster.start(name)));
+  const [first, ...others] = nodes;
+  await waitForLeader(first);
+  for (const other of others) await join(first, other, role);
+
+  for (const node of others) {
+    await waitUntil(`${node.name} sees all nodes`, async () => {
+      const rows = await node.call("node.list");
+      return (
+        rows.filter(({ state }) => state === "alive").length === nodes.length
+      );
+    });
+  }
+  return nodes;
+}
+
+/** Prints the address and the text of a page, for a failed test. */
+async function printPage(page) {
+  const text = await page.locator("body").innerText().catch(String);
+  console.error(`--- ${page.url()}\n${text.replaceAll(/\s*\n\s*/g, " | ")}`);
+}
+
+/** Presses keys with the same time stamp, so that a busy machine cannot break up their sequence. */
+export async function pressSequence(page, ...keys) {
+  const session = await page.context().newCDPSession(page);
+  const timestamp = Date.now() / 1_000;
+
+  for (const key of keys)
+    for (const type of ["keyDown", "keyUp"])
+      await session.send("Input.dispatchKeyEvent", { type, key, timestamp });
+  await session.detach();
 }
 
 /** Opens a page, and waits until it is painted. The page removes `do` from its address. */
@@ -101,10 +185,10 @@ function waitForPaint(page) {
   );
 }
 
-/** Waits until all subscriptions are answered, animations have ended, and the page is painted. */
+/** Waits until all requests are answered, animations have ended, and the page is painted. */
 export async function waitUntilSettled(page) {
-  await until(
-    "every subscription is answered",
+  await waitUntil(
+    "every subscription and request is answered",
     () => feedOf(page).unanswered.size === 0,
   );
   await page.evaluate(async () => {
@@ -122,15 +206,20 @@ export async function applyAndPaint(page, act) {
   const countPatches = () => feedOf(page).patches.get("agents") ?? 0;
   const initialCount = countPatches();
   act();
-  await until("the page gets a patch", () => countPatches() > initialCount);
+  await waitUntil("the page gets a patch", () => countPatches() > initialCount);
   await waitForPaint(page);
+}
+
+/** Asserts that axe finds nothing serious on the current page. */
+export function expectAccessible(page, message) {
+  return expect.poll(() => findSeriousFaults(page), message).toEqual([]);
 }
 
 /** Returns the serious and critical findings of axe on the current page. */
 export async function findSeriousFaults(page) {
   // The content security policy forbids a script element, but not an evaluated script.
   if (await page.evaluate(() => globalThis.axe === undefined))
-    await page.evaluate(await readAxeSource());
+    await page.evaluate(readFileSync(AXE, "utf8"));
   const { violations } = await page.evaluate(async () => {
     // A colour in the middle of a transition has any contrast, so motion is off meanwhile.
     const sheet = new CSSStyleSheet();
@@ -156,11 +245,4 @@ export async function findSeriousFaults(page) {
           .map(({ html }) => html.slice(0, 160))
           .join(" | ")}`,
     );
-}
-
-let source;
-async function readAxeSource() {
-  const { readFile } = await import("node:fs/promises");
-  source ??= await readFile(AXE, "utf8");
-  return source;
 }

@@ -1,10 +1,9 @@
-// Saves screenshots of the screens that a test reaches, for review.
+// With `COVEY_SCREENSHOTS=1`, saves screenshots of the screens that a test reaches, for review.
 
-import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 
 import { SIZES } from "./browser.mjs";
-import { findSeriousFaults, waitUntilSettled } from "./harness.mjs";
+import { expectAccessible, waitUntilSettled } from "./harness.mjs";
 
 const OUT = new URL("../out/", import.meta.url).pathname;
 /** Size and theme of each screenshot. */
@@ -16,12 +15,14 @@ const SCREENSHOT_STYLES = [
 
 /** Checks the current screen with axe, and takes its screenshots. */
 export async function review(page, name, part) {
-  assert.deepEqual(await findSeriousFaults(page), [], name);
+  await expectAccessible(page, name);
   await takeScreenshot(page, name, part);
 }
 
 /** Takes screenshots of `page`, scrolled to `part`: on a desktop in both themes, and on a phone. */
 export async function takeScreenshot(page, name, part) {
+  if (process.env.COVEY_SCREENSHOTS !== "1") return;
+
   mkdirSync(OUT, { recursive: true });
   await dismissNotices(page);
   const viewport = page.viewportSize();
@@ -39,7 +40,7 @@ export async function takeScreenshot(page, name, part) {
 async function dismissNotices(page) {
   await page.evaluate(() => {
     for (const button of document.querySelectorAll(
-      '[aria-label="Notices"] button',
+      '[aria-label="Notices"] [aria-label="Dismiss"]',
     ))
       button.click();
   });

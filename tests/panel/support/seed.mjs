@@ -100,6 +100,11 @@ export async function startAgents(node, names, pin) {
   }
 }
 
+/** Returns a `seed` for a test, which starts agents of `SPECS` on the first node. */
+export function withAgents(...names) {
+  return (node) => startAgents(node, names, node.id);
+}
+
 /** Pins an agent to `host`, and waits until it runs there. */
 export async function moveAgent(node, name, host) {
   await node.call("agent.move", { name, to: host.id });

@@ -3,13 +3,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { emit, nodeId } from "./replay/generate.mjs";
-import { open } from "./support/browser.mjs";
+import { emit, nodeId } from "../replay/generate.mjs";
+import { expect } from "../support/expect.mjs";
 import {
+  expectAccessible,
+  pressSequence,
   setUpPanel,
-  findSeriousFaults,
   waitUntilSettled,
-} from "./support/harness.mjs";
+} from "../support/harness.mjs";
 
 const { replay } = setUpPanel();
 const PANE = "#/computers?show=rebalance";
@@ -52,8 +53,7 @@ test("rebalance is opened by button, key and palette, and Escape closes it", asy
     await paneOf(page).waitFor({ state: "detached" });
 
     await go("#/activity");
-    await page.keyboard.press("g");
-    await page.keyboard.press("b");
+    await pressSequence(page, "g", "b");
     await paneOf(page).waitFor();
 
     await go("#/");
@@ -83,7 +83,7 @@ test("preview lists each move with its reason, and the effect on each node", asy
     await firstMove.getByText(/amber-otter has 9 agents, .* has 0/).waitFor();
     await pane.getByRole("row", { name: "amber-otter 9 3" }).waitFor();
     await pane.getByRole("row", { name: "calm-lynx 0 3" }).waitFor();
-    assert.deepEqual(await findSeriousFaults(page), []);
+    await expectAccessible(page);
   });
 });
 
@@ -108,7 +108,7 @@ test("preview without moves shows the reason: balanced, pinned, or alone", async
     await go(PANE);
     const pane = paneOf(page);
     await pane.getByText("Already balanced").waitFor();
-    assert.equal(await pane.getByRole("button", { name: "Start…" }).count(), 0);
+    await expect(pane.getByRole("button", { name: "Start…" })).toHaveCount(0);
   });
   await replay("uneven", {}, async ({ page, node, go }) => {
     const pinnedAgents = {
@@ -147,13 +147,18 @@ test("moves start at the chosen rate, and their progress is shown", async () => 
       { moves: previewOf(node).moves, interval_ms: 60_000 },
     ]);
     await pane.getByText(/Next in 0:\d\d, last in \d:\d\d\./).waitFor();
-    assert.equal(await pane.getByRole("button", { name: "Start…" }).count(), 0);
+    await expect(pane.getByRole("button", { name: "Start…" })).toHaveCount(0);
 
     setPlan(node, { done: 3 });
     await pane.getByText("3 of 6 moved").waitFor();
     const list = pane.getByRole("list", { name: "Planned moves" });
-    assert.equal(await list.getByText("Moved", { exact: true }).count(), 3);
-    assert.deepEqual(await findSeriousFaults(page), []);
+    await expect(list.getByText("Moved", { exact: true })).toHaveCount(3);
+
+    setPlan(node, { done: 6 });
+    const lastPlan = pane.getByRole("region", { name: "Last rebalance" });
+    await lastPlan.getByText("Finished").waitFor();
+    await lastPlan.getByText("6 of 6 moved").waitFor();
+    await expectAccessible(page);
   });
 });
 
@@ -183,58 +188,39 @@ test("ended plan shows what has moved, failed and not started", async () => {
   });
 });
 
-test("finished plan is shown as the last rebalance", async () => {
-  await replay("uneven", {}, async ({ page, node, go }) => {
-    setPlan(node);
-    await go(PANE);
-    const pane = paneOf(page);
-    await pane.getByText("0 of 6 moved").waitFor();
-    setPlan(node, { done: 6 });
-    const lastPlan = pane.getByRole("region", { name: "Last rebalance" });
-    await lastPlan.getByText("Finished").waitFor();
-    await lastPlan.getByText("6 of 6 moved").waitFor();
-    assert.deepEqual(await findSeriousFaults(page), []);
-  });
-});
-
 test("another window shows the moves on every page, and can pause them", async () => {
-  await replay("uneven", {}, async ({ page, node, server }) => {
-    const secondWindow = await open(page.context().browser(), server.url);
-    try {
-      const strip = secondWindow.page.getByRole("region", {
-        name: "Planned moves",
-      });
-      assert.equal(await strip.count(), 0);
-      node.stub("rebalance.steer", ({ step }) =>
-        setPlan(node, {
-          done: 2,
-          phase: step === "pause" ? "paused" : "running",
-        }),
-      );
-      setPlan(node);
-      await strip.getByText("0 of 6 moved").waitFor();
-      setPlan(node, { done: 2 });
-      await strip.getByText("2 of 6 moved").waitFor();
-      await page.getByText("2 of 6 moved").waitFor();
+  await replay("uneven", {}, async ({ page, node, openWindow }) => {
+    const secondWindow = await openWindow();
+    const strip = secondWindow.page.getByRole("region", {
+      name: "Planned moves",
+    });
+    await expect(strip).toHaveCount(0);
+    node.stub("rebalance.steer", ({ step }) =>
+      setPlan(node, {
+        done: 2,
+        phase: step === "pause" ? "paused" : "running",
+      }),
+    );
+    setPlan(node);
+    await strip.getByText("0 of 6 moved").waitFor();
+    setPlan(node, { done: 2 });
+    await strip.getByText("2 of 6 moved").waitFor();
+    await page.getByText("2 of 6 moved").waitFor();
 
-      await secondWindow.page.keyboard.press("Control+k");
-      await secondWindow.page.keyboard.type("pause rebalance");
-      await secondWindow.page.keyboard.press("Enter");
-      await strip.getByText("Rebalance paused").waitFor();
-      await page.getByText("Rebalance paused").waitFor();
-      await strip.getByRole("link", { name: "Show moves" }).click();
-      await paneOf(secondWindow.page)
-        .getByRole("button", { name: "Resume" })
-        .click();
-      await page.getByText("Rebalance running").waitFor();
-      setPlan(node, { done: 6 });
-      await page
-        .getByRole("region", { name: "Planned moves" })
-        .waitFor({ state: "detached" });
-      assert.deepEqual(secondWindow.faults, []);
-    } finally {
-      await secondWindow.close();
-    }
+    await secondWindow.page.keyboard.press("Control+k");
+    await secondWindow.page.keyboard.type("pause rebalance");
+    await secondWindow.page.keyboard.press("Enter");
+    await strip.getByText("Rebalance paused").waitFor();
+    await page.getByText("Rebalance paused").waitFor();
+    await strip.getByRole("link", { name: "Show moves" }).click();
+    await paneOf(secondWindow.page)
+      .getByRole("button", { name: "Resume" })
+      .click();
+    await page.getByText("Rebalance running").waitFor();
+    setPlan(node, { done: 6 });
+    await page
+      .getByRole("region", { name: "Planned moves" })
+      .waitFor({ state: "detached" });
   });
 });
 
@@ -246,14 +232,14 @@ test("observer sees preview and progress, and why it cannot change them", async 
     const reason = /Requires the role Operator/;
     const startButton = pane.getByRole("button", { name: "Start…" });
     await startButton.waitFor();
-    assert.equal(await startButton.getAttribute("aria-disabled"), "true");
+    await expect(startButton).toHaveAttribute("aria-disabled", "true");
     await pane.getByText(reason).waitFor();
 
     setPlan(node);
     await pane.getByText(/0 of \d+ moved/).waitFor();
     await pane.getByText(reason).waitFor();
     const pauseButton = pane.getByRole("button", { name: "Pause" });
-    assert.equal(await pauseButton.getAttribute("aria-disabled"), "true");
+    await expect(pauseButton).toHaveAttribute("aria-disabled", "true");
     await pauseButton.click({ force: true });
     assert.deepEqual(node.requestsOf("rebalance.steer"), []);
     await page.keyboard.press("Control+k");

@@ -1,0 +1,104 @@
+// Tests that a reply which arrives after the user has moved on leaves the user in place.
+
+import { test } from "node:test";
+
+import { expect } from "./support/expect.mjs";
+import { fill, press } from "./support/forms.mjs";
+import { setUpPanel } from "./support/harness.mjs";
+
+const { replay } = setUpPanel();
+
+test("late start of an agent leaves another page and a new form alone", async () => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    node.stub("agent.start");
+    const release = await holdBack(page, "agent.start");
+    const dialog = page.getByRole("dialog");
+    await fillAgentForm(page, "first");
+    await press(dialog, "Start first");
+    await press(dialog, "Close");
+    await go("#/jobs");
+    await fillAgentForm(page, "second");
+
+    release();
+
+    await page.getByText("Starting first…").waitFor();
+    await expect(page).toHaveURL(/#\/jobs$/);
+    await expect(dialog.getByLabel("Name")).toHaveValue("second");
+  });
+});
+
+test("late error of a closed form becomes a notice", async () => {
+  await replay(
+    "three",
+    { expected: /status of 409/ },
+    async ({ page, node }) => {
+      node.reject("agent.start", { code: "unavailable" });
+      const release = await holdBack(page, "agent.start");
+      await fillAgentForm(page, "first");
+      await press(page, "Start first");
+      await press(page, "Close");
+
+      release();
+
+      await expect(page.getByRole("list", { name: "Notices" })).toContainText(
+        "Nothing was done.",
+      );
+    },
+  );
+});
+
+test("late start of an auction does not close the same dialog, opened again", async () => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    const [{ auction }] = node.replyTo("auction.list");
+    node.stub("auction.create", { auction });
+    const release = await holdBack(page, "auction.create");
+    await go("#/auctions?do=start");
+    await fill(page, "What do you sell?", "a chair");
+    await press(page, "Start auction");
+    await press(page, "Close");
+    await press(page, "Start an auction");
+    await fill(page, "What do you sell?", "a table");
+
+    release();
+
+    await page.getByText("Auction started").waitFor();
+    await expect(page).toHaveURL(/#\/auctions$/);
+    await expect(page.getByLabel("What do you sell?")).toHaveValue("a table");
+  });
+});
+
+test("late transfer keeps the amount that was typed meanwhile", async () => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    node.stub("ledger.transfer");
+    const release = await holdBack(page, "ledger.transfer");
+    const amount = page.getByLabel("Amount", { exact: true });
+    await go("#/auctions?view=ledger");
+    await page.getByLabel("Account", { exact: true }).fill("agent/planner-3");
+    await amount.fill("40");
+    await press(page, "Transfer");
+    await amount.fill("7");
+
+    release();
+
+    await page.getByText("40 credits transferred").waitFor();
+    await expect(page.getByRole("button", { name: "Transfer" })).toBeEnabled();
+    await expect(amount).toHaveValue("7");
+  });
+});
+
+/** Delays the requests of `command` until the returned function is called. */
+async function holdBack(page, command) {
+  let release;
+  const released = new Promise((resolve) => (release = resolve));
+  await page.route(`**/api/command/${command}`, async (route) => {
+    await released;
+    await route.continue();
+  });
+  return release;
+}
+
+async function fillAgentForm(page, name) {
+  await page.keyboard.press("n");
+  await page.getByRole("dialog").getByText("Echo", { exact: true }).click();
+  await fill(page, "Name", name);
+}

@@ -1,0 +1,118 @@
+// Tests agents on real nodes: start, call, crash, the loss of a computer, and dropped files.
+
+import { readFile } from "node:fs/promises";
+import { test } from "node:test";
+
+import { dropScript, dropText } from "./support/drop.mjs";
+import { expect } from "./support/expect.mjs";
+import { expectAccessible, setUpPanel } from "./support/harness.mjs";
+import { PROGRAM } from "./support/program.mjs";
+import { findAgent, join } from "./support/seed.mjs";
+
+const EXAMPLES = new URL("../../examples/import/", import.meta.url).pathname;
+
+const { real } = setUpPanel();
+
+test("program answers, shows its crash, and survives the loss of its computer", async () => {
+  // The call that crashes the program fails, and the browser logs that.
+  await real(
+    { names: ["studio"], expected: /status of (409|50\d)/ },
+    async ({ page, node, cluster, go }) => {
+      const hosts = await Promise.all(
+        ["kitchen", "attic"].map((name) =>
+          cluster.start(name, "--label", "floor=upper"),
+        ),
+      );
+      for (const host of hosts) await join(node, host, "admin");
+      const state = page.locator("main .state");
+
+      await go("#/agents");
+      await page
+        .getByRole("button", { name: "Start an agent" })
+        .first()
+        .click();
+      await page.getByText("Python", { exact: true }).click();
+      await page.getByLabel("Name").fill("greeter");
+      await page.getByLabel("agent.py").fill(PROGRAM);
+      await page.getByText("Placement", { exact: true }).click();
+      await page.getByLabel("Required labels").fill("floor=upper");
+      await page.getByRole("button", { name: "Start greeter" }).click();
+      await expect(state).toHaveText(/Running.*(kitchen|attic)/s);
+
+      await send(page, "fall", {});
+      await page.getByText("Overview", { exact: true }).click();
+      await expect(page.locator("main .exit")).toHaveText(
+        /Exited with code 3\..*the ladder slipped/s,
+      );
+      await expect(state).toContainText("Running");
+
+      const agent = await findAgent(node, "greeter");
+      const [lost, survivor] =
+        agent.node === hosts[0].id ? hosts : hosts.toReversed();
+      await expectGreeting(page, "Ada", lost);
+
+      await lost.kill();
+      await expect(state).toHaveText(
+        new RegExp(`Running.*${survivor.name}`, "s"),
+      );
+      await page.getByText("Overview", { exact: true }).click();
+      await expectGreeting(page, "Grace", survivor);
+
+      await go("#/computers");
+      const rowOf = (condition) =>
+        page.getByRole("row", {
+          name: new RegExp(`${lost.name}.*${condition}`),
+        });
+      await rowOf("Unreachable").waitFor();
+      await lost.start();
+      await rowOf("Up").waitFor();
+    },
+  );
+});
+
+// Containers are started from a dropped compose file in `tests/cluster/panel.rs`, which has an engine.
+test("dropped compose file shows its plan, and a Procfile starts from its plan", async () => {
+  await real({}, async ({ page, node }) => {
+    const dialog = page.getByRole("dialog");
+    const compose = await readFile(`${EXAMPLES}compose.yaml`, "utf8");
+    await dropText(page, "compose.yaml", compose.replace(":-changeme", ":?"));
+    await dialog.getByLabel("DB_PASSWORD").fill("changed");
+    await dialog.getByText("Covey starts 1 agent.").waitFor();
+    const project = dialog.getByRole("listitem", { name: "library" });
+    await project.getByText("localhost:8080").waitFor();
+    await project.getByText("in the volume data").waitFor();
+    await expectAccessible(page);
+
+    await node.call("agent.start", {
+      spec: { name: "clock", runtime: { kind: "builtin", agent: "ticker" } },
+    });
+    await page.evaluate(dropScript(`${EXAMPLES}Procfile`));
+    await dialog.getByText("clock exists already").waitFor();
+    await dialog.getByLabel("Prefix for the new names").fill("lab");
+    await dialog.getByRole("listitem", { name: "lab-clock" }).waitFor();
+    await dialog.getByRole("button", { name: "Start 2 agents" }).click();
+    await dialog.getByText("2 agents started.").waitFor();
+    await dialog
+      .getByRole("listitem", { name: "lab-web" })
+      .getByText("Running on")
+      .waitFor();
+
+    await dialog.getByRole("button", { name: "Done" }).click();
+    await page.evaluate(dropScript(`${EXAMPLES}Procfile`));
+    await dialog.getByLabel("Prefix for the new names").fill("lab");
+    await dialog.getByText("The cluster has all of it already.").waitFor();
+  });
+});
+
+async function send(page, method, params) {
+  await page.getByRole("button", { name: "Try it" }).click();
+  await page.getByLabel("Method", { exact: true }).fill(method);
+  await page.getByLabel("Parameters (JSON)").fill(JSON.stringify(params));
+  await page.getByRole("button", { name: "Send" }).click();
+}
+
+async function expectGreeting(page, name, host) {
+  await send(page, "greet", { name });
+  await page.locator("main pre", { hasText: `Hello, ${name}` }).waitFor();
+  await page.getByText(`answered by ${host.name} in`).waitFor();
+}
