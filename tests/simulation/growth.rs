@@ -114,7 +114,7 @@ fn life_of_task(task: u64) -> [TaskCommand; 3] {
         pay: None,
         check: None,
         trace: None,
-        batch: None,
+        map: None,
         signature: None,
     };
     let choice = TaskAssignment { task, attempt: 1, agent: name("worker"), price: None };

@@ -69,7 +69,7 @@
   const counts = $derived({
     home: problems,
     agents,
-    jobs: overview.batches.length + overview.workflows.length,
+    jobs: overview.maps.length + overview.workflows.length,
     models: overview.models,
     sessions: overview.sessions.length,
     auctions: overview.auctions.length,

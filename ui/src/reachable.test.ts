@@ -30,7 +30,7 @@ const EXCEPTIONS: Record<string, readonly string[]> = {
   "Programs hold credits for work, and the node reveals a person's sealed bid.": [
     ...["ledger.hold", "ledger.capture", "ledger.release", "auction.reveal"],
   ],
-  "Programs send the contents of jobs and workflows; a person chooses files, through batch.start and workflow.start_file.":
+  "Programs send the contents of jobs and workflows; a person chooses files, through map.start and workflow.start_file.":
     ["job.run", "workflow.start"],
   "Scripts change single fields; the form Edit also chooses the computer, through agent.start.": [
     "agent.update",

@@ -58,7 +58,7 @@ pub(super) use exec::ExecArgs;
 pub(super) use guard::GuardVerb;
 pub(super) use https::{DeviceVerb, HttpsVerb};
 pub(super) use import::ImportArgs;
-pub(super) use job::{BatchVerb, JobArgs, JobVerb, MapArgs, RunArgs};
+pub(super) use job::{JobArgs, JobVerb, MapArgs, MapVerb, RunArgs};
 pub(super) use mcp::{AssistantVerb, McpArgs, ScopeArgs};
 pub(super) use metric::{MetricVerb, WindowArgs, export_format};
 pub(super) use model::{ModelCopyArgs, ModelVerb};

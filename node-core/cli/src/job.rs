@@ -1,6 +1,5 @@
 //! Implements `covey run`, `covey map` and `covey job`.
 
-mod batch;
 mod download;
 pub(super) mod files;
 mod map;
@@ -10,7 +9,7 @@ use std::{path::Path, pin::pin, time::Duration};
 
 use covey_node::{
     control::{CancelTasks, GetJob, ListJobs, ListNodes, RunJobs, WaitForTasks},
-    work::batches::{Downloads, FetchPattern},
+    work::maps::{Downloads, FetchPattern},
 };
 use covey_state::balancer::{JobView, TaskPhase};
 use covey_types::job::{JobExit, JobSpec};
@@ -49,7 +48,7 @@ pub(super) async fn run(client: &Client, out: &Out, args: RunArgs) -> CliResult<
     let downloads = Downloads::begin();
     let base_spec = JobSpec { send, stdin, fetch, ..base_spec };
     let jobs = vec![files::with_command(client, &command, base_spec).await?];
-    let jobs = RunJobs { jobs, name: None, attempts: None, batch: None };
+    let jobs = RunJobs { jobs, name: None, attempts: None, map: None };
     if detach {
         let response = client.request(&jobs).await?;
         let number = response.tasks.first().copied().ok_or(CliError::MalformedResponse(None))?;
@@ -213,7 +212,7 @@ pub(super) async fn manage(client: &Client, out: &Out, verb: JobVerb) -> CliResu
         JobVerb::Logs { job, follow } => {
             JobSocket::open(client).await?.print(out, job, follow).await?;
         }
-        JobVerb::Batch { verb } => batch::run(client, out, verb).await?,
+        JobVerb::Map { verb } => map::manage(client, out, verb).await?,
         JobVerb::Wait { job } => wait(client, out, job).await?,
         JobVerb::Cancel { jobs } => {
             let response = client.request(&CancelTasks { tasks: jobs }).await?;

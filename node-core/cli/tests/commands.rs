@@ -350,10 +350,10 @@ cp {} {}.out"#;
         "env": { "LOG": path("log"), "GATE": path("gate") },
     });
     let has_successes = |node: &Node, count: u64| {
-        let batches = serde_json::from_slice(&node.run(&["api", "batch.list"]).stdout);
-        batches.is_ok_and(|batches: serde_json::Value| batches[0]["succeeded"] == count)
+        let maps = serde_json::from_slice(&node.run(&["api", "map.list"]).stdout);
+        maps.is_ok_and(|maps: serde_json::Value| maps[0]["succeeded"] == count)
     };
-    node.run_ok(&["api", "batch.start", &map.to_string()]);
+    node.run_ok(&["api", "map.start", &map.to_string()]);
     eventually("the first input is done", || has_successes(&node, 1));
 
     node.restart();

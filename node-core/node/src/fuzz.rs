@@ -34,9 +34,8 @@ use crate::{
     },
     settings::file::StoredSettings,
     work::{
-        batches::MapCommand, exec::ExecRequest, images::DigestQuery,
-        jobs::output::JobOutputRequest, preflight::PreflightQuery, retirement::SnapshotCopy,
-        schedules::Calendar,
+        exec::ExecRequest, images::DigestQuery, jobs::output::JobOutputRequest, maps::MapCommand,
+        preflight::PreflightQuery, retirement::SnapshotCopy, schedules::Calendar,
     },
 };
 

@@ -39,7 +39,7 @@ use crate::{
     serve::{gateway, https, mcp, model_copies, models, scrape, wake::WakeOnLan},
     settings::{self, NodeSettings, SettingsFile},
     work::{
-        balancer, batches, catalogs, exec, images, jobs, messages::Messages, power, preflight,
+        balancer, catalogs, exec, images, jobs, maps, messages::Messages, power, preflight,
         retirement, schedules,
     },
 };
@@ -209,7 +209,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
 
     let messages = Messages::new(&base, rpc.clone(), traces);
     balancer::start(&base, messages.clone(), settings);
-    let batches = batches::start(&base, content.clone(), options.path("batches"));
+    let maps = maps::start(&base, content.clone(), options.path("maps"));
     catalogs::start(&base);
     let execs = exec::start(&base);
     images::start(&base, &rpc);
@@ -240,7 +240,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         monitor,
         content,
         jobs,
-        batches,
+        maps,
         execs,
         gateway,
         https,

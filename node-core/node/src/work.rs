@@ -1,13 +1,13 @@
 //! Work that the cluster distributes: tasks, jobs, schedules, and the data of agents.
 
 pub(crate) mod balancer;
-pub mod batches;
 pub(crate) mod catalogs;
 pub(crate) mod data;
 pub(crate) mod event_feeds;
 pub(crate) mod exec;
 pub(crate) mod images;
 pub(crate) mod jobs;
+pub mod maps;
 pub mod messages;
 pub(crate) mod power;
 pub(crate) mod preflight;

@@ -498,7 +498,7 @@ fn submit_task() -> balancer::TaskCommand {
         pay: None,
         check: None,
         trace: None,
-        batch: None,
+        map: None,
         signature: None,
     }])
 }

@@ -72,7 +72,7 @@ pub use random::RandomSource;
 pub use record::TaskRecord;
 pub use signature::{JobSignature, JobStarts, JobTerms, StartCount};
 pub use strategy::{Award, CandidateState, StrategyKind, TaskStrategy};
-pub use task::{BatchPosition, NewTask, Preference, Task, TaskEnd, TaskState};
+pub use task::{MapPosition, NewTask, Preference, Task, TaskEnd, TaskState};
 pub use tasks::{OpenTasks, Tasks};
 pub use view::{
     AgentLoadView, BalancerView, QueueView, StrategyView, Stuck, TaskFilter, TaskPage, TaskPhase,

@@ -44,7 +44,7 @@ const TOPICS = [
 const READS = [
   ...["archive.list", "auction.list", "balancer.get", "cluster.plan"],
   ...["coordination.get", "data.list", "doctor.run", "event.statistics"],
-  ...["guard.get", "batch.list", "ledger.accounts", "ledger.costs"],
+  ...["guard.get", "map.list", "ledger.accounts", "ledger.costs"],
   ...["metrics.now", "model.list", "node.links", "rebalance.get"],
   ...["rebalance.preview", "schedule.list", "session.list", "session.records"],
   ...["allowance.list", "reservation.list"],
@@ -219,7 +219,7 @@ async function prepareTrouble({ nodes: [node, , third] }) {
     reads: [
       ...["coordination.get", "doctor.run", "node.links", "schedule.list"],
       "metrics.load",
-      "batch.list",
+      "map.list",
       ["job.output", { job }],
       HEAT,
       ...["planner-3", "renderer"].map((name) => ["agent.explain", { name }]),

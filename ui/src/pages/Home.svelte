@@ -48,7 +48,7 @@
   const moveEvents = $derived(recentMoveEvents(cluster.recent, now()));
   const problems = $derived(cluster.status?.problems ?? []);
   const isEmpty = $derived(
-    cluster.agentsLoaded && cluster.agents.length === 0 && overview.batches.length === 0,
+    cluster.agentsLoaded && cluster.agents.length === 0 && overview.maps.length === 0,
   );
 
   const searching = $derived(cluster.alone && cluster.nearby.length === 0);

@@ -3,7 +3,7 @@
   import type { ComponentProps } from "svelte";
 
   import Segments from "$design/Segments.svelte";
-  import Batches from "$features/jobs/Batches.svelte";
+  import Maps from "$features/jobs/Maps.svelte";
   import JobForm from "$features/jobs/JobForm.svelte";
   import ScheduleForm from "$features/schedules/ScheduleForm.svelte";
   import Schedules from "$features/schedules/Schedules.svelte";
@@ -49,7 +49,7 @@
     <Tasks />
   {:else}
     <div class="columns">
-      <Batches onrun={() => (form = "run")} onmap={() => (form = "map")} />
+      <Maps onrun={() => (form = "run")} onmap={() => (form = "map")} />
       <div class="column">
         <Schedules
           onadd={() => (form = "schedule")}

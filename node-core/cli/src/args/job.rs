@@ -140,24 +140,24 @@ pub(crate) enum JobVerb {
         jobs: Vec<u64>,
     },
     /// List, cancel and resume whole maps
-    Batch {
+    Map {
         #[command(subcommand)]
-        verb: BatchVerb,
+        verb: MapVerb,
     },
 }
 
 #[derive(Debug, Subcommand)]
-pub(crate) enum BatchVerb {
+pub(crate) enum MapVerb {
     /// List maps and single jobs with their progress, open ones first
     Ls,
     /// End the open jobs of a map, and start no further ones
     Cancel {
         /// Name or id; of several with one name, the first in the list
-        batch: String,
+        map: String,
     },
     /// Run the failed and cancelled jobs of a map that the panel of this computer started
     Resume {
         /// Name or id; of several with one name, the first in the list
-        batch: String,
+        map: String,
     },
 }

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, io};
 
-use covey_node::work::batches::{Downloads, FetchPattern};
+use covey_node::work::maps::{Downloads, FetchPattern};
 use covey_state::balancer::JobView;
 use tokio::task::spawn_blocking;
 

@@ -1,6 +1,10 @@
 //! Implements `covey map`: runs one job for each argument, and prints the outputs in the order of
 //! the arguments.
 
+mod manage;
+
+pub(super) use manage::run as manage;
+
 use std::{
     collections::{BTreeMap, VecDeque},
     ffi::OsString,
@@ -12,10 +16,10 @@ use std::{
 use covey_host::JobStream;
 use covey_node::{
     control::{ErrorCode, RunJobs, to_json},
-    work::batches::{Downloads, MapCommand, MapJob, split_input},
+    work::maps::{Downloads, MapCommand, MapJob, split_input},
 };
 use covey_os::clock;
-use covey_state::balancer::{BatchPosition, JobView};
+use covey_state::balancer::{JobView, MapPosition};
 use covey_types::{Name, job::JobSpec};
 use futures::{FutureExt as _, StreamExt as _, stream};
 use indicatif::{ProgressBar, ProgressStyle};
@@ -260,8 +264,8 @@ impl JobSeries<'_> {
         self.submitted.push_back((first..first + jobs.len()).collect());
         let name = self.name.clone();
         let attempts = Some(MAX_ATTEMPTS);
-        let batch = Some(BatchPosition { id: self.id, index: first, size: self.total });
-        self.socket.run(RunJobs { jobs, name, attempts, batch }).await
+        let map = Some(MapPosition { id: self.id, index: first, size: self.total });
+        self.socket.run(RunJobs { jobs, name, attempts, map }).await
     }
 
     fn on_message(&mut self, message: JobMessage) {

@@ -8,7 +8,7 @@ use std::{
 use covey_content::append_files;
 use covey_node::{
     control::{PackAgentFiles, PackedFiles},
-    work::batches::{check_paths, pack},
+    work::maps::{check_paths, pack},
 };
 use covey_types::agent::{AgentSpec, Program, Runtime};
 

@@ -54,7 +54,7 @@ use crate::{
         inspect::{AgentStateText, MethodProfile, ServiceView},
     },
     settings::SettingsView,
-    work::batches::{BatchItemView, BatchView},
+    work::maps::{MapItemView, MapView},
 };
 
 commands! {
@@ -231,22 +231,22 @@ commands! {
     "job.output" job::output: GetJobOutput => JobOutputView,
         Observer Read "Show the output of a job" "Show the end of the output of a job, also while the \
         job runs." ["run", "log", "stdout"] => Jobs;
-    "batch.start" batch::start: StartBatch => BatchStarted,
+    "map.start" map::start: StartMap => MapStarted,
         Operator T0 "Run a job with files" "Run a command once, or once for each file, and write \
         the results to a folder of this computer." ["map", "convert", "many files", "parallel"];
-    "batch.preview" batch::preview: PreviewBatch => BatchPreview,
+    "map.preview" map::preview: PreviewMap => MapPreviewView,
         Operator Read "Preview a job for many files" "Count the files, and list the first commands."
         ["map", "dry run"];
-    "batch.list" batch::list: ListBatches => Vec<BatchView>,
+    "map.list" map::list: ListMaps => Vec<MapView>,
         Observer Read "List maps and jobs" "List maps and single jobs with their progress."
         ["batch", "progress"];
-    "batch.items" batch::items: ListBatchItems => Vec<BatchItemView>,
+    "map.items" map::items: ListMapItems => Vec<MapItemView>,
         Observer Read "List the jobs of a map" "List the jobs of a map, failed ones first."
         ["batch", "failed"];
-    "batch.cancel" batch::cancel: CancelBatch => (),
+    "map.cancel" map::cancel: CancelMap => (),
         Operator T0 "Cancel a job" "End a job, or all open jobs of a map; results so far are kept."
         ["batch", "map", "abort", "stop"];
-    "batch.resume" batch::resume: ResumeBatch => (),
+    "map.resume" map::resume: ResumeMap => (),
         Operator T0 "Resume a job" "Run the failed and cancelled jobs of a map again."
         ["batch", "map", "continue", "retry"];
     "balancer.get" task::balancer: GetBalancer => BalancerView,

@@ -2,7 +2,7 @@
 
 use covey_host::{JobSpool, JobStream, OutputFrame};
 use covey_os::task::Task;
-use covey_state::balancer::{BatchPosition, JobClass, JobView, NewTask, TaskPhase};
+use covey_state::balancer::{JobClass, JobView, MapPosition, NewTask, TaskPhase};
 use covey_types::{Name, job::JobSpec};
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
@@ -24,8 +24,8 @@ pub struct RunJobs {
     pub name: Option<Name>,
     /// Number of attempts that may end with the loss of the computer: default 1, at most 100.
     pub attempts: Option<u32>,
-    /// Position of the first job in its batch; the other jobs follow in order.
-    pub batch: Option<BatchPosition>,
+    /// Position of the first job in its map; the other jobs follow in order.
+    pub map: Option<MapPosition>,
 }
 
 /// Lists jobs, newest first, without their output.
@@ -81,7 +81,7 @@ pub enum JobReply {
     Accepted(Vec<u64>),
     /// Jobs that have ended.
     Ended(Vec<JobView>),
-    /// The batch of the jobs was cancelled; the client submits no further ones.
+    /// The map of the jobs was cancelled; the client submits no further ones.
     Cancelled,
     /// A request failed.
     Error(ApiError),
@@ -95,14 +95,13 @@ const MAX_LIST_LIMIT: u32 = 1_000;
 pub(crate) const FRAME_QUEUE_CAPACITY: usize = 16;
 
 pub(super) async fn run(control: &Control, request: RunJobs) -> ApiResult<TasksSubmitted> {
-    let RunJobs { jobs, name, attempts, batch } = request;
+    let RunJobs { jobs, name, attempts, map } = request;
     control.caller.check_submitter().await?;
     let parent = control.caller.job();
     control.node.primitives().wait_for_group().await?;
     let task_client = &control.caller.task_client;
     let level = task_client.job_level(parent.map(|job| job.id))?;
-    let class =
-        if batch.is_some() && level == 0 { JobClass::Batch } else { JobClass::Level(level) };
+    let class = if map.is_some() && level == 0 { JobClass::Map } else { JobClass::Level(level) };
     let task = |(offset, spec): (usize, JobSpec)| -> ApiResult<NewTask> {
         if spec.command.first().is_none_or(String::is_empty) {
             return Err(ErrorCode::bad_value("command", "").into());
@@ -111,12 +110,12 @@ pub(super) async fn run(control: &Control, request: RunJobs) -> ApiResult<TasksS
         let task = NewTask::job_of_class(&spec, control.node.id(), class);
         let invalid = |_| ErrorCode::bad_value("needs", describe_needs(&spec));
         let task = task.map_err(invalid)?;
-        let batch =
-            batch.map(|first| BatchPosition { index: first.index.saturating_add(offset), ..first });
+        let map =
+            map.map(|first| MapPosition { index: first.index.saturating_add(offset), ..first });
         Ok(NewTask {
             attempts: attempts.unwrap_or(task.attempts),
             session: name.clone(),
-            batch,
+            map,
             ..task
         })
     };

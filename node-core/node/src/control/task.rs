@@ -238,7 +238,7 @@ impl NewTaskRequest {
                 .map(|max| Pay { max, by: agent.map(|agent| (agent.name.clone(), agent.epoch)) }),
             check: check.as_ref().map(validate_schema).transpose()?,
             trace: None,
-            batch: None,
+            map: None,
             signature: None,
         };
         let node = caller.primitives.consensus.node();

@@ -24,7 +24,7 @@ use crate::{
         models::Models,
         wake::WakeOnLan,
     },
-    work::{batches::Batches, exec::ExecSessions, jobs::Jobs, messages::Messages},
+    work::{exec::ExecSessions, jobs::Jobs, maps::Maps, messages::Messages},
 };
 
 /// Components of a node other than the event loop; cheap to clone.
@@ -45,7 +45,7 @@ pub(crate) struct NodeParts {
     pub(crate) monitor: Monitor,
     pub(crate) content: Content,
     pub(crate) jobs: Jobs,
-    pub(crate) batches: Batches,
+    pub(crate) maps: Maps,
     pub(crate) execs: ExecSessions,
     pub(crate) gateway: Gateway,
     pub(crate) https: Https,

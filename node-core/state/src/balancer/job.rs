@@ -102,7 +102,7 @@ impl NewTask {
             ttl_ms: None,
             timeout_ms: spec.timeout_ms.unwrap_or(Self::MAX_TIMEOUT_MS),
             attempts: match class {
-                JobClass::Level(_) | JobClass::Batch => 1,
+                JobClass::Level(_) | JobClass::Map => 1,
                 JobClass::Scheduled(_) => Self::ATTEMPTS,
             },
             key: None,
@@ -110,7 +110,7 @@ impl NewTask {
             pay: None,
             check: None,
             trace: None,
-            batch: None,
+            map: None,
             signature: None,
         })
     }
@@ -301,8 +301,8 @@ mod tests {
     }
 
     #[test]
-    fn single_jobs_and_runs_of_schedules_do_not_wait_behind_a_batch() {
-        let item = NewTask::job_of_class(&JobSpec::default(), OWN_NODE, JobClass::Batch).unwrap();
+    fn single_jobs_and_runs_of_schedules_do_not_wait_behind_a_map() {
+        let item = NewTask::job_of_class(&JobSpec::default(), OWN_NODE, JobClass::Map).unwrap();
         let job = NewTask::job(&JobSpec::default(), OWN_NODE).unwrap();
         let class = JobClass::Scheduled(AloneRule::Run);
         let run = NewTask::job_of_class(&JobSpec::default(), OWN_NODE, class).unwrap();
@@ -324,8 +324,8 @@ mod tests {
         let mut tasks = Tasks::default();
 
         let submissions = [vec![item.clone(), item], vec![job.clone(), job], vec![run]];
-        let started_ids = submissions.map(|batch| {
-            tasks.apply(context, TaskCommand::Submit(batch), &mut Vec::new()).unwrap();
+        let started_ids = submissions.map(|jobs| {
+            tasks.apply(context, TaskCommand::Submit(jobs), &mut Vec::new()).unwrap();
             let round = Dispatcher::new(7).round(&tasks, 1, &candidates, LoadLimits::default());
             let started_ids: Vec<u64> = round.choices.iter().map(|choice| choice.task).collect();
             let assign = TaskCommand::Assign { choices: round.choices, max_in_flight: 1 };

@@ -40,8 +40,8 @@ pub enum JobClass {
     Level(usize),
     /// Run of a schedule.
     Scheduled(AloneRule),
-    /// Job of a batch that no job submitted.
-    Batch,
+    /// Job of a map that no job submitted.
+    Map,
 }
 
 /// Behaviour of a schedule in a cluster of two computers, on the one that remains without a
@@ -121,7 +121,7 @@ impl JobQueue {
         let mut words = vec![Self::WORD.to_owned(), format!("from:{}", hex(&self.submitter.0))];
         words.extend(match self.class {
             JobClass::Level(0) => None,
-            JobClass::Batch => Some("from:/batch".to_owned()),
+            JobClass::Map => Some("from:/map".to_owned()),
             JobClass::Level(level) => Some(format!("from:/{level}")),
             JobClass::Scheduled(AloneRule::Run) => Some("from:/schedule".to_owned()),
             JobClass::Scheduled(AloneRule::Wait) => Some("from:/schedule-with-majority".to_owned()),
@@ -162,7 +162,7 @@ impl JobQueue {
                 secrets.insert(name);
             } else if let Some(text) = word.strip_prefix("from:/") {
                 class = match text {
-                    "batch" => JobClass::Batch,
+                    "map" => JobClass::Map,
                     "schedule" => JobClass::Scheduled(AloneRule::Run),
                     "schedule-with-majority" => JobClass::Scheduled(AloneRule::Wait),
                     level => JobClass::Level(level.parse().ok()?),
@@ -181,17 +181,17 @@ impl Queue {
     /// Number of nesting levels that have their own job slots. Jobs nested deeper share the slots
     /// of the last level, so that a command that submits itself does not fill the memory.
     pub const JOB_LEVELS: usize = 8;
-    /// Number of job classes: the levels, the runs of schedules, and the jobs of batches.
+    /// Number of job classes: the levels, the runs of schedules, and the jobs of maps.
     pub const JOB_CLASSES: usize = Self::JOB_LEVELS + 2;
 
     /// Returns the index of the class of these jobs, below [`Self::JOB_CLASSES`]. The runs of
     /// schedules have their own class, so they wait behind no other kind of job. So do the jobs of
-    /// batches, so that no single job waits behind them.
+    /// maps, so that no single job waits behind them.
     #[must_use]
     pub fn job_class(&self) -> usize {
         match self.job().map(|jobs| jobs.class) {
             Some(JobClass::Scheduled(_)) => Self::JOB_LEVELS,
-            Some(JobClass::Batch) => Self::JOB_LEVELS + 1,
+            Some(JobClass::Map) => Self::JOB_LEVELS + 1,
             Some(JobClass::Level(_)) | None => self.job_level(),
         }
     }
@@ -200,7 +200,7 @@ impl Queue {
     #[must_use]
     pub fn alone_rule(&self) -> Option<AloneRule> {
         match self.job()?.class {
-            JobClass::Level(_) | JobClass::Batch => None,
+            JobClass::Level(_) | JobClass::Map => None,
             JobClass::Scheduled(rule) => Some(rule),
         }
     }
@@ -220,7 +220,7 @@ impl Queue {
     pub fn job_level(&self) -> usize {
         match self.job().map(|jobs| jobs.class) {
             Some(JobClass::Level(level)) => level.min(Self::JOB_LEVELS - 1),
-            Some(JobClass::Scheduled(_) | JobClass::Batch) | None => 0,
+            Some(JobClass::Scheduled(_) | JobClass::Map) | None => 0,
         }
     }
 }
@@ -237,7 +237,7 @@ mod tests {
         let spec = JobSpec { node: Some(NodeId([2; 32])), needs, ..JobSpec::default() };
         for (class, word) in [
             (JobClass::Level(0), ""),
-            (JobClass::Batch, "+from:/batch"),
+            (JobClass::Map, "+from:/map"),
             (JobClass::Level(2), "+from:/2"),
             (JobClass::Scheduled(AloneRule::Run), "+from:/schedule"),
             (JobClass::Scheduled(AloneRule::Wait), "+from:/schedule-with-majority"),
@@ -257,7 +257,7 @@ mod tests {
         let secrets = (0..20).map(|index| format!("app/KEY_{index}").parse().unwrap()).collect();
         let spec = JobSpec { secrets, ..JobSpec::default() };
 
-        let jobs = JobQueue::new(&spec, NodeId([1; 32]), JobClass::Batch).unwrap();
+        let jobs = JobQueue::new(&spec, NodeId([1; 32]), JobClass::Map).unwrap();
 
         assert_eq!(jobs.secrets.len(), 20);
         let queue = Queue::Jobs(jobs);

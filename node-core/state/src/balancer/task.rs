@@ -41,18 +41,18 @@ pub struct NewTask {
     pub check: Option<String>,
     /// Trace context of the submission.
     pub trace: Option<TraceContext>,
-    /// Position of a job in its batch; `None` for single jobs, and for tasks of agents.
+    /// Position of a job in its map; `None` for single jobs, and for tasks of agents.
     #[serde(default)]
-    pub batch: Option<BatchPosition>,
+    pub map: Option<MapPosition>,
     /// Signature of a job, added when its node proposes the job; `None` for tasks of agents.
     #[serde(default)]
     pub signature: Option<Box<JobSignature>>,
 }
 
-/// Position of a job in a batch: the jobs of one map.
+/// Position of a job in a map: the jobs of one map.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-pub struct BatchPosition {
-    /// Id of the batch: its start in milliseconds since 1970, by the clock of the submitter.
+pub struct MapPosition {
+    /// Id of the map: its start in milliseconds since 1970, by the clock of the submitter.
     pub id: u64,
     /// Zero-based index of the job. A later job with the same index replaces the earlier job.
     pub index: usize,

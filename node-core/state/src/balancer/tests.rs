@@ -90,7 +90,7 @@ fn new_task(capability: &str) -> NewTask {
         pay: None,
         check: None,
         trace: None,
-        batch: None,
+        map: None,
         signature: None,
     }
 }

@@ -111,7 +111,7 @@ fn digest(
         pay: _,
         check: _,
         trace: _,
-        batch: _,
+        map: _,
         signature: _,
     } = task;
     let fields = (cluster.0, queue.to_string(), spec, timeout_ms, attempts, session, terms);

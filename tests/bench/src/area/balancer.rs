@@ -197,7 +197,7 @@ fn task() -> Result<NewTask, BenchError> {
         pay: None,
         check: None,
         trace: None,
-        batch: None,
+        map: None,
         signature: None,
     })
 }

@@ -4,7 +4,7 @@
 
   import { pluralize } from "$lib/format/number";
   import type { AgentView } from "$lib/ipc/bindings";
-  import { batches } from "$lib/state/batches.svelte";
+  import { maps } from "$lib/state/maps.svelte";
   import { pageHref } from "$lib/state/route.svelte";
 
   import AgentChip from "./AgentChip.svelte";
@@ -17,12 +17,12 @@
   const { node, agents, scene }: Props = $props();
 
   const MAX_AGENTS = 6;
-  const MAX_BATCHES = 2;
+  const MAX_MAPS = 2;
 
   let isOpen = $state(false);
-  const running = $derived(batches.rows.filter((batch) => (batch.running[node] ?? 0) > 0));
+  const running = $derived(maps.rows.filter((map) => (map.running[node] ?? 0) > 0));
   const agentLimit = $derived(rowLimit(agents.length, MAX_AGENTS));
-  const batchLimit = $derived(rowLimit(running.length, MAX_BATCHES));
+  const mapLimit = $derived(rowLimit(running.length, MAX_MAPS));
   const shownAgents = $derived(
     mostImportant(agents, isOpen ? Infinity : agentLimit, ({ id }) => scene.moves.has(id)),
   );
@@ -31,17 +31,17 @@
 {#if agents.length + running.length > 0}
   <ul aria-label="Running">
     {#each shownAgents as agent (agent.id)}<AgentChip {agent} {scene} />{/each}
-    {#each isOpen ? running : running.slice(0, batchLimit) as batch, i (i)}
+    {#each isOpen ? running : running.slice(0, mapLimit) as map, i (i)}
       <Chip
-        name={batch.name}
+        name={map.name}
         href={pageHref("jobs")}
-        figure={pluralize(batch.running[node] ?? 0, "job")}
+        figure={pluralize(map.running[node] ?? 0, "job")}
         look="plain"
         mark={{ tone: "active", label: "Running" }}><Play aria-hidden="true" /></Chip
       >
     {/each}
   </ul>
-  <More hidden={agents.length - agentLimit + running.length - batchLimit} bind:isOpen />
+  <More hidden={agents.length - agentLimit + running.length - mapLimit} bind:isOpen />
 {:else if scene.canMove}
   <p class="quiet">Nothing runs here. Drag an agent onto this card.</p>
 {:else}

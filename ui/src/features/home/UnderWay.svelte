@@ -1,4 +1,4 @@
-<!-- @component Work in progress: batches of jobs, workflows, sessions and auctions. -->
+<!-- @component Work in progress: maps of jobs, workflows, sessions and auctions. -->
 <script lang="ts">
   import Gavel from "@lucide/svelte/icons/gavel";
   import MessagesSquare from "@lucide/svelte/icons/messages-square";
@@ -9,7 +9,7 @@
   import { count, pluralize } from "$lib/format/number";
   import { sessionTitle } from "$lib/format/session";
   import { coarseSpan } from "$lib/format/time";
-  import type { BatchView } from "$lib/ipc/bindings";
+  import type { MapView } from "$lib/ipc/bindings";
   import { operatorReason } from "$lib/state/actions";
   import { formatRoute } from "$lib/state/address";
   import { overview } from "$lib/state/overview.svelte";
@@ -23,7 +23,7 @@
 
   let isOpen = $state(false);
   const entries = $derived([
-    ...overview.batches.map(describeBatch),
+    ...overview.maps.map(describeMap),
     ...overview.workflows.map(({ name, state, ended, total, elapsed_ms }) => ({
       icon: Workflow,
       name,
@@ -51,7 +51,7 @@
   ]);
   const limit = $derived(rowLimit(entries.length, MAX_ENTRIES));
 
-  function describeBatch({ name, total, succeeded, failed, running, remaining_ms }: BatchView) {
+  function describeMap({ name, total, succeeded, failed, running, remaining_ms }: MapView) {
     const isRunning = Object.values(running).some(Boolean);
     const failures = failed > 0 ? `, ${count(failed)} failed` : "";
     const estimate =

@@ -7,7 +7,7 @@
   import ConfinementFields from "$features/files/ConfinementFields.svelte";
   import PathField from "$features/files/PathField.svelte";
   import PathList from "$features/files/PathList.svelte";
-  import { batches } from "$lib/state/batches.svelte";
+  import { maps } from "$lib/state/maps.svelte";
   import { tryCommand } from "$lib/state/commands";
 
   import ComputerField from "./ComputerField.svelte";
@@ -55,7 +55,7 @@
   async function hasInput(extension: string): Promise<boolean> {
     if (source === "files") return paths.some((path) => path.endsWith(extension));
     const request = { pattern: `*${extension}`, ...map, command: "echo {/}" };
-    const result = await tryCommand("batch.preview", request);
+    const result = await tryCommand("map.preview", request);
     const lines = result.ok ? result.value.commands : [];
     return lines.some((line) => line.replace(/['"]+$/u, "").endsWith(extension));
   }
@@ -64,7 +64,7 @@
     if (isMap && (await overwritesInput(map.command, hasInput))) return OVERWRITE_FAULT;
     return (
       findFault() ??
-      (await batches.run({
+      (await maps.run({
         ...(isMap ? { ...map, files: filled(sharedFile) } : { command, inputs: [], files: paths }),
         ...(toName(name) === "" ? {} : { name: toName(name) }),
         ...(results.trim() === "" ? {} : { results: results.trim() }),

@@ -2,7 +2,7 @@
 <script lang="ts">
   import AnsiText from "$design/AnsiText.svelte";
   import type { JobOutputView } from "$lib/ipc/bindings";
-  import { POLL_MS } from "$lib/state/batches.svelte";
+  import { POLL_MS } from "$lib/state/maps.svelte";
   import { type Result, tryCommand } from "$lib/state/commands";
   import { repeat } from "$lib/state/repeat";
 

@@ -1,23 +1,23 @@
 <!-- @component Number of the files of a map, and its first commands. -->
 <script lang="ts">
-  import { asSentence } from "$lib/format/batch";
+  import { asSentence } from "$lib/format/map";
   import { count, pluralize } from "$lib/format/number";
-  import type { BatchPreview, PreviewBatch } from "$lib/ipc/bindings";
+  import type { MapPreviewView, PreviewMap } from "$lib/ipc/bindings";
   import { tryCommand } from "$lib/state/commands";
 
   /** Pause in typing after which the folder is read. */
   const TYPING_PAUSE_MS = 250;
 
-  type Props = { request: PreviewBatch };
+  type Props = { request: PreviewMap };
   const { request }: Props = $props();
 
-  let preview = $state.raw<BatchPreview>();
+  let preview = $state.raw<MapPreviewView>();
 
   $effect(() => {
     const args = request;
     let isLatest = true;
     const read = async () => {
-      const result = await tryCommand("batch.preview", args);
+      const result = await tryCommand("map.preview", args);
       if (isLatest)
         preview = result.ok ? result.value : { total: 0, commands: [], problem: result.text };
     };

@@ -90,7 +90,7 @@ test("verb with a destination finds the agent and the computer", () => {
 test.each([
   ["secret", "secret.set"],
   ["import compose", "form.import"],
-  ["run job", "batch.start"],
+  ["run job", "map.start"],
   ["add schedule", "schedule.add"],
   ["hosted", "form.hosted"],
   ["share ollama", "form.share"],

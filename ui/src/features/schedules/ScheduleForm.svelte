@@ -13,7 +13,7 @@
   import Environment from "$features/jobs/Environment.svelte";
   import FormDialog from "$features/jobs/FormDialog.svelte";
   import Limits from "$features/jobs/Limits.svelte";
-  import { asSentence } from "$lib/format/batch";
+  import { asSentence } from "$lib/format/map";
   import { describeCron, everyMinutes, formatZone, WEEKDAYS } from "$lib/format/schedule";
   import { dayOfYear, minuteOfDay } from "$lib/format/time";
   import type { SchedulePreview, ScheduleView } from "$lib/ipc/bindings";

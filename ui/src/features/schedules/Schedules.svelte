@@ -5,7 +5,7 @@
   import Section from "$design/Section.svelte";
   import Outcomes from "$features/jobs/Outcomes.svelte";
   import WorkRow from "$features/jobs/WorkRow.svelte";
-  import { asSentence } from "$lib/format/batch";
+  import { asSentence } from "$lib/format/map";
   import { describeCron, formatZone, runMark } from "$lib/format/schedule";
   import { commandLineOf } from "$lib/format/shell";
   import { formatMinute, formatTime, span } from "$lib/format/time";

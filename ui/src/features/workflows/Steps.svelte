@@ -1,7 +1,7 @@
 <!-- @component Steps of a workflow as a graph and as a list, with the output of the step that failed. -->
 <script lang="ts">
   import Outcomes from "$features/jobs/Outcomes.svelte";
-  import { asSentence } from "$lib/format/batch";
+  import { asSentence } from "$lib/format/map";
   import { stepMark } from "$lib/format/workflow";
   import type { WorkflowView } from "$lib/ipc/bindings";
 

@@ -3,7 +3,7 @@
 import type { StepState, StepView, WorkflowPhase, WorkflowRow } from "$lib/ipc/bindings";
 
 import type { Tone } from "./agent";
-import { asSentence } from "./batch";
+import { asSentence } from "./map";
 import { count, pluralize } from "./number";
 import { span } from "./time";
 

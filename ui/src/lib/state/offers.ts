@@ -165,15 +165,15 @@ export const OFFERS: readonly Offer[] = [
     query: { tab: "alerts" },
     commands: ["alert.acknowledge", "alert.mute", "alert.unmute"],
   },
-  { group: "Jobs", page: "jobs", query: { do: "run" }, commands: ["batch.start"] },
+  { group: "Jobs", page: "jobs", query: { do: "run" }, commands: ["map.start"] },
   { group: "Jobs", page: "jobs", query: { do: "schedule" }, commands: ["schedule.add"] },
   { group: "Jobs", page: "jobs", query: { do: "workflow" }, commands: ["workflow.start_file"] },
   {
     group: "Jobs",
     page: "jobs",
     commands: [
-      "batch.cancel",
-      "batch.resume",
+      "map.cancel",
+      "map.resume",
       "schedule.run",
       "schedule.remove",
       "workflow.cancel",

@@ -4,7 +4,7 @@ import { untrack } from "svelte";
 
 import type { AuctionView, ScheduleView, SessionRow, WorkflowRow } from "$lib/ipc/bindings";
 
-import { batches, isUnderWay } from "./batches.svelte";
+import { maps, isUnderWay } from "./maps.svelte";
 import { cluster } from "./cluster.svelte";
 import { type Result, tryCommand } from "./commands";
 import { link } from "./link.svelte";
@@ -30,7 +30,7 @@ class Overview {
   /** Number of distinct models. */
   models = $state(0);
 
-  batches = $derived(batches.rows.filter(isUnderWay));
+  maps = $derived(maps.rows.filter(isUnderWay));
   sessions = $derived(this.#sessions?.filter(({ state }) => state === "running") ?? []);
   auctions = $derived(this.#auctions?.filter(({ remaining_ms }) => remaining_ms !== null) ?? []);
   workflows = $derived(
@@ -47,7 +47,7 @@ class Overview {
     // Reading the id restarts the polls when this computer joins or leaves a cluster.
     if (!this.#isLive || this.#clusterId === undefined) return undefined;
     const stops = untrack(() => [
-      batches.start("underWay"),
+      maps.start("underWay"),
       repeat(
         POLL_MS.sessions,
         () => tryCommand("session.list", {}),

@@ -39,29 +39,29 @@ async fn insufficient_role_is_refused_before_any_effect() {
     }
 }
 
-/// Regression: the cancellation of single jobs was taken for that of their batch.
+/// Regression: the cancellation of single jobs was taken for that of their map.
 #[tokio::test]
-async fn submitter_learns_of_a_cancelled_batch_and_continues_after_cancelled_jobs() {
+async fn submitter_learns_of_a_cancelled_map_and_continues_after_cancelled_jobs() {
     let site = Site::new();
     let host = site.start("otter").await;
     let operator = site.start("heron").await;
     join(&operator, &host, "operator").await;
     // No node has the required label, so the jobs stay queued.
     let job = |word: &str| json!({ "command": ["echo", word], "needs": { "scanner": "yes" } });
-    let batch = json!({ "id": 7, "index": 0, "size": 9 });
-    let run = json!({ "jobs": [job("a"), job("b"), job("c")], "batch": batch });
+    let map = json!({ "id": 7, "index": 0, "size": 9 });
+    let run = json!({ "jobs": [job("a"), job("b"), job("c")], "map": map });
     let jobs = host.call("job.run", run).await.unwrap()["tasks"].clone();
 
     host.call("task.cancel", json!({ "tasks": [jobs[0], jobs[1]] })).await.unwrap();
     eventually(&operator, async || {
-        let batches = operator.call("batch.list", json!({})).await.ok()?;
-        (batches[0]["cancelled"] == 2).then_some(())
+        let maps = operator.call("map.list", json!({})).await.ok()?;
+        (maps[0]["cancelled"] == 2).then_some(())
     })
     .await;
-    assert!(!host.node.parts.batches.is_cancelled(7));
+    assert!(!host.node.parts.maps.is_cancelled(7));
 
-    operator.call("batch.cancel", json!({ "batch": 7 })).await.unwrap();
-    assert!(host.node.parts.batches.is_cancelled(7));
+    operator.call("map.cancel", json!({ "map": 7 })).await.unwrap();
+    assert!(host.node.parts.maps.is_cancelled(7));
 }
 
 /// Regression: a worker could not cancel a task that it had submitted.

@@ -30,7 +30,7 @@ use crate::{
 
 /// Maximum size of a client message in bytes; fits the jobs of one submission.
 const MAX_MESSAGE_LEN: usize = 256 << 10;
-/// Minimum interval between two searches for ended jobs. It batches the work when thousands of jobs
+/// Minimum interval between two searches for ended jobs. It maps the work when thousands of jobs
 /// end in a second.
 const CHECK_INTERVAL: Duration = Duration::from_millis(5);
 /// Maximum number of jobs in one message. At 64 KiB per job, the message has half the size that the
@@ -46,8 +46,8 @@ struct ClientJobs {
     control: Control,
     /// Ids of the client's jobs that have not ended.
     open: BTreeSet<u64>,
-    /// Batch of the latest submission, until its cancellation is reported.
-    batch: Option<u64>,
+    /// Map of the latest submission, until its cancellation is reported.
+    map: Option<u64>,
     messages: mpsc::Sender<Message>,
     /// Tasks that stream output or fetch files for the client.
     tasks: JoinSet<()>,
@@ -70,7 +70,7 @@ async fn serve(shared: Arc<HttpState>, control: Control, socket: WebSocket) {
     // A program has its own token, which outlasts a replacement of the node's.
     let has_node_token = control.caller.program.is_none();
     let open = BTreeSet::new();
-    let mut jobs = ClientJobs { control, open, batch: None, messages, tasks: JoinSet::new() };
+    let mut jobs = ClientJobs { control, open, map: None, messages, tasks: JoinSet::new() };
     tokio::select! {
         () = jobs.run(socket, queue) => {}
         () = access_ended, if has_node_token => {}
@@ -123,15 +123,15 @@ impl ClientJobs {
         }
     }
 
-    /// Cancels the open jobs if their batch was cancelled, and returns the message that reports it.
+    /// Cancels the open jobs if their map was cancelled, and returns the message that reports it.
     /// The canceller misses the jobs that were submitted at the same time.
     async fn take_cancellation(&mut self) -> Option<Message> {
         let control = &self.control;
-        self.batch.take_if(|id| control.node.parts.batches.is_cancelled(*id))?;
+        self.map.take_if(|id| control.node.parts.maps.is_cancelled(*id))?;
         let open: Vec<u64> = self.open.iter().copied().collect();
         for jobs in open.chunks(Tasks::MAX_SUBMISSION) {
             if let Err(error) = control.caller.task_client.cancel(jobs.to_vec()).await {
-                tracing::debug!(%error, "cannot cancel the jobs of a batch");
+                tracing::debug!(%error, "cannot cancel the jobs of a map");
             }
         }
         Some(to_text(&JobReply::Cancelled))
@@ -140,7 +140,7 @@ impl ClientJobs {
     async fn on_request(&mut self, request: JobRequest) -> Option<Message> {
         match request {
             JobRequest::Run(jobs) => {
-                self.batch = jobs.batch.map(|position| position.id);
+                self.map = jobs.map.map(|position| position.id);
                 let result = self.control.call("job.run", to_json(&jobs)).await;
                 let result = result.and_then(command::read::<TasksSubmitted>);
                 Some(to_text(&match result {

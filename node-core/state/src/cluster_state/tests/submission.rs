@@ -125,7 +125,7 @@ pub(super) fn task() -> NewTask {
         pay: None,
         check: None,
         trace: None,
-        batch: None,
+        map: None,
         signature: None,
     }
 }

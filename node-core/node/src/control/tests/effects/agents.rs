@@ -120,16 +120,16 @@ pub(super) async fn jobs(person: &Person<'_>) {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("a.log"), "").unwrap();
     let mut map = json!({ "command": "gzip {}", "inputs": [folder.path()] });
-    assert_eq!(person.run("batch.preview", map.clone()).await["commands"], json!(["gzip a.log"]));
+    assert_eq!(person.run("map.preview", map.clone()).await["commands"], json!(["gzip a.log"]));
     map["node"] = json!(covey_types::NodeId([9; 32]));
-    let batch = person.run("batch.start", map).await;
-    let list = || ("batch.list", json!({}));
+    let started = person.run("map.start", map).await;
+    let list = || ("map.list", json!({}));
     person.await_value(list(), "/0/queued", 1).await;
-    person.run("batch.cancel", batch.clone()).await;
+    person.run("map.cancel", started.clone()).await;
     person.await_value(list(), "/0/can_resume", true).await;
-    person.run("batch.resume", batch.clone()).await;
-    person.await_value(("batch.items", batch.clone()), "/0/state", "queued").await;
-    person.run("batch.cancel", batch).await;
+    person.run("map.resume", started.clone()).await;
+    person.await_value(("map.items", started.clone()), "/0/state", "queued").await;
+    person.run("map.cancel", started).await;
 }
 
 pub(super) async fn schedules(person: &Person<'_>) {

@@ -1,4 +1,4 @@
-//! Command, inputs and results folder of a batch that the node drives.
+//! Command, inputs and results folder of a map that the node drives.
 
 use std::{
     ffi::OsString,
@@ -20,9 +20,9 @@ use super::{
 /// Characters with a meaning for a shell, besides quotes and spaces.
 const SHELL_CHARACTERS: &str = "|&;<>()$`*?[~\n";
 
-/// Work of a batch.
+/// Work of a map.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct BatchPlan {
+pub(crate) struct MapPlan {
     pub(crate) name: Option<Name>,
     /// Command line, as typed into a shell.
     pub(crate) line: String,
@@ -36,7 +36,7 @@ pub(crate) struct BatchPlan {
     pub(crate) common: JobSpec,
 }
 
-impl BatchPlan {
+impl MapPlan {
     /// Returns the number of jobs.
     pub(crate) fn size(&self) -> usize {
         self.inputs.len().max(1)
@@ -204,8 +204,8 @@ mod tests {
         assert!(find_inputs(&paths, Some("*.mp3")).is_err());
     }
 
-    fn plan(line: &str) -> BatchPlan {
+    fn plan(line: &str) -> MapPlan {
         let inputs = vec!["/music/a.wav".into(), "/music/b c.wav".into()];
-        BatchPlan { line: line.to_owned(), inputs, ..BatchPlan::default() }
+        MapPlan { line: line.to_owned(), inputs, ..MapPlan::default() }
     }
 }

@@ -1,29 +1,29 @@
 // Maps and single jobs of the cluster, polled once a second while they run or are listed.
 
-import type { BatchView } from "$lib/ipc/bindings";
+import type { MapView } from "$lib/ipc/bindings";
 import type { Args } from "$lib/ipc/protocol";
 
 import { type Result, runCommand, tryCommand } from "./commands";
 import { repeat } from "./repeat";
 
 export const POLL_MS = 1_000;
-/** Polling interval while no batch is under way and no page lists the batches. */
+/** Polling interval while no map is under way and no page lists the maps. */
 const IDLE_POLL_MS = 3_400;
 
-export const isUnderWay = ({ queued, running }: BatchView): boolean =>
+export const isUnderWay = ({ queued, running }: MapView): boolean =>
   queued > 0 || Object.values(running).some(Boolean);
 
-class Batches {
-  /** Open batches first, then the newest. Empty while the node does not answer. */
-  rows = $state.raw<readonly BatchView[]>([]);
+class Maps {
+  /** Open maps first, then the newest. Empty while the node does not answer. */
+  rows = $state.raw<readonly MapView[]>([]);
   /** True while `rows` is the node's latest answer. */
   loaded = $state(false);
   /** Error of the last poll. */
   fault = $state<string | null>(null);
-  /** Id of the batch whose jobs are shown. */
+  /** Id of the map whose jobs are shown. */
   selected = $state<number | null>(null);
 
-  /** Number of readers that show all batches, and that show only those under way. */
+  /** Number of readers that show all maps, and that show only those under way. */
   readonly #readers = { all: 0, underWay: 0 };
   #isAnyUnderWay = false;
   #intervalMs: number | undefined;
@@ -42,25 +42,25 @@ class Batches {
     };
   }
 
-  /** Starts a batch, and shows its jobs. Returns the error, or null. */
-  async run(args: Args<"batch.start">): Promise<string | null> {
-    const result = await tryCommand("batch.start", args);
+  /** Starts a map, and shows its jobs. Returns the error, or null. */
+  async run(args: Args<"map.start">): Promise<string | null> {
+    const result = await tryCommand("map.start", args);
     if (!result.ok) return result.text;
-    this.selected = result.value.batch;
-    this.#show(await tryCommand("batch.list", {}));
+    this.selected = result.value.map;
+    this.#show(await tryCommand("map.list", {}));
     return null;
   }
 
-  async cancel({ id, name }: BatchView): Promise<void> {
-    await runCommand(`${name} cancelled`, "batch.cancel", { batch: id });
+  async cancel({ id, name }: MapView): Promise<void> {
+    await runCommand(`${name} cancelled`, "map.cancel", { map: id });
   }
 
-  async resume({ id, name }: BatchView): Promise<void> {
-    await runCommand(`${name} continues`, "batch.resume", { batch: id });
-    this.#show(await tryCommand("batch.list", {}));
+  async resume({ id, name }: MapView): Promise<void> {
+    await runCommand(`${name} continues`, "map.resume", { map: id });
+    this.#show(await tryCommand("map.list", {}));
   }
 
-  #show(result: Result<BatchView[]>): void {
+  #show(result: Result<MapView[]>): void {
     this.rows = result.ok ? result.value : [];
     this.loaded = result.ok;
     this.fault = result.ok ? null : result.text;
@@ -80,10 +80,10 @@ class Batches {
     if (intervalMs === undefined) return;
     this.#stopPolling = repeat(
       intervalMs,
-      () => tryCommand("batch.list", {}),
+      () => tryCommand("map.list", {}),
       (result) => this.#show(result),
     );
   }
 }
 
-export const batches = new Batches();
+export const maps = new Maps();

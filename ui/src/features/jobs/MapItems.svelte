@@ -1,10 +1,10 @@
 <!-- @component Jobs of a map, the failed ones first; of a single job, the output. -->
 <script lang="ts">
-  import { asSentence } from "$lib/format/batch";
+  import { asSentence } from "$lib/format/map";
   import { count } from "$lib/format/number";
   import { TASK_STATUSES } from "$lib/format/task";
-  import type { BatchItemView, BatchView } from "$lib/ipc/bindings";
-  import { POLL_MS } from "$lib/state/batches.svelte";
+  import type { MapItemView, MapView } from "$lib/ipc/bindings";
+  import { POLL_MS } from "$lib/state/maps.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { type Result, tryCommand } from "$lib/state/commands";
   import { repeat } from "$lib/state/repeat";
@@ -12,8 +12,8 @@
   import JobOutput from "./JobOutput.svelte";
   import Outcomes from "./Outcomes.svelte";
 
-  type Props = { batch: BatchView };
-  const { batch }: Props = $props();
+  type Props = { map: MapView };
+  const { map }: Props = $props();
 
   /** Mark of a job that has ended, and whose results are on their way to the folder. */
   const SAVING = { tone: "moving", label: "Saving results" } as const;
@@ -21,8 +21,8 @@
   /** Rows that fit into the list before it scrolls. */
   const VISIBLE_ROWS = 17;
 
-  let items = $state.raw<Result<BatchItemView[]>>();
-  const id = $derived(batch.id);
+  let items = $state.raw<Result<MapItemView[]>>();
+  const id = $derived(map.id);
   const outcomes = $derived(
     (items?.ok ? items.value : []).map(({ label, state, job, node, note }, index) => ({
       key: job === null ? `${index} ${label}` : String(job),
@@ -36,10 +36,10 @@
   );
 
   $effect(() => {
-    const args = { batch: id };
+    const args = { map: id };
     return repeat(
       POLL_MS,
-      () => tryCommand("batch.items", args),
+      () => tryCommand("map.items", args),
       (result) => (items = result),
     );
   });
@@ -49,14 +49,14 @@
   <p class="quiet" role="status">Loading…</p>
 {:else if !items.ok}
   <p role="alert">{items.text}</p>
-{:else if batch.kind === "map"}
+{:else if map.kind === "map"}
   <Outcomes
-    label="Jobs of {batch.name}"
+    label="Jobs of {map.name}"
     {outcomes}
     first={outcomes.find(({ mark }) => mark.tone === "bad")?.key}
   />
-  {#if outcomes.length < batch.total}
-    <p class="quiet">And {count(batch.total - outcomes.length)} more.</p>
+  {#if outcomes.length < map.total}
+    <p class="quiet">And {count(map.total - outcomes.length)} more.</p>
   {:else if outcomes.length > VISIBLE_ROWS}
     <p class="quiet">The list has {count(outcomes.length)} files. Scroll in it to see all.</p>
   {/if}
@@ -65,6 +65,6 @@
     {#if detail !== undefined || note !== null}
       <p>{detail === undefined ? "" : `${mark.label} ${detail}.`} {note}</p>
     {/if}
-    {#if job !== null}<JobOutput {job} label={batch.name} isLive={mark.tone === "active"} />{/if}
+    {#if job !== null}<JobOutput {job} label={map.name} isLive={mark.tone === "active"} />{/if}
   {/each}
 {/if}

@@ -1,10 +1,10 @@
-//! Batches: one command for each of many inputs, with the files of the caller's computer.
+//! Maps: one command for each of many inputs, with the files of the caller's computer.
 //!
 //! `covey map` and the node share the expansion of the command, the packing of files and the
-//! delivery of results. The command line drives its own batches. `Batches` drives those that the
+//! delivery of results. The command line drives its own maps. `Maps` drives those that the
 //! panel starts, so that they continue without a client, and after a restart of the node.
 //!
-//! The cluster state has no batches. Each job names its position in a batch, and every node derives
+//! The cluster state has no maps. Each job names its position in a map, and every node derives
 //! the progress from the jobs. Only the starting node records the inputs and their outcomes.
 
 mod cancellation;
@@ -21,8 +21,8 @@ mod view;
 pub use download::{Downloads, FetchPattern};
 pub use expansion::{MapCommand, MapJob, split_input};
 pub use files::{check_paths, pack};
-pub(crate) use plan::{BatchPlan, find_inputs};
-pub use view::{BatchItemView, BatchKind, BatchView};
+pub(crate) use plan::{MapPlan, find_inputs};
+pub use view::{MapItemView, MapKind, MapView};
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -42,13 +42,13 @@ use serde::{Deserialize, Serialize};
 use tempfile::NamedTempFile;
 use tokio::task::spawn_blocking;
 
-use self::{runner::BatchRunner, view::Batch};
+use self::{runner::MapRunner, view::MapJobs};
 use crate::{
     base::{Base, supervisor::Supervisor},
     content::Content,
 };
 
-/// Number of records above which the oldest ended batches are forgotten. With the largest batches,
+/// Number of records above which the oldest ended maps are forgotten. With the largest maps,
 /// the records then take about 100 MB.
 const MAX_RECORDS: usize = 50;
 
@@ -57,16 +57,16 @@ const MAX_RECORDS: usize = 50;
 #[error("{0}")]
 pub struct JobSetupError(String);
 
-/// Reason why a batch was not started, read or changed.
+/// Reason why a map was not started, read or changed.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum BatchError {
-    /// The batch is no longer retained, or never existed.
+pub(crate) enum MapError {
+    /// The map is no longer retained, or never existed.
     #[error("there is no such job any more")]
     Unknown,
-    /// The batch is open or complete, or this node has no record of it.
+    /// The map is open or complete, or this node has no record of it.
     #[error("only an unfinished job from the panel of this computer can be resumed, after its end")]
     NotResumable,
-    /// The node that submits the jobs of the batch has not confirmed a cancellation.
+    /// The node that submits the jobs of the map has not confirmed a cancellation.
     #[error(
         "the computer that started these jobs does not respond, and may start the remaining ones: \
          cancel them there"
@@ -80,9 +80,9 @@ pub(crate) enum BatchError {
     State(#[from] ProposeError),
 }
 
-/// Batches of the cluster, and the runners of those that this node drives; cheap to clone.
+/// Maps of the cluster, and the runners of those that this node drives; cheap to clone.
 #[derive(Clone, Debug)]
-pub(crate) struct Batches {
+pub(crate) struct Maps {
     node: NodeId,
     net: Net,
     consensus: ConsensusHandle,
@@ -90,31 +90,31 @@ pub(crate) struct Batches {
     content: Content,
     /// Folder with one file for each record.
     folder: PathBuf,
-    records: Arc<Mutex<BTreeMap<u64, BatchRecord>>>,
-    /// Latest cancelled batches without a record, which clients of this node drive.
+    records: Arc<Mutex<BTreeMap<u64, MapRecord>>>,
+    /// Latest cancelled maps without a record, which clients of this node drive.
     cancelled: Arc<Mutex<BTreeSet<u64>>>,
     /// Held while a record is written, so that an older version never replaces a newer version.
     disk: Arc<Mutex<()>>,
 }
 
-/// Batch that this node drives.
+/// Map that this node drives.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct BatchRecord {
-    plan: Arc<BatchPlan>,
-    /// Lowest number of a job since the batch was last started or resumed.
+struct MapRecord {
+    plan: Arc<MapPlan>,
+    /// Lowest number of a job since the map was last started or resumed.
     first_job: u64,
     is_cancelled: bool,
     /// Outcome of each input. A success is recorded after its results are in their folder.
-    outcomes: Vec<Option<BatchItemView>>,
+    outcomes: Vec<Option<MapItemView>>,
 }
 
-/// Loads the records in `folder`, and continues the open batches.
-pub(crate) fn start(base: &Base, content: Content, folder: PathBuf) -> Batches {
+/// Loads the records in `folder`, and continues the open maps.
+pub(crate) fn start(base: &Base, content: Content, folder: PathBuf) -> Maps {
     let entries = fs::read_dir(&folder).into_iter().flatten().flatten();
     let records: BTreeMap<_, _> = entries.filter_map(|entry| load(&entry.path())).collect();
     let open_ids: Vec<u64> =
         records.iter().filter(|(_, record)| record.is_open()).map(|(id, _)| *id).collect();
-    let batches = Batches {
+    let maps = Maps {
         node: base.id,
         net: base.net.clone(),
         consensus: base.consensus.clone(),
@@ -125,27 +125,27 @@ pub(crate) fn start(base: &Base, content: Content, folder: PathBuf) -> Batches {
         cancelled: Arc::default(),
         disk: Arc::default(),
     };
-    cancellation::serve(base, batches.clone());
+    cancellation::serve(base, maps.clone());
     for id in open_ids {
-        batches.spawn_runner(id);
+        maps.spawn_runner(id);
     }
-    batches
+    maps
 }
 
-/// Reads the record in a file that is named after the id of its batch.
-fn load(path: &Path) -> Option<(u64, BatchRecord)> {
+/// Reads the record in a file that is named after the id of its map.
+fn load(path: &Path) -> Option<(u64, MapRecord)> {
     let id = path.file_name()?.to_str()?.strip_suffix(".json")?.parse().ok()?;
     let parse = |bytes: Vec<u8>| serde_json::from_slice(&bytes).map_err(io::Error::other);
     match fs::read(path).and_then(parse) {
         Ok(record) => Some((id, record)),
         Err(error) => {
-            tracing::warn!(%error, path = %path.display(), "record of a batch cannot be read");
+            tracing::warn!(%error, path = %path.display(), "record of a map cannot be read");
             None
         }
     }
 }
 
-impl BatchRecord {
+impl MapRecord {
     fn is_open(&self) -> bool {
         self.outcomes.iter().any(Option::is_none)
     }
@@ -160,10 +160,10 @@ impl BatchRecord {
     }
 }
 
-impl Batches {
-    /// Starts a batch, and returns its id. On return, the batch survives a restart of the node.
-    pub(crate) async fn add(&self, plan: BatchPlan) -> Result<u64, BatchError> {
-        let record = BatchRecord {
+impl Maps {
+    /// Starts a map, and returns its id. On return, the map survives a restart of the node.
+    pub(crate) async fn add(&self, plan: MapPlan) -> Result<u64, MapError> {
+        let record = MapRecord {
             first_job: self.next_job()?,
             is_cancelled: false,
             outcomes: vec![None; plan.size()],
@@ -186,23 +186,23 @@ impl Batches {
         Ok(id)
     }
 
-    /// Lists the batches of the cluster: the open ones first, then the newest.
-    pub(crate) fn list(&self) -> Result<Vec<BatchView>, BatchError> {
+    /// Lists the maps of the cluster: the open ones first, then the newest.
+    pub(crate) fn list(&self) -> Result<Vec<MapView>, MapError> {
         self.read(view::list)
     }
 
-    /// Lists the jobs of a batch, the failed ones first.
-    pub(crate) fn items(&self, id: u64) -> Result<Vec<BatchItemView>, BatchError> {
-        self.read(|batches| batches.get(&id).map(Batch::item_views))?.ok_or(BatchError::Unknown)
+    /// Lists the jobs of a map, the failed ones first.
+    pub(crate) fn items(&self, id: u64) -> Result<Vec<MapItemView>, MapError> {
+        self.read(|maps| maps.get(&id).map(MapJobs::item_views))?.ok_or(MapError::Unknown)
     }
 
-    /// Returns the jobs of a batch that have not ended.
-    pub(crate) fn open_jobs(&self, id: u64) -> Result<Vec<u64>, BatchError> {
-        self.read(|batches| batches.get(&id).map(Batch::open_jobs))?.ok_or(BatchError::Unknown)
+    /// Returns the jobs of a map that have not ended.
+    pub(crate) fn open_jobs(&self, id: u64) -> Result<Vec<u64>, MapError> {
+        self.read(|maps| maps.get(&id).map(MapJobs::open_jobs))?.ok_or(MapError::Unknown)
     }
 
-    /// Runs the failed and the cancelled jobs of an ended batch again.
-    pub(crate) async fn resume(&self, id: u64) -> Result<(), BatchError> {
+    /// Runs the failed and the cancelled jobs of an ended map again.
+    pub(crate) async fn resume(&self, id: u64) -> Result<(), MapError> {
         let first_job = self.next_job()?;
         let is_resumed = self.update(id, |record| {
             if !record.can_resume() {
@@ -216,7 +216,7 @@ impl Batches {
             true
         });
         if is_resumed != Some(true) {
-            return Err(BatchError::NotResumable);
+            return Err(MapError::NotResumable);
         }
         self.spawn_runner(id);
         self.save_or_warn(id).await;
@@ -224,9 +224,9 @@ impl Batches {
     }
 
     fn spawn_runner(&self, id: u64) {
-        let batches = self.clone();
-        let run = move || BatchRunner::new(batches.clone(), id).run();
-        self.supervisor.spawn(self.supervisor.supervise("batch", run));
+        let maps = self.clone();
+        let run = move || MapRunner::new(maps.clone(), id).run();
+        self.supervisor.spawn(self.supervisor.supervise("map", run));
     }
 
     fn next_job(&self) -> Result<u64, ProposeError> {
@@ -234,15 +234,15 @@ impl Batches {
         Ok(group.read_tasks(|state| state.tasks().next_id()))
     }
 
-    /// Reads all batches, by id.
-    fn read<T>(&self, read: impl FnOnce(&BTreeMap<u64, Batch<'_>>) -> T) -> Result<T, BatchError> {
+    /// Reads all maps, by id.
+    fn read<T>(&self, read: impl FnOnce(&BTreeMap<u64, MapJobs<'_>>) -> T) -> Result<T, MapError> {
         let group = self.consensus.group().ok_or(ProposeError::NoLeader)?;
         let records = self.records.lock();
         Ok(group.read_tasks(|state| read(&view::collect(state, &records))))
     }
 
     /// Changes a record in memory; returns `None` if there is no such record.
-    fn update<T>(&self, id: u64, change: impl FnOnce(&mut BatchRecord) -> T) -> Option<T> {
+    fn update<T>(&self, id: u64, change: impl FnOnce(&mut MapRecord) -> T) -> Option<T> {
         self.records.lock().get_mut(&id).map(change)
     }
 
@@ -255,18 +255,18 @@ impl Batches {
 
     /// Writes a record to its file, or deletes the file of a forgotten record.
     async fn save(&self, id: u64) -> io::Result<()> {
-        let batches = self.clone();
+        let maps = self.clone();
         let write = move || -> io::Result<()> {
-            let _writing = batches.disk.lock();
-            let path = batches.folder.join(format!("{id}.json"));
-            let record = batches.records.lock().get(&id).cloned();
+            let _writing = maps.disk.lock();
+            let path = maps.folder.join(format!("{id}.json"));
+            let record = maps.records.lock().get(&id).cloned();
             let Some(record) = record else { return fs::remove_file(path) };
-            folder::create_private(&batches.folder)?;
-            let mut file = NamedTempFile::new_in(&batches.folder)?;
+            folder::create_private(&maps.folder)?;
+            let mut file = NamedTempFile::new_in(&maps.folder)?;
             file.write_all(&serde_json::to_vec(&record)?)?;
             file.as_file().sync_all()?;
             file.persist(path)?;
-            folder::sync(&batches.folder)
+            folder::sync(&maps.folder)
         };
         spawn_blocking(write).await.map_err(io::Error::other)?
     }
@@ -274,7 +274,7 @@ impl Batches {
     /// Saves progress. After a failure, a restart repeats some work, and loses no result.
     async fn save_or_warn(&self, id: u64) {
         if let Err(error) = self.save(id).await {
-            tracing::warn!(%error, batch = id, "progress of a batch cannot be saved");
+            tracing::warn!(%error, map = id, "progress of a map cannot be saved");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Runner of one batch: submits a job for each input without an outcome, and delivers the results.
+//! Runner of one map: submits a job for each input without an outcome, and delivers the results.
 //!
 //! Each round compares the record with the cluster state. After a restart, the runner therefore
 //! finds the jobs that continued meanwhile, and does not submit them again.
@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, io, sync::Arc, time::Duration};
 
 use covey_raft::{PROPOSE_TIMEOUT, ProposeError, RaftGroup};
 use covey_state::{
-    balancer::{BatchPosition, JobClass, NewTask, Task, TaskCommand, TaskError, TaskPhase, Tasks},
+    balancer::{JobClass, MapPosition, NewTask, Task, TaskCommand, TaskError, TaskPhase, Tasks},
     cluster_state::{ApplyError, ApplyResponse},
 };
 use covey_types::job::{JobResult, JobSpec};
@@ -17,7 +17,7 @@ use tokio::{
 };
 
 use super::{
-    BatchItemView, BatchPlan, BatchRecord, Batches, Downloads, FetchPattern, MapJob, check_paths,
+    Downloads, FetchPattern, MapItemView, MapJob, MapPlan, MapRecord, Maps, check_paths,
     download::remove_unchanged,
     files::{sent_name, store_files},
 };
@@ -40,9 +40,9 @@ const SUBMISSION_SIZE: usize = 24 << 10;
 /// Size in bytes that a job adds to a submission besides [`NewTask::size`].
 const JOB_OVERHEAD: usize = 128;
 
-/// Runner of a batch of this node.
-pub(super) struct BatchRunner {
-    batches: Batches,
+/// Runner of a map of this node.
+pub(super) struct MapRunner {
+    maps: Maps,
     id: u64,
     downloads: Downloads,
     /// Consecutive attempts to store files that failed while no job was open.
@@ -61,24 +61,17 @@ enum InputError {
     Unusable(String),
 }
 
-impl BatchRunner {
-    pub(super) fn new(batches: Batches, id: u64) -> Self {
+impl MapRunner {
+    pub(super) fn new(maps: Maps, id: u64) -> Self {
         let downloads = Downloads::without_replacing();
-        Self {
-            batches,
-            id,
-            downloads,
-            idle_retries: 0,
-            retry_at: Instant::now(),
-            may_lack_jobs: true,
-        }
+        Self { maps, id, downloads, idle_retries: 0, retry_at: Instant::now(), may_lack_jobs: true }
     }
 
     /// Runs until every input has an outcome.
     pub(super) async fn run(mut self) {
-        while let Some(record) = self.record().filter(BatchRecord::is_open) {
+        while let Some(record) = self.record().filter(MapRecord::is_open) {
             let is_current = |group: &Arc<RaftGroup>| group.has_overlay() || !group.is_replaying();
-            if let Some(group) = self.batches.consensus.group().filter(is_current)
+            if let Some(group) = self.maps.consensus.group().filter(is_current)
                 && (record.is_cancelled || self.catch_up(&group).await)
             {
                 let outcomes = self.round(&group, &record).await;
@@ -99,16 +92,16 @@ impl BatchRunner {
         !self.may_lack_jobs
     }
 
-    fn record(&self) -> Option<BatchRecord> {
-        self.batches.records.lock().get(&self.id).cloned()
+    fn record(&self) -> Option<MapRecord> {
+        self.maps.records.lock().get(&self.id).cloned()
     }
 
-    /// Records outcomes. Returns `Some(false)` if the batch has ended with them.
-    async fn enter(&self, outcomes: Vec<(usize, BatchItemView)>) -> Option<bool> {
+    /// Records outcomes. Returns `Some(false)` if the map has ended with them.
+    async fn enter(&self, outcomes: Vec<(usize, MapItemView)>) -> Option<bool> {
         if outcomes.is_empty() {
             return None;
         }
-        let is_open = self.batches.update(self.id, |record| {
+        let is_open = self.maps.update(self.id, |record| {
             for (index, outcome) in outcomes {
                 if let Some(slot) = record.outcomes.get_mut(index) {
                     *slot = Some(outcome);
@@ -116,16 +109,12 @@ impl BatchRunner {
             }
             record.is_open()
         });
-        self.batches.save_or_warn(self.id).await;
+        self.maps.save_or_warn(self.id).await;
         is_open
     }
 
     /// Delivers results, and submits or cancels jobs. Returns the new outcomes by index.
-    async fn round(
-        &mut self,
-        group: &RaftGroup,
-        record: &BatchRecord,
-    ) -> Vec<(usize, BatchItemView)> {
+    async fn round(&mut self, group: &RaftGroup, record: &MapRecord) -> Vec<(usize, MapItemView)> {
         let plan = &record.plan;
         let mut jobs = group.read_tasks(|state| self.current_jobs(state.tasks(), record));
         let mut outcomes = Vec::new();
@@ -142,34 +131,33 @@ impl BatchRunner {
             }
         }
         if record.is_cancelled {
-            let cancel = |index| {
-                (index, BatchItemView::without_job(plan.label(index), TaskPhase::Cancelled))
-            };
+            let cancel =
+                |index| (index, MapItemView::without_job(plan.label(index), TaskPhase::Cancelled));
             outcomes.extend(unsubmitted.into_iter().map(cancel));
         } else if self.retry_at <= Instant::now() {
             unsubmitted.truncate(MAX_OPEN_JOBS.saturating_sub(open_jobs.len()));
             let is_idle = open_jobs.is_empty();
             for (index, reason) in self.submit(group, plan, unsubmitted, is_idle).await {
-                let failure = BatchItemView::without_job(plan.label(index), TaskPhase::Failed);
-                outcomes.push((index, BatchItemView { note: Some(reason), ..failure }));
+                let failure = MapItemView::without_job(plan.label(index), TaskPhase::Failed);
+                outcomes.push((index, MapItemView { note: Some(reason), ..failure }));
             }
         }
-        // These jobs were submitted while a person cancelled the batch.
+        // These jobs were submitted while a person cancelled the map.
         if record.is_cancelled && !open_jobs.is_empty() {
             let withdraw = TaskCommand::Withdraw { tasks: open_jobs, session: None };
             if let Err(error) = group.propose(withdraw, None, PROPOSE_TIMEOUT).await {
-                tracing::debug!(%error, batch = self.id, "cannot cancel the jobs of a batch");
+                tracing::debug!(%error, map = self.id, "cannot cancel the jobs of a map");
             }
         }
         outcomes
     }
 
     /// Returns the latest job of each input without an outcome, by index.
-    fn current_jobs(&self, tasks: &Tasks, record: &BatchRecord) -> BTreeMap<usize, (u64, Task)> {
+    fn current_jobs(&self, tasks: &Tasks, record: &MapRecord) -> BTreeMap<usize, (u64, Task)> {
         let mut jobs = BTreeMap::new();
         for (job, task) in tasks.iter().rev().take_while(|(job, _)| *job >= record.first_job) {
-            if let Some(BatchPosition { id, index, .. }) = task.spec.batch
-                && (id, task.by) == (self.id, self.batches.node)
+            if let Some(MapPosition { id, index, .. }) = task.spec.map
+                && (id, task.by) == (self.id, self.maps.node)
                 && record.outcomes.get(index).is_some_and(Option::is_none)
             {
                 jobs.entry(index).or_insert_with(|| (job, task.clone()));
@@ -182,7 +170,7 @@ impl BatchRunner {
     async fn submit(
         &mut self,
         group: &RaftGroup,
-        plan: &BatchPlan,
+        plan: &MapPlan,
         indexes: Vec<usize>,
         is_idle: bool,
     ) -> Vec<(usize, String)> {
@@ -213,8 +201,7 @@ impl BatchRunner {
         if tasks.is_empty() {
             return failures;
         }
-        let submitted: Vec<usize> =
-            tasks.iter().filter_map(|task| Some(task.batch?.index)).collect();
+        let submitted: Vec<usize> = tasks.iter().filter_map(|task| Some(task.map?.index)).collect();
         match self.propose_jobs(group, tasks).await {
             Ok(()) => {}
             Err(ProposeError::Refused(ApplyError::Tasks(
@@ -228,7 +215,7 @@ impl BatchRunner {
                 failures.extend(submitted.into_iter().map(|index| (index, error.to_string())));
             }
             Err(error) => {
-                tracing::debug!(%error, batch = self.id, "cannot submit the jobs of a batch");
+                tracing::debug!(%error, map = self.id, "cannot submit the jobs of a map");
                 self.may_lack_jobs = true;
                 self.retry_at = Instant::now() + RETRY_INTERVAL;
             }
@@ -247,22 +234,22 @@ impl BatchRunner {
         let jobs = response.ids();
         // The numbers of jobs fall back after the end of an overlay, and in another cluster.
         let lowest_job = jobs.iter().copied().min().unwrap_or(u64::MAX);
-        let is_lowered = self.batches.update(self.id, |record| {
+        let is_lowered = self.maps.update(self.id, |record| {
             let is_lower = lowest_job < record.first_job;
             record.first_job = record.first_job.min(lowest_job);
             is_lower
         });
         if is_lowered == Some(true) {
-            self.batches.save_or_warn(self.id).await;
+            self.maps.save_or_warn(self.id).await;
         }
         group.follow_tasks(&jobs).await
     }
 
     /// Stores the files of an input, and returns its job.
-    async fn new_task(&self, plan: &BatchPlan, index: usize) -> Result<NewTask, InputError> {
+    async fn new_task(&self, plan: &MapPlan, index: usize) -> Result<NewTask, InputError> {
         let MapJob { command, send: paths, .. } =
             plan.job(index).map_err(|error| InputError::Unusable(error.to_string()))?;
-        let stored = self.batches.content.run(move |store| {
+        let stored = self.maps.content.run(move |store| {
             check_paths(&paths).map_err(io::Error::other)?;
             (!paths.is_empty()).then(|| store_files(store, &paths)).transpose()
         });
@@ -274,7 +261,7 @@ impl BatchRunner {
             }
         })?;
         if let Some(files) = send {
-            self.batches.content.provide(files);
+            self.maps.content.provide(files);
         }
         let command = command.iter().map(|word| word.to_string_lossy().into_owned()).collect();
         let fetch = plan.results.iter().map(|_| ALL_RESULTS.to_owned()).collect();
@@ -283,18 +270,18 @@ impl BatchRunner {
         let (class, attempts) = if plan.inputs.is_empty() {
             (JobClass::Level(0), 1)
         } else {
-            (JobClass::Batch, NewTask::ATTEMPTS)
+            (JobClass::Map, NewTask::ATTEMPTS)
         };
-        let task = NewTask::job_of_class(&spec, self.batches.node, class)
+        let task = NewTask::job_of_class(&spec, self.maps.node, class)
             .map_err(|error| InputError::Unusable(error.to_string()))?;
-        let batch = Some(BatchPosition { id: self.id, index, size: plan.size() });
-        Ok(NewTask { attempts, session: plan.name.clone(), batch, ..task })
+        let map = Some(MapPosition { id: self.id, index, size: plan.size() });
+        Ok(NewTask { attempts, session: plan.name.clone(), map, ..task })
     }
 
     /// Delivers the results of an ended job, and returns the outcome of its input. The files of a
     /// failed job are not delivered, because they may be incomplete.
-    async fn finish(&self, plan: &BatchPlan, index: usize, job: u64, task: &Task) -> BatchItemView {
-        let outcome = BatchItemView::of_job(plan.label(index), job, task);
+    async fn finish(&self, plan: &MapPlan, index: usize, job: u64, task: &Task) -> MapItemView {
+        let outcome = MapItemView::of_job(plan.label(index), job, task);
         if outcome.state != TaskPhase::Done {
             return outcome;
         }
@@ -304,10 +291,10 @@ impl BatchRunner {
         };
         match delivery {
             Ok(conflicts) if conflicts.is_empty() => outcome,
-            Ok(conflicts) => BatchItemView { note: Some(conflicts.join("\n")), ..outcome },
+            Ok(conflicts) => MapItemView { note: Some(conflicts.join("\n")), ..outcome },
             Err(error) => {
                 let note = Some(format!("the results were not saved: {error}"));
-                BatchItemView { state: TaskPhase::Failed, note, ..outcome }
+                MapItemView { state: TaskPhase::Failed, note, ..outcome }
             }
         }
     }
@@ -315,7 +302,7 @@ impl BatchRunner {
     /// Writes the files that a job created or changed to the results folder. Returns the conflicts.
     async fn deliver(
         &self,
-        plan: &BatchPlan,
+        plan: &MapPlan,
         index: usize,
         job: u64,
         result: &JobResult,
@@ -327,7 +314,7 @@ impl BatchRunner {
         let staging_folder = tempfile::tempdir_in(&folder)?;
         let fetched = staging_folder.path().join("files");
         let holders = [result.node];
-        self.batches
+        self.maps
             .content
             .restore(files, &holders, fetched.clone())
             .await

@@ -1,27 +1,27 @@
 // Labels and tones for maps and single jobs.
 
-import type { BatchView } from "$lib/ipc/bindings";
+import type { MapView } from "$lib/ipc/bindings";
 
 import type { Tone } from "./agent";
 import { count } from "./number";
 import { coarseSpan } from "./time";
 
-export const runningCount = ({ running }: BatchView): number =>
+export const runningCount = ({ running }: MapView): number =>
   Object.values(running).reduce((sum, jobs) => sum + jobs, 0);
 
-export const isOpenBatch = (batch: BatchView): boolean => batch.queued + runningCount(batch) > 0;
+export const isOpenMap = (map: MapView): boolean => map.queued + runningCount(map) > 0;
 
-/** Returns the tone and label of a batch. A batch runs only while one of its jobs does. */
-export function batchMark(batch: BatchView): { tone: Tone; label: string } {
-  if (runningCount(batch) > 0) return { tone: "active", label: "Running" };
-  if (batch.queued > 0) return { tone: "idle", label: "Waiting for a free computer" };
-  if (batch.cancelled > 0) return { tone: "idle", label: "Cancelled" };
-  return batch.failed > 0 ? { tone: "bad", label: "Failed" } : { tone: "ok", label: "Done" };
+/** Returns the tone and label of a map. A map runs only while one of its jobs does. */
+export function mapMark(map: MapView): { tone: Tone; label: string } {
+  if (runningCount(map) > 0) return { tone: "active", label: "Running" };
+  if (map.queued > 0) return { tone: "idle", label: "Waiting for a free computer" };
+  if (map.cancelled > 0) return { tone: "idle", label: "Cancelled" };
+  return map.failed > 0 ? { tone: "bad", label: "Failed" } : { tone: "ok", label: "Done" };
 }
 
 /** Describes the progress of a map: `12 of 40 done · 1 failed · about 3 min left`. */
-export function describeProgress(batch: BatchView): string {
-  const { succeeded, total, failed, cancelled, remaining_ms } = batch;
+export function describeProgress(map: MapView): string {
+  const { succeeded, total, failed, cancelled, remaining_ms } = map;
   return [
     `${count(succeeded)} of ${count(total)} done`,
     ...(failed > 0 ? [`${count(failed)} failed`] : []),

@@ -4,7 +4,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { useBackend } from "$lib/ipc/client";
 import { FakeBackend } from "$lib/ipc/fake";
 
-import { batches } from "./batches.svelte";
+import { maps } from "./maps.svelte";
 
 afterEach(() => {
   vi.useRealTimers();
@@ -14,23 +14,23 @@ test("rows stay until the last reader has left", async () => {
   const fake = new FakeBackend();
   fake.answer = () => [{ name: "film", queued: 0, running: {} }];
   useBackend(fake);
-  const [stopRail, stopPage] = [batches.start(), batches.start()];
-  await expect.poll(() => batches.loaded).toBe(true);
+  const [stopRail, stopPage] = [maps.start(), maps.start()];
+  await expect.poll(() => maps.loaded).toBe(true);
 
   stopPage();
-  expect(batches.rows).toHaveLength(1);
+  expect(maps.rows).toHaveLength(1);
 
   stopRail();
-  expect(batches.rows).toEqual([]);
+  expect(maps.rows).toEqual([]);
 });
 
-test("polling is slow until a batch is under way", async () => {
+test("polling is slow until a map is under way", async () => {
   vi.useFakeTimers();
   const fake = new FakeBackend();
   const answer = vi.fn(() => [{ queued: 0, running: {} }]);
   fake.answer = answer;
   useBackend(fake);
-  const stop = batches.start("underWay");
+  const stop = maps.start("underWay");
   await vi.advanceTimersByTimeAsync(3_000);
   expect(answer).toHaveBeenCalledTimes(1);
 

@@ -1,4 +1,4 @@
-//! Commands about batches: maps and single jobs, with files of this computer.
+//! Commands about maps: maps and single jobs, with files of this computer.
 
 use std::{collections::BTreeMap, path::PathBuf};
 
@@ -11,7 +11,7 @@ use ts_rs::TS;
 use super::{ApiError, ApiResult, Control, ErrorCode, requests::requests_with};
 use crate::{
     operations::backup::paths::local_folder,
-    work::batches::{BatchError, BatchItemView, BatchPlan, BatchView, JobSetupError, find_inputs},
+    work::maps::{MapError, MapItemView, MapPlan, MapView, JobSetupError, find_inputs},
 };
 
 /// Number of commands in a preview.
@@ -21,7 +21,7 @@ const PREVIEWED_COMMANDS: usize = 3;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields, default)]
 #[ts(optional_fields)]
-pub struct StartBatch {
+pub struct StartMap {
     /// Name in lists; default: the name of the program.
     pub name: Option<Name>,
     /// Command line, as for a shell. With inputs, `{}` and its forms stand for the file.
@@ -49,17 +49,17 @@ pub struct StartBatch {
     pub cpu_percent: Option<u32>,
 }
 
-/// Started batch.
+/// Started map.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-pub struct BatchStarted {
-    pub batch: u64,
+pub struct MapStarted {
+    pub map: u64,
 }
 
-/// Expands the command of a map without running it; the fields are those of [`StartBatch`].
+/// Expands the command of a map without running it; the fields are those of [`StartMap`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
-pub struct PreviewBatch {
+pub struct PreviewMap {
     pub command: String,
     pub inputs: Vec<String>,
     pub pattern: Option<String>,
@@ -67,7 +67,7 @@ pub struct PreviewBatch {
 
 /// First commands of a map.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
-pub struct BatchPreview {
+pub struct MapPreviewView {
     /// Number of inputs; 0 if they cannot be listed.
     pub total: usize,
     pub commands: Vec<String>,
@@ -78,24 +78,24 @@ pub struct BatchPreview {
 requests_with! {
     {}
     /// Lists at most 200 maps and single jobs of the cluster: the open ones first, then the newest.
-    ListBatches
+    ListMaps
 }
 
 requests_with! {
     {
-        /// Id of the batch.
-        pub batch: u64,
+        /// Id of the map.
+        pub map: u64,
     }
-    /// Lists at most 200 jobs of a batch, the failed ones first.
-    ListBatchItems
-    /// Ends the open jobs of a batch, and starts no further jobs.
-    CancelBatch
-    /// Runs the failed and cancelled jobs of a batch of this node again.
-    ResumeBatch
+    /// Lists at most 200 jobs of a map, the failed ones first.
+    ListMapItems
+    /// Ends the open jobs of a map, and starts no further jobs.
+    CancelMap
+    /// Runs the failed and cancelled jobs of a map of this node again.
+    ResumeMap
 }
 
-pub(super) async fn start(control: &Control, request: StartBatch) -> ApiResult<BatchStarted> {
-    let StartBatch {
+pub(super) async fn start(control: &Control, request: StartMap) -> ApiResult<MapStarted> {
+    let StartMap {
         name,
         command,
         inputs,
@@ -110,7 +110,7 @@ pub(super) async fn start(control: &Control, request: StartBatch) -> ApiResult<B
         cpu_percent,
     } = request;
     let inputs = local_paths(&inputs)?;
-    let mut plan = BatchPlan {
+    let mut plan = MapPlan {
         name,
         line: command,
         inputs: Vec::new(),
@@ -126,7 +126,7 @@ pub(super) async fn start(control: &Control, request: StartBatch) -> ApiResult<B
             ..JobSpec::default()
         })?,
     };
-    let preparation = spawn_blocking(move || -> Result<BatchPlan, JobSetupError> {
+    let preparation = spawn_blocking(move || -> Result<MapPlan, JobSetupError> {
         if !inputs.is_empty() || pattern.is_some() {
             plan.inputs = find_inputs(&inputs, pattern.as_deref())?;
         }
@@ -136,13 +136,13 @@ pub(super) async fn start(control: &Control, request: StartBatch) -> ApiResult<B
     let plan = preparation.await.map_err(|_ended| ErrorCode::Stopping)?;
     let plan = plan.map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
     control.node.primitives().wait_for_group().await?;
-    Ok(BatchStarted { batch: control.node.parts.batches.add(plan).await? })
+    Ok(MapStarted { map: control.node.parts.maps.add(plan).await? })
 }
 
-pub(super) async fn preview(_: &Control, request: PreviewBatch) -> ApiResult<BatchPreview> {
-    let PreviewBatch { command, inputs, pattern } = request;
+pub(super) async fn preview(_: &Control, request: PreviewMap) -> ApiResult<MapPreviewView> {
+    let PreviewMap { command, inputs, pattern } = request;
     let expansion = spawn_blocking(move || {
-        let mut plan = BatchPlan { line: command, ..BatchPlan::default() };
+        let mut plan = MapPlan { line: command, ..MapPlan::default() };
         let mut expand = || -> Result<Vec<String>, String> {
             let paths = local_paths(&inputs).map_err(|error| error.why.into_string())?;
             plan.inputs =
@@ -151,56 +151,49 @@ pub(super) async fn preview(_: &Control, request: PreviewBatch) -> ApiResult<Bat
         };
         let result = expand();
         let problem = result.as_ref().err().cloned();
-        BatchPreview { total: plan.inputs.len(), commands: result.unwrap_or_default(), problem }
+        MapPreviewView { total: plan.inputs.len(), commands: result.unwrap_or_default(), problem }
     });
     Ok(expansion.await.map_err(|_ended| ErrorCode::Stopping)?)
 }
 
-pub(super) async fn list(control: &Control, _: ListBatches) -> ApiResult<Vec<BatchView>> {
+pub(super) async fn list(control: &Control, _: ListMaps) -> ApiResult<Vec<MapView>> {
     control.node.primitives().wait_for_group().await?;
-    Ok(control.node.parts.batches.list()?)
+    Ok(control.node.parts.maps.list()?)
 }
 
-pub(super) async fn items(
-    control: &Control,
-    request: ListBatchItems,
-) -> ApiResult<Vec<BatchItemView>> {
+pub(super) async fn items(control: &Control, request: ListMapItems) -> ApiResult<Vec<MapItemView>> {
     control.node.primitives().wait_for_group().await?;
-    Ok(control.node.parts.batches.items(request.batch)?)
+    Ok(control.node.parts.maps.items(request.map)?)
 }
 
-pub(super) async fn cancel(control: &Control, request: CancelBatch) -> ApiResult<()> {
+pub(super) async fn cancel(control: &Control, request: CancelMap) -> ApiResult<()> {
     control.node.primitives().wait_for_group().await?;
-    let batches = &control.node.parts.batches;
+    let maps = &control.node.parts.maps;
     // The open jobs are cancelled even if their submitter does not respond.
-    let halted = batches.halt(request.batch).await;
-    let open_jobs = batches.open_jobs(request.batch)?;
+    let halted = maps.halt(request.map).await;
+    let open_jobs = maps.open_jobs(request.map)?;
     for jobs in open_jobs.chunks(Tasks::MAX_SUBMISSION) {
         control.caller.task_client.cancel(jobs.to_vec()).await?;
     }
     Ok(halted?)
 }
 
-pub(super) async fn resume(control: &Control, request: ResumeBatch) -> ApiResult<()> {
+pub(super) async fn resume(control: &Control, request: ResumeMap) -> ApiResult<()> {
     control.node.primitives().wait_for_group().await?;
-    Ok(control.node.parts.batches.resume(request.batch).await?)
+    Ok(control.node.parts.maps.resume(request.map).await?)
 }
 
 fn local_paths(texts: &[String]) -> ApiResult<Vec<PathBuf>> {
     texts.iter().map(|text| local_folder(text).map_err(ApiError::from)).collect()
 }
 
-impl From<BatchError> for ApiError {
-    fn from(error: BatchError) -> Self {
+impl From<MapError> for ApiError {
+    fn from(error: MapError) -> Self {
         let reason = error.to_string();
         match error {
-            BatchError::Unknown | BatchError::NotResumable => {
-                ErrorCode::BadArguments { reason }.into()
-            }
-            BatchError::Disk(_) | BatchError::Unconfirmed => {
-                ErrorCode::Unavailable { reason }.into()
-            }
-            BatchError::State(error) => error.into(),
+            MapError::Unknown | MapError::NotResumable => ErrorCode::BadArguments { reason }.into(),
+            MapError::Disk(_) | MapError::Unconfirmed => ErrorCode::Unavailable { reason }.into(),
+            MapError::State(error) => error.into(),
         }
     }
 }

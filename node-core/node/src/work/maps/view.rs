@@ -1,4 +1,4 @@
-//! Progress of batches, derived from the jobs in the cluster state and the records of this node.
+//! Progress of maps, derived from the jobs in the cluster state and the records of this node.
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
@@ -10,20 +10,20 @@ use covey_types::{Name, NodeId, Wall};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::BatchRecord;
+use super::MapRecord;
 
-/// Maximum number of listed batches, and of listed jobs of a batch: a few screens of rows.
+/// Maximum number of listed maps, and of listed jobs of a map: a few screens of rows.
 const MAX_ROWS: usize = 200;
 
 /// Map or single job, with its progress.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[ts(optional_fields)]
-pub struct BatchView {
+pub struct MapView {
     pub id: u64,
-    pub kind: BatchKind,
+    pub kind: MapKind,
     /// Given name, or else the name of the program.
     pub name: String,
-    /// Command line; of the first job, unless this node drives the batch.
+    /// Command line; of the first job, unless this node drives the map.
     pub command: String,
     /// Number of jobs, each of which is counted in one of the following fields.
     pub total: usize,
@@ -49,10 +49,10 @@ pub struct BatchView {
     pub can_resume: bool,
 }
 
-/// Origin of a batch.
+/// Origin of a map.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
-pub enum BatchKind {
+pub enum MapKind {
     /// Single job.
     Job,
     /// Runs a job for each input.
@@ -63,9 +63,9 @@ pub enum BatchKind {
     Workflow,
 }
 
-/// Job of a batch.
+/// Job of a map.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-pub struct BatchItemView {
+pub struct MapItemView {
     /// Name of the input, or the command line.
     pub label: String,
     /// State of the job; `failed` also after an exit code other than 0.
@@ -78,60 +78,60 @@ pub struct BatchItemView {
     pub note: Option<String>,
 }
 
-/// Jobs of one batch.
-pub(super) struct Batch<'a> {
-    kind: BatchKind,
+/// Jobs of one map.
+pub(super) struct MapJobs<'a> {
+    kind: MapKind,
     at: Wall,
     /// Latest job of each index, with its number.
     jobs: BTreeMap<usize, (u64, &'a Task)>,
-    record: Option<&'a BatchRecord>,
+    record: Option<&'a MapRecord>,
 }
 
-/// Groups the jobs of the cluster and the records of this node into batches, by id. A batch without
+/// Groups the jobs of the cluster and the records of this node into maps, by id. A map without
 /// an id of its own has the number of its first job.
 pub(super) fn collect<'a>(
     state: &'a ClusterState,
-    records: &'a BTreeMap<u64, BatchRecord>,
-) -> BTreeMap<u64, Batch<'a>> {
-    let mut batches = BTreeMap::new();
+    records: &'a BTreeMap<u64, MapRecord>,
+) -> BTreeMap<u64, MapJobs<'a>> {
+    let mut maps = BTreeMap::new();
     for (id, record) in records {
-        let kind = if record.plan.inputs.is_empty() { BatchKind::Job } else { BatchKind::Map };
-        batches.insert(
+        let kind = if record.plan.inputs.is_empty() { MapKind::Job } else { MapKind::Map };
+        maps.insert(
             *id,
-            Batch { kind, at: Wall(*id), jobs: BTreeMap::new(), record: Some(record) },
+            MapJobs { kind, at: Wall(*id), jobs: BTreeMap::new(), record: Some(record) },
         );
     }
     let mut workflow_ids = BTreeMap::<&Name, u64>::new();
     for (job, task) in state.tasks().iter().filter(|(_, task)| task.spec.queue.is_job()) {
         let workflow =
             task.spec.session.as_ref().filter(|name| state.workflows().get(name).is_some());
-        let (id, kind) = match (task.spec.batch, workflow) {
-            (Some(position), _) if position.size > 1 => (position.id, BatchKind::Map),
-            (Some(position), _) => (position.id, BatchKind::Job),
-            (None, _) if task.spec.queue.alone_rule().is_some() => (job, BatchKind::Schedule),
-            (None, Some(name)) => (*workflow_ids.entry(name).or_insert(job), BatchKind::Workflow),
-            (None, None) => (job, BatchKind::Job),
+        let (id, kind) = match (task.spec.map, workflow) {
+            (Some(position), _) if position.size > 1 => (position.id, MapKind::Map),
+            (Some(position), _) => (position.id, MapKind::Job),
+            (None, _) if task.spec.queue.alone_rule().is_some() => (job, MapKind::Schedule),
+            (None, Some(name)) => (*workflow_ids.entry(name).or_insert(job), MapKind::Workflow),
+            (None, None) => (job, MapKind::Job),
         };
         // Schedules and workflows list their ended jobs themselves.
-        if task.is_over() && matches!(kind, BatchKind::Schedule | BatchKind::Workflow) {
+        if task.is_over() && matches!(kind, MapKind::Schedule | MapKind::Workflow) {
             continue;
         }
-        let new_batch = || Batch { kind, at: task.at, jobs: BTreeMap::new(), record: None };
-        let batch = batches.entry(id).or_insert_with(new_batch);
-        let index = task.spec.batch.map_or(batch.jobs.len(), |position| position.index);
-        batch.jobs.insert(index, (job, task));
+        let new_map = || MapJobs { kind, at: task.at, jobs: BTreeMap::new(), record: None };
+        let map = maps.entry(id).or_insert_with(new_map);
+        let index = task.spec.map.map_or(map.jobs.len(), |position| position.index);
+        map.jobs.insert(index, (job, task));
     }
-    batches
+    maps
 }
 
-/// Returns the views of the open batches, and then of the newest ended batches.
-pub(super) fn list(batches: &BTreeMap<u64, Batch<'_>>) -> Vec<BatchView> {
-    let mut rows: Vec<_> = batches.iter().collect();
-    rows.sort_by_cached_key(|(id, batch)| Reverse((batch.is_open(), batch.at, **id)));
-    rows.into_iter().take(MAX_ROWS).map(|(id, batch)| batch.view(*id)).collect()
+/// Returns the views of the open maps, and then of the newest ended maps.
+pub(super) fn list(maps: &BTreeMap<u64, MapJobs<'_>>) -> Vec<MapView> {
+    let mut rows: Vec<_> = maps.iter().collect();
+    rows.sort_by_cached_key(|(id, map)| Reverse((map.is_open(), map.at, **id)));
+    rows.into_iter().take(MAX_ROWS).map(|(id, map)| map.view(*id)).collect()
 }
 
-impl BatchItemView {
+impl MapItemView {
     pub(super) fn without_job(label: String, state: TaskPhase) -> Self {
         Self { label, state, job: None, node: None, note: None }
     }
@@ -156,30 +156,28 @@ impl BatchItemView {
     }
 }
 
-impl Batch<'_> {
+impl MapJobs<'_> {
     /// Returns the numbers of the jobs that have not ended.
     pub(super) fn open_jobs(&self) -> Vec<u64> {
         self.jobs.values().filter(|(_, task)| !task.is_over()).map(|(job, _)| *job).collect()
     }
 
-    /// Returns the node that may submit further jobs of a batch without a record on this node.
+    /// Returns the node that may submit further jobs of a map without a record on this node.
     pub(super) fn pending_submitter(&self) -> Option<NodeId> {
-        // A resumed batch submits earlier indexes again, so the latest job shows the progress.
+        // A resumed map submits earlier indexes again, so the latest job shows the progress.
         let (_, task) = self.jobs.values().max_by_key(|(job, _)| *job)?;
-        let position = task.spec.batch.filter(|_| self.record.is_none())?;
+        let position = task.spec.map.filter(|_| self.record.is_none())?;
         (position.index.saturating_add(1) < position.size).then_some(task.by)
     }
 
     /// Returns the jobs that need attention first: failed, renamed, running, and then the rest.
-    pub(super) fn item_views(&self) -> Vec<BatchItemView> {
+    pub(super) fn item_views(&self) -> Vec<MapItemView> {
         let mut items = self.items();
         items.sort_by_key(|(_, item)| {
             (item.state != TaskPhase::Failed, item.note.is_none(), item.state != TaskPhase::Running)
         });
-        let with_label = |(index, item): (usize, BatchItemView)| BatchItemView {
-            label: self.label(index),
-            ..item
-        };
+        let with_label =
+            |(index, item): (usize, MapItemView)| MapItemView { label: self.label(index), ..item };
         items.into_iter().take(MAX_ROWS).map(with_label).collect()
     }
 
@@ -199,8 +197,8 @@ impl Batch<'_> {
     }
 
     /// Returns the known jobs with their indexes. Their labels may be empty.
-    fn items(&self) -> Vec<(usize, BatchItemView)> {
-        let of_job = |(job, task): &(u64, &Task)| BatchItemView::of_job(String::new(), *job, task);
+    fn items(&self) -> Vec<(usize, MapItemView)> {
+        let of_job = |(job, task): &(u64, &Task)| MapItemView::of_job(String::new(), *job, task);
         let Some(record) = self.record else {
             return self.jobs.iter().map(|(index, job)| (*index, of_job(job))).collect();
         };
@@ -209,10 +207,10 @@ impl Batch<'_> {
                 // The results are still on their way to the folder.
                 Some(item) if item.state == TaskPhase::Done => {
                     let note = Some("saving the results".to_owned());
-                    BatchItemView { state: TaskPhase::Running, note, ..item }
+                    MapItemView { state: TaskPhase::Running, note, ..item }
                 }
                 Some(item) => item,
-                None => BatchItemView::without_job(String::new(), TaskPhase::Queued),
+                None => MapItemView::without_job(String::new(), TaskPhase::Queued),
             }
         };
         let outcomes = record.outcomes.iter().cloned().enumerate();
@@ -223,7 +221,7 @@ impl Batch<'_> {
 
     /// Returns the number of jobs that another driver has yet to submit.
     fn unsubmitted_count(&self) -> usize {
-        let last = self.jobs.values().next_back().and_then(|(_, task)| task.spec.batch);
+        let last = self.jobs.values().next_back().and_then(|(_, task)| task.spec.map);
         let last = last.filter(|_| self.record.is_none() && self.is_open());
         last.map_or(0, |last| last.size.saturating_sub(last.index).saturating_sub(1))
     }
@@ -241,7 +239,7 @@ impl Batch<'_> {
         mean.saturating_mul(halves).checked_div(2 * running as u64)
     }
 
-    fn view(&self, id: u64) -> BatchView {
+    fn view(&self, id: u64) -> MapView {
         let items = self.items();
         let count = |state: TaskPhase| items.iter().filter(|(_, item)| item.state == state).count();
         let mut running = BTreeMap::<NodeId, usize>::new();
@@ -263,9 +261,8 @@ impl Batch<'_> {
             (None, Some((_, task))) => (task.spec.session.as_ref(), command_line(task)),
             (None, None) => (None, String::new()),
         };
-        let is_renamed =
-            |item: &BatchItemView| item.state == TaskPhase::Done && item.note.is_some();
-        BatchView {
+        let is_renamed = |item: &MapItemView| item.state == TaskPhase::Done && item.note.is_some();
+        MapView {
             id,
             kind: self.kind,
             name: name.map_or_else(|| program_name(&command), ToString::to_string),
@@ -280,7 +277,7 @@ impl Batch<'_> {
             remaining_ms: self.remaining_ms(queued, count(TaskPhase::Running)),
             results: plan.and_then(|plan| Some(plan.results.as_ref()?.display().to_string())),
             renamed: items.iter().filter(|(_, item)| is_renamed(item)).count(),
-            can_resume: self.record.is_some_and(BatchRecord::can_resume),
+            can_resume: self.record.is_some_and(MapRecord::can_resume),
         }
     }
 }
@@ -304,7 +301,7 @@ fn program_name(line: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use covey_state::balancer::{ApplyContext, BatchPosition, NewTask, TaskCommand, Tasks};
+    use covey_state::balancer::{ApplyContext, MapPosition, NewTask, TaskCommand, Tasks};
     use covey_types::job::JobSpec;
 
     use super::*;
@@ -314,14 +311,13 @@ mod tests {
         let node = NodeId([1; 32]);
         let command = ["sh", "-c", "covey_1='a b'; /bin/gzip \"${covey_1}\""].map(str::to_owned);
         let job = NewTask::job(&JobSpec { command: command.to_vec(), ..JobSpec::default() }, node);
-        let job =
-            NewTask { batch: Some(BatchPosition { id: 7, index: 0, size: 40 }), ..job.unwrap() };
+        let job = NewTask { map: Some(MapPosition { id: 7, index: 0, size: 40 }), ..job.unwrap() };
         let context = ApplyContext { clock: 1, by: node, at: Wall(7) };
         let mut tasks = Tasks::default();
         tasks.apply(context, TaskCommand::Submit(vec![job]), &mut Vec::new()).unwrap();
         let jobs = tasks.iter().enumerate().collect();
 
-        let view = Batch { kind: BatchKind::Map, at: Wall(7), jobs, record: None }.view(7);
+        let view = MapJobs { kind: MapKind::Map, at: Wall(7), jobs, record: None }.view(7);
 
         assert_eq!((view.name.as_str(), view.total, view.queued), ("gzip", 40, 40));
         assert_eq!((view.running.len(), view.remaining_ms), (0, None));

@@ -5,17 +5,17 @@
   import Confirm from "$design/Confirm.svelte";
   import Copy from "$design/Copy.svelte";
   import Section from "$design/Section.svelte";
-  import { batchMark, describeProgress, isOpenBatch } from "$lib/format/batch";
+  import { mapMark, describeProgress, isOpenMap } from "$lib/format/map";
   import { count, pluralize } from "$lib/format/number";
   import { commandLineOf } from "$lib/format/shell";
   import { ago } from "$lib/format/time";
-  import type { BatchView } from "$lib/ipc/bindings";
+  import type { MapView } from "$lib/ipc/bindings";
   import { operatorReason } from "$lib/state/actions";
-  import { batches } from "$lib/state/batches.svelte";
+  import { maps } from "$lib/state/maps.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
 
-  import BatchItems from "./BatchItems.svelte";
+  import MapItems from "./MapItems.svelte";
   import { fromTemplate } from "./placeholders";
   import WorkRow from "./WorkRow.svelte";
 
@@ -26,26 +26,26 @@
   const { onrun, onmap }: Props = $props();
 
   let showsAll = $state(false);
-  const rows = $derived(batches.rows.filter(({ kind }) => kind === "job" || kind === "map"));
+  const rows = $derived(maps.rows.filter(({ kind }) => kind === "job" || kind === "map"));
   const shown = $derived(showsAll ? rows : rows.slice(0, FIRST_ROWS));
 
-  const computersOf = ({ running, kind }: BatchView) =>
+  const computersOf = ({ running, kind }: MapView) =>
     Object.entries(running)
       .map(
         ([node, jobs]) => `${kind === "map" ? count(jobs) : "Runs"} on ${cluster.nodeName(node)}`,
       )
       .join(", ");
 
-  const summaryOf = (batch: BatchView) =>
+  const summaryOf = (map: MapView) =>
     [
-      batch.kind === "map" ? describeProgress(batch) : "",
-      computersOf(batch),
-      `started ${ago(batch.at, now())}`,
+      map.kind === "map" ? describeProgress(map) : "",
+      computersOf(map),
+      `started ${ago(map.at, now())}`,
     ]
       .filter((part) => part !== "")
       .join(" · ");
 
-  $effect(() => batches.start());
+  $effect(() => maps.start());
 </script>
 
 <Section title="Recent jobs" card>
@@ -53,8 +53,8 @@
     <Button small reason={operatorReason()} onclick={onmap}>Job for many files</Button>
     <Button small look="primary" reason={operatorReason()} onclick={onrun}>Run a job</Button>
   {/snippet}
-  {#if !batches.loaded}
-    <p class="quiet" role="status">{batches.fault ?? "Loading…"}</p>
+  {#if !maps.loaded}
+    <p class="quiet" role="status">{maps.fault ?? "Loading…"}</p>
   {:else if rows.length === 0}
     <p class="quiet">
       No jobs yet. A job runs a command once, on the least busy computer. A job for many files
@@ -63,57 +63,57 @@
     </p>
   {/if}
   <ul>
-    {#each shown as batch (batch.id)}
-      {@const isOpen = batch.id === batches.selected}
-      {@const isForeignMap = batch.kind === "map" && batch.results === undefined}
+    {#each shown as map (map.id)}
+      {@const isOpen = map.id === maps.selected}
+      {@const isForeignMap = map.kind === "map" && map.results === undefined}
       <WorkRow
-        name={batch.name}
-        mark={batchMark(batch)}
+        name={map.name}
+        mark={mapMark(map)}
         {isOpen}
-        ontoggle={() => (batches.selected = isOpen ? null : batch.id)}
+        ontoggle={() => (maps.selected = isOpen ? null : map.id)}
       >
         {#snippet actions()}
-          {#if isOpenBatch(batch)}
+          {#if isOpenMap(map)}
             <Confirm
-              action="Cancel {batch.name}"
-              sentence={batch.kind === "map"
+              action="Cancel {map.name}"
+              sentence={map.kind === "map"
                 ? "Running jobs end, and no others begin. The results so far are kept, and the window that started it can resume it."
                 : "The command is ended."}
               keep="Keep job"
               reason={operatorReason()}
-              line={commandLineOf("batch.cancel", batch.name)}
-              onconfirm={() => batches.cancel(batch)}>Cancel…</Confirm
+              line={commandLineOf("map.cancel", map.name)}
+              onconfirm={() => maps.cancel(map)}>Cancel…</Confirm
             >
-          {:else if batch.can_resume}
-            <Button small reason={operatorReason()} onclick={() => batches.resume(batch)}>
-              {batch.kind === "map" ? "Resume" : "Run again"}
+          {:else if map.can_resume}
+            <Button small reason={operatorReason()} onclick={() => maps.resume(map)}>
+              {map.kind === "map" ? "Resume" : "Run again"}
             </Button>
           {/if}
         {/snippet}
         <code class={{ clip: !isOpen }}
-          >{isForeignMap ? "For example: " : ""}{fromTemplate(batch.command)}</code
+          >{isForeignMap ? "For example: " : ""}{fromTemplate(map.command)}</code
         >
-        {#if batch.kind === "map" && batch.succeeded < batch.total}
+        {#if map.kind === "map" && map.succeeded < map.total}
           <Bar
-            share={(100 * batch.succeeded) / batch.total}
-            tone={isOpenBatch(batch) ? "active" : "quiet"}
+            share={(100 * map.succeeded) / map.total}
+            tone={isOpenMap(map) ? "active" : "quiet"}
           />
         {/if}
-        <p class="quiet">{summaryOf(batch)}</p>
-        {#if batch.results !== undefined}
+        <p class="quiet">{summaryOf(map)}</p>
+        {#if map.results !== undefined}
           <p>
-            Results, on this computer: {batch.results}
-            <Copy text={batch.results} what="the path of the results" />
+            Results, on this computer: {map.results}
+            <Copy text={map.results} what="the path of the results" />
           </p>
-        {:else if isForeignMap && !batch.can_resume && !isOpenBatch(batch) && batch.succeeded < batch.total}
+        {:else if isForeignMap && !map.can_resume && !isOpenMap(map) && map.succeeded < map.total}
           <p>To run the rest, go to the computer that started it.</p>
         {/if}
-        {#if batch.renamed > 0}
+        {#if map.renamed > 0}
           <p>
-            The results of {pluralize(batch.renamed, "job")} got other names, so that no file was replaced.
+            The results of {pluralize(map.renamed, "job")} got other names, so that no file was replaced.
           </p>
         {/if}
-        {#if isOpen}<BatchItems {batch} />{/if}
+        {#if isOpen}<MapItems {map} />{/if}
       </WorkRow>
     {/each}
   </ul>
