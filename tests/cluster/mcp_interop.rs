@@ -170,7 +170,7 @@ fn clients_of_other_projects_use_the_servers_of_an_imported_configuration() {
     // Node.js searches for packages beside the script.
     fs::copy(format!("{CLIENTS_FOLDER}/client.mjs"), folder.path().join("client.mjs")).unwrap();
     let [host_node, client_node] = &*cluster.nodes else { panic!("two nodes") };
-    host_node.cli_ok(&["import", file.to_str().unwrap(), "--yes"]);
+    host_node.cli_ok(&["apply", file.to_str().unwrap(), "--yes"]);
     await_tools(client_node, &["everything", "filesystem", "git", "memory", "time"]);
 
     let python = format!("python {CLIENTS_FOLDER}/client.py");

@@ -111,7 +111,7 @@ fn chat_streams_from_another_computer_survives_a_lost_server_and_wakes_a_lost_co
     second.start_agent(model_server("own", Path::new(death_marker), &["both"]).on(second));
 
     await_eq("the server is found", || Some(first.catalog().offers.first()?.port), Some(11_434));
-    first.cli_ok(&["import", "--running", "--yes"]);
+    first.cli_ok(&["apply", "--running", "--yes"]);
     second.await_models(3);
 
     let chat = json!({ "model": "remote", "stream": true });

@@ -89,7 +89,7 @@ fn server_that_is_killed_goes_unnoticed_before_its_first_byte_and_is_an_error_la
 /// Shares a server that demands a key, as a person does in a terminal.
 fn share_with_key(node: &Node, key: &str) {
     eventually("the import asks for the key", TIMEOUT, || {
-        let output = node.cli(&["import", "--running", "--yes"]);
+        let output = node.cli(&["apply", "--running", "--yes"]);
         let text = format!("{output:?}");
         assert_ne!(output.code, Some(0), "{text}");
         if text.contains("LLAMA_CPP_API_KEY") { Ok(()) } else { Err(text) }
@@ -97,7 +97,7 @@ fn share_with_key(node: &Node, key: &str) {
     let script = format!("covey secret set LLAMA_CPP_API_KEY <<< {key} 2>&1");
     let (is_set, output) = node.shell(Path::new("/"), &script);
     assert!(is_set, "{output}");
-    node.cli_ok(&["import", "--running", "--yes"]);
+    node.cli_ok(&["apply", "--running", "--yes"]);
 }
 
 /// Runs the clients in the network of a container, whose image has no Python.

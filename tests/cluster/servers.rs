@@ -159,7 +159,7 @@ fn check_services_reach_database(cluster: &Cluster) {
     fs::write(&file, COMPOSE).unwrap();
     let first = &cluster.nodes[0];
 
-    first.cli_ok(&["import", file.to_str().unwrap(), "--yes"]);
+    first.cli_ok(&["apply", file.to_str().unwrap(), "--yes"]);
 
     for home in &cluster.nodes {
         first.cli_ok(&["agent", "move", "web", home.name()]);

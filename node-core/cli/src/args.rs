@@ -205,7 +205,6 @@ pub(super) enum Verb {
     #[command(flatten)]
     Everyday(EverydayVerb),
     /// Import a compose file, Procfile or MCP configuration, or apply its changes
-    #[command(alias = "import")]
     Apply(ImportArgs),
     /// Print all agents and schedules as a file for `covey apply`
     #[command(

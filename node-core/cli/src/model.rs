@@ -38,7 +38,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: ModelVerb) -> CliResul
 
 fn catalog_text(catalog: &ModelCatalog, names: &NodeNameTable) -> String {
     if catalog.models.is_empty() {
-        return "No models yet. Share the servers of this computer: covey import --running"
+        return "No models yet. Share the servers of this computer: covey apply --running"
             .to_owned();
     }
     let row = |row: &ModelRow| {

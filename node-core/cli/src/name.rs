@@ -174,21 +174,14 @@ async fn search_terms(client: &Client, args: TermArgs) -> CliResult<Vec<NameTerm
     };
     let capabilities = args.capability;
     let between = |field, min, max| NameTerm::Between { field, min, max };
-    let lacks = |field| NameTerm::Not { not: Box::new(NameTerm::Exists { field }) };
     Ok(on
         .into_iter()
         .chain(args.namespace.map(|namespace| NameTerm::Namespace { namespace }))
         .chain(args.prefix.map(|prefix| NameTerm::Prefix { prefix }))
-        .chain(args.held_for.map(|agent| NameTerm::Holder { agent }))
         .chain((!capabilities.is_empty()).then_some(NameTerm::Capabilities { all: capabilities }))
         .chain(args.kind.map(|kind| NameTerm::Kind { kind }))
         .chain(args.state.map(|state| NameTerm::State { state }))
         .chain(args.equals.into_iter().map(|(field, value)| NameTerm::Equals { field, value }))
-        .chain(
-            args.begins.into_iter().map(|(field, prefix)| NameTerm::BeginsWith { field, prefix }),
-        )
-        .chain(args.has.into_iter().map(|field| NameTerm::Exists { field }))
-        .chain(args.lacks.into_iter().map(lacks))
         .chain(args.min.into_iter().map(|(field, min)| between(field, Some(min), None)))
         .chain(args.max.into_iter().map(|(field, max)| between(field, None, Some(max))))
         .collect())

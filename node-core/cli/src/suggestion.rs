@@ -69,7 +69,7 @@ const TIPS: &[(&str, &[&str], &str)] = &[
     ),
     (
         "",
-        &["up", "compose", "stack"],
+        &["up", "compose", "stack", "import"],
         "`covey apply compose.yaml` starts the services of a compose file",
     ),
     (

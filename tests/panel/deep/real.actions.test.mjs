@@ -47,7 +47,7 @@ test("admin changes the role of a member and undoes it, but not while observing"
     await page.getByLabel(`Role of ${name}`).selectOption("admin");
     await page.getByText(`${name} has the role Admin`).waitFor();
     const readRole = async () =>
-      (await node.call("node.get", { node: id })).node.role;
+      (await node.call("node.list", {})).find((row) => row.id === id).role;
     await expect.poll(readRole).toEqual("admin");
     await page.getByRole("button", { name: "Undo" }).click();
     await page.getByText(`${name} has the role Operator`).waitFor();

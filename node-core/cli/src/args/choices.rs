@@ -64,11 +64,6 @@ pub(crate) const PARTITION_CLASSES: Choices = &[
     ("exclusive", "Never runs twice at any moment"),
     ("witnessed", "Starts elsewhere once its node is known to be lost (default)"),
 ];
-pub(crate) const GROUP_STRATEGIES: Choices = &[
-    ("one-for-one", "No exits"),
-    ("one-for-all", "Exits of all siblings"),
-    ("rest-for-one", "Exits of siblings with a lower order"),
-];
 pub(crate) const TASK_PRIORITIES: Choices = &[("low", ""), ("normal", ""), ("high", "")];
 pub(crate) const TASK_PHASES: Choices = &[
     ("queued", ""),
@@ -128,8 +123,8 @@ mod tests {
     };
     use covey_types::{
         agent::{
-            Builtin, GroupStrategy, PartitionClass, PlacementStrategy, ProgramPolicy,
-            RestartPolicy, RuntimeKind, TaskPriority,
+            Builtin, PartitionClass, PlacementStrategy, ProgramPolicy, RestartPolicy, RuntimeKind,
+            TaskPriority,
         },
         certificate::Role,
         name_claim::NameBackend,
@@ -146,7 +141,6 @@ mod tests {
         assert_eq!(names(RESTARTS), variants::<RestartPolicy>());
         assert_eq!(names(PLACEMENTS), variants::<PlacementStrategy>());
         assert_eq!(names(PARTITION_CLASSES), variants::<PartitionClass>());
-        assert_eq!(names(GROUP_STRATEGIES), variants::<GroupStrategy>());
         assert_eq!(names(TASK_PRIORITIES), variants::<TaskPriority>());
         assert_eq!(names(TASK_PHASES), variants::<TaskPhase>());
         assert_eq!(names(SESSION_PRIORITIES), variants::<SessionPriority>());

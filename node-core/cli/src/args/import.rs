@@ -6,15 +6,13 @@ use clap::Args;
 use covey_types::Name;
 
 #[derive(Debug, Args)]
-#[command(after_help = "`covey import` is the same command.
-
-Examples:
+#[command(after_help = "Examples:
   covey apply compose.yaml --plan           shows what would change, and changes nothing
   covey apply --prune                       also removes what the file of this folder no longer has
   covey apply compose.yaml --prefix test    starts a second project, with its own volumes
-  covey import Procfile --yes
-  covey import .mcp.json                    starts the MCP servers of an assistant
-  covey import --running                    shares the model servers of this computer")]
+  covey apply Procfile --yes
+  covey apply .mcp.json                     starts the MCP servers of an assistant
+  covey apply --running                     shares the model servers of this computer")]
 pub(crate) struct ImportArgs {
     /// Compose file, Procfile, or configuration of an assistant with MCP servers, such as `.mcp.json`;
     /// further compose files are merged into the first. Default: the compose file of this folder

@@ -110,9 +110,6 @@ pub(crate) struct TermArgs {
     /// Node that holds the name
     #[arg(long, value_name = "NODE")]
     pub(crate) on: Option<String>,
-    /// Agent that holds the name
-    #[arg(long = "held-for", value_name = "AGENT")]
-    pub(crate) held_for: Option<Name>,
     /// Capability of the agent; repeatable
     #[arg(long, value_name = "WHAT")]
     pub(crate) capability: Vec<String>,
@@ -125,15 +122,6 @@ pub(crate) struct TermArgs {
     /// Field with exactly this value; repeatable
     #[arg(long = "where", value_name = "K=V", value_parser = pair)]
     pub(crate) equals: Vec<(String, String)>,
-    /// Field with a value that has this prefix; repeatable
-    #[arg(long, value_name = "K=V", value_parser = pair)]
-    pub(crate) begins: Vec<(String, String)>,
-    /// Field that must exist; repeatable
-    #[arg(long, value_name = "K")]
-    pub(crate) has: Vec<String>,
-    /// Field that must not exist; repeatable
-    #[arg(long, value_name = "K")]
-    pub(crate) lacks: Vec<String>,
     /// Field that is an integer of at least this value; repeatable
     #[arg(long, value_name = "K=N", value_parser = parse_bound)]
     pub(crate) min: Vec<(String, i64)>,

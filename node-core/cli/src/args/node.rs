@@ -310,7 +310,7 @@ pub(crate) enum RebalanceVerb {
     Preview,
     /// Start these moves, one per interval
     Start {
-        /// Time between two moves; default: setting `rebalance.interval`
+        /// Time between two moves; default: 500ms
         #[arg(long, value_name = "SPAN", value_parser = parse_span)]
         interval: Option<Duration>,
     },

@@ -28,7 +28,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: VariableVerb) -> CliRe
             let node_names = find::named(&nodes);
             let writers: CliResult<_> =
                 writers.iter().map(|text| find::node(text, &node_names)).collect();
-            let rule = rule.into_rule();
+            let rule = rule.unwrap_or(ValueRule::Text);
             let writers = writers?;
             let request =
                 RegisterVariable { variable, value, scope, strategy, rule, writers, key: None };

@@ -189,7 +189,7 @@ secrets:
 
 /// Returns the plan for a file, with an empty environment.
 fn plan(file: &str, options: &[&str]) -> Result<ImportPlan, String> {
-    let line = ["covey", "import", file].into_iter().chain(options.iter().copied());
+    let line = ["covey", "apply", file].into_iter().chain(options.iter().copied());
     let Verb::Apply(args) = Covey::parse_from(line).verb else { panic!("no import") };
     plan_from_files(&args, BTreeMap::new())
 }

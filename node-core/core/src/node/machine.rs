@@ -3,7 +3,10 @@
 mod start;
 mod step;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use covey_state::settings::Values;
 use covey_types::{
@@ -41,6 +44,12 @@ use crate::{
     secrets::Secrets,
     supervision::{Supervision, summary_of},
 };
+
+/// Interval between two load publications in the whole cluster.
+///
+/// Each node multiplies it by the number of members. At fifty publications per second, each of a
+/// hundred members publishes every two seconds, which is as often as loads are sampled.
+const LOAD_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Borrows the tables of a node, and leaves its remaining fields free.
 macro_rules! local_view {
@@ -405,7 +414,7 @@ impl Node {
             && published.is_none_or(|summary| !self.sensors.differs_from(&summary.sensors));
         let member_count = u32::try_from(self.roster.iter().count()).unwrap_or(u32::MAX);
         if !is_similar && self.load_due <= self.now.at {
-            self.load_due = self.now.at + self.load_interval() * member_count;
+            self.load_due = self.now.at + LOAD_INTERVAL * member_count;
             self.load = load;
             self.publish_summary();
         }

@@ -1,7 +1,5 @@
 //! Application of the settings to a node.
 
-use std::time::Duration;
-
 use covey_state::settings::Values;
 use covey_types::time::Now;
 
@@ -34,13 +32,5 @@ impl Node {
     pub(super) fn cluster_name(&self) -> String {
         let name = &self.settings.cluster_name;
         if name.is_empty() { self.profile.cluster_name.clone() } else { name.clone() }
-    }
-
-    /// Returns the interval between two load publications in the whole cluster.
-    ///
-    /// Each node multiplies it by the number of members. At fifty publications per second, each of
-    /// a hundred members publishes every two seconds, which is as often as loads are sampled.
-    pub(super) fn load_interval(&self) -> Duration {
-        Duration::from_secs(1) / self.settings.loads_per_s.max(1)
     }
 }

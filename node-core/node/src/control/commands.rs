@@ -337,9 +337,6 @@ commands! {
     "succession.accept" node::accept_successor: AcceptSuccessor => (),
         Observer T2 "Replace a lost admin" "Make this computer an admin after all admins are lost, \
         or confirm another one." ["last admin", "take over", "recover", "successor", "stolen"];
-    "node.get" node::get: GetNode => MemberDetails,
-        Observer Read "Show a computer" "Show one member with its agents."
-        ["member", "details", "inspect", "describe"];
     "node.links" metrics::links: ListLinks => Vec<NodeLinks>,
         Observer Read "List links" "List the links between all members, as each of them measures its \
         own." ["latency", "round trip", "network", "wifi"];

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use covey_core::{
     Command,
-    node::{AgentView, FailoverTargetView, NodeState, NodeView, SuccessionView},
+    node::{FailoverTargetView, NodeState, NodeView, SuccessionView},
     problems::Operation,
 };
 use covey_types::{NodeId, agent::ProgramPolicy, certificate::Role};
@@ -58,34 +58,6 @@ pub struct StopNode {
 pub struct SetRole {
     pub node: NodeId,
     pub role: Role,
-}
-
-/// Reads a member with its agents.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-#[serde(deny_unknown_fields)]
-pub struct GetNode {
-    /// Name or id of the node; a name that several members share needs the id.
-    pub node: String,
-}
-
-/// Member with its agents.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
-pub struct MemberDetails {
-    /// State of the member, as this node sees it.
-    pub node: NodeView,
-    pub agents: Vec<AgentView>,
-}
-
-pub(super) async fn get(control: &Control, request: GetNode) -> ApiResult<MemberDetails> {
-    let views = control.view_now().await?;
-    let is_requested =
-        |node: &&NodeView| node.name == request.node || node.id.to_string() == request.node;
-    let mut matches = views.nodes.iter().filter(is_requested);
-    let (Some(node), None) = (matches.next(), matches.next()) else {
-        return Err(ErrorCode::bad_value("node", request.node).into());
-    };
-    let agents = views.agents.iter().filter(|agent| agent.node == Some(node.id));
-    Ok(MemberDetails { node: node.clone(), agents: agents.cloned().collect() })
 }
 
 /// Previews the fail-over targets of the agents of a node.

@@ -76,7 +76,7 @@ pub struct Invite {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub role: Option<Role>,
-    /// Lifetime in milliseconds: default `invites.age`, or a day for a join key; at most
+    /// Lifetime in milliseconds: default ten minutes, or a day for a join key; at most
     /// `invites.max_age`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
@@ -124,6 +124,8 @@ pub struct Join {
 
 /// Timeout for the handshake of a dialled node.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
+/// Default lifetime of an invite: enough to walk to the other computer.
+const INVITE_TTL: Duration = Duration::from_mins(10);
 /// Default lifetime of a join key: enough to set up several machines.
 const JOIN_KEY_TTL: Duration = Duration::from_hours(24);
 
@@ -184,7 +186,7 @@ pub(super) async fn dial(control: &Control, request: Dial) -> ApiResult<Dialled>
 pub(super) async fn invite(control: &Control, request: Invite) -> ApiResult<InviteCreated> {
     let values = control.node.settings().values();
     let reusable = request.reusable;
-    let usual_ttl = if reusable { JOIN_KEY_TTL } else { values.invite_age };
+    let usual_ttl = if reusable { JOIN_KEY_TTL } else { INVITE_TTL };
     let default_ttl = usual_ttl.min(values.max_invite_age);
     let ttl = request.ttl_ms.map_or(default_ttl, Duration::from_millis);
     if ttl.is_zero() || ttl > values.max_invite_age {

@@ -15,6 +15,9 @@ use ts_rs::TS;
 use super::{ApiResult, Control, GetRebalance, PreviewRebalance};
 use crate::operations::retire::precondition;
 
+/// Default interval between two moves of a rebalance, so that the agents do not all pause at once.
+const MOVE_INTERVAL: Duration = Duration::from_millis(500);
+
 /// Cordons or uncordons a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
@@ -46,7 +49,7 @@ pub struct DrainNode {
 pub struct StartRebalance {
     /// Migrations in order, from `rebalance.preview`.
     pub moves: Vec<PlannedMove>,
-    /// Interval between migrations in milliseconds; default `rebalance.interval`.
+    /// Interval between migrations in milliseconds; default 500.
     #[ts(optional)]
     pub interval_ms: Option<u64>,
 }
@@ -100,8 +103,7 @@ pub(super) async fn preview(control: &Control, _: PreviewRebalance) -> ApiResult
 }
 
 pub(super) async fn start(control: &Control, request: StartRebalance) -> ApiResult<()> {
-    let values = control.node.settings().values();
-    let interval = request.interval_ms.map_or(values.move_interval, Duration::from_millis);
+    let interval = request.interval_ms.map_or(MOVE_INTERVAL, Duration::from_millis);
     let moves = request.moves;
     control.execute(Command::Rebalance(Rebalance::Start { moves, interval })).await
 }

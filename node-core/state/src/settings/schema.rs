@@ -216,18 +216,10 @@ schema! {
         Subnets {}
         Network "Trusted reverse proxies"
         "Addresses of proxies, such as `127.0.0.1`, that may tell agents the address of a client.";
-    invite_age: Duration = Duration::from_mins(10), "invites.age" Node
-        Duration { min: Duration::from_mins(1), max: Duration::from_hours(24) }
-        Network "Invites are valid for"
-        "Lifetime of an invite, unless you choose another.";
     max_invite_age: Duration = Duration::from_hours(24 * 30), "invites.max_age" Cluster
         Duration { min: Duration::from_mins(1), max: Duration::from_hours(24 * 30) }
         Network "Longest invite"
         "Maximum lifetime of an invite or a join key.";
-    loads_per_s: u32 = 50, "loads.per_second" Cluster
-        Count { min: 1, max: 1_000, unit: "per second" }
-        Developer "Rate of load reports"
-        "Maximum rate of load reports of all computers together; each reaches every computer.";
     lock_lease: Duration = Duration::from_secs(30), "locks.lease" Node
         Duration { min: Duration::from_secs(1), max: Duration::from_hours(12) }
         Developer "Lease of a lock"
@@ -272,10 +264,6 @@ schema! {
         Rates {}
         Developer "Rate limits"
         "Rate limits: `agent.call:* 100/s burst 200; variable.set 10/m cluster`.";
-    move_interval: Duration = Duration::from_millis(500), "rebalance.interval" Node
-        Duration { min: Duration::from_millis(50), max: Duration::from_mins(10) }
-        General "Pause between planned moves"
-        "Time between two moves of a rebalance, unless you choose another.";
     tasks_cpu_percent: u32 = 100, "tasks.cpu" Cluster
         Count { min: 1, max: 100, unit: "%" }
         General "CPU limit for tasks"

@@ -1,8 +1,6 @@
 //! Arguments of `covey variable`.
 
-use std::ops::RangeInclusive;
-
-use clap::{Args, Subcommand};
+use clap::Subcommand;
 use covey_node::control::Fence;
 use covey_state::coordination::{MergeStrategy, ValueRule};
 use covey_types::{Name, scope::ReplicationScope};
@@ -25,8 +23,10 @@ pub(crate) enum VariableVerb {
         /// `max`, `min`, `union` of JSON arrays, or `keep_all`
         #[arg(long, value_name = "STRATEGY", value_parser = parse_word::<MergeStrategy>)]
         strategy: Option<MergeStrategy>,
-        #[command(flatten)]
-        rule: RuleArgs,
+        /// Allow only whole numbers within these bounds; default: any text
+        #[arg(long = "integer", value_name = "MIN..MAX")]
+        #[arg(value_parser = parse_range, allow_hyphen_values = true)]
+        rule: Option<ValueRule>,
         /// Node whose users may write the variable, by name or id; default: all
         #[arg(long = "writer", value_name = "NODE")]
         writers: Vec<String>,
@@ -90,45 +90,10 @@ pub(crate) enum VariableVerb {
     },
 }
 
-/// Rule for the values of a variable.
-#[derive(Debug, Args)]
-#[group(multiple = false)]
-pub(crate) struct RuleArgs {
-    /// A whole number within bounds
-    #[arg(long, value_name = "MIN..MAX", value_parser = parse_range, allow_hyphen_values = true)]
-    integer: Option<RangeInclusive<i64>>,
-    /// One of the listed values
-    #[arg(long, value_name = "VALUE,…", value_delimiter = ',')]
-    one_of: Vec<String>,
-    /// `true` or `false`
-    #[arg(long)]
-    boolean: bool,
-    /// A JSON document
-    #[arg(long)]
-    document: bool,
-}
-
-impl RuleArgs {
-    /// Returns the rule that the options select; without any option, every text is allowed.
-    pub(crate) fn into_rule(self) -> ValueRule {
-        if let Some(range) = self.integer {
-            ValueRule::Integer { min: *range.start(), max: *range.end() }
-        } else if !self.one_of.is_empty() {
-            ValueRule::OneOf { values: self.one_of.into_iter().collect() }
-        } else if self.boolean {
-            ValueRule::Boolean
-        } else if self.document {
-            ValueRule::Json
-        } else {
-            ValueRule::Text
-        }
-    }
-}
-
 /// Parses a range of integers.
-fn parse_range(text: &str) -> Result<RangeInclusive<i64>, String> {
+fn parse_range(text: &str) -> Result<ValueRule, String> {
     let syntax_error = || "expected two whole numbers, like 1..10".to_owned();
     let (min, max) = text.split_once("..").ok_or_else(syntax_error)?;
     let parse_bound = |text: &str| text.parse::<i64>().map_err(|_| syntax_error());
-    Ok(parse_bound(min)?..=parse_bound(max)?)
+    Ok(ValueRule::Integer { min: parse_bound(min)?, max: parse_bound(max)? })
 }

@@ -37,21 +37,20 @@ fn invite_lasts_no_longer_than_the_setting() {
 }
 
 #[test]
-fn load_is_published_at_the_configured_interval() {
-    let published_loads = |loads_per_s| {
+fn load_is_published_at_most_fifty_times_a_second() {
+    let published_loads = |pause_ms| {
         let mut node = TestNode::start();
-        node.apply_settings(Values { loads_per_s, ..Values::default() });
         let mut loads = Vec::new();
         for cpu_percent in [100, 200, 300, 400] {
-            node.run_for_ms(400);
+            node.run_for_ms(pause_ms);
             node.input(Input::Sampled(MachineLoad { cpu_percent, ..MachineLoad::default() }));
             loads.push(node.summary().load.cpu_percent);
         }
         loads
     };
 
-    assert_eq!(published_loads(50), [100, 200, 300, 400]);
-    assert_eq!(published_loads(1), [100, 100, 100, 400]);
+    assert_eq!(published_loads(400), [100, 200, 300, 400]);
+    assert_eq!(published_loads(8), [100, 100, 100, 400]);
 }
 
 #[test]

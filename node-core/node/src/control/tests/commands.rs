@@ -201,7 +201,6 @@ async fn values_out_of_bounds_are_refused_by_name() {
         ("event.query", json!({ "limit": 0 }), "limit"),
         ("event.follow", json!({ "position": "oldest", "wait_ms": 30_001 }), "wait_ms"),
         ("name.register", json!({ "names": [] }), "names"),
-        ("node.get", json!({ "node": "nobody" }), "node"),
         ("rate.reset", json!({ "operation": "counter.add" }), "operation"),
         ("lease.acquire", json!({ "lock": door_lock(), "wait_ms": 3_600_001 }), "wait_ms"),
         ("counter.add", json!({ "counter": "c", "by": 1, "key": long_key() }), "key"),

@@ -60,13 +60,6 @@ async fn observe(node: &TestNode, key: &str) {
             assert_eq!(event_statistics(node).await["max_age_ms"], 3_600_000);
         }
         "events.size" => check_event_size_limit(node, key).await,
-        "invites.age" => {
-            node.set(key, "2m").await;
-            let new_invite = invite(node, json!({})).await.unwrap();
-let now = covey_os::clock::wall();
-            let remaining_ms = new_invite["expires"].as_u64().unwrap() - now.0;
-            assert!((110_000..=120_000).contains(&remaining_ms), "{remaining_ms} ms are left of two minutes");
-        }
         "invites.max_age" => {
             let two_hours = json!({ "ttl_ms": 7_200_000 });
             invite(node, two_hours.clone()).await.unwrap();
@@ -92,14 +85,6 @@ let now = covey_os::clock::wall();
         guard if Box::pin(guards::observe(node, guard)).await => {}
         "monitor.exclude" => check_monitor_exclusion(node).await,
         "placement.max_agents" => check_max_agents(node).await,
-        "rebalance.interval" => {
-            node.set(key, "3s").await;
-            let own_id = node.node.id();
-            let planned_move = json!({ "name": "nobody", "from": own_id, "to": own_id, "reason": "a try" });
-            node.call("rebalance.start", json!({ "moves": [planned_move] })).await.unwrap();
-            let plan = node.call("rebalance.get", json!({})).await.unwrap();
-            assert_eq!(plan["interval_ms"], 3_000);
-        }
         "market.ask" => check_market_ask(node, key).await,
         "content.quota" => check_content_quota(node, key).await,
         "tasks.in_flight" => {
@@ -111,7 +96,7 @@ let now = covey_os::clock::wall();
         // `covey_state::balancer::tests::strategies`.
         "tasks.cpu" | "tasks.memory" |
         // `covey_core::node::tests::settings`.
-        "loads.per_second" | "placement.weight" |
+        "placement.weight" |
         // `covey_node::base::logging`.
         "log.level" |
         // See `tests/cluster/settings.rs`. This test has no other voter, and no program that writes

@@ -154,9 +154,6 @@ pub(super) async fn nodes(person: &Person<'_>) {
     // The outcome of `node.home` depends on the machine's network, so `tests/cluster/portable.rs`
     // covers that command.
     person.executed.borrow_mut().insert("node.home".to_owned());
-    for node in ["kitchen", &person.id()] {
-        person.await_value(("node.get", json!({ "node": node })), "/agents/0/id", "adder").await;
-    }
     person
         .await_value(("node.links", json!({})), "", json!([{ "node": person.id(), "links": [] }]))
         .await;
