@@ -8,7 +8,9 @@ mod socket;
 use std::{path::Path, pin::pin, time::Duration};
 
 use covey_node::{
-    control::{CancelTasks, GetJob, ListJobs, ListNodes, RunJobs, WaitForTasks},
+    control::{
+        CancelTasks, GetJob, JobReply, JobRequest, ListJobs, ListNodes, RunJobs, WaitForTasks,
+    },
     work::maps::{Downloads, FetchPattern},
 };
 use covey_state::balancer::{JobView, TaskPhase};
@@ -24,7 +26,7 @@ use super::{
     task,
     text::{self, NodeNameTable},
 };
-use socket::{JobMessage, JobSocket};
+use socket::JobSocket;
 
 pub(super) use map::run as map;
 
@@ -48,7 +50,7 @@ pub(super) async fn run(client: &Client, out: &Out, args: RunArgs) -> CliResult<
     let downloads = Downloads::begin();
     let base_spec = JobSpec { send, stdin, fetch, ..base_spec };
     let jobs = vec![files::with_command(client, &command, base_spec).await?];
-    let jobs = RunJobs { jobs, name: None, attempts: None, map: None };
+    let jobs = RunJobs { jobs };
     if detach {
         let response = client.request(&jobs).await?;
         let number = response.tasks.first().copied().ok_or(CliError::MalformedResponse(None))?;
@@ -56,8 +58,8 @@ pub(super) async fn run(client: &Client, out: &Out, args: RunArgs) -> CliResult<
         return Ok(());
     }
     let mut socket = JobSocket::open(client).await?;
-    socket.run(jobs).await?;
-    let JobMessage::Accepted(numbers) = socket.next().await? else {
+    socket.send(&JobRequest::Run(jobs)).await?;
+    let JobReply::Accepted(numbers) = socket.next().await? else {
         return Err(CliError::MalformedResponse(None));
     };
     let number = numbers.first().copied().ok_or(CliError::MalformedResponse(None))?;
@@ -77,20 +79,15 @@ pub(super) async fn run(client: &Client, out: &Out, args: RunArgs) -> CliResult<
 
 /// Prints the output of a job until its end, and returns its result.
 async fn follow(socket: &mut JobSocket, out: &Out, number: u64) -> CliResult<JobView> {
-    let mut messages = Vec::new();
     if !out.json {
-        messages = socket.print(out, number, true).await?;
+        socket.print(out, number, true).await?;
     }
     if out.closed() {
         // The reader has left, for example `head` in `covey run … | head`.
         return Err(CliError::Exit(BROKEN_PIPE_EXIT_CODE));
     }
     loop {
-        let message = match messages.pop() {
-            Some(message) => message,
-            None => socket.next().await?,
-        };
-        if let JobMessage::Ended(views) = message
+        if let JobReply::Ended(views) = socket.next().await?
             && let Some(view) = views.into_iter().find(|view| view.job == number)
         {
             return Ok(view);

@@ -366,6 +366,61 @@ cp {} {}.out"#;
 }
 
 #[test]
+fn detached_map_survives_a_restart_and_keeps_its_results() {
+    let mut node = Node::start("UTC");
+    let folder = tempfile::tempdir().unwrap();
+    let gate = folder.path().join("gate");
+    let job =
+        r#"until test -e "$GATE" || ! test -e "${GATE%/*}"; do sleep 0.05; done; tee {}.out < {}"#;
+    let id = node.shell(&format!(
+        "echo one > a; echo two > b
+        covey map --detach -j 1 -e GATE={} --send {{}} --fetch {{}}.out -- sh -c '{job}' ::: a b
+        rm a b",
+        gate.display()
+    ));
+
+    node.restart();
+    fs::write(gate, "").unwrap();
+
+    let script =
+        format!("echo mine > b.out; covey job map wait {} || echo $?; cat *.out*", id.trim());
+    assert_eq!(node.shell(&script), "one\ntwo\n1\none\nmine\ntwo\n");
+}
+
+#[test]
+fn map_stops_at_a_failure_unless_it_keeps_going() {
+    let node = Node::start("UTC");
+    let script = r#"
+        job="echo {} | tee -a $PWD/runs; test {} != b || test -e $PWD/mended"
+        covey map -j 1 -- sh -c "$job" ::: a b c || echo $?
+        touch a c; covey map -j 1 --keep-going --send {} -- sh -c "$job" ::: a missing c || echo $?
+        id=$(covey map --detach -j 1 -- sh -c "$job" ::: a b c)
+        covey job map wait $id || echo $?
+        touch mended; covey job map resume $id > /dev/null; covey job map wait $id
+        covey map -- false < /dev/null && tr -d '\n' < runs"#;
+
+    let stdout = node.shell(script);
+
+    assert_eq!(stdout.replace('\n', " "), "a b 1 a c 1 a b 1 a b c abacabbc");
+}
+
+#[test]
+fn jobs_of_a_map_end_with_the_command() {
+    let node = Node::start("UTC");
+    // No computer has the label, so the jobs stay queued.
+    let script = "
+        covey map -j 2 --needs scanner=yes -- true ::: a b c &
+        while kill -0 $! && [ $(covey job ls | grep -c queued) != 2 ]; do :; done
+        kill -KILL $!";
+
+    node.shell(script);
+
+    eventually("both jobs are cancelled", || {
+        node.run_ok(&["job", "ls"]).matches("cancelled").count() == 2
+    });
+}
+
+#[test]
 fn kill_after_the_stop_timeout_is_an_event() {
     let node = Node::start("UTC");
     let script = "trap '' TERM; echo ready; exec sleep 1000";

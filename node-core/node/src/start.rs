@@ -209,7 +209,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
 
     let messages = Messages::new(&base, rpc.clone(), traces);
     balancer::start(&base, messages.clone(), settings);
-    let maps = maps::start(&base, content.clone(), options.path("maps"));
+    let maps = maps::start(&base, jobs.clone(), options.path("maps"));
     catalogs::start(&base);
     let execs = exec::start(&base);
     images::start(&base, &rpc);

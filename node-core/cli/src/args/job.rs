@@ -52,6 +52,7 @@ Examples:
   covey map --send {} -- sh -c 'sort {} | uniq -d' ::: *.txt
   ls *.wav | covey map --send {} --fetch {.}.mp3 -- ffmpeg -i {} {.}.mp3"
 )]
+#[expect(clippy::struct_excessive_bools, reason = "independent options of a command line")]
 pub(crate) struct MapArgs {
     /// Files and folders to send along with each job, such as {}
     #[arg(long, value_name = "PATH", num_args = 1..)]
@@ -72,6 +73,9 @@ pub(crate) struct MapArgs {
     /// Name of the whole: repeated under the same name, it runs only what has not succeeded
     #[arg(long)]
     pub(crate) name: Option<Name>,
+    /// Send the files, print the id of the map and return; `covey job map wait` gets the results
+    #[arg(long, short)]
+    pub(crate) detach: bool,
     #[command(flatten)]
     pub(crate) job: JobArgs,
     /// Program and arguments
@@ -139,7 +143,7 @@ pub(crate) enum JobVerb {
         #[arg(required = true)]
         jobs: Vec<u64>,
     },
-    /// List, cancel and resume whole maps
+    /// List, wait for, cancel and resume whole maps
     Map {
         #[command(subcommand)]
         verb: MapVerb,
@@ -150,12 +154,17 @@ pub(crate) enum JobVerb {
 pub(crate) enum MapVerb {
     /// List maps and single jobs with their progress, open ones first
     Ls,
+    /// Wait for a detached map: print its output, and fetch its files into the current folder
+    Wait {
+        /// Name or id; of several with one name, the first in the list
+        map: String,
+    },
     /// End the open jobs of a map, and start no further ones
     Cancel {
         /// Name or id; of several with one name, the first in the list
         map: String,
     },
-    /// Run the failed and cancelled jobs of a map that the panel of this computer started
+    /// Run the failed and cancelled jobs of a map that you started here, in the panel or detached
     Resume {
         /// Name or id; of several with one name, the first in the list
         map: String,

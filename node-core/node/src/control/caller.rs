@@ -76,7 +76,7 @@ impl Caller {
     }
 
     /// Returns the job; `None` for an agent, and for the user of the node.
-    pub(super) fn job(&self) -> Option<&JobIdentity> {
+    pub(crate) fn job(&self) -> Option<&JobIdentity> {
         match &self.program {
             Some(ProgramIdentity::Job(job)) => Some(job),
             Some(ProgramIdentity::Agent(_)) | None => None,

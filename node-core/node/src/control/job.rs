@@ -2,7 +2,7 @@
 
 use covey_host::{JobSpool, JobStream, OutputFrame};
 use covey_os::task::Task;
-use covey_state::balancer::{JobClass, JobView, MapPosition, NewTask, TaskPhase};
+use covey_state::balancer::{JobClass, JobView, NewTask, TaskPhase};
 use covey_types::{Name, job::JobSpec};
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
@@ -14,18 +14,28 @@ use crate::work::jobs::{JobOutputError, OutputPart};
 /// Runs commands, each once on the least busy computer. They continue without the client.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
-#[ts(optional_fields)]
 pub struct RunJobs {
     /// Jobs: at most 1,000, and 64 KiB in total.
     #[ts(type = "Array<Partial<JobSpec>>")]
     pub jobs: Vec<JobSpec>,
-    /// Name of the jobs: an equal job that succeeded under the name before is not run again, but
+}
+
+/// Runs a map whose jobs the client makes, in answer to [`JobReply::Wanted`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct RunMap {
+    /// Name of the map: an equal job that succeeded under the name before is not run again, but
     /// takes part with its result, unless files of the result were deleted.
     pub name: Option<Name>,
-    /// Number of attempts that may end with the loss of the computer: default 1, at most 100.
-    pub attempts: Option<u32>,
-    /// Position of the first job in its map; the other jobs follow in order.
-    pub map: Option<MapPosition>,
+    /// Number of jobs.
+    pub size: usize,
+    /// Maximum number of jobs that are queued or running; default 2,000.
+    pub max_open: Option<u16>,
+    /// `false` if the first failure cancels a detached map. The client of any other map decides
+    /// that itself, since a download may fail too.
+    pub keep_going: bool,
+    /// `true` if the map continues without the client, which first sends all jobs.
+    pub detach: bool,
 }
 
 /// Lists jobs, newest first, without their output.
@@ -68,6 +78,12 @@ pub struct JobOutputView {
 pub enum JobRequest {
     /// Runs jobs, which are cancelled when the socket closes.
     Run(RunJobs),
+    /// Starts the one map of this socket.
+    Map(RunMap),
+    /// Supplies wanted jobs of the map, by index; `None` skips an index.
+    Supply(Vec<(usize, Option<JobSpec>)>),
+    /// Sends the results of the detached map with this id, until its end.
+    Wait(u64),
     /// Sends the output of a job, with `follows` until the job has ended. Each binary message holds
     /// the number of a stream, 1 or 2, and output; an empty one follows the last.
     Read { job: u64, follows: bool },
@@ -81,8 +97,18 @@ pub enum JobReply {
     Accepted(Vec<u64>),
     /// Jobs that have ended.
     Ended(Vec<JobView>),
-    /// The map of the jobs was cancelled; the client submits no further ones.
+    /// The map has room for the jobs with these indexes.
+    Wanted(Vec<usize>),
+    /// Jobs of the map that have ended, by index.
+    Results(Vec<(usize, JobView)>),
+    /// A job of a detached map has no result.
+    Missing { index: usize, reason: String },
+    /// The map was cancelled, so some of its jobs have no result.
     Cancelled,
+    /// No further results of the map follow.
+    MapEnded,
+    /// The map continues under this id, without the client.
+    Detached(u64),
     /// A request failed.
     Error(ApiError),
 }
@@ -95,53 +121,33 @@ const MAX_LIST_LIMIT: u32 = 1_000;
 pub(crate) const FRAME_QUEUE_CAPACITY: usize = 16;
 
 pub(super) async fn run(control: &Control, request: RunJobs) -> ApiResult<TasksSubmitted> {
-    let RunJobs { jobs, name, attempts, map } = request;
     control.caller.check_submitter().await?;
-    let parent = control.caller.job();
     control.node.primitives().wait_for_group().await?;
+
+    let parent = control.caller.job();
     let task_client = &control.caller.task_client;
-    let level = task_client.job_level(parent.map(|job| job.id))?;
-    let class = if map.is_some() && level == 0 { JobClass::Map } else { JobClass::Level(level) };
-    let task = |(offset, spec): (usize, JobSpec)| -> ApiResult<NewTask> {
-        if spec.command.first().is_none_or(String::is_empty) {
-            return Err(ErrorCode::bad_value("command", "").into());
-        }
-        let spec = control.caller.restrict_job(spec)?;
-        let task = NewTask::job_of_class(&spec, control.node.id(), class);
-        let invalid = |_| ErrorCode::bad_value("needs", describe_needs(&spec));
-        let task = task.map_err(invalid)?;
-        let map =
-            map.map(|first| MapPosition { index: first.index.saturating_add(offset), ..first });
-        Ok(NewTask {
-            attempts: attempts.unwrap_or(task.attempts),
-            session: name.clone(),
-            map,
-            ..task
-        })
-    };
-    let jobs: Vec<NewTask> = jobs.into_iter().enumerate().map(task).collect::<Result<_, _>>()?;
-    // For each job, the id of an equal job that succeeded under `name` and can be reused.
-    let mut reused_ids = match &name {
-        Some(name) => task_client.successful_jobs(name, &jobs)?,
-        None => vec![None; jobs.len()],
-    };
-    // A job whose result files were evicted must run again.
-    let successful_ids = reused_ids.iter().flatten().copied().collect();
-    let evicted_ids = control.node.parts.jobs.without_files(successful_ids).await;
-    for job in &mut reused_ids {
-        *job = job.filter(|job| !evicted_ids.contains(job));
+    let class = JobClass::Level(task_client.job_level(parent.map(|job| job.id))?);
+    let mut jobs = Vec::new();
+    for spec in request.jobs {
+        jobs.push(new_task(control, spec, class)?);
     }
-    let new_jobs = jobs.into_iter().zip(&reused_ids).filter(|(_, id)| id.is_none());
-    let new_jobs: Vec<NewTask> = new_jobs.map(|(job, _)| job).collect();
-    let are_all_reused = new_jobs.is_empty() && !reused_ids.is_empty();
-    let new_ids = if are_all_reused { Vec::new() } else { task_client.submit(new_jobs).await? };
-    let mut new_ids = new_ids.into_iter();
-    let tasks: Vec<u64> =
-        reused_ids.into_iter().filter_map(|id| id.or_else(|| new_ids.next())).collect();
+
+    let tasks = task_client.submit(jobs).await?;
     if let Some(parent) = parent {
         parent.add_children(&tasks);
     }
     Ok(TasksSubmitted { tasks })
+}
+
+/// Returns the task for a job of the caller, with no more rights than the caller has.
+pub(crate) fn new_task(control: &Control, spec: JobSpec, class: JobClass) -> ApiResult<NewTask> {
+    if spec.command.first().is_none_or(String::is_empty) {
+        return Err(ErrorCode::bad_value("command", "").into());
+    }
+
+    let spec = control.caller.restrict_job(spec)?;
+    NewTask::job_of_class(&spec, control.node.id(), class)
+        .map_err(|_invalid| ErrorCode::bad_value("needs", describe_needs(&spec)).into())
 }
 
 pub(super) async fn list(control: &Control, request: ListJobs) -> ApiResult<Vec<JobView>> {

@@ -11,7 +11,7 @@ use ts_rs::TS;
 use super::{ApiError, ApiResult, Control, ErrorCode, requests::requests_with};
 use crate::{
     operations::backup::paths::local_folder,
-    work::maps::{MapError, MapItemView, MapPlan, MapView, JobSetupError, find_inputs},
+    work::maps::{JobSetupError, MapError, MapItemView, MapPlan, MapView, find_inputs},
 };
 
 /// Number of commands in a preview.
@@ -78,6 +78,7 @@ pub struct MapPreviewView {
 requests_with! {
     {}
     /// Lists at most 200 maps and single jobs of the cluster: the open ones first, then the newest.
+    /// Older detached maps of this node follow.
     ListMaps
 }
 
@@ -114,6 +115,7 @@ pub(super) async fn start(control: &Control, request: StartMap) -> ApiResult<Map
         name,
         line: command,
         inputs: Vec::new(),
+        prepared: None,
         files: local_paths(&files)?,
         results: results.as_deref().map(local_folder).transpose()?,
         common: control.caller.restrict_job(JobSpec {
@@ -191,8 +193,12 @@ impl From<MapError> for ApiError {
     fn from(error: MapError) -> Self {
         let reason = error.to_string();
         match error {
-            MapError::Unknown | MapError::NotResumable => ErrorCode::BadArguments { reason }.into(),
-            MapError::Disk(_) | MapError::Unconfirmed => ErrorCode::Unavailable { reason }.into(),
+            MapError::Unknown | MapError::NotResumable | MapError::NotDetached => {
+                ErrorCode::BadArguments { reason }.into()
+            }
+            MapError::Disk(_) | MapError::Unconfirmed | MapError::FilesEvicted => {
+                ErrorCode::Unavailable { reason }.into()
+            }
             MapError::State(error) => error.into(),
         }
     }

@@ -57,7 +57,7 @@ impl Caller {
 
     /// Checks that the submitter of the calling job may still run jobs, and that this node still
     /// accepts that job. This node submits the children of a job, so they count as its own.
-    pub(super) async fn check_submitter(&self) -> ApiResult<()> {
+    pub(crate) async fn check_submitter(&self) -> ApiResult<()> {
         let Some(job) = self.job() else { return Ok(()) };
         let views = self.view_now().await?;
         let submitter = views.nodes.iter().find(|node| node.id == job.submitter);

@@ -4,10 +4,9 @@ use std::collections::BTreeSet;
 
 use covey_raft::ProposeError;
 use covey_state::{
-    balancer::{JobView, NewTask, Task, TaskError},
+    balancer::{JobView, Task, TaskError},
     cluster_state::StatePart,
 };
-use covey_types::Name;
 use tokio::sync::watch;
 
 use super::TaskClient;
@@ -56,18 +55,5 @@ impl TaskClient {
     /// Subscribes to changes of tasks; the channel holds the number of the last change.
     pub(crate) async fn changes(&self) -> Result<watch::Receiver<u64>, ProposeError> {
         Ok(self.consensus.wait_for_group().await?.follow(StatePart::Tasks))
-    }
-
-    /// Returns for each of `jobs` the number of an equal one that has succeeded under `name`.
-    ///
-    /// # Errors
-    ///
-    /// [`ProposeError::NoLeader`] if this node has no Raft group.
-    pub fn successful_jobs(
-        &self,
-        name: &Name,
-        jobs: &[NewTask],
-    ) -> Result<Vec<Option<u64>>, ProposeError> {
-        self.read_tasks(|tasks, _| tasks.successful_jobs(name, jobs))
     }
 }

@@ -1,27 +1,34 @@
 //! Maps: one command for each of many inputs, with the files of the caller's computer.
 //!
-//! `covey map` and the node share the expansion of the command, the packing of files and the
-//! delivery of results. The command line drives its own maps. `Maps` drives those that the
-//! panel starts, so that they continue without a client, and after a restart of the node.
+//! One runner (`runner.rs`) drives every map. The *owner* of the map makes the jobs that the runner
+//! requests, and takes their results:
 //!
-//! The cluster state has no maps. Each job names its position in a map, and every node derives
-//! the progress from the jobs. Only the starting node records the inputs and their outcomes.
+//! - The owner of an *attached* map is a connected `covey map`, and the map ends with it.
+//! - The owner of a *recorded* map is this node (`recorded.rs`), so the map continues without a
+//!   client, and after a restart. The panel and `covey map --detach` start such maps.
+//!
+//! The cluster state has no maps. Each job names its position in a map, and every node derives the
+//! progress from the jobs. Only the starting node records the inputs and their outcomes.
 
 mod cancellation;
+mod detached;
 mod download;
 mod expansion;
 mod files;
 mod plan;
+mod recorded;
 mod replacement;
 mod runner;
 mod screening;
 mod script;
 mod view;
 
+pub(crate) use detached::JobOutcome;
 pub use download::{Downloads, FetchPattern};
 pub use expansion::{MapCommand, MapJob, split_input};
-pub use files::{check_paths, pack};
-pub(crate) use plan::{MapPlan, find_inputs};
+pub use files::{UploadRetries, check_paths, pack};
+pub(crate) use plan::{MapPlan, PreparedJobs, find_inputs};
+pub(crate) use runner::{EndedJob, JobSupply, MapEvent, MapOptions};
 pub use view::{MapItemView, MapKind, MapView};
 
 use std::{
@@ -40,12 +47,15 @@ use covey_types::NodeId;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tempfile::NamedTempFile;
-use tokio::task::spawn_blocking;
+use tokio::{
+    sync::{mpsc, watch},
+    task::spawn_blocking,
+};
 
 use self::{runner::MapRunner, view::MapJobs};
 use crate::{
     base::{Base, supervisor::Supervisor},
-    content::Content,
+    work::jobs::Jobs,
 };
 
 /// Number of records above which the oldest ended maps are forgotten. With the largest maps,
@@ -64,8 +74,20 @@ pub(crate) enum MapError {
     #[error("there is no such job any more")]
     Unknown,
     /// The map is open or complete, or this node has no record of it.
-    #[error("only an unfinished job from the panel of this computer can be resumed, after its end")]
+    #[error(
+        "you can resume a map only after it has ended with failed or cancelled jobs, and only if this \
+         computer started it in the panel or with `--detach`"
+    )]
     NotResumable,
+    /// This node has no record of the map, or has delivered its results to a folder.
+    #[error("you can wait only for a map that this computer started with `covey map --detach`")]
+    NotDetached,
+    /// Files that a client has sent were evicted; the client has to send them again.
+    #[error(
+        "some of the sent files were deleted to make room: run `covey map` again without \
+         `--detach`, or raise the setting `content.quota`"
+    )]
+    FilesEvicted,
     /// The node that submits the jobs of the map has not confirmed a cancellation.
     #[error(
         "the computer that started these jobs does not respond, and may start the remaining ones: \
@@ -87,17 +109,21 @@ pub(crate) struct Maps {
     net: Net,
     consensus: ConsensusHandle,
     supervisor: Supervisor,
-    content: Content,
+    jobs: Jobs,
     /// Folder with one file for each record.
     folder: PathBuf,
     records: Arc<Mutex<BTreeMap<u64, MapRecord>>>,
-    /// Latest cancelled maps without a record, which clients of this node drive.
-    cancelled: Arc<Mutex<BTreeSet<u64>>>,
+    /// Signals each new outcome in a record.
+    progress: watch::Sender<()>,
+    /// Cancellation flag of each runner, by the id of its map.
+    cancellations: Arc<Mutex<BTreeMap<u64, watch::Sender<bool>>>>,
+    /// Id of the latest map of this node.
+    last_id: Arc<Mutex<u64>>,
     /// Held while a record is written, so that an older version never replaces a newer version.
     disk: Arc<Mutex<()>>,
 }
 
-/// Map that this node drives.
+/// Map that continues without a client.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct MapRecord {
     plan: Arc<MapPlan>,
@@ -109,7 +135,7 @@ struct MapRecord {
 }
 
 /// Loads the records in `folder`, and continues the open maps.
-pub(crate) fn start(base: &Base, content: Content, folder: PathBuf) -> Maps {
+pub(crate) fn start(base: &Base, jobs: Jobs, folder: PathBuf) -> Maps {
     let entries = fs::read_dir(&folder).into_iter().flatten().flatten();
     let records: BTreeMap<_, _> = entries.filter_map(|entry| load(&entry.path())).collect();
     let open_ids: Vec<u64> =
@@ -119,10 +145,12 @@ pub(crate) fn start(base: &Base, content: Content, folder: PathBuf) -> Maps {
         net: base.net.clone(),
         consensus: base.consensus.clone(),
         supervisor: base.supervisor.clone(),
-        content,
+        jobs,
         folder,
+        last_id: Arc::new(Mutex::new(records.keys().next_back().copied().unwrap_or(0))),
         records: Arc::new(Mutex::new(records)),
-        cancelled: Arc::default(),
+        progress: watch::Sender::new(()),
+        cancellations: Arc::default(),
         disk: Arc::default(),
     };
     cancellation::serve(base, maps.clone());
@@ -150,6 +178,11 @@ impl MapRecord {
         self.outcomes.iter().any(Option::is_none)
     }
 
+    fn unfinished_indexes(&self) -> BTreeSet<usize> {
+        let outcomes = self.outcomes.iter().enumerate();
+        outcomes.filter(|(_, outcome)| outcome.is_none()).map(|(index, _)| index).collect()
+    }
+
     fn has_outcome(&self, state: TaskPhase) -> bool {
         self.outcomes.iter().flatten().any(|outcome| outcome.state == state)
     }
@@ -161,24 +194,33 @@ impl MapRecord {
 }
 
 impl Maps {
+    /// Creates the runner of a map whose owner is a client, and the client's ends of its channels.
+    pub(crate) fn attach(
+        &self,
+        options: MapOptions,
+    ) -> (MapRunner, JobSupply, mpsc::Receiver<MapEvent>) {
+        MapRunner::new(self, self.new_id(), options)
+    }
+
     /// Starts a map, and returns its id. On return, the map survives a restart of the node.
     pub(crate) async fn add(&self, plan: MapPlan) -> Result<u64, MapError> {
+        self.check_files(&plan).await?;
+
         let record = MapRecord {
             first_job: self.next_job()?,
             is_cancelled: false,
             outcomes: vec![None; plan.size()],
             plan: Arc::new(plan),
         };
-        let id = {
-            let mut records = self.records.lock();
-            let id = clock::wall().0.max(records.keys().next_back().map_or(0, |last| last + 1));
-            records.insert(id, record);
-            id
-        };
+        let id = self.new_id();
+        self.records.lock().insert(id, record);
         if let Err(error) = self.save(id).await {
             self.records.lock().remove(&id);
+            // Deletes the file, if it was written.
+            drop(self.save(id).await);
             return Err(error.into());
         }
+
         self.spawn_runner(id);
         if let Some(oldest) = self.forget_oldest() {
             self.save_or_warn(oldest).await;
@@ -203,6 +245,9 @@ impl Maps {
 
     /// Runs the failed and the cancelled jobs of an ended map again.
     pub(crate) async fn resume(&self, id: u64) -> Result<(), MapError> {
+        let plan = self.record(id).ok_or(MapError::NotResumable)?.plan;
+        self.check_files(&plan).await?;
+
         let first_job = self.next_job()?;
         let is_resumed = self.update(id, |record| {
             if !record.can_resume() {
@@ -225,8 +270,19 @@ impl Maps {
 
     fn spawn_runner(&self, id: u64) {
         let maps = self.clone();
-        let run = move || MapRunner::new(maps.clone(), id).run();
+        let run = move || recorded::run(maps.clone(), id);
         self.supervisor.spawn(self.supervisor.supervise("map", run));
+    }
+
+    /// Returns the present time as an id, or a later time if that id is taken.
+    fn new_id(&self) -> u64 {
+        let mut last_id = self.last_id.lock();
+        *last_id = clock::wall().0.max(*last_id + 1);
+        *last_id
+    }
+
+    fn record(&self, id: u64) -> Option<MapRecord> {
+        self.records.lock().get(&id).cloned()
     }
 
     fn next_job(&self) -> Result<u64, ProposeError> {
@@ -253,20 +309,26 @@ impl Maps {
         (records.len() > MAX_RECORDS && records.remove(&oldest).is_some()).then_some(oldest)
     }
 
-    /// Writes a record to its file, or deletes the file of a forgotten record.
+    /// Writes a record to its file, or deletes the file of a forgotten record. The sent files are
+    /// kept while the record is open.
     async fn save(&self, id: u64) -> io::Result<()> {
         let maps = self.clone();
         let write = move || -> io::Result<()> {
             let _writing = maps.disk.lock();
             let path = maps.folder.join(format!("{id}.json"));
-            let record = maps.records.lock().get(&id).cloned();
-            let Some(record) = record else { return fs::remove_file(path) };
+            let Some(record) = maps.record(id) else {
+                maps.keep_files(id, None)?;
+                return fs::remove_file(path);
+            };
+
             folder::create_private(&maps.folder)?;
             let mut file = NamedTempFile::new_in(&maps.folder)?;
             file.write_all(&serde_json::to_vec(&record)?)?;
             file.as_file().sync_all()?;
             file.persist(path)?;
-            folder::sync(&maps.folder)
+            folder::sync(&maps.folder)?;
+
+            maps.keep_files(id, record.is_open().then_some(&*record.plan))
         };
         spawn_blocking(write).await.map_err(io::Error::other)?
     }

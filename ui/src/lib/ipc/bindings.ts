@@ -1372,36 +1372,6 @@ arrived: Array<LeaseHolder>,
 last: BarrierOutcome | null, };
 
 /**
- * Job of a batch.
- */
-export type BatchItemView = { 
-/**
- * Name of the input, or the command line.
- */
-label: string, 
-/**
- * State of the job; `failed` also after an exit code other than 0.
- */
-state: TaskPhase, 
-/**
- * Number of the job, once submitted.
- */
-job: number | null, 
-/**
- * Computer that runs or ran the job.
- */
-node: string | null, 
-/**
- * Reason of a failure, or the results that got other names.
- */
-note: string | null, };
-
-/**
- * Origin of a batch.
- */
-export type BatchKind = "job" | "map" | "schedule" | "workflow";
-
-/**
  * Position of an event in a batch.
  */
 export type BatchPlace = { 
@@ -1413,86 +1383,6 @@ index: number,
  * Size of the batch.
  */
 size: number, };
-
-/**
- * Position of a job in a batch: the jobs of one map.
- */
-export type BatchPosition = { 
-/**
- * Id of the batch: its start in milliseconds since 1970, by the clock of the submitter.
- */
-id: number, 
-/**
- * Zero-based index of the job. A later job with the same index replaces the earlier job.
- */
-index: number, 
-/**
- * Number of all jobs, including those that are not submitted yet.
- */
-size: number, };
-
-/**
- * First commands of a map.
- */
-export type BatchPreview = { 
-/**
- * Number of inputs; 0 if they cannot be listed.
- */
-total: number, commands: Array<string>, 
-/**
- * Reason why the map cannot start.
- */
-problem: string | null, };
-
-/**
- * Started batch.
- */
-export type BatchStarted = { batch: number, };
-
-/**
- * Map or single job, with its progress.
- */
-export type BatchView = { id: number, kind: BatchKind, 
-/**
- * Given name, or else the name of the program.
- */
-name: string, 
-/**
- * Command line; of the first job, unless this node drives the batch.
- */
-command: string, 
-/**
- * Number of jobs, each of which is counted in one of the following fields.
- */
-total: number, succeeded: number, failed: number, cancelled: number, 
-/**
- * Number of jobs that wait for a computer.
- */
-queued: number, 
-/**
- * Number of running jobs on each computer.
- */
-running: Record<string, number>, 
-/**
- * Time of the start, by the clock of the starting node.
- */
-at: number, 
-/**
- * Estimated time until the end, in milliseconds; absent until a job has succeeded.
- */
-remaining_ms?: number, 
-/**
- * Folder of this computer that gets the results.
- */
-results?: string, 
-/**
- * Number of jobs whose results got other names, because their names were taken.
- */
-renamed: number, 
-/**
- * `true` if this node can run the failed and cancelled jobs again.
- */
-can_resume: boolean, };
 
 /**
  * Places an open bid.
@@ -1696,13 +1586,13 @@ export type CancelAuction = { auction: number,
 reason?: string, };
 
 /**
- * Ends the open jobs of a batch, and starts no further jobs.
+ * Ends the open jobs of a map, and starts no further jobs.
  */
-export type CancelBatch = { 
+export type CancelMap = { 
 /**
- * Id of the batch.
+ * Id of the map.
  */
-batch: number, };
+map: number, };
 
 /**
  * Ends a copy, and removes it from the list. A complete model stays.
@@ -3516,15 +3406,6 @@ average_s?: number, };
 export type GetMetricsToken = Record<symbol, never>;
 
 /**
- * Reads a member with its agents.
- */
-export type GetNode = { 
-/**
- * Name or id of the node; a name that several members share needs the id.
- */
-node: string, };
-
-/**
  * Reads the topic `pairing` once.
  */
 export type GetPairing = Record<symbol, never>;
@@ -4168,7 +4049,7 @@ export type Invite = {
  */
 role?: Role, 
 /**
- * Lifetime in milliseconds: default `invites.age`, or a day for a join key; at most
+ * Lifetime in milliseconds: default ten minutes, or a day for a join key; at most
  * `invites.max_age`.
  */
 ttl_ms?: number, 
@@ -4710,20 +4591,6 @@ limit?: number,
 stale?: boolean, };
 
 /**
- * Lists at most 200 jobs of a batch, the failed ones first.
- */
-export type ListBatchItems = { 
-/**
- * Id of the batch.
- */
-batch: number, };
-
-/**
- * Lists at most 200 maps and single jobs of the cluster: the open ones first, then the newest.
- */
-export type ListBatches = Record<symbol, never>;
-
-/**
  * Lists the names with data, each with its newest snapshot and its conflicts but without history.
  */
 export type ListData = Record<symbol, never>;
@@ -4786,6 +4653,21 @@ limit?: number, };
  * Reads the links between all members that are up.
  */
 export type ListLinks = Record<symbol, never>;
+
+/**
+ * Lists at most 200 jobs of a map, the failed ones first.
+ */
+export type ListMapItems = { 
+/**
+ * Id of the map.
+ */
+map: number, };
+
+/**
+ * Lists at most 200 maps and single jobs of the cluster: the open ones first, then the newest.
+ * Older detached maps of this node follow.
+ */
+export type ListMaps = Record<symbol, never>;
 
 /**
  * Lists the members of a group.
@@ -5075,6 +4957,99 @@ name: string,
 linearizable: boolean, };
 
 /**
+ * Job of a map.
+ */
+export type MapItemView = { 
+/**
+ * Name of the input, or the command line.
+ */
+label: string, 
+/**
+ * State of the job; `failed` also after an exit code other than 0.
+ */
+state: TaskPhase, 
+/**
+ * Number of the job, once submitted.
+ */
+job: number | null, 
+/**
+ * Computer that runs or ran the job.
+ */
+node: string | null, 
+/**
+ * Reason of a failure, or the results that got other names.
+ */
+note: string | null, };
+
+/**
+ * Origin of a map.
+ */
+export type MapKind = "job" | "map" | "schedule" | "workflow";
+
+/**
+ * First commands of a map.
+ */
+export type MapPreviewView = { 
+/**
+ * Number of inputs; 0 if they cannot be listed.
+ */
+total: number, commands: Array<string>, 
+/**
+ * Reason why the map cannot start.
+ */
+problem: string | null, };
+
+/**
+ * Started map.
+ */
+export type MapStarted = { map: number, };
+
+/**
+ * Map or single job, with its progress.
+ */
+export type MapView = { id: number, kind: MapKind, 
+/**
+ * Given name, or else the name of the program.
+ */
+name: string, 
+/**
+ * Command line; of the first job, unless the panel of this node started the map.
+ */
+command: string, 
+/**
+ * Number of jobs, each of which is counted in one of the following fields.
+ */
+total: number, succeeded: number, failed: number, cancelled: number, 
+/**
+ * Number of jobs that wait for a computer.
+ */
+queued: number, 
+/**
+ * Number of running jobs on each computer.
+ */
+running: Record<string, number>, 
+/**
+ * Time of the start, by the clock of the starting node.
+ */
+at: number, 
+/**
+ * Estimated time until the end, in milliseconds; absent until a job has succeeded.
+ */
+remaining_ms?: number, 
+/**
+ * Folder of this computer that gets the results.
+ */
+results?: string, 
+/**
+ * Number of jobs whose results got other names, because their names were taken.
+ */
+renamed: number, 
+/**
+ * `true` if this node can run the failed and cancelled jobs again.
+ */
+can_resume: boolean, };
+
+/**
  * Rights of an assistant to use Covey itself. Each includes the earlier rights.
  */
 export type McpAccess = "none" | "read" | "change";
@@ -5134,15 +5109,6 @@ search: boolean,
  * Advisers that the assistant may ask.
  */
 ask: Array<McpAdviser>, };
-
-/**
- * Member with its agents.
- */
-export type MemberDetails = { 
-/**
- * State of the member, as this node sees it.
- */
-node: NodeView, agents: Array<AgentView>, };
 
 /**
  * Link to a member, as the reporting node measures it.
@@ -6573,9 +6539,9 @@ strategy: StrategyKind,
 burst?: number, };
 
 /**
- * Expands the command of a map without running it; the fields are those of [`StartBatch`].
+ * Expands the command of a map without running it; the fields are those of [`StartMap`].
  */
-export type PreviewBatch = { command: string, inputs: Array<string>, pattern?: string, };
+export type PreviewMap = { command: string, inputs: Array<string>, pattern?: string, };
 
 /**
  * Plans the migrations that would balance the cluster.
@@ -7740,13 +7706,13 @@ export type ResumeAgent = {
 name: string, };
 
 /**
- * Runs the failed and cancelled jobs of a batch of this node again.
+ * Runs the failed and cancelled jobs of a map of this node again.
  */
-export type ResumeBatch = { 
+export type ResumeMap = { 
 /**
- * Id of the batch.
+ * Id of the map.
  */
-batch: number, };
+map: number, };
 
 /**
  * Moves the agents and snapshots of a member to other members, and then removes the member.
@@ -7913,20 +7879,7 @@ export type RunJobs = {
 /**
  * Jobs: at most 1,000, and 64 KiB in total.
  */
-jobs: Array<Partial<JobSpec>>, 
-/**
- * Name of the jobs: an equal job that succeeded under the name before is not run again, but
- * takes part with its result, unless files of the result were deleted.
- */
-name?: string, 
-/**
- * Number of attempts that may end with the loss of the computer: default 1, at most 100.
- */
-attempts?: number, 
-/**
- * Position of the first job in its batch; the other jobs follow in order.
- */
-batch?: BatchPosition, };
+jobs: Array<Partial<JobSpec>>, };
 
 /**
  * Starts the work of a schedule at once, besides the planned times.
@@ -8942,9 +8895,23 @@ replace?: boolean,
 wait_for_quorum_ms?: number, };
 
 /**
+ * Takes the steps of a plan's comparison in order, also if the client disconnects. Stops at the
+ * first failure.
+ */
+export type StartImport = { plan: ImportPlan, 
+/**
+ * Replaces agents of the same names that do not belong to the file; default `false`.
+ */
+replace?: boolean, 
+/**
+ * Agents and schedules to remove, of those that the file no longer has; default: none.
+ */
+remove?: Array<string>, };
+
+/**
  * Runs a command once, or once for each input. This node drives the jobs, also after a restart.
  */
-export type StartBatch = { 
+export type StartMap = { 
 /**
  * Name in lists; default: the name of the program.
  */
@@ -8992,20 +8959,6 @@ memory_mib?: number,
 cpu_percent?: number, };
 
 /**
- * Takes the steps of a plan's comparison in order, also if the client disconnects. Stops at the
- * first failure.
- */
-export type StartImport = { plan: ImportPlan, 
-/**
- * Replaces agents of the same names that do not belong to the file; default `false`.
- */
-replace?: boolean, 
-/**
- * Agents and schedules to remove, of those that the file no longer has; default: none.
- */
-remove?: Array<string>, };
-
-/**
  * Starts planned migrations; replaces an earlier plan.
  */
 export type StartRebalance = { 
@@ -9014,7 +8967,7 @@ export type StartRebalance = {
  */
 moves: Array<PlannedMove>, 
 /**
- * Interval between migrations in milliseconds; default `rebalance.interval`.
+ * Interval between migrations in milliseconds; default 500.
  */
 interval_ms?: number, };
 
@@ -10315,12 +10268,12 @@ export type Commands = {
   "job.get": { args: GetJob; reply: JobView };
   "job.list": { args: ListJobs; reply: Array<JobView> };
   "job.output": { args: GetJobOutput; reply: JobOutputView };
-  "batch.start": { args: StartBatch; reply: BatchStarted };
-  "batch.preview": { args: PreviewBatch; reply: BatchPreview };
-  "batch.list": { args: ListBatches; reply: Array<BatchView> };
-  "batch.items": { args: ListBatchItems; reply: Array<BatchItemView> };
-  "batch.cancel": { args: CancelBatch; reply: null };
-  "batch.resume": { args: ResumeBatch; reply: null };
+  "map.start": { args: StartMap; reply: MapStarted };
+  "map.preview": { args: PreviewMap; reply: MapPreviewView };
+  "map.list": { args: ListMaps; reply: Array<MapView> };
+  "map.items": { args: ListMapItems; reply: Array<MapItemView> };
+  "map.cancel": { args: CancelMap; reply: null };
+  "map.resume": { args: ResumeMap; reply: null };
   "balancer.get": { args: GetBalancer; reply: BalancerView };
   "balancer.preview": { args: PreviewBalancer; reply: Array<PreviewView> };
   "balancer.set": { args: SetBalancer; reply: null };
@@ -10349,7 +10302,6 @@ export type Commands = {
   "member.role": { args: SetRole; reply: null };
   "succession.get": { args: GetSuccession; reply: SuccessionView };
   "succession.accept": { args: AcceptSuccessor; reply: null };
-  "node.get": { args: GetNode; reply: MemberDetails };
   "node.links": { args: ListLinks; reply: Array<NodeLinks> };
   "node.what_if": { args: WhatIfLost; reply: Array<FailoverTargetView> };
   "node.log": { args: ReadNodeLog; reply: Array<string> };
@@ -10595,12 +10547,12 @@ export const COMMANDS = [
   {"description":"Show a command that a computer runs, and its result.","keywords":["run","exit code","result"],"name":"job.get","role":"observer","tier":"read","title":"Show a job"},
   {"description":"List the commands that computers run or have run, newest first.","keywords":["run","batch"],"name":"job.list","role":"observer","tier":"read","title":"List jobs"},
   {"description":"Show the end of the output of a job, also while the job runs.","keywords":["run","log","stdout"],"name":"job.output","role":"observer","tier":"read","title":"Show the output of a job"},
-  {"description":"Run a command once, or once for each file, and write the results to a folder of this computer.","keywords":["map","convert","many files","parallel"],"name":"batch.start","role":"operator","tier":"t0","title":"Run a job with files"},
-  {"description":"Count the files, and list the first commands.","keywords":["map","dry run"],"name":"batch.preview","role":"operator","tier":"read","title":"Preview a job for many files"},
-  {"description":"List maps and single jobs with their progress.","keywords":["batch","progress"],"name":"batch.list","role":"observer","tier":"read","title":"List maps and jobs"},
-  {"description":"List the jobs of a map, failed ones first.","keywords":["batch","failed"],"name":"batch.items","role":"observer","tier":"read","title":"List the jobs of a map"},
-  {"description":"End a job, or all open jobs of a map; results so far are kept.","keywords":["batch","map","abort","stop"],"name":"batch.cancel","role":"operator","tier":"t0","title":"Cancel a job"},
-  {"description":"Run the failed and cancelled jobs of a map again.","keywords":["batch","map","continue","retry"],"name":"batch.resume","role":"operator","tier":"t0","title":"Resume a job"},
+  {"description":"Run a command once, or once for each file, and write the results to a folder of this computer.","keywords":["map","convert","many files","parallel"],"name":"map.start","role":"operator","tier":"t0","title":"Run a job with files"},
+  {"description":"Count the files, and list the first commands.","keywords":["map","dry run"],"name":"map.preview","role":"operator","tier":"read","title":"Preview a job for many files"},
+  {"description":"List maps and single jobs with their progress.","keywords":["batch","progress"],"name":"map.list","role":"observer","tier":"read","title":"List maps and jobs"},
+  {"description":"List the jobs of a map, failed ones first.","keywords":["batch","failed"],"name":"map.items","role":"observer","tier":"read","title":"List the jobs of a map"},
+  {"description":"End a job, or all open jobs of a map; results so far are kept.","keywords":["batch","map","abort","stop"],"name":"map.cancel","role":"operator","tier":"t0","title":"Cancel a job"},
+  {"description":"Run the failed and cancelled jobs of a map again.","keywords":["batch","map","continue","retry"],"name":"map.resume","role":"operator","tier":"t0","title":"Resume a job"},
   {"description":"Show the task queues, their strategies, and the load of each agent.","keywords":["load","distribution","agents","in flight"],"name":"balancer.get","role":"observer","tier":"read","title":"Show the task balancer"},
   {"description":"Simulate a burst of tasks under the current loads, with the current and another strategy.","keywords":["what if","simulate","compare"],"name":"balancer.preview","role":"observer","tier":"read","title":"Preview a strategy"},
   {"description":"Choose how agents are selected for the tasks of one queue, or of all.","keywords":["round robin","least loaded","power of two"],"name":"balancer.set","role":"operator","tier":"t1","title":"Choose a strategy"},
@@ -10629,7 +10581,6 @@ export const COMMANDS = [
   {"description":"Change the permissions of a member.","keywords":["admin","operator","worker","observer","promote","demote","permission"],"name":"member.role","role":"admin","tier":"t1","title":"Change the role of a member"},
   {"description":"List the computers that made themselves admins, and those that have not confirmed it.","keywords":["lost","last admin"],"name":"succession.get","role":"observer","tier":"read","title":"Show the succession of admins"},
   {"description":"Make this computer an admin after all admins are lost, or confirm another one.","keywords":["last admin","take over","recover","successor","stolen"],"name":"succession.accept","role":"observer","tier":"t2","title":"Replace a lost admin"},
-  {"description":"Show one member with its agents.","keywords":["member","details","inspect","describe"],"name":"node.get","role":"observer","tier":"read","title":"Show a computer"},
   {"description":"List the links between all members, as each of them measures its own.","keywords":["latency","round trip","network","wifi"],"name":"node.links","role":"observer","tier":"read","title":"List links"},
   {"description":"List the new computer of each agent if this computer were lost, or the reason for none.","keywords":["what if","failover","plan","refuge"],"name":"node.what_if","role":"observer","tier":"read","title":"Preview the loss of a computer"},
   {"description":"Read or search the newest log lines of a computer.","keywords":["output","stderr","search","debug"],"name":"node.log","role":"operator","tier":"read","title":"Read a computer's log"},

@@ -171,13 +171,7 @@ export const OFFERS: readonly Offer[] = [
   {
     group: "Jobs",
     page: "jobs",
-    commands: [
-      "map.cancel",
-      "map.resume",
-      "schedule.run",
-      "schedule.remove",
-      "workflow.cancel",
-    ],
+    commands: ["map.cancel", "map.resume", "schedule.run", "schedule.remove", "workflow.cancel"],
   },
   {
     group: "Jobs",

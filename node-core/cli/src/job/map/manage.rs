@@ -3,14 +3,16 @@
 use std::time::Duration;
 
 use covey_node::{
-    control::{CancelMap, ListMaps, ResumeMap},
+    control::{CancelMap, JobReply, JobRequest, ListMaps, ResumeMap},
     work::maps::MapView,
 };
 
+use super::output::MapOutput;
 use crate::{
     CliError, CliResult,
     args::MapVerb,
     client::Client,
+    job::socket::JobSocket,
     out::{Out, table},
     text,
 };
@@ -18,23 +20,51 @@ use crate::{
 pub(crate) async fn run(client: &Client, out: &Out, verb: MapVerb) -> CliResult<()> {
     match verb {
         MapVerb::Ls => client.show(out, &ListMaps {}, |maps| map_table(maps)).await?,
+        MapVerb::Wait { map } => wait(client, out, &find(client, &map).await?).await?,
         MapVerb::Cancel { map } => {
-            client.request(&CancelMap { map: find(client, &map).await? }).await?;
+            client.request(&CancelMap { map: find(client, &map).await?.id }).await?;
             out.done(&format!("cancelled {map}"));
         }
         MapVerb::Resume { map } => {
-            client.request(&ResumeMap { map: find(client, &map).await? }).await?;
+            client.request(&ResumeMap { map: find(client, &map).await?.id }).await?;
             out.done(&format!("resumed {map}"));
         }
     }
     Ok(())
 }
 
-/// Returns the id of the map with the name or id `text`.
-async fn find(client: &Client, text: &str) -> CliResult<u64> {
+/// Prints the results of a detached map, and downloads their files.
+async fn wait(client: &Client, out: &Out, map: &MapView) -> CliResult<()> {
+    let mut output = MapOutput::detached(client, out, map.total);
+    let mut socket = JobSocket::open(client).await?;
+    socket.send(&JobRequest::Wait(map.id)).await?;
+
+    while !out.closed() {
+        match socket.next().await? {
+            JobReply::Results(jobs) => {
+                for (index, view) in jobs {
+                    output.add(index, Ok(view));
+                }
+            }
+            JobReply::Missing { index, reason } => output.add(index, Err(CliError::Failed(reason))),
+            JobReply::Cancelled => output.is_cancelled = true,
+            JobReply::MapEnded => break,
+            JobReply::Accepted(_)
+            | JobReply::Ended(_)
+            | JobReply::Wanted(_)
+            | JobReply::Detached(_)
+            | JobReply::Error(_) => return Err(CliError::MalformedResponse(None)),
+        }
+        output.print(&mut socket).await?;
+    }
+    output.finish(&mut socket).await
+}
+
+/// Returns the map with the name or id `text`.
+async fn find(client: &Client, text: &str) -> CliResult<MapView> {
     let maps = client.request(&ListMaps {}).await?;
-    let map = maps.iter().find(|map| map.name == text || text.parse() == Ok(map.id));
-    map.map(|map| map.id).ok_or_else(|| CliError::Failed(format!("there is no map {text}")))
+    let map = maps.into_iter().find(|map| map.name == text || text.parse() == Ok(map.id));
+    map.ok_or_else(|| CliError::Failed(format!("there is no map {text}")))
 }
 
 fn map_table(maps: &[MapView]) -> String {

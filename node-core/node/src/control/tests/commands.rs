@@ -21,6 +21,7 @@ use crate::{
         ApiError, COMMANDS, ConfirmationLevel, Control, ErrorCode, caller::Caller,
         commands::dispatch_for,
     },
+    work::maps::{JobOutcome, MapPlan, PreparedJobs},
 };
 
 #[tokio::test]
@@ -47,21 +48,25 @@ async fn submitter_learns_of_a_cancelled_map_and_continues_after_cancelled_jobs(
     let operator = site.start("heron").await;
     join(&operator, &host, "operator").await;
     // No node has the required label, so the jobs stay queued.
-    let job = |word: &str| json!({ "command": ["echo", word], "needs": { "scanner": "yes" } });
-    let map = json!({ "id": 7, "index": 0, "size": 9 });
-    let run = json!({ "jobs": [job("a"), job("b"), job("c")], "map": map });
-    let jobs = host.call("job.run", run).await.unwrap()["tasks"].clone();
+    let needs = [("scanner".to_owned(), "yes".to_owned())].into();
+    let job = JobSpec { command: vec!["true".to_owned()], needs, ..JobSpec::default() };
+    let jobs = PreparedJobs { jobs: vec![job; 9], max_open: Some(3), keep_going: true };
+    host.node.primitives().wait_for_group().await.unwrap();
+    let id = host.node.parts.maps.add(MapPlan::from_jobs(None, jobs)).await.unwrap();
+    let submitted_jobs = async |count: usize| {
+        let items = operator.call("map.items", json!({ "map": id })).await.ok()?;
+        (items.as_array()?.len() == count).then_some(items)
+    };
+    let items = eventually(&operator, async || submitted_jobs(3).await).await;
 
-    host.call("task.cancel", json!({ "tasks": [jobs[0], jobs[1]] })).await.unwrap();
-    eventually(&operator, async || {
-        let maps = operator.call("map.list", json!({})).await.ok()?;
-        (maps[0]["cancelled"] == 2).then_some(())
-    })
-    .await;
-    assert!(!host.node.parts.maps.is_cancelled(7));
+    host.call("task.cancel", json!({ "tasks": [items[0]["job"], items[1]["job"]] })).await.unwrap();
+    eventually(&operator, async || submitted_jobs(5).await).await;
 
-    operator.call("map.cancel", json!({ "map": 7 })).await.unwrap();
-    assert!(host.node.parts.maps.is_cancelled(7));
+    operator.call("map.cancel", json!({ "map": id })).await.unwrap();
+    for index in 0..9 {
+        let outcome = host.node.parts.maps.wait_for_result(id, index).await.unwrap();
+        assert!(matches!(outcome, JobOutcome::Cancelled), "{outcome:?}");
+    }
 }
 
 /// Regression: a worker could not cancel a task that it had submitted.

@@ -1,6 +1,8 @@
 //! WebSocket for clients that run jobs. The jobs are cancelled when the connection closes, even if
 //! the client crashed.
 
+mod map;
+
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use axum::{
@@ -12,25 +14,30 @@ use axum::{
 };
 use covey_raft::ProposeError;
 use covey_state::balancer::{JobView, Tasks};
+use futures::{
+    SinkExt as _, StreamExt as _,
+    stream::{SplitSink, SplitStream},
+};
 use tokio::{
     sync::mpsc,
     task::JoinSet,
     time::{Instant, sleep, sleep_until},
 };
 
+use self::map::{AttachedMap, MapUpload};
 use super::{HttpState, socket};
 use crate::{
     base::json::to_json,
     control::{
-        ApiResult, Control, TasksSubmitted, command,
-        job::{self, FRAME_QUEUE_CAPACITY, JobReply, JobRequest},
+        ApiResult, Control, ErrorCode, TasksSubmitted, command,
+        job::{self, FRAME_QUEUE_CAPACITY, JobReply, JobRequest, RunMap},
     },
     work::jobs::OutputPart,
 };
 
-/// Maximum size of a client message in bytes; fits the jobs of one submission.
-const MAX_MESSAGE_LEN: usize = 256 << 10;
-/// Minimum interval between two searches for ended jobs. It maps the work when thousands of jobs
+/// Maximum size of a client message in bytes; fits 32 jobs of twice the maximum size.
+const MAX_MESSAGE_LEN: usize = 2 << 20;
+/// Minimum interval between two searches for ended jobs. It batches the work when thousands of jobs
 /// end in a second.
 const CHECK_INTERVAL: Duration = Duration::from_millis(5);
 /// Maximum number of jobs in one message. At 64 KiB per job, the message has half the size that the
@@ -46,11 +53,15 @@ struct ClientJobs {
     control: Control,
     /// Ids of the client's jobs that have not ended.
     open: BTreeSet<u64>,
-    /// Map of the latest submission, until its cancellation is reported.
-    map: Option<u64>,
+    map: Option<ClientMap>,
     messages: mpsc::Sender<Message>,
     /// Tasks that stream output or fetch files for the client.
     tasks: JoinSet<()>,
+}
+
+enum ClientMap {
+    Attached(AttachedMap),
+    Upload(MapUpload),
 }
 
 /// Opens a socket for a client that sends the token among the WebSocket protocols.
@@ -71,37 +82,47 @@ async fn serve(shared: Arc<HttpState>, control: Control, socket: WebSocket) {
     let has_node_token = control.caller.program.is_none();
     let open = BTreeSet::new();
     let mut jobs = ClientJobs { control, open, map: None, messages, tasks: JoinSet::new() };
+
+    // Reading continues while a write waits, because the client may be writing as well.
+    let (writer, reader) = socket.split();
     tokio::select! {
-        () = jobs.run(socket, queue) => {}
+        () = Box::pin(jobs.run(reader)) => {}
+        () = write(writer, queue) => {}
         () = access_ended, if has_node_token => {}
         () = shared.closed() => {}
     }
     Box::pin(jobs.cancel()).await;
 }
 
+/// Sends the queued messages. After a failure it discards them, and leaves the end to the reader,
+/// which may be in the middle of a submission.
+async fn write(mut socket: SplitSink<WebSocket, Message>, mut queue: mpsc::Receiver<Message>) {
+    while let Some(message) = queue.recv().await {
+        drop(socket.send(message).await);
+    }
+}
+
 impl ClientJobs {
     /// Serves the socket until the client closes it.
-    async fn run(&mut self, mut socket: WebSocket, mut queue: mpsc::Receiver<Message>) {
+    async fn run(&mut self, mut socket: SplitStream<WebSocket>) {
         let Ok(mut changes) = self.control.caller.task_client.changes().await else {
             return;
         };
+
         let mut next_check = Instant::now();
         loop {
-            let messages = tokio::select! {
-                incoming = socket.recv() => match incoming {
-                    Some(Ok(Message::Text(text))) => match serde_json::from_str(text.as_str()) {
-                        Ok(request) => {
-                            // Force a check, because the request may reuse earlier jobs that have
-                            // already ended.
-                            changes.mark_changed();
-                            self.on_request(request).await.into_iter().collect()
+            let replies = tokio::select! {
+                incoming = socket.next() => match incoming {
+                    Some(Ok(Message::Text(text))) => {
+                        let Ok(request) = serde_json::from_str(text.as_str()) else { return };
+                        match self.on_request(request).await {
+                            Ok(answer) => Vec::from_iter(answer),
+                            Err(error) => vec![JobReply::Error(error)],
                         }
-                        Err(_) => return,
-                    },
+                    }
                     Some(Ok(Message::Ping(_) | Message::Pong(_))) => Vec::new(),
                     Some(Ok(Message::Binary(_) | Message::Close(_)) | Err(_)) | None => return,
                 },
-                Some(message) = queue.recv() => vec![message],
                 changed = async {
                     sleep_until(next_check).await;
                     changes.changed().await
@@ -113,60 +134,67 @@ impl ClientJobs {
                     self.take_ended_jobs()
                 }
             };
-            // The cancellation goes first, so that the client does not replace the ended jobs.
-            let cancellation = self.take_cancellation().await;
-            for message in cancellation.into_iter().chain(messages) {
-                if socket.send(message).await.is_err() {
-                    return;
-                }
+
+            for answer in replies {
+                reply(&self.messages, answer).await;
             }
         }
     }
 
-    /// Cancels the open jobs if their map was cancelled, and returns the message that reports it.
-    /// The canceller misses the jobs that were submitted at the same time.
-    async fn take_cancellation(&mut self) -> Option<Message> {
+    async fn on_request(&mut self, request: JobRequest) -> ApiResult<Option<JobReply>> {
+        while self.tasks.try_join_next().is_some() {}
         let control = &self.control;
-        self.map.take_if(|id| control.node.parts.maps.is_cancelled(*id))?;
-        let open: Vec<u64> = self.open.iter().copied().collect();
-        for jobs in open.chunks(Tasks::MAX_SUBMISSION) {
-            if let Err(error) = control.caller.task_client.cancel(jobs.to_vec()).await {
-                tracing::debug!(%error, "cannot cancel the jobs of a map");
-            }
-        }
-        Some(to_text(&JobReply::Cancelled))
-    }
 
-    async fn on_request(&mut self, request: JobRequest) -> Option<Message> {
         match request {
             JobRequest::Run(jobs) => {
-                self.map = jobs.map.map(|position| position.id);
-                let result = self.control.call("job.run", to_json(&jobs)).await;
-                let result = result.and_then(command::read::<TasksSubmitted>);
-                Some(to_text(&match result {
-                    Ok(TasksSubmitted { tasks }) => {
-                        self.open.extend(&tasks);
-                        JobReply::Accepted(tasks)
-                    }
-                    Err(error) => JobReply::Error(error),
-                }))
+                let response = control.call("job.run", to_json(&jobs)).await?;
+                let TasksSubmitted { tasks } = command::read(response)?;
+                self.open.extend(&tasks);
+                Ok(Some(JobReply::Accepted(tasks)))
+            }
+            JobRequest::Map(request) => self.start_map(request).await,
+            JobRequest::Supply(jobs) => match &mut self.map {
+                Some(ClientMap::Attached(map)) => map.supply(control, jobs).await.map(|()| None),
+                Some(ClientMap::Upload(map)) => {
+                    Ok(map.add(control, jobs).await?.map(JobReply::Detached))
+                }
+                None => {
+                    Err(ErrorCode::BadArguments { reason: "no map has begun".to_owned() }.into())
+                }
+            },
+            JobRequest::Wait(id) => {
+                self.tasks.spawn(map::send_results(control.clone(), id, self.messages.clone()));
+                Ok(None)
             }
             JobRequest::Read { job, follows } => {
-                if let Err(error) = self.control.caller.check_job_access(job) {
-                    return Some(to_text(&JobReply::Error(error)));
-                }
+                control.caller.check_job_access(job)?;
                 let part = if follows { OutputPart::Whole } else { OutputPart::Written };
-                let control = self.control.clone();
-                self.tasks.spawn(send_output(control, job, part, self.messages.clone()));
-                None
+                self.tasks.spawn(send_output(control.clone(), job, part, self.messages.clone()));
+                Ok(None)
             }
         }
+    }
+
+    async fn start_map(&mut self, request: RunMap) -> ApiResult<Option<JobReply>> {
+        if self.map.is_some() {
+            let reason = "a connection runs only one map".to_owned();
+            return Err(ErrorCode::BadArguments { reason }.into());
+        }
+
+        if request.detach {
+            let indexes = 0..request.size;
+            self.map = Some(ClientMap::Upload(MapUpload::begin(&self.control, request).await?));
+            return Ok(Some(JobReply::Wanted(indexes.collect())));
+        }
+
+        let map = AttachedMap::start(&self.control, request, self.messages.clone()).await?;
+        self.map = Some(ClientMap::Attached(map));
+        Ok(None)
     }
 
     /// Removes ended jobs from `open`, and returns the messages that report them. A job with result
     /// files is reported later, once the files have been fetched.
-    fn take_ended_jobs(&mut self) -> Vec<Message> {
-        while self.tasks.try_join_next().is_some() {}
+    fn take_ended_jobs(&mut self) -> Vec<JobReply> {
         let ended_jobs = self.control.caller.task_client.ended_jobs(&self.open).unwrap_or_default();
         for (id, _) in &ended_jobs {
             self.open.remove(id);
@@ -178,16 +206,17 @@ impl ClientJobs {
         for job in jobs_with_files {
             self.tasks.spawn(report_fetched(self.control.clone(), job, self.messages.clone()));
         }
-        other_jobs
-            .chunks(MAX_JOBS_PER_MESSAGE)
-            .map(|jobs| to_text(&JobReply::Ended(jobs.to_vec())))
-            .collect()
+        other_jobs.chunks(MAX_JOBS_PER_MESSAGE).map(|jobs| JobReply::Ended(jobs.to_vec())).collect()
     }
 
     /// Cancels the jobs of a client that has gone.
     async fn cancel(self) {
-        let Self { control, open, tasks, .. } = self;
+        let Self { control, open, map, tasks, .. } = self;
         drop(tasks);
+        if let Some(ClientMap::Attached(map)) = map {
+            map.cancel().await;
+        }
+
         let open: Vec<u64> = open.into_iter().collect();
         let (attempts, pause) = CANCEL_ATTEMPTS;
         for jobs in open.chunks(Tasks::MAX_SUBMISSION) {
@@ -204,9 +233,14 @@ impl ClientJobs {
     }
 }
 
-/// Fetches the result files of a job to this node, where the client downloads them, and then
-/// reports the end of the job.
+/// Reports the end of a job once its result files are on this node.
 async fn report_fetched(control: Control, job: JobView, messages: mpsc::Sender<Message>) {
+    fetch_result(&control, &job).await;
+    reply(&messages, JobReply::Ended(vec![job])).await;
+}
+
+/// Fetches the result files of a job to this node, where the client downloads them.
+async fn fetch_result(control: &Control, job: &JobView) {
     if let Some(result) = &job.result
         && let Some(files) = result.fetched
         && let Err(error) = control.node.parts.content.fetch(files, &[result.node]).await
@@ -214,8 +248,11 @@ async fn report_fetched(control: Control, job: JobView, messages: mpsc::Sender<M
         // Report the job anyway. The client's own download then fails with the reason.
         tracing::debug!(%error, job = job.job, "files of a job did not arrive");
     }
+}
+
+async fn reply(messages: &mpsc::Sender<Message>, reply: JobReply) {
     // Sending fails only if the client has disconnected.
-    drop(messages.send(to_text(&JobReply::Ended(vec![job]))).await);
+    drop(messages.send(to_text(&reply)).await);
 }
 
 /// Sends the output of a job, followed by an empty message or by the error.

@@ -7,9 +7,9 @@ use std::{io, time::Duration};
 
 use covey_types::certificate::Role;
 use serde::{Deserialize, Serialize};
-use tokio::time::timeout;
+use tokio::{sync::watch, time::timeout};
 
-use super::{MAX_RECORDS, MapError, Maps};
+use super::{MapError, Maps};
 use crate::base::{
     Base,
     tunnel::{self, TunnelRequest},
@@ -59,20 +59,29 @@ impl Maps {
         is_confirmed.then_some(()).ok_or(MapError::Unconfirmed)
     }
 
-    /// Returns `true` if a map that a client of this node drives was cancelled.
-    pub(crate) fn is_cancelled(&self, id: u64) -> bool {
-        self.cancelled.lock().contains(&id)
+    /// Returns the cancellation flag for a new runner of the map `id`.
+    pub(super) fn watch_cancellation(&self, id: u64) -> watch::Receiver<bool> {
+        let mut cancellations = self.cancellations.lock();
+        cancellations.retain(|_, flag| !flag.is_closed());
+
+        let is_cancelled = self.records.lock().get(&id).is_some_and(|record| record.is_cancelled);
+        let (flag, receiver) = watch::channel(is_cancelled);
+        cancellations.insert(id, flag);
+        receiver
+    }
+
+    /// Marks a map of this node as cancelled, in memory. Returns `true` if the map has a record.
+    pub(super) fn signal_cancellation(&self, id: u64) -> bool {
+        let has_record = self.update(id, |record| record.is_cancelled = true).is_some();
+        if let Some(flag) = self.cancellations.lock().get(&id) {
+            flag.send_replace(true);
+        }
+        has_record
     }
 
     async fn halt_local(&self, id: u64) {
-        if self.update(id, |record| record.is_cancelled = true).is_some() {
+        if self.signal_cancellation(id) {
             self.save_or_warn(id).await;
-        } else {
-            let mut cancelled = self.cancelled.lock();
-            if cancelled.len() >= MAX_RECORDS {
-                cancelled.pop_first();
-            }
-            cancelled.insert(id);
         }
     }
 }

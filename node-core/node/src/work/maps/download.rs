@@ -78,7 +78,7 @@ impl Downloads {
     }
 
     /// Returns downloads that replace no file at all.
-    pub(super) fn without_replacing() -> Self {
+    pub fn without_replacing() -> Self {
         Self { started_at: None, written_paths: Arc::default() }
     }
 

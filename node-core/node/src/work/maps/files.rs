@@ -8,6 +8,7 @@ use std::{
     panic::resume_unwind,
     path::{Component, Path, PathBuf},
     thread,
+    time::Duration,
 };
 
 use cap_std::{
@@ -19,6 +20,26 @@ use covey_types::ContentId;
 use tar::{Builder, EntryType, Header};
 
 use super::JobSetupError;
+
+/// Retries of storing the files of a job while the content store is full.
+#[derive(Debug, Default)]
+pub struct UploadRetries {
+    /// Consecutive attempts that failed while no job was open.
+    idle_count: u32,
+}
+
+impl UploadRetries {
+    const INTERVAL: Duration = Duration::from_secs(5);
+    /// Maximum number of retries without an open job. The node releases the files of ended jobs
+    /// within 15 seconds.
+    const MAX_IDLE: u32 = 4;
+
+    /// Returns the pause before the next attempt; `None` if the map will free no more space.
+    pub fn next_pause(&mut self, open_jobs: usize) -> Option<Duration> {
+        self.idle_count = if open_jobs > 0 { 0 } else { self.idle_count + 1 };
+        (self.idle_count <= Self::MAX_IDLE).then_some(Self::INTERVAL)
+    }
+}
 
 /// Checks the files and folders that are sent with one job.
 ///

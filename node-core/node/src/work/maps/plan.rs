@@ -1,4 +1,4 @@
-//! Command, inputs and results folder of a map that the node drives.
+//! Command, inputs and results folder of a recorded map.
 
 use std::{
     ffi::OsString,
@@ -12,7 +12,7 @@ use glob::{MatchOptions, Pattern};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    JobSetupError, MapCommand, MapJob, check_paths,
+    JobSetupError, MapCommand, MapJob, MapOptions, check_paths,
     replacement::{JobValues, Template},
     script::check_nested_code,
 };
@@ -34,12 +34,54 @@ pub(crate) struct MapPlan {
     pub(crate) results: Option<PathBuf>,
     /// Computer, variables and secrets of all jobs.
     pub(crate) common: JobSpec,
+    /// Jobs that a client has made, in place of `inputs`, `files`, `results` and `common`.
+    pub(crate) prepared: Option<PreparedJobs>,
+}
+
+/// Jobs of `covey map --detach`, whose files are in the content store.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct PreparedJobs {
+    pub(crate) jobs: Vec<JobSpec>,
+    /// See [`MapOptions::max_open`].
+    pub(crate) max_open: Option<u16>,
+    /// `false` if the first failure cancels the map.
+    pub(crate) keep_going: bool,
 }
 
 impl MapPlan {
+    pub(crate) fn from_jobs(name: Option<Name>, prepared: PreparedJobs) -> Self {
+        let line = prepared.jobs.first().map(shell_line).unwrap_or_default();
+        Self { name, line, prepared: Some(prepared), ..Self::default() }
+    }
+
     /// Returns the number of jobs.
     pub(crate) fn size(&self) -> usize {
-        self.inputs.len().max(1)
+        match &self.prepared {
+            Some(prepared) => prepared.jobs.len(),
+            None => self.inputs.len().max(1),
+        }
+    }
+
+    pub(super) fn is_single_job(&self) -> bool {
+        self.inputs.is_empty() && self.prepared.is_none()
+    }
+
+    pub(super) fn stops_at_failure(&self) -> bool {
+        self.prepared.as_ref().is_some_and(|prepared| !prepared.keep_going)
+    }
+
+    pub(super) fn prepared_jobs(&self) -> &[JobSpec] {
+        self.prepared.as_ref().map(|prepared| prepared.jobs.as_slice()).unwrap_or_default()
+    }
+
+    pub(super) fn options(&self) -> MapOptions {
+        MapOptions {
+            name: self.name.clone(),
+            size: self.size(),
+            max_open: self.prepared.as_ref().and_then(|prepared| prepared.max_open),
+            // In the panel, a name is only a label.
+            reuses_jobs: self.prepared.is_some(),
+        }
     }
 
     /// Checks the first job and its files, and creates the results folder. Blocks the thread.
@@ -64,8 +106,12 @@ impl MapPlan {
         (0..count.min(self.inputs.len())).map(line).collect()
     }
 
-    /// Returns the name of an input, or the command line of a single job.
+    /// Returns the name of an input, or else the command line of the job.
     pub(super) fn label(&self, index: usize) -> String {
+        if let Some(job) = self.prepared_jobs().get(index) {
+            return shell_line(job);
+        }
+
         let name = self.inputs.get(index).and_then(|input| input.file_name());
         name.map_or_else(|| self.line.clone(), |name| name.to_string_lossy().into_owned())
     }
@@ -109,6 +155,16 @@ fn words(line: &str) -> Result<Vec<OsString>, JobSetupError> {
         None => Err(JobSetupError("a quotation mark in the command is not closed".to_owned())),
         Some(words) if words.is_empty() => Err(JobSetupError("the command is missing".to_owned())),
         Some(words) => Ok(words.into_iter().map(OsString::from).collect()),
+    }
+}
+
+/// Returns the command of a job as a line for a shell.
+pub(super) fn shell_line(job: &JobSpec) -> String {
+    match job.command.as_slice() {
+        [shell, option, script] if shell == "sh" && option == "-c" => script.clone(),
+        words => {
+            shlex::try_join(words.iter().map(String::as_str)).unwrap_or_else(|_| words.join(" "))
+        }
     }
 }
 

@@ -1,338 +1,447 @@
-//! Runner of one map: submits a job for each input without an outcome, and delivers the results.
+//! Runner of one map: requests jobs from the owner of the map, submits them, and reports their
+//! ends.
 //!
-//! Each round compares the record with the cluster state. After a restart, the runner therefore
-//! finds the jobs that continued meanwhile, and does not submit them again.
+//! The runner requests a job only when there is room for it. The files of a map therefore need not
+//! fit into the content store at once, and memory does not grow with the number of inputs.
 
-use std::{collections::BTreeMap, io, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    mem,
+    ops::Range,
+    time::Duration,
+};
 
 use covey_raft::{PROPOSE_TIMEOUT, ProposeError, RaftGroup};
 use covey_state::{
-    balancer::{JobClass, MapPosition, NewTask, Task, TaskCommand, TaskError, TaskPhase, Tasks},
-    cluster_state::{ApplyError, ApplyResponse},
+    balancer::{JobView, MapPosition, NewTask, Task, TaskCommand, TaskError, Tasks},
+    cluster_state::{ApplyError, ApplyResponse, ClusterState, StatePart},
 };
-use covey_types::job::{JobResult, JobSpec};
+use covey_types::Name;
 use tokio::{
-    task::spawn_blocking,
-    time::{Instant, sleep},
+    sync::{mpsc, watch},
+    time::{Instant, sleep_until},
 };
 
-use super::{
-    Downloads, FetchPattern, MapItemView, MapJob, MapPlan, MapRecord, Maps, check_paths,
-    download::remove_unchanged,
-    files::{sent_name, store_files},
-};
+use super::{MapItemView, Maps};
 
-/// Pattern of the files that a job returns to the results folder.
-const ALL_RESULTS: &str = "*";
-/// Pause between two rounds; a quarter of the interval at which the panel reads the progress.
-const ROUND_INTERVAL: Duration = Duration::from_millis(250);
-/// Time after which a round submits the jobs that are ready, instead of storing further files.
-const STORING_TIME: Duration = Duration::from_secs(1);
-/// Pause after a full content store or a failed proposal.
+/// Default limit on the open jobs of a map. It is a tenth of the cluster's limit, and more than the
+/// CPUs of a hundred computers.
+const DEFAULT_MAX_OPEN: u16 = 2_000;
+/// Minimum interval between two rounds for changed tasks, of which there are thousands a second.
+const CHECK_INTERVAL: Duration = Duration::from_millis(5);
+/// Pause after a failed proposal.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
-/// Number of attempts to store files in a full store without any open job. The node releases the
-/// files of ended jobs within 15 seconds.
-const MAX_IDLE_RETRIES: u32 = 4;
-/// Maximum number of open jobs, all of which one proposal can cancel.
-const MAX_OPEN_JOBS: usize = Tasks::MAX_SUBMISSION;
 /// Size in bytes at which a submission is closed, so that its last job still fits into a log entry.
 const SUBMISSION_SIZE: usize = 24 << 10;
 /// Size in bytes that a job adds to a submission besides [`NewTask::size`].
 const JOB_OVERHEAD: usize = 128;
+/// Number of events, those of a few rounds, after which the runner waits for a slow owner.
+const EVENT_QUEUE_CAPACITY: usize = 16;
 
-/// Runner of a map of this node.
-pub(super) struct MapRunner {
-    maps: Maps,
-    id: u64,
-    downloads: Downloads,
-    /// Consecutive attempts to store files that failed while no job was open.
-    idle_retries: u32,
-    /// Time before which no job is submitted.
-    retry_at: Instant,
-    /// `true` while the local state may lack submitted jobs: after a start or a failed proposal.
-    may_lack_jobs: bool,
+/// Parameters of a [`MapRunner`].
+#[derive(Debug)]
+pub(crate) struct MapOptions {
+    pub(crate) name: Option<Name>,
+    /// Number of all jobs.
+    pub(crate) size: usize,
+    /// Maximum number of jobs that are requested, queued or running.
+    pub(crate) max_open: Option<u16>,
+    /// `true` if an equal job that has succeeded under `name` takes the place of a new job.
+    pub(crate) reuses_jobs: bool,
 }
 
-/// Reason why an input has not become a job.
-enum InputError {
-    /// The content store is full; ending jobs may free space.
-    Full(String),
-    /// The input fails.
-    Unusable(String),
+/// Report of a runner to the owner of its map. An *index* is the position of a job in the map.
+#[derive(Debug)]
+pub(crate) enum MapEvent {
+    /// There is room for the jobs with these indexes; see [`JobSupply::send`].
+    Wanted(Vec<usize>),
+    /// The cluster has accepted new jobs under these numbers.
+    Submitted(Vec<u64>),
+    Ended(Vec<EndedJob>),
+    /// The cluster has refused these jobs, and the runner has dropped them.
+    Refused {
+        indexes: Vec<usize>,
+        error: ProposeError,
+    },
+    /// The cluster accepts no jobs at present; the runner tries again.
+    Delayed(ProposeError),
+    /// The map was cancelled. The ends of its open jobs follow.
+    Cancelled,
+}
+
+/// Job of a map that has ended.
+#[derive(Debug)]
+pub(crate) struct EndedJob {
+    pub(crate) index: usize,
+    pub(crate) view: JobView,
+    /// Outcome, without a label.
+    pub(super) outcome: MapItemView,
+}
+
+/// Sender of the jobs that a runner has requested. Dropping it cancels the map.
+#[derive(Debug)]
+pub(crate) struct JobSupply(mpsc::Sender<(usize, Option<NewTask>)>);
+
+/// Runner of a map of this node. Each unfinished index is in exactly one of its collections.
+#[derive(Debug)]
+pub(crate) struct MapRunner {
+    maps: Maps,
+    id: u64,
+    options: MapOptions,
+    supply: mpsc::Receiver<(usize, Option<NewTask>)>,
+    events: mpsc::Sender<MapEvent>,
+    cancellation: watch::Receiver<bool>,
+    is_cancelled: bool,
+    /// Indexes that were never requested.
+    unrequested: Range<usize>,
+    /// Indexes that the cluster turned out to have no job for.
+    missing: BTreeSet<usize>,
+    /// Indexes whose jobs the owner prepares.
+    requested: BTreeSet<usize>,
+    /// Jobs that wait for their submission.
+    ready: VecDeque<(usize, NewTask)>,
+    /// Indexes that may have a job: after a restart, or a proposal with an unknown outcome.
+    unconfirmed: BTreeSet<usize>,
+    /// Numbers of the queued and running jobs, by index.
+    open: BTreeMap<usize, u64>,
+    /// Lowest number that a job of this run can have.
+    first_job: u64,
+    /// Time before which nothing is proposed, after a failure.
+    retry_at: Option<Instant>,
+}
+
+impl JobSupply {
+    /// Passes a requested job to the runner; `None` skips its index.
+    pub(crate) fn send(&self, index: usize, job: Option<NewTask>) {
+        // The queue holds all requested jobs, so this fails only for other jobs, or after the end.
+        drop(self.0.try_send((index, job)));
+    }
+}
+
+impl EndedJob {
+    fn read(state: &ClusterState, index: usize, job: u64) -> Option<Self> {
+        let view = state.tasks().job(job, state.clock())?;
+        let outcome = MapItemView::of_job(String::new(), job, state.tasks().get(job)?);
+        Some(Self { index, view, outcome })
+    }
 }
 
 impl MapRunner {
-    pub(super) fn new(maps: Maps, id: u64) -> Self {
-        let downloads = Downloads::without_replacing();
-        Self { maps, id, downloads, idle_retries: 0, retry_at: Instant::now(), may_lack_jobs: true }
+    /// Creates the runner of a new map, and the owner's ends of its channels.
+    pub(super) fn new(
+        maps: &Maps,
+        id: u64,
+        options: MapOptions,
+    ) -> (Self, JobSupply, mpsc::Receiver<MapEvent>) {
+        let max_open = options.max_open.unwrap_or(DEFAULT_MAX_OPEN).max(1);
+        let (job_sender, supply) = mpsc::channel(max_open.into());
+        let (events, event_receiver) = mpsc::channel(EVENT_QUEUE_CAPACITY);
+
+        let runner = Self {
+            maps: maps.clone(),
+            id,
+            supply,
+            events,
+            cancellation: maps.watch_cancellation(id),
+            is_cancelled: false,
+            unrequested: 0..options.size,
+            missing: BTreeSet::new(),
+            requested: BTreeSet::new(),
+            ready: VecDeque::new(),
+            unconfirmed: BTreeSet::new(),
+            open: BTreeMap::new(),
+            first_job: 0,
+            retry_at: None,
+            options,
+        };
+        (runner, JobSupply(job_sender), event_receiver)
     }
 
-    /// Runs until every input has an outcome.
-    pub(super) async fn run(mut self) {
-        while let Some(record) = self.record().filter(MapRecord::is_open) {
-            let is_current = |group: &Arc<RaftGroup>| group.has_overlay() || !group.is_replaying();
-            if let Some(group) = self.maps.consensus.group().filter(is_current)
-                && (record.is_cancelled || self.catch_up(&group).await)
-            {
-                let outcomes = self.round(&group, &record).await;
-                if self.enter(outcomes).await == Some(false) {
+    /// Restricts the runner to `indexes`. It adopts their jobs from the number `first_job` on,
+    /// instead of submitting them again.
+    pub(super) fn continuing(self, indexes: BTreeSet<usize>, first_job: u64) -> Self {
+        Self { unrequested: Range::default(), unconfirmed: indexes, first_job, ..self }
+    }
+
+    /// Runs until all jobs have ended. Dropping the future leaves the open jobs running.
+    pub(crate) async fn run(mut self) {
+        let mut group_changes = self.maps.consensus.subscribe();
+        loop {
+            // Subscribing before the round ensures that no change is missed.
+            let group = self.maps.consensus.group();
+            let task_changes = group.as_ref().map(|group| group.follow(StatePart::Tasks));
+            let next_check = Instant::now() + CHECK_INTERVAL;
+            self.retry_at.take_if(|at| *at <= Instant::now());
+
+            match group {
+                Some(group) => self.round(&group).await,
+                None => self.check_cancellation().await,
+            }
+            if self.active_count() == 0 && self.missing.is_empty() && self.unrequested.is_empty() {
+                return;
+            }
+
+            let tasks_changed = async {
+                sleep_until(next_check).await;
+                task_changes?.changed().await.ok()
+            };
+            tokio::select! {
+                job = self.supply.recv(), if !self.is_cancelled => {
+                    if let Some((index, job)) = job {
+                        self.accept(index, job);
+                    }
+                }
+                Some(()) = tasks_changed => {}
+                Ok(()) = self.cancellation.changed() => {}
+                () = sleep_until(self.retry_at.unwrap_or(next_check)), if self.retry_at.is_some() => {}
+                changed = group_changes.changed() => if changed.is_err() {
                     return;
+                },
+            }
+        }
+    }
+
+    async fn round(&mut self, group: &RaftGroup) {
+        while let Ok((index, job)) = self.supply.try_recv() {
+            self.accept(index, job);
+        }
+
+        // The cancellation goes first, so that the owner does not take its effects for failures.
+        let ended_jobs = self.take_ended_jobs(group);
+        self.check_cancellation().await;
+        self.report_ends(ended_jobs).await;
+
+        if self.retry_at.is_none()
+            && let Err(error) = self.propose(group).await
+        {
+            tracing::debug!(%error, map = self.id, "jobs of a map are delayed");
+            self.retry_at = Some(Instant::now() + RETRY_INTERVAL);
+            if error != ProposeError::Unknown && !is_queue_full(&error) {
+                self.report(MapEvent::Delayed(error)).await;
+            }
+        }
+
+        self.request_jobs().await;
+    }
+
+    /// Returns the number of jobs that count towards [`MapOptions::max_open`].
+    fn active_count(&self) -> usize {
+        self.requested.len() + self.ready.len() + self.unconfirmed.len() + self.open.len()
+    }
+
+    async fn request_jobs(&mut self) {
+        let mut indexes = Vec::new();
+        while self.active_count() < self.supply.max_capacity()
+            && let Some(index) = self.missing.pop_first().or_else(|| self.unrequested.next())
+        {
+            self.requested.insert(index);
+            indexes.push(index);
+        }
+
+        if !indexes.is_empty() {
+            self.report(MapEvent::Wanted(indexes)).await;
+        }
+    }
+
+    fn accept(&mut self, index: usize, job: Option<NewTask>) {
+        if self.requested.remove(&index)
+            && let Some(job) = job
+        {
+            let map = Some(MapPosition { id: self.id, index, size: self.options.size });
+            self.ready
+                .push_back((index, NewTask { session: self.options.name.clone(), map, ..job }));
+        }
+    }
+
+    /// Drops the unsubmitted jobs once the map is cancelled, or its owner has gone.
+    async fn check_cancellation(&mut self) {
+        let should_cancel = *self.cancellation.borrow() || self.supply.is_closed();
+        if self.is_cancelled || !should_cancel {
+            return;
+        }
+
+        self.is_cancelled = true;
+        self.retry_at = None;
+        self.unrequested = Range::default();
+        self.missing.clear();
+        self.requested.clear();
+        self.ready.clear();
+        self.report(MapEvent::Cancelled).await;
+    }
+
+    /// Returns the index of a job of this map; `None` for any other task.
+    fn index_of(&self, task: &Task) -> Option<usize> {
+        let position = task.spec.map?;
+        (position.id == self.id && task.by == self.maps.node).then_some(position.index)
+    }
+
+    fn take_ended_jobs(&mut self, group: &RaftGroup) -> Vec<EndedJob> {
+        let mut ended_jobs = Vec::new();
+        let mut lost_indexes = Vec::new();
+        group.read_tasks(|state| {
+            for (&index, &job) in &self.open {
+                match state.tasks().get(job) {
+                    Some(task) if self.index_of(task) == Some(index) => {
+                        if task.is_over() {
+                            ended_jobs.extend(EndedJob::read(state, index, job));
+                        }
+                    }
+                    // The job was evicted, or this is the state of another Raft group.
+                    Some(_) | None => lost_indexes.push(index),
                 }
             }
-            sleep(ROUND_INTERVAL).await;
-        }
-    }
-
-    /// Returns `true` once the local state has all submitted jobs, so that none is submitted again.
-    async fn catch_up(&mut self, group: &RaftGroup) -> bool {
-        if self.may_lack_jobs && self.retry_at <= Instant::now() {
-            self.may_lack_jobs = !group.has_overlay()
-                && group.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await.is_err();
-        }
-        !self.may_lack_jobs
-    }
-
-    fn record(&self) -> Option<MapRecord> {
-        self.maps.records.lock().get(&self.id).cloned()
-    }
-
-    /// Records outcomes. Returns `Some(false)` if the map has ended with them.
-    async fn enter(&self, outcomes: Vec<(usize, MapItemView)>) -> Option<bool> {
-        if outcomes.is_empty() {
-            return None;
-        }
-        let is_open = self.maps.update(self.id, |record| {
-            for (index, outcome) in outcomes {
-                if let Some(slot) = record.outcomes.get_mut(index) {
-                    *slot = Some(outcome);
-                }
-            }
-            record.is_open()
         });
-        self.maps.save_or_warn(self.id).await;
-        is_open
+
+        for job in &ended_jobs {
+            self.open.remove(&job.index);
+        }
+        for index in lost_indexes {
+            self.open.remove(&index);
+            self.unconfirmed.insert(index);
+        }
+        ended_jobs
     }
 
-    /// Delivers results, and submits or cancels jobs. Returns the new outcomes by index.
-    async fn round(&mut self, group: &RaftGroup, record: &MapRecord) -> Vec<(usize, MapItemView)> {
-        let plan = &record.plan;
-        let mut jobs = group.read_tasks(|state| self.current_jobs(state.tasks(), record));
-        let mut outcomes = Vec::new();
-        let mut open_jobs = Vec::new();
-        let mut unsubmitted = Vec::new();
-        for (index, outcome) in record.outcomes.iter().enumerate() {
-            match jobs.remove(&index) {
-                Some((job, task)) if task.is_over() => {
-                    outcomes.push((index, self.finish(plan, index, job, &task).await));
+    /// Submits the ready jobs, or withdraws the open jobs of a cancelled map.
+    async fn propose(&mut self, group: &RaftGroup) -> Result<(), ProposeError> {
+        if !self.unconfirmed.is_empty() {
+            self.confirm(group).await?;
+        }
+
+        if self.is_cancelled {
+            let jobs: Vec<u64> = self.open.values().copied().collect();
+            // The latest jobs go first, or they would begin in the slots of the running jobs.
+            for jobs in jobs.rchunks(Tasks::MAX_SUBMISSION) {
+                let withdraw = TaskCommand::Withdraw { tasks: jobs.to_vec(), session: None };
+                group.propose(withdraw, None, PROPOSE_TIMEOUT).await?;
+            }
+            return Ok(());
+        }
+
+        self.reuse_jobs(group).await;
+        while !self.ready.is_empty() {
+            self.submit(group).await?;
+        }
+        Ok(())
+    }
+
+    /// Looks up the jobs of the unconfirmed indexes, in a state that has all earlier submissions.
+    async fn confirm(&mut self, group: &RaftGroup) -> Result<(), ProposeError> {
+        // A map can be cancelled without a majority.
+        if !group.has_overlay()
+            && let Err(error) = group.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await
+            && (!self.is_cancelled || group.is_replaying())
+        {
+            return Err(error);
+        }
+
+        let mut indexes = mem::take(&mut self.unconfirmed);
+        let mut found_jobs = Vec::new();
+        group.read_tasks(|state| {
+            for (job, task) in state.tasks().iter().rev() {
+                if job >= self.first_job
+                    && let Some(index) = self.index_of(task)
+                    && indexes.remove(&index)
+                {
+                    self.open.insert(index, job);
+                    found_jobs.push(job);
                 }
-                Some((job, _)) => open_jobs.push(job),
-                None if outcome.is_none() => unsubmitted.push(index),
-                None => {}
             }
+        });
+        if !self.is_cancelled {
+            self.missing.append(&mut indexes);
         }
-        if record.is_cancelled {
-            let cancel =
-                |index| (index, MapItemView::without_job(plan.label(index), TaskPhase::Cancelled));
-            outcomes.extend(unsubmitted.into_iter().map(cancel));
-        } else if self.retry_at <= Instant::now() {
-            unsubmitted.truncate(MAX_OPEN_JOBS.saturating_sub(open_jobs.len()));
-            let is_idle = open_jobs.is_empty();
-            for (index, reason) in self.submit(group, plan, unsubmitted, is_idle).await {
-                let failure = MapItemView::without_job(plan.label(index), TaskPhase::Failed);
-                outcomes.push((index, MapItemView { note: Some(reason), ..failure }));
-            }
-        }
-        // These jobs were submitted while a person cancelled the map.
-        if record.is_cancelled && !open_jobs.is_empty() {
-            let withdraw = TaskCommand::Withdraw { tasks: open_jobs, session: None };
-            if let Err(error) = group.propose(withdraw, None, PROPOSE_TIMEOUT).await {
-                tracing::debug!(%error, map = self.id, "cannot cancel the jobs of a map");
-            }
-        }
-        outcomes
+
+        self.report(MapEvent::Submitted(found_jobs)).await;
+        let ended_jobs = self.take_ended_jobs(group);
+        self.report_ends(ended_jobs).await;
+        Ok(())
     }
 
-    /// Returns the latest job of each input without an outcome, by index.
-    fn current_jobs(&self, tasks: &Tasks, record: &MapRecord) -> BTreeMap<usize, (u64, Task)> {
-        let mut jobs = BTreeMap::new();
-        for (job, task) in tasks.iter().rev().take_while(|(job, _)| *job >= record.first_job) {
-            if let Some(MapPosition { id, index, .. }) = task.spec.map
-                && (id, task.by) == (self.id, self.maps.node)
-                && record.outcomes.get(index).is_some_and(Option::is_none)
-            {
-                jobs.entry(index).or_insert_with(|| (job, task.clone()));
+    /// Replaces ready jobs by equal jobs that have succeeded under the name of the map.
+    async fn reuse_jobs(&mut self, group: &RaftGroup) {
+        let Some(name) = &self.options.name else { return };
+        if !self.options.reuses_jobs || self.ready.is_empty() {
+            return;
+        }
+
+        let (indexes, tasks): (Vec<usize>, Vec<NewTask>) = self.ready.drain(..).unzip();
+        let equal_jobs = group.read_tasks(|state| state.tasks().successful_jobs(name, &tasks));
+        // A job whose result files were evicted must run again.
+        let candidates = equal_jobs.iter().flatten().copied().collect();
+        let evicted_jobs = self.maps.jobs.without_files(candidates).await;
+
+        let mut reused_jobs = Vec::new();
+        for ((index, task), job) in indexes.into_iter().zip(tasks).zip(equal_jobs) {
+            let job = job.filter(|job| !evicted_jobs.contains(job));
+            match group.read_tasks(|state| EndedJob::read(state, index, job?)) {
+                Some(ended_job) => reused_jobs.push(ended_job),
+                None => self.ready.push_back((index, task)),
             }
         }
-        jobs
+        self.report_ends(reused_jobs).await;
     }
 
-    /// Submits jobs for the first of `indexes`. Returns the inputs that failed, with the reasons.
-    async fn submit(
-        &mut self,
-        group: &RaftGroup,
-        plan: &MapPlan,
-        indexes: Vec<usize>,
-        is_idle: bool,
-    ) -> Vec<(usize, String)> {
-        let deadline = Instant::now() + STORING_TIME;
-        let mut failures = Vec::new();
+    /// Submits as many of the ready jobs as fit into one log entry.
+    async fn submit(&mut self, group: &RaftGroup) -> Result<(), ProposeError> {
+        let mut indexes = Vec::new();
         let mut tasks = Vec::new();
         let mut size = 0;
-        for index in indexes {
-            match self.new_task(plan, index).await {
-                Ok(task) => {
-                    self.idle_retries = 0;
-                    size += task.size() + JOB_OVERHEAD;
-                    tasks.push(task);
-                }
-                Err(InputError::Full(_)) if self.idle_retries < MAX_IDLE_RETRIES => {
-                    self.idle_retries += u32::from(is_idle && tasks.is_empty());
-                    self.retry_at = Instant::now() + RETRY_INTERVAL;
-                    break;
-                }
-                Err(InputError::Full(reason) | InputError::Unusable(reason)) => {
-                    failures.push((index, reason));
-                }
-            }
-            if size >= SUBMISSION_SIZE || deadline <= Instant::now() {
-                break;
-            }
+        while size < SUBMISSION_SIZE
+            && let Some((index, task)) = self.ready.pop_front()
+        {
+            size += task.size() + JOB_OVERHEAD;
+            indexes.push(index);
+            tasks.push(task);
         }
-        if tasks.is_empty() {
-            return failures;
-        }
-        let submitted: Vec<usize> = tasks.iter().filter_map(|task| Some(task.map?.index)).collect();
-        match self.propose_jobs(group, tasks).await {
-            Ok(()) => {}
-            Err(ProposeError::Refused(ApplyError::Tasks(
-                TaskError::Full { .. } | TaskError::OutOfSpace { .. },
-            ))) => self.retry_at = Instant::now() + RETRY_INTERVAL,
-            Err(
-                error @ (ProposeError::Refused(_)
-                | ProposeError::Forbidden
-                | ProposeError::TooLarge { .. }),
-            ) => {
-                failures.extend(submitted.into_iter().map(|index| (index, error.to_string())));
-            }
-            Err(error) => {
-                tracing::debug!(%error, map = self.id, "cannot submit the jobs of a map");
-                self.may_lack_jobs = true;
-                self.retry_at = Instant::now() + RETRY_INTERVAL;
-            }
-        }
-        failures
-    }
 
-    /// Submits jobs, and waits until the local state has them, so that the next round finds them.
-    async fn propose_jobs(
-        &self,
-        group: &RaftGroup,
-        tasks: Vec<NewTask>,
-    ) -> Result<(), ProposeError> {
-        let response = group.propose(TaskCommand::Submit(tasks), None, PROPOSE_TIMEOUT).await?;
-        let ApplyResponse::Tasks(response) = response else { return Err(ProposeError::Unknown) };
-        let jobs = response.ids();
+        let jobs = match group.propose(TaskCommand::Submit(tasks), None, PROPOSE_TIMEOUT).await {
+            Ok(ApplyResponse::Tasks(response)) => response.ids(),
+            Err(error) if is_permanent(&error) => {
+                self.report(MapEvent::Refused { indexes, error }).await;
+                return Ok(());
+            }
+            result => {
+                self.unconfirmed.extend(indexes);
+                return Err(result.err().unwrap_or(ProposeError::Unknown));
+            }
+        };
+
         // The numbers of jobs fall back after the end of an overlay, and in another cluster.
-        let lowest_job = jobs.iter().copied().min().unwrap_or(u64::MAX);
-        let is_lowered = self.maps.update(self.id, |record| {
-            let is_lower = lowest_job < record.first_job;
-            record.first_job = record.first_job.min(lowest_job);
-            is_lower
-        });
-        if is_lowered == Some(true) {
-            self.maps.save_or_warn(self.id).await;
-        }
-        group.follow_tasks(&jobs).await
+        self.first_job = jobs.iter().copied().fold(self.first_job, u64::min);
+        self.open.extend(indexes.into_iter().zip(jobs.iter().copied()));
+        self.report(MapEvent::Submitted(jobs.clone())).await;
+
+        // If the local state still lacks the jobs, the next round counts them as unconfirmed.
+        group.follow_tasks(&jobs).await.map_err(|_late| ProposeError::Unknown)
     }
 
-    /// Stores the files of an input, and returns its job.
-    async fn new_task(&self, plan: &MapPlan, index: usize) -> Result<NewTask, InputError> {
-        let MapJob { command, send: paths, .. } =
-            plan.job(index).map_err(|error| InputError::Unusable(error.to_string()))?;
-        let stored = self.maps.content.run(move |store| {
-            check_paths(&paths).map_err(io::Error::other)?;
-            (!paths.is_empty()).then(|| store_files(store, &paths)).transpose()
-        });
-        let send = stored.await.map_err(|error| {
-            if error.is_full() {
-                InputError::Full(error.to_string())
-            } else {
-                InputError::Unusable(error.to_string())
-            }
-        })?;
-        if let Some(files) = send {
-            self.maps.content.provide(files);
-        }
-        let command = command.iter().map(|word| word.to_string_lossy().into_owned()).collect();
-        let fetch = plan.results.iter().map(|_| ALL_RESULTS.to_owned()).collect();
-        let spec = JobSpec { command, send, fetch, ..plan.common.clone() };
-        // A single job never begins twice, since its command may have had its effect.
-        let (class, attempts) = if plan.inputs.is_empty() {
-            (JobClass::Level(0), 1)
-        } else {
-            (JobClass::Map, NewTask::ATTEMPTS)
-        };
-        let task = NewTask::job_of_class(&spec, self.maps.node, class)
-            .map_err(|error| InputError::Unusable(error.to_string()))?;
-        let map = Some(MapPosition { id: self.id, index, size: plan.size() });
-        Ok(NewTask { attempts, session: plan.name.clone(), map, ..task })
-    }
-
-    /// Delivers the results of an ended job, and returns the outcome of its input. The files of a
-    /// failed job are not delivered, because they may be incomplete.
-    async fn finish(&self, plan: &MapPlan, index: usize, job: u64, task: &Task) -> MapItemView {
-        let outcome = MapItemView::of_job(plan.label(index), job, task);
-        if outcome.state != TaskPhase::Done {
-            return outcome;
-        }
-        let delivery = match task.job_result() {
-            Some(result) => self.deliver(plan, index, job, result).await,
-            None => Err(io::Error::other("the cluster no longer has them")),
-        };
-        match delivery {
-            Ok(conflicts) if conflicts.is_empty() => outcome,
-            Ok(conflicts) => MapItemView { note: Some(conflicts.join("\n")), ..outcome },
-            Err(error) => {
-                let note = Some(format!("the results were not saved: {error}"));
-                MapItemView { state: TaskPhase::Failed, note, ..outcome }
-            }
+    async fn report_ends(&self, jobs: Vec<EndedJob>) {
+        if !jobs.is_empty() {
+            self.report(MapEvent::Ended(jobs)).await;
         }
     }
 
-    /// Writes the files that a job created or changed to the results folder. Returns the conflicts.
-    async fn deliver(
-        &self,
-        plan: &MapPlan,
-        index: usize,
-        job: u64,
-        result: &JobResult,
-    ) -> io::Result<Vec<String>> {
-        let (Some(folder), Some(files)) = (plan.results.clone(), result.fetched) else {
-            return Ok(Vec::new());
-        };
-        let sent_paths = plan.job(index).map_err(io::Error::other)?.send;
-        let staging_folder = tempfile::tempdir_in(&folder)?;
-        let fetched = staging_folder.path().join("files");
-        let holders = [result.node];
-        self.maps
-            .content
-            .restore(files, &holders, fetched.clone())
-            .await
-            .map_err(io::Error::other)?;
-        let downloads = self.downloads.clone();
-        let exit = result.exit;
-        let move_task = spawn_blocking(move || {
-            for path in sent_paths {
-                if let Ok(original) = path.canonicalize() {
-                    remove_unchanged(&fetched.join(sent_name(&path)), &original);
-                }
-            }
-            let patterns =
-                [FetchPattern { pattern: ALL_RESULTS.to_owned(), folder: folder.clone() }];
-            let conflicts = downloads.deliver(job, exit, &fetched, &folder, &patterns);
-            drop(staging_folder);
-            conflicts
-        });
-        move_task.await.map_err(io::Error::other)?
+    async fn report(&self, event: MapEvent) {
+        // Sending fails only if the owner has gone, which cancels the map.
+        drop(self.events.send(event).await);
     }
+}
+
+fn is_queue_full(error: &ProposeError) -> bool {
+    matches!(
+        error,
+        ProposeError::Refused(ApplyError::Tasks(
+            TaskError::Full { .. } | TaskError::OutOfSpace { .. }
+        ))
+    )
+}
+
+/// Returns `true` if the same submission would fail again.
+fn is_permanent(error: &ProposeError) -> bool {
+    let is_refused = matches!(
+        error,
+        ProposeError::Refused(_) | ProposeError::Forbidden | ProposeError::TooLarge { .. }
+    );
+    is_refused && !is_queue_full(error)
 }

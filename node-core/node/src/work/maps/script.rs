@@ -322,7 +322,7 @@ mod tests {
     use std::{ffi::OsString, os::unix::ffi::OsStringExt as _, process::Command};
 
     use super::*;
-    use crate::work::batches::replacement::JobValues;
+    use crate::work::maps::replacement::JobValues;
 
     const HOSTILE_ARGUMENTS: [&[u8]; 9] = [
         b"x; echo INJECTED",

@@ -10,7 +10,7 @@ use covey_types::{Name, NodeId, Wall};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::MapRecord;
+use super::{MapRecord, plan::shell_line};
 
 /// Maximum number of listed maps, and of listed jobs of a map: a few screens of rows.
 const MAX_ROWS: usize = 200;
@@ -23,7 +23,7 @@ pub struct MapView {
     pub kind: MapKind,
     /// Given name, or else the name of the program.
     pub name: String,
-    /// Command line; of the first job, unless this node drives the map.
+    /// Command line; of the first job, unless the panel of this node started the map.
     pub command: String,
     /// Number of jobs, each of which is counted in one of the following fields.
     pub total: usize,
@@ -95,7 +95,7 @@ pub(super) fn collect<'a>(
 ) -> BTreeMap<u64, MapJobs<'a>> {
     let mut maps = BTreeMap::new();
     for (id, record) in records {
-        let kind = if record.plan.inputs.is_empty() { MapKind::Job } else { MapKind::Map };
+        let kind = if record.plan.is_single_job() { MapKind::Job } else { MapKind::Map };
         maps.insert(
             *id,
             MapJobs { kind, at: Wall(*id), jobs: BTreeMap::new(), record: Some(record) },
@@ -128,7 +128,16 @@ pub(super) fn collect<'a>(
 pub(super) fn list(maps: &BTreeMap<u64, MapJobs<'_>>) -> Vec<MapView> {
     let mut rows: Vec<_> = maps.iter().collect();
     rows.sort_by_cached_key(|(id, map)| Reverse((map.is_open(), map.at, **id)));
-    rows.into_iter().take(MAX_ROWS).map(|(id, map)| map.view(*id)).collect()
+
+    let mut views = Vec::new();
+    for (id, map) in rows {
+        // Later jobs must not hide a map whose results a person has yet to fetch.
+        let is_detached = map.record.is_some_and(|record| record.plan.prepared.is_some());
+        if views.len() < MAX_ROWS || is_detached {
+            views.push(map.view(*id));
+        }
+    }
+    views
 }
 
 impl MapItemView {
@@ -219,7 +228,7 @@ impl MapJobs<'_> {
             .collect()
     }
 
-    /// Returns the number of jobs that another driver has yet to submit.
+    /// Returns the number of jobs that a map without a record has yet to submit.
     fn unsubmitted_count(&self) -> usize {
         let last = self.jobs.values().next_back().and_then(|(_, task)| task.spec.map);
         let last = last.filter(|_| self.record.is_none() && self.is_open());
@@ -282,14 +291,8 @@ impl MapJobs<'_> {
     }
 }
 
-/// Returns the command of a job as a line for a shell.
 fn command_line(task: &Task) -> String {
-    match task.spec.payload.job().map(|job| job.command.as_slice()).unwrap_or_default() {
-        [shell, option, script] if shell == "sh" && option == "-c" => script.clone(),
-        words => {
-            shlex::try_join(words.iter().map(String::as_str)).unwrap_or_else(|_| words.join(" "))
-        }
-    }
+    task.spec.payload.job().map(shell_line).unwrap_or_default()
 }
 
 /// Returns the name of the first program in a command line.

@@ -1,0 +1,164 @@
+//! Prints the results of a map in the order of its arguments, and downloads their files.
+
+use std::{collections::BTreeMap, path::Path};
+
+use covey_host::JobStream;
+use covey_node::work::maps::{Downloads, FetchPattern, MapCommand};
+use covey_state::balancer::JobView;
+use indicatif::{ProgressBar, ProgressStyle};
+
+use crate::{
+    CliError, CliResult,
+    client::Client,
+    job::{describe_failure, describe_missing_files, download, socket::JobSocket},
+    out::{Out, failure},
+};
+
+/// Highest exit code, as in GNU parallel. It means that more than 100 jobs have failed.
+const MAX_EXIT_CODE: usize = 101;
+
+/// Results of one map. The *index* of a job is its position in the order of the arguments.
+pub(super) struct MapOutput<'a> {
+    client: &'a Client,
+    out: &'a Out,
+    /// Command that names the folders for the fetched files; `None` for a detached map.
+    command: Option<&'a MapCommand>,
+    downloads: Downloads,
+    /// Number of all jobs.
+    total: usize,
+    /// Results that are not printed yet, by index; an error for an argument without a job.
+    ended: BTreeMap<usize, CliResult<JobView>>,
+    printed_count: usize,
+    pub(super) failed_count: usize,
+    pub(super) is_cancelled: bool,
+    /// Progress line on a terminal; dropping it clears the line.
+    progress: Option<ProgressBar>,
+}
+
+impl<'a> MapOutput<'a> {
+    pub(super) fn attached(client: &'a Client, out: &'a Out, command: &'a MapCommand) -> Self {
+        let output = Self::detached(client, out, command.count());
+        Self { command: Some(command), downloads: Downloads::begin(), ..output }
+    }
+
+    /// Creates the output of a detached map. Its files arrive in the current folder and replace
+    /// nothing, because the map may have started long ago, and in another folder.
+    pub(super) fn detached(client: &'a Client, out: &'a Out, total: usize) -> Self {
+        Self {
+            client,
+            out,
+            command: None,
+            downloads: Downloads::without_replacing(),
+            total,
+            ended: BTreeMap::new(),
+            printed_count: 0,
+            failed_count: 0,
+            is_cancelled: false,
+            progress: None,
+        }
+    }
+
+    pub(super) fn add(&mut self, index: usize, result: CliResult<JobView>) {
+        self.failed_count += usize::from(!result.as_ref().is_ok_and(is_success));
+        self.ended.insert(index, result);
+    }
+
+    /// Prints the ended jobs, up to the first job that is still open.
+    pub(super) async fn print(&mut self, socket: &mut JobSocket) -> CliResult<()> {
+        while let Some(result) = self.ended.remove(&self.printed_count) {
+            self.print_one(socket, self.printed_count, result).await?;
+        }
+        self.show_progress();
+        Ok(())
+    }
+
+    /// Prints the remaining ended jobs, and returns the number of failed jobs as the exit code.
+    pub(super) async fn finish(mut self, socket: &mut JobSocket) -> CliResult<()> {
+        while !self.out.closed()
+            && let Some((index, result)) = self.ended.pop_first()
+        {
+            self.print_one(socket, index, result).await?;
+        }
+        self.progress = None;
+
+        let unfinished_count = self.total.saturating_sub(self.printed_count);
+        let rest = format!("{unfinished_count} jobs were not run to their end");
+        if unfinished_count > 0 && self.is_cancelled {
+            self.out.note(&format!("covey: cancelled: {rest}"));
+            // A map may be cancelled between two jobs, and is incomplete even then.
+            self.failed_count = self.failed_count.max(1);
+        } else if unfinished_count > 0 && !self.out.closed() {
+            if self.failed_count == 0 {
+                return Err(CliError::Lost);
+            }
+            self.out
+                .note(&format!("covey: stopped after a failure: {rest}; `--keep-going` runs all"));
+        }
+
+        match u8::try_from(self.failed_count.min(MAX_EXIT_CODE)) {
+            Ok(0) => Ok(()),
+            exit_code => Err(CliError::Exit(exit_code.unwrap_or(u8::MAX))),
+        }
+    }
+
+    fn show_progress(&mut self) {
+        let bar = self.progress.get_or_insert_with(|| {
+            let style = ProgressStyle::with_template("{bar:20} {pos} of {len} jobs ended, {msg}");
+            let style = style.unwrap_or_else(|_| ProgressStyle::default_bar());
+            ProgressBar::new(self.total as u64).with_style(style)
+        });
+        bar.update(|state| state.set_pos((self.printed_count + self.ended.len()) as u64));
+        bar.set_message(format!("{} failed", self.failed_count));
+    }
+
+    async fn print_one(
+        &mut self,
+        socket: &mut JobSocket,
+        index: usize,
+        result: CliResult<JobView>,
+    ) -> CliResult<()> {
+        self.progress = None;
+        self.printed_count += 1;
+        let Ok(view) = result.inspect_err(|error| self.out.error(error)) else { return Ok(()) };
+
+        if self.out.json {
+            self.out.json_line(&view);
+        }
+        let Some(result) = &view.result else {
+            self.out.note(&format!("covey: {}", describe_failure(&view)));
+            return Ok(());
+        };
+        if !self.out.json && result.out.is_some() {
+            socket.print(self.out, view.job, false).await?;
+        } else if !self.out.json {
+            self.out.job_output(JobStream::Stdout, result.stdout.as_bytes());
+            self.out.job_output(JobStream::Stderr, result.stderr.as_bytes());
+        }
+
+        if let Some(text) = describe_missing_files(&view) {
+            self.out.note(&text);
+        }
+        let patterns = self.patterns(index, &view)?;
+        if let Err(error) = download::fetch(self.client, &self.downloads, &view, &patterns).await {
+            self.out.note(&failure(&error));
+            // A job that failed by itself is counted already.
+            self.failed_count += usize::from(is_success(&view));
+        }
+        Ok(())
+    }
+
+    fn patterns(&self, index: usize, view: &JobView) -> CliResult<Vec<FetchPattern>> {
+        match self.command {
+            Some(command) => Ok(command.job(index)?.fetch),
+            None => {
+                let patterns = view.spec.fetch.iter();
+                patterns.map(|pattern| Ok(FetchPattern::new(pattern, Path::new("."))?)).collect()
+            }
+        }
+    }
+}
+
+fn is_success(view: &JobView) -> bool {
+    view.result.as_ref().is_some_and(|result| result.exit.is_success())
+        && describe_missing_files(view).is_none()
+}

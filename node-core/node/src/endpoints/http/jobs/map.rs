@@ -1,0 +1,205 @@
+//! Map of a client of the socket for jobs. The client makes the jobs, since the node may run as
+//! another user, who cannot read their files.
+
+use std::time::Duration;
+
+use axum::extract::ws::Message;
+use covey_os::task::Task;
+use covey_state::balancer::{JobClass, NewTask, Tasks};
+use covey_types::{certificate::Role, job::JobSpec};
+use tokio::{sync::mpsc, time::timeout};
+
+use super::{MAX_JOBS_PER_MESSAGE, fetch_result, reply};
+use crate::{
+    control::{
+        ApiResult, Control, ErrorCode,
+        job::{JobReply, RunMap, new_task},
+    },
+    work::maps::{EndedJob, JobOutcome, JobSupply, MapEvent, MapOptions, MapPlan, PreparedJobs},
+};
+
+/// Time for cancelling the jobs of a disconnected client. The reboot of a voter takes a minute.
+const CANCEL_TIMEOUT: Duration = Duration::from_mins(2);
+
+/// Map that ends with the connection of its client.
+pub(super) struct AttachedMap {
+    class: JobClass,
+    supply: JobSupply,
+    runner: Task,
+    reporter: Task,
+}
+
+/// Jobs of a map that starts, without its client, once all of them have arrived.
+pub(super) struct MapUpload {
+    request: RunMap,
+    jobs: Vec<JobSpec>,
+    /// Size of `jobs` in bytes.
+    size: usize,
+}
+
+impl AttachedMap {
+    pub(super) async fn start(
+        control: &Control,
+        request: RunMap,
+        messages: mpsc::Sender<Message>,
+    ) -> ApiResult<Self> {
+        control.authorise(Role::Operator).await?;
+        control.node.primitives().wait_for_group().await?;
+
+        let parent = control.caller.job().map(|job| job.id);
+        let class = match control.caller.task_client.job_level(parent)? {
+            0 => JobClass::Map,
+            level => JobClass::Level(level),
+        };
+
+        let RunMap { name, size, max_open, .. } = request;
+        let options = MapOptions { name, size, max_open, reuses_jobs: true };
+        let (runner, supply, events) = control.node.parts.maps.attach(options);
+        let reporter = Task::spawn(report_events(control.clone(), events, messages));
+        Ok(Self { class, supply, runner: Task::spawn(runner.run()), reporter })
+    }
+
+    /// Passes jobs of the client to the runner.
+    pub(super) async fn supply(
+        &self,
+        control: &Control,
+        jobs: Vec<(usize, Option<JobSpec>)>,
+    ) -> ApiResult<()> {
+        // A job that runs a map may have ended, or lost its rights, since the start of the map.
+        control.caller.check_command("job.run").await?;
+        control.caller.check_submitter().await?;
+
+        for (index, spec) in jobs {
+            let task = spec.map(|spec| new_task(control, spec, self.class)).transpose()?;
+            self.supply
+                .send(index, task.map(|task| NewTask { attempts: NewTask::ATTEMPTS, ..task }));
+        }
+        Ok(())
+    }
+
+    /// Cancels the open jobs, and waits for their ends.
+    pub(super) async fn cancel(self) {
+        drop((self.supply, self.reporter));
+        if timeout(CANCEL_TIMEOUT, self.runner).await.is_err() {
+            tracing::debug!("cannot cancel the map of a disconnected client");
+        }
+    }
+}
+
+impl MapUpload {
+    pub(super) async fn begin(control: &Control, request: RunMap) -> ApiResult<Self> {
+        // The map would outlast a program, and with it the checks of the program's rights.
+        control.caller.check_command("map.start").await?;
+        control.authorise(Role::Operator).await?;
+        control.node.primitives().wait_for_group().await?;
+
+        // The cluster retains the results of no more jobs.
+        let max = Tasks::MAX_ENDED;
+        if !(1..=max).contains(&request.size) {
+            let reason = format!("a detached map needs 1 to {max} jobs, not {}", request.size);
+            return Err(ErrorCode::BadArguments { reason }.into());
+        }
+        Ok(Self { request, jobs: Vec::new(), size: 0 })
+    }
+
+    /// Adds the next jobs. After the last job, starts the map and returns its id.
+    pub(super) async fn add(
+        &mut self,
+        control: &Control,
+        jobs: Vec<(usize, Option<JobSpec>)>,
+    ) -> ApiResult<Option<u64>> {
+        for (index, spec) in jobs {
+            let is_next = index == self.jobs.len() && index < self.request.size;
+            let Some(spec) = spec.filter(|_| is_next) else {
+                return Err(ErrorCode::bad_value("index", index.to_string()).into());
+            };
+
+            self.size += new_task(control, spec.clone(), JobClass::Map)?.size();
+            if self.size > Tasks::MAX_BYTES {
+                let max_mib = Tasks::MAX_BYTES >> 20;
+                let reason = format!("the commands of a detached map must fit into {max_mib} MiB");
+                return Err(ErrorCode::BadArguments { reason }.into());
+            }
+            self.jobs.push(spec);
+        }
+        if self.jobs.len() < self.request.size {
+            return Ok(None);
+        }
+
+        let RunMap { name, max_open, keep_going, .. } = self.request.clone();
+        let prepared = PreparedJobs { jobs: std::mem::take(&mut self.jobs), max_open, keep_going };
+        Ok(Some(control.node.parts.maps.add(MapPlan::from_jobs(name, prepared)).await?))
+    }
+}
+
+/// Passes the events of a runner on to the client.
+async fn report_events(
+    control: Control,
+    mut events: mpsc::Receiver<MapEvent>,
+    messages: mpsc::Sender<Message>,
+) {
+    while let Some(event) = events.recv().await {
+        match event {
+            MapEvent::Wanted(indexes) => reply(&messages, JobReply::Wanted(indexes)).await,
+            MapEvent::Submitted(jobs) => grant_access(&control, &jobs),
+            MapEvent::Ended(jobs) => report_ends(&control, jobs, &messages).await,
+            MapEvent::Refused { error, .. } | MapEvent::Delayed(error) => {
+                reply(&messages, JobReply::Error(error.into())).await;
+            }
+            MapEvent::Cancelled => reply(&messages, JobReply::Cancelled).await,
+        }
+    }
+    reply(&messages, JobReply::MapEnded).await;
+}
+
+async fn report_ends(control: &Control, jobs: Vec<EndedJob>, messages: &mpsc::Sender<Message>) {
+    let mut views = Vec::new();
+    for EndedJob { index, view, .. } in jobs {
+        // A reused job ends without a submission.
+        grant_access(control, &[view.job]);
+        fetch_result(control, &view).await;
+        views.push((index, view));
+    }
+
+    for views in views.chunks(MAX_JOBS_PER_MESSAGE) {
+        reply(messages, JobReply::Results(views.to_vec())).await;
+    }
+}
+
+/// Lets a client that is a job itself read the output of `jobs`.
+fn grant_access(control: &Control, jobs: &[u64]) {
+    if let Some(parent) = control.caller.job() {
+        parent.add_children(jobs);
+    }
+}
+
+/// Sends the results of a detached map in order, each as soon as it is recorded.
+pub(super) async fn send_results(control: Control, id: u64, messages: mpsc::Sender<Message>) {
+    let last_reply = match try_send_results(&control, id, &messages).await {
+        Ok(()) => JobReply::MapEnded,
+        Err(error) => JobReply::Error(error),
+    };
+    reply(&messages, last_reply).await;
+}
+
+async fn try_send_results(
+    control: &Control,
+    id: u64,
+    messages: &mpsc::Sender<Message>,
+) -> ApiResult<()> {
+    control.caller.check_command("map.items").await?;
+    let maps = &control.node.parts.maps;
+
+    for index in 0..maps.detached_size(id)? {
+        let result = match maps.wait_for_result(id, index).await? {
+            JobOutcome::Ended(view) => {
+                fetch_result(control, &view).await;
+                JobReply::Results(vec![(index, *view)])
+            }
+            JobOutcome::Missing(reason) => JobReply::Missing { index, reason },
+            JobOutcome::Cancelled => JobReply::Cancelled,
+        };
+        reply(messages, result).await;
+    }
+    Ok(())
+}
