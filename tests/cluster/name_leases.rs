@@ -153,7 +153,7 @@ fn await_grant(cluster: &Cluster, node: usize) -> u64 {
 fn claim(cluster: &Cluster, node: usize) -> Result<u64, String> {
     let token = register(cluster, node, NAME).map_err(|code| format!("{code:?}"))?;
     assert_eq!(token, reported_token(cluster, node, node), "the token is that of the name");
-    token.ok_or_else(|| "the name was granted without a token".to_owned())
+    Ok(token.expect("a name is granted with its token"))
 }
 
 /// Returns the token, or the error code.

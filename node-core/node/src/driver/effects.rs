@@ -16,10 +16,22 @@ use super::{event_loop::Driver, lease_tasks::LeaseClaim, views::ViewChange};
 use crate::archive::{Archive, ArchivedGroup};
 
 impl Driver {
-    /// Executes all pending effects, in order.
+    /// Executes all pending effects in order, and the replies after the others.
+    ///
+    /// A step can queue its reply before the routes that it has changed. The requester would then
+    /// look up a name that it has just registered, and not find it.
     pub(super) async fn execute_effects(&mut self) {
+        let mut replies = Vec::new();
         while let Some(effect) = self.node.poll_effect() {
-            self.execute(effect).await;
+            if matches!(effect, Effect::Reply { .. }) {
+                replies.push(effect);
+            } else {
+                self.execute(effect).await;
+            }
+        }
+
+        for reply in replies {
+            self.execute(reply).await;
         }
         self.views.names_changed(self.node.registry().changes().head());
     }
