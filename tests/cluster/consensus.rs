@@ -51,7 +51,7 @@ fn writes_continue_after_the_leader_is_killed() {
 
 /// Without a majority, consensus requests fail at once, and all other requests keep working.
 #[test]
-fn requests_without_a_majority_fail_at_once() {
+fn requests_without_a_majority_are_refused() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     cluster.await_full_voter_set();
     increment_counter(&cluster.nodes[0]).unwrap();

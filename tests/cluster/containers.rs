@@ -7,18 +7,36 @@ use std::{
 };
 
 use covey_cluster::{
-    Address, Cluster, Lan, Node, Podman, TIMEOUT, eventually, processes_of, read_to_end,
+    Address, Cluster, Docker, Lan, Node, Podman, TIMEOUT, busybox, eventually, processes_of,
+    read_to_end,
 };
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::services::{ECHO_PORT, photos};
 
-#[test]
-fn container_is_reachable_on_every_node_and_ends_with_its_host_node() {
+/// Declares each function as a test on Docker and as a test on Podman.
+macro_rules! on_each_engine {
+    ($($test:ident,)*) => {
+        mod on_docker {
+            $(#[test] fn $test() { super::$test::<super::Docker>(); })*
+        }
+        mod on_podman {
+            $(#[test] fn $test() { super::$test::<super::Podman>(); })*
+        }
+    };
+}
+
+on_each_engine! {
+    container_is_reachable_on_every_node_and_ends_with_its_host_node,
+    named_volume_keeps_its_files_over_an_update_and_a_move,
+    container_reaches_an_agent_by_name_wherever_the_agent_runs,
+}
+
+fn container_is_reachable_on_every_node_and_ends_with_its_host_node<E: Engine>() {
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
     // Only the first node has an engine. If the agent is placed on the other node, the start fails
     // and is retried on the first.
-    let podman = Podman::beside(&cluster.nodes[0]);
+    let Some(engine) = E::start(&cluster.nodes[0]) else { return };
     let command = "/busybox httpd -f -p ${PORT} -h /www";
     start(&cluster.nodes[1], "notes", &format!("--port 0 --wait 0s -- {command}"));
     await_page(&cluster.nodes[1]);
@@ -40,14 +58,13 @@ fn container_is_reachable_on_every_node_and_ends_with_its_host_node() {
     cluster.await_processes::<0>("notes");
     cluster.nodes[0].start();
     await_page(&cluster.nodes[1]);
-    assert_eq!(podman.count(), 1, "containers of earlier instances are removed");
+    assert_eq!(engine.container_count(), 1, "containers of earlier instances are removed");
 }
 
-#[test]
-fn named_volume_keeps_its_files_over_an_update_and_a_move() {
+fn named_volume_keeps_its_files_over_an_update_and_a_move<E: Engine>() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
     let [first, second] = &*cluster.nodes else { panic!("two nodes") };
-    let engines = [first, second].map(Podman::beside);
+    let [Some(source), Some(target)] = [first, second].map(E::start) else { return };
     start(first, "notes", &format!("--port 80 --volume notes:/www --on {}", first.name()));
     await_page(second);
     exec(first, "echo milk > /www/list; echo tea > $COVEY_DATA/list");
@@ -60,16 +77,18 @@ fn named_volume_keeps_its_files_over_an_update_and_a_move() {
     assert_eq!(output, format!("milk\ntea\ncorner {}\n", second.id()));
 
     first.cli_ok(&["agent", "rm", "notes", "--force"]);
-    eventually("no container is left", TIMEOUT, || match engines.each_ref().map(Podman::count) {
-        [0, 0] => Ok(()),
-        counts => Err(format!("{counts:?}")),
+    eventually("no container is left", TIMEOUT, || {
+        match [&source, &target].map(E::container_count) {
+            [0, 0] => Ok(()),
+            counts => Err(format!("{counts:?}")),
+        }
     });
 }
 
 /// Starts the image of the engine, with `options` that are separated by spaces.
 fn start(node: &Node, name: &str, options: &str) {
     // The server of the image ignores the request to stop.
-    let mut arguments = vec!["start", name, "--image", Podman::IMAGE, "--stop-timeout", "1s"];
+    let mut arguments = vec!["start", name, "--image", busybox::IMAGE, "--stop-timeout", "1s"];
     arguments.extend(options.split(' '));
     node.cli_ok(&arguments);
 }
@@ -84,17 +103,16 @@ fn exec(node: &Node, script: &str) -> String {
 
 fn await_page(node: &Node) {
     eventually("the page of the container opens", TIMEOUT, || match node.http_get("notes") {
-        Ok((200, page)) if page == Podman::PAGE => Ok(()),
+        Ok((200, page)) if page == busybox::PAGE => Ok(()),
         result => Err(format!("{result:?}; {:?}", node.agent("notes"))),
     });
 }
 
 /// As in Docker Compose, a container reaches the agent `photos` under the host name `photos`.
-#[test]
-fn container_reaches_an_agent_by_name_wherever_the_agent_runs() {
+fn container_reaches_an_agent_by_name_wherever_the_agent_runs<E: Engine>() {
     let Some(cluster) = Cluster::new(2, 1) else { return };
     let [first, second] = &*cluster.nodes else { panic!("two nodes") };
-    let _podman = Podman::beside(first);
+    let Some(_engine) = E::start(first) else { return };
     second.start_agent(photos().on(second));
     start(first, "web", "--port 80 --depends-on photos --wait 0s");
 
@@ -111,7 +129,7 @@ fn container_reaches_an_agent_by_name_wherever_the_agent_runs() {
     assert_reachable_on(second);
     first.cli_ok(&["agent", "move", "photos", first.name()]);
     assert_reachable_on(first);
-    assert_other_machines_are_not_served(&cluster);
+    assert_other_machines_are_not_served(&cluster, E::BRIDGE);
 }
 
 /// Runs a busybox applet in the container of the agent `web` until a line of the output equals
@@ -128,15 +146,15 @@ pub(crate) fn runs_in_container(node: &Node, applet: &str, output: &str) {
 
 /// Checks that another machine of the LAN gets no response from the address that serves containers,
 /// even with a route to that address.
-fn assert_other_machines_are_not_served(cluster: &Cluster) {
+fn assert_other_machines_are_not_served(cluster: &Cluster, bridge: &str) {
     const STRANGER: u8 = 3;
 
     let first_address = Lan::address(cluster.nodes[0].host());
     cluster
         .lan
-        .configure_interfaces(STRANGER, &format!("route add 10.88.0.0/16 via {first_address}\n"));
+        .configure_interfaces(STRANGER, &format!("route add {bridge} via {first_address}\n"));
     let response = cluster.lan.inside(STRANGER, || {
-        let mut stream = TcpStream::connect(("10.88.0.1", ECHO_PORT))?;
+        let mut stream = TcpStream::connect((bridge, ECHO_PORT))?;
         stream.write_all(b"ping")?;
         stream.shutdown(Shutdown::Write)?;
         let mut text = String::new();
@@ -144,4 +162,37 @@ fn assert_other_machines_are_not_served(cluster: &Cluster) {
         io::Result::Ok(text)
     });
     assert_eq!(response.unwrap_or_default(), "");
+}
+
+/// What these tests need of an engine.
+trait Engine: Sized {
+    /// Address of the host in the engine's default network.
+    const BRIDGE: &str;
+
+    fn start(node: &Node) -> Option<Self>;
+    fn container_count(&self) -> usize;
+}
+
+impl Engine for Docker {
+    const BRIDGE: &str = "172.17.0.1";
+
+    fn start(node: &Node) -> Option<Self> {
+        Self::beside(node)
+    }
+
+    fn container_count(&self) -> usize {
+        self.count()
+    }
+}
+
+impl Engine for Podman {
+    const BRIDGE: &str = "10.88.0.1";
+
+    fn start(node: &Node) -> Option<Self> {
+        Some(Self::beside(node))
+    }
+
+    fn container_count(&self) -> usize {
+        self.count()
+    }
 }

@@ -90,6 +90,7 @@ fn standby_that_resumes_without_network_starts_nothing() {
 /// starts again.
 #[test]
 fn person_continues_from_the_standby_after_a_power_cut() {
+    let Some(()) = covey_cluster::require_root() else { return };
     let Some(mut cluster) = Cluster::with_router(2) else { return };
     cluster.nodes.iter_mut().for_each(Node::kill);
     let volumes: Vec<Volume> =

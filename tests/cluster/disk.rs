@@ -129,6 +129,7 @@ fn read_only_disk_stops_the_start_with_its_reason() {
 /// others continue, and no acknowledged write is lost.
 #[test]
 fn disk_that_becomes_read_only_is_reported_and_recovers() {
+    let Some(()) = covey_cluster::require_root() else { return };
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     cluster.await_full_voter_set();
     cluster.nodes[2].kill();

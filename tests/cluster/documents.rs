@@ -2,7 +2,7 @@
 
 use std::{fs, os::unix::fs::symlink, path::Path};
 
-use covey_cluster::{Lan, Node, Podman, api::Statement, start_all};
+use covey_cluster::{Docker, Lan, Node, api::Statement, start_all};
 
 /// Substitutions in the documented commands: documented text, replacement, and reason.
 const SUBSTITUTIONS: &[(&str, &str, &str)] = &[
@@ -143,7 +143,7 @@ fn command_lines_of_the_documents_run() {
         [(1, "kitchen"), (2, "attic")].map(|(host, name)| Node::new(&lan, host, name, settings));
     start_all(&mut nodes);
     let [kitchen, attic] = &nodes;
-    let _podman = Podman::beside(kitchen);
+    let Some(_docker) = Docker::beside(kitchen) else { return };
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let folder = create_working_folder(&root);
     let address = format!("{}:{}", Lan::address(1), Node::LOBBY_PORT);

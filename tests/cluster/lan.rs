@@ -9,7 +9,7 @@ use covey_cluster::{
 };
 
 #[test]
-fn three_nodes_see_each_other_within_three_seconds_of_start() {
+fn three_nodes_see_each_other_after_their_start() {
     let Some(lan) = Lan::new(3) else { return };
     let mut nodes =
         [(1, "a"), (2, "b"), (3, "c")].map(|(host, name)| Node::new(&lan, host, name, ""));
@@ -25,7 +25,7 @@ fn three_nodes_see_each_other_within_three_seconds_of_start() {
 }
 
 #[test]
-fn accepted_node_is_a_member_within_two_seconds() {
+fn accepted_node_is_a_member() {
     let Some(lan) = Lan::new(2) else { return };
     let mut host = Node::new(&lan, 1, "host", "");
     let mut joiner = Node::new(&lan, 2, "joiner", "");

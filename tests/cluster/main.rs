@@ -41,6 +41,8 @@ mod discovery;
 #[cfg(test)]
 mod disk;
 #[cfg(test)]
+mod docker;
+#[cfg(test)]
 mod doctor;
 #[cfg(test)]
 mod documents;

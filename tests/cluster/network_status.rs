@@ -33,7 +33,7 @@ enum Ports {
 const ROUNDS: u32 = 50;
 
 #[test]
-fn reported_network_state_is_accurate_within_30_seconds() {
+fn reported_network_state_follows_each_fault() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     cluster.await_full_voter_set();
     let mut panels: Vec<Panel> = cluster.nodes.iter().map(Panel::open).collect();

@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path, process::Command};
 
-use covey_cluster::{Cluster, Podman};
+use covey_cluster::{Cluster, Docker, busybox};
 use serde_json::json;
 
 /// A server at the TCP port 5432, as typed into the form.
@@ -37,12 +37,12 @@ fn services_started_in_the_panel_open_on_every_computer() {
 /// panels show.
 pub(crate) fn open_everywhere(server: &TcpServer<'_>) {
     let Some(cluster) = Cluster::new(3, 0) else { return };
-    let _podman = Podman::beside(&cluster.nodes[2]);
+    let Some(_docker) = Docker::beside(&cluster.nodes[2]) else { return };
     let photos = tempfile::tempdir().unwrap();
     fs::write(photos.path().join("holiday.txt"), "").unwrap();
     let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("../panel").canonicalize().unwrap();
     let compose =
-        format!("services:\n  wiki:\n    image: {}\n    ports: ['8080:80']\n", Podman::IMAGE);
+        format!("services:\n  wiki:\n    image: {}\n    ports: ['8080:80']\n", busybox::IMAGE);
     let services = json!([
         {
             "name": "photos",
@@ -73,10 +73,10 @@ pub(crate) fn open_everywhere(server: &TcpServer<'_>) {
         {
             "name": "notes",
             "template": "Container",
-            "fields": { "Image": Podman::IMAGE, "Port": "80" },
-            "shows": Podman::PAGE,
+            "fields": { "Image": busybox::IMAGE, "Port": "80" },
+            "shows": busybox::PAGE,
         },
-        { "name": "wiki", "compose": compose, "shows": Podman::PAGE },
+        { "name": "wiki", "compose": compose, "shows": busybox::PAGE },
     ]);
     for (index, node) in cluster.nodes.iter().enumerate() {
         let mut browser = Command::new("node");

@@ -4,8 +4,7 @@ use std::{
     fs,
     io::{self, Read as _, Write as _},
     net::TcpStream,
-    os::unix::fs::{MetadataExt as _, PermissionsExt as _},
-    path::Path,
+    os::unix::fs::MetadataExt as _,
     process::Command,
     time::Duration,
 };
@@ -24,8 +23,6 @@ const TIMEOUT: Duration = Duration::from_secs(300);
 const IMAGE: &str = "localhost/shop:latest";
 /// Host without a node, beside three members.
 const DEVICE: u8 = 4;
-/// Id of the user `nobody`.
-const NOBODY: u32 = 65_534;
 
 #[test]
 fn two_projects_run_side_by_side_and_one_survives_a_power_loss() {
@@ -51,8 +48,7 @@ fn two_projects_run_side_by_side_and_one_survives_a_power_loss() {
 fn volume_of_another_user_follows_nodes_without_root() {
     let Some(mut cluster) = Cluster::new(3, 1) else { return };
     let _engines = start_engines(&cluster);
-    let programs = tempfile::tempdir().unwrap();
-    drop_root(&mut cluster, programs.path());
+    drop_root(&mut cluster);
     let [first, second, _] = &*cluster.nodes else { panic!("three nodes") };
     second.start_agent(project("shop").on(first));
     await_items(first, "shop", "apple", "apple");
@@ -128,20 +124,8 @@ pub(crate) fn start_engines(cluster: &Cluster) -> Vec<Podman> {
 }
 
 /// Restarts all nodes as `nobody`, who may use the engine, as a member of the group `docker` may.
-pub(crate) fn drop_root(cluster: &mut Cluster, programs: &Path) {
-    // The folder of the build may be closed to other users.
-    let covey = programs.join("covey");
-    fs::copy(cluster.nodes[0].program(), &covey).unwrap();
-    fs::set_permissions(programs, fs::Permissions::from_mode(0o755)).unwrap();
-    for node in &mut cluster.nodes {
-        node.kill();
-        node.set_program(Some(&covey));
-        node.prepare(&format!(
-            "chown -R {NOBODY}:{NOBODY} \"$XDG_RUNTIME_DIR\"; cd /\n\
-             exec setpriv --reuid {NOBODY} --regid {NOBODY} --clear-groups \"$0\" \"$@\""
-        ));
-        node.start();
-    }
+pub(crate) fn drop_root(cluster: &mut Cluster) {
+    cluster.nodes.iter_mut().for_each(Node::drop_root);
     cluster.await_all();
 }
 

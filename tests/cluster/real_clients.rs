@@ -8,7 +8,7 @@ use std::{
 use covey_cluster::{
     Address, Cluster, Lan, ModelSoftware, Node, Podman, RealServer, TIMEOUT,
     api::{ListModelKeys, ModelKeyStatus, NewModelKey},
-    await_eq, await_some, eventually, processes_of, read_to_end,
+    await_eq, await_some, busybox, eventually, processes_of, read_to_end,
 };
 use rustix::process::{Signal, kill_process_group};
 
@@ -103,7 +103,7 @@ fn share_with_key(node: &Node, key: &str) {
 /// Runs the clients in the network of a container, whose image has no Python.
 fn check_container(local: &ModelClients<'_>, node: &Node) {
     let _podman = Podman::beside(node);
-    node.cli_ok(&["start", "web", "--on", node.name(), "--image", Podman::IMAGE, "--port", "80"]);
+    node.cli_ok(&["start", "web", "--on", node.name(), "--image", busybox::IMAGE, "--port", "80"]);
     let port = Address::of(node, "web").port();
     let version = format!("wget+-qO-+http://host.docker.internal:{port}/api/version");
     runs_in_container(node, &version, r#"{"version":"0.24.0"}"#);

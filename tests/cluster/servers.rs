@@ -15,7 +15,7 @@ use std::{
 use covey_cluster::{
     AgentViewExt as _, Cluster, Node, Podman, TIMEOUT, TestAgent,
     api::{AgentSpec, AgentView, CloseExec, OpenExec, Project, ProjectService, Runtime},
-    eventually, field, named, rounds, strings, tcp_port,
+    busybox, eventually, field, named, rounds, strings, tcp_port,
 };
 use serde_json::{Value, json};
 
@@ -134,8 +134,8 @@ fn check_imported_project(cluster: &Cluster, engines: &[Podman], project: &str) 
 
     let get = format!("GET / HTTP/1.1\r\nHost: {agent}.localhost\r\nConnection: close\r\n\r\n");
     eventually(&format!("{project} answers"), TIMEOUT, || {
-        match send_request(&cluster.nodes[1], agent, get.as_str(), Podman::PAGE) {
-            Ok(response) if response.contains(Podman::PAGE) => Ok(()),
+        match send_request(&cluster.nodes[1], agent, get.as_str(), busybox::PAGE) {
+            Ok(response) if response.contains(busybox::PAGE) => Ok(()),
             response => Err(format!("{response:?}")),
         }
     });
@@ -213,7 +213,7 @@ fn command_runs_in_a_container_and_ends_with_its_client() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
     let [first, second] = &*cluster.nodes else { panic!("two nodes") };
     let _podman = Podman::beside(second);
-    second.cli_ok(&["start", "web", "--on", second.name(), "--image", Podman::IMAGE]);
+    second.cli_ok(&["start", "web", "--on", second.name(), "--image", busybox::IMAGE]);
     first.await_running_on("web", second);
     let folder = tempfile::tempdir().unwrap();
 
@@ -243,7 +243,7 @@ fn command_runs_in_the_chosen_service_of_a_project() {
     let [first, second] = &*cluster.nodes else { panic!("two nodes") };
     let _podman = Podman::beside(second);
     let service = |role: &str| ProjectService {
-        image: Podman::IMAGE.to_owned(),
+        image: busybox::IMAGE.to_owned(),
         env: [("ROLE".to_owned(), role.to_owned())].into(),
         ..ProjectService::default()
     };

@@ -68,10 +68,7 @@ fn create_cpu_shares(test: &str) -> Option<Vec<CpuShare>> {
         env::var("COVEY_SLOW_PERCENT").map_or(DEFAULT_CPU_PERCENT, |text| text.parse().unwrap());
     let share = |number| CpuShare::new(&format!("{test}-{number}"), percent);
     let shares: Option<Vec<CpuShare>> = (0..3).map(share).collect();
-    if shares.is_none() {
-        println!("skipped: the cpu controller of cgroup v1 is not writable");
-    }
-    shares
+    shares.or_else(|| covey_cluster::skip("the cpu controller of cgroup v1 is not writable"))
 }
 
 /// Waits for three voters, and adds a schedule whose runs append a line to the returned file.

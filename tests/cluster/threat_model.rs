@@ -60,6 +60,7 @@ struct Scene {
 
 #[test]
 fn every_party_can_do_what_the_table_states_and_nothing_else() {
+    let Some(()) = covey_cluster::require_root() else { return };
     let (mut parties, rows) = read_table();
     let Some(lan) = Lan::new(6) else { return };
     let nodes = start_nodes(&lan);

@@ -12,7 +12,7 @@ fn stack_of_the_tutorials_keeps_its_rows_over_a_move_and_an_import() {
     let Some(mut cluster) = Cluster::of_admins(2) else { return };
     let _engines = projects::start_engines(&cluster);
     let folder = tempfile::tempdir().unwrap();
-    projects::drop_root(&mut cluster, folder.path());
+    projects::drop_root(&mut cluster);
     let compose = page("compose.md");
     let (_, rest) = compose.split_once("```yaml\n").unwrap();
     fs::write(folder.path().join("compose.yaml"), rest.split_once("```").unwrap().0).unwrap();

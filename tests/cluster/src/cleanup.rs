@@ -18,7 +18,7 @@ pub(crate) const PREFIX: &str = "covey-";
 
 /// Name prefixes of the folders of nodes and of container engines.
 pub(crate) const NODE_FOLDER: &str = "covey-node-";
-pub(crate) const ENGINE_FOLDER: &str = "covey-podman-";
+pub(crate) const ENGINE_FOLDER: &str = "covey-engine-";
 
 /// Time for which the folders of failed and killed tests are kept for investigation.
 const RETENTION: Duration = Duration::from_hours(24);

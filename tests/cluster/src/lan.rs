@@ -38,14 +38,12 @@ impl Lan {
     ///
     /// # Panics
     ///
-    /// If a namespace cannot be created, or if namespaces are required and not available.
+    /// If a namespace cannot be created.
     #[must_use]
     pub fn new(hosts: u8) -> Option<Arc<Self>> {
         static COUNT: AtomicU32 = AtomicU32::new(0);
 
-        if !privileges::has_namespaces() {
-            return None;
-        }
+        privileges::require_namespaces()?;
         sweep();
         let number = COUNT.fetch_add(1, Ordering::Relaxed);
         let lan = Self { name: format!("{PREFIX}{}-{number}", std::process::id()), hosts };

@@ -5,9 +5,9 @@
 //! tests remove the namespaces of a killed test, and after a day its folders. No packet leaves the
 //! machine: no namespace has a route outside.
 //!
-//! The harness needs root, `ip` and `nft`. Without them [`Lan::new`] prints the reason and returns
-//! `None`, and the test is skipped; with `COVEY_REQUIRE_NETNS=1`, as in CI, it fails instead.
-//! [`Podman`] needs Debian's Podman packages, and fails without them.
+//! The harness needs `ip`, `nft` and the right to create network namespaces, which `cargo xtask test`
+//! gets from a user namespace if it is not root. Without them, [`Lan::new`] reports the test as
+//! skipped and returns `None`. [`Docker`] and [`Podman`] need the root of the machine.
 //!
 //! # Writing a test
 //!
@@ -40,12 +40,14 @@
 pub mod api;
 
 mod agent;
+pub mod busybox;
 mod capture;
 mod census;
 mod cleanup;
 mod cluster;
 mod commands;
 mod control_client;
+mod docker;
 mod expect;
 mod gateway;
 mod ip;
@@ -72,6 +74,7 @@ pub use capture::Tap;
 pub use census::{AgentProcess, all_processes, processes_of};
 pub use cluster::{Cluster, pair, start_all};
 pub use control_client::{Caller, ErrorResponse};
+pub use docker::{Docker, Registry};
 pub use expect::{TIMEOUT, await_eq, await_ok, await_some, await_state, until};
 pub use gateway::{Address, read_to_end};
 pub use json::{field, from_json};
@@ -80,6 +83,7 @@ pub use model_servers::{ModelSoftware, RealServer};
 pub use node::{CliOutput, Node};
 pub use panel::{Panel, PanelPage};
 pub use podman::Podman;
+pub use privileges::{require_root, skip};
 pub use requests::{
     acquire_lock, add_to_counter, agent_call, append_event, ask_model, broadcast_to, get_counter,
     get_variable, move_agent, named, register_name, session_of, set_variable, strings,

@@ -59,6 +59,8 @@ impl Node {
     pub const LOBBY_PORT: u16 = 4_100;
     /// Fabric port of every node.
     pub const FABRIC_PORT: u16 = 4_101;
+    /// User and group of a node after [`Self::drop_root`]: `nobody`.
+    pub const UNPRIVILEGED_ID: u32 = 65_534;
 
     /// Creates the folder of a node that does not run yet; `settings` are added to `covey.toml`.
     ///
@@ -112,6 +114,31 @@ impl Node {
     /// Sets shell commands that run in the process before it becomes the node, from the next start.
     pub fn prepare(&mut self, commands: &str) {
         commands.clone_into(&mut self.preparation);
+    }
+
+    /// Restarts the node as a user who may use its engine, as a member of the group `docker` may.
+    ///
+    /// # Panics
+    ///
+    /// If the node does not run, or does not start again.
+    pub fn drop_root(&mut self) {
+        self.kill();
+
+        // The folder of the build may be closed to other users.
+        let program = self.folder.path().join("covey");
+        fs::copy(&self.program, &program)
+            .unwrap_or_else(|error| panic!("cannot copy the program: {error}"));
+        self.program = program;
+
+        let id = Self::UNPRIVILEGED_ID;
+        let mut chown = Command::new("chown");
+        chown.args(["-R", &format!("{id}:{id}")]).arg(self.folder.path());
+        assert!(chown.status().is_ok_and(|status| status.success()), "{chown:?} has failed");
+
+        self.prepare(&format!(
+            "cd /; exec setpriv --reuid {id} --regid {id} --clear-groups \"$0\" \"$@\""
+        ));
+        self.start();
     }
 
     /// Starts the process and waits for the control endpoint.

@@ -3,10 +3,7 @@
 
 use std::{
     fs::{self, File},
-    os::unix::{
-        fs::{PermissionsExt as _, symlink},
-        net::UnixStream,
-    },
+    os::unix::net::UnixStream,
     path::Path,
     process::{Child, Command},
     time::Duration,
@@ -14,7 +11,7 @@ use std::{
 
 use tempfile::TempDir;
 
-use crate::{Node, cleanup::ENGINE_FOLDER, eventually};
+use crate::{Node, busybox, cleanup::ENGINE_FOLDER, eventually};
 
 /// Settings with which Podman works in small virtual machines without systemd.
 const SETTINGS: &str = r#"
@@ -28,28 +25,6 @@ runtime = "runc"
 
 [network]
 network_backend = "netavark"
-"#;
-/// CGI script that runs the busybox applet named in the query, such as `nc+db+5432`, with the input
-/// `ping`.
-const APPLET_SCRIPT: &str = r#"#!/busybox sh
-printf 'Content-Type: text/plain\n\n'
-IFS=+
-echo ping | /busybox $QUERY_STRING 2>&1
-"#;
-/// Script that listens at all ports of the agent until the container is stopped.
-const SERVE_SCRIPT: &str = r#"#!/busybox sh
-for port in $(/busybox env | /busybox sed -n 's/^PORT_[A-Z0-9_]*=//p'); do
-    /busybox nc -ll -p "$port" -e /busybox sh /answer &
-done
-/busybox tail -f /dev/null &
-trap exit TERM
-wait $!
-"#;
-/// Script that reads the head of an HTTP request, and responds with the page.
-const RESPOND_SCRIPT: &str = r#"#!/busybox sh
-while read -r line && [ ${#line} -gt 1 ]; do :; done
-printf 'HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n'
-/busybox cat /www/index.html
 "#;
 /// Command that runs its arguments with an empty state of networks. Podman keeps that state at a fixed
 /// path, so all engines of the machine would share one name server.
@@ -74,15 +49,8 @@ pub struct Podman {
 }
 
 impl Podman {
-    /// Image that contains the program `/busybox` and the folder `/www` with [`Self::PAGE`], which it
-    /// serves at port 80. `/cgi-bin/run?APPLET_SCRIPT+ARGUMENT` runs a part of busybox in the container.
-    pub const IMAGE: &str = "localhost/busybox:latest";
-    /// Second name of `IMAGE`: the image that the documents use, as the engine stores its name.
-    const DOCUMENTED_IMAGE: &str = "docker.io/library/nginx:1";
     /// Image that stands in for the images of third-party projects.
     const STAND_IN_IMAGE: &str = "localhost/server:latest";
-    /// Text of `/www/index.html`.
-    pub const PAGE: &str = "hello from a container";
 
     /// Starts the service on the host of `node`.
     ///
@@ -139,7 +107,7 @@ impl Podman {
     }
 
     /// Creates a stand-in image under each name, so that nothing is pulled from the internet. Its
-    /// containers accept any arguments, and respond with [`Self::PAGE`] at all ports of their
+    /// containers accept any arguments, and respond with [`busybox::PAGE`] at all ports of their
     /// agent.
     ///
     /// # Panics
@@ -164,29 +132,13 @@ impl Podman {
     }
 
     fn make_image(&self) -> std::io::Result<()> {
-        let root = self.folder.path().join("image");
-        let scripts = root.join("www/cgi-bin");
-        fs::create_dir_all(&scripts)?;
-        fs::write(scripts.join("run"), APPLET_SCRIPT)?;
-        fs::set_permissions(scripts.join("run"), fs::Permissions::from_mode(0o755))?;
-        fs::write(root.join("www/index.html"), Self::PAGE)?;
-        fs::copy("/bin/busybox", root.join("busybox"))?;
-        fs::write(root.join("serve"), SERVE_SCRIPT)?;
-        fs::write(root.join("answer"), RESPOND_SCRIPT)?;
-        fs::create_dir(root.join("bin"))?;
-        for applet in ["sh", "sleep"] {
-            symlink("/busybox", root.join("bin").join(applet))?;
-        }
         let networks = self.folder.path().join("networks");
         let settings = format!("{SETTINGS}network_config_dir = \"{}\"\n", networks.display());
         fs::write(self.folder.path().join("containers.conf"), settings)?;
-        let archive = root.with_extension("tar").display().to_string();
-        let tar_status =
-            Command::new("tar").args(["-cf", &archive, "-C"]).arg(&root).arg(".").status()?;
-        assert!(tar_status.success(), "tar fails: {tar_status}");
-        let command = r#"CMD ["/busybox", "httpd", "-f", "-p", "80", "-h", "/www"]"#;
-        drop(self.run(&["import", "--change", command, &archive, Self::IMAGE]));
-        drop(self.run(&["tag", Self::IMAGE, Self::DOCUMENTED_IMAGE]));
+
+        let archive = busybox::pack(self.folder.path()).display().to_string();
+        drop(self.run(&["import", "--change", busybox::COMMAND, &archive, busybox::IMAGE]));
+        drop(self.run(&["tag", busybox::IMAGE, busybox::DOCUMENTED_IMAGE]));
         Ok(())
     }
 

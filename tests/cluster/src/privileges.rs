@@ -1,31 +1,38 @@
-//! Availability of network namespaces.
+//! What a test needs of the machine. A test that cannot run reports why, and `cargo xtask test`
+//! names it in its verdict.
 
-use std::process::{Command, Stdio};
+use std::{fs, process::Command};
 
-/// Environment variable that, if set to 1, makes tests fail instead of being skipped without
-/// namespaces.
-const REQUIRE_VARIABLE: &str = "COVEY_REQUIRE_NETNS";
-
-/// Returns `true` if namespaces are available; otherwise prints the reason, or panics where they
-/// are required.
-pub(crate) fn has_namespaces() -> bool {
-    let Some(reason) = unavailability_reason() else { return true };
-    let required = std::env::var_os(REQUIRE_VARIABLE).is_some_and(|value| value == "1");
-    assert!(!required, "network namespaces are required here, and there are none: {reason}");
-    eprintln!("SKIPPED: it needs network namespaces, and there are none: {reason}");
-    false
+/// Reports the test as skipped, and returns `None`.
+#[must_use]
+pub fn skip<T>(reason: &str) -> Option<T> {
+    eprintln!("SKIPPED: {reason}");
+    None
 }
 
-/// Returns the reason why namespaces are not available, if there is one.
-fn unavailability_reason() -> Option<String> {
-    if !cfg!(target_os = "linux") {
-        return Some("this is not Linux".to_owned());
+/// Skips the test unless it runs as the root of the machine, who can mount disks and become other
+/// users. The root of a user namespace can do neither.
+#[must_use]
+pub fn require_root() -> Option<()> {
+    let user_map = fs::read_to_string("/proc/self/uid_map").unwrap_or_default();
+    let has_one_user = user_map.split_whitespace().last() == Some("1");
+    if has_one_user || !rustix::process::geteuid().is_root() {
+        return skip("this user is not root");
     }
-    if !rustix::process::geteuid().is_root() {
-        return Some("this user is not root".to_owned());
+    Some(())
+}
+
+/// Skips the test unless it can create hosts, switches and packet filters.
+pub(crate) fn require_namespaces() -> Option<()> {
+    let script = "ip link add type bridge && nft add table probe";
+    let probe = Command::new("unshare").args(["--net", "--mount", "sh", "-c", script]).output();
+
+    match probe {
+        Ok(output) if output.status.success() => Some(()),
+        Ok(output) => {
+            let error = String::from_utf8_lossy(&output.stderr);
+            skip(&format!("no network namespaces; {}", error.trim()))
+        }
+        Err(error) => skip(&format!("no network namespaces; unshare: {error}")),
     }
-    ["ip", "nft"].into_iter().find_map(|program| {
-        let status = Command::new(program).arg("-V").stdout(Stdio::null()).status();
-        status.is_err().then(|| format!("there is no program `{program}`"))
-    })
 }

@@ -6,8 +6,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Polling interval, far below the durations measured here.
-const POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// Bounds of the polling interval, which is a tenth of the time waited so far. Each poll costs a node
+/// milliseconds of CPU time, so at a constant short interval, waiting tests would fill the machine.
+const MIN_POLL_INTERVAL: Duration = Duration::from_millis(20);
+const MAX_POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Polls until `check` returns a result. Returns the result and the time taken; the error of
 /// `check` describes the current state.
@@ -30,7 +32,7 @@ pub fn eventually<T>(
             start.elapsed() < timeout,
             "not within {timeout:?}: {description}; the last state: {last_state}"
         );
-        thread::sleep(POLL_INTERVAL);
+        thread::sleep((start.elapsed() / 10).clamp(MIN_POLL_INTERVAL, MAX_POLL_INTERVAL));
     }
 }
 

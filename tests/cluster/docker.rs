@@ -1,0 +1,137 @@
+//! The common household: two computers behind a router, with Docker, and nodes without root.
+
+use std::{fs, time::UNIX_EPOCH};
+
+use covey_cluster::{AgentViewExt as _, Cluster, Docker, Node, Registry, api::Witness};
+
+use crate::containers::runs_in_container;
+
+/// A stack with two volumes. `db` appends each line that it receives to a file, and a last line when
+/// it is stopped, as a database does that flushes its buffers.
+const COMPOSE_FILE: &str = r#"
+name: web
+services:
+  front:
+    image: IMAGE
+    ports: ["8080:80"]
+    volumes: ["uploads:/uploads"]
+    depends_on: [db]
+    stop_grace_period: 1s
+  db:
+    image: IMAGE
+    volumes: ["rows:/rows"]
+    command:
+      - sh
+      - -c
+      - |
+        trap 'echo flushed >> /rows/table; exit' TERM
+        /busybox httpd -p 80 -h /rows
+        /busybox nc -ll -p 5432 -e /busybox tee -a /rows/table &
+        wait
+volumes:
+  uploads:
+  rows:
+x-covey:
+  project:
+    on: a
+"#;
+/// Command of `front` that reads the file of `db`.
+const READ_TABLE: &str = "wget+-qO-+http://db/table";
+
+#[test]
+fn compose_stack_keeps_its_volumes_over_a_move_and_a_power_loss() {
+    let Some(mut home) = Home::new() else { return };
+    let [first, second] = &home.cluster.nodes[..] else { panic!("two nodes") };
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("compose.yaml");
+    fs::write(&file, COMPOSE_FILE.replace("IMAGE", &home.image)).unwrap();
+    first.cli_ok(&["apply", "--yes", file.to_str().unwrap()]);
+    first.await_running_on("web", first);
+    write_private_file(first, "/uploads/photo");
+
+    first.cli_ok(&["agent", "move", "web", second.name()]);
+
+    first.await_running_on("web", second);
+    runs_in_container(first, READ_TABLE, "flushed");
+    assert_private_file(first, "/uploads/photo");
+
+    runs_in_container(first, "nc+db+5432", "ping");
+    let survivor = home.pull_plug_after_a_copy(1, "/uploads");
+
+    runs_in_container(survivor, READ_TABLE, "ping");
+    assert_private_file(survivor, "/uploads/photo");
+}
+
+#[test]
+fn volume_of_an_image_has_its_files_after_a_power_loss() {
+    let Some(mut home) = Home::new() else { return };
+    let first = &home.cluster.nodes[0];
+    let start = format!("start web --on a --image {} --port 80 --volume notes:/data", home.image);
+    first.cli_ok(&start.split(' ').collect::<Vec<_>>());
+    first.await_running_on("web", first);
+    write_private_file(first, "/data/note");
+
+    let survivor = home.pull_plug_after_a_copy(0, "/data");
+
+    assert_private_file(survivor, "/data/note");
+}
+
+/// Two computers, of which the second must pull the image.
+struct Home {
+    // The engines end first, because their containers write to the folders of the nodes.
+    engines: [Docker; 2],
+    _registry: Registry,
+    cluster: Cluster,
+    image: String,
+}
+
+impl Home {
+    fn new() -> Option<Self> {
+        let mut cluster = Cluster::with_router(2)?;
+        let engines =
+            [Docker::beside(&cluster.nodes[0])?, Docker::without_images(&cluster.nodes[1])?];
+        let registry = Registry::on(&cluster.lan, cluster.nodes[1].host());
+        let image = engines[0].push(&registry);
+
+        cluster.nodes.iter_mut().for_each(Node::drop_root);
+        cluster.await_all();
+        for node in &cluster.nodes {
+            node.await_witness(Witness::Router);
+        }
+        Some(Self { engines, _registry: registry, cluster, image })
+    }
+
+    /// Waits until both computers have all that `web` has written so far, and cuts the power of
+    /// the computer at `index`. Returns the other computer, once `web` runs there.
+    fn pull_plug_after_a_copy(&mut self, index: usize, volume: &str) -> &Node {
+        // All nodes share one clock. A further write ensures that a later snapshot follows.
+        let survivor = &self.cluster.nodes[1 - index];
+        let now = UNIX_EPOCH.elapsed().unwrap().as_millis();
+        runs_in_container(survivor, &format!("tee+{volume}/later"), "ping");
+        survivor.await_agent("web", "has a later copy", |agent| {
+            agent.copied_at().is_some_and(|taken| u128::from(taken.0) > now)
+        });
+
+        self.cluster.nodes[index].unplug();
+        self.engines[index].cut_power();
+        self.cluster.nodes[index].kill();
+
+        let survivor = &self.cluster.nodes[1 - index];
+        survivor.await_running_on("web", survivor);
+        survivor
+    }
+}
+
+/// Writes a file in the container that the user of the node may not read.
+fn write_private_file(node: &Node, path: &str) {
+    runs_in_container(node, &format!("tee+{path}"), "ping");
+    let changed = format!("changed ownership of '{path}' to 999:999");
+    runs_in_container(node, &format!("chown+-v+999:999+{path}"), &changed);
+    let changed = format!("mode of '{path}' changed to 0600 (rw-------)");
+    runs_in_container(node, &format!("chmod+-v+600+{path}"), &changed);
+}
+
+fn assert_private_file(node: &Node, path: &str) {
+    runs_in_container(node, &format!("cat+{path}"), "ping");
+    runs_in_container(node, &format!("stat+-c+%u:%g:%a+{path}"), "999:999:600");
+}
