@@ -12,11 +12,12 @@ jobs:
     # The tests need Debian's packages, and root for their network namespaces.
     container:
       image: rust:1-bookworm
-      options: --privileged --init --shm-size=2g --volume /var/lib/containers
-    timeout-minutes: 150
+      options: --privileged --init --shm-size=2g --volume /var/lib/containers --volume /tmp
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
       - uses: ./.github/actions/setup
+      - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run
 
   other-systems:

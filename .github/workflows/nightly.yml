@@ -10,7 +10,7 @@ jobs:
     runs-on: ubuntu-24.04
     container:
       image: rust:1-bookworm
-      options: --privileged --init --shm-size=2g --volume /var/lib/containers
+      options: --privileged --init --shm-size=2g --volume /var/lib/containers --volume /tmp
     timeout-minutes: 360
     steps:
       - uses: actions/checkout@v5

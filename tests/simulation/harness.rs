@@ -52,7 +52,7 @@ fn find_failure(
 ) -> Option<(u64, String)> {
     let seeds = seeds_from_env().unwrap_or(seeds);
     let next = AtomicU64::new(seeds.start);
-    let is_over = Arc::new(AtomicBool::new(false));
+    let is_over = Arc::new(AtomicBool::new(span == Some(Duration::ZERO)));
     if let Some(span) = span {
         let is_over = Arc::clone(&is_over);
         std::thread::spawn(move || {

@@ -25,12 +25,10 @@ mod tests {
         restart(&mut world, WARM_UP_RESTARTS);
         let baseline = measure_heap(&mut world);
 
-        let is_sampled = std::env::var_os("COVEY_SEED_SECONDS").is_some();
-        restart(&mut world, if is_sampled { WARM_UP_RESTARTS } else { 2 * WARM_UP_RESTARTS });
+        restart(&mut world, 2 * WARM_UP_RESTARTS);
 
         let usage = measure_heap(&mut world);
-        let tolerance_divisor = if is_sampled { 40 } else { 20 };
-        assert!(usage < baseline + baseline / tolerance_divisor, "{usage} bytes after {baseline}");
+        assert!(usage < baseline + baseline / 20, "{usage} bytes after {baseline}");
     }
 
     fn restart(world: &mut World, times: u32) {

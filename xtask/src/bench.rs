@@ -3,7 +3,9 @@
 use std::path::PathBuf;
 
 use crate::{
-    javascript, packages, places, run,
+    javascript,
+    packages::{self, BROWSER, DISPLAY, NETWORKS, PYTHON, WINDOW},
+    places, run,
     shell::{Failure, cargo, cmd, print_line, redirect_output},
 };
 
@@ -36,8 +38,7 @@ pub(crate) fn bench(arguments: &[String]) -> Result<(), Failure> {
     let with_peers = arguments.iter().any(|argument| argument == PEERS);
     let is_for_benchmark = |argument: &&String| ![SCALE, PEERS].contains(&argument.as_str());
     let arguments: Vec<&String> = arguments.iter().filter(is_for_benchmark).collect();
-    packages::ensure(packages::BUILD)?;
-    packages::ensure(packages::TEST)?;
+    packages::ensure(&[WINDOW, NETWORKS, PYTHON, BROWSER, DISPLAY].concat())?;
     let peers = with_peers.then(install_peers).transpose()?;
     run::build_panel()?;
     javascript::install("tests/panel")?;
@@ -65,9 +66,4 @@ fn install_peers() -> Result<PathBuf, Failure> {
 fn measure_scale(arguments: &[String]) -> Result<(), Failure> {
     let json: Vec<&String> = arguments.iter().filter(|argument| *argument == "--json").collect();
     cargo().words("run --release -p covey-sim --bin covey-scale --").args(&json).run_redirected()
-}
-
-/// Simulates a cluster of thirty nodes, as a check of the benchmark.
-pub(crate) fn try_scale() -> Result<(), Failure> {
-    cmd(&places::target().join("debug/covey-scale").to_string_lossy()).arg("30x300").run()
 }

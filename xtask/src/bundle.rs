@@ -89,7 +89,7 @@ fn make_headless(architecture: Architecture, output: &Path) -> Result<(), Failur
 }
 
 fn make_desktop(output: &Path) -> Result<(), Failure> {
-    packages::ensure(packages::BUILD)?;
+    packages::ensure(packages::WINDOW)?;
     cmd("cp").args(&make(Profile::Release)?).arg(output).run()
 }
 
@@ -104,7 +104,11 @@ pub(crate) fn make(profile: Profile) -> Result<Vec<PathBuf>, Failure> {
     stage(profile)?;
 
     // The app for macOS gets the ad-hoc signature of `tauri.conf.json`.
-    let kinds = if cfg!(target_os = "macos") { "dmg" } else { "deb,rpm --no-sign" };
+    let kinds = match profile {
+        _ if cfg!(target_os = "macos") => "dmg",
+        Profile::Debug => "deb --no-sign",
+        Profile::Release => "deb,rpm --no-sign",
+    };
     let debug: &[&str] = if profile == Profile::Debug { &["--debug"] } else { &[] };
     javascript::install("src-tauri")?;
     javascript::js("npm")?

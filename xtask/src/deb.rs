@@ -5,7 +5,7 @@ use std::{fs, path::Path};
 
 use crate::{
     bundle::{self, Profile},
-    depends, files, javascript, places,
+    depends, files, packages, places, run,
     shell::{Failure, cmd, io_failure, print_line},
 };
 
@@ -29,9 +29,13 @@ const LINK_HANDLER_PARTS: [&str; 2] = ["MimeType=x-scheme-handler/covey;", "%u"]
 /// Library of the tray. The app loads this library at run time, so no linker lists the dependency.
 const TRAY_LIBRARY: &str = "libayatana-appindicator3-1";
 
-/// Builds the package, unpacks it, compares linked libraries with declared dependencies, and tests
-/// the window.
+/// Builds the package, unpacks it, and compares linked libraries with declared dependencies.
 pub(crate) fn check() -> Result<(), Failure> {
+    if !packages::has_dpkg() {
+        return Err(Failure::Unsupported("this system does not use dpkg".to_owned()));
+    }
+
+    run::build_panel()?;
     let packages = bundle::make(Profile::Debug)?;
     let Some(package) = packages.iter().find(|path| path.extension().is_some_and(|e| e == "deb"))
     else {
@@ -53,8 +57,7 @@ pub(crate) fn check() -> Result<(), Failure> {
     if !lines.is_empty() {
         return Err(Failure::Findings { check: "package", lines });
     }
-    cmd("env").arg(unpack_folder.join("usr/bin/covey")).arg("--version").run()?;
-    javascript::test_window(&unpack_folder.join("usr/bin/covey-desktop"))
+    cmd("env").arg(unpack_folder.join("usr/bin/covey")).arg("--version").run()
 }
 
 /// Returns one line for each missing file, missing part of the desktop entry, and undeclared

@@ -17,14 +17,14 @@ const CHECK: &str = "--locked check licenses bans sources";
 ///
 /// # Errors
 ///
-/// [`Failure::Missing`] if cargo-deny is neither installed nor installable, and its findings.
+/// [`Failure::Unsupported`] if cargo-deny is neither installed nor installable, and its findings.
 pub(crate) fn check() -> Result<(), Failure> {
     if cargo().words("deny --version").succeeds() {
         return cargo().arg("deny").words(CHECK).run();
     }
     let Some(program) = packages::from_conda_forge("cargo-deny", VERSION) else {
-        let text = "cargo-deny is missing; `cargo install --locked cargo-deny` installs it";
-        return Err(Failure::Missing(text.to_owned()));
+        let reason = "cargo-deny not installed; `cargo install --locked cargo-deny` installs it";
+        return Err(Failure::Unsupported(reason.to_owned()));
     };
     program.words(CHECK).run()
 }

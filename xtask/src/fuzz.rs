@@ -116,7 +116,7 @@ fn parse_arguments(arguments: &[String]) -> Result<(Vec<&'static str>, u32), Fai
 /// Builds the program that contains `targets`, and returns its path.
 fn build(targets: &[&str]) -> Result<PathBuf, Failure> {
     // libFuzzer is C++.
-    packages::ensure(packages::BUILD_HEADLESS)?;
+    packages::ensure(packages::COMPILER)?;
     let platform = cmd("rustc").words("--print host-tuple").read()?;
     let platform = platform.trim();
     let wrapper = env::current_exe().map_err(|source| io_failure(Path::new("xtask"), source))?;

@@ -26,8 +26,10 @@ const SCRIPT_TIMEOUT: &str = "20m";
 
 /// Packs and tests all packages. Needs root on x86-64 Debian.
 pub(crate) fn check() -> Result<(), Failure> {
-    packages::ensure(packages::BUILD)?;
-    packages::ensure(&["debootstrap", "iproute2", "systemd-container"])?;
+    if !packages::is_root() {
+        return Err(Failure::Unsupported("this user is not root".to_owned()));
+    }
+
     run::build_panel()?;
     let folder = files::empty_folder(places::target().join("installers"))?;
     let amd64 = link_statically(&folder)?;

@@ -64,9 +64,7 @@ pub(crate) fn install(folder: &str) -> Result<(), Failure> {
 /// Finds or installs Node.js. Returns the folders of the private copy; empty if the system's
 /// version is used.
 fn find_or_install() -> Result<Vec<PathBuf>, Failure> {
-    if version("node").is_none() || !cmd("npm").arg("--version").succeeds() {
-        packages::ensure(&["nodejs", "npm"])?;
-    }
+    packages::ensure(packages::NODE_JS)?;
     match version("node") {
         Some(system_version)
             if system_version >= MIN_NODE_VERSION && cmd("npm").arg("--version").succeeds() =>
@@ -123,20 +121,6 @@ fn parse_version(text: &str) -> Option<(u32, u32)> {
     let mut numbers = text.trim().trim_start_matches('v').split('.').map(str::parse);
     Some((numbers.next()?.ok()?, numbers.next()?.ok()?))
 }
-
-/// Tests the window of `app` with a virtual display and a session bus.
-pub(crate) fn test_window(app: &Path) -> Result<(), Failure> {
-    js("xvfb-run")?
-        .args(&["-a", "-s", "-screen 0 1280x800x24", "dbus-run-session", "--"])
-        // Without the option, a process that outlives its test keeps the run waiting.
-        .args(&["node", "--test", "--test-force-exit"])
-        .arg(Path::new("tests/panel").join(WINDOW))
-        .env("COVEY_DESKTOP", app)
-        .run()
-}
-
-/// Panel test that needs a display.
-pub(crate) const WINDOW: &str = "window.test.mjs";
 
 #[cfg(test)]
 mod tests {

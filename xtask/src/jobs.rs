@@ -1,15 +1,19 @@
-//! Test runner: each test in a separate process, several in parallel, with the duration of each.
+//! Test runner: each test in a process of its own, as many at once as the CPUs can serve.
 //!
-//! libtest reports no durations on a stable toolchain, and cannot group tests. This runner lets
-//! tests that depend on timing run alone, and the rest in parallel.
+//! A test with real nodes mostly waits, but needs the CPU in time. Each such test states its
+//! [`Load`], and starts once that fits beside the running tests. Tests without deadlines run at the
+//! lowest priority, in the CPU time that is left.
+
+pub(crate) mod libtest;
 
 use std::{
+    collections::VecDeque,
     fs::{self, File},
-    path::{Path, PathBuf},
-    process::{Child, Command, ExitStatus, Stdio},
+    io,
+    process::{self, Child, Command, ExitStatus, Stdio},
     sync::{
-        Mutex, PoisonError,
         atomic::{AtomicUsize, Ordering},
+        mpsc,
     },
     thread,
     time::{Duration, Instant},
@@ -17,12 +21,19 @@ use std::{
 
 use crate::{
     places,
-    shell::{Cmd, Failure, io_failure, print_line},
+    shell::{Cmd, print_line},
 };
 
-/// Timeout of a test, so that a hanging test does not block the run. The longest test takes a tenth
-/// of this time.
-const TEST_TIMEOUT: Duration = Duration::from_secs(30 * 60);
+/// Timeout of a test, so that a hanging test does not block the run. The longest tests of `deep`
+/// take half of this time.
+const TEST_TIMEOUT: Duration = Duration::from_mins(30);
+
+/// Number of cores that the runner uses at most. Beyond it, the disk and the kernel's lock of
+/// network namespaces would delay the tests.
+const MAX_CORES: usize = 8;
+
+/// Interval of the lines that report progress.
+const PROGRESS_INTERVAL: Duration = Duration::from_mins(1);
 
 /// Prefix of the output line in which a test reports why it is skipped on this machine.
 const SKIP_MARKER: &str = "SKIPPED: ";
@@ -30,185 +41,182 @@ const SKIP_MARKER: &str = "SKIPPED: ";
 /// A test and the command that runs it.
 #[derive(Debug)]
 pub(crate) struct Job {
+    /// Name without spaces, such as `covey_core::registry::tests::claim_expires`.
     pub(crate) name: String,
     pub(crate) command: Command,
+    pub(crate) load: Load,
 }
 
-/// Duration of a test that passed.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct TestDuration {
-    pub(crate) time: Duration,
+/// What a test needs of the CPUs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Load {
+    /// This percentage of one core, on average.
+    Percent(usize),
+    /// No other test with deadlines may run at the same time.
+    Exclusive,
+    /// Any spare time: the test computes, and has no deadline.
+    Background,
+}
+
+impl Load {
+    /// Load of a test that keeps one core busy.
+    pub(crate) const ONE_CORE: Self = Self::Percent(100);
+
+    /// Returns the percentage that the test takes of a queue's `capacity`.
+    fn weight(self, capacity: usize) -> usize {
+        match self {
+            Self::Percent(percent) => percent.min(capacity),
+            Self::Exclusive => capacity,
+            Self::Background => 100,
+        }
+    }
+}
+
+/// A test that has ended.
+#[derive(Debug)]
+pub(crate) struct TestResult {
     pub(crate) name: String,
+    pub(crate) time: Duration,
+    pub(crate) outcome: Outcome,
 }
 
-/// Builds the tests of `call`, a `cargo test`, and lists those of the packages in `folders`.
-///
-/// # Errors
-///
-/// Compile errors, test binaries that cannot be run, and a folder without tests: the package may have
-/// moved.
-pub(crate) fn build_and_list(call: Cmd, folders: &[&str]) -> Result<Vec<Job>, Failure> {
-    let messages =
-        call.words("--no-run --message-format=json-render-diagnostics").read_messages()?;
-    let binaries: Vec<Binary> = messages.lines().filter_map(Binary::from_message).collect();
-    let mut jobs = Vec::new();
-    for folder in folders {
-        let manifest = places::root().join(folder).join("Cargo.toml");
-        let previous_count = jobs.len();
-        for binary in binaries.iter().filter(|binary| binary.manifest == manifest) {
-            jobs.extend(binary.tests()?);
-        }
-        if jobs.len() == previous_count {
-            let lines = vec![format!("{folder} has no tests")];
-            return Err(Failure::Findings { check: "tests", lines });
-        }
-    }
-    Ok(jobs)
-}
-
-/// A test binary that cargo reports.
+/// End of a test.
 #[derive(Debug, PartialEq, Eq)]
-struct Binary {
-    target: String,
-    path: PathBuf,
-    manifest: PathBuf,
+pub(crate) enum Outcome {
+    Passed,
+    /// The test, or a part of it, cannot run on this machine, for this reason.
+    Skipped(String),
+    /// The test has failed, with this output.
+    Failed(String),
 }
 
-impl Binary {
-    /// Parses a JSON message of cargo. Returns `None` unless the message describes a test binary.
-    fn from_message(line: &str) -> Option<Self> {
-        let string_field = |key: &str| {
-            let (_, rest) = line.split_once(&format!("\"{key}\":\""))?;
-            rest.split_once('"').map(|(value, _)| value.to_owned())
-        };
-        // The first `name` in the message is that of the target, because the package appears only
-        // with its id.
-        let target = string_field("name")?;
-        // `features` follows the profile, whose `test` is `true` only for a test binary.
-        line.contains("\"test\":true},\"features\"").then_some(())?;
-        Some(Self {
-            target,
-            path: string_field("executable")?.into(),
-            manifest: string_field("manifest_path")?.into(),
-        })
-    }
+/// Tests that start in order, while the weights of the running tests fit into a capacity.
+#[derive(Debug)]
+struct Queue {
+    waiting: VecDeque<Job>,
+    /// In percent of one core, like `used`.
+    capacity: usize,
+    used: usize,
+}
 
-    /// Lists the tests, with a command for each.
-    fn tests(&self) -> Result<Vec<Job>, Failure> {
-        let mut list = self.command();
-        list.args(["--list", "--format", "terse"]).stderr(Stdio::inherit());
-        let output = list.output().map_err(|source| io_failure(&self.path, source))?;
-        if !output.status.success() {
-            return Err(Failure::Program { command: format!("{} --list", self.path.display()) });
+impl Queue {
+    /// Returns the next test, if there is room for it.
+    fn take(&mut self) -> Option<Job> {
+        let weight = self.waiting.front()?.load.weight(self.capacity);
+        if self.used + weight > self.capacity {
+            return None;
         }
-        let names = String::from_utf8_lossy(&output.stdout);
-        let tests = names.lines().filter_map(|line| line.strip_suffix(": test"));
-        let job = |test: &str| {
-            let mut command = self.command();
-            command.args(["--exact", test, "--nocapture"]);
-            Job { name: format!("{} {test}", self.target), command }
-        };
-        Ok(tests.map(job).collect())
+
+        self.used += weight;
+        self.waiting.pop_front()
     }
 
-    /// Returns a command for the binary, with the working directory and the `CARGO_MANIFEST_DIR`
-    /// that `cargo test` would set.
-    fn command(&self) -> Command {
-        let mut command = Command::new(&self.path);
-        let folder = self.manifest.parent().unwrap_or(Path::new("."));
-        command.current_dir(folder).env("CARGO_MANIFEST_DIR", folder);
-        command
+    /// Frees the room of a test that has ended.
+    fn release(&mut self, load: Load) {
+        self.used -= load.weight(self.capacity);
     }
 }
 
-/// Runs all `jobs` on `parallelism` threads, and continues after a failure. Returns the durations
-/// of the tests that passed.
-///
-/// # Errors
-///
-/// Names of the failed tests; their output was printed.
-pub(crate) fn run(jobs: Vec<Job>, parallelism: usize) -> Result<Vec<TestDuration>, Failure> {
-    let queue = Mutex::new(jobs.into_iter());
-    let next_job = || queue.lock().unwrap_or_else(PoisonError::into_inner).next();
-    let passed_tests = Mutex::new(Vec::new());
-    let failed_names = Mutex::new(Vec::new());
-    let skip_reasons = Mutex::new(Vec::new());
-    let run_worker = |number: usize| {
-        while let Some(job) = next_job() {
-            let name = job.name.clone();
-            let start = Instant::now();
-            let result = job.run(number);
-            let time = start.elapsed();
-            match result {
-                Ok(None) => push(&passed_tests, TestDuration { time, name }),
-                Ok(Some(reason)) => push(&skip_reasons, reason),
-                Err(output) => {
-                    print_line(&format!(
-                        "\nFAILED {name} after {:.1} s\n{output}",
-                        time.as_secs_f64()
-                    ));
-                    push(&failed_names, name);
-                }
-            }
-        }
-    };
+/// Runs all `jobs` once, also after a failure, and prints the output of each failed test.
+pub(crate) fn run(mut jobs: Vec<Job>) -> Vec<TestResult> {
+    let total = jobs.len();
+    let capacity = 100 * thread::available_parallelism().map_or(1, usize::from).min(MAX_CORES);
+
+    // In the middle of the queue, an exclusive test would hold all others up until the longest
+    // running test has ended.
+    jobs.sort_by_key(|job| job.load == Load::Exclusive);
+    let (background, foreground) = jobs.into_iter().partition(|job| job.load == Load::Background);
+    let mut background = Queue { waiting: background, capacity, used: 0 };
+    let mut foreground = Queue { waiting: foreground, capacity, used: 0 };
+
+    let (sender, receiver) = mpsc::sync_channel(total);
+    let mut results = Vec::new();
+    let mut last_progress = Instant::now();
     thread::scope(|scope| {
-        for number in 0..parallelism {
-            scope.spawn(move || run_worker(number));
+        while results.len() < total {
+            while let Some(job) = foreground.take().or_else(|| background.take()) {
+                scope.spawn(|| sender.send((job.load, job.run())));
+            }
+
+            let Ok((load, result)) = receiver.recv() else { break };
+            let queue = if load == Load::Background { &mut background } else { &mut foreground };
+            queue.release(load);
+
+            if let TestResult { name, time, outcome: Outcome::Failed(output) } = &result {
+                print_line(&format!("\nFAILED {name} after {time:.1?}\n{output}"));
+            }
+            if last_progress.elapsed() > PROGRESS_INTERVAL {
+                print_line(&format!("  {} of {total}: {}", results.len() + 1, result.name));
+                last_progress = Instant::now();
+            }
+            results.push(result);
         }
     });
-    let failed_names = failed_names.into_inner().unwrap_or_else(PoisonError::into_inner);
-    let passed_tests = passed_tests.into_inner().unwrap_or_else(PoisonError::into_inner);
-    print_line(&format!("{} passed, {} failed", passed_tests.len(), failed_names.len()));
-    let skip_reasons = skip_reasons.into_inner().unwrap_or_else(PoisonError::into_inner);
-    if let Some(reason) = skip_reasons.first() {
-        print_line(&format!("{} skipped: {reason}", skip_reasons.len()));
-    }
-    if failed_names.is_empty() {
-        Ok(passed_tests)
-    } else {
-        Err(Failure::Findings { check: "failed tests", lines: failed_names })
-    }
-}
-
-fn push<T>(list: &Mutex<Vec<T>>, value: T) {
-    list.lock().unwrap_or_else(PoisonError::into_inner).push(value);
+    results
 }
 
 impl Job {
-    /// Runs the test to its end. Returns the reason if the test was skipped, and `None` if it
-    /// passed. The error of a failed test contains its output.
-    fn run(mut self, worker: usize) -> Result<Option<String>, String> {
+    /// Returns a test that passes if `call` succeeds.
+    pub(crate) fn new(name: &str, call: Cmd, load: Load) -> Self {
+        Self { name: name.to_owned(), command: call.into_command(), load }
+    }
+
+    /// Makes the test's command line the last arguments of `program`, as `nice` expects.
+    pub(crate) fn wrap(&mut self, program: &str, arguments: &[&str]) {
+        let mut wrapper = Command::new(program);
+        wrapper.args(arguments).arg(self.command.get_program()).args(self.command.get_args());
+
+        if let Some(folder) = self.command.get_current_dir() {
+            wrapper.current_dir(folder);
+        }
+        for (name, value) in self.command.get_envs() {
+            match value {
+                Some(value) => wrapper.env(name, value),
+                None => wrapper.env_remove(name),
+            };
+        }
+        self.command = wrapper;
+    }
+
+    fn run(mut self) -> TestResult {
+        if self.load == Load::Background && cfg!(unix) {
+            self.wrap("nice", &["-n", "19"]);
+        }
+
+        let start = Instant::now();
+        let outcome = match self.capture() {
+            Ok((Some(status), output)) if status.success() => {
+                match output.lines().find_map(|line| line.split_once(SKIP_MARKER)) {
+                    Some((_, reason)) => Outcome::Skipped(reason.to_owned()),
+                    None => Outcome::Passed,
+                }
+            }
+            Ok((Some(status), output)) => Outcome::Failed(format!("{output}\n{status}")),
+            Ok((None, output)) => Outcome::Failed(format!("{output}\nit timed out")),
+            Err(error) => Outcome::Failed(format!("it did not start: {error}")),
+        };
+        TestResult { name: self.name, time: start.elapsed(), outcome }
+    }
+
+    /// Runs the command. Returns its status, as [`wait`] does, and its output.
+    fn capture(&mut self) -> io::Result<(Option<ExitStatus>, String)> {
         static COUNT: AtomicUsize = AtomicUsize::new(0);
 
+        // A pipe would stay open as long as any process that the test has left behind.
         let number = COUNT.fetch_add(1, Ordering::Relaxed);
-        let log =
-            places::target().join(format!("test-{worker}-{}-{number}.log", std::process::id()));
-        let result = File::create(&log).and_then(|file| {
-            let stderr_file = file.try_clone()?;
-            let mut child =
-                self.command.stdin(Stdio::null()).stdout(file).stderr(stderr_file).spawn()?;
-            wait(&mut child)
-        });
-        let output = fs::read(&log).unwrap_or_default();
-        let output = String::from_utf8_lossy(&output);
-        let _removal = fs::remove_file(&log);
-        match result {
-            Ok(Some(status)) if status.success() => {
-                let reason = output.lines().find_map(|line| line.split_once(SKIP_MARKER));
-                Ok(reason.map(|(_, reason)| reason.to_owned()))
-            }
-            Ok(Some(status)) => Err(format!("{output}\n{status}")),
-            Ok(None) => {
-                Err(format!("{output}\nit was ended after {} min", TEST_TIMEOUT.as_secs() / 60))
-            }
-            Err(error) => Err(format!("it did not start: {error}")),
-        }
+        let path = places::target().join(format!("test-{}-{number}.log", process::id()));
+        let log = File::create(&path)?;
+        self.command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
+        let status = self.command.spawn().and_then(|mut child| wait(&mut child));
+
+        let output = fs::read(&path)?;
+        let _removal = fs::remove_file(&path);
+        Ok((status?, String::from_utf8_lossy(&output).into_owned()))
     }
 }
 
 /// Waits for the process to end; `None` if the process was killed at [`TEST_TIMEOUT`].
-fn wait(child: &mut Child) -> std::io::Result<Option<ExitStatus>> {
+fn wait(child: &mut Child) -> io::Result<Option<ExitStatus>> {
     let start = Instant::now();
     let mut pause = Duration::from_millis(1);
     while start.elapsed() < TEST_TIMEOUT {
@@ -218,6 +226,7 @@ fn wait(child: &mut Child) -> std::io::Result<Option<ExitStatus>> {
         thread::sleep(pause);
         pause = (pause * 2).min(Duration::from_millis(50));
     }
+
     child.kill()?;
     child.wait()?;
     Ok(None)
@@ -226,41 +235,35 @@ fn wait(child: &mut Child) -> std::io::Result<Option<ExitStatus>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::shell::cmd;
 
     #[test]
-    fn test_binary_is_read_from_a_message_of_cargo() {
-        let message = r#"{"reason":"compiler-artifact","package_id":"path+file:///a#0.1.0","manifest_path":"/a/Cargo.toml","target":{"kind":["lib"],"crate_types":["lib"],"name":"a_b","src_path":"/a/src/lib.rs","edition":"2024","doc":true,"doctest":true,"test":true},"profile":{"opt_level":"0","debuginfo":1,"debug_assertions":true,"overflow_checks":true,"test":true},"features":[],"filenames":["/t/a_b-1"],"executable":"/t/a_b-1","fresh":true}"#;
-        let binary = Binary {
-            target: "a_b".to_owned(),
-            path: "/t/a_b-1".into(),
-            manifest: "/a/Cargo.toml".into(),
-        };
+    fn tests_overlap_while_their_loads_fit() {
+        let loads = [Load::Percent(50), Load::Percent(150), Load::Percent(10), Load::Exclusive];
+        let waiting = loads.map(|load| Job::new("test", cmd("true"), load)).into();
+        let mut queue = Queue { waiting, capacity: 200, used: 0 };
+        let count_starts = |queue: &mut Queue| std::iter::from_fn(|| queue.take()).count();
 
-        assert_eq!(Binary::from_message(message), Some(binary));
-        assert_eq!(
-            Binary::from_message(&message.replace("true},\"features", "false},\"features")),
-            None
-        );
-        assert_eq!(Binary::from_message(r#"{"reason":"build-finished","success":true}"#), None);
+        assert_eq!(count_starts(&mut queue), 2);
+        for (ended, starts) in loads.into_iter().zip([1, 0, 1, 0]) {
+            queue.release(ended);
+            assert_eq!(count_starts(&mut queue), starts, "after {ended:?}");
+        }
     }
 
     #[test]
-    fn each_job_runs_once_and_a_failed_job_fails_the_run() {
-        let job = |name: &str| Job { name: name.to_owned(), command: Command::new(name) };
-        let passed = run(vec![job("true"), job("true"), job("true")], 2).unwrap();
-        assert_eq!(passed.len(), 3);
-        assert!(matches!(
-            run(vec![job("true"), job("false")], 2),
-            Err(Failure::Findings { lines, .. }) if lines == ["false"]
-        ));
-    }
+    fn each_test_runs_once_with_its_environment_although_one_fails() {
+        let check_variable = cmd("sh").args(&["-c", "test $SEED = 7"]).env("SEED", "7");
 
-    #[test]
-    fn skipped_test_reports_its_reason() {
-        let mut command = Command::new("echo");
-        command.arg("SKIPPED: there is no network");
-        let job = Job { name: "echo".to_owned(), command };
+        let results = run(vec![
+            Job::new("fails", cmd("false"), Load::Percent(5_000)),
+            Job::new("is_alone", cmd("true"), Load::Exclusive),
+            Job::new("is_nice", check_variable, Load::Background),
+        ]);
 
-        assert_eq!(job.run(0), Ok(Some("there is no network".to_owned())));
+        assert_eq!(results.len(), 3);
+        for result in results {
+            assert_eq!(result.outcome == Outcome::Passed, result.name != "fails", "{result:?}");
+        }
     }
 }

@@ -1,13 +1,14 @@
 //! The tasks of `cargo xtask`: each installs all that a fresh machine needs.
 //!
 //! The tasks use only the standard library, so the first build on a new machine takes seconds. A
-//! task installs system packages if the user has the right to, and otherwise prints the command.
+//! task lists the system packages that are missing, and asks before it installs them.
 //! npm packages come from the lock files, and cargo-deny from conda-forge if micromamba is
 //! installed. Standard libraries for other systems come from rustup, or their sources from
 //! conda-forge.
 
 mod bench;
 mod bundle;
+mod check;
 mod cross;
 mod deb;
 mod deny;
@@ -18,6 +19,7 @@ mod icons;
 mod installers;
 mod javascript;
 mod jobs;
+mod lint;
 mod packages;
 mod pictures;
 mod places;
@@ -29,6 +31,7 @@ mod test;
 mod tidy;
 mod versions;
 mod wine;
+mod workspace;
 
 use std::{env, process::ExitCode};
 
@@ -56,6 +59,7 @@ fn perform(task: &str, rest: &[String]) -> Result<(), Failure> {
     match task {
         "run" => run::run(rest),
         "test" => test::test(rest),
+        "lint" => lint::lint(rest),
         "bench" if bench::exists() => bench::bench(rest),
         "fuzz" => fuzz::fuzz(rest),
         "bundle" => bundle::bundle(rest),
@@ -73,10 +77,11 @@ fn perform(task: &str, rest: &[String]) -> Result<(), Failure> {
 fn usage() -> String {
     let mut lines = vec![
         "cargo xtask run [OPTION…]   build Covey and open its window; options go to the app",
-        "cargo xtask test            every check, cheapest first",
-        "cargo xtask test deep       the same with every seed and every round; takes hours",
-        "cargo xtask test quick      the checks that need no network library, database or window",
+        "cargo xtask test            the tests: one for each promise",
+        "cargo xtask test deep       also their variants, every seed and every round; takes hours",
+        "cargo xtask test quick      the tests that need no network library, database or window",
         "cargo xtask test STAGE…     the stages named; `cargo xtask test help` lists them",
+        "cargo xtask lint [STAGE…]   format, lints, documentation and the package",
         "cargo xtask fuzz [TARGET…] [--seconds N]   fuzz the parsers of untrusted bytes",
         "cargo xtask bundle [KIND]   make packages (release build); `bundle help` lists the kinds",
         "cargo xtask cross SYSTEM [CARGO ARGUMENT…]   compile for windows, linux-arm64 or macos",
@@ -84,7 +89,7 @@ fn usage() -> String {
         "cargo xtask site            build the documents as a web site",
     ];
     if bench::exists() {
-        lines.insert(5, "cargo xtask bench [AREA…] [--json] [--peers]   measure a release build");
+        lines.insert(6, "cargo xtask bench [AREA…] [--json] [--peers]   measure a release build");
     }
     lines.join("\n")
 }

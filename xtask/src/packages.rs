@@ -1,12 +1,23 @@
-//! System packages: installs missing packages, or prints the command if the user lacks the rights.
+//! System packages: lists what a task needs, and installs it with the user's consent.
+//!
+//! On a terminal, the user is asked. Without one, packages are installed only for root, or if `sudo`
+//! is set up to need no password. An installation starts no service and removes no package.
+
+use std::{
+    collections::BTreeSet,
+    io::{self, IsTerminal as _},
+};
 
 use crate::{
     places,
-    shell::{Cmd, Failure, cmd, print_line},
+    shell::{Cmd, Failure, cmd, print_error, print_line},
 };
 
-/// Packages for compiling the window and the transport.
-pub(crate) const BUILD: &[&str] = &[
+/// Packages for compiling a node: SQLite and the transport's cryptography are C.
+pub(crate) const COMPILER: &[&str] = &["build-essential"];
+
+/// Packages for compiling the window.
+pub(crate) const WINDOW: &[&str] = &[
     "build-essential",
     "pkg-config",
     "libwebkit2gtk-4.1-dev",
@@ -16,42 +27,63 @@ pub(crate) const BUILD: &[&str] = &[
     "libxdo-dev",
 ];
 
-/// Packages for compiling the headless node: the transport's cryptography is C.
-pub(crate) const BUILD_HEADLESS: &[&str] = &["build-essential"];
+/// Packages for building the panel.
+pub(crate) const NODE_JS: &[&str] = &["nodejs", "npm"];
 
-/// Additional packages for the tests of networks, panel, window and completion.
-pub(crate) const TEST: &[&str] = &[
-    "iproute2",
-    "nftables",
-    "iputils-ping",
+/// Packages for the agents of the tests, and for watching their processes.
+pub(crate) const PYTHON: &[&str] = &["python3", "procps"];
+
+/// Shells whose completion is tested.
+pub(crate) const SHELLS: &[&str] = &["fish", "zsh"];
+
+/// Packages for the test networks, and for the programs on their hosts.
+pub(crate) const NETWORKS: &[&str] = &[
     "curl",
-    "openssl",
-    "python3",
-    "python3-gi",
-    "python3-dbusmock",
+    "dbus",
+    "faketime",
+    "iproute2",
+    "iputils-ping",
     "libglib2.0-bin",
-    "chromium",
-    "xvfb",
-    "xauth",
+    "nftables",
+    "openssl",
+    "python3-dbusmock",
+];
+
+/// Packages for the tests of the panel.
+pub(crate) const BROWSER: &[&str] = &["chromium", "faketime", "fonts-dejavu-core"];
+
+/// Packages for the tests of the window.
+pub(crate) const DISPLAY: &[&str] = &[
     "dbus",
     "dbus-x11",
-    "webkit2gtk-driver",
     "fonts-dejavu-core",
-    "dpkg-dev",
-    "podman",
-    "runc",
-    "netavark",
-    "iptables",
-    "zsh",
-    "fish",
-    "faketime",
-    "busybox-static",
+    "libglib2.0-bin",
+    "python3-dbusmock",
+    "python3-gi",
+    "webkit2gtk-driver",
+    "xauth",
+    "xvfb",
 ];
+
+/// Docker, a registry, and the content of the test image.
+pub(crate) const DOCKER: &[&str] = &["busybox-static", "docker-registry", "docker.io", "tini"];
+
+/// Podman, and the content of the test images.
+pub(crate) const PODMAN: &[&str] =
+    &["aardvark-dns", "busybox-static", "iptables", "netavark", "podman", "postgresql", "runc"];
+
+/// C compilers for other systems.
+pub(crate) const CROSS: &[&str] =
+    &["gcc-aarch64-linux-gnu", "gcc-mingw-w64-x86-64-posix", "libc6-dev-arm64-cross"];
+
+/// Emulators of other systems.
+pub(crate) const EMULATORS: &[&str] = &["qemu-user-static", "wine", "wine64"];
+
+/// Packages for making and testing the installers.
+pub(crate) const INSTALLERS: &[&str] = &["debootstrap", "iproute2", "nsis", "systemd-container"];
 
 /// Servers in `docs/servers.md`, and programs of the long tests.
 pub(crate) const SERVERS: &[&str] = &[
-    "aardvark-dns",
-    "busybox-static",
     "caddy",
     "imagemagick",
     "jetty9",
@@ -81,57 +113,96 @@ pub(crate) const PEERS: &[&str] =
 /// Packages for rendering the icons.
 pub(crate) const ICONS: &[&str] = &["librsvg2-bin"];
 
-/// Installs the `packages` that are missing, on systems with apt.
+/// Packages that people often have from another source, each with the program that proves it.
+const PROGRAMS: [(&str, &str); 5] = [
+    ("docker.io", "dockerd"),
+    ("git", "git"),
+    ("nodejs", "node"),
+    ("npm", "npm"),
+    ("runc", "runc"),
+];
+
+/// Installs the `packages` that are missing.
 ///
-/// Elsewhere nothing is installed, and the build reports any missing library: macOS and Windows
-/// include the web view, and other distributions name these packages differently.
+/// # Errors
+///
+/// If the user declines, or may not install packages.
 pub(crate) fn ensure(packages: &[&str]) -> Result<(), Failure> {
-    if !cfg!(target_os = "linux") {
+    if offer(packages)?.is_empty() {
         return Ok(());
     }
-    if !cmd("dpkg-query").arg("--version").succeeds() {
-        print_line(&format!(
-            "  no dpkg here; Covey needs what Debian calls {}",
-            packages.join(" ")
-        ));
-        return Ok(());
+    Err(Failure::Missing("this task needs these packages; install them, and run it again".into()))
+}
+
+/// Offers to install the `packages` that are missing. Returns those that are still missing.
+///
+/// Without apt nothing is installed, and the build reports any missing library: macOS and Windows
+/// include the web view, and other distributions name these packages differently.
+pub(crate) fn offer<'a>(packages: &[&'a str]) -> Result<BTreeSet<&'a str>, Failure> {
+    if cfg!(target_os = "linux") && !packages.is_empty() && !has_dpkg() {
+        let names = Vec::from_iter(BTreeSet::from_iter(packages.iter().copied()));
+        print_line(&format!("This task needs what Debian calls {}.", names.join(" ")));
     }
-    let missing: Vec<&str> = packages.iter().copied().filter(|name| !is_installed(name)).collect();
+    let missing = missing(packages);
     if missing.is_empty() {
-        return Ok(());
+        return Ok(missing);
     }
-    install(&missing)
+
+    let names = Vec::from_iter(missing.iter().copied());
+    print_error(&format!("These system packages are missing:\n\n  {}\n", names.join(" ")));
+    let script = places::root().join("xtask/src/packages/install.sh");
+    let shell = if is_root() { cmd("sh") } else { cmd("sudo").arg("sh") };
+    let install = shell.arg(script).args(&names);
+
+    if !has_consent() {
+        print_error(&format!("Nothing was installed. To install them:\n\n  {}\n", install.line()));
+        return Ok(missing);
+    }
+    print_error("Installing them takes a minute or two.");
+    install.read()?;
+    Ok(BTreeSet::new())
 }
 
-/// Returns `true` if dpkg reports the package, or a package that provides it, as installed.
-fn is_installed(package: &str) -> bool {
-    cmd("dpkg-query")
-        .args(&["-W", "-f=${db:Status-Status}", package])
-        .try_read()
-        .is_some_and(|status| status.contains("installed") && !status.contains("not-installed"))
+/// Returns the `packages` that are not installed; none on a system without dpkg.
+pub(crate) fn missing<'a>(packages: &[&'a str]) -> BTreeSet<&'a str> {
+    let query = cmd("dpkg-query").args(&["-W", "-f=${db:Status-Status} ${Package}\n"]);
+    let Some(list) = query.try_read().filter(|_| has_dpkg()) else { return BTreeSet::new() };
+
+    let mut missing = BTreeSet::from_iter(packages.iter().copied());
+    for package in list.lines().filter_map(|line| line.strip_prefix("installed ")) {
+        missing.remove(package);
+    }
+    for (package, program) in PROGRAMS {
+        if missing.contains(package) && cmd(program).arg("--version").succeeds() {
+            missing.remove(package);
+        }
+    }
+    missing
 }
 
-fn install(missing: &[&str]) -> Result<(), Failure> {
-    let is_root = cmd("id").arg("-u").try_read().is_some_and(|id| id == "0");
-    let uses_sudo = !is_root && cmd("sudo").args(&["-n", "true"]).succeeds();
-    if !is_root && !uses_sudo {
-        return Err(Failure::Missing(format!(
-            "these system packages are missing, and this user may not install them; run\n\n  \
-             sudo apt-get install -y --no-install-recommends {}\n\nand then the same task again",
-            missing.join(" ")
-        )));
+/// Returns `true` on Debian and its derivatives.
+pub(crate) fn has_dpkg() -> bool {
+    cfg!(target_os = "linux") && cmd("dpkg-query").words("-W apt").succeeds()
+}
+
+/// Returns `true` if this process runs as root.
+pub(crate) fn is_root() -> bool {
+    cmd("id").arg("-u").try_read().is_some_and(|id| id == "0")
+}
+
+fn has_consent() -> bool {
+    if !is_root() && !cmd("sudo").arg("--version").succeeds() {
+        return false;
     }
-    print_line(&format!(
-        "  installing {} system packages, which takes a minute or two",
-        missing.len()
-    ));
-    let apt = || {
-        let call = if uses_sudo { cmd("sudo").words("-n env") } else { cmd("env") };
-        // Waits for a concurrent installation instead of failing at once.
-        call.words("DEBIAN_FRONTEND=noninteractive apt-get -qq -o DPkg::Lock::Timeout=900")
-    };
-    apt().arg("update").run()?;
-    apt().words("install -y --no-install-recommends").args(missing).run()
+    if !io::stdin().is_terminal() {
+        // `-k` ignores a password that the user has entered earlier, for something else.
+        return is_root() || cmd("sudo").words("-n -k true").succeeds();
+    }
+
+    print_error("Install them with apt? None of their services will be started. [y/N]");
+    let mut answer = String::new();
+    io::stdin().read_line(&mut answer).is_ok()
+        && ["y", "yes"].contains(&answer.trim().to_lowercase().as_str())
 }
 
 /// Returns the program `name` of conda-forge, installed in the target folder; `None` without

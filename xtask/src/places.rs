@@ -17,3 +17,8 @@ pub(crate) fn target() -> PathBuf {
         .map(PathBuf::from)
         .map_or_else(|| root().join("target"), |folder| root().join(folder))
 }
+
+/// Path of a program of the development build.
+pub(crate) fn program(name: &str) -> PathBuf {
+    target().join("debug").join(name).with_extension(env::consts::EXE_EXTENSION)
+}

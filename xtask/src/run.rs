@@ -17,21 +17,22 @@ pub(crate) fn run(options: &[String]) -> Result<(), Failure> {
         [dashes, rest @ ..] if dashes == "--" => rest,
         all => all,
     };
+
     let headless = !has_display();
-    print_line("system packages");
-    packages::ensure(if headless { packages::BUILD_HEADLESS } else { packages::BUILD })?;
+    let build_packages = if headless { packages::COMPILER } else { packages::WINDOW };
+    packages::ensure(&[build_packages, packages::NODE_JS].concat())?;
     build_panel()?;
-    // The build uses `--workspace`, like every check. With `-p`, the features would differ, and the
-    // dependencies would be compiled a second time.
+
+    // With all crates selected, `cargo xtask test` reuses this build. Only the dependencies of the
+    // named programs are compiled.
+    let build = cargo().words("build --workspace --bin covey --bin covey-guard");
     if headless {
         print_line("no display: a headless node, with the panel in any browser of this machine");
-        cargo().words("build --workspace --bin covey --bin covey-guard").run()?;
+        build.run()?;
         cargo().words("run --quiet --bin covey -- node").args(options).run()
     } else {
         print_line("the app: a first build compiles everything, which takes 10 to 20 minutes");
-        cargo()
-            .words("build --workspace --bin covey --bin covey-guard --bin covey-desktop")
-            .run()?;
+        build.words("--bin covey-desktop").run()?;
         cargo().words("run --quiet --bin covey-desktop --").args(options).run()
     }
 }
@@ -39,7 +40,6 @@ pub(crate) fn run(options: &[String]) -> Result<(), Failure> {
 /// Builds the panel into `ui/dist` if its sources have changed. Crates that embed the panel are
 /// recompiled after a build.
 pub(crate) fn build_panel() -> Result<(), Failure> {
-    print_line("the panel");
     let ui = places::root().join("ui");
     let dist = ui.join("dist");
     let modified_at = |path: &Path| fs::metadata(path).and_then(|meta| meta.modified()).ok();

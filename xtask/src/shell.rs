@@ -17,6 +17,8 @@ pub(crate) enum Failure {
     Usage(String),
     /// A missing requirement of the machine, with the command or step that installs it.
     Missing(String),
+    /// This machine cannot run a stage, for this reason. The check skips the stage.
+    Unsupported(String),
     /// A program could not be started.
     Start { program: String, source: io::Error },
     /// A program failed, after printing its own error.
@@ -30,7 +32,7 @@ pub(crate) enum Failure {
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Usage(text) | Self::Missing(text) => f.write_str(text),
+            Self::Usage(text) | Self::Missing(text) | Self::Unsupported(text) => f.write_str(text),
             Self::Start { program, source } => write!(f, "{program} did not start: {source}"),
             Self::Program { command } => write!(f, "failed: {command}"),
             Self::File { path, source } => write!(f, "{}: {source}", path.display()),

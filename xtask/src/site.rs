@@ -19,7 +19,7 @@ pub(crate) fn site(arguments: &[String]) -> Result<(), Failure> {
     javascript::install("site")?;
     // The reference of the command line is the help of the program.
     if std::env::var_os("COVEY_BIN").is_none() {
-        packages::ensure(packages::BUILD_HEADLESS)?;
+        packages::ensure(packages::COMPILER)?;
         cargo().words("build --workspace --bin covey --bin covey-guard").run()?;
     }
     javascript::js("node")?.arg("site/build.mjs").env("MDBOOK", mdbook).run()
@@ -28,7 +28,6 @@ pub(crate) fn site(arguments: &[String]) -> Result<(), Failure> {
 /// Builds the site, and tests it with a browser and a real node.
 pub(crate) fn check() -> Result<(), Failure> {
     site(&[])?;
-    packages::ensure(packages::TEST)?;
     javascript::install("tests/panel")?;
     javascript::js("node")?.words("--test site/site.test.mjs").run()
 }

@@ -4,7 +4,8 @@ use std::{path::PathBuf, process::Command};
 
 use crate::{
     cross::{PACKAGES, Target},
-    packages, places,
+    jobs::{Job, Load},
+    places,
     shell::{Cmd, Failure, cmd},
     wine::Prefix,
 };
@@ -36,9 +37,8 @@ pub(crate) struct Emulators {
 }
 
 impl Emulators {
-    /// Installs the emulators, and builds `covey` for both systems.
+    /// Prepares the emulators, and builds `covey` for both systems.
     pub(crate) fn prepare() -> Result<Self, Failure> {
-        packages::ensure(&["qemu-user-static"])?;
         let emulators = Self { python: install_python()?, prefix: Prefix::prepare("systems")? };
         for target in [Target::Windows, Target::LinuxArm64] {
             target.cargo()?.words("build --bins").words(PACKAGES).run()?;
@@ -56,21 +56,24 @@ impl Emulators {
             .env("COVEY_ARM64", program(Target::LinuxArm64));
     }
 
-    /// Runs the unit tests of the crates that touch the system, in both emulators.
-    pub(crate) fn run_unit_tests(&self) -> Result<(), Failure> {
+    /// Returns the unit tests of the crates that touch the system, in both emulators.
+    pub(crate) fn unit_tests(&self) -> Result<[Job; 2], Failure> {
         let windows = self.prefix.apply(Target::Windows.cargo()?);
         let windows = windows.env("CARGO_TARGET_X86_64_PC_WINDOWS_GNU_RUNNER", "wine");
-        let windows_result = run_all_but(windows, WINE_EXCEPTIONS);
         let runner = "CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_RUNNER";
         let arm64 = Target::LinuxArm64.cargo()?.env(runner, "tests/cluster/systems/arm64.sh");
-        run_all_but(arm64, QEMU_EXCEPTIONS).and(windows_result)
+
+        Ok([
+            Job::new("units_under_wine", all_tests_but(windows, WINE_EXCEPTIONS), Load::Exclusive),
+            Job::new("units_under_qemu", all_tests_but(arm64, QEMU_EXCEPTIONS), Load::Exclusive),
+        ])
     }
 }
 
-fn run_all_but(cargo: Cmd, exceptions: &[(&str, &str)]) -> Result<(), Failure> {
+fn all_tests_but(cargo: Cmd, exceptions: &[(&str, &str)]) -> Cmd {
     let call = cargo.words("test --lib --no-fail-fast").words(TESTED_PACKAGES);
     let call = call.env("COVEY_SEED_SECONDS", "1").env("COVEY_ROUNDS", "1").arg("--");
-    exceptions.iter().fold(call, |call, (test, _reason)| call.arg("--skip").arg(test)).run()
+    exceptions.iter().fold(call, |call, (test, _reason)| call.arg("--skip").arg(test))
 }
 
 /// Returns the folder of Python for Windows, which comes from conda-forge.

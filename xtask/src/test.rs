@@ -1,561 +1,278 @@
-//! `cargo xtask test`: runs all checks, cheapest first, until the first failure.
+//! `cargo xtask test`: builds everything once, and runs the tests.
 //!
-//! `quick` is for use during development: it compiles neither network nor database nor window.
-//! `deep` runs every seed and every round; the other modes run a sample.
-//!
-//! Warnings become errors through `-D warnings` after clippy's `--`. Setting `RUSTFLAGS` instead
-//! would compile every dependency a second time.
+//! The standard check has one test for each promise. `deep` adds the variants, every seed and every
+//! round. `quick` is for use during development: it compiles no network, database or window.
 
-use std::{
-    collections::BTreeSet,
-    time::{Duration, Instant},
-};
+mod plan;
+
+use std::sync::OnceLock;
 
 use crate::{
-    bench, cross, deb, deny, files, fuzz, installers, javascript,
-    jobs::{self, Job, TestDuration},
-    packages, places, run,
-    shell::{Cmd, Failure, cargo, cmd, print_line},
+    check::{self, Check, Depth, Stage},
+    cross, files, fuzz, installers, javascript,
+    jobs::{Job, Load, libtest::Binaries},
+    packages::{
+        self, BROWSER, COMPILER, DISPLAY, DOCKER, MODELS, NETWORKS, NODE_JS, PODMAN, PYTHON,
+        SERVERS, SHELLS, WINDOW,
+    },
+    places, run,
+    shell::{Failure, cargo, cmd},
     site,
     systems::Emulators,
-    tidy, versions,
+    versions, workspace,
 };
 
-/// Stage of the checks.
-#[derive(Clone, Copy)]
-struct Stage {
-    /// Name on the command line.
-    word: &'static str,
-    /// Description that is printed when the stage starts.
-    name: &'static str,
-    check: fn(&mut Run) -> Result<(), Failure>,
-}
+const USAGE: &str = "cargo xtask test [quick | deep] [STAGE…] [-- PART_OF_A_TEST_NAME…]";
 
-const fn stage(
-    word: &'static str,
-    name: &'static str,
-    check: fn(&mut Run) -> Result<(), Failure>,
-) -> Stage {
-    Stage { word, name, check }
-}
+const LOGIC: Stage = Stage::tests("logic", "units of the logic and of these tasks", logic);
+const SIMULATION: Stage = Stage::tests("simulation", "clusters on simulated time", simulation);
+const UI: Stage = Stage::tests("ui", "units of the panel", panel_units).needs(&[NODE_JS]);
 
-/// State of one test run: its depth, and the durations of the tests that passed.
-#[derive(Debug, Default)]
-struct Run {
-    depth: Depth,
-    times: Vec<TestDuration>,
-}
+const QUICK: &[Stage] = &[UI, SIMULATION, LOGIC];
 
-/// Share of the seeds and rounds to run.
-#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
-enum Depth {
-    Quick,
-    #[default]
-    Standard,
-    Deep,
-}
-
-/// Number of slowest tests listed at the end.
-const SLOWEST_TESTS_SHOWN: usize = 20;
-
-impl Depth {
-    /// Returns the environment variables that limit seeds, rounds and durations. Variables that the
-    /// user has set take precedence.
-    fn limit_variables(self) -> &'static [(&'static str, &'static str)] {
-        match self {
-            Self::Quick => &[("COVEY_SEED_SECONDS", "1")],
-            Self::Standard => {
-                &[("COVEY_LOAD_SECONDS", "10"), ("COVEY_ROUNDS", "1"), ("COVEY_SEED_SECONDS", "1")]
-            }
-            Self::Deep => &[
-                ("COVEY_BUSY_MINUTES", "5"),
-                ("COVEY_HOLDERS", "1000"),
-                ("COVEY_TASKS_SECONDS", "300"),
-            ],
-        }
-    }
-}
-
-impl Run {
-    /// Runs the tests of the packages in `folders`, built by `call`.
-    fn run_tests(&mut self, call: Cmd, folders: &[&str]) -> Result<(), Failure> {
-        let jobs = jobs::build_and_list(call, folders)?;
-        self.run_jobs(jobs, PARALLELISM)
-    }
-
-    /// Returns the `cargo test` command for the pure crates. The quick run compiles only these
-    /// crates.
-    ///
-    /// With optimization, the tests run six times as fast but take five minutes more to compile,
-    /// which pays off only for the thousands of seeds of the deep run.
-    fn pure_tests_command(&self) -> Cmd {
-        let command = cargo().words("test -p xtask -p covey-sim").words(LOGIC_PACKAGES);
-        match self.depth {
-            Depth::Quick => command,
-            Depth::Standard => all_tests_command(),
-            Depth::Deep => command.env("CARGO_PROFILE_TEST_OPT_LEVEL", "1"),
-        }
-    }
-
-    fn run_jobs(&mut self, mut jobs: Vec<Job>, parallelism: usize) -> Result<(), Failure> {
-        let is_unset = |(name, _): &&(&str, &str)| std::env::var_os(name).is_none();
-        let variables: Vec<_> =
-            self.depth.limit_variables().iter().filter(is_unset).copied().collect();
-        for job in &mut jobs {
-            job.command.envs(variables.iter().copied());
-        }
-        self.times.extend(jobs::run(jobs, parallelism)?);
-        Ok(())
-    }
-
-    /// Prints the slowest tests.
-    fn print_slowest(&mut self) {
-        self.times.sort_by(|a, b| b.cmp(a));
-        print_line("");
-        for TestDuration { time, name } in self.times.iter().take(SLOWEST_TESTS_SHOWN) {
-            print_line(&format!("{}  {name}", format_duration(*time)));
-        }
-    }
-}
-
-const FORMAT: Stage = stage("format", "format", format);
-const TIDY: Stage = stage("tidy", "words, heads and imports", |_| tidy::tidy());
-const PURITY: Stage = stage("purity", "purity of the logic", purity);
-const UI: Stage = stage("ui", "panel: lints, types, units, build", panel_units);
-const LOGIC: Stage = stage("logic", "units of the logic and the tasks", logic);
-const SIMULATION: Stage = stage("simulation", "simulation", simulation);
-
-const QUICK: &[Stage] = &[
-    FORMAT,
-    TIDY,
-    PURITY,
-    stage("lint-logic", "lints of the logic", lint_logic),
-    LOGIC,
-    SIMULATION,
+/// Stages of the standard check. Their tests start in this order: the long ones first, so that the
+/// short ones fill the gaps at the end.
+const STANDARD: &[Stage] = &[
+    Stage::step("build", "the panel, the programs and the tests", |_| build().map(drop))
+        .needs(&[COMPILER, NODE_JS]),
+    Stage::tests("cluster", "real nodes in test networks", |depth| cluster("cluster", depth))
+        .needs(&[NETWORKS, PYTHON, BROWSER]),
+    Stage::tests("docker", "real nodes with Docker", |depth| cluster("docker", depth))
+        .needs(&[NETWORKS, PYTHON, BROWSER, DOCKER]),
+    Stage::tests("panel", "the panel in a browser", panel).needs(&[PYTHON, BROWSER]),
+    Stage::tests("window", "the app on a virtual display", window).needs(&[WINDOW, DISPLAY]),
     UI,
-];
-
-/// Stages of the standard run. The whole workspace is compiled once, before the first test. The
-/// smaller build of the quick run has different features, so the later stages could not reuse it.
-const FULL: &[Stage] = &[
-    FORMAT,
-    TIDY,
-    PURITY,
-    stage("dependencies", "licences, bans and sources of the dependencies", dependencies),
-    UI,
-    stage("packages", "system packages", system_packages),
-    stage("lint", "lints of everything", lint),
-    stage("doc", "documentation", documentation),
-    stage("build", "build of everything", build),
-    stage("examples", "examples in doc comments", examples),
-    LOGIC,
+    Stage::tests("cli", "the command line", command_line).needs(&[PYTHON, SHELLS]),
+    Stage::tests("node", "the crates that perform I/O", node).needs(&[PYTHON]),
     SIMULATION,
-    stage("node", "node, desktop and the contract with the panel", node),
-    stage("cluster", "cluster: processes and networks", cluster),
-    stage("panel", "panel in a browser", panel_browser),
-    stage("deb", "package for Debian, and its window", |_| deb::check()),
+    LOGIC,
 ];
 
 /// Stages that run only in `deep` or by name: they install servers, or compile for minutes.
 const DEEP: &[Stage] = &[
-    stage("servers", "servers of other projects, and long tests of jobs and data", servers),
-    stage("site", "documents as a site, and a client of the HTTP API", |_| site::check()),
-    stage("models", "real model servers and their clients", models),
-    stage("cross", "lints for Windows, ARM64 Linux and macOS", |_| cross::lint()),
-    stage("systems", "Windows under Wine and ARM64 under qemu", other_systems),
-    stage("workflows", "workflows for hosted runners", workflows),
-    stage("installers", "archives, headless package and installer for Windows", |_| {
-        installers::check()
-    }),
-    stage("fuzz", "parsers under fuzzing, a minute for each target", |_| fuzz::fuzz(&[])),
-    stage("versions", "two versions in one cluster", two_versions),
+    Stage::tests("podman", "real nodes with Podman", |depth| cluster_as_root("podman", depth))
+        .needs(&[NETWORKS, PYTHON, PODMAN]),
+    Stage::tests("servers", "servers of other projects", |depth| cluster_as_root("servers", depth))
+        .needs(&[NETWORKS, PYTHON, BROWSER, DOCKER, PODMAN, SERVERS]),
+    Stage::step("site", "documents as a site, and a client of the HTTP API", |_| site::check())
+        .needs(&[BROWSER]),
+    Stage::tests("models", "real model servers and their clients", models)
+        .needs(&[NETWORKS, PODMAN, MODELS]),
+    Stage::step("cross", "lints for Windows, ARM64 Linux and macOS", |_| cross::lint())
+        .needs(&[packages::CROSS]),
+    Stage::tests("systems", "Windows under Wine and ARM64 under qemu", other_systems).needs(&[
+        NETWORKS,
+        packages::CROSS,
+        packages::EMULATORS,
+    ]),
+    Stage::step("workflows", "workflows for hosted runners", workflows),
+    Stage::step("installers", "archives, headless package, Windows", |_| installers::check())
+        .needs(&[WINDOW, packages::CROSS, packages::EMULATORS, packages::INSTALLERS]),
+    Stage::step("fuzz", "parsers under fuzzing, a minute for each target", |_| fuzz::fuzz(&[])),
+    Stage::tests("versions", "two versions in one cluster", two_versions).needs(&[NETWORKS]),
 ];
 
-/// Runs the quick stages, the given stages, or all.
+/// Runs the stages that `arguments` select.
 pub(crate) fn test(arguments: &[String]) -> Result<(), Failure> {
-    let (depth, stages) = parse_arguments(arguments)?;
-    let mut run = Run { depth, ..Run::default() };
-    let start = Instant::now();
-    let mut times = Vec::new();
-    for (number, Stage { word, name, check }) in (1..).zip(&stages) {
-        let time = format_duration(start.elapsed());
-        print_line(&format!("\n[{time} {number}/{}] {word}: {name}", stages.len()));
-        let stage_start = Instant::now();
-        check(&mut run).inspect_err(|_| {
-            let time = format_duration(stage_start.elapsed());
-            print_line(&format!(
-                "\n{word} FAILED after {}; again: cargo xtask test {word}",
-                time.trim()
-            ));
-        })?;
-        times.push((word, stage_start.elapsed()));
-    }
-    run.print_slowest();
-    print_line("");
-    for (word, time) in times {
-        print_line(&format!("{}  {word}", format_duration(time)));
-    }
-    print_line(&format!("{}  everything passed", format_duration(start.elapsed())));
-    Ok(())
+    parse_arguments(arguments)?.run()
 }
 
-/// Parses `[quick | deep] [STAGE…]`.
-fn parse_arguments(arguments: &[String]) -> Result<(Depth, Vec<Stage>), Failure> {
-    let (depth, words) = match arguments.split_first() {
-        Some((first, rest)) if first == "quick" => (Depth::Quick, rest),
-        Some((first, rest)) if first == "deep" => (Depth::Deep, rest),
-        _ => (Depth::Standard, arguments),
+fn parse_arguments(arguments: &[String]) -> Result<Check<'_>, Failure> {
+    let all = [STANDARD, DEEP].concat();
+    let (task, depth, default_stages, rest) = match arguments {
+        [first, rest @ ..] if first == "quick" => ("test quick", Depth::Quick, QUICK, rest),
+        [first, rest @ ..] if first == "deep" => ("test deep", Depth::Deep, &*all, rest),
+        rest => ("test", Depth::Standard, STANDARD, rest),
     };
-    if words.is_empty() {
-        let stages = match depth {
-            Depth::Quick => QUICK.to_vec(),
-            Depth::Standard => FULL.to_vec(),
-            Depth::Deep => [FULL, DEEP].concat(),
-        };
-        return Ok((depth, stages));
+
+    let (names, filters) = check::split_filters(rest);
+    let stages = match names {
+        [] => default_stages.to_vec(),
+        names => check::select(&all, names, USAGE)?,
+    };
+    Ok(Check { task, depth, stages, filters })
+}
+
+/// Builds the panel, the programs and all tests, at the first call.
+fn build() -> Result<&'static Binaries, Failure> {
+    static BINARIES: OnceLock<Binaries> = OnceLock::new();
+
+    if let Some(binaries) = BINARIES.get() {
+        return Ok(binaries);
     }
-    let all = || FULL.iter().chain(QUICK).chain(DEEP).copied();
-    let stages = words.iter().map(|word| {
-        all().find(|stage| stage.word == word).ok_or_else(|| {
-            let words: BTreeSet<&str> = all().map(|stage| stage.word).collect();
-            let words: Vec<&str> = words.into_iter().collect();
-            let usage = "cargo xtask test [quick | deep] [STAGE…]\n\nstages: ";
-            Failure::Usage(format!("{usage}{}", words.join(", ")))
-        })
-    });
-    Ok((depth, stages.collect::<Result<_, _>>()?))
+    run::build_panel()?;
+    let binaries = Binaries::build(workspace::command("build").arg("--all-targets"))?;
+    Ok(BINARIES.get_or_init(|| binaries))
 }
 
-/// Formats minutes and seconds: `12:07`.
-fn format_duration(time: Duration) -> String {
-    format!("{:2}:{:02}", time.as_secs() / 60, time.as_secs() % 60)
+/// Lists the tests of crates that perform no I/O.
+fn pure_tests(depth: Depth, folders: &[&str]) -> Result<Vec<Job>, Failure> {
+    let call = cargo()
+        .words("test --no-run -p xtask -p covey-sim -p covey-types -p covey-state -p covey-core");
+    let binaries = match depth {
+        Depth::Quick => &Binaries::build(call)?,
+        Depth::Standard => build()?,
+        // Optimised tests run six times as fast, but take five minutes more to compile. That pays
+        // off only for thousands of seeds.
+        Depth::Deep => &Binaries::build(call.env("CARGO_PROFILE_TEST_OPT_LEVEL", "1"))?,
+    };
+    binaries.tests(folders, Load::Background)
 }
 
-fn format(_: &mut Run) -> Result<(), Failure> {
-    require_component("fmt", "rustfmt")?;
-    cargo().words("fmt --all --check").run()
+fn logic(depth: Depth) -> Result<Vec<Job>, Failure> {
+    pure_tests(depth, &["xtask", "node-core/types", "node-core/state", "node-core/core"])
 }
 
-fn lint_logic(_: &mut Run) -> Result<(), Failure> {
-    require_component("clippy", "clippy")?;
-    let call = cargo().words("clippy -p covey-sim -p xtask").words(LOGIC_PACKAGES);
-    call.words("--all-targets -- -D warnings").run()
-}
+fn simulation(depth: Depth) -> Result<Vec<Job>, Failure> {
+    let mut jobs = plan::SIMULATION.apply(pure_tests(depth, &["tests/support"])?, depth)?;
 
-/// Returns an error if the toolchain lacks the component `name`, as its minimal profile does.
-fn require_component(subcommand: &str, name: &str) -> Result<(), Failure> {
-    if cargo().args(&[subcommand, "--version"]).succeeds() {
-        return Ok(());
+    if depth == Depth::Deep {
+        let scale = cmd(&places::program("covey-scale").to_string_lossy()).arg("30x300");
+        jobs.push(Job::new("benchmark_of_thirty_nodes", scale, Load::Background));
     }
-    Err(Failure::Missing(format!(
-        "this Rust has no `cargo {subcommand}`; run\n\n  rustup component add {name}\n\nand then \
-         the same task again"
-    )))
+    Ok(jobs)
 }
 
-/// Packages of the logic, as arguments of cargo; the last depends on the others.
-const LOGIC_PACKAGES: &str = "-p covey-types -p covey-state -p covey-core";
+fn node(depth: Depth) -> Result<Vec<Job>, Failure> {
+    let mut folders = vec![
+        "node-core/raft",
+        "node-core/node",
+        "node-core/net",
+        "node-core/store",
+        "node-core/content",
+        "node-core/host",
+        "node-core/import",
+        "node-core/os",
+    ];
+    if workspace::require_linux().is_ok() {
+        folders.push("tests/bench");
+    }
+    plan::NODE.apply(build()?.tests(&folders, plan::NODE_LOAD)?, depth)
+}
 
-/// Forbidden dependencies of the logic: crates that perform I/O.
-const IMPURE: &[&str] = &[
-    "tokio",
-    "libp2p",
-    "sqlx-core",
-    "mio",
-    "socket2",
-    "async-std",
-    "smol",
-    "rustix",
-    "libc",
-    "rand",
-    "getrandom",
-    "wasmtime",
+fn command_line(_: Depth) -> Result<Vec<Job>, Failure> {
+    build()?.tests(&["node-core/cli"], plan::NODE_LOAD)
+}
+
+/// Arguments of `unshare` that make any user the root of new namespaces, with a `/run` in which `ip`
+/// can register the hosts of a test.
+const USER_NAMESPACE: &[&str] = &[
+    "--map-root-user",
+    "--mount",
+    "--net",
+    "sh",
+    "-c",
+    "PATH=$PATH:/usr/sbin:/sbin; mount -t tmpfs tmpfs /run && ip link set lo up && exec \"$@\"",
+    "sh",
 ];
 
-fn purity(_: &mut Run) -> Result<(), Failure> {
-    let call = cargo().words("tree -p covey-core -e normal --prefix none");
-    print_line(&format!("  $ {}", call.line()));
-    let tree = call.read()?;
-    let lines: Vec<String> = tree
-        .lines()
-        .filter(|line| line.split(' ').next().is_some_and(|name| IMPURE.contains(&name)))
-        .map(|line| format!("covey-core depends on {line}"))
-        .collect();
-    if lines.is_empty() { Ok(()) } else { Err(Failure::Findings { check: "purity", lines }) }
-}
-
-/// Checks the dependencies. Only the deep run fails on a machine without cargo-deny.
-fn dependencies(run: &mut Run) -> Result<(), Failure> {
-    match deny::check() {
-        Err(Failure::Missing(reason)) if run.depth != Depth::Deep => {
-            print_line(&format!("  skipped: {reason}"));
-            Ok(())
-        }
-        result => result,
-    }
-}
-
-fn workflows(_: &mut Run) -> Result<(), Failure> {
-    let installed = cmd("actionlint").arg("--version").succeeds().then(|| cmd("actionlint"));
-    let program = installed.or_else(|| packages::from_conda_forge("actionlint", "1.7"));
-    program.ok_or_else(|| Failure::Missing("install actionlint, or micromamba".to_owned()))?.run()
-}
-
-fn logic(run: &mut Run) -> Result<(), Failure> {
-    run.run_tests(
-        run.pure_tests_command(),
-        &["xtask", "node-core/types", "node-core/state", "node-core/core"],
-    )
-}
-
-fn simulation(run: &mut Run) -> Result<(), Failure> {
-    let mut jobs = jobs::build_and_list(run.pure_tests_command(), &["tests/support"])?;
-    // A year of growth has no shorter sample.
-    jobs.retain(|job| run.depth == Depth::Deep || module(job) != "growth");
-    run.run_jobs(jobs, PARALLELISM)?;
-    if run.depth == Depth::Quick { Ok(()) } else { bench::try_scale() }
-}
-
-/// Returns the `cargo test` command for the whole workspace, which reuses the output of the stage
-/// `build`.
-fn all_tests_command() -> Cmd {
-    cargo().words("test --workspace --all-targets")
-}
-
-fn panel_units(run: &mut Run) -> Result<(), Failure> {
-    javascript::install("ui")?;
-    let mut jobs = Vec::new();
-    for script in ["lint", "check", "test"] {
-        let call = javascript::js("npm")?.args(&["run", script]).folder("ui");
-        jobs.push(Job { name: format!("ui {script}"), command: call.into_command() });
-    }
-    run.run_jobs(jobs, PARALLELISM)?;
-    javascript::js("npm")?.words("run build").folder("ui").run()
-}
-
-fn system_packages(_: &mut Run) -> Result<(), Failure> {
-    packages::ensure(packages::BUILD)?;
-    packages::ensure(packages::TEST)
-}
-
-fn build(_: &mut Run) -> Result<(), Failure> {
-    cargo().words("build --workspace --all-targets").run()
-}
-
-fn lint(_: &mut Run) -> Result<(), Failure> {
-    cargo().words("clippy --workspace --all-targets -- -D warnings").run()
-}
-
-/// Runs the examples in doc comments. `--workspace` keeps the features of the stage `build`, so that
-/// only the examples are compiled.
-fn examples(_: &mut Run) -> Result<(), Failure> {
-    cargo().words("test --workspace --doc").run()
-}
-
-fn documentation(_: &mut Run) -> Result<(), Failure> {
-    cargo().words("doc --workspace --no-deps").env("RUSTDOCFLAGS", "-D warnings").run()
-}
-
-/// Folders of the crates that perform I/O; the stage `node` runs their tests.
-const NODE: &[&str] = &[
-    "node-core/os",
-    "node-core/net",
-    "node-core/store",
-    "node-core/raft",
-    "node-core/host",
-    "node-core/content",
-    "node-core/import",
-    "node-core/node",
-    "node-core/cli",
-    "src-tauri",
-    "tests/bench",
-];
-
-fn node(run: &mut Run) -> Result<(), Failure> {
-    run.run_tests(all_tests_command(), NODE)
-}
-
-/// Number of parallel tests that use the CPU most of the time: one per CPU of the smallest
-/// supported machine.
-const PARALLELISM: usize = 2;
-
-/// Number of parallel cluster tests, which wait most of the time.
-const CLUSTER_PARALLELISM: usize = 4;
-
-/// Cluster tests that run alone, as they use the CPU fully.
-const CPU_BOUND_MODULES: [&str; 4] = ["cpu_load", "many_agents", "opinions", "tasks"];
-
-/// Cluster tests that run in pairs: they mostly wait, and depend on short timeouts.
-const TIMING_SENSITIVE_MODULES: [&str; 12] = [
-    "rolling",
-    "consensus",
-    "coordination",
-    "exclusive",
-    "failover",
-    "first_hour",
-    "frozen",
-    "guard",
-    "name_leases",
-    "lan",
-    "settings",
-    "intruder",
-];
-
-/// Cluster tests that take half a minute or more. They start first, so that the run does not end
-/// with a single long test.
-const LONG_MODULES: [&str; 10] = [
-    "burst",
-    "data",
-    "http2",
-    "compatibility",
-    "market",
-    "outages",
-    "panel",
-    "sessions",
-    "network_status",
-    "threat_model",
-];
-
-/// Runs the cluster tests; each builds its own hosts, switches and processes.
-fn cluster(run: &mut Run) -> Result<(), Failure> {
-    let mut jobs = cluster_jobs()?;
-    jobs.retain(|job| module(job) != VERSIONS_MODULE && !SERVER_MODULES.contains(&module(job)));
-    jobs.retain(|job| module(job) != SYSTEMS_MODULE);
-    jobs.retain(|job| !module(job).starts_with(MODEL_MODULES_PREFIX));
-    let (cpu_bound_jobs, other_jobs): (Vec<Job>, Vec<Job>) =
-        jobs.into_iter().partition(|job| CPU_BOUND_MODULES.contains(&module(job)));
-    let (timing_sensitive_jobs, mut other_jobs): (Vec<Job>, Vec<Job>) =
-        other_jobs.into_iter().partition(|job| TIMING_SENSITIVE_MODULES.contains(&module(job)));
-    other_jobs.sort_by_key(|job| !LONG_MODULES.contains(&module(job)));
-    let results =
-        [(other_jobs, CLUSTER_PARALLELISM), (timing_sensitive_jobs, 2), (cpu_bound_jobs, 1)]
-            .map(|(jobs, parallelism)| run.run_jobs(jobs, parallelism));
-    results.into_iter().collect()
-}
-
-/// Lists the cluster tests, and provides Node.js for those that open the panel in a browser.
-fn cluster_jobs() -> Result<Vec<Job>, Failure> {
+/// Lists the tests of `tests/cluster` that belong to `stage`.
+fn cluster(stage: &str, depth: Depth) -> Result<Vec<Job>, Failure> {
+    workspace::require_linux()?;
     javascript::install("tests/panel")?;
-    let mut jobs = jobs::build_and_list(all_tests_command(), &["tests/cluster"])?;
-    if let Some(path) = javascript::extended_path()? {
-        for job in &mut jobs {
-            job.command.env("PATH", &path);
+
+    let jobs = build()?.tests(&["tests/cluster"], plan::CLUSTER_LOAD)?;
+    let mut jobs = plan::CLUSTER.apply(jobs, depth)?;
+    jobs.retain(|job| plan::cluster_stage(job) == stage);
+
+    let path = javascript::extended_path()?;
+    let uses_user_namespace =
+        !packages::is_root() && cmd("unshare").args(USER_NAMESPACE).arg("true").succeeds();
+    for job in &mut jobs {
+        if let Some(path) = &path {
+            job.command.env("PATH", path);
+        }
+        if uses_user_namespace {
+            job.wrap("unshare", USER_NAMESPACE);
         }
     }
     Ok(jobs)
 }
 
-/// Returns the module of a test.
-fn module(job: &Job) -> &str {
-    let test = job.name.rsplit(' ').next().unwrap_or_default();
-    test.split("::").next().unwrap_or_default()
-}
-
-/// Cluster tests that need further packages or take minutes, and form a separate stage.
-const SERVER_MODULES: &[&str] = &[
-    "chat",
-    "clocks",
-    "days",
-    "data_partition",
-    "lan_software",
-    "dependencies",
-    "large_files",
-    "images",
-    "projects",
-    "requirements",
-    "reservations",
-    "router",
-    "scheduled_runs",
-    "servers",
-    "slow",
-    "soak",
-    "spares",
-    "mcp_interop",
-    "tls",
-    "tutorials",
-    "two_computers",
-];
-
-fn servers(run: &mut Run) -> Result<(), Failure> {
-    system_packages(run)?;
-    packages::ensure(packages::SERVERS)?;
-    let mut jobs = cluster_jobs()?;
-    jobs.retain(|job| SERVER_MODULES.contains(&module(job)));
-    run.run_jobs(jobs, 1)
-}
-
-/// Start of the names of the cluster tests that use real model servers, and form a separate stage.
-const MODEL_MODULES_PREFIX: &str = "real_";
-
-fn models(run: &mut Run) -> Result<(), Failure> {
-    system_packages(run)?;
-    packages::ensure(packages::MODELS)?;
-    if !cmd("micromamba").arg("--version").succeeds() {
-        return Err(Failure::Missing(
-            "the model servers come from conda-forge; install `micromamba`, and then run the same \
-             task again"
-                .to_owned(),
-        ));
+/// Like [`cluster`], for a stage whose software does not run in a user namespace.
+fn cluster_as_root(stage: &str, depth: Depth) -> Result<Vec<Job>, Failure> {
+    if !packages::is_root() {
+        return Err(Failure::Unsupported("this user is not root".to_owned()));
     }
-    let mut jobs = cluster_jobs()?;
-    jobs.retain(|job| module(job).starts_with(MODEL_MODULES_PREFIX));
-    run.run_jobs(jobs, 1)
+    cluster(stage, depth)
 }
 
-/// Module of the cluster tests that need emulators, and form a separate stage.
-const SYSTEMS_MODULE: &str = "systems";
+fn panel_units(_: Depth) -> Result<Vec<Job>, Failure> {
+    javascript::install("ui")?;
+    let call = javascript::js("npm")?.words("run test").folder("ui");
+    Ok(vec![Job::new("units", call, Load::ONE_CORE)])
+}
 
-fn other_systems(run: &mut Run) -> Result<(), Failure> {
-    system_packages(run)?;
+/// File in `tests/panel` that needs a display.
+const WINDOW_TEST: &str = "window.test.mjs";
+
+fn panel(depth: Depth) -> Result<Vec<Job>, Failure> {
+    build()?;
+    javascript::install("tests/panel")?;
+
+    let folder = places::root().join("tests/panel");
+    let mut jobs = Vec::new();
+    for script in files::below(&folder, ".test.mjs")? {
+        let name = script.strip_prefix(&folder).unwrap_or(&script);
+        if name.ends_with(WINDOW_TEST) || (name.starts_with("deep") && depth != Depth::Deep) {
+            continue;
+        }
+
+        let call = javascript::js("node")?.arg("--test").arg(&script);
+        let call = call.env("COVEY_BIN", places::program("covey"));
+        jobs.push(Job::new(&name.to_string_lossy(), call, Load::ONE_CORE));
+    }
+    Ok(jobs)
+}
+
+fn window(_: Depth) -> Result<Vec<Job>, Failure> {
+    workspace::require_linux()?;
+    let mut jobs = build()?.tests(&["src-tauri"], plan::NODE_LOAD)?;
+    javascript::install("tests/panel")?;
+
+    let call = javascript::js("xvfb-run")?
+        .args(&["-a", "-s", "-screen 0 1280x800x24", "dbus-run-session", "--"])
+        // Without the option, a process that outlives its test keeps the run waiting.
+        .args(&["node", "--test", "--test-force-exit", &format!("tests/panel/{WINDOW_TEST}")])
+        .env("COVEY_DESKTOP", places::program("covey-desktop"));
+    jobs.push(Job::new(WINDOW_TEST, call, Load::ONE_CORE));
+    Ok(jobs)
+}
+
+fn models(depth: Depth) -> Result<Vec<Job>, Failure> {
+    if !cmd("micromamba").arg("--version").succeeds() {
+        return Err(Failure::Unsupported("micromamba not installed".to_owned()));
+    }
+    cluster_as_root("models", depth)
+}
+
+fn other_systems(depth: Depth) -> Result<Vec<Job>, Failure> {
+    let mut jobs = cluster_as_root("systems", depth)?;
+
     let emulators = Emulators::prepare()?;
-    let mut jobs = jobs::build_and_list(all_tests_command(), &["tests/cluster"])?;
-    jobs.retain(|job| module(job) == SYSTEMS_MODULE);
-    jobs.iter_mut().for_each(|job| emulators.pass_to(&mut job.command));
-    // The tests share one prefix of Wine.
-    let cluster_result = run.run_jobs(jobs, 1);
-    emulators.run_unit_tests().and(cluster_result)
+    for job in &mut jobs {
+        emulators.pass_to(&mut job.command);
+    }
+    jobs.extend(emulators.unit_tests()?);
+    Ok(jobs)
 }
 
-/// Module of the cluster tests that need a build of the next version, and form a separate stage.
-const VERSIONS_MODULE: &str = "versions";
+fn workflows(_: Depth) -> Result<(), Failure> {
+    let installed = cmd("actionlint").arg("--version").succeeds().then(|| cmd("actionlint"));
+    match installed.or_else(|| packages::from_conda_forge("actionlint", "1.7")) {
+        Some(actionlint) => actionlint.run(),
+        None => Err(Failure::Unsupported("neither actionlint nor micromamba installed".to_owned())),
+    }
+}
 
-fn two_versions(run: &mut Run) -> Result<(), Failure> {
+fn two_versions(depth: Depth) -> Result<Vec<Job>, Failure> {
+    let mut jobs = cluster("versions", depth)?;
+
     let next_program = versions::build_next()?;
-    let mut jobs = jobs::build_and_list(all_tests_command(), &["tests/cluster"])?;
-    jobs.retain(|job| module(job) == VERSIONS_MODULE);
     for job in &mut jobs {
         job.command.env("COVEY_NEXT", &next_program);
     }
-    run.run_jobs(jobs, PARALLELISM)
-}
-
-/// Panel tests that run alone: they assert durations, or use three nodes and three windows.
-const SERIAL_PANEL_TESTS: [&str; 3] = ["load.", "moves.", "real."];
-
-fn panel_browser(run: &mut Run) -> Result<(), Failure> {
-    let folder = places::root().join("tests/panel");
-    javascript::install("tests/panel")?;
-    run::build_panel()?;
-    build(run)?;
-    let covey = places::target().join("debug/covey");
-    let mut jobs = Vec::new();
-    let mut scripts = files::below(&folder, ".test.mjs")?;
-    // The longest script starts first, so that it does not end long after the others.
-    scripts.sort_by_key(|script| !script.ends_with("pages.test.mjs"));
-    for script in scripts {
-        let Some(name) = script.file_name().and_then(|name| name.to_str()) else { continue };
-        if name != javascript::WINDOW {
-            let call = javascript::js("node")?.arg("--test").arg(&script).env("COVEY_BIN", &covey);
-            jobs.push(Job { name: format!("panel {name}"), command: call.into_command() });
-        }
-    }
-    let is_serial = |job: &Job| {
-        let file = job.name.rsplit(' ').next().unwrap_or_default();
-        SERIAL_PANEL_TESTS.iter().any(|prefix| file.starts_with(prefix))
-    };
-    let (serial_jobs, parallel_jobs) = jobs.into_iter().partition(is_serial);
-    let parallel_result = run.run_jobs(parallel_jobs, PARALLELISM);
-    run.run_jobs(serial_jobs, 1).and(parallel_result)
+    Ok(jobs)
 }
 
 #[cfg(test)]
@@ -563,24 +280,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn stage_is_chosen_by_its_word() {
-        let words = |arguments: &[&str]| {
-            let arguments: Vec<String> = arguments.iter().map(|&word| word.to_owned()).collect();
-            parse_arguments(&arguments).map(|(depth, stages)| {
-                (depth, stages.iter().map(|stage| stage.word).collect::<Vec<_>>())
-            })
-        };
-
-        assert_eq!(words(&["node", "tidy"]).unwrap(), (Depth::Standard, vec!["node", "tidy"]));
-        assert_eq!(words(&["deep", "node"]).unwrap(), (Depth::Deep, vec!["node"]));
-        assert_eq!(words(&["quick"]).unwrap().1.last(), Some(&"ui"));
-        assert_eq!(words(&[]).unwrap().1.last(), Some(&"deb"));
-        assert_eq!(words(&["deep"]).unwrap().1.last(), Some(&"versions"));
-        assert!(words(&["slow"]).is_err());
+    fn arguments_select_depth_stages_and_tests() {
+        assert_eq!(parse("node cluster").unwrap(), "Standard cluster node []");
+        assert_eq!(parse("deep node -- raft").unwrap(), r#"Deep node ["raft"]"#);
+        assert_eq!(parse("quick").unwrap(), "Quick ui simulation logic []");
+        assert!(parse("").unwrap().ends_with("logic []"));
+        assert!(parse("deep").unwrap().ends_with("versions []"));
+        assert!(parse("slow").is_err());
     }
 
-    #[test]
-    fn duration_is_formatted_as_minutes_and_seconds() {
-        assert_eq!(format_duration(Duration::from_secs(727)), "12:07");
+    fn parse(line: &str) -> Result<String, Failure> {
+        let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
+        let check = parse_arguments(&arguments)?;
+        let names: Vec<&str> = check.stages.iter().map(|stage| stage.name).collect();
+        Ok(format!("{:?} {} {:?}", check.depth, names.join(" "), check.filters))
     }
 }

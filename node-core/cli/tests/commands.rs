@@ -327,6 +327,9 @@ fn is_confining(node: &Node) -> bool {
     let preview = node.run_ok(&["api", "agent.preview", &request.to_string()]);
     let can_confine = covey_host::can_confine();
     assert_eq!(preview.contains("cannot confine"), !can_confine, "{preview}");
+    if !can_confine {
+        eprintln!("SKIPPED: confined programs need Landlock of Linux 6.12");
+    }
     can_confine
 }
 

@@ -9,7 +9,7 @@
 //! | [`hosted_api`] | requests to an API at a URL, with the key of the agent |
 //! | [`local_port`] | checks of a server that runs on the node already |
 //!
-//! The modules have no import cycle, which `cargo xtask test tidy` checks. From the bottom:
+//! The modules have no import cycle, which `cargo xtask lint tidy` checks. From the bottom:
 //!
 //! 1. [`lifecycle`], [`process`], [`workload`], [`handoff`] and [`exec`] know no instance.
 //! 2. [`instance`] has the identity, the limits and the orders of one run, and knows no runtime.

@@ -51,7 +51,7 @@ impl Architecture {
 
 /// Builds the programs as they are shipped, and returns their folder.
 pub(super) fn build(architecture: Architecture) -> Result<PathBuf, Failure> {
-    packages::ensure(packages::BUILD_HEADLESS)?;
+    packages::ensure(packages::COMPILER)?;
     let triple = format!("{}-unknown-linux-gnu", architecture.names().1);
     let call = match architecture {
         Architecture::Amd64 => cargo().env("CARGO_ENCODED_RUSTFLAGS", STATIC_FLAG),

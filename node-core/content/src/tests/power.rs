@@ -16,7 +16,7 @@ fn kept_trees_and_updated_folders_survive_a_power_cut() {
     File::create(&image).unwrap().set_len(128 << 20).unwrap();
     let is_made = succeeds(Command::new("mkfs.ext4").arg("-q").arg(&image));
     let Some(disk) = is_made.then(|| Disk::mount(&image)).flatten() else {
-        return println!("not checked: a disk takes root, a loop device and mkfs.ext4");
+        return println!("SKIPPED: a test disk needs root, a loop device and mkfs.ext4");
     };
     let store = ContentStore::open(disk.0.join("content"), AMPLE_QUOTA).unwrap();
     let cut_power = |name: String| {

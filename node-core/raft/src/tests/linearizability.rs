@@ -13,6 +13,8 @@ use super::sim::{Planted, World};
 
 /// Number of seeds. Each takes seconds.
 const SEEDS: u64 = 20;
+/// Number of seeds for each seed that the standard check runs.
+const SAMPLE_RATIO: u64 = 5;
 /// Number of seeds for the runs with shells and agents; `COVEY_HOLDERS` overrides it.
 const HOLDER_SEEDS: u64 = 2;
 /// Number of threads that run seeds: the CPUs of the smallest supported machine.
@@ -114,7 +116,7 @@ fn fast_network_replaces_a_frozen_leader_within_seconds() {
 
 #[test]
 fn equal_seeds_give_equal_runs() {
-    for seed in 0..4 {
+    for seed in seed_range(4) {
         assert_eq!(World::run(seed, None), World::run(seed, None), "seed {seed}");
     }
 }
@@ -180,7 +182,11 @@ fn first_failure(
 /// Returns the seeds in `COVEY_SEED`, one or a range such as `1000..9000`, or else the first
 /// `count`.
 fn seed_range(count: u64) -> Range<u64> {
-    let Ok(text) = std::env::var("COVEY_SEED") else { return 0..count };
+    let Ok(text) = std::env::var("COVEY_SEED") else {
+        let is_sampled = std::env::var_os("COVEY_SEED_SECONDS").is_some();
+        return 0..if is_sampled { count.div_ceil(SAMPLE_RATIO) } else { count };
+    };
+
     let number = |text: &str| text.parse::<u64>().expect("a number or a range");
     match text.split_once("..") {
         Some((first, end)) => number(first)..number(end),

@@ -1,0 +1,127 @@
+//! The test executables that cargo builds, and the tests in them.
+
+use std::{
+    path::{Path, PathBuf},
+    process::{Command, Stdio},
+};
+
+use super::{Job, Load};
+use crate::{
+    places,
+    shell::{Cmd, Failure, io_failure},
+};
+
+/// Test executables of one build.
+#[derive(Debug)]
+pub(crate) struct Binaries(Vec<Binary>);
+
+impl Binaries {
+    /// Runs `call`, a command of cargo that builds tests.
+    pub(crate) fn build(call: Cmd) -> Result<Self, Failure> {
+        let messages = call.arg("--message-format=json-render-diagnostics").read_messages()?;
+
+        // Cargo reports them in the order of their completion, which varies.
+        let mut binaries: Vec<Binary> = messages.lines().filter_map(Binary::from_message).collect();
+        binaries.sort_by(|first, second| first.target.cmp(&second.target));
+        Ok(Self(binaries))
+    }
+
+    /// Lists the tests of the packages in `folders`, each with `load`.
+    ///
+    /// # Errors
+    ///
+    /// An executable that cannot be run, and a folder without tests: the package may have moved.
+    pub(crate) fn tests(&self, folders: &[&str], load: Load) -> Result<Vec<Job>, Failure> {
+        let mut jobs = Vec::new();
+        for folder in folders {
+            let manifest = places::root().join(folder).join("Cargo.toml");
+            let previous_count = jobs.len();
+            for binary in self.0.iter().filter(|binary| binary.manifest == manifest) {
+                jobs.extend(binary.tests(load)?);
+            }
+
+            if jobs.len() == previous_count {
+                let lines = vec![format!("{folder} has no tests")];
+                return Err(Failure::Findings { check: "tests", lines });
+            }
+        }
+        Ok(jobs)
+    }
+}
+
+/// A test binary that cargo reports.
+#[derive(Debug, PartialEq, Eq)]
+struct Binary {
+    target: String,
+    path: PathBuf,
+    manifest: PathBuf,
+}
+
+impl Binary {
+    /// Parses a JSON message of cargo. Returns `None` unless the message describes a test binary.
+    fn from_message(line: &str) -> Option<Self> {
+        let string_field = |key: &str| {
+            let (_, rest) = line.split_once(&format!("\"{key}\":\""))?;
+            rest.split_once('"').map(|(value, _)| value.to_owned())
+        };
+        // The first `name` in the message is that of the target, because the package appears only
+        // with its id.
+        let target = string_field("name")?;
+        // `features` follows the profile, whose `test` is `true` only for a test binary.
+        line.contains("\"test\":true},\"features\"").then_some(())?;
+        Some(Self {
+            target,
+            path: string_field("executable")?.into(),
+            manifest: string_field("manifest_path")?.into(),
+        })
+    }
+
+    /// Lists the tests, with a command for each.
+    fn tests(&self, load: Load) -> Result<Vec<Job>, Failure> {
+        let mut list = self.command();
+        list.args(["--list", "--format", "terse"]).stderr(Stdio::inherit());
+        let output = list.output().map_err(|source| io_failure(&self.path, source))?;
+        if !output.status.success() {
+            return Err(Failure::Program { command: format!("{} --list", self.path.display()) });
+        }
+        let names = String::from_utf8_lossy(&output.stdout);
+        let tests = names.lines().filter_map(|line| line.strip_suffix(": test"));
+        let job = |test: &str| {
+            let mut command = self.command();
+            command.args(["--exact", test, "--nocapture"]);
+            Job { name: format!("{}::{test}", self.target), command, load }
+        };
+        Ok(tests.map(job).collect())
+    }
+
+    /// Returns a command for the binary, with the working directory and the `CARGO_MANIFEST_DIR`
+    /// that `cargo test` would set.
+    fn command(&self) -> Command {
+        let mut command = Command::new(&self.path);
+        let folder = self.manifest.parent().unwrap_or(Path::new("."));
+        command.current_dir(folder).env("CARGO_MANIFEST_DIR", folder);
+        command
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn test_binary_is_read_from_a_message_of_cargo() {
+        let message = r#"{"reason":"compiler-artifact","package_id":"path+file:///a#0.1.0","manifest_path":"/a/Cargo.toml","target":{"kind":["lib"],"crate_types":["lib"],"name":"a_b","src_path":"/a/src/lib.rs","edition":"2024","doc":true,"doctest":true,"test":true},"profile":{"opt_level":"0","debuginfo":1,"debug_assertions":true,"overflow_checks":true,"test":true},"features":[],"filenames":["/t/a_b-1"],"executable":"/t/a_b-1","fresh":true}"#;
+        let binary = Binary {
+            target: "a_b".to_owned(),
+            path: "/t/a_b-1".into(),
+            manifest: "/a/Cargo.toml".into(),
+        };
+
+        assert_eq!(Binary::from_message(message), Some(binary));
+        assert_eq!(
+            Binary::from_message(&message.replace("true},\"features", "false},\"features")),
+            None
+        );
+        assert_eq!(Binary::from_message(r#"{"reason":"build-finished","success":true}"#), None);
+    }
+}

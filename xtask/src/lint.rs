@@ -1,0 +1,105 @@
+//! `cargo xtask lint`: format, lints, documentation and the package, cheapest first.
+//!
+//! Warnings become errors through `-D warnings` after clippy's `--`. Setting `RUSTFLAGS` instead
+//! would compile every dependency a second time.
+
+use crate::{
+    check::{self, Check, Depth, Stage},
+    deb, deny, javascript,
+    jobs::{Job, Load},
+    packages::{COMPILER, NODE_JS, WINDOW},
+    run,
+    shell::{Failure, cargo, print_line},
+    tidy, workspace,
+};
+
+const STAGES: &[Stage] = &[
+    Stage::step("format", "format of the Rust code", format),
+    Stage::step("tidy", "words, links and imports", |_| tidy::tidy()).needs(&[&["git"]]),
+    Stage::step("purity", "no I/O in the dependencies of the logic", purity),
+    Stage::step("dependencies", "licences, bans and sources", |_| deny::check()),
+    Stage::tests("clippy", "lints of the Rust code", clippy).needs(&[COMPILER, WINDOW, NODE_JS]),
+    Stage::tests("ui", "lints, format and types of the panel", panel).needs(&[NODE_JS]),
+    Stage::step("doc", "doc comments and their examples", documentation).needs(&[COMPILER]),
+    Stage::step("deb", "package for Debian", |_| deb::check()).needs(&[COMPILER, WINDOW, NODE_JS]),
+];
+
+/// Runs the stages that `arguments` name, or all.
+pub(crate) fn lint(arguments: &[String]) -> Result<(), Failure> {
+    let (names, filters) = check::split_filters(arguments);
+    let stages = match names {
+        [] => STAGES.to_vec(),
+        names => check::select(STAGES, names, "cargo xtask lint [STAGE…]")?,
+    };
+    Check { task: "lint", depth: Depth::Standard, stages, filters }.run()
+}
+
+fn format(_: Depth) -> Result<(), Failure> {
+    require_component("fmt", "rustfmt")?;
+    cargo().words("fmt --all --check").run()
+}
+
+fn clippy(_: Depth) -> Result<Vec<Job>, Failure> {
+    require_component("clippy", "clippy")?;
+    run::build_panel()?;
+
+    let call = workspace::command("clippy").words("--all-targets --quiet --keep-going");
+    Ok(vec![Job::new("workspace", call.words("-- -D warnings"), Load::Exclusive)])
+}
+
+/// Returns the checks of the panel. They use the core that is idle while clippy works through the
+/// largest crates.
+fn panel(_: Depth) -> Result<Vec<Job>, Failure> {
+    javascript::install("ui")?;
+
+    let mut jobs = Vec::new();
+    for script in ["lint", "check"] {
+        let call = javascript::js("npm")?.args(&["run", script]).folder("ui");
+        jobs.push(Job::new(script, call, Load::Background));
+    }
+    Ok(jobs)
+}
+
+fn documentation(_: Depth) -> Result<(), Failure> {
+    workspace::command("doc").arg("--no-deps").env("RUSTDOCFLAGS", "-D warnings").run()?;
+    workspace::command("test").words("--doc --quiet").run()
+}
+
+/// Returns an error if the toolchain lacks the component `name`, as its minimal profile does.
+fn require_component(subcommand: &str, name: &str) -> Result<(), Failure> {
+    if cargo().args(&[subcommand, "--version"]).succeeds() {
+        return Ok(());
+    }
+    Err(Failure::Missing(format!(
+        "this Rust has no `cargo {subcommand}`; run\n\n  rustup component add {name}\n\nand then \
+         the same task again"
+    )))
+}
+
+/// Forbidden dependencies of the logic: crates that perform I/O.
+const IMPURE: &[&str] = &[
+    "tokio",
+    "libp2p",
+    "sqlx-core",
+    "mio",
+    "socket2",
+    "async-std",
+    "smol",
+    "rustix",
+    "libc",
+    "rand",
+    "getrandom",
+    "wasmtime",
+];
+
+fn purity(_: Depth) -> Result<(), Failure> {
+    let call = cargo().words("tree -p covey-core -e normal --prefix none");
+    print_line(&format!("  $ {}", call.line()));
+    let tree = call.read()?;
+    let lines: Vec<String> = tree
+        .lines()
+        .filter(|line| line.split(' ').next().is_some_and(|name| IMPURE.contains(&name)))
+        .map(|line| format!("covey-core depends on {line}"))
+        .collect();
+    if lines.is_empty() { Ok(()) } else { Err(Failure::Findings { check: "purity", lines }) }
+}

@@ -1,0 +1,196 @@
+//! Which tests run in which check, in which order, and with how much of the CPUs.
+//!
+//! A row applies to the tests whose names contain its text. A test without a row belongs to the
+//! standard check. Move a test to `deep` only if another test of the same promise stays.
+
+use crate::{
+    check::Depth,
+    jobs::{Job, Load},
+    shell::Failure,
+};
+
+/// Load of a test with a few unoptimised nodes that mostly wait.
+pub(super) const CLUSTER_LOAD: Load = Load::Percent(33);
+/// Load of a test of one node or crate, which waits for timers, processes and the disk.
+pub(super) const NODE_LOAD: Load = Load::Percent(50);
+
+/// Exceptions for the tests of one kind.
+#[derive(Debug)]
+pub(super) struct Plan {
+    /// Tests that only `deep` runs.
+    deep: &'static [&'static str],
+    /// Tests that are long or have an unusual load. They start first, in this order.
+    loads: &'static [(&'static str, Load)],
+}
+
+/// Plan of `tests/cluster`.
+pub(super) const CLUSTER: Plan = Plan {
+    deep: &[
+        // Load and size.
+        "::burst::",
+        "::coordination::barrier_of_a_thousand",
+        "::coordination::queue_of_a_hundred",
+        "::cpu_load::",
+        "::intruder::half_open",
+        "::intruder::oversized",
+        "::large_files::",
+        "::many_agents::",
+        "::services::hundreds_of_open_connections",
+        "::soak::",
+        // Further cases of a promise.
+        "::clocks::",
+        "::days::",
+        "::failover::outage_of_200_ms",
+        "::failover::outage_of_five_seconds",
+        "::judges::",
+        "::opinions::",
+        "::reservations::",
+        "::scheduled_runs::",
+        "::spares::",
+    ],
+    loads: &[
+        ("::router::", Load::Percent(15)),
+        ("::two_computers::", CLUSTER_LOAD),
+        ("::data_partition::", Load::Percent(50)),
+        ("::documents::", Load::ONE_CORE),
+        ("::panel::", Load::ONE_CORE),
+        ("::burst::", Load::ONE_CORE),
+        ("::tasks::", Load::ONE_CORE),
+        ("::threat_model::", Load::ONE_CORE),
+        ("::dependencies::", Load::ONE_CORE),
+        ("::lan_software::", Load::ONE_CORE),
+        ("::large_files::", Load::ONE_CORE),
+        ("::projects::", Load::ONE_CORE),
+        ("::servers::", Load::ONE_CORE),
+        ("::soak::", Load::ONE_CORE),
+        ("::versions::", Load::ONE_CORE),
+        // These fill all cores.
+        ("::cpu_load::", Load::Exclusive),
+        ("::images::", Load::Exclusive),
+        ("::many_agents::", Load::Exclusive),
+        ("::opinions::", Load::Exclusive),
+        ("::slow::", Load::Exclusive),
+        // The tests of each of these share an installation.
+        ("::mcp_interop::", Load::Exclusive),
+        ("cluster::real_", Load::Exclusive),
+        ("::systems::", Load::Exclusive),
+        ("::tls::", Load::Exclusive),
+    ],
+};
+
+/// Tests of `tests/cluster` that need further software, by the stage that provides it. The first
+/// match applies.
+const CLUSTER_STAGES: &[(&str, &[&str])] = &[
+    ("podman", &["::on_podman::", "::projects::", "::requirements::", "::tutorials::"]),
+    ("docker", &["::docker::", "::on_docker::", "::documents::", "::panel::"]),
+    (
+        "servers",
+        &[
+            "::chat::",
+            "::dependencies::",
+            "::images::",
+            "::lan_software::",
+            "::mcp_interop::",
+            "::servers::",
+            "::slow::",
+            "::tls::",
+        ],
+    ),
+    ("models", &["cluster::real_"]),
+    ("systems", &["::systems::"]),
+    ("versions", &["::versions::"]),
+];
+
+/// Plan of the crates that perform I/O.
+pub(super) const NODE: Plan = Plan {
+    deep: &["::flipped_bit_in_any_other_file"],
+    loads: &[
+        ("covey_raft::tests::linearizability::", Load::Background),
+        ("covey_raft::tests::damage::", Load::ONE_CORE),
+        ("::burst_of_agents_starts", Load::Percent(150)),
+        ("::intruder::garbage", Load::ONE_CORE),
+        ("::log_of_large_entries_is_purged", Load::ONE_CORE),
+    ],
+};
+
+/// Plan of `tests/simulation`.
+pub(super) const SIMULATION: Plan = Plan {
+    deep: &[
+        // Long spans of simulated time.
+        "::events::day_of_churn",
+        "::growth::",
+        "::memory_is_constant_over_a_thousand_restarts",
+        "_quarter_of_the_seeds_loses_nothing",
+        // Planted bugs that take many seeds to appear.
+        "::crdt::acknowledgement_before_the_disk_write_is_detected",
+        "::name_leases::holder_that_ignores_its_lease_is_found",
+    ],
+    loads: &[],
+};
+
+impl Plan {
+    /// Returns the tests that run at `depth`, in their order and with their loads.
+    ///
+    /// # Errors
+    ///
+    /// Rows that match no test, as after a rename.
+    pub(super) fn apply(&self, mut jobs: Vec<Job>, depth: Depth) -> Result<Vec<Job>, Failure> {
+        let mut lines = Vec::new();
+        for text in self.deep.iter().chain(self.loads.iter().map(|(text, _)| text)) {
+            if !jobs.iter().any(|job| job.name.contains(text)) {
+                lines.push(format!("no test matches {text}"));
+            }
+        }
+        if !lines.is_empty() {
+            return Err(Failure::Findings { check: file!(), lines });
+        }
+
+        if depth != Depth::Deep {
+            jobs.retain(|job| !matches_any(job, self.deep));
+        }
+
+        let mut ordered = Vec::new();
+        for &(text, load) in self.loads {
+            let matching = jobs.extract_if(.., |job| job.name.contains(text));
+            ordered.extend(matching.map(|job| Job { load, ..job }));
+        }
+        ordered.extend(jobs);
+        Ok(ordered)
+    }
+}
+
+/// Returns the name of the stage that runs a test of `tests/cluster`.
+pub(super) fn cluster_stage(job: &Job) -> &'static str {
+    let row = CLUSTER_STAGES.iter().find(|(_, texts)| matches_any(job, texts));
+    row.map_or("cluster", |(stage, _)| stage)
+}
+
+fn matches_any(job: &Job, texts: &[&str]) -> bool {
+    texts.iter().any(|text| job.name.contains(text))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::shell::cmd;
+
+    const PLAN: Plan = Plan { deep: &["variant"], loads: &[("long", Load::ONE_CORE)] };
+
+    #[test]
+    fn long_tests_start_first_and_variants_run_only_in_deep() {
+        let tests = ["new", "variant", "long"];
+
+        assert_eq!(apply(&tests, Depth::Standard).unwrap(), ["long", "new"]);
+        assert_eq!(apply(&tests, Depth::Deep).unwrap(), ["long", "new", "variant"]);
+    }
+
+    #[test]
+    fn row_without_a_test_is_an_error() {
+        assert!(apply(&["renamed", "long"], Depth::Standard).is_err());
+    }
+
+    fn apply(names: &[&str], depth: Depth) -> Result<Vec<String>, Failure> {
+        let jobs = names.iter().map(|name| Job::new(name, cmd("true"), CLUSTER_LOAD)).collect();
+        Ok(PLAN.apply(jobs, depth)?.into_iter().map(|job| job.name).collect())
+    }
+}
