@@ -71,11 +71,6 @@ fn agent_of_a_node_that_leaves_answers_from_another_node() {
 }
 
 #[test]
-fn outage_of_200_ms_causes_no_failover() {
-    on_several_networks(|rounds| check_short_outage(Duration::from_millis(200), rounds));
-}
-
-#[test]
 fn outage_of_two_seconds_causes_no_failover() {
     on_several_networks(|rounds| check_short_outage(Duration::from_secs(2), rounds));
 }

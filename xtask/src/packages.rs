@@ -50,7 +50,7 @@ pub(crate) const NETWORKS: &[&str] = &[
 ];
 
 /// Packages for the tests of the panel.
-pub(crate) const BROWSER: &[&str] = &["chromium", "faketime", "fonts-dejavu-core"];
+pub(crate) const BROWSER: &[&str] = &["chromium-headless-shell", "faketime", "fonts-dejavu-core"];
 
 /// Packages for the tests of the window.
 pub(crate) const DISPLAY: &[&str] = &[
@@ -114,7 +114,8 @@ pub(crate) const PEERS: &[&str] =
 pub(crate) const ICONS: &[&str] = &["librsvg2-bin"];
 
 /// Packages that people often have from another source, each with the program that proves it.
-const PROGRAMS: [(&str, &str); 5] = [
+const PROGRAMS: [(&str, &str); 6] = [
+    ("chromium-headless-shell", "chromium"),
     ("docker.io", "dockerd"),
     ("git", "git"),
     ("nodejs", "node"),

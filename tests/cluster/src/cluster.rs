@@ -62,13 +62,14 @@ impl Cluster {
     ///
     /// If a node does not report that state within the timeout.
     pub fn await_all(&self) {
-        let count = self.nodes.len();
-        // The nodes are checked one after another: reported loads change every second, so all nodes
-        // are seldom converged at the same moment.
+        // Each pair is checked by itself: reported loads change every second, so all nodes are
+        // seldom converged at the same moment.
         for node in &self.nodes {
-            node.await_status("all members are alive and in sync", |status| {
-                status.nodes_alive as usize == count && status.converged as usize == count
-            });
+            node.await_alive(self.nodes.len());
+            for peer in self.nodes.iter().filter(|peer| peer.id() != node.id()) {
+                let description = format!("{} is in sync with {}", node.name(), peer.name());
+                crate::until(&description, || node.member(peer.id()).converged);
+            }
         }
     }
 

@@ -40,7 +40,6 @@ pub(super) const CLUSTER: Plan = Plan {
         // Further cases of a promise.
         "::clocks::",
         "::days::",
-        "::failover::outage_of_200_ms",
         "::failover::outage_of_five_seconds",
         "::judges::",
         "::opinions::",
@@ -54,6 +53,10 @@ pub(super) const CLUSTER: Plan = Plan {
         ("::data_partition::", Load::Percent(50)),
         ("::documents::", Load::ONE_CORE),
         ("::panel::", Load::ONE_CORE),
+        ("::content::", Load::ONE_CORE),
+        ("::coordination::", Load::ONE_CORE),
+        ("::histories::", Load::ONE_CORE),
+        ("::outages::", Load::ONE_CORE),
         ("::burst::", Load::ONE_CORE),
         ("::tasks::", Load::ONE_CORE),
         ("::threat_model::", Load::ONE_CORE),

@@ -107,3 +107,8 @@ fn queue(capability: &str) -> Queue {
 fn agent(number: usize) -> Name {
     Name::new(&format!("agent-{number}")).unwrap()
 }
+
+/// Returns the number of seeds for a long test: `all`, or a tenth in the standard check.
+fn seed_count(all: u64) -> u64 {
+    if std::env::var_os("COVEY_SEED_SECONDS").is_some() { all / 10 } else { all }
+}

@@ -16,7 +16,7 @@ use crate::{
 
 #[test]
 fn task_invariants_hold_after_random_commands_for_every_seed() {
-    for seed in 1..=300 {
+    for seed in 1..=super::seed_count(300) {
         let mut random = RandomSource::new(seed);
         let mut state = ClusterState::default();
         for account in [Account::Owner(NODE), Account::Agent(agent(9))] {

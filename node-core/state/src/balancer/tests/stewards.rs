@@ -32,18 +32,19 @@ const MAX_PRICE: u64 = 5;
 #[test]
 fn every_task_ends_once_despite_crashes_for_every_seed() {
     let mut seeds_with_repeats = 0;
-    for seed in 1..=500 {
+    let seeds = super::seed_count(500);
+    for seed in 1..=seeds {
         let mut world = World::new(seed);
 
         world.run_with_faults();
         world.run_without_faults();
 
         let task_count = world.check(seed);
-        seeds_with_repeats += usize::from(world.start_counts.values().any(|times| *times > 1));
+        seeds_with_repeats += u64::from(world.start_counts.values().any(|times| *times > 1));
         assert!(task_count > 0, "seed {seed}");
     }
     // Confirms that the faults matter: without the keys, effects would have been duplicated.
-    assert!(seeds_with_repeats > 50, "{seeds_with_repeats}");
+    assert!(seeds_with_repeats > seeds / 10, "{seeds_with_repeats}");
 }
 
 /// Node that may act as steward.

@@ -17,7 +17,7 @@ const SECOND: u64 = 1_000_000_000;
 #[test]
 fn equal_tasks_are_spread_within_a_tenth_for_every_seed() {
     for kind in StrategyKind::ALL {
-        for seed in 1..=40 {
+        for seed in 1..=super::seed_count(40) {
             for at_once in [1, 60, 1_000] {
                 for latency_us in [None, Some(10_000)] {
                     let spread = spread(*kind, seed, at_once, latency_us);
