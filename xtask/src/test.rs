@@ -101,7 +101,7 @@ fn build() -> Result<&'static Binaries, Failure> {
         return Ok(binaries);
     }
     run::build_panel()?;
-    let binaries = Binaries::build(workspace::command("build").arg("--all-targets"))?;
+    let binaries = Binaries::build(workspace::command("build").words("--bins --tests"))?;
     Ok(BINARIES.get_or_init(|| binaries))
 }
 

@@ -106,11 +106,11 @@ const CLUSTER_STAGES: &[(&str, &[&str])] = &[
 
 /// Plan of the crates that perform I/O.
 pub(super) const NODE: Plan = Plan {
-    deep: &["::flipped_bit_in_any_other_file"],
+    deep: &["::burst_of_agents_starts", "::flipped_bit_in_any_other_file"],
     loads: &[
         ("covey_raft::tests::linearizability::", Load::Background),
         ("covey_raft::tests::damage::", Load::ONE_CORE),
-        ("::burst_of_agents_starts", Load::Percent(150)),
+        ("::burst_of_agents_starts", Load::Exclusive),
         ("::intruder::garbage", Load::ONE_CORE),
         ("::log_of_large_entries_is_purged", Load::ONE_CORE),
     ],
