@@ -80,7 +80,7 @@ fn job_does_not_begin_again_when_its_node_replays_the_log() {
     let command = strings(&["sh", "-c", script, starts.to_str().unwrap(), gate.to_str().unwrap()]);
     let jobs = vec![JobSpec { command, node: Some(node.id()), ..JobSpec::default() }];
     await_ok("the Raft group commits", || read_counter(node));
-    let job = node.request(&RunJobs { jobs, name: None, attempts: None, batch: None }).tasks[0];
+    let job = node.request(&RunJobs { jobs }).tasks[0];
     await_ok("the job begins", || fs::read(&starts));
     voter.kill();
     node.await_reply(&RecoverGroup {});

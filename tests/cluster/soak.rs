@@ -69,8 +69,7 @@ fn work(client: &mut Client, round: usize) -> Result<(), String> {
         client.request(&RestartAgent { name: named("sleeper") })?;
 
         let jobs = vec![JobSpec { command: strings(&["echo", "done"]), ..JobSpec::default() }];
-        let tasks =
-            client.request(&RunJobs { jobs, name: None, attempts: None, batch: None })?.tasks;
+        let tasks = client.request(&RunJobs { jobs })?.tasks;
         let ends = client.request(&WaitForTasks { tasks, wait_ms: 60_000 })?;
         if ends.tasks[0].state != TaskPhase::Done {
             return Err(format!("{ends:?}"));

@@ -35,8 +35,8 @@ pub use covey_node::{
         SnapshotStanding, SnapshotView, StartAgent, StartSession, StartWorkflow, StopAgent,
         SubmitTasks, TestAlertTargets, ToolView, VariableRead, VariableSet, WaitAtBarrier,
         WaitForSession, WaitForTasks, WhatIfLost, WrittenSnapshot, endpoint::Endpoint,
-        http::StoredTree,
     },
+    endpoints::http::StoredTree,
     handle::Replayed,
     observe::{
         doctor::{CheckKind, CheckView, DoctorReport, Verdict},

@@ -68,7 +68,9 @@ impl Cluster {
             node.await_alive(self.nodes.len());
             for peer in self.nodes.iter().filter(|peer| peer.id() != node.id()) {
                 let description = format!("{} is in sync with {}", node.name(), peer.name());
-                crate::until(&description, || node.member(peer.id()).converged);
+                crate::until(&description, || {
+                    node.member(peer.id()).link.is_some_and(|link| link.converged)
+                });
             }
         }
     }
