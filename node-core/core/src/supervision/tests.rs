@@ -183,8 +183,7 @@ fn node_that_demands_confinement_opens_no_path_to_others() {
         (container("../..:/host"), false),
         (Runtime::Endpoint { port: 22, url: None }, false),
     ] {
-        let data = runtime.standalone_service().map(|_| DataFolder::default());
-        let spec = AgentSpec { runtime, data, ..spec("a") };
+        let spec = AgentSpec { runtime, ..spec("a") };
 
         let expected = if is_accepted { Vec::new() } else { vec![Exclusion::Unconfined] };
         assert_eq!(exclusions(&spec, &intent, &nodes[1]), expected, "{:?}", spec.runtime);
