@@ -65,5 +65,6 @@ export default defineConfig({
     assetsInlineLimit: 0,
     sourcemap: false,
   },
-  test: { include: ["src/**/*.test.ts"] },
+  // Each file gets a context of its own, at half the cost of a process.
+  test: { include: ["src/**/*.test.ts"], pool: "vmThreads" },
 });

@@ -144,7 +144,7 @@ pub(crate) fn last_entry(reports: &[Report], until: u64) -> u64 {
 pub(crate) struct Report {
     pub(crate) epoch: u64,
     /// Wall clock, in milliseconds.
-    ms: u64,
+    pub(crate) ms: u64,
     /// Number of the entry; `None` at the start.
     pub(crate) entry: Option<u64>,
     /// Result of the integrity check at the start.

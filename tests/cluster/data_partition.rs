@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use covey_cluster::{AgentViewExt as _, Cluster, hold};
+use covey_cluster::{AgentViewExt as _, Cluster, hold, is_sampled};
 
 use crate::data::Journal;
 
@@ -29,9 +29,14 @@ fn files_of_both_sides_of_a_split_are_kept() {
 
     cluster.lan.split(&[&[1], &[2, 3]]);
     for (journal, report_count) in &journals {
-        journal.await_instance(*report_count);
+        let (first_report, _) = journal.await_instance(*report_count);
+        observer.await_agent(journal.name, "has a copy of its new files", |agent| {
+            agent.copied_at().is_some_and(|taken| taken.0 > first_report.ms)
+        });
     }
-    hold(SPLIT_DURATION);
+    if !is_sampled() {
+        hold(SPLIT_DURATION);
+    }
     cluster.lan.heal();
     cluster.await_all();
 

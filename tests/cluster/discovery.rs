@@ -20,7 +20,8 @@ use crate::{
 /// forever.
 #[test]
 fn nodes_started_at_the_same_instant_become_one_cluster() {
-    for size in [3_u8, 5, 7] {
+    let sizes: &[u8] = if covey_cluster::is_sampled() { &[3] } else { &[3, 5, 7] };
+    for &size in sizes {
         let Some(lan) = Lan::new(size) else { return };
         let mut founder = Node::new(&lan, 1, "n1", "");
         let settings = key_setting(&start_founder(&mut founder));

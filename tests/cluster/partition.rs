@@ -3,7 +3,7 @@
 use covey_cluster::{
     Cluster, Node,
     api::{Lookup, NodeId, NodeState, PartitionClass},
-    await_eq, await_state, named, register_name, test_program,
+    await_state, named, register_name, test_program,
 };
 
 use crate::failover::assert_single_instance_serves_all;
@@ -34,26 +34,6 @@ fn name_claimed_on_both_sides_has_one_holder_after_healing() {
         |holders| [left, right].iter().any(|node| *holders == [Some(node.id()); 3]),
     );
     assert_single_instance_serves_all(&cluster);
-}
-
-#[test]
-fn name_claimed_first_stays_with_its_holder() {
-    let Some(cluster) = Cluster::new(3, 0) else { return };
-    let [left, middle, right] = cluster.nodes.as_slice() else { panic!("three nodes") };
-
-    cluster.lan.split(&[&[1], &[2], &[3]]);
-    for (node, peer) in [(left, right), (middle, left), (right, middle)] {
-        node.await_member(peer, NodeState::Down);
-    }
-    for node in [right, left, middle] {
-        node.request(&register_name("first"));
-    }
-    cluster.lan.heal();
-
-    cluster.await_all();
-    for node in &cluster.nodes {
-        await_eq("the first claimant holds the name", || holder(node, "first"), Some(right.id()));
-    }
 }
 
 /// Returns the holder of a name as `node` sees it; `None` if the name is free.

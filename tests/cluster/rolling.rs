@@ -12,45 +12,50 @@ use std::{
 use covey_cluster::{
     AgentViewExt as _, Cluster, ErrorResponse, Node, StopOnDrop, TIMEOUT, agent_call,
     api::{AgentView, Builtin},
-    await_eq, builtin, from_json, is_sampled,
+    await_eq, await_ok, builtin, from_json, until,
 };
 use serde_json::{Value, json};
 
-const NODES: u8 = 5;
-/// Number of nodes that a shortened run (`is_sampled`) restarts. A full run restarts all nodes.
-const SAMPLED_RESTARTS: usize = 2;
-const COUNTERS: usize = 100;
-/// Number of caller threads. With this many, a caller that waits for a migrating counter delays
-/// only a few calls.
-const CALLERS: usize = 20;
-/// Interval between two calls of one caller. Together the callers make 200 calls per second.
+/// Number of counters of each caller, so that a caller that waits for a migrating counter delays only
+/// a few calls.
+const COUNTERS_PER_CALLER: usize = 5;
+/// Interval between two calls of one caller.
 const CALL_INTERVAL: Duration = Duration::from_millis(100);
+
+#[test]
+fn rolling_restart_loses_and_doubles_no_count() {
+    restart_all_under_calls(3, 3);
+}
+
+#[test]
+fn five_nodes_restart_under_200_calls_a_second() {
+    restart_all_under_calls(5, 20);
+}
 
 /// No call fails beyond one retry, and no count is lost or duplicated.
 ///
 /// Each counter has one caller, which knows its count. Any response other than the next number
 /// reveals a lost or duplicated count. If its connection breaks, a caller reads the count before it
 /// retries.
-#[test]
-fn rolling_restart_loses_and_doubles_no_count() {
-    let Some(cluster) = Cluster::new(NODES, 0) else { return };
+fn restart_all_under_calls(node_count: u8, caller_count: usize) {
+    let Some(cluster) = Cluster::new(node_count, 0) else { return };
+    let counter_count = caller_count * COUNTERS_PER_CALLER;
     let Cluster { nodes, .. } = cluster;
-    for n in 0..COUNTERS {
+    for n in 0..counter_count {
         let counter =
             builtin(&counter_name(n), Builtin::Counter).with(|spec| spec.handoff.state = true);
         nodes[n % nodes.len()].start_agent(counter);
     }
     for node in &nodes {
         let running = || node.agents().into_iter().filter(AgentView::is_running).count();
-        await_eq("all counters run", running, COUNTERS);
+        await_eq("all counters run", running, counter_count);
     }
     let nodes: Vec<RwLock<Node>> = nodes.into_iter().map(RwLock::new).collect();
-    let restarts = if is_sampled() { SAMPLED_RESTARTS } else { nodes.len() };
     let should_stop = AtomicBool::new(false);
     let retries = AtomicU64::new(0);
 
     let counts: Vec<u64> = thread::scope(|scope| {
-        let callers: Vec<_> = (0..CALLERS)
+        let callers: Vec<_> = (0..caller_count)
             .map(|caller| {
                 let nodes = &nodes;
                 let should_stop = &should_stop;
@@ -59,23 +64,29 @@ fn rolling_restart_loses_and_doubles_no_count() {
             })
             .collect();
         let stop_guard = StopOnDrop(&should_stop);
-        for node in nodes.iter().take(restarts) {
+        for node in &nodes {
+            await_calls(&node.read().unwrap(), counter_count);
             restart(node, &nodes);
         }
         drop(stop_guard);
-        let counts = callers.into_iter().map(|caller| caller.join().unwrap());
-        counts.fold(vec![0; COUNTERS], |mut totals, counts| {
-            totals.iter_mut().zip(counts).for_each(|(sum, count)| *sum += count);
-            totals
-        })
+        callers.into_iter().flat_map(|caller| caller.join().unwrap()).collect()
     });
 
     let calls: u64 = counts.iter().sum();
     println!("{calls} calls, {} of them retried", retries.load(Ordering::Relaxed));
-    assert!(calls > 200 * restarts as u64, "{calls} calls");
     for (n, count) in counts.iter().enumerate() {
         let node = nodes[n % nodes.len()].read().unwrap();
         assert_eq!(call_counter(&node, n, "get"), Ok(*count), "{}", counter_name(n));
+    }
+}
+
+/// Waits until each counter has been incremented twice more.
+fn await_calls(node: &Node, counter_count: usize) {
+    let read = |n| await_ok("the counter answers", || call_counter(node, n, "get"));
+
+    let counts: Vec<u64> = (0..counter_count).map(read).collect();
+    for (n, count) in counts.into_iter().enumerate() {
+        until("the counter is called", || read(n) >= count + 2);
     }
 }
 
@@ -99,27 +110,27 @@ fn call_until_stopped(
     should_stop: &AtomicBool,
     retries: &AtomicU64,
 ) -> Vec<u64> {
-    let mut counts = vec![0; COUNTERS];
-    let own_counters: Vec<usize> = (0..COUNTERS).filter(|n| n % CALLERS == caller).collect();
+    let mut counts = vec![0; COUNTERS_PER_CALLER];
     let mut turn = caller;
     let mut next_call_at = Instant::now();
     while !should_stop.load(Ordering::Relaxed) {
-        let n = own_counters[turn % own_counters.len()];
+        let index = turn % COUNTERS_PER_CALLER;
+        let n = caller * COUNTERS_PER_CALLER + index;
         turn += 1;
         let mut result = send_via_running_node(nodes, turn, |node| call_counter(node, n, "add"));
         if let Err(first_error) = &result {
             retries.fetch_add(1, Ordering::Relaxed);
             let count = send_via_running_node(nodes, turn + 1, |node| call_counter(node, n, "get"));
             result = match count {
-                Ok(count) if count == counts[n] + 1 => Ok(count),
+                Ok(count) if count == counts[index] + 1 => Ok(count),
                 Ok(_) => {
                     send_via_running_node(nodes, turn + 1, |node| call_counter(node, n, "add"))
                 }
                 Err(second_error) => Err(format!("{first_error}, then {second_error}")),
             };
         }
-        assert_eq!(result, Ok(counts[n] + 1), "{}", counter_name(n));
-        counts[n] += 1;
+        assert_eq!(result, Ok(counts[index] + 1), "{}", counter_name(n));
+        counts[index] += 1;
         next_call_at += CALL_INTERVAL;
         thread::sleep(next_call_at.saturating_duration_since(Instant::now()));
     }

@@ -120,7 +120,8 @@ fn pure_tests(depth: Depth, folders: &[&str]) -> Result<Vec<Job>, Failure> {
 }
 
 fn logic(depth: Depth) -> Result<Vec<Job>, Failure> {
-    pure_tests(depth, &["xtask", "node-core/types", "node-core/state", "node-core/core"])
+    let folders = ["xtask", "node-core/types", "node-core/state", "node-core/core"];
+    plan::LOGIC.apply(pure_tests(depth, &folders)?, depth)
 }
 
 fn simulation(depth: Depth) -> Result<Vec<Job>, Failure> {

@@ -35,30 +35,44 @@ pub(super) const CLUSTER: Plan = Plan {
         "::intruder::oversized",
         "::large_files::",
         "::many_agents::",
+        "::rolling::five_nodes",
         "::services::hundreds_of_open_connections",
         "::soak::",
         // Further cases of a promise.
         "::clocks::",
+        "::consensus::two_nodes_survive_the_loss_of_the_learner",
         "::days::",
+        "::disk::read_only_disk_stops",
+        "::exclusive::agent_of_a_killed_node",
+        "::exclusive::start_waits",
         "::failover::outage_of_five_seconds",
         "::judges::",
+        "::name_leases::frozen_holder",
+        "::on_docker::named_volume",
         "::opinions::",
+        "::rebuild::truncated_database_log",
         "::reservations::",
+        "::router::agents_leave_a_lost_computer",
         "::scheduled_runs::",
+        "::sessions::votes_that_do_not_count",
+        "::settings::lost_voter",
         "::spares::",
     ],
     loads: &[
         ("::router::", Load::Percent(15)),
         ("::two_computers::", CLUSTER_LOAD),
         ("::data_partition::", Load::Percent(50)),
-        ("::documents::", Load::ONE_CORE),
+        ("::documents::", Load::Percent(66)),
+        ("::docker::", CLUSTER_LOAD),
         ("::panel::", Load::ONE_CORE),
         ("::content::", Load::ONE_CORE),
-        ("::coordination::", Load::ONE_CORE),
-        ("::histories::", Load::ONE_CORE),
-        ("::outages::", Load::ONE_CORE),
+        ("::coordination::", Load::Percent(66)),
+        ("::histories::", Load::Percent(66)),
+        ("::network_status::", Load::Percent(66)),
+        ("::rolling::rolling_restart", Load::Percent(66)),
+        ("::outages::", Load::Percent(66)),
         ("::burst::", Load::ONE_CORE),
-        ("::tasks::", Load::ONE_CORE),
+        ("::tasks::", Load::Percent(66)),
         ("::threat_model::", Load::ONE_CORE),
         ("::dependencies::", Load::ONE_CORE),
         ("::lan_software::", Load::ONE_CORE),
@@ -72,6 +86,7 @@ pub(super) const CLUSTER: Plan = Plan {
         ("::images::", Load::Exclusive),
         ("::many_agents::", Load::Exclusive),
         ("::opinions::", Load::Exclusive),
+        ("::rolling::five_nodes", Load::Exclusive),
         ("::slow::", Load::Exclusive),
         // The tests of each of these share an installation.
         ("::mcp_interop::", Load::Exclusive),
@@ -106,7 +121,12 @@ const CLUSTER_STAGES: &[(&str, &[&str])] = &[
 
 /// Plan of the crates that perform I/O.
 pub(super) const NODE: Plan = Plan {
-    deep: &["::burst_of_agents_starts", "::flipped_bit_in_any_other_file"],
+    deep: &[
+        "::burst_of_agents_starts",
+        "::flipped_bit_in_any_other_file",
+        "::intruder::garbage",
+        "::log_of_large_entries_is_purged",
+    ],
     loads: &[
         ("covey_raft::tests::linearizability::", Load::Background),
         ("covey_raft::tests::damage::", Load::ONE_CORE),
@@ -115,6 +135,9 @@ pub(super) const NODE: Plan = Plan {
         ("::log_of_large_entries_is_purged", Load::ONE_CORE),
     ],
 };
+
+/// Plan of the crates without I/O.
+pub(super) const LOGIC: Plan = Plan { deep: &["::number_of_held_names_is_bounded"], loads: &[] };
 
 /// Plan of `tests/simulation`.
 pub(super) const SIMULATION: Plan = Plan {

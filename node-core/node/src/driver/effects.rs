@@ -19,7 +19,7 @@ impl Driver {
     /// Executes all pending effects in order, and the replies after the others.
     ///
     /// A step can queue its reply before the routes that it has changed. The requester would then
-    /// look up a name that it has just registered, and not find it.
+    /// look up a name that it has registered, and not find it.
     pub(super) async fn execute_effects(&mut self) {
         let mut replies = Vec::new();
         while let Some(effect) = self.node.poll_effect() {
