@@ -65,6 +65,5 @@ export default defineConfig({
     assetsInlineLimit: 0,
     sourcemap: false,
   },
-  // Each file gets a context of its own, at half the cost of a process.
-  test: { include: ["src/**/*.test.ts"], pool: "vmThreads" },
+  test: { include: ["src/**/*.test.ts"] },
 });

@@ -40,9 +40,12 @@
   async function send(event: SubmitEvent) {
     event.preventDefault();
     if (waiting || fault !== undefined || method === "") return;
+
+    // The user may enter another method before the reply arrives.
+    const call = method;
     waiting = true;
-    const result = await callAgent(name, method, JSON.parse(params));
-    response = { call: method, result };
+    const result = await callAgent(name, call, JSON.parse(params));
+    response = { call, result };
     waiting = false;
   }
 </script>

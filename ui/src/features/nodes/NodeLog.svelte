@@ -47,7 +47,7 @@
     await readLevel();
     // The browser shows the new choice even if the node rejected the change, so reset the select to
     // the effective level.
-    select.value = level;
+    if (select.isConnected) select.value = level;
   }
 </script>
 

@@ -1,5 +1,7 @@
 <!-- @component Form to join a cluster that was not discovered: by invite link or by address. -->
 <script lang="ts">
+  import { onDestroy } from "svelte";
+
   import Button from "$design/Button.svelte";
   import Field from "$design/Field.svelte";
   import Modal from "$design/Modal.svelte";
@@ -40,6 +42,12 @@
     else await connect();
   }
 
+  // The form gives way to the pairing code, which may arrive before the reply.
+  let isMounted = true;
+  onDestroy(() => {
+    isMounted = false;
+  });
+
   async function connect() {
     isConfirming = false;
 
@@ -47,7 +55,7 @@
     busy = true;
     const succeeded = await (isLink ? onlink(input) : onaddress(input));
     busy = false;
-    if (succeeded && place.hasSameInput()) text = "";
+    if (succeeded && isMounted && place.hasSameInput()) text = "";
   }
 </script>
 

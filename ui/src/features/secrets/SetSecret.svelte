@@ -53,6 +53,7 @@
     const users = existing?.agents.filter(hasProcess) ?? [];
 
     const place = new Place();
+    const savedName = name;
     busy = true;
     error = await secrets.set([{ name, value, ...(audience === undefined ? {} : { audience }) }]);
     busy = false;
@@ -62,7 +63,7 @@
     outdated = users;
     if (users.length > 0 && place.isDialogOpen()) return;
 
-    notify("ok", `${name} saved`);
+    notify("ok", `${savedName} saved`);
     place.finishDialog(null, onclose);
   }
 
