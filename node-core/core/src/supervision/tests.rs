@@ -161,7 +161,11 @@ fn node_that_demands_confinement_opens_no_path_to_others() {
         summary.programs = ProgramPolicy::Confined;
         summary.can_confine = true;
     }
-    let nodes = candidates(&summaries);
+    let mut nodes = candidates(&summaries);
+    // A named volume is data, which a worker may not keep.
+    for node in &mut nodes {
+        node.role = Role::Operator;
+    }
     let intent = Intent { owner: nodes[0].node, ..intent() };
     let program = |confinement: Option<Confinement>, folder: Option<String>| {
         let command = vec!["/bin/serve".to_owned()];
@@ -183,7 +187,8 @@ fn node_that_demands_confinement_opens_no_path_to_others() {
         (container("../..:/host"), false),
         (Runtime::Endpoint { port: 22, url: None }, false),
     ] {
-        let spec = AgentSpec { runtime, ..spec("a") };
+        let data = runtime.standalone_service().map(|_| DataFolder::default());
+        let spec = AgentSpec { runtime, data, ..spec("a") };
 
         let expected = if is_accepted { Vec::new() } else { vec![Exclusion::Unconfined] };
         assert_eq!(exclusions(&spec, &intent, &nodes[1]), expected, "{:?}", spec.runtime);
