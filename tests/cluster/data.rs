@@ -55,6 +55,9 @@ pub(crate) fn follow_data(database: &str, rounds: u32) {
 fn move_program(cluster: &Cluster, journal: &Journal) -> Report {
     let host_index = cluster.host_index("journal");
     let [target, caller] = [1, 2].map(|step| &cluster.nodes[(host_index + step) % 3]);
+    // The move must bring more than this earlier snapshot.
+    caller.await_agent("journal", "has a copy", |agent| agent.copied_at().is_some());
+
     let report_count = journal.reports().len();
     caller.cli_ok(&["agent", "move", "journal", target.name()]);
     let (first_report, earlier_reports) = journal.await_instance(report_count);

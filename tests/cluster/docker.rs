@@ -48,6 +48,8 @@ fn compose_stack_keeps_its_volumes_over_a_move_and_a_power_loss() {
     first.cli_ok(&["apply", "--yes", file.to_str().unwrap()]);
     first.await_running_on("web", first);
     write_private_file(first, "/uploads/photo");
+    // The move must bring more than this earlier snapshot.
+    first.await_agent("web", "has a copy", |agent| agent.copied_at().is_some());
 
     first.cli_ok(&["agent", "move", "web", second.name()]);
 
