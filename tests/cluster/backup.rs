@@ -153,11 +153,10 @@ address = 'http://127.0.0.1:' + host.split(':')[1] + '/' + sys.argv[2]
 direct = web.build_opener(web.ProxyHandler({}))
 print(direct.open(web.Request(address, headers={'Host': host})).read().decode(), end='')";
     let script = format!("exec 2>&1; python3 -c \"{fetch}\" \"$(covey url notes)\" {file}");
-    let text = await_ok("notes serves the file", || {
+    await_ok("notes serves the file", || {
         let (succeeded, output) = node.shell(Path::new("/"), &script);
         if succeeded { Ok(output) } else { Err(output) }
-    });
-    text
+    })
 }
 
 /// Waits until the newest snapshot of an agent satisfies `is_expected`, and returns the snapshot.
