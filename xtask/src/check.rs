@@ -1,7 +1,8 @@
 //! Runs the stages of `cargo xtask test` and `cargo xtask lint`, and gives the verdict.
 //!
-//! A check ends at the first stage that fails. What this machine cannot run is skipped, and named
-//! in the verdict. If the variable `CI` is set, a skip fails the check.
+//! A check runs on after a failed test, so that one run of hours shows all of them. It ends at a step
+//! that fails, such as the build. What this machine cannot run is skipped, and named in the verdict.
+//! If the variable `CI` is set, a skip fails the check.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -130,6 +131,8 @@ pub(crate) struct Check<'a> {
 struct Report {
     stage_times: Vec<(String, Duration)>,
     passed_tests: Vec<(Duration, String)>,
+    /// For each failed test, the command that repeats it.
+    failed_tests: Vec<String>,
     /// Skipped stages and tests, by reason.
     skipped: BTreeMap<String, Vec<String>>,
 }
@@ -159,7 +162,7 @@ impl Check<'_> {
             report.stage_times.push((names, group_start.elapsed()));
         }
 
-        if !self.filters.is_empty() && report.passed_tests.is_empty() && report.skipped.is_empty() {
+        if !self.filters.is_empty() && report.is_empty() {
             return Err(Failure::Usage(format!("no test matches {}", self.filters.join(" "))));
         }
         report.print_times();
@@ -192,24 +195,17 @@ impl Check<'_> {
             }
         }
 
-        let mut lines = Vec::new();
         for TestResult { name, time, outcome } in jobs::run(queue) {
             match outcome {
                 Outcome::Passed => report.passed_tests.push((time, name)),
                 Outcome::Skipped(reason) => report.skip(name, reason),
                 Outcome::Failed(_) => {
-                    lines.push(format!(
-                        "cargo xtask {} {}",
-                        self.task,
-                        name.replacen(' ', " -- ", 1)
-                    ));
+                    let selection = name.replacen(' ', " -- ", 1);
+                    report.failed_tests.push(format!("cargo xtask {} {selection}", self.task));
                 }
             }
         }
-        if lines.is_empty() {
-            return Ok(());
-        }
-        Err(Failure::Findings { check: "FAILED; these commands repeat the failed tests", lines })
+        Ok(())
     }
 
     /// Runs a step, or returns the tests of a stage with the name of the stage before theirs.
@@ -237,6 +233,10 @@ impl Check<'_> {
 }
 
 impl Report {
+    fn is_empty(&self) -> bool {
+        self.passed_tests.is_empty() && self.failed_tests.is_empty() && self.skipped.is_empty()
+    }
+
     fn skip(&mut self, name: String, reason: String) {
         self.skipped.entry(reason).or_default().push(name);
     }
@@ -254,8 +254,12 @@ impl Report {
         }
     }
 
-    /// Returns the last lines of a check in which nothing has failed.
+    /// Returns the last lines of the check: as an error if it has failed.
     fn verdict(&self, is_ci: bool) -> Result<String, Failure> {
+        if !self.failed_tests.is_empty() {
+            let check = "FAILED; these commands repeat the failed tests";
+            return Err(Failure::Findings { check, lines: self.failed_tests.clone() });
+        }
         if self.skipped.is_empty() {
             return Ok(match self.passed_tests.len() {
                 0 => "passed; nothing was skipped".to_owned(),
@@ -324,9 +328,11 @@ mod tests {
     fn failed_test_fails_the_check_with_the_command_that_repeats_it() {
         let stage = Stage::tests("node", "", |_| Ok(vec![script("a::b", "false")]));
 
-        let result = CHECK.run_group(&[stage], &BTreeSet::new(), &mut Report::default());
+        let mut report = Report::default();
+        CHECK.run_group(&[stage], &BTreeSet::new(), &mut report).unwrap();
 
-        assert!(result.unwrap_err().to_string().ends_with("\ncargo xtask test node -- a::b"));
+        let verdict = report.verdict(false).unwrap_err().to_string();
+        assert!(verdict.ends_with("\ncargo xtask test node -- a::b"), "{verdict}");
     }
 
     #[test]

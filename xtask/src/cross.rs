@@ -20,7 +20,7 @@ const USAGE: &str = "cargo xtask cross windows | linux-arm64 | macos [CARGO ARGU
 pub(crate) const PACKAGES: &str = "-p covey-cli -p covey-host";
 
 /// Shortens debug builds, whose programs run only in emulators.
-const CHEAP_PROFILE: &str = "--config profile.dev.debug=false \
+const CHEAP_PROFILE: &str = "--config profile.dev.incremental=false \
     --config profile.dev.package.fjall.opt-level=0 \
     --config profile.dev.package.lsm-tree.opt-level=0 \
     --config profile.dev.package.serde.opt-level=0";
