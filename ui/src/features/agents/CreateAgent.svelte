@@ -202,13 +202,19 @@
     const rows = filled(draft.secrets).filter(({ key }) => spec.secrets?.includes(key));
     const unset = rows.find(({ key, value }) => value === "" && secrets.list && !secrets.find(key));
     if (unset) return `The secret ${unset.key} needs a value.`;
+
+    // Packing takes time. An agent that gets this name meanwhile must not be replaced unannounced.
+    const replaces = exists;
+    const node = pin === "" ? null : pin;
+    const folder = spec.data && !replaces ? dataFrom.trim() : "";
+
     const packed = await withFiles(spec, draft.paths);
     if (!packed.ok) return packed.text;
     const newValues = rows.filter(({ value }) => value !== "");
     const fault = await secrets.set(newValues.map(({ key, value }) => ({ name: key, value })));
     if (fault !== undefined) return fault;
-    const folder = spec.data && !exists ? dataFrom.trim() : "";
-    const result = await startAgent(packed.value, pin === "" ? null : pin, exists, folder);
+
+    const result = await startAgent(packed.value, node, replaces, folder);
     return result.ok ? undefined : result.text;
   }
 </script>
