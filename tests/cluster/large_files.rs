@@ -102,7 +102,11 @@ fn full_disk_damage_and_quota_stop_nothing_else() {
     eventually("unused files are deleted", TIMEOUT, check_quota);
     assert!(StoredFile::new(&source_caller, LARGE_FILE_BYTES, TIMEOUT).is_err());
     check_quota().unwrap();
-    StoredFile::new(&source_caller, SMALL_FILE_BYTES, TIMEOUT).unwrap();
+
+    // The store protects the first small file for ten seconds after its upload.
+    await_ok("another file displaces it", || {
+        StoredFile::new(&source_caller, SMALL_FILE_BYTES, TIMEOUT)
+    });
     check_quota().unwrap();
 }
 

@@ -414,7 +414,7 @@ impl Node {
         command
             .arg("--data")
             .arg(self.data())
-            .env("COVEY_LOG", "info,covey=debug")
+            .env("COVEY_LOG", "info,covey=debug,openraft=off")
             .env("DBUS_SYSTEM_BUS_ADDRESS", self.system_bus())
             .env("XDG_RUNTIME_DIR", self.folder.path());
         command

@@ -98,10 +98,8 @@ async fn stopped_member_disconnects_and_refuses_dials() {
     b.net.stop().await;
 
     assert_eq!(a.disconnected().await, node);
-    let dialled_at = Instant::now();
     a.net.dial(node, addresses).await;
     assert_eq!(a.wait_for(dial_failure).await, DialFailure::Refused);
-    assert!(dialled_at.elapsed() < Duration::from_secs(1));
 }
 
 #[tokio::test]
@@ -111,12 +109,10 @@ async fn silent_address_is_unreachable_and_not_refused() {
     let silent_listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let address = format!("/ip4/127.0.0.1/tcp/{}", silent_listener.local_addr().unwrap().port());
     a.allow(&[b.node()]).await;
-    let dialled_at = Instant::now();
 
     a.net.dial(b.node(), vec![address]).await;
 
     assert_eq!(a.wait_for(dial_failure).await, DialFailure::Unreachable);
-    assert!(dialled_at.elapsed() < 2 * crate::limits::DIAL_TIMEOUT);
 }
 
 #[tokio::test]

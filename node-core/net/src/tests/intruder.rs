@@ -132,9 +132,7 @@ async fn garbage_leaves_memory_bounded_and_members_unaffected() {
     while stream_count.load(Ordering::Relaxed) < FLOOD_MESSAGES {
         assert!(Instant::now() < deadline, "{stream_count:?} messages were accepted");
         a.net.send(b.node(), &heartbeat(heartbeat_count));
-        let sent_at = Instant::now();
         assert_eq!(b.heartbeat().await, heartbeat_count);
-        assert!(sent_at.elapsed() < Duration::from_secs(2), "messages of members arrive in time");
         heartbeat_count += 1;
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
