@@ -10,11 +10,10 @@ client = OpenAI(base_url=url, api_key="any", max_retries=0)
 question = [{"role": "user", "content": "Name all rivers."}]
 chat = client.chat.completions.create(model=model, messages=question, max_tokens=900, stream=True)
 
-next(chat)
+first = next(chat)
 subprocess.run(["covey", "stop", "chat"], check=True, stdout=subprocess.DEVNULL)
 try:
-    for _ in chat:
-        pass
-    sys.exit("the answer of a lost server ends like a complete one")
+    events = [first, *chat]
+    sys.exit(f"the answer of a lost server ends like a complete one: {events[-3:]}")
 except APIError as error:
     assert error.code == "server_lost", error

@@ -27,9 +27,6 @@ pub(crate) struct MeteredBody<B> {
     body: Option<B>,
     /// `true` for a stream of events.
     is_stream: bool,
-    /// `true` if the response has `Content-Length` or `Transfer-Encoding`. Without either, as in
-    /// HTTP/1.0, a body that is cut off looks like a complete one.
-    has_framing: bool,
     /// Start of the output, for measuring the speed; `None` until the first frame of a stream.
     output_start: Option<Instant>,
     /// Time at which the request was sent.
@@ -80,13 +77,10 @@ impl<B> MeteredBody<B> {
         let is_of_type = |kind: &str| content_type.is_some_and(|text| text.starts_with(kind));
         let has_line_events = is_of_type("application/x-ndjson");
         let is_stream = has_line_events || is_of_type("text/event-stream");
-        let framing_headers = [header::CONTENT_LENGTH, header::TRANSFER_ENCODING];
-        let has_framing = framing_headers.iter().any(|name| headers.contains_key(name));
         let output_start = Some(sent_at).filter(|_| !is_stream);
         Self {
             body: Some(body),
             is_stream,
-            has_framing,
             output_start,
             sent_at,
             meter: TokenMeter { has_line_events, ..TokenMeter::default() },
@@ -131,9 +125,7 @@ where
                 this.body = None;
                 return Poll::Ready(Some(Ok(Frame::data(this.server_lost_event(error)))));
             }
-            None if this.is_stream
-                && this.request.dialect.is_cut_off(&this.meter.text(), this.has_framing) =>
-            {
+            None if this.is_stream && this.request.dialect.is_cut_off(&this.meter.text()) => {
                 this.body = None;
                 let event = this.server_lost_event(&"the connection ended");
                 return Poll::Ready(Some(Ok(Frame::data(event))));

@@ -70,20 +70,39 @@ impl ApiDialect {
         }
     }
 
-    /// Returns `true` if a stream that ends with `tail` was cut off. `has_framing` is `true` if
-    /// HTTP has marked the end, which is enough unless an answer is known to be unfinished.
-    pub(super) fn is_cut_off(self, tail: &str, has_framing: bool) -> bool {
+    /// Returns `true` if a stream that ends with `tail` lacks the last event of its API.
+    ///
+    /// HTTP does not tell. A body of HTTP/1.0 ends with its connection, and Ollama ends its response
+    /// in good order when only its runner dies.
+    pub(super) fn is_cut_off(self, tail: &str) -> bool {
+        // Servers send comments while they read the prompt.
+        if tail.lines().all(|line| line.is_empty() || line.starts_with(':')) {
+            return true;
+        }
+
+        // Servers in Python write a space after each colon.
+        let tail = tail.replace(' ', "");
+        let has_any = |markers: &[&str]| markers.iter().any(|marker| tail.contains(marker));
+
         match self {
-            Self::Openai | Self::Responses => {
-                // Ollama ends the response in good order when only its runner dies.
-                let is_unfinished = tail.contains(r#""finish_reason":null"#)
-                    && !tail.contains(r#""finish_reason":""#)
-                    && !tail.contains(r#""error":"#);
-                let may_be_cut = is_unfinished || !has_framing && tail.contains("\"choices\"");
-                may_be_cut && !tail.contains("[DONE]")
+            Self::Openai => {
+                let ends = [r#""finish_reason":""#, r#""error":"#, "data:[DONE]"];
+                tail.contains(r#""choices":"#) && !has_any(&ends)
             }
-            Self::Anthropic => !tail.contains("message_stop") && !tail.contains("\"error\""),
-            Self::Ollama => tail.lines().last().is_some_and(|line| line.contains("\"done\":false")),
+            Self::Responses => {
+                // The last event repeats the answer, so it may begin before the tail.
+                let ends = [
+                    r#""response.completed""#,
+                    r#""response.incomplete""#,
+                    r#""response.failed""#,
+                    r#""type":"error""#,
+                ];
+                tail.contains(r#""type":"response."#) && !has_any(&ends)
+            }
+            Self::Anthropic => !has_any(&["message_stop", r#""error""#]),
+            Self::Ollama => {
+                tail.lines().last().is_some_and(|line| line.contains(r#""done":false"#))
+            }
         }
     }
 
@@ -143,10 +162,32 @@ mod tests {
     fn chat_that_ends_in_good_order_without_a_reason_is_cut_off() {
         let part = "data: {\"choices\":[{\"finish_reason\":null}]}\n\n";
 
-        assert!(ApiDialect::Openai.is_cut_off(part, true));
+        assert!(ApiDialect::Openai.is_cut_off(part));
         for last in [r#"{"choices":[{"finish_reason":"stop"}]}"#, "[DONE]", r#"{"error":{}}"#] {
-            assert!(!ApiDialect::Openai.is_cut_off(&format!("{part}data: {last}\n\n"), true));
+            assert!(!ApiDialect::Openai.is_cut_off(&format!("{part}data: {last}\n\n")));
         }
+    }
+
+    #[test]
+    fn unfinished_chat_is_cut_off_however_its_server_writes_it() {
+        let with_spaces = r#"data: {"choices": [{"finish_reason": null}]}"#;
+        let without_reason = r#"data: {"choices":[{"delta":{"content":"[DONE]"}}]}"#;
+
+        for tail in [with_spaces, without_reason, ": keepalive 1/4\n\n", ""] {
+            assert!(ApiDialect::Openai.is_cut_off(tail), "{tail}");
+        }
+        assert!(!ApiDialect::Openai.is_cut_off(&with_spaces.replace("null", r#""stop""#)));
+    }
+
+    #[test]
+    fn response_is_cut_off_before_its_completion() {
+        let delta = r#"data: {"type":"response.output_text.delta"}"#;
+        let completion = r#"data: {"type":"response.completed"}"#;
+        let end_of_long_completion = r#"the end."}]}],"usage":{"output_tokens":4000}}}"#;
+
+        assert!(ApiDialect::Responses.is_cut_off(delta));
+        assert!(!ApiDialect::Responses.is_cut_off(&format!("{delta}\n\n{completion}")));
+        assert!(!ApiDialect::Responses.is_cut_off(end_of_long_completion));
     }
 
     #[test]
@@ -155,11 +196,11 @@ mod tests {
         let stop = "event: message_stop\ndata: {}\n\n";
         let part = "{\"done\":false}\n";
 
-        assert!(ApiDialect::Anthropic.is_cut_off(delta, true));
-        assert!(!ApiDialect::Anthropic.is_cut_off(&format!("{delta}{stop}"), true));
-        assert!(ApiDialect::Ollama.is_cut_off(part, true));
+        assert!(ApiDialect::Anthropic.is_cut_off(delta));
+        assert!(!ApiDialect::Anthropic.is_cut_off(&format!("{delta}{stop}")));
+        assert!(ApiDialect::Ollama.is_cut_off(part));
         for last in ["{\"done\":true}\n", "{\"error\":\"no memory\"}\n"] {
-            assert!(!ApiDialect::Ollama.is_cut_off(&format!("{part}{last}"), true));
+            assert!(!ApiDialect::Ollama.is_cut_off(&format!("{part}{last}")));
         }
     }
 }
