@@ -51,13 +51,14 @@ pub(crate) fn cross(arguments: &[String]) -> Result<(), Failure> {
     target.subcommand(subcommand)?.args(rest).run()
 }
 
-/// Runs clippy for each target, on the node, the command line and the window.
+/// Runs clippy for Windows and macOS, on the node, the command line and the window. ARM64 Linux has
+/// the same code as x86-64, and the stage `systems` compiles it.
 pub(crate) fn lint() -> Result<(), Failure> {
-    Target::ALL.into_iter().try_for_each(|target| {
-        // The window for ARM64 has the same code as that for x86-64, and would need GTK for ARM64.
-        let window = if target == Target::LinuxArm64 { "" } else { "-p covey-desktop" };
-        target.subcommand("clippy")?.words(PACKAGES).words(window).words("-- -D warnings").run()
-    })
+    for target in [Target::Windows, Target::MacOs] {
+        let call = target.subcommand("clippy")?.words(PACKAGES).words("-p covey-desktop");
+        call.words("--keep-going -- -D warnings").run()?;
+    }
+    Ok(())
 }
 
 impl Target {

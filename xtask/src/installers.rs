@@ -61,8 +61,7 @@ fn script(name: &str, folder: &Path) -> Cmd {
 /// Links static programs from the libraries of the stage `build`, and returns their folder. Cargo
 /// would compile every dependency again for the flag.
 fn link_statically(folder: &Path) -> Result<PathBuf, Failure> {
-    let build =
-        cargo().words("build --workspace --all-targets --message-format=json-render-diagnostics");
+    let build = cargo().words("build --workspace --bins --message-format=json-render-diagnostics");
     let messages = build.read_messages()?;
     let programs = files::empty_folder(folder.join("static"))?;
     let dependencies = places::target().join("debug/deps");

@@ -3,13 +3,15 @@
 //! Warnings become errors through `-D warnings` after clippy's `--`. Setting `RUSTFLAGS` instead
 //! would compile every dependency a second time.
 
+use std::{env::consts::EXE_EXTENSION, path::Path};
+
 use crate::{
     check::{self, Check, Depth, Stage},
     deb, deny, javascript,
     jobs::{Job, Load},
     packages::{COMPILER, NODE_JS, WINDOW},
     run,
-    shell::{Failure, cargo, print_line},
+    shell::{Failure, cargo, cmd, print_line},
     tidy, workspace,
 };
 
@@ -20,7 +22,7 @@ const STAGES: &[Stage] = &[
     Stage::step("dependencies", "licences, bans and sources", |_| deny::check()),
     Stage::tests("clippy", "lints of the Rust code", clippy).needs(&[COMPILER, WINDOW, NODE_JS]),
     Stage::tests("ui", "lints, format and types of the panel", panel).needs(&[NODE_JS]),
-    Stage::step("doc", "doc comments and their examples", documentation).needs(&[COMPILER]),
+    Stage::tests("doc", "doc comments and their examples", documentation).needs(&[COMPILER]),
     Stage::step("deb", "package for Debian", |_| deb::check()).needs(&[COMPILER, WINDOW, NODE_JS]),
 ];
 
@@ -47,8 +49,8 @@ fn clippy(_: Depth) -> Result<Vec<Job>, Failure> {
     Ok(vec![Job::new("workspace", call.words("-- -D warnings"), Load::Exclusive)])
 }
 
-/// Returns the checks of the panel. They use the core that is idle while clippy works through the
-/// largest crates.
+/// Returns the checks of the panel. They use the core that is idle while clippy and rustdoc work
+/// through the largest crates.
 fn panel(_: Depth) -> Result<Vec<Job>, Failure> {
     javascript::install("ui")?;
 
@@ -60,9 +62,23 @@ fn panel(_: Depth) -> Result<Vec<Job>, Failure> {
     Ok(jobs)
 }
 
-fn documentation(_: Depth) -> Result<(), Failure> {
-    workspace::command("doc").arg("--no-deps").env("RUSTDOCFLAGS", "-D warnings").run()?;
-    workspace::command("test").words("--doc --quiet").run()
+fn documentation(_: Depth) -> Result<Vec<Job>, Failure> {
+    require_component("clippy", "clippy")?;
+    let toolchain = cmd("rustc").words("--print sysroot").read()?;
+    let driver = Path::new(toolchain.trim()).join("bin/clippy-driver");
+
+    // With the variables that `cargo clippy` sets, cargo reuses the crates that clippy has checked.
+    let comments = workspace::command("doc")
+        .arg("--no-deps")
+        .env("RUSTDOCFLAGS", "-D warnings")
+        .env("RUSTC_WORKSPACE_WRAPPER", driver.with_extension(EXE_EXTENSION))
+        .env("CLIPPY_ARGS", "-D__CLIPPY_HACKERY__warnings__CLIPPY_HACKERY__");
+    let examples = workspace::command("test").words("--doc --quiet");
+
+    Ok(vec![
+        Job::new("comments", comments, Load::Exclusive),
+        Job::new("examples", examples, Load::Exclusive),
+    ])
 }
 
 /// Returns an error if the toolchain lacks the component `name`, as its minimal profile does.

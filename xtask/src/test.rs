@@ -58,7 +58,7 @@ const DEEP: &[Stage] = &[
         .needs(&[BROWSER]),
     Stage::tests("models", "real model servers and their clients", models)
         .needs(&[NETWORKS, PODMAN, MODELS]),
-    Stage::step("cross", "lints for Windows, ARM64 Linux and macOS", |_| cross::lint())
+    Stage::step("cross", "lints for Windows and macOS", |_| cross::lint())
         .needs(&[packages::CROSS]),
     Stage::tests("systems", "Windows under Wine and ARM64 under qemu", other_systems).needs(&[
         NETWORKS,
