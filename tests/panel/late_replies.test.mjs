@@ -86,6 +86,21 @@ test("late transfer keeps the amount that was typed meanwhile", async () => {
   });
 });
 
+test("Enter in the palette opens a result that arrives afterwards", async () => {
+  await replay("three", {}, async ({ page, node }) => {
+    const [{ lot }] = node.replyTo("auction.list");
+    const release = await holdBack(page, "secret.list");
+    await page.keyboard.press("Control+k");
+    await page.keyboard.type(`$${lot}`);
+    await page.getByText("Searching…").waitFor();
+    await page.keyboard.press("Enter");
+
+    release();
+
+    await expect(page).toHaveURL(/#\/auctions\/\d+$/);
+  });
+});
+
 /** Delays the requests of `command` until the returned function is called. */
 async function holdBack(page, command) {
   let release;

@@ -8,8 +8,10 @@
   import KeysSheet from "$features/palette/KeysSheet.svelte";
   import Palette from "$features/palette/Palette.svelte";
   import { keyedActions } from "$lib/state/actions";
+  import { cluster } from "$lib/state/cluster.svelte";
   import { pathPrompt } from "$lib/state/files.svelte";
   import { joining } from "$lib/state/joining.svelte";
+  import { link } from "$lib/state/link.svelte";
   import { type PaletteEntry, paletteEntries, readEntries } from "$lib/state/palette";
   import { closeSheet, currentSheet } from "$lib/state/ui.svelte";
   import { VERBS } from "$lib/state/verbs";
@@ -18,11 +20,18 @@
 
   /** Objects that are read when the search opens. */
   let objects = $state.raw<readonly PaletteEntry[]>([]);
+  let isReadingObjects = $state(false);
 
   const prompt = $derived(pathPrompt());
 
   $effect(() => {
-    if (currentSheet() === "palette") void readEntries().then((entries) => (objects = entries));
+    if (currentSheet() !== "palette") return;
+
+    isReadingObjects = true;
+    void readEntries().then((entries) => {
+      objects = entries;
+      isReadingObjects = false;
+    });
   });
 </script>
 
@@ -30,6 +39,7 @@
   <Palette
     entries={[...paletteEntries(), ...exportEntries(document), ...objects]}
     verbs={VERBS}
+    loading={isReadingObjects || (link().kind === "live" && !cluster.agentsLoaded)}
     onclose={closeSheet}
   />
 {:else if currentSheet() === "keys"}

@@ -68,7 +68,12 @@ export function setUpPanel() {
 
     try {
       await withWindows(options, async (openUrl) => {
-        const openWindow = () => openUrl(server.url);
+        // A key press waits for no element, so the page needs all its data before the test begins.
+        const openWindow = async () => {
+          const window = await openUrl(server.url);
+          await waitUntilSettled(window.page);
+          return window;
+        };
         await act({ ...(await openWindow()), node, server, openWindow });
         assert.deepEqual([...node.unanswered], []);
       });

@@ -3,6 +3,8 @@
   Command palette: finds actions, agents and nodes by name. Works while the node does not respond.
 -->
 <script lang="ts">
+  import { untrack } from "svelte";
+
   import Keys from "$design/Keys.svelte";
   import type { PaletteEntry } from "$lib/state/palette";
   import type { Verb } from "$lib/state/verbs";
@@ -13,18 +15,23 @@
     entries: readonly PaletteEntry[];
     /** Actions on single agents and nodes. */
     verbs: readonly Verb[];
+    /** True while further entries are on their way. */
+    loading: boolean;
     onclose: () => void;
   };
-  const { entries, verbs, onclose }: Props = $props();
+  const { entries, verbs, loading, onclose }: Props = $props();
 
   let dialog: HTMLDialogElement;
   let query = $state("");
-  let selectedIndex = $state(0);
+  /** Id of the entry that the user has moved to. It stays selected when further entries arrive. */
+  let selectedId = $state<string>();
+  /** True if Enter was pressed before any result had arrived. */
+  let isEnterPending = $state(false);
   /** Id of the entry that awaits confirmation. */
   let confirmingId = $state<string>();
 
   const results = $derived(search(query, entries, verbs));
-  const selectedEntry = $derived(results[Math.min(selectedIndex, results.length - 1)]);
+  const selectedEntry = $derived(results.find(({ id }) => id === selectedId) ?? results[0]);
 
   $effect(() => {
     const opener = document.activeElement;
@@ -40,9 +47,17 @@
     dialog.querySelector('[aria-selected="true"]')?.scrollIntoView({ block: "nearest" });
   });
 
+  $effect(() => {
+    if (!isEnterPending || loading) return;
+    isEnterPending = false;
+    // An action needs an Enter that is pressed while the user can see it.
+    if (selectedEntry?.kind !== "action") untrack(() => run(selectedEntry));
+  });
+
   function resetQuery(text: string) {
     query = text;
-    selectedIndex = 0;
+    selectedId = undefined;
+    isEnterPending = false;
     confirmingId = undefined;
   }
 
@@ -52,6 +67,7 @@
       resetQuery(entry.next);
     } else if (entry.effect !== undefined && confirmingId !== entry.id) {
       confirmingId = entry.id;
+      selectedId = entry.id;
     } else {
       onclose();
       entry.run();
@@ -60,10 +76,11 @@
 
   function onkeydown(event: KeyboardEvent) {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
-    if (step !== undefined && results.length > 0) {
-      selectedIndex =
-        (Math.min(selectedIndex, results.length - 1) + step + results.length) % results.length;
+    if (step !== undefined && selectedEntry !== undefined) {
+      selectedId = results.at((results.indexOf(selectedEntry) + step) % results.length)?.id;
+      isEnterPending = false;
     } else if (event.key === "Enter") {
+      isEnterPending = loading && selectedEntry === undefined;
       // A held Enter key repeats, and must not count as the confirmation.
       if (!event.repeat) run(selectedEntry);
     } else return;
@@ -97,7 +114,7 @@
       spellcheck="false"
     />
     <div class="list" id="palette-list" role="listbox" aria-label="Results">
-      {#each results as entry, i (entry.id)}
+      {#each results as entry (entry.id)}
         <!-- The input keeps the focus and handles the keys. -->
         <div
           id="palette-{entry.id}"
@@ -106,7 +123,7 @@
           tabindex="-1"
           aria-selected={entry === selectedEntry}
           aria-disabled={entry.reason ? "true" : undefined}
-          onpointermove={() => (selectedIndex = i)}
+          onpointermove={() => (selectedId = entry.id)}
           onmousedown={(event) => event.preventDefault()}
           onclick={(event) => {
             // The second click of a double click must not count as the confirmation.
@@ -120,7 +137,11 @@
         </div>
       {:else}
         <p class="none">
-          No results for “{query}”. Try an agent, a computer, or an action such as “start”.
+          {#if loading}
+            Searching…
+          {:else}
+            No results for “{query}”. Try an agent, a computer, or an action such as “start”.
+          {/if}
         </p>
       {/each}
     </div>
