@@ -124,15 +124,8 @@ async fn finish(
     if let Some(text) = &file_error {
         out.note(text);
     }
-    if let JobExit::Timeout(ms) = result.exit {
-        let limit = text::span(Duration::from_millis(ms));
-        out.note(&format!("covey: job {} was ended after its timeout of {limit}", view.job));
-    }
-    if let JobExit::OverMemory(mib) = result.exit {
-        out.note(&format!(
-            "covey: job {} was killed above its memory limit of {mib} MiB",
-            view.job
-        ));
+    if matches!(result.exit, JobExit::Timeout(_) | JobExit::OverMemory(_)) {
+        out.note(&format!("covey: job {} {}", view.job, describe_exit(result.exit)));
     }
     let status = result.exit.status().max(u8::from(file_error.is_some()));
     if CANNOT_RUN_EXIT_CODES.contains(&status) {
@@ -147,6 +140,18 @@ async fn finish(
 fn describe_failure(view: &JobView) -> String {
     let reason = view.reason.as_deref().unwrap_or("it has no result");
     format!("job {} is {}: {reason}", view.job, task::phase(view.state))
+}
+
+/// Describes the end of a program, in words that follow the name of its job.
+fn describe_exit(exit: JobExit) -> String {
+    match exit {
+        JobExit::Code(code) => format!("ended with exit code {code}"),
+        JobExit::Signal(signal) => format!("was ended by signal {signal}"),
+        JobExit::Timeout(ms) => {
+            format!("was ended after its timeout of {}", text::span(Duration::from_millis(ms)))
+        }
+        JobExit::OverMemory(mib) => format!("was killed above its memory limit of {mib} MiB"),
+    }
 }
 
 /// Returns a message if a job with a result has produced none of the requested files.

@@ -391,6 +391,17 @@ fn detached_map_survives_a_restart_and_keeps_its_results() {
 }
 
 #[test]
+fn failed_map_names_the_argument_and_keeps_its_total() {
+    let node = Node::start("UTC");
+    let script = "covey map -j 1 -- test a = ::: a b c d e 2>&1 || covey job map ls";
+
+    let stdout = node.shell(script);
+
+    assert!(stdout.contains("for \"b\" ended with exit code 1"), "{stdout}");
+    assert!(stdout.contains(" 1/5 "), "{stdout}");
+}
+
+#[test]
 fn map_stops_at_a_failure_unless_it_keeps_going() {
     let node = Node::start("UTC");
     let script = r#"

@@ -106,7 +106,7 @@
             <Copy text={map.results} what="the path of the results" />
           </p>
         {:else if isForeignMap && !map.can_resume && !isOpenMap(map) && map.succeeded < map.total}
-          <p>To run the rest, go to the computer that started it.</p>
+          <p>To run the rest, go to the window or terminal that started it.</p>
         {/if}
         {#if map.renamed > 0}
           <p>

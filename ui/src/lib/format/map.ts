@@ -15,8 +15,9 @@ export const isOpenMap = (map: MapView): boolean => map.queued + runningCount(ma
 export function mapMark(map: MapView): { tone: Tone; label: string } {
   if (runningCount(map) > 0) return { tone: "active", label: "Running" };
   if (map.queued > 0) return { tone: "idle", label: "Waiting for a free computer" };
-  if (map.cancelled > 0) return { tone: "idle", label: "Cancelled" };
-  return map.failed > 0 ? { tone: "bad", label: "Failed" } : { tone: "ok", label: "Done" };
+  // A map that stops at a failure cancels its other jobs.
+  if (map.failed > 0) return { tone: "bad", label: "Failed" };
+  return map.cancelled > 0 ? { tone: "idle", label: "Cancelled" } : { tone: "ok", label: "Done" };
 }
 
 /** Describes the progress of a map: `12 of 40 done · 1 failed · about 3 min left`. */

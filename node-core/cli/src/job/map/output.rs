@@ -1,6 +1,6 @@
 //! Prints the results of a map in the order of its arguments, and downloads their files.
 
-use std::{collections::BTreeMap, path::Path};
+use std::{collections::BTreeMap, ffi::OsStr, path::Path};
 
 use covey_host::JobStream;
 use covey_node::work::maps::{Downloads, FetchPattern, MapCommand};
@@ -10,7 +10,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use crate::{
     CliError, CliResult,
     client::Client,
-    job::{describe_failure, describe_missing_files, download, socket::JobSocket},
+    job::{describe_exit, describe_failure, describe_missing_files, download, socket::JobSocket},
     out::{Out, failure},
 };
 
@@ -82,7 +82,7 @@ impl<'a> MapOutput<'a> {
         self.progress = None;
 
         let unfinished_count = self.total.saturating_sub(self.printed_count);
-        let rest = format!("{unfinished_count} jobs were not run to their end");
+        let rest = format!("{unfinished_count} of {} jobs did not finish", self.total);
         if unfinished_count > 0 && self.is_cancelled {
             self.out.note(&format!("covey: cancelled: {rest}"));
             // A map may be cancelled between two jobs, and is incomplete even then.
@@ -135,6 +135,10 @@ impl<'a> MapOutput<'a> {
             self.out.job_output(JobStream::Stderr, result.stderr.as_bytes());
         }
 
+        if !result.exit.is_success() {
+            let (input, end) = (self.describe_input(index), describe_exit(result.exit));
+            self.out.note(&format!("covey: job {} for {input} {end}", view.job));
+        }
         if let Some(text) = describe_missing_files(&view) {
             self.out.note(&text);
         }
@@ -145,6 +149,13 @@ impl<'a> MapOutput<'a> {
             self.failed_count += usize::from(is_success(&view));
         }
         Ok(())
+    }
+
+    /// Names the arguments of a job, or their position if the map is detached.
+    fn describe_input(&self, index: usize) -> String {
+        let Some(command) = self.command else { return format!("input {}", index + 1) };
+        let arguments = command.arguments(index).join(OsStr::new(" "));
+        format!("{:?}", arguments.to_string_lossy())
     }
 
     fn patterns(&self, index: usize, view: &JobView) -> CliResult<Vec<FetchPattern>> {

@@ -132,7 +132,8 @@ impl MapCommand {
     }
 
     /// Returns the arguments of a job: the last list changes fastest.
-    fn arguments(&self, mut index: usize) -> Vec<OsString> {
+    #[must_use]
+    pub fn arguments(&self, mut index: usize) -> Vec<OsString> {
         let mut arguments = Vec::new();
         for list in self.lists.iter().rev() {
             let length = list.len().max(1);

@@ -228,11 +228,17 @@ impl MapJobs<'_> {
             .collect()
     }
 
-    /// Returns the number of jobs that a map without a record has yet to submit.
+    /// Returns the number of jobs that a map without a record has not submitted.
     fn unsubmitted_count(&self) -> usize {
         let last = self.jobs.values().next_back().and_then(|(_, task)| task.spec.map);
-        let last = last.filter(|_| self.record.is_none() && self.is_open());
+        let last = last.filter(|_| self.record.is_none());
         last.map_or(0, |last| last.size.saturating_sub(last.index).saturating_sub(1))
+    }
+
+    /// Returns `true` if the unsubmitted jobs of an ended map were dropped. Those of a map with a
+    /// name may instead have succeeded in an earlier run.
+    fn has_stopped_early(&self) -> bool {
+        self.jobs.values().any(|(_, task)| task.spec.session.is_none() && task.failure().is_some())
     }
 
     /// Estimates the time left from the mean duration of the successful jobs. A running job counts
@@ -262,8 +268,16 @@ impl MapJobs<'_> {
         for jobs in running.values_mut() {
             *jobs = (*jobs).max(1);
         }
-        let unsubmitted_count = self.unsubmitted_count();
-        let queued = count(TaskPhase::Queued).saturating_add(unsubmitted_count);
+
+        let (pending, dropped) = if self.is_open() {
+            (self.unsubmitted_count(), 0)
+        } else if self.has_stopped_early() {
+            (0, self.unsubmitted_count())
+        } else {
+            (0, 0)
+        };
+        let queued = count(TaskPhase::Queued).saturating_add(pending);
+
         let plan = self.record.map(|record| &record.plan);
         let (name, command) = match (plan, self.jobs.values().next()) {
             (Some(plan), _) => (plan.name.as_ref(), plan.line.clone()),
@@ -276,10 +290,10 @@ impl MapJobs<'_> {
             kind: self.kind,
             name: name.map_or_else(|| program_name(&command), ToString::to_string),
             command,
-            total: items.len().saturating_add(unsubmitted_count),
+            total: items.len().saturating_add(pending + dropped),
             succeeded: count(TaskPhase::Done),
             failed: count(TaskPhase::Failed),
-            cancelled: count(TaskPhase::Cancelled),
+            cancelled: count(TaskPhase::Cancelled).saturating_add(dropped),
             queued,
             running,
             at: self.at,
