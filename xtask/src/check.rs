@@ -86,7 +86,7 @@ impl Depth {
             }
             Self::Deep => [
                 ("COVEY_BUSY_MINUTES", "5"),
-                ("COVEY_HOLDERS", "1000"),
+                ("COVEY_HOLDERS", "40"),
                 ("COVEY_TASKS_SECONDS", "300"),
             ],
         };

@@ -19,6 +19,7 @@ const WINE_EXCEPTIONS: &[(&str, &str)] = &[
     ("later_files_replace_earlier_ones", "every file counts as executable on Windows"),
     ("answers_have_the_requested_form", "Wine has no performance counters, and thus no load"),
     ("service_gets_its_own_ports_secrets", "compares paths of containers, which Windows lacks"),
+    ("single_container_gets_the_ports", "compares paths of containers, which Windows lacks"),
     ("database_is_migrated_and_backed_up", "the test replaces a database that is still open"),
 ];
 

@@ -290,7 +290,7 @@ test("agent is stopped, resumed, moved, and removed only after its name is typed
       );
       await page.getByLabel("Type echo-0 to confirm").fill("echo-0");
       await page.getByRole("button", { name: "Remove echo-0" }).click();
-      await page.getByRole("grid", { name: "Agents" }).waitFor();
+      await page.waitForURL(/#\/agents$/);
       await waitUntil(
         "echo-0 is gone",
         async () => !(await findAgent(node, "echo-0")),
