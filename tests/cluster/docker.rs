@@ -78,6 +78,22 @@ fn volume_of_an_image_has_its_files_after_a_power_loss() {
     assert_private_file(survivor, "/data/note");
 }
 
+#[test]
+fn move_away_from_an_external_volume_fails_with_its_reason() {
+    let Some(home) = Home::new() else { return };
+    let [first, second] = &home.cluster.nodes[..] else { panic!("two nodes") };
+    home.engines[0].create_volume("old");
+    let line = format!("start web --on a --image {} --external-volume old:/data", home.image);
+    let start = first.cli(&line.split(' ').collect::<Vec<_>>());
+    assert!(start.stderr.contains("old is not copied"), "{start:?}");
+    first.await_running_on("web", first);
+
+    let output = first.cli(&["agent", "move", "web", second.name()]);
+
+    assert!(output.code == Some(1) && output.stderr.contains("no volume old"), "{output:?}");
+    first.await_running_on("web", first);
+}
+
 /// Two computers, of which the second must pull the image.
 struct Home {
     // The engines end first, because their containers write to the folders of the nodes.

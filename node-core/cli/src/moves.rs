@@ -33,6 +33,9 @@ struct Progress {
     nodes: Vec<NodeView>,
     /// Reasons of the hand-overs that failed since the request.
     failures: BTreeMap<Name, String>,
+    /// Reasons why agents failed since the request, by agent and node. An agent that cannot run on
+    /// a node leaves it at once, so its state may never show the failure.
+    exits: BTreeMap<(Name, NodeId), String>,
 }
 
 /// Outcome of one check: `Break` with the final result, or `Continue` with a description of what is
@@ -122,6 +125,11 @@ async fn poll_until(
             if let EventKind::HandOverFailed { name, reason, .. } = event.payload.base_kind() {
                 progress.failures.insert(name.clone(), reason.clone());
             }
+            if let EventKind::AgentExited { name, reason, next: AgentPhase::Failed } =
+                event.payload.base_kind()
+            {
+                progress.exits.insert((name.clone(), event.origin), reason.to_string());
+            }
         }
         progress.agents = client.request(&ListAgents {}).await?;
         progress.nodes = client.request(&ListNodes {}).await?;
@@ -162,6 +170,8 @@ impl Progress {
             format!("{name} did not move: {node} is {state}; the preference for {node} stays")
         } else if has_ended && agent.node.is_none_or(|node| node == to) {
             text::describe_exit(name, text::agent_state(agent), agent.last_exit.as_ref())
+        } else if let Some(reason) = self.exits.get(&(name.clone(), to)) {
+            format!("{name} did not move to {node}: {reason}; the preference for {node} stays")
         } else {
             return ControlFlow::Continue(describe_state(agent));
         }))

@@ -118,6 +118,11 @@ impl Docker {
         self.run(&["ps", "--all", "--quiet"]).lines().count()
     }
 
+    /// Creates a volume that only this engine has.
+    pub fn create_volume(&self, name: &str) {
+        self.run(&["volume", "create", name]);
+    }
+
     /// Pushes [`busybox::IMAGE`] to `registry`, and returns its name there.
     #[must_use]
     pub fn push(&self, registry: &Registry) -> String {

@@ -303,3 +303,27 @@ test("partition of 311 agents leaves nothing to dismiss", async () => {
     await expect.poll(readButtons).toEqual(initialButtons);
   });
 });
+
+test("container with an external volume is promised no failover", async () => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    const agent = node.row("agents", "counter-1");
+    const other = node.rows("nodes").find(({ id }) => id !== agent.node);
+    node.stub("node.what_if", [{ agent: agent.id, to: other.id, waiting: [] }]);
+    await go("#/agents/counter-1?tab=logs");
+    await page.getByText(`is lost: continues on ${other.name}`).waitFor();
+
+    const main = { image: "notes:1", command: [], volumes: ["old:/data"] };
+    node.patch("agents", agent.id, {
+      runtime: {
+        kind: "project",
+        standalone: true,
+        services: { main },
+        external_volumes: ["old"],
+      },
+    });
+
+    await page
+      .getByText("only on a computer that also has the volume old")
+      .waitFor();
+  });
+});

@@ -43,6 +43,7 @@ pub(super) const CLUSTER: Plan = Plan {
         "::consensus::two_nodes_survive_the_loss_of_the_learner",
         "::days::",
         "::disk::read_only_disk_stops",
+        "::docker::move_away_from_an_external_volume",
         "::exclusive::agent_of_a_killed_node",
         "::exclusive::start_waits",
         "::failover::outage_of_five_seconds",

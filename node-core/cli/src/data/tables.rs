@@ -24,7 +24,7 @@ pub(super) fn agents(histories: &[DataHistory], names: &NodeNameTable) -> String
             (data.wait.is_some(), "waits"),
             (data.risk.is_some(), "at risk"),
             (has(SnapshotStanding::Conflict), "conflict"),
-            (has(SnapshotStanding::Removed), "data of a removed agent"),
+            (has(SnapshotStanding::Removed), "data of a removed agent or volume"),
         ];
         let notes: Vec<&str> =
             notes.iter().filter(|(applies, _)| *applies).map(|(_, note)| *note).collect();

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, path::Path};
 
-use covey_types::agent::{AgentSpec, Project, ProjectService, Runtime};
+use covey_types::agent::{AgentSpec, PlacementStrategy, Project, ProjectService, Runtime};
 
 use crate::{CliError, CliResult, args::StartArgs};
 
@@ -13,7 +13,10 @@ pub(super) fn runtime(mut service: ProjectService, args: &StartArgs) -> CliResul
     let mut external_volumes = BTreeSet::new();
     for volume in &args.external_volume {
         let name = volume.split(':').next().unwrap_or_default();
-        if name.starts_with('/') || service.volume_sources().any(|source| source == name) {
+        if name.starts_with('/') {
+            return Err(CliError::Usage(format!("{name} is a folder: mount it with `--volume`")));
+        }
+        if service.volume_sources().any(|source| source == name) {
             let text =
                 format!("`--external-volume` needs a name that no `--volume` has, not {name}");
             return Err(CliError::Usage(text));
@@ -54,7 +57,8 @@ pub(super) fn check_seed(spec: &AgentSpec, folder: &Path) -> CliResult<()> {
     )))
 }
 
-/// Describes each named volume, which a user of `docker run` may take for a volume of the engine.
+/// Describes each named volume, which a user of `docker run` may take for a volume of the engine,
+/// and each mount that a failover would leave behind.
 pub(crate) fn describe_volumes(spec: &AgentSpec) -> Vec<String> {
     let mut lines = Vec::new();
     for name in data_volumes(spec) {
@@ -63,6 +67,19 @@ pub(crate) fn describe_volumes(spec: &AgentSpec) -> Vec<String> {
              already has, use `--external-volume`",
             spec.name
         ));
+    }
+
+    if let Runtime::Project(project) = &spec.runtime
+        && spec.placement.strategy != PlacementStrategy::Pinned
+    {
+        let external_volumes = project.external_volumes.iter().map(String::as_str);
+        for source in external_volumes.chain(project.node_paths()) {
+            lines.push(format!(
+                "{source} is not copied to other computers; to keep {} with it, use \
+                 `--strategy pinned --on NODE`",
+                spec.name
+            ));
+        }
     }
     lines
 }

@@ -62,6 +62,12 @@
     gap: var(--space-1);
   }
 
+  /* The fields of one row lie closer together than two rows. */
+  .row > :global(.columns) {
+    row-gap: var(--space-2);
+    margin-bottom: var(--space-2);
+  }
+
   .row > :global(button) {
     margin-top: var(--space-6);
   }

@@ -4,6 +4,7 @@
   import Confirm from "$design/Confirm.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import { ago } from "$lib/format/time";
+  import { describeVolumes } from "$lib/format/volumes";
   import type {
     AgentView,
     CandidateView,
@@ -75,6 +76,8 @@
     strategy === "random" &&
       candidates.some((candidate) => !candidate.hosts && candidate.score !== null),
   );
+  const hasTarget = $derived(target?.to !== null || isRandom);
+  const localVolumes = $derived(describeVolumes(agent));
   const remedy = $derived(remedyOf(agent, strategy, candidates, nodes));
   const test = $derived(failoverTest());
 </script>
@@ -92,7 +95,13 @@
   </div>
 {:else if target && host !== null}
   <div class="survival">
-    {#if target.to !== null || isRandom}
+    {#if hasTarget && localVolumes !== ""}
+      <StatusMark tone="warn" label="May not survive" bare />
+      <p>
+        If {nodeName(host)} is lost: continues only on a computer that also has {localVolumes}.
+        Covey doesn't copy that data.
+      </p>
+    {:else if hasTarget}
       <StatusMark tone="ok" label="Survives" bare />
       <p>
         If {nodeName(host)} is lost: continues on

@@ -14,7 +14,9 @@ function container(id: string, node: string | null, volumes: string[]) {
 }
 
 test("move warns of external volumes and mounted folders only", () => {
-  expect(moveWarning([container("web", "a", ["notes:/data"])])).toBe("");
+  expect(
+    moveWarning([container("web", "a", ["notes:/data", "/etc/localtime:/etc/localtime"])]),
+  ).toBe("");
   expect(moveWarning([container("db", "a", ["rows:/data", "/srv/site:/www:ro"])])).toBe(
     "db moves without the data in the volume rows, the folder /srv/site. That data stays behind.",
   );

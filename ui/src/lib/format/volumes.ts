@@ -9,10 +9,14 @@ type Agent = Pick<AgentView, "id" | "runtime" | "node" | "pin">;
 /** Container with volumes. `isCertain` is false if it is not known to have used the computer. */
 export type LeftVolumes = { agent: string; volumes: string; isCertain: boolean };
 
+/** Files that every computer has. */
+const COMMON_FILES = ["/etc/localtime", "/etc/timezone"];
+
 /** Names the volumes and mounted folders of an agent; an empty text if it has none. */
-function describeVolumes({ runtime }: Agent): string {
+export function describeVolumes({ runtime }: Agent): string {
   if (runtime.kind !== "project") return "";
   return localVolumes(runtime)
+    .filter((source) => !COMMON_FILES.includes(source))
     .map((source) => `the ${/[/\\]/u.test(source) ? "folder" : "volume"} ${source}`)
     .join(", ");
 }
