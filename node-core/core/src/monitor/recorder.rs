@@ -280,12 +280,15 @@ impl RecordedSeries {
 }
 
 impl LiveSeries {
+    /// Appends the value of a second, unless that second has a value already.
     fn push(&mut self, second: u64, value: f32) {
         if self.values.is_empty() {
             self.first = second;
         }
         let next = self.first + self.values.len() as u64;
-        if second - next < Recorder::LIVE_SECONDS {
+        let Some(gap) = second.checked_sub(next) else { return };
+
+        if gap < Recorder::LIVE_SECONDS {
             self.values.extend((next..second).map(|_| f32::NAN));
         } else {
             self.values.clear();

@@ -38,6 +38,17 @@ fn seconds_without_a_measurement_are_absent_and_not_zero() {
 }
 
 #[test]
+fn second_sample_of_a_subject_in_one_second_leaves_its_series_intact() {
+    let mut recorder = Recorder::default();
+    recorder.record(START, vec![cpu(10.0)]);
+
+    recorder.record(START + 1, vec![cpu(20.0), cpu(90.0)]);
+
+    let series = recorder.read(&NODE, &cpu_query(START, 1, 2)).unwrap();
+    assert_eq!(series.series[0].1, [Some(Point::of(10.0)), Some(Point::of(20.0))]);
+}
+
+#[test]
 fn samples_older_than_15_minutes_are_dropped() {
     let mut recorder = Recorder::default();
     recorder.record(START, vec![cpu(1.0)]);

@@ -64,7 +64,8 @@ impl MetricsCollector {
     ) -> CollectedMetrics {
         self.seconds += 1;
         let machine = self.sampler.sample(&self.folder);
-        let agents = self.host.measure(self.seconds.is_multiple_of(Self::LATENCY_SECONDS));
+        let instances = self.host.measure(self.seconds.is_multiple_of(Self::LATENCY_SECONDS));
+        let agents = oldest_of_each_name(instances);
         let jobs = self.host.measure_jobs();
         let now = Instant::now();
         let previous = self.previous.take();
@@ -120,6 +121,13 @@ impl MetricsCollector {
         let agents = agents.into_iter().filter(|agent| !excluded.has(&agent.name)).collect();
         CollectedMetrics { load, sensors, samples, jobs, vitals, agents }
     }
+}
+
+/// Keeps one instance of each agent. During an update, a new instance runs beside the old one.
+fn oldest_of_each_name(mut instances: Vec<AgentMeasure>) -> Vec<AgentMeasure> {
+    instances.sort_by(|left, right| (&left.name, left.epoch).cmp(&(&right.name, right.epoch)));
+    instances.dedup_by(|later, earlier| later.name == earlier.name);
+    instances
 }
 
 /// Sums over all agents.
