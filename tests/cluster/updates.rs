@@ -13,8 +13,10 @@ use covey_cluster::{
     await_state, hold, is_sampled, named,
 };
 
-/// Time between two requests of the load.
-const REQUEST_INTERVAL: Duration = Duration::from_millis(10);
+/// Number of clients of the load. Each waits for its response, so a busy machine gets no backlog.
+const CLIENTS: usize = 8;
+/// Pause of a client between two requests.
+const REQUEST_INTERVAL: Duration = Duration::from_millis(80);
 
 #[test]
 fn broken_update_ends_with_the_old_version_on_the_old_data() {
@@ -109,23 +111,24 @@ fn await_version(node: &Node, name: &str, is_expected: fn(&SpecVersionState) -> 
     await_state(&format!("the latest version of {name} changes its state"), latest, is_expected);
 }
 
-/// Sends a hundred requests a second while `work` runs, and asserts that all succeed.
+/// Sends up to a hundred requests a second while `work` runs, and asserts that all succeed.
 fn under_load(address: &Address, work: impl FnOnce()) {
     let is_done = AtomicBool::new(false);
+    let send_requests = || {
+        let mut responses = Vec::new();
+        while !is_done.load(Ordering::Relaxed) {
+            responses.push(address.get());
+            hold(REQUEST_INTERVAL);
+        }
+        responses
+    };
+
     let failures: Vec<_> = thread::scope(|scope| {
-        let is_done = &is_done;
-        let client = scope.spawn(move || {
-            let mut requests = Vec::new();
-            while !is_done.load(Ordering::Relaxed) {
-                requests.push(scope.spawn(move || address.get()));
-                hold(REQUEST_INTERVAL);
-            }
-            requests
-        });
-        let stop = StopOnDrop(is_done);
+        let clients: Vec<_> = (0..CLIENTS).map(|_| scope.spawn(send_requests)).collect();
+        let stop = StopOnDrop(&is_done);
         work();
         drop(stop);
-        let responses = client.join().unwrap().into_iter().map(|request| request.join().unwrap());
+        let responses = clients.into_iter().flat_map(|client| client.join().unwrap());
         responses.filter(|response| !matches!(response, Ok((200, _)))).collect()
     });
     assert!(failures.is_empty(), "{failures:?}");

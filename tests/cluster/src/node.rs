@@ -443,15 +443,21 @@ impl Drop for Node {
             drop(child.kill());
             drop(child.wait());
         }
+
+        let log = self.log();
         if std::thread::panicking() {
             self.folder.disable_cleanup(true);
-            let log = self.log();
             let lines: Vec<_> = log.lines().collect();
             let tail = lines.get(lines.len().saturating_sub(LOG_LINES)..).unwrap_or_default();
             let folder = self.folder.path().display();
             eprintln!("--- {}, host {}, in {folder}:\n{}", self.name, self.host, tail.join("\n"));
         } else {
             remove_folder(self.folder.path());
+            // A node restarts a task that panics, so the test itself may notice nothing.
+            if let Some((_, rest)) = log.split_once("panicked at node-core/") {
+                let lines: Vec<_> = rest.lines().take(LOG_LINES).collect();
+                panic!("{} panicked at {}", self.name, lines.join("\n"));
+            }
         }
     }
 }
