@@ -38,6 +38,9 @@ pub(super) struct Absence {
     at: Instant,
     /// Latest time at which a message of the member may have arrived, here or at a probed member.
     silent_since: Instant,
+    /// Time of the member's last heartbeat before the loss. The first heartbeat of its return must
+    /// not replace it, since that would hide an outage of this node in between.
+    heard_at: Instant,
     cause: AbsenceCause,
     /// Number of members that may have run until the loss, including this node.
     up_before: usize,
@@ -70,13 +73,12 @@ impl Membership {
         if self.is_present(node) {
             return None;
         }
-        let peer = self.peers.get(&node);
-        let Some((peer, absence)) = peer.and_then(|peer| Some((peer, peer.absence?))) else {
+        let Some(absence) = self.peers.get(&node).and_then(|peer| peer.absence) else {
             return Some(Loss::Unseen);
         };
         let silent_for = now.at.since(absence.silent_since);
-        let is_awake = self.awake_since < peer.heard_at && !self.is_asleep();
-        let is_unbroken = self.witness.is_unbroken(peer.heard_at, now.at);
+        let is_awake = self.awake_since < absence.heard_at && !self.is_asleep();
+        let is_unbroken = self.witness.is_unbroken(absence.heard_at, now.at);
         // The last heartbeat precedes a network cut by less than `SUSPECT_AFTER`. A probe of the
         // witness that succeeded after that time thus shows that this node was not cut off.
         let is_confirmed = self.witness.has_confirmed(absence.silent_since + SUSPECT_AFTER);
@@ -167,9 +169,7 @@ impl Membership {
             PeerChange::Gone(DownCause::Refused) => Some(AbsenceCause::Refused),
             PeerChange::Gone(DownCause::Silent) => Some(AbsenceCause::Silent),
         };
-        let silent_since = now.at.ago(peer.silence(now.at));
-        let absence =
-            cause.filter(|_| was_present).map(|cause| self.absence(now, silent_since, cause));
+        let absence = cause.filter(|_| was_present).map(|cause| self.absence(now, peer, cause));
         let Some(peer) = self.peers.get_mut(&node) else { return };
         if absence.is_some() {
             peer.absence = absence;
@@ -184,7 +184,8 @@ impl Membership {
     ///
     /// Members that fell silent at the same time count as up before: they are either still present,
     /// or were declared down a moment earlier.
-    fn absence(&self, now: Now, silent_since: Instant, cause: AbsenceCause) -> Absence {
+    fn absence(&self, now: Now, lost: &Peer, cause: AbsenceCause) -> Absence {
+        let silent_since = now.at.ago(lost.silence(now.at));
         let has_stayed = |peer: &&Peer| {
             let heard_at = now.at.ago(peer.silence(now.at));
             peer.state.is_present() && heard_at > silent_since + SUSPECT_AFTER
@@ -199,7 +200,7 @@ impl Membership {
                 self.peers.values().filter(is_alive).count().max(1)
             }
         };
-        Absence { at: now.at, silent_since, cause, up_before, stayed }
+        Absence { at: now.at, silent_since, heard_at: lost.heard_at, cause, up_before, stayed }
     }
 
     /// Returns the number of members that may have run until `silent_since`, including this node.

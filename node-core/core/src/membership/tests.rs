@@ -2,6 +2,7 @@
 
 mod health;
 mod heartbeats;
+mod loss;
 mod phi;
 mod roster;
 mod suspicion;
