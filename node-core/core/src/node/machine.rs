@@ -302,7 +302,10 @@ impl Node {
         self.membership.begin_step(now, &mut self.out);
         self.registry.check_lease(now, &self.gossip, &mut self.out);
         self.membership.on_timeout(now, &mut self.out);
-        let peers: Vec<NodeId> = self.membership.connected();
+        // The connection to a computer that lost power stays open for minutes. A sync session with
+        // it would block those with all other members until its timeout.
+        let mut peers = self.membership.connected();
+        peers.retain(|peer| self.membership.is_present(*peer));
         self.gossip.on_timeout(now, &peers, self.events.ranges(), &mut self.out);
         self.events.on_timeout(now, &mut self.out);
         self.pairing.on_timeout(now);
