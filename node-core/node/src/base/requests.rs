@@ -3,6 +3,7 @@
 use std::{fmt, sync::Arc, time::Duration};
 
 use covey_core::{Command, CommandError, CommandOutcome, Node};
+use covey_state::settings::Values;
 use covey_types::NodeId;
 use tokio::{
     sync::{mpsc, oneshot},
@@ -25,6 +26,9 @@ pub(crate) enum DriverRequest {
         command: Command,
         reply: oneshot::Sender<Result<CommandOutcome, CommandError>>,
     },
+    /// Applies settings. They share the queue with commands and reads, so that every later request
+    /// sees the new values.
+    Settings(Box<Values>),
     /// Reads from the node's state.
     Read(NodeReader),
     /// Refreshes the views immediately.

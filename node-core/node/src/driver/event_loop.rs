@@ -375,6 +375,7 @@ impl Driver {
                 self.replies.insert(ticket, reply);
                 self.handle(Input::Command { ticket, actor, command }).await;
             }
+            DriverRequest::Settings(values) => self.handle(Input::Settings(values)).await,
             DriverRequest::Read(read) => {
                 // After the machine has slept, the node may not have processed the expiry of its
                 // name lease yet. The read must not see such names.

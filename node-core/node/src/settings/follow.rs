@@ -51,7 +51,7 @@ struct SettingsTargets {
     host: Host,
     guard: Guard,
     content: Content,
-    /// Input channel of the node.
+    /// Input channel of the node, which closes when the node stops.
     inputs: mpsc::Sender<Input>,
     requests: RequestQueue,
 }
@@ -166,7 +166,9 @@ impl SettingsFollower {
         self.targets.guard.set_rules(Rules::from(&*values));
         self.targets.consensus.set_thresholds(VoterThresholds { probation, absence });
         self.targets.content.set_quota(values.content_mib).await;
-        self.targets.inputs.send(Input::Settings(Box::new(Values::clone(&values)))).await.is_ok()
+
+        let request = DriverRequest::Settings(Box::new(Values::clone(&values)));
+        self.targets.requests.send(request).await.is_some()
     }
 
     /// Records local changes as events, and removes the recorded ones from the queue.

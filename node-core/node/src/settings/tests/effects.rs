@@ -1,7 +1,5 @@
 //! Every setting is changed, and its effect is observed.
 
-use std::time::Instant;
-
 use covey_state::settings::SCHEMA;
 use serde_json::{Value, json};
 
@@ -230,11 +228,11 @@ async fn check_call_timeout(node: &TestNode) {
     node.call("agent.call", sleep(1)).await.unwrap();
 
     node.set("calls.timeout", "200ms").await;
-    let start = Instant::now();
+    // With the default timeout, this call succeeds.
     let cause = node.call("agent.call", sleep(20_000)).await.unwrap_err().cause;
 
     assert_eq!(cause, ErrorCode::NoAnswer);
-    assert!(start.elapsed().as_secs() < 10, "{:?}", start.elapsed());
+    node.change(json!([{ "key": "calls.timeout", "value": null }])).await;
 }
 
 async fn check_drain_deadline(node: &TestNode) {
