@@ -382,7 +382,7 @@ async fn lock_of_a_dead_holder_passes_on() {
         lock: door_lock(),
         holder: holder(node),
         permits: 1,
-        lease: Duration::from_secs(2),
+        lease: Duration::from_secs(if node == dead_node { 5 } else { 600 }),
         wait: true,
     };
     let Ok(CoordinationResponse::Held { token }) = site.execute(dead_node, lock(dead_node)).await
@@ -733,12 +733,29 @@ impl Site {
         self.group(node).read_local(|state| hits(state.coordination())).0
     }
 
+    /// Proposes a command through `node`. A stall of the process looks like missing
+    /// acknowledgements, so the proposal is repeated under its number while a majority is up.
     async fn execute(
         &self,
         node: usize,
         command: CoordinationCommand,
     ) -> Result<CoordinationResponse, ProposeError> {
-        let response = self.group(node).propose(command, None, Duration::from_secs(10)).await?;
+        let group = self.group(node);
+        let number = group.number();
+        let limit = Duration::from_secs(10);
+        let deadline = Instant::now() + TEST_TIMEOUT;
+        let may_retry = || {
+            let metrics = group.raft.metrics().borrow().clone();
+            group.quorum(&metrics).is_reached() && Instant::now() < deadline
+        };
+        let response = loop {
+            match group.propose_as(&number, None, command.clone().into(), None, limit).await {
+                Err(ProposeError::Unknown | ProposeError::NoQuorum { .. }) if may_retry() => {
+                    tokio::time::sleep(Duration::from_millis(20)).await;
+                }
+                result => break result?,
+            }
+        };
         let ApplyResponse::Coordination(coordination_response) = response else {
             panic!("{response:?}")
         };

@@ -27,6 +27,11 @@ def log(params):
     send({"jsonrpc": "2.0", "method": "log", "params": {"message": params["text"]}})
 
 
+def wait_for_removal(params):
+    while os.path.exists(params["path"]):
+        time.sleep(0.01)
+
+
 def ask_echo(number):
     send({"jsonrpc": "2.0", "id": number, "method": "echo", "params": {"a": number}})
 
@@ -49,6 +54,7 @@ methods = {
     "ask": lambda params: send({"jsonrpc": "2.0", "id": "mine", "method": "whatever"}),
     "kept": lambda params: kept,
     "spawn": spawn,
+    "wait_for_removal": wait_for_removal,
     "eat": eat,
     "log": log,
 }

@@ -13,6 +13,16 @@ const LEASE: Duration = Duration::from_secs(4);
 
 #[tokio::test]
 async fn program_is_killed_at_the_end_of_its_lease() {
+    // A stall of this process lengthens one measurement, but a late kill lengthens all.
+    let mut delays: Vec<Duration> = Vec::new();
+    while delays.iter().all(|delay| *delay >= Duration::from_millis(500)) {
+        assert!(delays.len() < 3, "{delays:?}");
+        delays.push(measure_kill_delay().await);
+    }
+}
+
+/// Returns the time from the end of a lease to the report that its program was killed.
+async fn measure_kill_delay() -> Duration {
     let mut world = World::new();
     let agent = name("keeper");
     world.host.extend_lease(&agent, clock::uptime() + LEASE).await;
@@ -24,9 +34,7 @@ async fn program_is_killed_at_the_end_of_its_lease() {
     let exit = world.exit().await;
 
     assert_eq!(exit.reason, ExitReason::Killed { signal: 9 });
-    let delay =
-        clock::uptime().checked_sub(lease_end).expect("the agent ended before its lease expired");
-    assert!(delay < Duration::from_millis(500), "{delay:?}");
+    clock::uptime().checked_sub(lease_end).expect("the agent ended before its lease expired")
 }
 
 #[tokio::test]

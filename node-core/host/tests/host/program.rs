@@ -9,7 +9,7 @@ use covey_types::{
     secret::SecretName,
 };
 use futures::future::join_all;
-use tokio::{sync::watch, task::JoinSet, time::Instant};
+use tokio::{sync::watch, time::Instant};
 
 use crate::support::{
     WAIT_TIMEOUT, World, call, eventually, is_clean_stop, is_running, name, program, python,
@@ -475,20 +475,14 @@ async fn answers_of_a_concurrent_program_may_come_in_any_order() {
     let mut spec = python("greeter");
     spec.limits.concurrency = 3;
     world.run(&spec).await;
-    let mut calls = JoinSet::new();
-    for ms in [600, 300, 0] {
-        let host = world.host.clone();
-        calls.spawn(
-            async move { call(&host, "greeter", "later", &format!(r#"{{"ms": {ms}}}"#)).await },
-        );
-    }
+    let later = |params: &'static str| call(&world.host, "greeter", "later", params);
+    let mut first = Box::pin(later(r#"{"ms": 60000}"#));
+    assert!(futures::poll!(&mut first).is_pending());
 
-    let mut order = Vec::new();
-    while let Some(result) = calls.join_next().await {
-        order.push(result.unwrap().unwrap());
-    }
+    let (second, third) = tokio::join!(later(r#"{"ms": 300}"#), later(r#"{"ms": 0}"#));
 
-    assert_eq!(order, ["0", "300", "600"]);
+    assert_eq!([second.unwrap(), third.unwrap()], ["300", "0"]);
+    assert!(futures::poll!(&mut first).is_pending());
 }
 
 #[tokio::test]
@@ -549,11 +543,15 @@ async fn deadline_can_limit_only_the_wait_for_the_agent_to_begin() {
         world.host.call(&agent, Epoch(1), LocalCall { start_signal: Some(begun), ..call })
     };
 
-    let mut first = Box::pin(call("later", r#"{"ms": 600}"#));
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let params = serde_json::json!({ "path": file.path() }).to_string();
+    let mut first = Box::pin(call("wait_for_removal", &params));
     assert!(futures::poll!(&mut first).is_pending());
-    let (first, second) = tokio::join!(first, call("keep", "2"));
+    let second = call("keep", "2").await;
+    assert!(futures::poll!(&mut first).is_pending());
+    drop(file);
 
-    assert_eq!((&first.unwrap()[..], second), (&b"600"[..], Err(LocalCallError::Busy)));
+    assert_eq!((&first.await.unwrap()[..], second), (&b"null"[..], Err(LocalCallError::Busy)));
     assert_eq!(world.call_json("greeter", "kept", "").await, serde_json::json!([]));
 }
 
