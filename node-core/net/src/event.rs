@@ -3,6 +3,7 @@
 use std::{
     io,
     pin::Pin,
+    sync::Arc,
     task::{Context, Poll, ready},
 };
 
@@ -47,14 +48,32 @@ pub type Tunnel = Box<dyn ByteStream>;
 /// Without this limit that is costly, because the buffers of HTTP connections grow to 400 KiB.
 const MAX_READ_BYTES: usize = 64 << 10;
 
-/// Wraps a stream of libp2p. `permit` is released with the stream.
-pub(super) fn tunnel(stream: libp2p::Stream, permit: Option<OwnedSemaphorePermit>) -> Tunnel {
-    Box::new(FabricTunnel { stream: stream.compat(), _permit: permit })
+/// Held by a tunnel for as long as it is open.
+#[derive(Debug, Default)]
+pub(crate) struct TunnelGuard {
+    /// Counts the tunnel among those of its connection.
+    _connection: Arc<()>,
+    /// Counts the tunnel among those that this node opened.
+    _permit: Option<OwnedSemaphorePermit>,
 }
 
-struct FabricTunnel {
+impl TunnelGuard {
+    pub(crate) fn new(connection: &Arc<()>, permit: Option<OwnedSemaphorePermit>) -> Self {
+        Self { _connection: Arc::clone(connection), _permit: permit }
+    }
+}
+
+/// Tunnel over a stream of libp2p.
+#[derive(Debug)]
+pub(crate) struct FabricTunnel {
     stream: Compat<libp2p::Stream>,
-    _permit: Option<OwnedSemaphorePermit>,
+    _guard: TunnelGuard,
+}
+
+impl FabricTunnel {
+    pub(crate) fn new(stream: libp2p::Stream, guard: TunnelGuard) -> Self {
+        Self { stream: stream.compat(), _guard: guard }
+    }
 }
 
 impl AsyncRead for FabricTunnel {

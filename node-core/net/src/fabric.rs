@@ -35,7 +35,7 @@ use libp2p::{
 use libp2p_gossipsub as gossipsub;
 use libp2p_identify as identify;
 use libp2p_kad as kad;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
 
 use self::{
     behaviour::FabricBehaviourEvent,
@@ -46,7 +46,7 @@ use self::{
 use super::{
     address,
     book::{AddressBook, AddressOrigin},
-    event::{FrameSink, NetEvent},
+    event::{FabricTunnel, FrameSink, NetEvent},
     lanes::{self, BrokenStream, SendQueues, StreamRequest},
     limits::TICK_INTERVAL,
     listen::Listeners,
@@ -67,7 +67,11 @@ pub(super) enum FabricCommand {
     /// Closes every connection to a member.
     Disconnect(NodeId),
     /// Opens a tunnel to a member; the sender is dropped on failure.
-    OpenTunnel(NodeId, oneshot::Sender<libp2p::Stream>),
+    OpenTunnel {
+        to: NodeId,
+        permit: Option<OwnedSemaphorePermit>,
+        reply: oneshot::Sender<FabricTunnel>,
+    },
     /// Announces this node as a holder of content.
     Provide(ContentId),
     /// Searches the members that hold content; the sender is dropped at the end.
@@ -158,9 +162,11 @@ impl Fabric {
             FabricCommand::Allow(allowed) => self.allow(allowed),
             FabricCommand::Dial(node, addresses) => self.dial(node, &addresses),
             FabricCommand::Disconnect(node) => self.disconnect(node),
-            FabricCommand::OpenTunnel(node, reply) => {
-                if let Some((peer, connection)) = self.members.newest_connection(node) {
-                    let request = StreamRequest::Tunnel(reply);
+            FabricCommand::OpenTunnel { to, permit, reply } => {
+                if let Some((peer, connection)) = self.members.newest_connection(to)
+                    && let Some(guard) = self.members.tunnel_guard(connection, permit)
+                {
+                    let request = StreamRequest::Tunnel(guard, reply);
                     self.swarm.behaviour_mut().lanes.open(peer, connection, request);
                 }
             }
@@ -400,10 +406,8 @@ impl Fabric {
             lanes::LaneEvent::Refused { connection, lane } => {
                 self.members.on_stream_refused(connection, lane);
             }
-            lanes::LaneEvent::Tunnel { peer, stream } => {
-                if let Some(node) = node_of(&peer) {
-                    self.members.accept_tunnel(node, stream);
-                }
+            lanes::LaneEvent::Tunnel { connection, stream } => {
+                self.members.accept_tunnel(connection, stream);
             }
         }
     }
@@ -440,8 +444,14 @@ impl Fabric {
             let request = StreamRequest::Lane(lane);
             self.swarm.behaviour_mut().lanes.open(peer, connection, request);
         }
-        for connection in self.members.redundant_connections(self.node) {
-            self.swarm.close_connection(connection);
+
+        for member in self.members.pruned_by(self.node) {
+            for (connection, probe) in member.next_probes() {
+                self.swarm.behaviour_mut().lanes.open(member.peer, connection, probe);
+            }
+            for connection in member.redundant_connections(Instant::now()) {
+                self.swarm.close_connection(connection);
+            }
         }
     }
 

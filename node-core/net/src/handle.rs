@@ -15,7 +15,7 @@ use super::{
     config::PeerAddresses,
     duplicate::DetectedDuplicate,
     error::{DialAddressError, Network, SendError},
-    event::{Tunnel, tunnel},
+    event::Tunnel,
     fabric, interfaces,
     lanes::{Lane, SendQueues},
     limits::{MAX_TUNNELS, PROVIDER_QUEUE},
@@ -110,9 +110,9 @@ impl Net {
     pub async fn open_tunnel(&self, to: NodeId) -> Result<Tunnel, SendError> {
         // The semaphore is never closed, so this cannot fail.
         let permit = Arc::clone(&self.tunnels).acquire_owned().await.ok();
-        let (reply, stream) = oneshot::channel();
-        self.send_to_fabric(fabric::FabricCommand::OpenTunnel(to, reply)).await;
-        stream.await.ok().map(|stream| tunnel(stream, permit)).ok_or(SendError::NotConnected)
+        let (reply, tunnel) = oneshot::channel();
+        self.send_to_fabric(fabric::FabricCommand::OpenTunnel { to, permit, reply }).await;
+        Ok(Box::new(tunnel.await.ok().ok_or(SendError::NotConnected)?))
     }
 
     /// Announces this node to the members as a holder of content. The announcement is dropped if the

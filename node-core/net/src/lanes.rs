@@ -13,7 +13,8 @@
 //! - **L3 Bounded.** Each queue is bounded in messages and in bytes, and each message in bytes.
 //!
 //! A tunnel is a further stream on the newest connection, opened for each connection of a client to
-//! an agent.
+//! an agent. It cannot move, so an older connection stays open while it has tunnels and answers
+//! probes.
 //!
 //! `libp2p-stream` is not used, because it opens a stream on any connection to the peer, and L1
 //! requires a specific connection.

@@ -75,6 +75,9 @@ pub(super) const LOBBY_PER_PEER: u32 = 4;
 /// Maximum number of fabric connections per member. It covers the current one, a newer one, a
 /// crossing dial, and a few dead ones that are not closed yet.
 pub(super) const FABRIC_PER_PEER: u32 = 8;
+/// Maximum number of older connections per member that stay open for their tunnels. It leaves half
+/// of [`FABRIC_PER_PEER`] for new connections.
+pub(super) const MAX_DRAINING_CONNECTIONS: usize = 3;
 /// Streams per lobby connection, of both sides: at most 2 MiB with yamux's window of 256 KiB.
 pub(super) const LOBBY_STREAMS: usize = 8;
 /// Lobby requests in flight per connection.

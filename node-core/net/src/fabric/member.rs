@@ -10,9 +10,16 @@ use std::{
 
 use covey_os::task::Task;
 use libp2p::{PeerId, Stream, swarm::ConnectionId};
-use tokio::sync::mpsc;
+use tokio::sync::{
+    OwnedSemaphorePermit, mpsc,
+    oneshot::{self, error::TryRecvError},
+};
 
-use crate::{lanes::Lane, limits::REDUNDANT_CONNECTION_GRACE};
+use crate::{
+    event::TunnelGuard,
+    lanes::{Lane, StreamRequest},
+    limits::{MAX_DRAINING_CONNECTIONS, REDUNDANT_CONNECTION_GRACE},
+};
 
 /// Member with at least one connection.
 #[derive(Debug)]
@@ -44,6 +51,18 @@ struct Connection {
     /// Set by a reader once data has arrived on the connection.
     is_active: Arc<AtomicBool>,
     streams: [LaneSlot; Lane::COUNT],
+    /// Has one further reference for each open tunnel.
+    tunnels: Arc<()>,
+    /// Result of the latest probe.
+    probe: Option<oneshot::Receiver<()>>,
+    /// Set if the latest finished probe got no answer.
+    is_silent: bool,
+}
+
+impl Connection {
+    fn has_tunnels(&self) -> bool {
+        Arc::strong_count(&self.tunnels) > 1
+    }
 }
 
 /// Outgoing stream of a lane on a connection.
@@ -64,9 +83,16 @@ impl ConnectedMember {
 
     /// Adds a new connection as the newest.
     pub(super) fn add_connection(&mut self, id: ConnectionId, is_requested: bool, now: Instant) {
-        let streams = Lane::ALL.map(|_| LaneSlot::Opening);
-        let is_active = Arc::default();
-        self.connections.push(Connection { id, since: now, is_requested, is_active, streams });
+        self.connections.push(Connection {
+            id,
+            since: now,
+            is_requested,
+            is_active: Arc::default(),
+            streams: Lane::ALL.map(|_| LaneSlot::Opening),
+            tunnels: Arc::default(),
+            probe: None,
+            is_silent: false,
+        });
     }
 
     /// Removes a closed connection. Returns `Some(true)` if the driver had requested the
@@ -147,17 +173,60 @@ impl ConnectedMember {
             .collect()
     }
 
+    /// Returns the guard for a new tunnel; `None` if the connection is unknown.
+    pub(super) fn tunnel_guard(
+        &self,
+        id: ConnectionId,
+        permit: Option<OwnedSemaphorePermit>,
+    ) -> Option<TunnelGuard> {
+        let connection = self.connections.iter().find(|connection| connection.id == id)?;
+        Some(TunnelGuard::new(&connection.tunnels, permit))
+    }
+
+    /// Records the results of probes, and returns the next probes to send: one at a time for each
+    /// older connection with tunnels.
+    pub(super) fn next_probes(&mut self) -> Vec<(ConnectionId, StreamRequest)> {
+        let mut probes = Vec::new();
+        let older = self.connections.iter_mut().rev().skip(1);
+        for connection in older.filter(|connection| connection.has_tunnels()) {
+            connection.is_silent = match connection.probe.as_mut().map(oneshot::Receiver::try_recv)
+            {
+                Some(Err(TryRecvError::Empty)) => continue,
+                Some(Err(TryRecvError::Closed)) => true,
+                Some(Ok(())) | None => false,
+            };
+
+            let (reply, probe) = oneshot::channel();
+            connection.probe = Some(probe);
+            probes.push((connection.id, StreamRequest::Probe(reply)));
+        }
+        probes
+    }
+
     /// Returns the connections that the newest one makes redundant. There are none until the newest
     /// has carried traffic of the peer and has been open for [`REDUNDANT_CONNECTION_GRACE`].
+    ///
+    /// A working connection with tunnels is not redundant. One late heartbeat is enough for a new
+    /// connection, and must not break the upload that delayed it.
     pub(super) fn redundant_connections(&self, now: Instant) -> Vec<ConnectionId> {
         let Some((newest, older)) = self.connections.split_last() else { return Vec::new() };
         let is_newest_proven = newest.is_active.load(Ordering::Relaxed)
             && now.saturating_duration_since(newest.since) >= REDUNDANT_CONNECTION_GRACE;
-        if is_newest_proven {
-            older.iter().map(|connection| connection.id).collect()
-        } else {
-            Vec::new()
+        if !is_newest_proven {
+            return Vec::new();
         }
+
+        let mut redundant = Vec::new();
+        let mut draining = 0;
+        for connection in older {
+            let is_needed = connection.has_tunnels() && !connection.is_silent;
+            if is_needed && draining < MAX_DRAINING_CONNECTIONS {
+                draining += 1;
+            } else {
+                redundant.push(connection.id);
+            }
+        }
+        redundant
     }
 
     fn slot(&mut self, id: ConnectionId, lane: Lane) -> Option<&mut LaneSlot> {
@@ -223,5 +292,56 @@ impl MemberStreams {
         for reader in self.readers.iter().flatten() {
             reader.abort();
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn older_connection_is_closed_after_its_last_tunnel() {
+        let (member, tunnels) = member_with_tunnels(2);
+        assert_eq!(redundant(&member), []);
+
+        drop(tunnels);
+
+        assert_eq!(redundant(&member), [ConnectionId::new_unchecked(0)]);
+    }
+
+    #[test]
+    fn older_connection_is_closed_when_a_probe_fails() {
+        let (mut member, _tunnels) = member_with_tunnels(2);
+        let probes = member.next_probes();
+        assert!(member.next_probes().is_empty());
+        assert_eq!(redundant(&member), []);
+
+        drop(probes);
+        member.next_probes();
+
+        assert_eq!(redundant(&member), [ConnectionId::new_unchecked(0)]);
+    }
+
+    #[test]
+    fn tunnels_leave_room_for_new_connections() {
+        let (member, _tunnels) = member_with_tunnels(MAX_DRAINING_CONNECTIONS + 2);
+
+        assert_eq!(redundant(&member), [ConnectionId::new_unchecked(MAX_DRAINING_CONNECTIONS)]);
+    }
+
+    /// Returns a member with `count` active connections, and a tunnel on each.
+    fn member_with_tunnels(count: usize) -> (ConnectedMember, Vec<TunnelGuard>) {
+        let mut member = ConnectedMember::new(PeerId::random());
+        let mut tunnels = Vec::new();
+        for id in (0..count).map(ConnectionId::new_unchecked) {
+            member.add_connection(id, true, Instant::now());
+            member.activity_flag(id).store(true, Ordering::Relaxed);
+            tunnels.extend(member.tunnel_guard(id, None));
+        }
+        (member, tunnels)
+    }
+
+    fn redundant(member: &ConnectedMember) -> Vec<ConnectionId> {
+        member.redundant_connections(Instant::now() + REDUNDANT_CONNECTION_GRACE)
     }
 }

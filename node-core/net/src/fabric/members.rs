@@ -6,11 +6,11 @@ use covey_core::Input;
 use covey_os::task::TaskSet;
 use covey_types::NodeId;
 use libp2p::{PeerId, Stream, swarm::ConnectionId};
-use tokio::sync::mpsc;
+use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
 use super::{member::ConnectedMember, streams};
 use crate::{
-    event::{FrameSink, NetEvent, tunnel},
+    event::{FabricTunnel, FrameSink, NetEvent, TunnelGuard},
     lanes::{BrokenStream, Lane, LaneReader, LaneWriter, PeerQueues, SendQueues},
 };
 
@@ -188,10 +188,21 @@ impl ConnectedMembers {
         Some((member.peer, member.connection_ids().last()?))
     }
 
+    /// Returns the guard for a new tunnel; `None` if the connection is unknown.
+    pub(super) fn tunnel_guard(
+        &self,
+        id: ConnectionId,
+        permit: Option<OwnedSemaphorePermit>,
+    ) -> Option<TunnelGuard> {
+        self.members.get(self.owners.get(&id)?)?.tunnel_guard(id, permit)
+    }
+
     /// Passes a tunnel that a member opened to the sink.
-    pub(super) fn accept_tunnel(&self, node: NodeId, stream: Stream) {
-        if self.members.contains_key(&node) {
-            self.sink.accept(node, tunnel(stream, None));
+    pub(super) fn accept_tunnel(&self, id: ConnectionId, stream: Stream) {
+        if let Some(node) = self.owners.get(&id)
+            && let Some(guard) = self.tunnel_guard(id, None)
+        {
+            self.sink.accept(*node, Box::new(FabricTunnel::new(stream, guard)));
         }
     }
 
@@ -220,12 +231,13 @@ impl ConnectedMembers {
             .collect()
     }
 
-    /// Returns the redundant connections to close. Only the node with the smaller id closes
-    /// connections, so that the two sides never close different ones.
-    pub(super) fn redundant_connections(&self, own_id: NodeId) -> Vec<ConnectionId> {
-        let now = Instant::now();
-        let members_with_greater_id = self.members.iter().filter(|(node, _)| own_id < **node);
-        members_with_greater_id.flat_map(|(_, member)| member.redundant_connections(now)).collect()
+    /// Returns the members whose redundant connections this node closes. Only the node with the
+    /// smaller id closes connections, so that the two sides never close different ones.
+    pub(super) fn pruned_by(
+        &mut self,
+        own_id: NodeId,
+    ) -> impl Iterator<Item = &mut ConnectedMember> {
+        self.members.range_mut(own_id..).map(|(_, member)| member)
     }
 
     /// Removes a member and its connections; returns the peer id, and `true` if the member had been

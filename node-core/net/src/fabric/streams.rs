@@ -43,11 +43,20 @@ async fn read_after(
     from: NodeId,
     read: impl Future<Output = Result<(), LaneReadError>>,
 ) {
-    if let Some(mut previous_reader) = previous_reader
-        && tokio::time::timeout(READER_HANDOVER_TIMEOUT, &mut previous_reader).await.is_err()
-    {
+    /// Parts of the timeout. A stall of this process uses up only one of them, so that the previous
+    /// reader still gets to read what has arrived.
+    const STEPS: u32 = 20;
+
+    if let Some(mut previous_reader) = previous_reader {
+        let step = READER_HANDOVER_TIMEOUT / STEPS;
+        for _ in 0..STEPS {
+            if tokio::time::timeout(step, &mut previous_reader).await.is_ok() {
+                break;
+            }
+        }
         previous_reader.abort();
     }
+
     match read.await {
         Ok(()) => {}
         Err(LaneReadError::Io(error)) => tracing::debug!(peer = ?from, %error, "stream broke"),

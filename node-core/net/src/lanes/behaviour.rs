@@ -29,7 +29,7 @@ pub(crate) enum LaneEvent {
     /// Peer refused an outgoing stream.
     Refused { connection: ConnectionId, lane: Lane },
     /// Peer opened a tunnel.
-    Tunnel { peer: PeerId, stream: libp2p::Stream },
+    Tunnel { connection: ConnectionId, stream: libp2p::Stream },
 }
 
 /// Opens the lanes of all connections and reports the streams of both sides.
@@ -79,7 +79,7 @@ impl NetworkBehaviour for LanesBehaviour {
 
     fn on_connection_handler_event(
         &mut self,
-        peer: PeerId,
+        _: PeerId,
         connection: ConnectionId,
         event: THandlerOutEvent<Self>,
     ) {
@@ -87,7 +87,7 @@ impl NetworkBehaviour for LanesBehaviour {
             StreamEvent::Opened(lane, stream) => LaneEvent::Opened { connection, lane, stream },
             StreamEvent::Accepted(lane, stream) => LaneEvent::Accepted { connection, lane, stream },
             StreamEvent::Refused(lane) => LaneEvent::Refused { connection, lane },
-            StreamEvent::Tunnel(stream) => LaneEvent::Tunnel { peer, stream },
+            StreamEvent::Tunnel(stream) => LaneEvent::Tunnel { connection, stream },
         }));
     }
 

@@ -20,7 +20,10 @@ use libp2p::{
 use tokio::sync::oneshot;
 
 use super::Lane;
-use crate::limits::STREAM_TIMEOUT;
+use crate::{
+    event::{FabricTunnel, TunnelGuard},
+    limits::STREAM_TIMEOUT,
+};
 
 /// Stream event of a connection.
 #[derive(Debug)]
@@ -40,7 +43,10 @@ pub(crate) enum StreamEvent {
 pub(crate) enum StreamRequest {
     Lane(Lane),
     /// Tunnel; the sender is dropped if the peer refuses the stream.
-    Tunnel(oneshot::Sender<Stream>),
+    Tunnel(TunnelGuard, oneshot::Sender<FabricTunnel>),
+    /// Stream that is closed at once. Its negotiation shows that the connection works; the sender
+    /// is dropped if it does not.
+    Probe(oneshot::Sender<()>),
 }
 
 /// Connection handler that opens and accepts streams.
@@ -83,7 +89,8 @@ impl ConnectionHandler for LanesHandler {
         self.to_open.pop_front().map_or(Poll::Pending, |request| {
             let kind = match &request {
                 StreamRequest::Lane(lane) => StreamKind::Lane(*lane),
-                StreamRequest::Tunnel(_) => StreamKind::Tunnel,
+                StreamRequest::Tunnel(..) => StreamKind::Tunnel,
+                StreamRequest::Probe(_) => StreamKind::Probe,
             };
             let protocol =
                 SubstreamProtocol::new(Protocols::One(kind), request).with_timeout(STREAM_TIMEOUT);
@@ -110,14 +117,19 @@ impl ConnectionHandler for LanesHandler {
             }) => match kind {
                 StreamKind::Lane(lane) => StreamEvent::Accepted(lane, stream),
                 StreamKind::Tunnel => StreamEvent::Tunnel(stream),
+                StreamKind::Probe => return,
             },
             ConnectionEvent::FullyNegotiatedOutbound(FullyNegotiatedOutbound {
                 protocol: (_, stream),
                 info,
             }) => match info {
                 StreamRequest::Lane(lane) => StreamEvent::Opened(lane, stream),
-                StreamRequest::Tunnel(reply) => {
-                    let _requester_gone = reply.send(stream);
+                StreamRequest::Tunnel(guard, reply) => {
+                    let _requester_gone = reply.send(FabricTunnel::new(stream, guard));
+                    return;
+                }
+                StreamRequest::Probe(reply) => {
+                    let _requester_gone = reply.send(());
                     return;
                 }
             },
@@ -137,6 +149,7 @@ pub(crate) enum StreamKind {
     Lane(Lane),
     /// Bytes between a client and the port of an agent.
     Tunnel,
+    Probe,
 }
 
 /// Protocols to negotiate for a stream; the result is the raw stream and its use.
@@ -157,6 +170,7 @@ impl From<StreamKind> for NamedProtocol {
         let name = match kind {
             StreamKind::Lane(lane) => lane.protocol(),
             StreamKind::Tunnel => StreamProtocol::new("/covey/tunnel/1"),
+            StreamKind::Probe => StreamProtocol::new("/covey/probe/1"),
         };
         Self(kind, name)
     }
@@ -176,7 +190,10 @@ impl UpgradeInfo for Protocols {
         let kinds: Vec<NamedProtocol> = match self {
             Self::All => {
                 let lanes = Lane::ALL.into_iter().map(StreamKind::Lane);
-                lanes.chain([StreamKind::Tunnel]).map(NamedProtocol::from).collect()
+                lanes
+                    .chain([StreamKind::Tunnel, StreamKind::Probe])
+                    .map(NamedProtocol::from)
+                    .collect()
             }
             Self::One(kind) => vec![NamedProtocol::from(*kind)],
         };

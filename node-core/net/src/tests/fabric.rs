@@ -9,9 +9,13 @@ use covey_core::{
     outbox::DialFailure,
 };
 use covey_types::ContentId;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use super::support::{Peer, WAIT_TIMEOUT, config, connected_pair, heartbeat};
-use crate::{MAX_FRAME, NetEvent, SendError};
+use crate::{
+    MAX_FRAME, NetEvent, SendError,
+    limits::{REDUNDANT_CONNECTION_GRACE, TICK_INTERVAL},
+};
 
 #[tokio::test]
 async fn message_reaches_the_member() {
@@ -200,6 +204,26 @@ async fn second_connection_takes_over_without_message_loss() {
 
     let count = usize::try_from(sent_count).unwrap();
     assert_eq!(numbers(&b.frames.wait_for(count).await), (0..sent_count).collect::<Vec<_>>());
+}
+
+#[tokio::test]
+async fn tunnel_of_either_side_outlives_a_second_connection() {
+    let (a, b) = connected_pair().await;
+    for (client, server) in [(&a, &b), (&b, &a)] {
+        let mut tunnel = client.net.open_tunnel(server.node()).await.unwrap();
+
+        a.net.dial(b.node(), b.fabric.clone()).await;
+        let end = Instant::now() + 2 * REDUNDANT_CONNECTION_GRACE;
+        while Instant::now() < end {
+            a.net.send(b.node(), &heartbeat(1));
+            b.net.send(a.node(), &heartbeat(1));
+            tokio::time::sleep(TICK_INTERVAL).await;
+        }
+
+        tunnel.write_u8(7).await.unwrap();
+        tunnel.flush().await.unwrap();
+        assert_eq!(tunnel.read_u8().await.unwrap(), 7);
+    }
 }
 
 #[tokio::test]

@@ -13,7 +13,10 @@ use covey_core::{
     message::{DetectorMessage, Hello, LivenessStamp, LobbyAnswer, LobbyRequest, Message},
 };
 use covey_types::{ClusterId, Incarnation, NodeId, Wall};
-use tokio::sync::{Notify, mpsc};
+use tokio::{
+    sync::{Notify, mpsc},
+    task::JoinSet,
+};
 
 use crate::{FrameSink, Net, NetConfig, NetEvent, TrafficClass, start};
 
@@ -34,6 +37,7 @@ pub(super) struct Peer {
 pub(super) struct Frames {
     received_frames: Mutex<Vec<Bytes>>,
     arrival: Notify,
+    echoes: Mutex<JoinSet<()>>,
 }
 
 impl FrameSink for Frames {
@@ -42,7 +46,13 @@ impl FrameSink for Frames {
         self.arrival.notify_one();
     }
 
-    fn accept(&self, _: NodeId, _: crate::Tunnel) {}
+    /// Echoes all bytes.
+    fn accept(&self, _: NodeId, tunnel: crate::Tunnel) {
+        self.echoes.lock().unwrap().spawn(async {
+            let (mut reader, mut writer) = tokio::io::split(tunnel);
+            drop(tokio::io::copy(&mut reader, &mut writer).await);
+        });
+    }
 }
 
 impl Frames {
