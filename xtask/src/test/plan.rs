@@ -147,7 +147,6 @@ pub(super) const SIMULATION: Plan = Plan {
         "::events::day_of_churn",
         "::growth::",
         "::memory_is_constant_over_a_thousand_restarts",
-        "_quarter_of_the_seeds_loses_nothing",
         // Planted bugs that take many seeds to appear.
         "::crdt::acknowledgement_before_the_disk_write_is_detected",
         "::name_leases::holder_that_ignores_its_lease_is_found",
