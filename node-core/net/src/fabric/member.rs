@@ -8,13 +8,13 @@ use std::{
     time::Instant,
 };
 
-use covey_os::task::Task;
 use libp2p::{PeerId, Stream, swarm::ConnectionId};
 use tokio::sync::{
     OwnedSemaphorePermit, mpsc,
     oneshot::{self, error::TryRecvError},
 };
 
+use super::streams::LaneReaders;
 use crate::{
     event::TunnelGuard,
     lanes::{Lane, StreamRequest},
@@ -39,7 +39,7 @@ pub(super) struct MemberStreams {
     writers: [mpsc::Sender<(ConnectionId, Stream)>; Lane::COUNT],
     /// Connection that the writer of each lane currently uses.
     connections: [Option<ConnectionId>; Lane::COUNT],
-    readers: [Option<Task>; Lane::COUNT],
+    readers: [LaneReaders; Lane::COUNT],
 }
 
 #[derive(Debug)]
@@ -48,7 +48,7 @@ struct Connection {
     since: Instant,
     /// Set if the driver requested the connection.
     is_requested: bool,
-    /// Set by a reader once data has arrived on the connection.
+    /// Set while the peer writes on the connection: data has arrived, and no stream has ended since.
     is_active: Arc<AtomicBool>,
     streams: [LaneSlot; Lane::COUNT],
     /// Has one further reference for each open tunnel.
@@ -123,6 +123,11 @@ impl ConnectedMember {
         connection.map(|connection| Arc::clone(&connection.is_active)).unwrap_or_default()
     }
 
+    /// Returns when a connection was established; `None` if it is unknown.
+    pub(super) fn connected_at(&self, id: ConnectionId) -> Option<Instant> {
+        Some(self.connections.iter().find(|connection| connection.id == id)?.since)
+    }
+
     /// Adds an open outgoing stream.
     pub(super) fn on_stream_opened(&mut self, id: ConnectionId, lane: Lane, stream: Stream) {
         if let Some(slot) = self.slot(id, lane) {
@@ -150,7 +155,7 @@ impl ConnectedMember {
         self.streams = Some(MemberStreams {
             writers,
             connections: [None; Lane::COUNT],
-            readers: [const { None }; Lane::COUNT],
+            readers: Default::default(),
         });
         self.switch_connections();
     }
@@ -203,22 +208,24 @@ impl ConnectedMember {
         probes
     }
 
-    /// Returns the connections that the newest one makes redundant. There are none until the newest
-    /// has carried traffic of the peer and has been open for [`REDUNDANT_CONNECTION_GRACE`].
+    /// Returns the connections that are older than the one on which the peer writes. After crossing
+    /// dials, that need not be our newest. There are none until the newest has been open for
+    /// [`REDUNDANT_CONNECTION_GRACE`], in which both sides move their lanes.
     ///
     /// A working connection with tunnels is not redundant. One late heartbeat is enough for a new
     /// connection, and must not break the upload that delayed it.
     pub(super) fn redundant_connections(&self, now: Instant) -> Vec<ConnectionId> {
-        let Some((newest, older)) = self.connections.split_last() else { return Vec::new() };
-        let is_newest_proven = newest.is_active.load(Ordering::Relaxed)
-            && now.saturating_duration_since(newest.since) >= REDUNDANT_CONNECTION_GRACE;
-        if !is_newest_proven {
+        let Some(newest) = self.connections.last() else { return Vec::new() };
+        if now.saturating_duration_since(newest.since) < REDUNDANT_CONNECTION_GRACE {
             return Vec::new();
         }
 
+        let is_active = |connection: &Connection| connection.is_active.load(Ordering::Relaxed);
+        let older_count = self.connections.iter().rposition(is_active).unwrap_or(0);
+
         let mut redundant = Vec::new();
         let mut draining = 0;
-        for connection in older {
+        for connection in self.connections.iter().take(older_count) {
             let is_needed = connection.has_tunnels() && !connection.is_silent;
             if is_needed && draining < MAX_DRAINING_CONNECTIONS {
                 draining += 1;
@@ -270,27 +277,25 @@ impl ConnectedMember {
 }
 
 impl MemberStreams {
-    /// Replaces the reader of a lane; `start` receives the previous reader.
-    pub(super) fn replace_reader(&mut self, lane: Lane, start: impl FnOnce(Option<Task>) -> Task) {
-        if let Some(reader) = self.readers.get_mut(lane.index()) {
-            *reader = Some(start(reader.take()));
-        }
+    /// Returns the readers of a lane.
+    pub(super) fn readers(&mut self, lane: Lane) -> Option<&mut LaneReaders> {
+        self.readers.get_mut(lane.index())
     }
 
     /// Ends the writers, and returns a future in which the readers deliver what has arrived.
     pub(super) fn finish_reading(self) -> impl Future<Output = ()> {
         let readers = self.readers;
         async move {
-            for reader in readers.into_iter().flatten() {
-                let _aborted_or_panicked = reader.await;
+            for lane in readers {
+                lane.finish().await;
             }
         }
     }
 
     /// Stops reading from the member.
     pub(super) fn stop_reading(&self) {
-        for reader in self.readers.iter().flatten() {
-            reader.abort();
+        for lane in &self.readers {
+            lane.abort();
         }
     }
 }
@@ -318,6 +323,15 @@ mod tests {
 
         drop(probes);
         member.next_probes();
+
+        assert_eq!(redundant(&member), [ConnectionId::new_unchecked(0)]);
+    }
+
+    #[test]
+    fn connection_on_which_the_peer_writes_stays_open() {
+        let (member, _) = member_with_tunnels(3);
+
+        member.activity_flag(ConnectionId::new_unchecked(2)).store(false, Ordering::Relaxed);
 
         assert_eq!(redundant(&member), [ConnectionId::new_unchecked(0)]);
     }

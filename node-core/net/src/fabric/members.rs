@@ -8,10 +8,13 @@ use covey_types::NodeId;
 use libp2p::{PeerId, Stream, swarm::ConnectionId};
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
-use super::{member::ConnectedMember, streams};
+use super::member::ConnectedMember;
 use crate::{
     event::{FabricTunnel, FrameSink, NetEvent, TunnelGuard},
-    lanes::{BrokenStream, Lane, LaneReader, LaneWriter, PeerQueues, SendQueues},
+    lanes::{
+        BrokenStream, Lane, LaneReader, LaneWriter, PeerQueues, SendQueues, read_frames,
+        read_messages,
+    },
 };
 
 /// Capacity of the queue of streams for a writer: one stream per connection.
@@ -152,7 +155,7 @@ impl ConnectedMembers {
         let Some(member) = self.members.get_mut(&node) else { return };
         if member.streams.is_some() {
             self.start_reader(node, id, lane, stream);
-        } else if member.pending_streams.len() < STREAM_QUEUE_CAPACITY {
+        } else if member.pending_streams.len() < STREAM_QUEUE_CAPACITY * Lane::COUNT {
             member.pending_streams.push((id, lane, stream));
         }
     }
@@ -169,15 +172,18 @@ impl ConnectedMembers {
     fn start_reader(&mut self, node: NodeId, id: ConnectionId, lane: Lane, stream: Stream) {
         let Some(member) = self.members.get_mut(&node) else { return };
         let reader = LaneReader::new(stream, lane, member.activity_flag(id));
+        let Some(connected_at) = member.connected_at(id) else { return };
         let Some(streams) = &mut member.streams else { return };
+        let Some(readers) = streams.readers(lane) else { return };
+
         let events = self.events.clone();
         let sink = Arc::clone(&self.sink);
-        streams.replace_reader(lane, |previous_reader| match lane {
-            Lane::Detect | Lane::Repair | Lane::Move => {
-                streams::spawn_messages(reader, node, events, previous_reader)
-            }
-            Lane::Group | Lane::Frames => {
-                streams::spawn_frames(reader, node, sink, previous_reader)
+        readers.start(node, id, connected_at, async move {
+            match lane {
+                Lane::Detect | Lane::Repair | Lane::Move => {
+                    read_messages(reader, node, events).await
+                }
+                Lane::Group | Lane::Frames => read_frames(reader, node, sink).await,
             }
         });
     }

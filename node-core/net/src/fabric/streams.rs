@@ -1,70 +1,101 @@
-//! Reader tasks of members' streams, one at a time per lane.
+//! Reader tasks of a lane, and the handover between them when a member opens a new stream.
 
-use std::sync::Arc;
+use std::time::Instant;
 
 use covey_os::task::Task;
 use covey_types::NodeId;
-use libp2p::Stream;
-use tokio::sync::mpsc;
+use libp2p::swarm::ConnectionId;
+use tokio::sync::watch;
 
 use crate::{
-    event::{FrameSink, NetEvent},
-    lanes::{LaneReadError, LaneReader, read_frames, read_messages},
-    limits::READER_HANDOVER_TIMEOUT,
+    lanes::LaneReadError,
+    limits::{DIAL_TIMEOUT, READER_HANDOVER_TIMEOUT},
 };
 
-/// Reads frames after the previous reader has ended.
-pub(super) fn spawn_frames(
-    reader: LaneReader<Stream>,
-    from: NodeId,
-    sink: Arc<dyn FrameSink>,
-    previous_reader: Option<Task>,
-) -> Task {
-    Task::spawn(read_after(previous_reader, from, read_frames(reader, from, sink)))
+/// Readers of one lane of a member, at most one for each connection.
+#[derive(Debug, Default)]
+pub(super) struct LaneReaders(Vec<Reader>);
+
+#[derive(Debug)]
+struct Reader {
+    connection: ConnectionId,
+    connected_at: Instant,
+    task: Task,
+    /// Closed when the task ends.
+    end: watch::Receiver<()>,
 }
 
-/// Reads messages after the previous reader has ended.
-pub(super) fn spawn_messages(
-    reader: LaneReader<Stream>,
-    from: NodeId,
-    events: mpsc::Sender<NetEvent>,
-    previous_reader: Option<Task>,
-) -> Task {
-    Task::spawn(read_after(previous_reader, from, read_messages(reader, from, events)))
-}
+impl LaneReaders {
+    /// Runs `read` after the earlier readers have drained their streams, which keeps the order of
+    /// messages when the peer moves to a newer connection.
+    ///
+    /// The wait ends after [`READER_HANDOVER_TIMEOUT`], because a stream on a dead connection never
+    /// ends. Readers of older connections are then aborted. Those of connections from about the
+    /// same time continue: after crossing dials, the peer may take any of them for the newest.
+    pub(super) fn start(
+        &mut self,
+        from: NodeId,
+        connection: ConnectionId,
+        connected_at: Instant,
+        read: impl Future<Output = Result<(), LaneReadError>> + Send + 'static,
+    ) {
+        self.0.retain(|reader| !reader.task.is_finished());
+        let earlier_ends = self.0.iter().map(|reader| reader.end.clone()).collect();
+        let is_outdated = |reader: &mut Reader| {
+            reader.connection == connection || reader.connected_at + DIAL_TIMEOUT < connected_at
+        };
+        let outdated: Vec<_> = self.0.extract_if(.., is_outdated).collect();
 
-/// Runs `read` after the previous reader has drained its stream, which keeps the order of messages
-/// when the peer moves to a newer connection.
-///
-/// The previous reader is aborted after [`READER_HANDOVER_TIMEOUT`], because on a dead connection it would
-/// never end.
-async fn read_after(
-    previous_reader: Option<Task>,
-    from: NodeId,
-    read: impl Future<Output = Result<(), LaneReadError>>,
-) {
-    /// Parts of the timeout. A stall of this process uses up only one of them, so that the previous
-    /// reader still gets to read what has arrived.
-    const STEPS: u32 = 20;
+        let (running, end) = watch::channel(());
+        let task = Task::spawn(async move {
+            await_handover(earlier_ends).await;
+            drop(outdated);
 
-    if let Some(mut previous_reader) = previous_reader {
-        let step = READER_HANDOVER_TIMEOUT / STEPS;
-        for _ in 0..STEPS {
-            if tokio::time::timeout(step, &mut previous_reader).await.is_ok() {
-                break;
+            if let Err(error) = read.await {
+                log_failure(from, &error);
             }
-        }
-        previous_reader.abort();
+            drop(running);
+        });
+        self.0.push(Reader { connection, connected_at, task, end });
     }
 
-    match read.await {
-        Ok(()) => {}
-        Err(LaneReadError::Io(error)) => tracing::debug!(peer = ?from, %error, "stream broke"),
-        Err(
-            error @ (LaneReadError::TooLong(_)
-            | LaneReadError::Message(_)
-            | LaneReadError::WrongLane),
-        ) => {
+    /// Waits until all streams are read to their end.
+    pub(super) async fn finish(self) {
+        for reader in self.0 {
+            let _aborted_or_panicked = reader.task.await;
+        }
+    }
+
+    /// Stops reading.
+    pub(super) fn abort(&self) {
+        for reader in &self.0 {
+            reader.task.abort();
+        }
+    }
+}
+
+/// Waits until all `ends` are closed, for at most [`READER_HANDOVER_TIMEOUT`].
+async fn await_handover(ends: Vec<watch::Receiver<()>>) {
+    /// Parts of the timeout. A stall of this process uses up only one of them, so that the earlier
+    /// readers still get to read what has arrived.
+    const STEPS: u32 = 20;
+
+    let mut all_ended = std::pin::pin!(async {
+        for mut end in ends {
+            let _closed = end.changed().await;
+        }
+    });
+    for _ in 0..STEPS {
+        if tokio::time::timeout(READER_HANDOVER_TIMEOUT / STEPS, &mut all_ended).await.is_ok() {
+            break;
+        }
+    }
+}
+
+fn log_failure(from: NodeId, error: &LaneReadError) {
+    match error {
+        LaneReadError::Io(error) => tracing::debug!(peer = ?from, %error, "stream broke"),
+        LaneReadError::TooLong(_) | LaneReadError::Message(_) | LaneReadError::WrongLane => {
             tracing::warn!(peer = ?from, %error, "stream closed: it cannot be read");
         }
     }

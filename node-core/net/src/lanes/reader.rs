@@ -48,7 +48,8 @@ pub(crate) enum LaneReadError {
 }
 
 impl<S: AsyncRead + Unpin> LaneReader<S> {
-    /// Creates a reader of `stream` that sets `is_active` when data arrives.
+    /// Creates a reader of `stream` that sets `is_active` when data arrives, and clears it at the
+    /// end of the stream.
     pub(crate) fn new(stream: S, lane: Lane, is_active: Arc<AtomicBool>) -> Self {
         let scratch = match lane {
             Lane::Detect => vec![0; lane.max_len()],
@@ -63,10 +64,10 @@ impl<S: AsyncRead + Unpin> LaneReader<S> {
         let mut messages = Vec::new();
         while messages.is_empty() {
             let bytes_read = self.stream.read(&mut self.scratch).await?;
+            self.is_active.store(bytes_read > 0, Ordering::Relaxed);
             if bytes_read == 0 {
                 break;
             }
-            self.is_active.store(true, Ordering::Relaxed);
             self.buffer.extend_from_slice(self.scratch.get(..bytes_read).unwrap_or_default());
             while let Some(message) = self.take_frame()? {
                 messages.push(message);

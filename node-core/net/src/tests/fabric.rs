@@ -206,6 +206,29 @@ async fn second_connection_takes_over_without_message_loss() {
     assert_eq!(numbers(&b.frames.wait_for(count).await), (0..sent_count).collect::<Vec<_>>());
 }
 
+/// Each side of crossing dials may take another connection for the newest.
+#[tokio::test]
+async fn crossing_dials_lose_no_message() {
+    let (a, b) = connected_pair().await;
+    a.net.dial(b.node(), b.fabric.clone()).await;
+    b.net.dial(a.node(), a.fabric.clone()).await;
+
+    let end = Instant::now() + 2 * REDUNDANT_CONNECTION_GRACE;
+    let mut sent_count = 0;
+    while Instant::now() < end {
+        send_numbers(&a, &b, sent_count..sent_count + 1).await;
+        send_numbers(&b, &a, sent_count..sent_count + 1).await;
+        sent_count += 1;
+        tokio::task::yield_now().await;
+    }
+
+    for peer in [&a, &b] {
+        let mut received = numbers(&peer.frames.wait_for(sent_count.try_into().unwrap()).await);
+        received.sort_unstable();
+        assert!(received.into_iter().eq(0..sent_count));
+    }
+}
+
 #[tokio::test]
 async fn tunnel_of_either_side_outlives_a_second_connection() {
     let (a, b) = connected_pair().await;
