@@ -121,6 +121,12 @@ impl Volume {
     /// If the volume is in use.
     pub fn remount(&self) {
         run("umount", Command::new("umount").arg(&self.path));
+
+        // A mount namespace of another test may have copied the mount, which keeps the broken file
+        // system alive. Removing the mount point detaches all copies: see mount_namespaces(7).
+        let result = fs::remove_dir(&self.path).and_then(|()| fs::create_dir(&self.path));
+        result.unwrap_or_else(|error| panic!("cannot renew {}: {error}", self.path.display()));
+
         self.mount_image();
     }
 
