@@ -27,6 +27,7 @@ mod spare;
 mod spec;
 mod state;
 mod status;
+mod unprotected;
 
 use serde::{Deserialize, Serialize};
 
@@ -43,7 +44,7 @@ pub use mcp::McpOptions;
 pub use placement::{Placement, PlacementStrategy, ProgramPolicy};
 pub use port::{HealthCheck, Port, PortProtocol, PortReach};
 pub use project::{
-    Project, ProjectHealth, ProjectService, PublishedPort, ServiceCheck, ServiceCondition,
+    Mount, Project, ProjectHealth, ProjectService, PublishedPort, ServiceCheck, ServiceCondition,
     ServiceGpus, ServiceNetwork, ServicePhase, ServicePrivileges, ServiceStatus, ServiceUlimit,
     UdpPort,
 };
@@ -56,6 +57,7 @@ pub use runtime::{Builtin, Program, Runtime, RuntimeKind, SpecFile, Stdio, relat
 pub use spec::{AgentLimits, AgentSpec, SpecError};
 pub use state::AgentState;
 pub use status::{AgentExit, AgentPhase, AgentStatus, ExitReason};
+pub use unprotected::UnprotectedPlace;
 
 use crate::ids::NodeId;
 

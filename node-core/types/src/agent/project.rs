@@ -4,6 +4,7 @@
 //! see [`Project::standalone`].
 
 mod check;
+mod mount;
 mod service;
 mod standalone;
 mod status;
@@ -18,6 +19,7 @@ use std::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
+pub use mount::Mount;
 pub use service::{
     ProjectService, PublishedPort, ServiceCheck, ServiceCondition, ServiceGpus, ServiceNetwork,
     ServicePrivileges, ServiceUlimit, UdpPort,

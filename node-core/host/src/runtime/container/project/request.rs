@@ -5,13 +5,12 @@ use std::{collections::BTreeMap, net::Ipv4Addr, path::Path};
 use covey_types::{
     NodeId,
     agent::{
-        AgentLimits, DataFolder, PortReach, Project, ProjectService, ServiceGpus, ServiceNetwork,
-        ServicePrivileges, image::reference,
+        AgentLimits, DataFolder, Mount, PortReach, Project, ProjectService, ServiceGpus,
+        ServiceNetwork, ServicePrivileges, image::reference,
     },
 };
 use serde_json::{Value, json};
 
-use super::volumes::Mount;
 use crate::runtime::{
     container::{cpu_limit, engine::NODE_LABEL, route::NodeRoute},
     ports::{self, AssignedPort},

@@ -9,7 +9,7 @@ use std::{
 use covey_os::folder;
 use covey_types::{
     Name,
-    agent::{Project, ProjectService},
+    agent::{Mount, Project, ProjectService},
 };
 use hyper::Method;
 use serde_json::json;
@@ -24,23 +24,6 @@ use crate::runtime::{
 
 /// Name of a volume while it is filled from its image; no volume has a name that begins with a dot.
 const DRAFT: &str = ".new";
-
-/// Entry of the `volumes` of a service.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Mount<'a> {
-    pub(super) source: &'a str,
-    pub(super) target: &'a str,
-    pub(super) is_read_only: bool,
-}
-
-impl<'a> Mount<'a> {
-    pub(super) fn parse(text: &'a str) -> Self {
-        let mut parts = text.split(':');
-        let mut next = || parts.next().unwrap_or_default();
-        let (source, target, options) = (next(), next(), next());
-        Self { source, target, is_read_only: options.split(',').any(|option| option == "ro") }
-    }
-}
 
 /// Returns `true` if a service may write to the data folder. A standalone one mounts all of it.
 pub(super) fn writes_data(project: &Project, service: &ProjectService) -> bool {
