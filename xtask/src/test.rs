@@ -108,7 +108,8 @@ fn build() -> Result<&'static Binaries, Failure> {
 /// Lists the tests of crates that perform no I/O.
 fn pure_tests(depth: Depth, folders: &[&str]) -> Result<Vec<Job>, Failure> {
     let call = cargo()
-        .words("test --no-run -p xtask -p covey-sim -p covey-types -p covey-state -p covey-core");
+        .words("test --no-run -p xtask -p covey-sim -p covey-history")
+        .words("-p covey-types -p covey-state -p covey-core");
     let binaries = match depth {
         Depth::Quick => &Binaries::build(call)?,
         Depth::Standard => build()?,
@@ -125,7 +126,8 @@ fn logic(depth: Depth) -> Result<Vec<Job>, Failure> {
 }
 
 fn simulation(depth: Depth) -> Result<Vec<Job>, Failure> {
-    let mut jobs = plan::SIMULATION.apply(pure_tests(depth, &["tests/support"])?, depth)?;
+    let mut jobs =
+        plan::SIMULATION.apply(pure_tests(depth, &["tests/support", "tests/history"])?, depth)?;
 
     if depth == Depth::Deep {
         let scale = cmd(&places::program("covey-scale").to_string_lossy()).arg("30x300");
