@@ -1,5 +1,7 @@
 //! State machine of the data service: reconciles the catalogs of this node with those of the members.
 
+mod copies;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -414,6 +416,7 @@ impl Evaluation<'_> {
             operations.push(DataOperation::Close(folder.holder.clone()));
         }
         operations.extend(self.end_of_trial(&catalog));
+        operations.extend(self.record_copies(&catalog));
         let keeps_head = self.fetch_as_keeper(local, out);
         if supervision.is_settled() {
             let spare = spare_folder(self.me, &catalog, &self.lineage).filter(|_| !is_in_use);

@@ -69,7 +69,7 @@ impl DataStatus {
         let head = lineage.head_version();
         let conflict = |snapshot: &DataSnapshot| {
             let is_one_change =
-                head.as_ref().map(|head| snapshot.version.changes_beyond(head)) == Some(1);
+                head.as_ref().map(|head| snapshot.version.work_beyond(head)) == Some(1);
             let is_minor = snapshot.cause == SnapshotCause::Crashed && is_one_change;
             DataConflict { snapshot: snapshot.clone(), nodes: with_nodes(snapshot).nodes, is_minor }
         };

@@ -421,7 +421,7 @@ impl Node {
         let copies = other_records.flat_map(|(_, record)| &record.tips);
         let copies = copies.filter(|tip| head.version.descends_from(&tip.version));
         let snapshot =
-            copies.min_by_key(|tip| head.version.changes_beyond(&tip.version)).unwrap_or(head);
+            copies.min_by_key(|tip| head.version.work_beyond(&tip.version)).unwrap_or(head);
         let nodes = lineage
             .members_with(&snapshot.version)
             .filter(|member| Some(*member) != holder)

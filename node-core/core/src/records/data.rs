@@ -36,7 +36,8 @@ impl Discarded {
     /// Returns `true` if the snapshot with this version is to be deleted.
     #[must_use]
     pub fn covers(&self, version: &Version) -> bool {
-        self.version.descends_from(version)
-            && self.kept.as_ref().is_none_or(|kept_version| !kept_version.descends_from(version))
+        let Some(kept) = &self.kept else { return self.version.may_descend_from(version) };
+        *version == self.version
+            || self.version.descends_from(version) && !kept.may_descend_from(version)
     }
 }

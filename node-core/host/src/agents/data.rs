@@ -53,6 +53,9 @@ impl Host {
             DataOperation::RecordHolder(holder) => {
                 host.update_catalog(agent, |catalog| catalog.record_holder(holder)).await
             }
+            DataOperation::RecordCopies(copies) => {
+                host.update_catalog(agent, |catalog| catalog.copies = copies).await
+            }
             DataOperation::Forget(ids) => {
                 host.update_catalog(agent, move |catalog| catalog.forget(&ids)).await
             }

@@ -3,7 +3,10 @@
 #[cfg(test)]
 mod tests;
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use serde::{Deserialize, Serialize};
 
@@ -34,9 +37,23 @@ pub struct Catalog {
     pub exclude: Vec<String>,
     /// Latest change that this node made.
     last_change: Option<Change>,
+    /// Snapshots that have had a descendant, whose writers later versions may have dropped.
+    #[serde(default)]
+    ancestors: BTreeSet<SnapshotId>,
+    /// Copies on other members, as this node last saw them.
+    #[serde(default)]
+    pub copies: KnownCopies,
     /// Trial that marks the next snapshots of the folder.
     #[serde(default)]
     pub trial: Option<DataTrial>,
+}
+
+/// Copies of an agent's data on other members, which may be absent by now.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KnownCopies {
+    /// Writer of the latest copy on each member. Versions keep these writers, so that the copy is
+    /// recognized as an ancestor after any absence.
+    pub writers: BTreeMap<NodeId, u64>,
 }
 
 /// State of a data folder on the disk.
@@ -85,12 +102,18 @@ impl Catalog {
     /// `+ 2` covers the current period, and one period for snapshots dated by a wrong clock.
     const RETENTION_PERIODS: [(u64, usize); 4] =
         [(10, 6 + 2), (60, 24 + 2), (24 * 60, 7 + 2), (7 * 24 * 60, 4 + 2)];
+    /// Longest time between two snapshots that counts as work, in seconds. Neither an idle week nor
+    /// a jump of the clock thus weighs much in a conflict.
+    const MAX_WORK_STEP_S: u64 = 15 * 60;
 
     /// Returns the snapshots that have no descendant in this catalog.
     pub fn tips(&self) -> impl Iterator<Item = &DataSnapshot> {
         self.snapshots.iter().filter(|snapshot| {
+            let was_ancestor = self.ancestors.contains(&snapshot.id());
+            let descends =
+                if was_ancestor { Version::may_descend_from } else { Version::descends_from };
             let is_later = |other: &DataSnapshot| {
-                other.change != snapshot.change && other.version.descends_from(&snapshot.version)
+                other.change != snapshot.change && descends(&other.version, &snapshot.version)
             };
             !self.snapshots.iter().rev().any(is_later)
         })
@@ -331,12 +354,15 @@ impl Catalog {
     ) -> Version {
         // The last writer id is reused only if `base` contains its last change. Otherwise the new
         // version vector would claim to contain an abandoned snapshot.
-        let change = match self.last_change.filter(|last| base.contains(*last)) {
-            Some(last) => Change { count: last.count + 1, ..last },
-            None => Change { writer: capture.writer, count: 1 },
+        let last = self.last_change.filter(|last| base.contains(*last));
+        let change = Change {
+            writer: last.map_or(capture.writer, |last| last.writer),
+            count: base.position().saturating_add(self.work_since(parent, capture)),
         };
         self.last_change = Some(change);
-        let version = base.with(change);
+        let mut version = base.with(change);
+        version.trim(|writer| self.copies.writers.values().any(|copied| *copied == writer));
+
         self.snapshots.push(DataSnapshot {
             version: version.clone(),
             change,
@@ -356,6 +382,19 @@ impl Catalog {
             os: capture.os.map(str::to_owned).or_else(|| parent?.os.clone()),
         });
         version
+    }
+
+    /// Returns the seconds for which a program has worked between `parent` and `capture`; at
+    /// least one.
+    fn work_since(&self, parent: Option<&DataSnapshot>, capture: &Capture) -> u64 {
+        use SnapshotCause::{Killed, Running, Stopped};
+
+        let is_same_run = |parent: &&DataSnapshot| {
+            Some(parent.change) == self.last_change
+                && matches!(capture.cause, Running | Stopped | Killed)
+        };
+        let elapsed = parent.filter(is_same_run).map(|parent| capture.taken.since(parent.taken));
+        elapsed.unwrap_or_default().as_secs().clamp(1, Self::MAX_WORK_STEP_S)
     }
 
     /// Returns the tips, and the snapshot of the folder.
@@ -386,6 +425,9 @@ impl Catalog {
                 retained_ids.extend(last_of_each_period.take(count).map(DataSnapshot::id));
             }
         }
+
+        let tip_ids = self.tips().map(DataSnapshot::id).collect();
+        self.ancestors = &retained_ids - &tip_ids;
         self.snapshots.retain(|snapshot| retained_ids.contains(&snapshot.id()));
     }
 }

@@ -6,7 +6,10 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use crate::{
-    agent::{AgentState, Catalog, DataSetId, DataSnapshot, DataTrial, Holder, SnapshotId, Version},
+    agent::{
+        AgentState, Catalog, DataSetId, DataSnapshot, DataTrial, Holder, KnownCopies, SnapshotId,
+        Version,
+    },
     hlc::Stamp,
     ids::NodeId,
 };
@@ -129,6 +132,8 @@ pub enum DataOperation {
     Fetch { snapshot: Box<DataSnapshot>, sources: Vec<NodeId>, is_standby: bool },
     /// Records a later holder.
     RecordHolder(Holder),
+    /// Records the copies on other members.
+    RecordCopies(KnownCopies),
     /// Takes the last snapshot of the folder that this holder left open.
     Close(Holder),
     /// Deletes the closed folder, provided that it still equals this version.

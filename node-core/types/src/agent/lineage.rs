@@ -25,12 +25,13 @@ hex_id! {
     SnapshotId(8)
 }
 
-/// Change of a data set: the snapshot number `count` of a writer.
+/// Change of a data set: one snapshot of a writer.
 ///
 /// A writer is a random number that stands for one unbranched line of snapshots on one node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Change {
     pub writer: u64,
+    /// Position in the history, in seconds of work on the data; higher than that of every ancestor.
     pub count: u64,
 }
 
@@ -46,18 +47,25 @@ impl Change {
     }
 }
 
-/// Version of a data set: the number of changes by each writer that it contains.
+/// Version of a data set: the latest change of each writer that it contains.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Version {
     pub set: DataSetId,
     counts: BTreeMap<u64, u64>,
+    /// Highest count among the writers that were dropped to bound the size.
+    #[serde(default)]
+    horizon: u64,
 }
 
 impl Version {
+    /// Number of latest writers that a version keeps: two months of daily restarts, in less than a
+    /// kilobyte.
+    pub const MAX_WRITERS: usize = 64;
+
     /// Returns the version of the empty folder with which a data set begins.
     #[must_use]
     pub fn empty(set: DataSetId) -> Self {
-        Self { set, counts: BTreeMap::new() }
+        Self { set, counts: BTreeMap::new(), horizon: 0 }
     }
 
     /// Returns `true` for the version with which a data set begins.
@@ -66,26 +74,30 @@ impl Version {
         self.counts.is_empty()
     }
 
-    /// Returns `true` if this version is `other`, or was made from it by further changes.
+    /// Returns `true` if this version is `other`, or is known to be made from it by further changes.
     #[must_use]
     pub fn descends_from(&self, other: &Self) -> bool {
-        // Both maps are sorted, so one pass over each suffices.
-        let mut own_counts = self.counts.iter();
-        let is_contained = |(writer, count): (&u64, &u64)| {
-            own_counts
-                .find(|(own_writer, _)| *own_writer >= writer)
-                .is_some_and(|(own_writer, own_count)| own_writer == writer && own_count >= count)
-        };
-        self.set == other.set
-            && other.counts.iter().filter(|(_, count)| **count > 0).all(is_contained)
+        self.set == other.set && other.last_change().is_none_or(|last| self.contains(last))
     }
 
-    /// Returns the number of changes in this version that `other` lacks.
+    /// Returns `true` if this version descends from `other`, or if `other` is too old to tell.
     #[must_use]
-    pub fn changes_beyond(&self, other: &Self) -> u64 {
-        let extra_changes =
-            |(writer, count): (&u64, &u64)| count.saturating_sub(other.count(*writer));
-        self.counts.iter().map(extra_changes).fold(0, u64::saturating_add)
+    pub fn may_descend_from(&self, other: &Self) -> bool {
+        self.set == other.set && other.last_change().is_none_or(|last| self.may_contain(last))
+    }
+
+    /// Returns the seconds of work in this version since it diverged from `other`; at least one
+    /// for each snapshot.
+    #[must_use]
+    pub fn work_beyond(&self, other: &Self) -> u64 {
+        let common = self.counts.iter().map(|(writer, count)| other.count(*writer).min(*count));
+        self.position() - common.max().unwrap_or(0)
+    }
+
+    /// Returns the count of the last change; zero for the empty version.
+    #[must_use]
+    pub fn position(&self) -> u64 {
+        self.last_change().map_or(0, |last| last.count)
     }
 
     /// Returns `true` if this version contains a change.
@@ -100,6 +112,31 @@ impl Version {
         let mut next = self.clone();
         next.counts.insert(change.writer, change.count);
         next
+    }
+
+    /// Drops all but the latest [`Self::MAX_WRITERS`] writers, and those that are still needed.
+    pub(super) fn trim(&mut self, is_needed: impl Fn(u64) -> bool) {
+        let mut changes: Vec<Change> = self.changes().collect();
+        changes.sort_by_key(|change| change.count);
+        changes.truncate(changes.len().saturating_sub(Self::MAX_WRITERS));
+
+        for change in changes.into_iter().filter(|change| !is_needed(change.writer)) {
+            self.counts.remove(&change.writer);
+            self.horizon = self.horizon.max(change.count);
+        }
+    }
+
+    /// Returns `true` if this version contains a change, or may have dropped its writer.
+    pub(super) fn may_contain(&self, change: Change) -> bool {
+        change.count <= self.counts.get(&change.writer).copied().unwrap_or(self.horizon)
+    }
+
+    fn last_change(&self) -> Option<Change> {
+        self.changes().max_by_key(|change| change.count)
+    }
+
+    fn changes(&self) -> impl Iterator<Item = Change> {
+        self.counts.iter().map(|(writer, count)| Change { writer: *writer, count: *count })
     }
 
     fn count(&self, writer: u64) -> u64 {
@@ -198,9 +235,9 @@ impl DataSnapshot {
     #[must_use]
     pub fn prevails_over(&self, other: &Self) -> bool {
         let rank = |snapshot: &Self, competitor: &Self| {
-            let has_changes = snapshot.version.changes_beyond(&competitor.version) > 0;
+            let has_changes = !competitor.version.may_descend_from(&snapshot.version);
             let has_served =
-                snapshot.served.is_some_and(|change| !competitor.version.contains(change));
+                snapshot.served.is_some_and(|change| !competitor.version.may_contain(change));
             (has_changes, has_served, snapshot.term, snapshot.node, snapshot.change.writer)
         };
         rank(self, other) > rank(other, self)

@@ -254,6 +254,9 @@ impl World {
             DataOperation::RecordHolder(holder) => {
                 self.update_catalog(machine, name, |catalog| catalog.record_holder(holder));
             }
+            DataOperation::RecordCopies(copies) => {
+                self.update_catalog(machine, name, |catalog| catalog.copies = copies);
+            }
             DataOperation::Forget(ids) => {
                 self.update_catalog(machine, name, |catalog| catalog.forget(&ids));
             }

@@ -83,7 +83,7 @@ impl KnownData {
         if status.earlier.iter().any(|stored| stored.snapshot.id() == id) {
             return Some(SnapshotStanding::Removed);
         }
-        let precedes = |tip: &DataSnapshot| tip.version.descends_from(&snapshot.version);
+        let precedes = |tip: &DataSnapshot| tip.version.may_descend_from(&snapshot.version);
         let is_removed = status.earlier.iter().any(|stored| precedes(&stored.snapshot));
         let is_off_history =
             is_removed || status.conflicts.iter().any(|stored| precedes(&stored.snapshot));
