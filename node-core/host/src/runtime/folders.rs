@@ -103,6 +103,7 @@ impl DataFolders {
         let load = |entry: DirEntry| {
             let name = Name::new(&entry.file_name().to_string_lossy().replace('+', "/")).ok()?;
             let mut catalog = read_catalog(&entry.path())?;
+            catalog.after_restart();
             if !catalog.snapshots.is_empty() && content.lacks_owner(&owner_of(&name)) {
                 tracing::warn!(agent = %name, "content store has lost all snapshots");
                 catalog.lose_snapshots();

@@ -35,7 +35,7 @@ pub struct Catalog {
     pub holder: Option<Holder>,
     /// Patterns of the files in the folder that snapshots leave out.
     pub exclude: Vec<String>,
-    /// Latest change that this node made.
+    /// Latest change that this node made since its start.
     last_change: Option<Change>,
     /// Snapshots that have had a descendant, whose writers later versions may have dropped.
     #[serde(default)]
@@ -162,6 +162,14 @@ impl Catalog {
             predecessor: Some(holder.clone()),
             ..DataStart::empty(version.set)
         })
+    }
+
+    /// Prepares a catalog that a starting node has read from its disk.
+    ///
+    /// The disk may be a restored image, whose writer has made further snapshots that other members
+    /// store. The next snapshot therefore takes a new writer.
+    pub fn after_restart(&mut self) {
+        self.last_change = None;
     }
 
     /// Adds a snapshot taken by another node. All of its files must be stored on this node.

@@ -110,9 +110,14 @@ impl World {
         std::iter::successors(last, |index| self.data.writes.get(*index)?.previous).collect()
     }
 
-    pub(super) fn catalogs(&self, machine: usize) -> Vec<(Name, Arc<Catalog>)> {
-        let entries = self.data.agents.iter().filter(|((index, _), _)| *index == machine);
-        entries.map(|((_, name), data)| (name.clone(), Arc::clone(&data.catalog))).collect()
+    /// Reads the catalogs of a machine whose node starts.
+    pub(super) fn catalogs(&mut self, machine: usize) -> Vec<(Name, Arc<Catalog>)> {
+        let mut catalogs = Vec::new();
+        for ((_, name), data) in self.data.agents.iter_mut().filter(|(key, _)| key.0 == machine) {
+            Arc::make_mut(&mut data.catalog).after_restart();
+            catalogs.push((name.clone(), Arc::clone(&data.catalog)));
+        }
+        catalogs
     }
 
     pub(super) fn begin_data_instance(&mut self, machine: usize, name: &Name, epoch: Epoch) {

@@ -1,5 +1,7 @@
 //! Lineage of snapshots, and their history.
 
+mod forks;
+
 use super::*;
 use crate::ContentId;
 

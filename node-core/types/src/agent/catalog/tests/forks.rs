@@ -1,0 +1,46 @@
+//! Histories that diverge, and the side that continues.
+
+use super::*;
+
+#[test]
+fn restored_disk_makes_neither_a_descendant_nor_an_ancestor() {
+    let mut server = Disk::open(1, None);
+    server.write(1, 0);
+    let image = server.catalog.clone();
+    let copied = work(&mut server, 2..6);
+
+    server.catalog = image;
+    server.catalog.after_restart();
+
+    for digest in 10..20 {
+        let version = server.write(digest, digest * MINUTE).version;
+        assert!(!version.descends_from(&copied.version) && !copied.version.descends_from(&version));
+    }
+}
+
+#[test]
+fn years_of_restarts_keep_versions_small_and_conflicts_exact() {
+    let mut server = Disk::open(1, None);
+    let on_laptop = server.write(1, 0);
+    server.catalog.copies.writers.insert(NodeId([2; 32]), on_laptop.change.writer);
+    let conflict = Disk::open(3, Some(&on_laptop)).write(2, 0);
+    server.catalog.add(conflict.clone());
+
+    for restart in 3..500 {
+        server.catalog.after_restart();
+        server.write(restart, restart * 60 * MINUTE);
+    }
+
+    let last = server.catalog.folder_snapshot().unwrap();
+    assert!(crate::wire::encode(&last.version).len() < 8 * Version::MAX_WRITERS);
+    assert!(last.version.descends_from(&on_laptop.version) && last.prevails_over(&conflict));
+    assert_eq!(server.catalog.tips().collect::<Vec<_>>(), [&conflict, last]);
+}
+
+/// Changes the folder once in each of these minutes, and returns the last snapshot.
+fn work(disk: &mut Disk, minutes: std::ops::Range<u64>) -> DataSnapshot {
+    for minute in minutes {
+        disk.write(minute, minute * MINUTE);
+    }
+    disk.catalog.folder_snapshot().cloned().unwrap()
+}
