@@ -35,6 +35,8 @@ mod harness;
 #[cfg(test)]
 mod joining;
 #[cfg(test)]
+mod lineage;
+#[cfg(test)]
 mod lying;
 #[cfg(test)]
 mod majority;

@@ -3,7 +3,7 @@
 //! The host keeps a [`Catalog`](covey_types::agent::Catalog) per agent on the disk, and reports each
 //! change. This service publishes its summary, so that every member derives the same
 //! [`Lineage`](crate::supervision::Lineage), from which supervision decides where the agent starts.
-//! Names, epochs and wall clocks decide nothing about data.
+//! Names, epochs and dates decide nothing about data.
 //!
 //! # Invariants
 //!
@@ -15,8 +15,10 @@
 //! - **D3 Changes prevail.** A side without changes never displaces one with changes.
 //! - **D4 Nothing vanishes.** A snapshot without a descendant is deleted only after a person discarded
 //!   it, and a folder only once another member stores its version or a descendant.
+//! - **D5 Silence is not consent.** A restarted holder that has not heard from its standby yields to
+//!   a successor during its first hour.
 //!
-//! `tests/simulation/year.rs` checks all four.
+//! `tests/simulation/year.rs` and `tests/simulation/lineage.rs` check them.
 //!
 //! # Not here
 //!

@@ -15,6 +15,7 @@ mod log;
 mod mcp;
 mod placement;
 mod port;
+mod precedence;
 mod project;
 mod protocol;
 mod queue;
@@ -43,6 +44,7 @@ pub use log::{LogFilter, LogLine, LogPosition, LogStream};
 pub use mcp::McpOptions;
 pub use placement::{Placement, PlacementStrategy, ProgramPolicy};
 pub use port::{HealthCheck, Port, PortProtocol, PortReach};
+pub use precedence::{Confirmation, SideRecord};
 pub use project::{
     Mount, Project, ProjectHealth, ProjectService, PublishedPort, ServiceCheck, ServiceCondition,
     ServiceGpus, ServiceNetwork, ServicePhase, ServicePrivileges, ServiceStatus, ServiceUlimit,

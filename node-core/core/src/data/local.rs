@@ -30,6 +30,8 @@ pub(super) struct LocalData {
     pub(super) is_standby: bool,
     /// Start of the wait for an absent holder.
     pub(super) waiting_since: Option<Instant>,
+    /// Time at which the agent began to run on a provisional folder.
+    pub(super) provisional_since: Option<Instant>,
     /// Time from which the missing second copy is reported as a risk.
     pub(super) risk_from: Option<Instant>,
 }

@@ -137,7 +137,9 @@ impl DataService {
             }
             InternalEvent::Resumed => {
                 self.synced.clear();
-                self.agents.values_mut().for_each(|local| local.waiting_since = None);
+                for local in self.agents.values_mut() {
+                    (local.waiting_since, local.provisional_since) = (None, None);
+                }
             }
             _ => {}
         }
@@ -417,6 +419,7 @@ impl Evaluation<'_> {
         }
         operations.extend(self.end_of_trial(&catalog));
         operations.extend(self.record_copies(&catalog));
+        operations.extend(self.confirm_folder(local));
         let keeps_head = self.fetch_as_keeper(local, out);
         if supervision.is_settled() {
             let spare = spare_folder(self.me, &catalog, &self.lineage).filter(|_| !is_in_use);

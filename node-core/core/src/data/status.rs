@@ -1,7 +1,7 @@
 //! State of an agent's data in the cluster, for people.
 
 use covey_types::{
-    agent::{DataSnapshot, HolderState, SnapshotCause, Version},
+    agent::{Confirmation, DataSnapshot, HolderState, SnapshotCause, Version},
     ids::NodeId,
 };
 
@@ -14,6 +14,8 @@ pub struct DataStatus {
     pub newest: Option<StoredSnapshot>,
     /// Node that used the folder last.
     pub holder: Option<NodeId>,
+    /// Confirmation of the folder in which the agent runs.
+    pub confirmation: Confirmation,
     /// Diverged snapshots that the agent did not continue from; each stays until a person discards
     /// it.
     pub conflicts: Vec<DataConflict>,
@@ -76,12 +78,18 @@ impl DataStatus {
         Self {
             newest: lineage.head().map(with_nodes),
             holder: lineage.holder().map(|holder| holder.node),
+            confirmation: confirmation(lineage).unwrap_or_default(),
             conflicts: lineage.conflicts().map(conflict).collect(),
             earlier: lineage.earlier().map(with_nodes).collect(),
             wait: None,
             risk: risk(lineage),
         }
     }
+}
+
+fn confirmation(lineage: &Lineage<'_>) -> Option<Confirmation> {
+    let folder = lineage.record(lineage.home()?)?.folder.as_ref()?;
+    folder.is_open().then_some(folder.confirmation)
 }
 
 fn risk(lineage: &Lineage<'_>) -> Option<DataRisk> {

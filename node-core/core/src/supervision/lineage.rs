@@ -65,8 +65,12 @@ impl<'a> Lineage<'a> {
         lineage.tips = lineage.maximal_tips();
         let current_tips =
             lineage.tips.iter().copied().filter(|tip| lineage.is_current(&tip.version));
-        lineage.head =
-            current_tips.reduce(|head, tip| if tip.prevails_over(head) { tip } else { head });
+        // Precedence is not transitive, so a side that was set aside must not displace a third one.
+        let is_overruled =
+            |tip: &DataSnapshot| lineage.tips.iter().any(|other| other.overrules(tip));
+        lineage.head = current_tips
+            .filter(|tip| !is_overruled(tip))
+            .reduce(|head, tip| if tip.prevails_over(head) { tip } else { head });
         lineage
     }
 
@@ -244,6 +248,11 @@ impl<'a> Lineage<'a> {
             snapshot: snapshot.cloned(),
             sources: snapshot.map(|snapshot| self.sources(&snapshot.version)).unwrap_or_default(),
             predecessor: self.holder.cloned(),
+            conflicts: self
+                .conflicts()
+                .filter(|tip| Some(*tip) != snapshot)
+                .map(|tip| tip.change)
+                .collect(),
             ..DataStart::empty(self.set?)
         })
     }

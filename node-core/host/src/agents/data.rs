@@ -56,6 +56,9 @@ impl Host {
             DataOperation::RecordCopies(copies) => {
                 host.update_catalog(agent, |catalog| catalog.copies = copies).await
             }
+            DataOperation::Confirm(confirmation) => {
+                host.update_catalog(agent, move |catalog| catalog.confirm(confirmation)).await
+            }
             DataOperation::Forget(ids) => {
                 host.update_catalog(agent, move |catalog| catalog.forget(&ids)).await
             }

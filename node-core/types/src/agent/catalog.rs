@@ -13,8 +13,8 @@ use serde::{Deserialize, Serialize};
 use crate::{
     DurationExt as _,
     agent::{
-        Change, DataSetId, DataSnapshot, DataStart, DataTrial, Holder, HolderState, SnapshotCause,
-        SnapshotFiles, SnapshotId, Version,
+        Change, Confirmation, DataSetId, DataSnapshot, DataStart, DataTrial, Holder, HolderState,
+        SideRecord, SnapshotCause, SnapshotFiles, SnapshotId, Version,
     },
     hlc::Stamp,
     ids::NodeId,
@@ -43,6 +43,9 @@ pub struct Catalog {
     /// Copies on other members, as this node last saw them.
     #[serde(default)]
     pub copies: KnownCopies,
+    /// [`DataStart::conflicts`] of the latest start, for the next snapshots.
+    #[serde(default)]
+    overruled: Vec<Change>,
     /// Trial that marks the next snapshots of the folder.
     #[serde(default)]
     pub trial: Option<DataTrial>,
@@ -54,6 +57,8 @@ pub struct KnownCopies {
     /// Writer of the latest copy on each member. Versions keep these writers, so that the copy is
     /// recognized as an ancestor after any absence.
     pub writers: BTreeMap<NodeId, u64>,
+    /// Member that would take over from this node.
+    pub standby: Option<NodeId>,
 }
 
 /// State of a data folder on the disk.
@@ -65,9 +70,15 @@ pub struct FolderState {
     pub version: Version,
     /// `true` if the latest attempt at a snapshot failed.
     pub is_behind: bool,
+    #[serde(default)]
+    pub confirmation: Confirmation,
 }
 
 impl FolderState {
+    fn new(holder: Holder, version: Version) -> Self {
+        Self { holder, version, is_behind: false, confirmation: Confirmation::Confirmed }
+    }
+
     /// Returns `true` if a program may have made changes that are in no snapshot.
     #[must_use]
     pub fn is_open(&self) -> bool {
@@ -167,9 +178,26 @@ impl Catalog {
     /// Prepares a catalog that a starting node has read from its disk.
     ///
     /// The disk may be a restored image, whose writer has made further snapshots that other members
-    /// store. The next snapshot therefore takes a new writer.
+    /// store. The next snapshot therefore takes a new writer. The standby may also have taken over
+    /// meanwhile, so the folder is provisional.
     pub fn after_restart(&mut self) {
         self.last_change = None;
+
+        if let Some(folder) = &mut self.folder
+            && folder.confirmation == Confirmation::Confirmed
+            && self.copies.standby.is_some()
+        {
+            folder.confirmation = Confirmation::Provisional;
+        }
+    }
+
+    /// Sets the confirmation of a folder that is not confirmed yet.
+    pub fn confirm(&mut self, confirmation: Confirmation) {
+        if let Some(folder) = &mut self.folder
+            && folder.confirmation != Confirmation::Confirmed
+        {
+            folder.confirmation = confirmation;
+        }
     }
 
     /// Adds a snapshot taken by another node. All of its files must be stored on this node.
@@ -222,7 +250,7 @@ impl Catalog {
         let version = Version::empty(set);
         let state = HolderState::Closed(version.clone());
         let holder = Holder { set, node: me, term: 0, round: 0, state };
-        self.folder = Some(FolderState { holder, version, is_behind: true });
+        self.folder = Some(FolderState { is_behind: true, ..FolderState::new(holder, version) });
     }
 
     /// Makes `me` the holder, before its program starts. Unless [`Self::has_folder_for`] is `true`,
@@ -232,8 +260,9 @@ impl Catalog {
         let reusable_folder =
             self.folder.take().filter(|folder| folder.version.descends_from(&start.version()));
         self.folder = Some(match reusable_folder {
-            Some(folder) => FolderState { holder, ..folder },
-            None => FolderState { holder, version: start.version(), is_behind: false },
+            Some(folder) if folder.holder.term == holder.term => FolderState { holder, ..folder },
+            Some(folder) => FolderState { holder, confirmation: Confirmation::Confirmed, ..folder },
+            None => FolderState::new(holder, start.version()),
         });
         let base = self.folder_snapshot();
         let begin = |update: Stamp| {
@@ -264,7 +293,7 @@ impl Catalog {
     /// Records a snapshot of the folder, unless the files equal those of its version.
     pub fn capture(&mut self, capture: &Capture) {
         let parent = self.folder_snapshot().cloned();
-        let is_unchanged = self.is_unchanged(&capture.files);
+        let is_unchanged = self.is_unchanged(&capture.files) && !self.has_overdue_changes();
         let Some(mut folder) = self.folder.take() else { return };
         if !is_unchanged {
             // `Crashed` promises that at most one interval of changes followed the previous
@@ -274,6 +303,7 @@ impl Catalog {
             let capture = Capture { cause, ..*capture };
             folder.version =
                 self.add_child(&folder.version, parent.as_ref(), &folder.holder, &capture);
+            self.mark_confirmation(&mut folder);
         }
         folder.is_behind = false;
         if capture.cause != SnapshotCause::Running {
@@ -349,6 +379,7 @@ impl Catalog {
         };
         let holder = Holder { set: start.set, node: me, term, round, state };
         self.raise_holder(holder.clone());
+        self.overruled.clone_from(&start.conflicts);
         holder
     }
 
@@ -388,8 +419,30 @@ impl Catalog {
             },
             trial: self.trial,
             os: capture.os.map(str::to_owned).or_else(|| parent?.os.clone()),
+            precedence: SideRecord::inherit(parent, &self.overruled),
         });
         version
+    }
+
+    /// Returns `true` if a program has made provisional changes that have to be established, which
+    /// takes a snapshot even of an idle folder.
+    fn has_overdue_changes(&self) -> bool {
+        let is_overdue = |folder: &FolderState| folder.confirmation == Confirmation::Overdue;
+        let is_since_restart = |snapshot: &DataSnapshot| {
+            Some(snapshot.change) == self.last_change && snapshot.cause != SnapshotCause::Crashed
+        };
+        self.folder.as_ref().is_some_and(is_overdue)
+            && self.folder_snapshot().is_some_and(is_since_restart)
+    }
+
+    /// Records the confirmation of `folder` in the snapshot that was added last.
+    fn mark_confirmation(&mut self, folder: &mut FolderState) {
+        let Some(snapshot) = self.snapshots.last_mut() else { return };
+        snapshot.precedence.is_provisional = folder.confirmation == Confirmation::Provisional;
+        if folder.confirmation == Confirmation::Overdue {
+            snapshot.precedence.established = Some((snapshot.change, snapshot.term));
+            folder.confirmation = Confirmation::Established;
+        }
     }
 
     /// Returns the seconds for which a program has worked between `parent` and `capture`; at

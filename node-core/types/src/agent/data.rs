@@ -7,8 +7,8 @@ use ts_rs::TS;
 
 use crate::{
     agent::{
-        AgentState, Catalog, DataSetId, DataSnapshot, DataTrial, Holder, KnownCopies, SnapshotId,
-        Version,
+        AgentState, Catalog, Change, Confirmation, DataSetId, DataSnapshot, DataTrial, Holder,
+        KnownCopies, SnapshotId, Version,
     },
     hlc::Stamp,
     ids::NodeId,
@@ -86,14 +86,24 @@ pub struct DataStart {
     /// `true` if the instance begins with the files from before the trial of `snapshot`.
     #[serde(default)]
     pub undoes_trial: bool,
+    /// Last changes of the sides with which the agent does not continue.
+    #[serde(default)]
+    pub conflicts: Vec<Change>,
 }
 
 impl DataStart {
     /// Returns the start of a data set without snapshots.
     #[must_use]
     pub fn empty(set: DataSetId) -> Self {
-        let sources = Vec::new();
-        Self { set, snapshot: None, sources, predecessor: None, trial: None, undoes_trial: false }
+        Self {
+            set,
+            snapshot: None,
+            sources: Vec::new(),
+            predecessor: None,
+            trial: None,
+            undoes_trial: false,
+            conflicts: Vec::new(),
+        }
     }
 
     /// Returns the trial whose changes are undone before the start.
@@ -134,6 +144,8 @@ pub enum DataOperation {
     RecordHolder(Holder),
     /// Records the copies on other members.
     RecordCopies(KnownCopies),
+    /// Sets the confirmation of the folder.
+    Confirm(Confirmation),
     /// Takes the last snapshot of the folder that this holder left open.
     Close(Holder),
     /// Deletes the closed folder, provided that it still equals this version.

@@ -10,6 +10,7 @@ use ts_rs::TS;
 
 use crate::{
     ContentId,
+    agent::SideRecord,
     hlc::Stamp,
     ids::{IdError, NodeId, hex, hex_id, unhex},
     time::Wall,
@@ -202,6 +203,8 @@ pub struct DataSnapshot {
     /// Operating system on which the agent last changed these files; `None` if it never has.
     #[serde(default)]
     pub os: Option<String>,
+    #[serde(default)]
+    pub precedence: SideRecord,
 }
 
 /// Trial of a new version of an agent, and the files to which its data returns if the trial fails.
@@ -225,22 +228,6 @@ impl DataSnapshot {
     pub fn trees(&self) -> impl Iterator<Item = ContentId> + use<> {
         let before = self.trial.and_then(|trial| trial.before);
         before.into_iter().chain([self.files]).map(|files| files.content)
-    }
-
-    /// Returns `true` if an agent continues from this snapshot rather than from `other`.
-    ///
-    /// A descendant replaces its ancestor. In a conflict, a side that served clients since the fork
-    /// wins over one that did not. Otherwise the side with the higher term wins. Further snapshots
-    /// never lower the rank of a side, so two running instances never both yield.
-    #[must_use]
-    pub fn prevails_over(&self, other: &Self) -> bool {
-        let rank = |snapshot: &Self, competitor: &Self| {
-            let has_changes = !competitor.version.may_descend_from(&snapshot.version);
-            let has_served =
-                snapshot.served.is_some_and(|change| !competitor.version.may_contain(change));
-            (has_changes, has_served, snapshot.term, snapshot.node, snapshot.change.writer)
-        };
-        rank(self, other) > rank(other, self)
     }
 }
 

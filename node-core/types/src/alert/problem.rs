@@ -135,6 +135,9 @@ kinds! {
     ModelCopyFailed "model_copy_failed" Warning;
     /// This node cannot write the names of local models, or its copies of models.
     ModelsNotSaved "models_not_saved" Warning;
+    /// An agent runs on a restarted node that has not heard from the standby, which may have later
+    /// data.
+    DataUnconfirmed "data_unconfirmed" Notice;
 }
 
 impl ProblemKind {

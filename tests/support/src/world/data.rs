@@ -262,6 +262,9 @@ impl World {
             DataOperation::RecordCopies(copies) => {
                 self.update_catalog(machine, name, |catalog| catalog.copies = copies);
             }
+            DataOperation::Confirm(confirmation) => {
+                self.update_catalog(machine, name, |catalog| catalog.confirm(confirmation));
+            }
             DataOperation::Forget(ids) => {
                 self.update_catalog(machine, name, |catalog| catalog.forget(&ids));
             }

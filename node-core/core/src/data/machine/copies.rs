@@ -1,8 +1,10 @@
-//! Knowledge about the copies on other members that has to outlast a restart of this node.
+//! Copies on other members, which a node remembers through a restart, and the confirmation of its
+//! folder by the standby (D5).
 
-use covey_types::agent::{Catalog, DataOperation};
+use covey_types::agent::{AgentPhase, Catalog, Confirmation, DataOperation};
 
 use super::Evaluation;
+use crate::data::{local::LocalData, standby::keepers};
 
 impl Evaluation<'_> {
     /// Returns the operation that records the copies on other members, if they have changed.
@@ -16,6 +18,44 @@ impl Evaluation<'_> {
             copies.writers.extend(copy.map(|copy| (node, copy.change.writer)));
         }
 
+        // Only the standby from before a restart can tell of a takeover, so no other replaces it.
+        if catalog.folder.as_ref().is_none_or(|folder| !folder.confirmation.is_pending()) {
+            let desired = self.desired.as_ref()?;
+            let keepers = keepers(head, desired, &self.lineage, self.candidates, self.view);
+            let mut standbys = keepers.into_iter().chain(copies.standby);
+            copies.standby = standbys.find(|node| copies.writers.contains_key(node));
+        }
+
         (copies != catalog.copies).then_some(DataOperation::RecordCopies(copies))
+    }
+
+    /// Returns the operation that confirms the folder after a restart of this node, or that ends
+    /// its provisional time.
+    pub(super) fn confirm_folder(&self, local: &mut LocalData) -> Option<DataOperation> {
+        let folder = local.catalog.folder.as_ref()?;
+        let lineage = &self.lineage;
+        // A folder that has to yield stays provisional up to its last snapshot.
+        let is_latest = lineage.holder()?.node == self.me
+            && lineage.head().is_none_or(|head| folder.version.descends_from(&head.version));
+        if folder.confirmation == Confirmation::Confirmed || !is_latest {
+            return None;
+        }
+
+        let is_awaited = |standby| {
+            self.view.roster.role(standby).is_some()
+                && lineage.present().all(|(node, _)| node != standby)
+        };
+        if !local.catalog.copies.standby.is_some_and(is_awaited) {
+            return Some(DataOperation::Confirm(Confirmation::Confirmed));
+        }
+
+        let is_running = self.phase() == Some(AgentPhase::Running);
+        if !is_running || folder.confirmation != Confirmation::Provisional {
+            return None;
+        }
+        let now = self.view.now.at;
+        let since = *local.provisional_since.get_or_insert(now);
+        (now.since(since) >= Confirmation::TIMEOUT)
+            .then_some(DataOperation::Confirm(Confirmation::Overdue))
     }
 }

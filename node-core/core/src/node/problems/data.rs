@@ -1,6 +1,7 @@
 //! Problems of agents' data, and the data that an operation would lose or strand.
 
 use covey_types::{
+    agent::Confirmation,
     alert::Subject,
     ids::{Name, NodeId},
 };
@@ -23,8 +24,9 @@ impl Node {
             let is_covered =
                 |risk: &&DataRisk| wait.is_some() && matches!(risk, DataRisk::NoSecondCopy { .. });
             let risk = status.risk.as_ref().filter(|risk| !is_covered(risk));
-            let risk = risk.map(|risk| risk_problem(&name, risk, nodes));
-            [wait, risk, conflict_problem(&name, &status.conflicts, nodes)]
+            let risk = risk.map(|risk| risk_problem(&name, risk, status.confirmation, nodes));
+            let unconfirmed = unconfirmed_problem(&name, &status, nodes);
+            [wait, unconfirmed, risk, conflict_problem(&name, &status.conflicts, nodes)]
         };
         self.data_statuses().flat_map(problems_of).flatten().collect()
     }
@@ -145,7 +147,12 @@ impl Node {
     }
 }
 
-fn risk_problem(name: &Name, risk: &DataRisk, nodes: &[NodeView]) -> ProblemView {
+fn risk_problem(
+    name: &Name,
+    risk: &DataRisk,
+    confirmation: Confirmation,
+    nodes: &[NodeView],
+) -> ProblemView {
     match risk {
         DataRisk::SnapshotsFail { node, reason } => {
             let node = name_of(*node, nodes);
@@ -155,7 +162,12 @@ fn risk_problem(name: &Name, risk: &DataRisk, nodes: &[NodeView]) -> ProblemView
                 .remedy(Remedy::view_snapshots(name))
         }
         DataRisk::NoSecondCopy { node, refusal } => {
-            let text = format!("The newest data of {name} is only on {}", name_of(*node, nodes));
+            let computer = name_of(*node, nodes);
+            let text = if confirmation == Confirmation::Confirmed {
+                format!("The newest data of {name} is only on {computer}")
+            } else {
+                format!("Changes to {name} are saved only on {computer}")
+            };
             let problem = agent_problem(ProblemKind::DataUnprotected, name, text);
             match refusal {
                 _ if nodes.iter().any(|view| view.id == *node && view.os == "windows") => problem
@@ -186,6 +198,26 @@ fn risk_problem(name: &Name, risk: &DataRisk, nodes: &[NodeView]) -> ProblemView
                 .remedy(Remedy::view_snapshots(name))
         }
     }
+}
+
+/// Returns the notice about an agent that runs although its standby may have later data.
+fn unconfirmed_problem(
+    name: &Name,
+    status: &DataStatus,
+    nodes: &[NodeView],
+) -> Option<ProblemView> {
+    let holder = name_of(status.holder?, nodes);
+    if status.confirmation == Confirmation::Confirmed {
+        return None;
+    }
+
+    let text = format!("The data of {name} on {holder} may be out of date");
+    let detail = format!(
+        "The computer with the second copy may have run {name} while {holder} was off. Switch that \
+         computer on. If both have changed the data, one version is kept as a conflict."
+    );
+    let problem = agent_problem(ProblemKind::DataUnconfirmed, name, text);
+    Some(problem.detail(detail).remedy(Remedy::view_snapshots(name)))
 }
 
 /// Returns one problem for all conflicts of an agent: a notice if all are minor.

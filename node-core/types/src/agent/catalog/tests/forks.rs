@@ -37,6 +37,43 @@ fn years_of_restarts_keep_versions_small_and_conflicts_exact() {
     assert_eq!(server.catalog.tips().collect::<Vec<_>>(), [&conflict, last]);
 }
 
+#[test]
+fn takeover_of_two_minutes_does_not_undo_weeks() {
+    let (mut server, on_laptop) = replaced_server();
+
+    (10..31).for_each(|day| drop(server.write(day, day * DAY)));
+    server.catalog.after_restart();
+    let on_server = server.write(31, 31 * DAY);
+
+    assert!(on_server.prevails_over(&on_laptop) && !on_laptop.prevails_over(&on_server));
+}
+
+#[test]
+fn one_change_after_an_idle_week_does_not_displace_a_successor() {
+    let (mut server, on_laptop) = replaced_server();
+
+    assert!(on_laptop.prevails_over(&server.write(10, 7 * DAY)));
+}
+
+#[test]
+fn hour_without_changes_establishes_nothing() {
+    let (mut server, on_laptop) = replaced_server();
+    server.catalog.after_restart();
+
+    server.catalog.confirm(Confirmation::Overdue);
+
+    assert!(on_laptop.version.descends_from(&server.write(1, DAY).version));
+}
+
+/// Returns a server, and the snapshot of a laptop that has served for two minutes in its place.
+fn replaced_server() -> (Disk, DataSnapshot) {
+    let mut server = Disk::open(1, None);
+    let mut laptop = Disk::open(2, Some(&server.write(1, 0)));
+    server.catalog.copies.standby = Some(laptop.node);
+    laptop.has_served = true;
+    (server, work(&mut laptop, 2..5))
+}
+
 /// Changes the folder once in each of these minutes, and returns the last snapshot.
 fn work(disk: &mut Disk, minutes: std::ops::Range<u64>) -> DataSnapshot {
     for minute in minutes {

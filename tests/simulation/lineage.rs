@@ -1,0 +1,104 @@
+//! Data with which an agent continues after restarts, edits and updates.
+
+use std::time::Duration;
+
+use covey_core::{Command, CommandOutcome, data::DataStatus, problems::ProblemKind};
+use covey_sim::World;
+use covey_types::{
+    Name,
+    agent::{AgentSpec, Confirmation, PartitionClass, Program, ProgramPolicy, Runtime},
+};
+
+use crate::harness::{all_run, each_seed, machine_of, name, setup, start_agent};
+
+/// Time within which an update ends, and its snapshots are copied.
+const SOON: Duration = Duration::from_secs(20);
+/// Time within which an agent starts without an absent member.
+const TAKEOVER_TIME: Duration = Duration::from_secs(150);
+
+#[test]
+fn holder_that_starts_alone_yields_at_first_for_every_seed() {
+    each_seed("lineage::holder_that_starts_alone", 0..20, |seed| {
+        let (mut world, holder) = replaced_holder_alone(seed);
+        assert!(has_problem(&world, holder, ProblemKind::DataUnconfirmed), "seed {seed}");
+
+        world.boot_all();
+        world.run_for(2 * SOON);
+
+        assert_eq!((world.count(&notes()), conflicts(&world)), (Some(1), vec![2]), "seed {seed}");
+        assert!(!has_problem(&world, holder, ProblemKind::DataUnconfirmed), "seed {seed}");
+        Ok(())
+    });
+}
+
+#[test]
+fn holder_that_ran_alone_for_an_hour_continues() {
+    let (mut world, holder) = replaced_holder_alone(1);
+    world.run_for(Confirmation::TIMEOUT + SOON);
+
+    world.boot_all();
+    world.run_for(2 * SOON);
+
+    assert_eq!((world.count(&notes()), conflicts(&world)), (Some(2), vec![1]));
+    assert!(!has_problem(&world, holder, ProblemKind::DataUnconfirmed));
+}
+
+/// Returns a world in which a successor has worked without clients and is off, and the machine of
+/// the former holder, which has started alone and has served one write.
+fn replaced_holder_alone(seed: u64) -> (World, usize) {
+    let mut world = cluster_with_one_write(seed, 2);
+    let holder = machine_of(&world, &notes());
+    world.writing_at_start.insert(notes());
+    world.power_off(holder);
+    assert!(world.run_until(TAKEOVER_TIME, |world| world.writes().len() == 2), "seed {seed}");
+    world.writing_at_start.clear();
+    world.run_for(SOON);
+
+    world.power_off(1 - holder);
+    world.boot(holder);
+    assert!(all_run(&mut world, &[notes()], TAKEOVER_TIME), "seed {seed}");
+    assert_eq!(world.call(holder, &notes()), Some(2), "seed {seed}");
+    world.run_for(SOON);
+    (world, holder)
+}
+
+fn cluster_with_one_write(seed: u64, size: usize) -> World {
+    let mut world = World::cluster(setup(seed, size));
+    for index in 0..size {
+        execute(&mut world, index, Command::SetPrograms { programs: ProgramPolicy::Cluster });
+    }
+    world.run_for(SOON);
+
+    start_agent(&mut world, 0, version("first"));
+    assert!(all_run(&mut world, &[notes()], SOON), "seed {seed}");
+    assert_eq!(world.call(0, &notes()), Some(1), "seed {seed}");
+    world.run_for(SOON);
+    world
+}
+
+fn notes() -> Name {
+    name("notes")
+}
+
+fn version(command: &str) -> AgentSpec {
+    let program = Program { command: vec![command.to_owned()], ..Program::default() };
+    let runtime = Runtime::Program(program);
+    AgentSpec { runtime, ..crate::data::spec(&notes(), PartitionClass::default()) }
+}
+
+fn execute(world: &mut World, index: usize, command: Command) {
+    assert_eq!(world.ask(index, command), Some(Ok(CommandOutcome::Done)));
+}
+
+fn status(world: &World) -> DataStatus {
+    world.node(0).unwrap().data_status(&notes()).unwrap()
+}
+
+/// Returns the number of acknowledged writes in each conflict.
+fn conflicts(world: &World) -> Vec<u64> {
+    status(world).conflicts.iter().map(|conflict| conflict.snapshot.files.size).collect()
+}
+
+fn has_problem(world: &World, index: usize, kind: ProblemKind) -> bool {
+    world.node(index).unwrap().problems().iter().any(|problem| problem.kind == kind)
+}
