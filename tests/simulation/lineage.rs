@@ -43,6 +43,30 @@ fn holder_that_ran_alone_for_an_hour_continues() {
     assert!(!has_problem(&world, holder, ProblemKind::DataUnconfirmed));
 }
 
+#[test]
+fn writes_of_an_undone_trial_are_a_conflict_for_every_seed() {
+    each_seed("lineage::writes_of_an_undone_trial", 0..20, |seed| {
+        let mut world = cluster_with_one_write(seed, 2);
+        let starts = world.starts.len();
+        execute(&mut world, 0, update(version("second")));
+        assert!(world.run_until(SOON, |world| world.starts.len() > starts), "seed {seed}");
+        assert!(all_run(&mut world, &[notes()], SOON), "seed {seed}");
+        assert_eq!(world.call(0, &notes()), Some(2), "seed {seed}");
+
+        if seed.is_multiple_of(2) {
+            assert!(world.crash_agent(machine_of(&world, &notes()), &notes()), "seed {seed}");
+        } else {
+            execute(&mut world, 0, update(version("first")));
+        }
+        world.run_for(SOON);
+
+        assert_eq!((world.count(&notes()), conflicts(&world)), (Some(1), vec![2]), "seed {seed}");
+        assert_eq!(status(&world).conflicts[0].nodes.len(), 2, "seed {seed}");
+        assert!(has_problem(&world, 0, ProblemKind::DataConflict), "seed {seed}");
+        Ok(())
+    });
+}
+
 /// Returns a world in which a successor has worked without clients and is off, and the machine of
 /// the former holder, which has started alone and has served one write.
 fn replaced_holder_alone(seed: u64) -> (World, usize) {
@@ -84,6 +108,10 @@ fn version(command: &str) -> AgentSpec {
     let program = Program { command: vec![command.to_owned()], ..Program::default() };
     let runtime = Runtime::Program(program);
     AgentSpec { runtime, ..crate::data::spec(&notes(), PartitionClass::default()) }
+}
+
+fn update(spec: AgentSpec) -> Command {
+    Command::UpdateAgent { spec: Box::new(spec) }
 }
 
 fn execute(world: &mut World, index: usize, command: Command) {

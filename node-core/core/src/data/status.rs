@@ -72,7 +72,9 @@ impl DataStatus {
         let conflict = |snapshot: &DataSnapshot| {
             let is_one_change =
                 head.as_ref().map(|head| snapshot.version.work_beyond(head)) == Some(1);
-            let is_minor = snapshot.cause == SnapshotCause::Crashed && is_one_change;
+            let is_minor = snapshot.cause == SnapshotCause::Crashed
+                && is_one_change
+                && snapshot.trial.is_none();
             DataConflict { snapshot: snapshot.clone(), nodes: with_nodes(snapshot).nodes, is_minor }
         };
         Self {

@@ -346,7 +346,7 @@ impl DataFolders {
         self.update(name, |catalog| catalog.put(self.node, start, &capture)).map(drop)
     }
 
-    /// Records the files from before a failed trial as a new snapshot, with `start` as its parent.
+    /// Records the files from before a failed trial as a new snapshot, which sets `start` aside.
     /// Returns the start from that snapshot, or `start` itself if it undoes no trial.
     pub(crate) fn undo_trial(&self, name: &Name, mut start: DataStart) -> io::Result<DataStart> {
         let Some(trial) = start.trial_to_undo() else { return Ok(start) };

@@ -267,7 +267,8 @@ impl Catalog {
         let base = self.folder_snapshot();
         let begin = |update: Stamp| {
             let begun = base.and_then(|base| base.trial).filter(|trial| trial.update == update);
-            begun.unwrap_or(DataTrial { update, before: base.map(|base| base.files) })
+            let position = base.map_or(0, |base| base.change.count);
+            begun.unwrap_or(DataTrial { update, before: base.map(|base| base.files), position })
         };
         self.trial = start.trial.map(begin);
     }
@@ -277,10 +278,11 @@ impl Catalog {
         self.trial.take_if(|trial| trial.update == update);
     }
 
-    /// Records `capture`, the files from before a trial, as a child snapshot of `start`. Returns the
-    /// start from that child.
+    /// Records `capture`, the files from before a trial, as a snapshot beside which the changes of
+    /// the trial are a conflict. Returns the start from that snapshot.
     pub fn undo_trial(&mut self, me: NodeId, start: &DataStart, capture: &Capture) -> DataStart {
-        self.put(me, start, capture);
+        let fork = start.trial_to_undo().map(|trial| trial.position);
+        self.put(me, &DataStart { fork, ..start.clone() }, capture);
         DataStart {
             snapshot: self.snapshots.last().cloned(),
             sources: vec![me],
@@ -325,7 +327,13 @@ impl Catalog {
         let mut holder = self.become_holder(me, start, HolderState::Open);
         let capture = Capture { has_served: true, os: None, ..*capture };
         self.trial = None;
-        let version = self.add_child(&start.version(), start.snapshot.as_ref(), &holder, &capture);
+        let mut base = start.version();
+        if let Some(fork) = start.fork.filter(|fork| *fork < base.position()) {
+            self.overruled.extend(start.snapshot.as_ref().map(|replaced| replaced.change));
+            base = base.up_to(fork);
+        }
+
+        let version = self.add_child(&base, start.snapshot.as_ref(), &holder, &capture);
         holder.state = HolderState::Closed(version);
         self.raise_holder(holder);
         self.prune();

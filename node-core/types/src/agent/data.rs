@@ -89,6 +89,10 @@ pub struct DataStart {
     /// Last changes of the sides with which the agent does not continue.
     #[serde(default)]
     pub conflicts: Vec<Change>,
+    /// Position at which files that replace those of `snapshot` branch off its history, so that
+    /// the later changes become a conflict; `None` makes the files a child of `snapshot`.
+    #[serde(default)]
+    pub fork: Option<u64>,
 }
 
 impl DataStart {
@@ -103,6 +107,7 @@ impl DataStart {
             trial: None,
             undoes_trial: false,
             conflicts: Vec::new(),
+            fork: None,
         }
     }
 

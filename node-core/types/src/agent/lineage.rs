@@ -115,6 +115,12 @@ impl Version {
         next
     }
 
+    /// Returns the base of a branch that lacks the changes after `position`.
+    pub(super) fn up_to(&self, position: u64) -> Self {
+        let counts = self.changes().map(|change| (change.writer, change.count.min(position)));
+        Self { set: self.set, counts: counts.collect(), horizon: self.horizon.min(position) }
+    }
+
     /// Drops all but the latest [`Self::MAX_WRITERS`] writers, and those that are still needed.
     pub(super) fn trim(&mut self, is_needed: impl Fn(u64) -> bool) {
         let mut changes: Vec<Change> = self.changes().collect();
@@ -215,6 +221,9 @@ pub struct DataTrial {
     pub update: Stamp,
     /// Files before the trial; `None` if the data set had no snapshot.
     pub before: Option<SnapshotFiles>,
+    /// Position of the version before the trial.
+    #[serde(default)]
+    pub position: u64,
 }
 
 impl DataSnapshot {

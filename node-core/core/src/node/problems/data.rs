@@ -233,6 +233,9 @@ fn conflict_problem(
     let problem = if worst.is_minor {
         let text = format!("{name} continued without its last seconds on {node}");
         agent_problem(ProblemKind::DataConflict, name, text).quiet()
+    } else if worst.snapshot.trial.is_some() {
+        let text = format!("Conflict: {name} continued without changes made during an update");
+        agent_problem(ProblemKind::DataConflict, name, text)
     } else {
         let text = format!("Conflict: {name} continued without changes made on {node}");
         agent_problem(ProblemKind::DataConflict, name, text)
