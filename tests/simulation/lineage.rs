@@ -67,6 +67,29 @@ fn writes_of_an_undone_trial_are_a_conflict_for_every_seed() {
     });
 }
 
+#[test]
+fn snapshot_before_an_update_reaches_a_new_standby_for_every_seed() {
+    each_seed("lineage::snapshot_before_an_update", 0..10, |seed| {
+        let mut world = cluster_with_one_write(seed, 3);
+        execute(&mut world, 0, update(version("second")));
+        world.run_for(SOON);
+        for _ in 0..10 {
+            assert!(world.call(0, &notes()).is_some(), "seed {seed}");
+            world.run_for(Duration::from_secs(2));
+        }
+
+        world.power_off(machine_of(&world, &notes()));
+        world.run_for(TAKEOVER_TIME);
+
+        for (index, _) in world.live() {
+            let catalog = world.catalog(index, &notes());
+            let sizes: Vec<u64> = catalog.ways_back().map(|before| before.files.size).collect();
+            assert_eq!(sizes, [1], "seed {seed}");
+        }
+        Ok(())
+    });
+}
+
 /// Returns a world in which a successor has worked without clients and is off, and the machine of
 /// the former holder, which has started alone and has served one write.
 fn replaced_holder_alone(seed: u64) -> (World, usize) {

@@ -32,7 +32,7 @@ mod unprotected;
 
 use serde::{Deserialize, Serialize};
 
-pub use catalog::{Capture, Catalog, FolderState, KnownCopies};
+pub use catalog::{BeforeUpdate, Capture, Catalog, FolderState, KnownCopies};
 pub use confinement::{Confinement, Isolation};
 pub use data::{DataFolder, DataOperation, DataOutcome, DataReport, DataStart};
 pub use kind::AgentKind;

@@ -7,7 +7,7 @@ use covey_types::{
     time::Instant,
 };
 
-use crate::records::DataRecord;
+use crate::records::{DataRecord, SpecVersion};
 
 /// Catalog of one agent as the host reported it, and the state of this node's work on it.
 #[derive(Debug, Default)]
@@ -24,6 +24,10 @@ pub(super) struct LocalData {
     refusal: Option<(String, Instant)>,
     /// Earliest time of the next fetch; `None` during a fetch.
     fetch_at: Option<Instant>,
+    /// `true` during the fetch of a snapshot from before an update.
+    is_fetching_way_back: bool,
+    /// Earliest time of the next such fetch.
+    way_back_at: Instant,
     /// Recent operations, each with the time from which it may be repeated.
     recent_operations: Vec<(DataOperation, Instant)>,
     /// `true` if the host may keep files ready for a takeover.
@@ -66,6 +70,10 @@ impl LocalData {
                 }
             }
             DataOutcome::SnapshotFailed(reason) => self.failure = Some(reason),
+            // A node that cannot get an old snapshot still serves as the standby.
+            DataOutcome::Unavailable | DataOutcome::Refused(_) if self.is_fetching_way_back => {
+                (self.fetch_at, self.way_back_at) = (Some(now), now + Self::REFUSAL_DURATION);
+            }
             DataOutcome::Fetched => self.fetch_at = Some(now),
             DataOutcome::Unavailable => self.fetch_at = Some(now + Self::FETCH_PAUSE),
             DataOutcome::Refused(reason) => {
@@ -74,6 +82,7 @@ impl LocalData {
             }
             DataOutcome::Done => {}
         }
+        self.is_fetching_way_back &= self.is_fetching();
         if catalog.revision >= self.catalog.revision {
             if let Some(holder) = &catalog.holder {
                 self.adopt_holder(holder);
@@ -117,6 +126,12 @@ impl LocalData {
                 .filter(|_| is_watched)
                 .map(|(version, _)| version.clone()),
             folder,
+            ways_back: self
+                .catalog
+                .ways_back()
+                .take(SpecVersion::CAPACITY.into())
+                .cloned()
+                .collect(),
             failure: self.failure.clone(),
             refusal: self.refusal.as_ref().map(|(reason, _)| reason.clone()),
         };
@@ -126,6 +141,13 @@ impl LocalData {
     /// Begins a fetch; returns `false` if one is in progress, or failed a moment ago.
     pub(super) fn begin_fetch(&mut self, now: Instant) -> bool {
         self.fetch_at.take_if(|at| *at <= now).is_some()
+    }
+
+    /// Like [`Self::begin_fetch`], for a snapshot from before an update.
+    pub(super) fn begin_way_back_fetch(&mut self, now: Instant) -> bool {
+        let has_begun = self.way_back_at <= now && self.begin_fetch(now);
+        self.is_fetching_way_back |= has_begun;
+        has_begun
     }
 
     /// Returns `true` during a fetch.

@@ -159,7 +159,7 @@ impl DataService {
             return out.internal_event(released);
         };
         if let Some(update) = Update::of(view.gossip, &desired.spec.name) {
-            update.prepare_data(name, &mut start);
+            update.prepare_data(view.now.wall, name, &mut start);
             // The folder has changes that are in no snapshot, so a trial could not be undone.
             if start.trial.is_some() && lineage.gate() != DataGate::Open {
                 update
@@ -478,6 +478,9 @@ impl Evaluation<'_> {
             }
             let is_head = Some(tip) == head;
             keeps_head |= is_head;
+            if is_head {
+                self.fetch_way_back(local, out);
+            }
             let is_stored =
                 local.catalog.tips().any(|own_tip| own_tip.version.descends_from(&tip.version));
             if !is_stored && local.begin_fetch(self.view.now.at) {

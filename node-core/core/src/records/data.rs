@@ -18,6 +18,9 @@ pub struct DataRecord {
     pub failure: Option<String>,
     /// Reason why the node stores no snapshots of other nodes for now.
     pub refusal: Option<String>,
+    /// Snapshots from before the latest updates, which follow the head to its keepers.
+    #[serde(default)]
+    pub ways_back: Vec<DataSnapshot>,
 }
 
 /// Side of a conflict, or data of a removed agent, that a person discarded.

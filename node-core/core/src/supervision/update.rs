@@ -3,10 +3,11 @@
 use std::{sync::Arc, time::Duration};
 
 use covey_types::{
-    agent::{AgentSpec, DataStart, Runtime},
+    agent::{AgentSpec, BeforeUpdate, DataStart, Runtime},
     event::{EventKind, Excerpt},
     hlc::Stamp,
     ids::Name,
+    time::Wall,
 };
 
 use crate::{
@@ -101,10 +102,24 @@ impl<'a> Update<'a> {
     }
 
     /// States what the start of an instance does to its data: begin a trial, or undo one.
-    pub(crate) fn prepare_data(&self, instance: &Name, start: &mut DataStart) {
+    pub(crate) fn prepare_data(&self, now: Wall, instance: &Name, start: &mut DataStart) {
         let marked_by = start.snapshot.as_ref().and_then(|snapshot| snapshot.trial);
         start.undoes_trial = marked_by.is_some_and(|trial| self.undoes(instance, trial.update));
         start.trial = self.is_on_trial(instance).then_some(self.id);
+        start.before_update = start.trial.and_then(|_| self.label(now));
+    }
+
+    /// Returns the label of the data that the fallback leaves. It also names the versions from which
+    /// the fallback was reached without a restart.
+    fn label(&self, now: Wall) -> Option<BeforeUpdate> {
+        let last = self.fallback()?;
+        let mut first = last;
+        for version in stored_versions(self.gossip, &self.spec.name).into_iter().rev() {
+            if first.previous == Some(version.number) && !needs_restart(version.spec, first.spec) {
+                first = version;
+            }
+        }
+        Some(BeforeUpdate { first: first.number, last: last.number, at: now.max(self.id.wall) })
     }
 
     /// Returns `true` if the changes that an instance made during the update `trial` are undone.

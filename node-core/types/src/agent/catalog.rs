@@ -2,6 +2,7 @@
 
 #[cfg(test)]
 mod tests;
+mod way_back;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -10,6 +11,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
+pub use self::way_back::BeforeUpdate;
 use crate::{
     DurationExt as _,
     agent::{
@@ -202,6 +204,7 @@ impl Catalog {
 
     /// Adds a snapshot taken by another node. All of its files must be stored on this node.
     pub fn add(&mut self, snapshot: DataSnapshot) {
+        self.label(&snapshot.version, snapshot.before_update);
         if self.snapshot(&snapshot.version).is_none() {
             // History that a retiring member passes on is older than the snapshots here.
             let descendant = self
@@ -270,7 +273,12 @@ impl Catalog {
             let position = base.map_or(0, |base| base.change.count);
             begun.unwrap_or(DataTrial { update, before: base.map(|base| base.files), position })
         };
-        self.trial = start.trial.map(begin);
+        let trial = start.trial.map(begin);
+        if let Some(base) = base.filter(|base| base.trial != trial) {
+            let version = base.version.clone();
+            self.label(&version, start.before_update);
+        }
+        self.trial = trial;
     }
 
     /// Stops marking snapshots as taken during the trial of `update`.
@@ -359,8 +367,8 @@ impl Catalog {
         }
     }
 
-    /// Returns the oldest snapshot that is neither a tip nor the base of the folder, and may thus
-    /// be deleted to make room.
+    /// Returns the oldest snapshot that is no tip, no way back and not the base of the folder, and
+    /// may thus be deleted to make room.
     #[must_use]
     pub fn expendable(&self) -> Option<&DataSnapshot> {
         let required_ids = self.required_snapshot_ids();
@@ -428,6 +436,7 @@ impl Catalog {
             trial: self.trial,
             os: capture.os.map(str::to_owned).or_else(|| parent?.os.clone()),
             precedence: SideRecord::inherit(parent, &self.overruled),
+            before_update: None,
         });
         version
     }
@@ -466,9 +475,13 @@ impl Catalog {
         elapsed.unwrap_or_default().as_secs().clamp(1, Self::MAX_WORK_STEP_S)
     }
 
-    /// Returns the tips, and the snapshot of the folder.
+    /// Returns the tips, the snapshot of the folder, and those from before recent updates.
     fn required_snapshot_ids(&self) -> BTreeSet<SnapshotId> {
-        self.tips().chain(self.folder_snapshot()).map(DataSnapshot::id).collect()
+        self.tips()
+            .chain(self.folder_snapshot())
+            .chain(self.ways_back())
+            .map(DataSnapshot::id)
+            .collect()
     }
 
     /// Thins out the history of each data set.
@@ -487,6 +500,9 @@ impl Catalog {
             for snapshot in newest_first().filter(is_notable).take(Self::RECENT_SNAPSHOTS) {
                 retained_ids.extend([snapshot.id()].into_iter().chain(snapshot.parent));
             }
+            // These stay beyond their week, which a wrong clock may have cut short.
+            let before_updates = newest_first().filter(|snapshot| snapshot.before_update.is_some());
+            retained_ids.extend(before_updates.take(Self::RECENT_SNAPSHOTS).map(DataSnapshot::id));
             for (minutes, count) in Self::RETENTION_PERIODS {
                 let mut periods = BTreeSet::new();
                 let last_of_each_period = newest_first()

@@ -7,8 +7,8 @@ use ts_rs::TS;
 
 use crate::{
     agent::{
-        AgentState, Catalog, Change, Confirmation, DataSetId, DataSnapshot, DataTrial, Holder,
-        KnownCopies, SnapshotId, Version,
+        AgentState, BeforeUpdate, Catalog, Change, Confirmation, DataSetId, DataSnapshot,
+        DataTrial, Holder, KnownCopies, SnapshotId, Version,
     },
     hlc::Stamp,
     ids::NodeId,
@@ -83,6 +83,9 @@ pub struct DataStart {
     /// Stamp of the update in whose trial the instance is.
     #[serde(default)]
     pub trial: Option<Stamp>,
+    /// Label for the snapshot with which that trial begins.
+    #[serde(default)]
+    pub before_update: Option<BeforeUpdate>,
     /// `true` if the instance begins with the files from before the trial of `snapshot`.
     #[serde(default)]
     pub undoes_trial: bool,
@@ -105,6 +108,7 @@ impl DataStart {
             sources: Vec::new(),
             predecessor: None,
             trial: None,
+            before_update: None,
             undoes_trial: false,
             conflicts: Vec::new(),
             fork: None,

@@ -10,7 +10,7 @@ use ts_rs::TS;
 
 use crate::{
     ContentId,
-    agent::SideRecord,
+    agent::{BeforeUpdate, SideRecord},
     hlc::Stamp,
     ids::{IdError, NodeId, hex, hex_id, unhex},
     time::Wall,
@@ -211,6 +211,9 @@ pub struct DataSnapshot {
     pub os: Option<String>,
     #[serde(default)]
     pub precedence: SideRecord,
+    /// Label of the last snapshot before an update; added when the new version starts.
+    #[serde(default)]
+    pub before_update: Option<BeforeUpdate>,
 }
 
 /// Trial of a new version of an agent, and the files to which its data returns if the trial fails.

@@ -294,6 +294,7 @@ impl World {
                 && self.passes(machine, index)
         };
         if has_snapshot(machine) {
+            self.update_catalog(machine, name, |catalog| catalog.add(snapshot));
             DataOutcome::Fetched
         } else if self.full_disks.contains(&machine) {
             DataOutcome::Refused(FULL_STORE_ERROR.to_owned())

@@ -4,7 +4,10 @@
 use covey_types::agent::{AgentPhase, Catalog, Confirmation, DataOperation};
 
 use super::Evaluation;
-use crate::data::{local::LocalData, standby::keepers};
+use crate::{
+    data::{local::LocalData, standby::keepers},
+    outbox::{Effect, Outbox},
+};
 
 impl Evaluation<'_> {
     /// Returns the operation that records the copies on other members, if they have changed.
@@ -27,6 +30,28 @@ impl Evaluation<'_> {
         }
 
         (copies != catalog.copies).then_some(DataOperation::RecordCopies(copies))
+    }
+
+    /// Fetches a snapshot from before an update that this keeper lacks.
+    pub(super) fn fetch_way_back(&self, local: &mut LocalData, out: &mut Outbox) {
+        let lineage = &self.lineage;
+        let mut offers = lineage.present().flat_map(|(_, record)| &record.ways_back);
+        let Some(missing) = offers.find(|offer| {
+            local.catalog.lacks_way_back(offer) && !lineage.is_discarded(&offer.version)
+        }) else {
+            return;
+        };
+
+        if local.begin_way_back_fetch(self.view.now.at) {
+            let sources =
+                lineage.present().filter(|(_, record)| record.ways_back.contains(missing));
+            let operation = DataOperation::Fetch {
+                snapshot: Box::new(missing.clone()),
+                sources: sources.map(|(node, _)| node).collect(),
+                is_standby: false,
+            };
+            out.effect(Effect::Data { name: self.name.clone(), operation });
+        }
     }
 
     /// Returns the operation that confirms the folder after a restart of this node, or that ends

@@ -143,10 +143,13 @@ impl History {
             };
             for snapshot in snapshots {
                 let id = snapshot.id().to_string();
+                let label = snapshot.before_update;
                 let row = snapshots_by_id
                     .entry(id)
                     .or_insert(StoredSnapshot { snapshot, nodes: Vec::new() });
                 row.nodes.push(member);
+                let labels = row.snapshot.before_update.into_iter().chain(label);
+                row.snapshot.before_update = labels.max_by_key(|label| label.last);
             }
         }
         let name = name.clone();
@@ -290,6 +293,11 @@ fn snapshot_view(stored: &StoredSnapshot, standing: SnapshotStanding) -> Snapsho
         SnapshotCause::Put => "put in",
         SnapshotCause::Restored => "restored",
     };
+    let cause = match snapshot.before_update {
+        Some(label) => format!("before the update from version {}", label.last),
+        None if snapshot.trial.is_some() => "during an update".to_owned(),
+        None => cause.to_owned(),
+    };
     SnapshotView {
         id: snapshot.id().to_string(),
         standing,
@@ -297,7 +305,7 @@ fn snapshot_view(stored: &StoredSnapshot, standing: SnapshotStanding) -> Snapsho
         since: None,
         size: snapshot.files.size,
         files: snapshot.files.count,
-        cause: cause.to_owned(),
+        cause,
         node: snapshot.node,
         nodes: nodes.clone(),
     }

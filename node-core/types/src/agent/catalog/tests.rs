@@ -156,6 +156,25 @@ fn only_snapshots_behind_the_tip_are_expendable() {
     assert_eq!(desktop.catalog.expendable(), None);
 }
 
+#[test]
+fn snapshot_before_an_update_is_neither_pruned_nor_shed_for_a_week() {
+    let mut desktop = Disk::open(1, None);
+    let before = desktop.write(1, 0);
+    let label = BeforeUpdate { first: 1, last: 1, at: Wall(30 * DAY) };
+    let trial = Some(Stamp { wall: label.at, counter: 0, node: desktop.node });
+    let update = DataStart { trial, before_update: Some(label), ..start(Some(&before)) };
+    desktop.catalog.open(desktop.node, &update);
+
+    (2..=7 * 24).for_each(|hour| drop(desktop.write(hour, 30 * DAY + hour * 60 * MINUTE)));
+    while let Some(id) = desktop.catalog.expendable().map(DataSnapshot::id) {
+        desktop.catalog.forget(&[id]);
+    }
+
+    assert_eq!(desktop.catalog.snapshot(&before.version).unwrap().before_update, Some(label));
+    desktop.write(1_000, 38 * DAY);
+    assert_eq!(desktop.catalog.expendable().map(DataSnapshot::id), Some(before.id()));
+}
+
 /// Catalog of one node, driven as a host would drive it.
 struct Disk {
     node: NodeId,

@@ -1,0 +1,74 @@
+//! Snapshots from before updates, to which a rollback returns.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::Catalog;
+use crate::{
+    agent::{DataSnapshot, Version},
+    time::Wall,
+};
+
+/// Label of the snapshot that versions of a specification left to an update. It names several
+/// versions if the data did not change between their updates.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BeforeUpdate {
+    /// Number of the first version.
+    pub first: u32,
+    /// Number of the last version.
+    pub last: u32,
+    /// Time at which the next version started.
+    pub at: Wall,
+}
+
+impl BeforeUpdate {
+    /// Time for which the snapshot is neither thinned out nor deleted to make room.
+    pub const RETENTION: Duration = Duration::from_hours(7 * 24);
+
+    /// Returns `true` if the version with this number left the snapshot.
+    #[must_use]
+    pub fn covers(self, number: u32) -> bool {
+        (self.first..=self.last).contains(&number)
+    }
+
+    fn merged(self, other: Self) -> Self {
+        Self {
+            first: self.first.min(other.first),
+            last: self.last.max(other.last),
+            at: self.at.max(other.at),
+        }
+    }
+}
+
+impl Catalog {
+    /// Returns the snapshots from before the updates of the last week, latest first.
+    pub fn ways_back(&self) -> impl Iterator<Item = &DataSnapshot> {
+        self.snapshots.iter().rev().filter(|snapshot| self.is_way_back(snapshot))
+    }
+
+    /// Returns `true` if `snapshot` is the way back of a snapshot in this catalog, and the catalog
+    /// lacks its files or its label.
+    #[must_use]
+    pub fn lacks_way_back(&self, snapshot: &DataSnapshot) -> bool {
+        let own_label = self.snapshot(&snapshot.version).and_then(|own| own.before_update);
+        let labels = own_label.zip(snapshot.before_update);
+        self.is_way_back(snapshot)
+            && labels.is_none_or(|(own, other)| own.merged(other) != own)
+            && self.snapshots.iter().any(|later| later.version.descends_from(&snapshot.version))
+    }
+
+    /// Adds a label to the snapshot with this version, if both exist.
+    pub(super) fn label(&mut self, version: &Version, label: Option<BeforeUpdate>) {
+        let snapshot = self.snapshots.iter_mut().rfind(|snapshot| snapshot.version == *version);
+        if let Some((snapshot, label)) = snapshot.zip(label) {
+            snapshot.before_update = Some(snapshot.before_update.unwrap_or(label).merged(label));
+        }
+    }
+
+    /// The latest snapshot measures the age, so the passing of time alone ends no retention.
+    fn is_way_back(&self, snapshot: &DataSnapshot) -> bool {
+        let ends = snapshot.before_update.zip(self.snapshots.last());
+        ends.is_some_and(|(label, latest)| latest.taken.since(label.at) <= BeforeUpdate::RETENTION)
+    }
+}
