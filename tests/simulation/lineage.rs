@@ -6,7 +6,9 @@ use covey_core::{Command, CommandOutcome, data::DataStatus, problems::ProblemKin
 use covey_sim::World;
 use covey_types::{
     Name,
-    agent::{AgentSpec, Confirmation, PartitionClass, Program, ProgramPolicy, Runtime},
+    agent::{
+        AgentSpec, Confirmation, PartitionClass, Program, ProgramPolicy, ProjectService, Runtime,
+    },
 };
 
 use crate::harness::{all_run, each_seed, machine_of, name, setup, start_agent};
@@ -88,6 +90,26 @@ fn snapshot_before_an_update_reaches_a_new_standby_for_every_seed() {
         }
         Ok(())
     });
+}
+
+#[test]
+fn edits_that_would_start_an_agent_without_its_data_are_refused() {
+    let mut world = cluster_with_one_write(1, 1);
+    let container = ProjectService { image: "notes".to_owned(), ..ProjectService::default() };
+
+    for spec in [
+        AgentSpec { replicas: 2, ..version("first") },
+        AgentSpec { data: None, ..version("first") },
+        AgentSpec { runtime: Runtime::standalone(container), ..version("first") },
+    ] {
+        let replace =
+            Command::StartAgent { spec: Box::new(spec.clone()), pin: None, replace: true };
+        for command in [replace, update(spec)] {
+            let error = world.ask(0, command).unwrap().unwrap_err();
+
+            assert!(format!("{error:?}").contains("OtherData"), "{error:?}");
+        }
+    }
 }
 
 /// Returns a world in which a successor has worked without clients and is off, and the machine of

@@ -4,6 +4,7 @@ pub mod address;
 pub(crate) mod blob;
 mod catalog;
 mod confinement;
+mod continuity;
 pub(crate) mod cpu_limit;
 mod data;
 pub mod difference;
@@ -34,6 +35,7 @@ use serde::{Deserialize, Serialize};
 
 pub use catalog::{BeforeUpdate, Capture, Catalog, FolderState, KnownCopies};
 pub use confinement::{Confinement, Isolation};
+pub use continuity::ContinuityError;
 pub use data::{DataFolder, DataOperation, DataOutcome, DataReport, DataStart};
 pub use kind::AgentKind;
 pub use lineage::{

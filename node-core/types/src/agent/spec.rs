@@ -7,9 +7,9 @@ use ts_rs::TS;
 
 use crate::{
     agent::{
-        Confinement, DataFolder, Dependency, Handoff, McpOptions, PartitionClass, Placement,
-        PlacementStrategy, Port, PortProtocol, Program, RestartPolicy, RestartRule, Runtime,
-        RuntimeKind, Stdio, SupervisionGroup, relative_program,
+        Confinement, ContinuityError, DataFolder, Dependency, Handoff, McpOptions, PartitionClass,
+        Placement, PlacementStrategy, Port, PortProtocol, Program, RestartPolicy, RestartRule,
+        Runtime, RuntimeKind, Stdio, SupervisionGroup, relative_program,
     },
     ids::Name,
     metadata::{self, Metadata, MetadataError},
@@ -150,6 +150,9 @@ pub enum SpecError {
         /// Replicated agent, whose specification sets the number of replicas.
         of: Name,
     },
+    /// Edit after which the agent would not find its data.
+    #[error(transparent)]
+    OtherData(#[from] ContinuityError),
     /// Files too large.
     #[error("the files have {size} bytes in total, and the limit is {max}")]
     TooBig {

@@ -1,7 +1,7 @@
 //! Commands that replace the specification of an existing agent.
 
 use covey_types::{
-    agent::{AgentSpec, Intent, image::ImageDigests},
+    agent::{AgentSpec, ContinuityError, Intent, SpecError, image::ImageDigests},
     certificate::Role,
     event::EventKind,
     ids::{Name, NodeId},
@@ -14,7 +14,7 @@ use super::{
 use crate::{
     gossip::GossipState,
     outbox::{CommandError, Outbox},
-    supervision::{LocalView, Supervision, Update, owner_of, spec_of, versions},
+    supervision::{Lineage, LocalView, Supervision, Update, owner_of, spec_of, versions},
 };
 
 impl AgentOrder {
@@ -46,6 +46,7 @@ impl Supervision {
         let (gossip, name) = (view.gossip, spec.name.clone());
         spec.runtime.clear_stale_digests(&previous.spec.runtime);
         spec.runtime.fill_digests(&previous.spec.runtime.digests());
+        check_continuity(&spec, previous, view)?;
         let update = Update::of(gossip, &name);
         let is_active = |instance: Name| {
             self.holder(&instance, view).is_some_and(|(_, status)| status.phase.is_active())
@@ -122,5 +123,32 @@ impl Supervision {
         if is_at_rest && is_own && spec != **present && spec.check().is_ok() {
             versions::rewrite_latest(spec, gossip, out);
         }
+    }
+}
+
+/// Refuses an edit after which an agent would not find its data, unless the edit leads back to data
+/// that the agent had.
+fn check_continuity(
+    spec: &AgentSpec,
+    previous: &NamedTarget,
+    view: LocalView<'_>,
+) -> Result<(), SpecError> {
+    // The changes of an unfinished update are undone, so the data is that of its fallback.
+    let is_untried = |update: &Update<'_>| {
+        !update.is_complete() && !update.spec.instances().any(|name| update.has_passed(&name))
+    };
+    let update = Update::of(view.gossip, &spec.name).filter(is_untried);
+    let fallback = update.and_then(|update| update.fallback());
+    if fallback.is_some_and(|fallback| **fallback.spec == *spec) {
+        return Ok(());
+    }
+
+    // Concurrent edits can leave data under the name of an instance that no longer exists.
+    let has_stranded_data = spec.instances().next().is_some_and(|first| {
+        Lineage::of(&first, view).earlier().any(|tip| tip.version.set == previous.intent.data_set)
+    });
+    match spec.check_continuity(&previous.spec) {
+        Err(ContinuityError::Replicas { .. }) if has_stranded_data => Ok(()),
+        result => Ok(result?),
     }
 }

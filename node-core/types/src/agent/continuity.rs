@@ -1,0 +1,161 @@
+//! Edits of a specification after which an agent would not find its data.
+
+use crate::{
+    agent::{AgentSpec, Project, Runtime},
+    ids::Name,
+};
+
+/// Reason why an edit would separate an agent from its data. The agent is unchanged.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ContinuityError {
+    /// The edit removes the data folder: keep it, or remove the agent.
+    #[error(
+        "{name} would start without its data: keep `--keep-data` and its volumes, or first run \
+         `covey rm {name}`, which keeps its snapshots"
+    )]
+    NoFolder { name: Name },
+    /// The edit changes between one replica and several: start a new agent from a copy.
+    #[error(
+        "{name} would start empty, because each replica has its own data: save the files with \
+         `covey data get`, and start a new agent with `--replicas` and `--data-from`"
+    )]
+    Replicas { name: Name },
+    /// The edit changes between a program and containers: start a new agent from a copy.
+    #[error(
+        "{name} would not find its data, because programs and containers keep it in different \
+         places: save the files with `covey data get`, and start a new agent with `--data-from`"
+    )]
+    Runtime { name: Name },
+    /// The edit replaces or drops a volume: keep it mounted, at least read-only.
+    #[error(
+        "{service} would no longer find the files of {volume} at {path}: keep that volume. To give \
+         it up on purpose, first mount it as `{volume}:/old:ro`; a later update may remove that"
+    )]
+    Volume { service: String, volume: String, path: String },
+}
+
+/// Volume or folder in a container.
+#[derive(Clone, Copy, Debug)]
+struct VolumeUse<'a> {
+    service: &'a str,
+    source: &'a str,
+    path: &'a str,
+    is_in_data_folder: bool,
+    is_writable: bool,
+}
+
+impl AgentSpec {
+    /// Checks that an agent of this specification continues with the data that it had under
+    /// `previous`.
+    ///
+    /// # Errors
+    ///
+    /// Returns the first difference that separates the agent from its data.
+    pub fn check_continuity(&self, previous: &Self) -> Result<(), ContinuityError> {
+        if let (Runtime::Project(old), Runtime::Project(new)) = (&previous.runtime, &self.runtime) {
+            check_volumes(old, new)?;
+        }
+
+        let name = self.name.clone();
+        if previous.data.is_none() {
+            Ok(())
+        } else if self.data.is_none() {
+            Err(ContinuityError::NoFolder { name })
+        } else if (self.replica_count() == 1) != (previous.replica_count() == 1) {
+            Err(ContinuityError::Replicas { name })
+        } else if self.runtime.kind() != previous.runtime.kind() {
+            Err(ContinuityError::Runtime { name })
+        } else {
+            Ok(())
+        }
+    }
+}
+
+/// Checks that each service, also under a new name, keeps the volumes to which it wrote. The
+/// volumes of a removed service stay in the data folder.
+fn check_volumes(old: &Project, new: &Project) -> Result<(), ContinuityError> {
+    let new_uses = volume_uses(new);
+    for before in volume_uses(old).into_iter().filter(|before| before.is_writable) {
+        let has_service = new.services.contains_key(before.service);
+        let is_same_service = |after: &&VolumeUse<'_>| {
+            after.service == before.service
+                || !has_service && !old.services.contains_key(after.service)
+        };
+        let (kept, others): (Vec<VolumeUse<'_>>, Vec<_>) =
+            new_uses.iter().filter(is_same_service).partition(|after| {
+                (after.source, after.is_in_data_folder) == (before.source, before.is_in_data_folder)
+            });
+        if kept.iter().any(|after| after.path == before.path || !after.is_writable) {
+            continue;
+        }
+
+        // People move the folders of a computer themselves, and then change the path.
+        let is_replaced = others.iter().any(|after| {
+            after.path == before.path && (before.is_in_data_folder || after.is_in_data_folder)
+        });
+        let is_dropped = has_service && before.is_in_data_folder && kept.is_empty();
+        if is_replaced || is_dropped {
+            return Err(ContinuityError::Volume {
+                service: before.service.to_owned(),
+                volume: before.source.to_owned(),
+                path: before.path.to_owned(),
+            });
+        }
+    }
+    Ok(())
+}
+
+fn volume_uses(project: &Project) -> Vec<VolumeUse<'_>> {
+    let mut uses = Vec::new();
+    for (name, service) in &project.services {
+        for volume in &service.volumes {
+            let Some((source, rest)) = volume.split_once(':') else { continue };
+            let (path, options) = rest.split_once(':').unwrap_or((rest, ""));
+            uses.push(VolumeUse {
+                service: name,
+                source,
+                path: path.trim_end_matches('/'),
+                is_in_data_folder: project.is_data_volume(source),
+                is_writable: options.split(',').all(|option| option != "ro"),
+            });
+        }
+    }
+    uses
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::agent::ProjectService;
+
+    #[test]
+    fn service_keeps_the_volumes_to_which_it_wrote() {
+        for (old, new, is_accepted) in [
+            ("db a:/db", "db a:/db b:/logs", true),
+            ("db a:/db", "db a:/var/db", true),
+            ("db a:/db", "sql a:/db", true),
+            ("db a:/db", "web", true),
+            ("db a:/db", "db a:/old:ro b:/db", true),
+            ("db a:/old:ro b:/db", "db b:/db", true),
+            ("db /srv:/db", "db /mnt:/db", true),
+            ("db a:/db", "db", false),
+            ("db a:/db", "db b:/db", false),
+            ("db a:/db", "sql b:/db/", false),
+            ("db a:/db", "db /srv:/db", false),
+            ("db /srv:/db", "db a:/db", false),
+            ("db a:/db b:/logs", "db b:/db a:/logs", false),
+        ] {
+            let result = check_volumes(&project(old), &project(new));
+
+            assert_eq!(result.is_ok(), is_accepted, "{old} to {new}");
+        }
+    }
+
+    /// Returns a project of one service, from its name and its volumes.
+    fn project(text: &str) -> Project {
+        let mut words = text.split(' ').map(str::to_owned);
+        let name = words.next().unwrap();
+        let service = ProjectService { volumes: words.collect(), ..ProjectService::default() };
+        Project { services: [(name, service)].into(), ..Project::default() }
+    }
+}
