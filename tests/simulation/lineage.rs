@@ -112,6 +112,26 @@ fn edits_that_would_start_an_agent_without_its_data_are_refused() {
     }
 }
 
+#[test]
+fn stale_command_that_switches_the_data_is_a_conflict() {
+    let mut world = cluster_with_one_write(1, 3);
+    let stale = (machine_of(&world, &notes()) + 1) % 3;
+    let user = (stale + 1) % 3;
+    world.unplug(stale);
+    world.run_for(SOON);
+    execute(&mut world, user, Command::RemoveAgent { name: notes() });
+    start_agent(&mut world, user, version("first"));
+    world.run_for(SOON);
+    assert_eq!(world.call(user, &notes()), Some(1));
+    assert!(!has_problem(&world, user, ProblemKind::DataConflict));
+
+    execute(&mut world, stale, Command::RestartAgent { name: notes() });
+    world.plug(stale);
+    world.run_for(TAKEOVER_TIME);
+
+    assert!(has_problem(&world, user, ProblemKind::DataConflict));
+}
+
 /// Returns a world in which a successor has worked without clients and is off, and the machine of
 /// the former holder, which has started alone and has served one write.
 fn replaced_holder_alone(seed: u64) -> (World, usize) {

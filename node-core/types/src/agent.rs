@@ -81,6 +81,6 @@ pub struct Intent {
     /// Node whose user started the agent. Any operator can write an intent, so readers replace the
     /// stored value with the signer of the specification.
     pub owner: NodeId,
-    /// Data set of the agent; zero until the agent has a data folder.
+    /// Data set of the agent; zero for an agent that cannot have a data folder.
     pub data_set: DataSetId,
 }

@@ -229,6 +229,7 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         SharedKey::Spec(_)
         | SharedKey::SpecVersion(..)
         | SharedKey::Update(_)
+        | SharedKey::RemovedData(_)
         | SharedKey::Intent(_)
         | SharedKey::Scheduling(_)
         | SharedKey::Namespace(_)

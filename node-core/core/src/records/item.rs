@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use covey_types::{
-    agent::{AgentSpec, AgentStatus, Intent, UnmetRequirements},
+    agent::{AgentSpec, AgentStatus, DataSetId, Intent, UnmetRequirements},
     alert::{AlertRule, Subject},
     audience::Audience,
     certificate::{Certificate, Departure, Revocation},
@@ -228,6 +228,8 @@ pub enum SharedKey {
     ModelBudget(ModelKeyId),
     /// Usage of the keys for the models, as a node has counted it.
     ModelKeyUsage(NodeId),
+    /// Data set whose agent a person has removed.
+    RemovedData(DataSetId),
     /// Key that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -326,6 +328,8 @@ pub enum SharedValue {
     ModelBudget(Arc<TokenBudget>),
     /// Usage of the keys for the models, as a node has counted it.
     ModelKeyUsage(Arc<KeyUsageRecord>),
+    /// Mark of a data set whose agent a person has removed.
+    RemovedData,
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),

@@ -98,7 +98,11 @@ impl Supervision {
         let generation = previous.as_ref().map_or(0, |previous| previous.intent.generation + 1);
         let mut data_set =
             previous.as_ref().map(|previous| previous.intent.data_set).unwrap_or_default();
-        if spec.data.is_some() && data_set == DataSetId::default() {
+        // Drawn before the agent has a folder, so that a command from a node that has missed the
+        // first folder writes the same data set.
+        let may_have_data =
+            matches!(spec.runtime.kind(), RuntimeKind::Program | RuntimeKind::Project);
+        if may_have_data && data_set == DataSetId::default() {
             data_set = DataSetId(1 + out.random_below(u64::MAX));
         }
         let intent = Intent { run, generation, moves: 0, pin, owner: actor, data_set };
@@ -274,6 +278,12 @@ impl Supervision {
         delete_replica_intents(&target.replicas_with_intent, out);
         remove_assignments(&target.spec, view.gossip, out);
         versions::delete_versions(&name, view.gossip, out);
+        if target.spec.data.is_some() {
+            out.write_shared(
+                SharedKey::RemovedData(target.intent.data_set),
+                SharedValue::RemovedData,
+            );
+        }
         let verdicts = target.spec.instances().map(SharedKey::UpdatePass);
         let update = [SharedKey::Update(name.clone()), SharedKey::UpdateFailure(name.clone())];
         delete_existing(verdicts.chain(update), view.gossip, out);

@@ -86,6 +86,7 @@ pub fn desired_state<'a>(gossip: &'a GossipState, name: &Name) -> Option<Desired
     let intent = match intent_of(gossip, name) {
         Some(replica_intent) => Intent {
             generation: common_intent.generation + replica_intent.generation,
+            data_set: common_intent.data_set,
             ..replica_intent
         },
         None => common_intent,

@@ -1,7 +1,7 @@
 //! Problems of agents' data, and the data that an operation would lose or strand.
 
 use covey_types::{
-    agent::Confirmation,
+    agent::{Confirmation, DataSnapshot, replica::base_of},
     alert::Subject,
     ids::{Name, NodeId},
 };
@@ -10,7 +10,8 @@ use crate::{
     data::{DataConflict, DataRisk, DataService, DataStatus, DataWait},
     node::{Node, NodeView},
     problems::{DataAtStake, Operation, ProblemKind, ProblemView, Remedy},
-    supervision::{TargetChoice, desired_state},
+    records::SharedKey,
+    supervision::{TargetChoice, desired_state, stored_agent},
 };
 
 impl Node {
@@ -26,7 +27,16 @@ impl Node {
             let risk = status.risk.as_ref().filter(|risk| !is_covered(risk));
             let risk = risk.map(|risk| risk_problem(&name, risk, status.confirmation, nodes));
             let unconfirmed = unconfirmed_problem(&name, &status, nodes);
-            [wait, unconfirmed, risk, conflict_problem(&name, &status.conflicts, nodes)]
+            let conflicts = [
+                conflict_problem(&name, &status.conflicts, nodes),
+                self.unused_data_problem(&name, &status),
+            ];
+            [
+                wait,
+                unconfirmed,
+                risk,
+                conflicts.into_iter().flatten().min_by_key(ProblemView::is_notice),
+            ]
         };
         self.data_statuses().flat_map(problems_of).flatten().collect()
     }
@@ -45,6 +55,34 @@ impl Node {
         agent_problem(ProblemKind::DataWaiting, name, text)
             .detail(format!("It continues without a loss when {holder} is back."))
             .remedy(Remedy::accept_loss(name, &holder, target.as_deref(), offer_time))
+    }
+
+    /// Returns the problem of data that no agent uses, although no person has removed its agent.
+    /// Concurrent edits, a join and the revocation of an owner leave such data.
+    fn unused_data_problem(&self, name: &Name, status: &DataStatus) -> Option<ProblemView> {
+        let is_unused = |tip: &&DataSnapshot| {
+            let removal = self.gossip.shared().get(&SharedKey::RemovedData(tip.version.set));
+            tip.files.count > 0 && removal.is_none()
+        };
+        let unused = status.earlier.iter().map(|stored| &stored.snapshot).find(is_unused)?;
+
+        let base = base_of(name).and_then(|base| stored_agent(&self.gossip, &base));
+        let is_scaled_down = base.is_some_and(|(spec, intent)| {
+            spec.data.is_some() && spec.replica_count() > 1 && intent.data_set == unused.version.set
+        });
+        let has_agent = base.is_some() || stored_agent(&self.gossip, name).is_some();
+        let problem = if has_agent && !is_scaled_down {
+            let text = format!("Conflict: {name} continued without data that it had before");
+            agent_problem(ProblemKind::DataConflict, name, text)
+        } else {
+            let text = format!("{name} no longer exists, but its data is kept");
+            agent_problem(ProblemKind::DataConflict, name, text).quiet()
+        };
+        Some(
+            problem
+                .detail("You can download that data, restore it, or discard it.")
+                .remedy(Remedy::view_snapshots(name)),
+        )
     }
 
     fn data_statuses(&self) -> impl Iterator<Item = (Name, DataStatus)> {

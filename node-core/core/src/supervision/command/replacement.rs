@@ -65,8 +65,8 @@ impl Supervision {
             || update.is_some_and(|update| !update.is_complete());
         let is_guarded =
             is_worth_guarding && versions::next_fallback(gossip, &name, actor).is_some();
-        let keeps_instances =
-            is_up && restart.data_set == previous.intent.data_set && (is_unchanged || is_guarded);
+        let gains_folder = spec.data.is_some() && previous.spec.data.is_none();
+        let keeps_instances = is_up && !gains_folder && (is_unchanged || is_guarded);
         // A chosen node that is off does not keep a user from changing the agent.
         let is_pin_off = pin.is_some_and(|node| !view.membership.is_present(node));
         if !(keeps_instances && keeps_pin && (is_unchanged || is_pin_off)) {
