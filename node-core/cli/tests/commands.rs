@@ -232,6 +232,25 @@ fn job_passes_on_only_its_own_secrets_and_reads_only_its_own_jobs() {
 }
 
 #[test]
+fn output_with_a_secret_reaches_a_file_unchanged_and_no_display() {
+    let node = Node::start("UTC");
+    let script = r#"printf 'correct horse' | covey secret set PASSWORD > /dev/null
+        run='covey run -n --secret PASSWORD --'
+        $run printenv PASSWORD
+        covey api job.output '{"job":1}' | grep -cF '***'
+        covey map --secret PASSWORD -- printenv {} ::: PASSWORD
+
+        archive='yes "$PASSWORD" | head -9000 > a; tar c --mtime @0 --mode 600 a'
+        $run sh -c "$archive" > job.tar
+        PASSWORD='correct horse' sh -c "$archive" | cmp - job.tar
+
+        printf 'battery staple' | covey secret set PASSWORD > /dev/null
+        covey job logs 1"#;
+
+    assert_eq!(node.shell(script), "correct horse\n1\ncorrect horse\ncorrect horse\n");
+}
+
+#[test]
 fn token_of_a_job_ends_with_the_job() {
     let node = Node::start("UTC");
     let script = r#"token=$(covey run -n -- sh -c 'covey ls > /dev/null && echo $COVEY_ACCESS_TOKEN')

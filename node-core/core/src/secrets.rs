@@ -15,9 +15,11 @@
 
 mod cipher;
 mod command;
+mod envelope;
 mod machine;
 mod read;
 
 pub use command::{MAX_SECRETS, remove, seal, set, share};
+pub use envelope::Envelope;
 pub use machine::Secrets;
 pub use read::{MissingSecret, SecretView, exposed, open, views};

@@ -2,7 +2,7 @@
 
 use std::{collections::VecDeque, io, path::PathBuf, sync::Arc, time::Duration};
 
-use covey_types::{Name, agent::Program};
+use covey_types::{Name, agent::Program, secret::SecretValue};
 use tokio::{
     fs::File,
     io::{
@@ -31,6 +31,9 @@ pub struct JobProgram {
     pub memory_mib: Option<u32>,
     /// CPU limit in percent of one CPU; `None`: no limit.
     pub cpu_percent: Option<u32>,
+    /// Returns the bytes that stand for a secret in the stored standard output. That output may be
+    /// a dump or an archive, so its reader must be able to undo the replacement.
+    pub seal_secret: fn(&JobIdentity, &SecretValue) -> io::Result<Vec<u8>>,
 }
 
 /// Usage of all jobs of one name; `None` for values that cannot be measured.

@@ -1,6 +1,6 @@
 //! Masking of secrets in the output of agents.
 
-use std::sync::Arc;
+use std::{io, sync::Arc};
 
 use covey_types::secret::{SecretName, SecretValue};
 
@@ -63,34 +63,52 @@ impl SecretMask {
 /// Mask for a stream of bytes, in which a secret may span several reads.
 #[derive(Debug)]
 pub(super) struct StreamMask {
-    mask: SecretMask,
+    /// Lines of the secrets, the longest first, each with the bytes that replace it.
+    replacements: Vec<(SecretValue, Vec<u8>)>,
     /// Bytes that are held back, because they may be the beginning of a secret.
     rest: Vec<u8>,
 }
 
 impl StreamMask {
-    pub(super) fn new(mask: SecretMask) -> Self {
-        Self { mask, rest: Vec::new() }
+    /// Creates a mask that replaces each secret by `***`.
+    pub(super) fn new(mask: &SecretMask) -> Self {
+        let replacements = mask.lines.iter().map(|line| (line.clone(), SecretMask::MASK.into()));
+        Self { replacements: replacements.collect(), rest: Vec::new() }
+    }
+
+    /// Creates a mask that replaces each secret by the result of `seal`.
+    pub(super) fn sealing(
+        mask: &SecretMask,
+        seal: impl Fn(&SecretValue) -> io::Result<Vec<u8>>,
+    ) -> io::Result<Self> {
+        let replacements = mask.lines.iter().map(|line| Ok((line.clone(), seal(line)?)));
+        Ok(Self { replacements: replacements.collect::<io::Result<_>>()?, rest: Vec::new() })
     }
 
     /// Masks the next bytes of the stream. Bytes that may be the beginning of a secret are held
     /// back until a later call, at the latest the one with `is_end`.
     pub(super) fn apply(&mut self, bytes: &[u8], is_end: bool) -> Vec<u8> {
-        if self.mask.lines.is_empty() {
+        if self.replacements.is_empty() {
             return bytes.to_vec();
         }
         self.rest.extend(bytes);
-        let secrets = || self.mask.lines.iter().map(|line| line.reveal().as_bytes());
+        let secrets = || {
+            self.replacements
+                .iter()
+                .map(|(line, replacement)| (line.reveal().as_bytes(), replacement))
+        };
         let mut output = Vec::new();
         let mut rest = &self.rest[..];
         while let Some((first, tail)) = rest.split_first() {
             let may_continue =
                 |secret: &[u8]| secret.len() > rest.len() && secret.starts_with(rest);
-            if !is_end && secrets().any(may_continue) {
+            if !is_end && secrets().any(|(secret, _)| may_continue(secret)) {
                 break;
             }
-            if let Some(tail) = secrets().find_map(|secret| rest.strip_prefix(secret)) {
-                output.extend(SecretMask::MASK.as_bytes());
+            let found = secrets()
+                .find_map(|(secret, replacement)| Some((replacement, rest.strip_prefix(secret)?)));
+            if let Some((replacement, tail)) = found {
+                output.extend(replacement);
                 rest = tail;
             } else {
                 output.push(*first);
@@ -134,7 +152,7 @@ mod tests {
 
     #[test]
     fn secret_in_several_parts_of_a_stream_is_masked() {
-        let mut mask = StreamMask::new(mask(&["correct horse", "correct horse battery"]));
+        let mut mask = StreamMask::new(&mask(&["correct horse", "correct horse battery"]));
         let mut output = Vec::new();
         for part in ["a corr", "ect horse", " and correct", " horse b", "attery\n", "correct"] {
             output.extend(mask.apply(part.as_bytes(), false));

@@ -1,6 +1,9 @@
 //! Connection of a client that runs jobs.
 
-use std::collections::VecDeque;
+use std::{
+    collections::VecDeque,
+    io::{self, IsTerminal as _},
+};
 
 use covey_host::JobStream;
 use covey_node::control::{JobReply, JobRequest, from_message, to_json};
@@ -76,7 +79,9 @@ impl JobSocket {
 
     /// Prints the output of a job. With `follows`, the output continues until the job has ended.
     pub(super) async fn print(&mut self, out: &Out, job: u64, follows: bool) -> CliResult<()> {
-        self.send(&JobRequest::Read { job, follows }).await?;
+        // A file or a pipe may get a dump or an archive, in which no byte may change.
+        let is_exact = !io::stdout().is_terminal();
+        self.send(&JobRequest::Read { job, follows, is_exact }).await?;
         while !out.closed() {
             match self.receive().await? {
                 JobMessage::Output(stream, bytes) => out.job_output(stream, &bytes),

@@ -15,7 +15,7 @@ use crate::{
     node::Node,
     problems::{ProblemKind, ProblemView, Remedy},
     records::{SharedKey, SharedValue},
-    secrets::{self, MissingSecret, SecretView},
+    secrets::{self, Envelope, MissingSecret, SecretView},
 };
 
 impl Node {
@@ -45,6 +45,12 @@ impl Node {
             value.map(|value| (name.clone(), value)).ok_or_else(|| MissingSecret(name.clone()))
         };
         names.iter().map(open).collect()
+    }
+
+    /// Decrypts an envelope; `None` if it was sealed for another node or another `context`.
+    #[must_use]
+    pub fn open_envelope(&self, envelope: &Envelope, context: &[u8]) -> Option<Vec<u8>> {
+        envelope.open(&self.key, context)
     }
 
     /// Retries the agents that could not start on this node because the secret `name` was missing.

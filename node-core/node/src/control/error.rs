@@ -108,6 +108,8 @@ pub enum ErrorCode {
     MessageTooLarge,
     /// The agent handled the call, but its reply is too long.
     AnswerTooLarge,
+    /// The output of a job was sent with `***` in place of a secret.
+    OutputMasked,
     /// Another node holds the name.
     NameTaken { name: Name, owner: NodeId },
     /// This node does not hold the name.

@@ -9,7 +9,7 @@ use tokio::sync::mpsc;
 use ts_rs::TS;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, TasksSubmitted, core::up_to};
-use crate::work::jobs::{JobOutputError, OutputPart};
+use crate::work::jobs::{JobOutputError, OutputForm, OutputPart};
 
 /// Runs commands, each once on the least busy computer. They continue without the client.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -86,7 +86,8 @@ pub enum JobRequest {
     Wait(u64),
     /// Sends the output of a job, with `follows` until the job has ended. Each binary message holds
     /// the number of a stream, 1 or 2, and output; an empty one follows the last.
-    Read { job: u64, follows: bool },
+    /// Without `is_exact`, secrets in the standard output appear as `***`.
+    Read { job: u64, follows: bool, is_exact: bool },
 }
 
 /// Message to a client at the socket for jobs.
@@ -193,7 +194,9 @@ pub(super) async fn output(control: &Control, request: GetJobOutput) -> ApiResul
     control.caller.check_job_access(request.job)?;
     let (frames, mut output) = mpsc::channel::<OutputFrame>(FRAME_QUEUE_CAPACITY);
     let jobs = control.node.parts.jobs.clone();
-    let reader = Task::spawn(async move { jobs.read(request.job, OutputPart::End, &frames).await });
+    let reader = Task::spawn(async move {
+        jobs.read(request.job, OutputPart::End, OutputForm::Masked, &frames).await
+    });
     let max_len = usize::try_from(JobSpool::END_LEN).unwrap_or(usize::MAX);
     let mut text = Vec::new();
     let mut is_cut = false;
@@ -212,6 +215,7 @@ impl From<JobOutputError> for ApiError {
         match error {
             JobOutputError::State(error) => error.into(),
             JobOutputError::Content(error) => error.into(),
+            JobOutputError::Masked => ErrorCode::OutputMasked.into(),
         }
     }
 }

@@ -441,6 +441,7 @@ fn http_status(cause: &ErrorCode) -> StatusCode {
         | ErrorCode::NameTaken { .. }
         | ErrorCode::NotRunning { .. }
         | ErrorCode::CannotPlace { .. }
+        | ErrorCode::OutputMasked
         | ErrorCode::ExecRejected { .. }
         | ErrorCode::CopyRejected { .. }
         | ErrorCode::WakeRejected { .. }

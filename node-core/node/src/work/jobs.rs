@@ -24,10 +24,11 @@ mod lease;
 pub(crate) mod output;
 mod results;
 mod runner;
+mod sealed;
 mod starts;
 
 pub(crate) use execution::matches_fetch;
-pub(crate) use output::{JobOutputError, Jobs, OutputPart};
+pub(crate) use output::{JobOutputError, Jobs, OutputForm, OutputPart};
 
 use std::{io, path::PathBuf};
 

@@ -75,6 +75,9 @@ pub(crate) async fn run(
 ) -> Result<JobExit, JobError> {
     check_cpu_limit(job.cpu_percent)?;
     let secrets = programs.secrets(&job.identity.secrets).await?;
+    let mask = SecretMask::new(&secrets);
+    let stdout_mask = StreamMask::sealing(&mask, |line| (job.seal_secret)(&job.identity, line))?;
+
     let prepared_program = prepare(&job.program, Path::new("")).await?;
     let input = job
         .stdin
@@ -107,10 +110,14 @@ pub(crate) async fn run(
     let metered_job = job.name.map(|name| programs.job_meter.watch(group.0.as_raw_pid(), name));
     let missing = || io::Error::other("the program has no output");
     let (stdout, stderr) = child.stdout.take().zip(child.stderr.take()).ok_or_else(missing)?;
-    let mask = SecretMask::new(&secrets);
     let readers = [
-        Task::spawn(copy_to_spool(stdout, JobStream::Stdout, mask.clone(), spool.clone())),
-        Task::spawn(copy_to_spool(stderr, JobStream::Stderr, mask, spool.clone())),
+        Task::spawn(copy_to_spool(stdout, JobStream::Stdout, stdout_mask, spool.clone())),
+        Task::spawn(copy_to_spool(
+            stderr,
+            JobStream::Stderr,
+            StreamMask::new(&mask),
+            spool.clone(),
+        )),
     ];
     let limit_exit = wait_for_end(programs, &mut child, group.0, job.memory_mib, stop).await;
     drop(token);
@@ -180,18 +187,17 @@ pub(super) fn exit_of(status: ExitStatus) -> JobExit {
 async fn copy_to_spool(
     mut pipe: impl AsyncRead + Unpin,
     stream: JobStream,
-    mask: SecretMask,
+    mut mask: StreamMask,
     spool: JobSpool,
 ) -> io::Result<()> {
-    let mut mask = StreamMask::new(mask);
     // The buffer is not initialized, so a job with little output touches few of its memory pages.
     let mut bytes = Vec::<u8>::with_capacity(READ_SIZE);
     loop {
         bytes.clear();
         let length = pipe.read_buf(&mut bytes).await?;
-        let masked_bytes = mask.apply(&bytes, length == 0);
-        if !masked_bytes.is_empty() {
-            spool.append(stream, &masked_bytes).await?;
+        // A replacement is longer than its secret, and the length of a frame is limited.
+        for frame in mask.apply(&bytes, length == 0).chunks(READ_SIZE) {
+            spool.append(stream, frame).await?;
         }
         if length == 0 {
             return Ok(());

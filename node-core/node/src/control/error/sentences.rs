@@ -394,6 +394,11 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
             format!("No other member confirmed the {count} events from number {first} in time."),
             "Do not append them again: they are copied once another member is reachable.",
         ),
+        ErrorCode::OutputMasked => (
+            "The output is not exact.",
+            "It contains a secret, which was replaced by ***.".to_owned(),
+            "Read it on the computer that started the job.",
+        ),
         ErrorCode::Unreadable { reason } => (
             "The events were not read.",
             sentence(reason),

@@ -32,7 +32,7 @@ use crate::{
         ApiResult, Control, ErrorCode, TasksSubmitted, command,
         job::{self, FRAME_QUEUE_CAPACITY, JobReply, JobRequest, RunMap},
     },
-    work::jobs::OutputPart,
+    work::jobs::{OutputForm, OutputPart},
 };
 
 /// Maximum size of a client message in bytes; fits 32 jobs of twice the maximum size.
@@ -166,10 +166,17 @@ impl ClientJobs {
                 self.tasks.spawn(map::send_results(control.clone(), id, self.messages.clone()));
                 Ok(None)
             }
-            JobRequest::Read { job, follows } => {
+            JobRequest::Read { job, follows, is_exact } => {
                 control.caller.check_job_access(job)?;
                 let part = if follows { OutputPart::Whole } else { OutputPart::Written };
-                self.tasks.spawn(send_output(control.clone(), job, part, self.messages.clone()));
+                let form = if is_exact { OutputForm::Exact } else { OutputForm::Masked };
+                self.tasks.spawn(send_output(
+                    control.clone(),
+                    job,
+                    part,
+                    form,
+                    self.messages.clone(),
+                ));
                 Ok(None)
             }
         }
@@ -260,11 +267,12 @@ async fn send_output(
     control: Control,
     job: u64,
     part: OutputPart,
+    form: OutputForm,
     messages: mpsc::Sender<Message>,
 ) {
     let (frames, mut output) = mpsc::channel(FRAME_QUEUE_CAPACITY);
     let read_output = async move {
-        let result = control.node.parts.jobs.read(job, part, &frames).await;
+        let result = control.node.parts.jobs.read(job, part, form, &frames).await;
         drop(frames);
         result
     };

@@ -30,7 +30,7 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-use super::{Jobs, lease::RunLease, starts::StartLog};
+use super::{Jobs, lease::RunLease, sealed, starts::StartLog};
 use crate::{base::requests::RequestQueue, content::ContentFetchError};
 
 /// Maximum time that a job waits for a CPU on this node. Afterwards the job returns to its queue,
@@ -269,6 +269,7 @@ impl JobExecution {
             arguments,
             memory_mib,
             cpu_percent,
+            seal_secret: sealed::seal,
         };
         // Makes the job's marker durable (J3). Jobs with several attempts may run twice anyway, and
         // skip the sync, which would slow down a map with thousands of jobs.
@@ -332,7 +333,7 @@ impl JobExecution {
         };
         let took_ms = start.elapsed().saturating_millis();
         spool.complete();
-        let (stdout, stderr, out) = self.store_output(&spool, folder).await?;
+        let (stdout, stderr, out) = self.store_output(id, &spool, folder).await?;
         let fetched = self.collect(job.spec.fetch, folder).await?;
         // Copies the result's files to the submitter, so that they survive the loss of this node.
         for files in out.into_iter().chain(fetched).filter(|_| job.submitter != self.jobs.node()) {
@@ -347,12 +348,16 @@ impl JobExecution {
     /// returned inline; longer output is stored as files, and the two inline parts are empty.
     async fn store_output(
         &self,
+        id: u64,
         spool: &JobSpool,
         folder: &Path,
     ) -> Result<(JobOutput, JobOutput, Option<ContentId>), ExecutionError> {
         if spool.size() <= JobResult::MAX_INLINE {
             let (stdout, stderr) = spool.separate(Vec::new(), Vec::new()).await?;
-            return Ok((JobOutput::new(stdout), JobOutput::new(stderr), None));
+            // Workflows and clients use inline output as it is, without opening its secrets.
+            if !sealed::has_secret(id, &stdout) {
+                return Ok((JobOutput::new(stdout), JobOutput::new(stderr), None));
+            }
         }
         let output = folder.join("output");
         folder::create_private(&output)?;

@@ -1,8 +1,9 @@
 //! Output of jobs, on any node: from the node that runs the job, or from the result.
 
-use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, mem, path::PathBuf, sync::Arc, time::Duration};
 
 use covey_content::{ContentError, ContentStore, FileChunk, ObjectId};
+use covey_core::secrets::Envelope;
 use covey_host::{JobSpool, JobStream, OutputFrame};
 use covey_net::{Net, Tunnel};
 use covey_os::task::TaskSet;
@@ -20,9 +21,11 @@ use tokio::{
     time::timeout,
 };
 
+use super::sealed::{self, OutputSegment, SegmentParser};
 use crate::{
     base::{
         Base,
+        requests::RequestQueue,
         tunnel::{self, TunnelRequest},
     },
     content::{Content, ContentFetchError},
@@ -34,6 +37,7 @@ pub(crate) struct Jobs {
     net: Net,
     pub(super) consensus: ConsensusHandle,
     content: Content,
+    requests: RequestQueue,
     /// Spools with the output of the jobs that run on this node.
     spools: Arc<Mutex<BTreeMap<u64, JobSpool>>>,
     /// Owner of the tasks that serve readers on this node.
@@ -65,6 +69,15 @@ pub(crate) enum OutputPart {
     End,
 }
 
+/// Form in which a reader gets the secrets in the standard output of a job.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum OutputForm {
+    /// As `***`, for a display.
+    Masked,
+    /// As the program wrote them, which works only on the node that submitted the job.
+    Exact,
+}
+
 /// Reason why the output of a job was not read.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum JobOutputError {
@@ -74,6 +87,9 @@ pub(crate) enum JobOutputError {
     /// The stored output cannot be fetched.
     #[error(transparent)]
     Content(#[from] ContentFetchError),
+    /// The output was sent with `***` in place of a secret that this node cannot decrypt.
+    #[error("a secret in the output was masked")]
+    Masked,
 }
 
 /// Position of a reader in the output of one node.
@@ -92,11 +108,13 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 const END_CHUNKS: usize = 5;
 /// Buffer of a reader on the same node, in bytes.
 const BUFFER_SIZE: usize = 64 << 10;
+/// Number of decrypted secrets that a reader remembers, since a dump may have one on each line.
+const MAX_OPENED_SECRETS: usize = 256;
 
 impl Jobs {
     pub(super) fn new(base: &Base, content: Content) -> Self {
-        let Base { net, consensus, tasks, .. } = base.clone();
-        Self { net, consensus, content, spools: Arc::default(), tasks }
+        let Base { net, consensus, requests, tasks, .. } = base.clone();
+        Self { net, consensus, content, requests, spools: Arc::default(), tasks }
     }
 
     /// Returns the id of this node.
@@ -151,6 +169,80 @@ impl Jobs {
 
     /// Sends a part of the output of a job to `sink`.
     pub(crate) async fn read(
+        &self,
+        job: u64,
+        part: OutputPart,
+        form: OutputForm,
+        sink: &mpsc::Sender<OutputFrame>,
+    ) -> Result<(), JobOutputError> {
+        let (sender, frames) = mpsc::channel(1);
+        let read = Box::pin(async move { self.read_sealed(job, part, &sender).await });
+        let (read_result, unseal_result) = tokio::join!(read, self.unseal(job, form, frames, sink));
+        read_result.and(unseal_result)
+    }
+
+    /// Forwards `frames` to `sink`, with their secrets in the given `form`.
+    async fn unseal(
+        &self,
+        job: u64,
+        form: OutputForm,
+        mut frames: mpsc::Receiver<OutputFrame>,
+        sink: &mpsc::Sender<OutputFrame>,
+    ) -> Result<(), JobOutputError> {
+        let mut parser = SegmentParser::new(job);
+        let mut opened = Vec::new();
+        let mut is_masked = false;
+
+        while let Some(mut frame) = frames.recv().await {
+            if frame.stream == JobStream::Stdout {
+                for segment in parser.push(&mem::take(&mut frame.bytes)) {
+                    let bytes = match (segment, form) {
+                        (OutputSegment::Plain(bytes), _) => Some(bytes),
+                        (OutputSegment::Secret(_), OutputForm::Masked) => None,
+                        (OutputSegment::Secret(envelope), OutputForm::Exact) => {
+                            self.open_secret(job, envelope, &mut opened).await
+                        }
+                    };
+                    is_masked |= bytes.is_none();
+                    frame.bytes.extend_from_slice(bytes.as_deref().unwrap_or(b"***"));
+                }
+            }
+            if !frame.bytes.is_empty() && sink.send(frame).await.is_err() {
+                return Ok(());
+            }
+        }
+
+        let bytes = parser.finish();
+        if !bytes.is_empty() {
+            // Fails only if the reader has gone.
+            drop(sink.send(OutputFrame { stream: JobStream::Stdout, bytes }).await);
+        }
+        if is_masked && form == OutputForm::Exact { Err(JobOutputError::Masked) } else { Ok(()) }
+    }
+
+    /// Decrypts a secret in the output of `job`, unless the cache `opened` has the result.
+    async fn open_secret(
+        &self,
+        job: u64,
+        envelope: Envelope,
+        opened: &mut Vec<(Envelope, Option<Vec<u8>>)>,
+    ) -> Option<Vec<u8>> {
+        if let Some((_, secret)) = opened.iter().find(|(known, _)| *known == envelope) {
+            return secret.clone();
+        }
+
+        let request = self
+            .requests
+            .read(move |node| (node.open_envelope(&envelope, &sealed::marker(job)), envelope));
+        let (secret, envelope) = request.await.ok()?;
+        if opened.len() < MAX_OPENED_SECRETS {
+            opened.push((envelope, secret.clone()));
+        }
+        secret
+    }
+
+    /// Sends a part of the output of a job to `sink`, as it is stored.
+    async fn read_sealed(
         &self,
         job: u64,
         part: OutputPart,
