@@ -146,7 +146,7 @@ pub(super) async fn export(client: &Client, out: &Out) -> CliResult<()> {
         out.text(file.text.trim_end());
     }
     if !io::stdout().is_terminal() {
-        for sentence in &file.omissions {
+        for sentence in file.warnings.iter().chain(&file.omissions) {
             out.note(sentence);
         }
     }

@@ -1,6 +1,6 @@
 //! Access that an imported agent gets, and the variables that become secrets.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::{
     agent::{PortReach, ProjectService, Runtime, ServiceNetwork},
@@ -8,9 +8,12 @@ use covey_types::{
 };
 
 use crate::{
+    credential::{is_credential, occurs},
+    plain_text::PlainField,
     plan::{
         ImportAccess, ImportNoteKind, ImportNotes, ImportedAgent, ImportedSecret, http_address,
     },
+    schedule::ImportedSchedule,
     variables::Variables,
 };
 
@@ -34,29 +37,6 @@ const PUBLIC_VARIABLES: [&str; 14] = [
 ];
 /// Variables of assistants that stand for folders.
 const FOLDER_VARIABLES: [&str; 2] = ["userHome", "workspaceFolder"];
-/// Endings of the words by which the name of a variable suggests a credential.
-const CREDENTIAL_WORDS: [&str; 14] = [
-    "AUTH",
-    "CREDENTIAL",
-    "CREDENTIALS",
-    "DSN",
-    "KEY",
-    "KEYS",
-    "PASS",
-    "PASSPHRASE",
-    "PASSWD",
-    "PASSWORD",
-    "PWD",
-    "SALT",
-    "SECRET",
-    "TOKEN",
-];
-/// Beginnings of private keys, and of the tokens of widespread services.
-const CREDENTIAL_PREFIXES: [&str; 8] =
-    ["-----BEGIN", "AKIA", "eyJ", "ghp_", "github_pat_", "glpat-", "sk-", "xoxb-"];
-/// Minimum length of a value that is recognized within a longer text. Shorter ones, such as `1`,
-/// occur there by chance.
-const MIN_PART_LEN: usize = 4;
 
 /// Origins of the variables of an agent.
 #[derive(Debug)]
@@ -72,11 +52,9 @@ pub(crate) struct VariableOrigins<'a> {
 impl VariableOrigins<'_> {
     /// Returns the variables from outside the file whose values occur in `text`.
     fn references_in(&self, text: &str) -> Vec<&str> {
-        let occurs =
-            |value: &str| text == value || value.len() >= MIN_PART_LEN && text.contains(value);
         let used = self.references.used().filter(|(name, value)| {
             let is_public = PUBLIC_VARIABLES.contains(name) || FOLDER_VARIABLES.contains(name);
-            !is_public && !value.is_empty() && occurs(value)
+            !is_public && !value.is_empty() && occurs(value, text)
         });
         used.map(|(name, _)| name).collect()
     }
@@ -102,13 +80,9 @@ pub(crate) fn derive(
 ) -> Result<(), String> {
     let spec = &agent.spec;
     let mut access = runtime_access(&spec.runtime);
-    for line in command_lines(&spec.runtime) {
-        for name in origins.references_in(&line) {
-            let text = format!("the command has the value of {name}, which every member can read");
-            notes.add(ImportNoteKind::Changed, Some(&agent.service), text);
-        }
-        access.push(ImportAccess::Command { line });
-    }
+    access.extend(
+        command_lines(&spec.runtime).into_iter().map(|line| ImportAccess::Command { line }),
+    );
     for port in &spec.ports {
         let name = port.protocol.is_http().then(|| http_address(&spec.name));
         let number =
@@ -135,7 +109,48 @@ pub(crate) fn derive(
             agent.access.push(entry);
         }
     }
+
+    // The list of access covers the variables.
+    let mut fields = PlainField::of_agent(&agent.spec);
+    fields.retain(|field| !field.is_variable());
+    for text in describe_plain_values(&fields, &agent.secrets, origins) {
+        notes.add(ImportNoteKind::Changed, Some(&agent.service), text);
+    }
     agent.spec.check().map_err(|error| format!("{}: {error}", agent.service))
+}
+
+/// Notes the secrets that a schedule gets, and the values from outside the file that it shows.
+pub(crate) fn note_schedule(
+    schedule: &ImportedSchedule,
+    origins: &VariableOrigins<'_>,
+    notes: &mut ImportNotes,
+) {
+    let secrets = schedule.job.iter().flat_map(|job| &job.secrets);
+    let secrets = secrets.map(|name| format!("it gets the secret {name}"));
+    let values = describe_plain_values(&PlainField::of_schedule(schedule), &[], origins);
+
+    for text in secrets.chain(values) {
+        notes.add(ImportNoteKind::Changed, None, format!("schedule {}: {text}", schedule.name));
+    }
+}
+
+/// Returns a sentence for each value in `fields` that comes from outside the file, or is a secret.
+fn describe_plain_values(
+    fields: &[PlainField],
+    secrets: &[ImportedSecret],
+    origins: &VariableOrigins<'_>,
+) -> BTreeSet<String> {
+    let mut sentences = BTreeSet::new();
+    for field in fields {
+        let secrets = secrets.iter().filter(|secret| occurs(secret.value.reveal(), &field.text));
+        let names = secrets.map(|secret| secret.name.variable());
+        for name in names.chain(origins.references_in(&field.text)) {
+            let place = field.name();
+            sentences
+                .insert(format!("{place} has the value of {name}, which every member can read"));
+        }
+    }
+    sentences
 }
 
 /// Returns the variables of a program or a single container.
@@ -177,20 +192,6 @@ pub(crate) fn conceal(
         access.push(ImportAccess::Variable { name, source, is_secret });
     }
     (access, secrets)
-}
-
-/// Returns `true` if the name or the value of a variable suggests a credential.
-fn is_credential(name: &str, value: &str) -> bool {
-    let name = name.to_ascii_uppercase();
-    let is_word = |word: &str| CREDENTIAL_WORDS.iter().any(|ending| word.ends_with(ending));
-    let is_switch_or_path = name.ends_with("_FILE")
-        || ["true", "false", "yes", "no"].iter().any(|word| value.eq_ignore_ascii_case(word));
-    let login = value.split_once("://").and_then(|(_, rest)| rest.rsplit_once('@'));
-    let password = login.and_then(|(login, _)| login.split_once(':'));
-    name.split(['_', '.', '-']).any(is_word) && !is_switch_or_path
-        || password.is_some_and(|(_, password)| !password.is_empty())
-        || value.to_ascii_lowercase().contains("password=")
-        || CREDENTIAL_PREFIXES.iter().any(|prefix| value.starts_with(prefix))
 }
 
 /// Returns the files and the privileges of the computer that a runtime can use.

@@ -26,7 +26,7 @@ pub struct ClusterContents {
     pub schedules: Vec<ImportedSchedule>,
     /// Names of the members.
     pub computers: Vec<String>,
-    /// All secrets, with the values of those that the plan supplies and this node can read.
+    /// All secrets, with the values of those that are needed and that this node can read.
     pub secrets: BTreeMap<SecretName, Option<SecretValue>>,
 }
 

@@ -93,6 +93,9 @@ fn read(source: &ImportSource<'_>, variables: &mut Variables) -> Result<ImportPl
         &mut notes,
     )?);
     let schedules = extension.schedules((scope != ImportScope::Cluster).then_some(&name))?;
+    for schedule in &schedules {
+        access::note_schedule(schedule, &origins, &mut notes);
+    }
     notes.add_unset(variables.unset());
     Ok(ImportPlan { schedules, ..ImportPlan::new(agents, notes)?.within(scope)? })
 }

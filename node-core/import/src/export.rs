@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::{Map, Value, json};
 use ts_rs::TS;
 
-use crate::{compare::ClusterContents, extension::Extension};
+use crate::{compare::ClusterContents, extension::Extension, plain_text::PlainPasswords};
 
 /// Words that some reader of YAML takes for a switch or for `null`.
 const KEYWORDS: [&str; 9] = ["false", "n", "no", "null", "off", "on", "true", "y", "yes"];
@@ -19,6 +19,8 @@ pub struct ClusterFile {
     pub text: String,
     /// Sentences on all that a new cluster needs besides the file, which has them as comments.
     pub omissions: Vec<String>,
+    /// Sentences on the passwords that the file contains or may contain, which are comments too.
+    pub warnings: Vec<String>,
 }
 
 impl ClusterContents {
@@ -36,20 +38,64 @@ impl ClusterContents {
         for schedule in &self.schedules {
             schedules.insert(schedule.name.to_string(), Value::Object(stated_fields(schedule)));
         }
-        let omissions = self.omissions();
+
+        let passwords = self.plain_passwords();
+        let warnings = self.warnings(&passwords);
+        let omissions = self.omissions(&passwords);
+
         let mut lines = vec!["# Agents and schedules of a cluster, for `covey apply`.".to_owned()];
-        lines.extend(omissions.iter().map(|sentence| format!("# {sentence}")));
+        lines.extend(
+            warnings
+                .iter()
+                .chain(&omissions)
+                .map(|sentence| format!("# {}", sentence.replace(char::is_control, " "))),
+        );
         let root = json!({ "scope": "cluster", "agents": agents, "schedules": schedules });
         write_entry(&mut lines, &format!("{}:", Extension::KEY), 1, &root);
-        ClusterFile { text: lines.join("\n") + "\n", omissions }
+        ClusterFile { text: lines.join("\n") + "\n", omissions, warnings }
     }
 
-    fn omissions(&self) -> Vec<String> {
+    fn warnings(&self, passwords: &PlainPasswords) -> Vec<String> {
+        let unreadable = self.used_secrets().filter(|name| self.is_unreadable(name));
+        let lists: [(&str, BTreeSet<&str>); 3] = [
+            (
+                "Keep this file private. It seems to have passwords in",
+                passwords.places.iter().map(String::as_str).collect(),
+            ),
+            (
+                "In the file, as plain text: the values of the secrets",
+                passwords.secrets.iter().map(SecretName::as_str).collect(),
+            ),
+            (
+                "This computer can't check the file for the values of the secrets",
+                unreadable.map(SecretName::as_str).collect(),
+            ),
+        ];
+
+        let lists = lists.into_iter().filter(|(_, names)| !names.is_empty());
+        lists
+            .map(|(start, names)| format!("{start} {}.", Vec::from_iter(names).join(", ")))
+            .collect()
+    }
+
+    /// Iterates over the secrets that agents and schedules get.
+    fn used_secrets(&self) -> impl Iterator<Item = &SecretName> {
+        let jobs = self.schedules.iter().filter_map(|schedule| schedule.job.as_ref());
+        let of_agents = self.agents.iter().flat_map(|agent| &agent.spec.secrets);
+        of_agents.chain(jobs.flat_map(|job| &job.secrets))
+    }
+
+    fn is_unreadable(&self, secret: &SecretName) -> bool {
+        self.secrets.get(secret).is_some_and(Option::is_none)
+    }
+
+    fn omissions(&self, passwords: &PlainPasswords) -> Vec<String> {
         let specs = || self.agents.iter().map(|agent| &agent.spec);
         let jobs =
             || self.schedules.iter().filter_map(|entry| Some((&entry.name, entry.job.as_ref()?)));
-        let secrets = specs().flat_map(|spec| &spec.secrets);
-        let secrets = secrets.chain(jobs().flat_map(|(_, job)| &job.secrets));
+        let secrets = self
+            .used_secrets()
+            .filter(|name| !passwords.secrets.contains(*name) && !self.is_unreadable(name));
         let with_data = specs().filter(|spec| spec.keeps_state()).map(|spec| spec.name.as_str());
         let with_tree = specs().filter(
             |spec| matches!(&spec.runtime, Runtime::Program(program) if program.tree.is_some()),

@@ -12,11 +12,13 @@ mod access;
 mod assistant;
 mod compare;
 mod compose;
+mod credential;
 mod export;
 mod extension;
 mod format;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
+mod plain_text;
 mod plan;
 mod procfile;
 mod schedule;
@@ -32,6 +34,7 @@ pub use compare::{
 pub use compose::DEFAULT_FILES;
 pub use export::ClusterFile;
 pub use format::{FileFormat, plan_file, plan_text};
+pub use plain_text::PlainPasswords;
 pub use plan::{
     ImportAccess, ImportNeed, ImportNote, ImportNoteKind, ImportNotes, ImportPlan, ImportScope,
     ImportedAgent, ImportedSecret, SERVER_START_MS, http_address,

@@ -278,6 +278,58 @@ fn export_keeps_texts_that_yaml_or_compose_would_change() {
 }
 
 #[test]
+fn plan_and_export_name_each_password_that_stays_in_plain_text() {
+    let text = "
+name: shop
+services:
+  db:
+    image: postgres
+    environment: { ROOT_PASSWORD: '${DB}', OTHER_PASSWORD: postgres }
+    healthcheck: { test: 'mysqladmin ping -p${DB}' }
+    labels: { widget.key: '${API}' }
+  cache: { image: redis, command: 'redis-server --requirepass ${REDIS}' }
+x-covey:
+  schedules:
+    backup: { cron: '0 2 * * *', job: { command: [restic], env: { PASSWORD: '${X}' }, secrets: [S3] } }
+";
+    let environment = [("DB", "correct"), ("API", "horse"), ("REDIS", "battery"), ("X", "staple")];
+    let environment = environment.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
+
+    let plan = compose(text, &ImportOptions { environment, ..ImportOptions::default() }).unwrap();
+    let mut cluster = cluster_of(&plan);
+    let export = cluster.export();
+
+    for part in [
+        "db.health.test has the value of ROOT_PASSWORD",
+        "db.labels.widget.key has the value of API",
+        "cache.command has the value of REDIS",
+        "shop/backup: env.PASSWORD has the value of X",
+        "shop/backup: it gets the secret S3",
+    ] {
+        assert!(
+            plan.notes.0.iter().any(|note| note.text.contains(part)),
+            "{part}: {:?}",
+            plan.notes
+        );
+    }
+    assert_eq!(
+        Vec::from_iter(cluster.plain_passwords().places),
+        [
+            "shop/backup: env.PASSWORD",
+            "shop: cache.command",
+            "shop: db.health.test",
+            "shop: db.labels.widget.key"
+        ]
+    );
+    assert!(export.warnings[1].ends_with("the secrets shop/db/ROOT_PASSWORD."), "{export:?}");
+    assert!(export.omissions[0].ends_with("the secrets S3, shop/db/OTHER_PASSWORD."), "{export:?}");
+
+    // A computer that cannot read the secrets does not claim that they are absent.
+    cluster.secrets.values_mut().for_each(|value| *value = None);
+    assert!(cluster.export().omissions[0].ends_with("the secrets S3."));
+}
+
+#[test]
 fn credentials_become_secrets_of_their_agent() {
     let text = "services: { db: { image: x, environment: { A: 'at ${OUTSIDE}', B: inside, \
                 DB_PASSWORD: horse, KEPT_KEY: k, PASSED: null, URL: 'pg://ann:horse@pg' } } }";

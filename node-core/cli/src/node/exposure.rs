@@ -39,7 +39,7 @@ async fn print_report(client: &Client, out: &Out, node: NodeId) -> CliResult<()>
 }
 
 fn report_text(view: &ExposureView, names: &NodeNameTable) -> String {
-    let ExposureView { held, schedules, uninformed } = view;
+    let ExposureView { held, passwords, schedules, uninformed } = view;
     let members = |nodes: &[NodeId]| list(nodes.iter().map(|node| names.of(*node)));
     let copies = |copies: &[HeldCopy]| {
         let qualifier = |copy: &HeldCopy| if copy.is_certain { "" } else { " (possibly)" };
@@ -50,10 +50,11 @@ fn report_text(view: &ExposureView, names: &NodeNameTable) -> String {
         format!("data folders         {}", copies(&held.data)),
         format!("logs                 {}", copies(&held.logs)),
         format!("plain variables of   {}", list(&held.variables)),
+        format!("plain passwords in   {}", list(passwords)),
         format!("agents it started    {}", list(&held.agents)),
         format!("schedules it added   {}", list(schedules)),
         format!("members it admitted  {}", members(&held.admitted)),
-        "also                 all settings, jobs and events".to_owned(),
+        "also                 all commands, labels, settings, jobs and events".to_owned(),
     ];
     if held.is_removed {
         lines.push(format!("not heard yet        {}", members(uninformed)));

@@ -4,7 +4,7 @@
 //! The lists therefore name all that the member may hold, and mark what it is known to hold.
 
 use covey_types::{
-    agent::Runtime,
+    agent::{AgentSpec, Runtime},
     ids::{Name, NodeId},
     secret::SecretName,
 };
@@ -98,6 +98,13 @@ impl Node {
         }
         self.add_copies(node, &mut exposure);
         Some(exposure)
+    }
+
+    /// Returns every stored version of every specification. All members have them on their disks.
+    #[must_use]
+    pub fn spec_history(&self) -> Vec<AgentSpec> {
+        let versions = self.specs().flat_map(|spec| versions_of(&self.gossip, &spec.name));
+        versions.map(|version| AgentSpec::clone(&version.spec)).collect()
     }
 
     fn add_copies(&self, node: NodeId, exposure: &mut Exposure) {

@@ -159,8 +159,8 @@ pub(super) async fn compare(
 }
 
 pub(super) async fn export(control: &Control, _: ExportCluster) -> ApiResult<ClusterFile> {
-    let mut contents = contents::read(&control.node, Vec::new()).await?;
-    contents.schedules = contents::schedules(&control.node).await?;
+    control.node.primitives().wait_for_group().await?;
+    let contents = contents::read_all(&control.node).await?;
     blocking(move || Ok(contents.export())).await
 }
 
@@ -185,7 +185,7 @@ pub(super) async fn start(
 }
 
 /// Runs `work` on a thread that may block.
-async fn blocking<T: Send + 'static>(
+pub(super) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> ApiResult<T> + Send + 'static,
 ) -> ApiResult<T> {
     let result = spawn_blocking(work).await;

@@ -28,6 +28,7 @@ export async function exportCluster(): Promise<void> {
     return;
   }
   saveFile("cluster.yaml", result.value.text, "application/yaml");
+  if (result.value.warnings.length > 0) notify("bad", result.value.warnings.join(" "));
   if (result.value.omissions.length > 0) notify("ok", result.value.omissions.join(" "));
 }
 

@@ -76,6 +76,18 @@ pub(crate) async fn read(
     })
 }
 
+/// Reads all agents and schedules, with the values of all secrets that this node can read. Does not
+/// wait for the Raft group.
+pub(crate) async fn read_all(handle: &NodeHandle) -> Result<ClusterContents, PlanError> {
+    let secrets = handle.read(Node::secrets).await?;
+    let mut contents =
+        read(handle, secrets.into_iter().map(|secret| secret.name).collect()).await?;
+    if handle.parts.consensus.group().is_some() {
+        contents.schedules = schedules(handle).await?;
+    }
+    Ok(contents)
+}
+
 /// Reads the schedules.
 pub(crate) async fn schedules(handle: &NodeHandle) -> Result<Vec<ImportedSchedule>, PlanError> {
     let group = handle.primitives().wait_for_group().await?;

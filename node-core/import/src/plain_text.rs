@@ -1,0 +1,147 @@
+//! Texts of agents and schedules that are stored without encryption, and the passwords in them.
+//!
+//! The plan, the export and the report on a stolen computer all use these texts. They come from the
+//! serialized form, so a new field is covered without a change here.
+
+use std::collections::BTreeSet;
+
+use covey_types::{
+    Name,
+    agent::{AgentSpec, Runtime},
+    secret::SecretName,
+};
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::{compare::ClusterContents, credential, schedule::ImportedSchedule};
+
+/// Fields that hold identifiers. A password such as `postgres` occurs in them by chance.
+const IDENTIFIER_FIELDS: [&str; 9] =
+    ["depends_on", "folder", "image", "kind", "name", "ports", "secrets", "user", "volumes"];
+/// Fields whose keys the user chooses.
+const MAP_FIELDS: [&str; 5] = ["env", "labels", "metadata", "params", "services"];
+
+/// Text in an agent or a schedule, which every member can read.
+#[derive(Debug)]
+pub(crate) struct PlainField {
+    /// Keys that lead to the text.
+    path: Vec<String>,
+    pub(crate) text: String,
+}
+
+/// Passwords in the plain texts of a cluster.
+#[derive(Debug, Default)]
+pub struct PlainPasswords {
+    /// Secrets whose value also occurs in a plain text.
+    pub secrets: BTreeSet<SecretName>,
+    /// Fields that have the value of a secret or look like a password, such as `shop: db.command`.
+    pub places: BTreeSet<String>,
+}
+
+impl PlainField {
+    /// Lists the texts of an agent, including the files in its specification.
+    pub(crate) fn of_agent(spec: &AgentSpec) -> Vec<Self> {
+        let mut spec = spec.clone();
+        let mut fields = Vec::new();
+        if let Runtime::Program(program) = &mut spec.runtime {
+            fields.extend(program.files.drain(..).map(|file| Self {
+                path: vec![format!("the file {}", file.path)],
+                text: String::from_utf8_lossy(&file.contents).into_owned(),
+            }));
+        }
+
+        collect(&[], &to_value(&spec), &mut fields);
+        fields
+    }
+
+    /// Lists the texts of a schedule.
+    pub(crate) fn of_schedule(schedule: &ImportedSchedule) -> Vec<Self> {
+        let mut fields = Vec::new();
+        collect(&[], &to_value(schedule), &mut fields);
+        fields
+    }
+
+    /// Returns the name of the field for people, such as `db.health.test`.
+    pub(crate) fn name(&self) -> String {
+        let keys = self.path.iter().map(String::as_str);
+        let keys = keys.skip_while(|key| matches!(*key, "runtime" | "services" | "job"));
+        keys.collect::<Vec<_>>().join(".")
+    }
+
+    /// Returns `true` if the field is an environment variable.
+    pub(crate) fn is_variable(&self) -> bool {
+        matches!(&*self.path, [.., parent, _] if parent == "env")
+    }
+
+    fn looks_like_password(&self) -> bool {
+        let key = self.path.last().map_or("", String::as_str);
+        let is_option = |word: &str| {
+            let (name, value) = word.split_once('=').unwrap_or((word, ""));
+            (word.starts_with("--") || !value.is_empty())
+                && !value.starts_with('$')
+                && credential::is_credential(name, value)
+        };
+        key.ends_with(".env")
+            || credential::is_credential(key, &self.text)
+            || self.text.split_whitespace().any(is_option)
+    }
+}
+
+impl ClusterContents {
+    /// Searches all agents and schedules for the known values of secrets, and for texts that look
+    /// like passwords.
+    #[must_use]
+    pub fn plain_passwords(&self) -> PlainPasswords {
+        let mut found = PlainPasswords::default();
+        let mut search = |owner: &Name, fields: Vec<PlainField>| {
+            for field in fields {
+                let secrets = self.secrets.iter().filter_map(|(name, value)| {
+                    credential::occurs(value.as_ref()?.reveal(), &field.text).then(|| name.clone())
+                });
+                let secrets: Vec<SecretName> = secrets.collect();
+                if !secrets.is_empty() || field.looks_like_password() {
+                    found.places.insert(format!("{owner}: {}", field.name()));
+                }
+                found.secrets.extend(secrets);
+            }
+        };
+
+        for agent in &self.agents {
+            search(&agent.spec.name, PlainField::of_agent(&agent.spec));
+        }
+        for schedule in &self.schedules {
+            search(&schedule.name, PlainField::of_schedule(schedule));
+        }
+        found
+    }
+}
+
+fn to_value(item: &impl Serialize) -> Value {
+    // Cannot fail: all fields can be serialized as JSON.
+    serde_json::to_value(item).unwrap_or_default()
+}
+
+/// Appends the texts in `value`, which is the field at `path`.
+fn collect(path: &[String], value: &Value, fields: &mut Vec<PlainField>) {
+    match value {
+        Value::String(text) if !text.is_empty() => {
+            fields.push(PlainField { path: path.to_vec(), text: text.clone() });
+        }
+        Value::Array(items) => {
+            // Compose splits a command into words, and with it a value that has spaces.
+            match items.iter().map(Value::as_str).collect::<Option<Vec<_>>>() {
+                Some(words) => collect(path, &words.join(" ").into(), fields),
+                None => items.iter().for_each(|item| collect(path, item, fields)),
+            }
+        }
+        Value::Object(entries) => {
+            let is_map = path.last().is_some_and(|key| MAP_FIELDS.contains(&key.as_str()));
+            for (key, entry) in entries {
+                if is_map || !IDENTIFIER_FIELDS.contains(&key.as_str()) {
+                    collect(&[path, std::slice::from_ref(key)].concat(), entry, fields);
+                }
+            }
+        }
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
+    }
+}
