@@ -25,7 +25,9 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
         return Err("a Procfile has no profiles; leave out `--with-profile`".to_owned());
     }
     let mut variables = Variables::new(source.options.environment.clone(), "")?;
-    let env = variables.read_file(&source.dot_env).map_err(|error| format!(".env: {error}"))?;
+    let env = variables
+        .read_file(&source.dot_env, &[].into())
+        .map_err(|error| format!(".env: {error}"))?;
     let env: BTreeMap<String, String> = env.into_iter().collect();
     let folder = source.folder.as_ref().ok_or_else(|| needs_folder("the programs"))?;
     let folder = folder.display().to_string();

@@ -330,6 +330,20 @@ x-covey:
 }
 
 #[test]
+fn environment_file_sees_the_variables_of_earlier_files() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("compose.yaml");
+    std::fs::write(&file, "services: { web: { image: x, env_file: [a, b] } }").unwrap();
+    std::fs::write(folder.path().join("a"), "HOST=db\nNUMBER=4").unwrap();
+    std::fs::write(folder.path().join("b"), "NUMBER=5\nURL=http://${HOST}:$NUMBER").unwrap();
+
+    let plan = crate::plan_file(&file, &ImportOptions::default()).unwrap();
+
+    let url = plan.agents[0].secrets.iter().find(|secret| secret.name.variable() == "URL");
+    assert_eq!(url.unwrap().value.reveal(), "http://db:5");
+}
+
+#[test]
 fn credentials_become_secrets_of_their_agent() {
     let text = "services: { db: { image: x, environment: { A: 'at ${OUTSIDE}', B: inside, \
                 DB_PASSWORD: horse, KEPT_KEY: k, PASSED: null, URL: 'pg://ann:horse@pg' } } }";

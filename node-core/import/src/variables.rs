@@ -22,7 +22,7 @@ impl Variables {
     pub(crate) fn new(environment: BTreeMap<String, String>, file: &str) -> Result<Self, String> {
         let mut variables =
             Self { values: environment, unset: BTreeSet::new(), used: BTreeSet::new() };
-        variables.read_lines(file)?;
+        variables.read_lines(file, &BTreeMap::new())?;
         Ok(variables)
     }
 
@@ -42,10 +42,14 @@ impl Variables {
     }
 
     /// Returns the variables of an environment file. They are visible to references within that
-    /// file, but not to later expansions.
-    pub(crate) fn read_file(&mut self, text: &str) -> Result<Vec<(String, String)>, String> {
+    /// file, but not to later expansions. References also see the variables of `earlier` files.
+    pub(crate) fn read_file(
+        &mut self,
+        text: &str,
+        earlier: &BTreeMap<String, String>,
+    ) -> Result<Vec<(String, String)>, String> {
         let values = self.values.clone();
-        let pairs = self.read_lines(text);
+        let pairs = self.read_lines(text, earlier);
         self.values = values;
         pairs
     }
@@ -57,7 +61,7 @@ impl Variables {
         read: impl FnOnce(&mut Self) -> Result<T, String>,
     ) -> Result<T, String> {
         let values = self.values.clone();
-        let result = self.read_lines(text).and_then(|_| read(self));
+        let result = self.read_lines(text, &BTreeMap::new()).and_then(|_| read(self));
         self.values = values;
         result
     }
@@ -129,8 +133,14 @@ impl Variables {
 
     /// Reads lines of `NAME=value` or `NAME: value`; a line with only a name takes the existing
     /// value of that variable. Later lines can reference and replace the variables of earlier ones.
-    fn read_lines(&mut self, text: &str) -> Result<Vec<(String, String)>, String> {
+    fn read_lines(
+        &mut self,
+        text: &str,
+        earlier: &BTreeMap<String, String>,
+    ) -> Result<Vec<(String, String)>, String> {
         let given: BTreeSet<String> = self.values.keys().cloned().collect();
+        self.values.extend(earlier.clone().into_iter().filter(|(name, _)| !given.contains(name)));
+
         let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
         let mut pairs = Vec::new();
         let mut rest = text.trim_start();

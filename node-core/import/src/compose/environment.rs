@@ -70,7 +70,7 @@ impl ServiceReader<'_> {
                 let pairs = lines.filter_map(|line| line.split_once('='));
                 pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
             } else {
-                let pairs = self.variables.read_file(&text);
+                let pairs = self.variables.read_file(&text, env);
                 pairs.map_err(|error| format!("{}: {error}", path.display()))?
             };
             for (variable, value) in pairs {
