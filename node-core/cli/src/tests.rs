@@ -526,7 +526,19 @@ fn failed_start_shows_the_last_line_that_the_program_wrote() {
         text(exit(3, &["reading", "disk is missing"])),
         "a is failed: exited with code 3: \"disk is missing\"; more: `covey logs a`"
     );
-    assert!(text(exit(0, &[])).contains("an agent reads messages until its input ends"));
+    assert!(text(exit(0, &[])).contains("went into the background"));
+    assert!(
+        text(exit(1, &["ModuleNotFoundError: No module named 'flask'"])).contains("`--folder .`")
+    );
+
+    let npm = text(exit(
+        254,
+        &[
+            "npm error enoent Could not read package.json: Error: ENOENT: no such file",
+            "npm error A complete log of this run can be found in: debug-0.log",
+        ],
+    ));
+    assert!(npm.contains("Could not read package.json") && npm.contains("`--file .`"), "{npm}");
 }
 
 #[test]

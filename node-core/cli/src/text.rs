@@ -153,17 +153,37 @@ pub(super) fn parse_cpus(text: &str) -> Result<u32, String> {
 
 /// Describes the exit of an agent that should run: state, reason and last log line.
 pub(super) fn describe_exit(name: &Name, state: &str, last_exit: Option<&AgentExit>) -> String {
-    let Some(AgentExit { reason, tail, .. }) = last_exit else {
-        return format!("{name} is {state}");
-    };
-    match (tail.last(), reason) {
-        (Some(last_line), _) => {
-            format!("{name} is {state}: {reason}: {last_line:?}; more: `covey logs {name}`")
-        }
-        (None, ExitReason::Exited { code: 0 }) => format!(
-            "{name} is {state}: {reason} and wrote nothing; an agent reads messages until its input \
-             ends"
-        ),
-        (None, _) => format!("{name} is {state}: {reason}"),
+    let Some(exit) = last_exit else { return format!("{name} is {state}") };
+
+    let quote = exit.error_line().map(|line| format!(": {line:?}; more: `covey logs {name}`"));
+    let text = format!("{name} is {state}: {}{}", exit.reason, quote.unwrap_or_default());
+    match exit_advice(exit) {
+        Some(advice) => format!("{text}\n{advice}"),
+        None => text,
+    }
+}
+
+/// Returns the remedy for an exit that a common first mistake causes.
+fn exit_advice(exit: &AgentExit) -> Option<&'static str> {
+    let mentions = |part: &str| exit.tail.iter().any(|line| line.contains(part));
+
+    if exit.reason == (ExitReason::Exited { code: 0 }) {
+        Some(
+            "If it's a server, it probably went into the background. Keep it in the foreground, as \
+             with `nginx -g 'daemon off;'`. For a command that finishes, use `covey run`.",
+        )
+    } else if mentions("ModuleNotFoundError") {
+        Some(
+            "Covey sends only the files that you name, and doesn't use an activated virtual \
+             environment. Add `--folder .` to run the program in this folder, and name the \
+             environment's interpreter, such as `.venv/bin/python`.",
+        )
+    } else if mentions("package.json") && mentions("ENOENT") || mentions("MODULE_NOT_FOUND") {
+        Some(
+            "Covey sends only the files that you name. Add `--file .` to send this whole folder, \
+             or `--folder .` to run the program in it.",
+        )
+    } else {
+        None
     }
 }

@@ -82,10 +82,25 @@ impl AgentExit {
     /// Returns the reason of the exit, with the last line of output.
     #[must_use]
     pub fn cause(&self) -> String {
-        match self.tail.iter().map(|line| ansi::strip(line)).rfind(|line| !line.trim().is_empty()) {
-            Some(line) => format!("{}: {}", self.reason, Excerpt::new(line.trim()).as_str()),
+        match self.error_line() {
+            Some(line) => format!("{}: {}", self.reason, Excerpt::new(&line).as_str()),
             None => self.reason.to_string(),
         }
+    }
+
+    /// Returns the line of output that most likely names the cause: usually the last one. Node.js
+    /// and npm end with their version or their log file, and have the error further up.
+    #[must_use]
+    pub fn error_line(&self) -> Option<String> {
+        let lines = self.tail.iter().map(|line| ansi::strip(line).trim().to_owned());
+        let mut lines = lines.filter(|line| !line.is_empty());
+        let last = lines.next_back()?;
+
+        let is_trailer = last.starts_with("npm ") || last.starts_with("Node.js v");
+        let error = lines.rfind(|line| {
+            is_trailer && (line.contains("Error: ") || line.contains("Missing script"))
+        });
+        Some(error.unwrap_or(last))
     }
 }
 

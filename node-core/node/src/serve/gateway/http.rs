@@ -307,7 +307,11 @@ pub(super) enum GatewayError {
     #[error(transparent)]
     Connect(#[from] ConnectError),
     /// The connection broke before the response began, or the response was not valid HTTP.
-    #[error("the connection to the agent broke before its answer: {0}")]
+    #[error(
+        "the connection to the agent broke before its answer: {0}. If this happens every time, the \
+         program may speak HTTPS or another protocol: switch it to plain HTTP, or give it a TCP \
+         port (`--tcp` instead of `--port`)"
+    )]
     Broken(#[from] hyper::Error),
 }
 
