@@ -270,7 +270,10 @@ impl Models {
         let program = program.to_owned();
         let mut table = self.table.lock();
         let (model, alias) = match &id {
-            Some(id) if !matches_model_name(id, model) => (id.clone(), Some(model.to_owned())),
+            // Other servers than Ollama need their own spelling, so another case counts as an alias.
+            Some(id) if !matches_model_name(id, model) || !id.starts_with(model) => {
+                (id.clone(), Some(model.to_owned()))
+            }
             Some(_) | None => (model.to_owned(), None),
         };
         let mut user = ModelUser { agent, model, program };
@@ -322,9 +325,11 @@ impl ModelTable {
 }
 
 /// Returns `true` if the requested name `model` refers to a server's model `id`. Ollama lets
-/// clients omit the tag `:latest`.
+/// clients omit the tag `:latest`, and ignores the case of letters.
 fn matches_model_name(id: &str, model: &str) -> bool {
-    id.strip_prefix(model).is_some_and(|rest| matches!(rest, "" | ":latest"))
+    id.split_at_checked(model.len()).is_some_and(|(name, rest)| {
+        name.eq_ignore_ascii_case(model) && matches!(rest, "" | ":latest")
+    })
 }
 
 /// Request in flight.

@@ -55,6 +55,16 @@ async fn server_that_has_become_faster_is_noticed() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn name_in_another_case_reaches_the_server_in_its_own_spelling() {
+    let models = Models::default();
+    models.set_local(vec![local("a", "smol:latest")]);
+
+    assert_eq!(order(&models, &query("Smol", 1)), ["a"]);
+    let request = models.begin_free(&name("a"), "Smol", "test");
+    assert_eq!(request.alias(), Some(("Smol", "smol:latest")));
+}
+
+#[tokio::test(start_paused = true)]
 async fn counting_of_tokens_uses_up_no_trial() {
     let models = Models::default();
     models.set_local(vec![local("a", "m"), local("b", "m")]);
