@@ -1,5 +1,6 @@
 //! List of problems, derived from the state of the node.
 
+mod addresses;
 mod agents;
 mod data;
 
@@ -40,6 +41,7 @@ impl Node {
         problems.extend(self.agent_problems());
         problems.extend(self.update_problems());
         problems.extend(self.secret_problem());
+        problems.extend(addresses::problems(self.specs().map(AsRef::as_ref).collect()));
         problems.extend(self.tls_problem());
         problems.extend(self.data_problems(nodes));
         self.add_alerts(&mut problems, nodes);
