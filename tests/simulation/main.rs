@@ -75,6 +75,7 @@ mod requirements;
 #[cfg(test)]
 mod restart;
 #[cfg(test)]
+mod retries;
 mod rolling;
 #[cfg(test)]
 mod secrets;

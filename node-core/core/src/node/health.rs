@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use covey_types::{
     agent::{AgentExit, AgentPhase, AgentStatus, ExitReason},
+    ids::Epoch,
     secret::SecretName,
     time::Wall,
 };
@@ -11,14 +12,12 @@ use covey_types::{
 use crate::{
     node::{AgentHealth, Node},
     records::{PeerState, SharedKey, SharedValue},
-    supervision::{DecisionInputs, DesiredState, HoldReason},
+    supervision::{DecisionInputs, DesiredState, HoldReason, HostedAgent},
 };
 
 /// Number of restarts from which two exits within the restart window count as a crash loop. It
 /// equals the default threshold of the alert `restarts`.
 const CRASH_LOOP_RESTARTS: u32 = 3;
-/// Running time after which a restarted agent has recovered: the default window of the restart rule.
-const RECOVERY_TIME: Duration = Duration::from_mins(1);
 /// Time after an exit in which a new instance counts as a restart rather than a move. It exceeds
 /// every backoff.
 const RECENT_EXIT_WINDOW: Duration = Duration::from_mins(15);
@@ -36,13 +35,14 @@ pub(super) enum CrashState {
 
 /// Returns the state of a hosted agent that has not recovered from its exits; `None` otherwise.
 pub(super) fn crash_state(status: &AgentStatus, now: Wall) -> Option<CrashState> {
-    let has_exited =
-        status.exit_times.last().is_some_and(|end| now.since(*end) < RECENT_EXIT_WINDOW);
+    // An agent that has moved brings its exit times along, but not the epoch of its last crash.
+    let has_exited = status.crash_epoch != Epoch(0)
+        && status.exit_times.last().is_some_and(|end| now.since(*end) < RECENT_EXIT_WINDOW);
     let is_unstable = match status.phase {
         AgentPhase::Failed => return Some(CrashState::Failed),
         AgentPhase::BackingOff => true,
         AgentPhase::Starting => has_exited,
-        AgentPhase::Running => has_exited && now.since(status.since) < RECOVERY_TIME,
+        AgentPhase::Running => has_exited && now.since(status.since) < HostedAgent::RECOVERY_TIME,
         AgentPhase::Migrating
         | AgentPhase::Arriving
         | AgentPhase::Stopping

@@ -1,9 +1,9 @@
 //! Agent instance on this node.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use covey_types::{
-    agent::{AgentExit, AgentSpec, AgentStatus},
+    agent::{AgentExit, AgentPhase, AgentSpec, AgentStatus},
     event::PlacementReason,
     ids::Epoch,
     time::Instant,
@@ -23,6 +23,10 @@ pub struct HostedAgent {
 }
 
 impl HostedAgent {
+    /// Running time after which a restarted agent has recovered: the default window of the restart
+    /// rule.
+    pub(crate) const RECOVERY_TIME: Duration = Duration::from_mins(1);
+
     /// Creates an agent whose first instance on this node has not run yet.
     pub(super) fn new(
         spec: Arc<AgentSpec>,
@@ -30,6 +34,13 @@ impl HostedAgent {
         migration: MigrationStage,
     ) -> Self {
         Self { spec, status, restart_reason: None, migration, running_since: None, successor: None }
+    }
+
+    /// Returns `true` if the instance has been running for `span`, with all its services.
+    pub(super) fn has_run_for(&self, span: Duration, now: Instant) -> bool {
+        self.status.phase == AgentPhase::Running
+            && self.status.service_fault.is_none()
+            && self.running_since.is_some_and(|since| now.since(since) >= span)
     }
 }
 

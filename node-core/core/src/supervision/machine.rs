@@ -327,6 +327,7 @@ impl Supervision {
         if self.sweep_at <= now.at {
             self.sweep_at = now.at + Self::SWEEP_INTERVAL;
             self.holders.sweep(view);
+            self.forget_old_exits(now, out);
             self.clear_start_failures(|_, until| until <= now.at, out);
             self.dirty.append(&mut self.waiting);
         }

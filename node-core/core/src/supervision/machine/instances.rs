@@ -182,6 +182,18 @@ impl Supervision {
         }
     }
 
+    /// Forgets the exits of the agents that have recovered, so that no later instance inherits them.
+    pub(super) fn forget_old_exits(&mut self, now: Now, out: &mut Outbox) {
+        for (name, hosted) in &mut self.hosted {
+            let window = Duration::from_millis(hosted.spec.restart.window_ms);
+            let has_recovered = hosted.has_run_for(window.max(HostedAgent::RECOVERY_TIME), now.at);
+            if has_recovered && !hosted.status.exit_times.is_empty() {
+                hosted.status.exit_times.clear();
+                publish_status(name, Some(&hosted.status), out);
+            }
+        }
+    }
+
     /// Returns the longest stop timeout of the agents on this node.
     #[must_use]
     pub fn longest_stop_grace(&self) -> Duration {
