@@ -2,14 +2,14 @@
 
 use std::{slice, time::Duration};
 
-use covey_core::{Command, node::AgentHealth};
+use covey_core::{Command, Input, node::AgentHealth, problems::ProblemKind};
 use covey_sim::{World, workload};
 use covey_types::{
     Name,
     agent::{AgentSpec, DataFolder, Program, Runtime},
 };
 
-use crate::harness::{all_run, machine_of, name, setup, start_agent};
+use crate::harness::{all_run, each_seed, machine_of, name, setup, start_agent, starts};
 
 /// Longest time from the end of a cause until the agent runs.
 const SOON: Duration = Duration::from_secs(15);
@@ -33,6 +33,60 @@ fn recovered_agent_is_healthy_on_its_next_node() {
 
         assert!(all_run(&mut world, slice::from_ref(&notes), MINUTE));
         assert_eq!(world.agent(1 - first, &notes).unwrap().health, AgentHealth::Healthy);
+    }
+}
+
+#[test]
+fn failed_start_is_reported_and_repeated_for_every_seed() {
+    each_seed("retries::failed_start", 0..12, |seed| {
+        let machines = 1 + usize::try_from(seed % 3).unwrap();
+        let (mut world, notes, first) = cluster_with_notes(seed, machines);
+        world.lacking.extend((0..machines).map(|machine| (machine, notes.clone())));
+        world.crash_agent(first, &notes);
+        world.run_for(SOON);
+        let is_unreported = |world: &World| {
+            let problems = world.node(0).unwrap().problems();
+            problems.iter().all(|problem| problem.kind != ProblemKind::AgentUnplaced)
+        };
+        assert!(!world.run_until(Duration::from_secs(30 + seed), is_unreported));
+
+        world.lacking.clear();
+
+        assert!(all_run(&mut world, slice::from_ref(&notes), SOON));
+        assert_eq!(world.count(&notes), Some(1));
+        Ok(())
+    });
+}
+
+#[test]
+fn missing_file_is_awaited_without_further_starts() {
+    let (mut world, notes, _) = cluster_with_notes(0, 1);
+    let requirements = world.node(0).unwrap().requirements().into_iter();
+    let unmet = requirements.map(|requirement| (requirement, "it is missing".to_owned()));
+    world.send_input(0, Input::Unmet(unmet.collect()));
+    world.lacking.insert((0, notes.clone()));
+    world.crash_agent(0, &notes);
+    world.run_for(MINUTE);
+
+    world.lacking.clear();
+    world.send_input(0, Input::Unmet([].into()));
+
+    assert!(all_run(&mut world, slice::from_ref(&notes), Duration::from_secs(5)));
+    assert_eq!(starts(&world, &notes), 3);
+}
+
+#[test]
+fn program_that_exits_until_its_share_is_mounted_runs_soon() {
+    for seconds in (60..90).step_by(5) {
+        let (mut world, notes, _) = cluster_with_notes(seconds, 1);
+        world.crashing.insert((0, notes.clone()));
+        world.crash_agent(0, &notes);
+        world.run_for(Duration::from_secs(seconds));
+        assert!(world.run_until(SOON, |world| world.instances(&notes).is_empty()));
+
+        world.crashing.clear();
+
+        assert!(all_run(&mut world, slice::from_ref(&notes), SOON));
     }
 }
 

@@ -44,6 +44,8 @@
 //!   folder or an image of the agent. Such a node tries a start only if no other node is left.
 //! - **S14 Spare.** A spare claims no name, so it never displaces the instance of a node that
 //!   returns. It starts only with evidence that its own node is not cut off.
+//! - **S15 Tried again.** A start that has failed on every node is repeated within seconds, unless
+//!   its cause is known to last or a registry has refused the image.
 //!
 //! # Not here
 //!

@@ -126,6 +126,8 @@ pub struct World {
     pub slow_starts: BTreeMap<Name, Duration>,
     /// Machines that cannot run the program of an agent.
     pub lacking: BTreeSet<(usize, Name)>,
+    /// Machines on which the program of an agent starts, and crashes after two seconds.
+    pub crashing: BTreeSet<(usize, Name)>,
     /// Duration of the transfer of a data folder's snapshot; `None` for the default of up to 300
     /// ms.
     pub slow_copies: Option<Duration>,
@@ -198,6 +200,7 @@ impl World {
             slow_calls: BTreeMap::new(),
             slow_starts: BTreeMap::new(),
             lacking: BTreeSet::new(),
+            crashing: BTreeSet::new(),
             slow_copies: None,
             full_disks: BTreeSet::new(),
             writing_at_start: BTreeSet::new(),

@@ -125,12 +125,17 @@ pub struct StartFailure {
     pub at: Wall,
     /// Missing requirement and remedy.
     pub error: String,
+    /// `true` if the node offers another attempt, which it gets if no other node is left.
+    #[serde(default)]
+    pub is_due: bool,
 }
 
 impl StartFailure {
-    /// Time for which the node is excluded. A program that is installed meanwhile is found
-    /// afterwards.
+    /// Time for which other nodes are preferred.
     pub const LIFETIME: Duration = Duration::from_mins(10);
+    /// Phrase by which the host marks the error of a pull that reached its registry. Registries
+    /// limit such requests, so they are repeated at growing intervals.
+    pub const REFUSED_PULL: &str = "cannot be pulled";
 }
 
 /// New node of a handed-off agent, published so that nodes which have not received the new node's

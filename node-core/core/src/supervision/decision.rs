@@ -98,7 +98,7 @@ impl DecisionInputs<'_> {
             return Decision::Wait;
         }
         let generation = to_run.intent.generation;
-        match self.choose(to_run, false) {
+        match self.choose_or_retry(to_run) {
             TargetChoice::Node(node) if node == self.me && !self.may_run(to_run) => Decision::Wait,
             TargetChoice::Node(node) if node == self.me && self.lacks_lease(to_run) => {
                 Decision::Claim(to_run.instance_spec())

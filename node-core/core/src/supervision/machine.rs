@@ -2,6 +2,7 @@
 
 mod changes;
 mod instances;
+mod retries;
 mod spares;
 mod successors;
 
@@ -22,7 +23,7 @@ use covey_types::{
     time::{Instant, Now},
 };
 
-use self::spares::Spares;
+use self::{retries::FailedStart, spares::Spares};
 use crate::{
     gossip::GossipState,
     membership::{Membership, Roster},
@@ -78,8 +79,8 @@ pub struct Supervision {
     agent_leases: AgentLeases,
     /// Latest status of ended agents: their restart counts move with them to the next node.
     ended_agents: BTreeMap<Name, Arc<AgentStatus>>,
-    /// Agents whose programs cannot run on this node, with the time of the next attempt.
-    start_failures: BTreeMap<Name, Instant>,
+    /// Agents whose programs cannot run on this node.
+    start_failures: BTreeMap<Name, FailedStart>,
     /// Time until which placements wait for digests of members (S3); `None` once this node has
     /// settled.
     settles_at: Option<Instant>,
@@ -195,6 +196,7 @@ impl Supervision {
                 name: name_of(view.gossip, node),
                 secrets: view.secret_rights(),
                 unmet: unmet_of(view.gossip, node),
+                is_retried: false,
             }
         };
         view.roster.iter().map(candidate).collect()
@@ -328,7 +330,7 @@ impl Supervision {
             self.sweep_at = now.at + Self::SWEEP_INTERVAL;
             self.holders.sweep(view);
             self.forget_old_exits(now, out);
-            self.clear_start_failures(|_, until| until <= now.at, out);
+            self.offer_retries(view, out);
             self.dirty.append(&mut self.waiting);
         }
         self.stop_expiring_agents(now, out);
@@ -371,7 +373,10 @@ impl Supervision {
         let may_place = self.may_place(view);
         for name in std::mem::take(&mut self.dirty) {
             let inputs = self.decision_inputs(view, &candidates);
-            let decision = inputs.decide(&name, self.hosted.get(&name), may_place);
+            let is_announcing =
+                self.start_failures.get(&name).is_some_and(FailedStart::is_announced);
+            let decision =
+                inputs.decide(&name, self.hosted.get(&name), may_place && !is_announcing);
             self.execute(now, &name, decision, view.gossip, out);
             if self.agent_leases.was_granted(&name) && !self.hosted.contains_key(&name) {
                 self.release(&name, out);

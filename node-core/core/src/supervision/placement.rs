@@ -38,6 +38,8 @@ pub struct PlacementCandidate<'a> {
     pub secrets: SecretRights<'a>,
     /// Requirements of agents that the node reports as unmet; `None` if there are none.
     pub unmet: Option<&'a UnmetRequirements>,
+    /// `true` if a failed start does not exclude the node.
+    pub is_retried: bool,
 }
 
 /// Reachability of a member.

@@ -39,6 +39,10 @@ impl DecisionInputs<'_> {
         if !is_excluded || self.candidates.iter().all(|candidate| candidate.unmet.is_none()) {
             return choice;
         }
+        // Each attempt takes the data folder along, so a single one has to settle the matter.
+        if desired.spec.data.is_some() && self.has_failed_start(desired) {
+            return choice;
+        }
         let all = self.candidates.iter();
         let candidates: Vec<_> =
             all.map(|candidate| PlacementCandidate { unmet: None, ..*candidate }).collect();

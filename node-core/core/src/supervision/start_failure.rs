@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use covey_types::{
-    agent::{AgentExit, AgentSpec, ExitReason},
+    agent::{AgentExit, AgentPhase, AgentSpec, AgentStatus, ExitReason},
     ids::{Name, NodeId},
     time::Wall,
 };
@@ -29,6 +29,15 @@ pub(super) fn start_failure<'a>(
     (failure.generation == desired.intent.generation).then_some(failure)
 }
 
+/// Returns the failure that keeps an agent off `candidate`.
+pub(super) fn excluding_failure<'a>(
+    gossip: &'a GossipState,
+    desired: &DesiredState<'_>,
+    candidate: &PlacementCandidate<'_>,
+) -> Option<&'a StartFailure> {
+    start_failure(gossip, desired, candidate.node).filter(|_| !candidate.is_retried)
+}
+
 /// Returns the constraints that exclude `candidate` regardless of other agents, including a recent
 /// start failure there, or else an unmet requirement.
 #[must_use]
@@ -39,7 +48,7 @@ pub fn exclusions_of(
 ) -> Vec<Exclusion> {
     let mut violations = placement::exclusions(desired.spec, &desired.intent, candidate);
     violations.extend(data_exclusion(view, &desired.name, desired.spec, candidate));
-    let failure = start_failure(view.gossip, desired, candidate.node);
+    let failure = excluding_failure(view.gossip, desired, candidate);
     let failure = failure.map(|failure| Exclusion::StartFailure(failure.error.clone()));
     let unmet = || candidate.lacks(desired.spec).map(|cause| Exclusion::Unmet(cause.to_owned()));
     violations.extend(failure.or_else(unmet));
@@ -57,7 +66,58 @@ pub(super) fn data_exclusion(
     Lineage::of(name, view).system_exclusion(spec, candidate)
 }
 
-impl DecisionInputs<'_> {
+impl<'a> DecisionInputs<'a> {
+    /// Returns the node that starts an agent: that of [`Self::choose`], or else one that offers to
+    /// repeat its failed start (S15).
+    pub(super) fn choose_or_retry(&self, desired: &DesiredState<'_>) -> TargetChoice {
+        let choice = self.choose(desired, false);
+        let TargetChoice::Nowhere(
+            HoldReason::Nowhere
+            | HoldReason::PinAway(_)
+            | HoldReason::Frozen(_)
+            | HoldReason::LastSnapshot(_),
+        ) = choice
+        else {
+            return choice;
+        };
+
+        let candidates = self.candidates_with_retries(desired);
+        DecisionInputs { candidates: &candidates, ..*self }.choose_capable(desired, false)
+    }
+
+    /// Returns the candidates, with those admitted that offer to repeat a failed start.
+    pub(super) fn candidates_with_retries(
+        &self,
+        desired: &DesiredState<'_>,
+    ) -> Vec<PlacementCandidate<'a>> {
+        let mut candidates = self.candidates.to_vec();
+        for candidate in &mut candidates {
+            let failure = start_failure(self.view.gossip, desired, candidate.node);
+            if failure.is_some_and(|failure| failure.is_due) {
+                candidate.is_retried = true;
+                candidate.unmet = None;
+            }
+        }
+        candidates
+    }
+
+    /// Returns `true` if a start of the agent has recently failed on a present node.
+    pub(super) fn has_failed_start(&self, desired: &DesiredState<'_>) -> bool {
+        self.candidates.iter().any(|candidate| {
+            candidate.present()
+                && start_failure(self.view.gossip, desired, candidate.node).is_some()
+        })
+    }
+
+    /// Returns the host of an agent like [`Self::holder`], unless it only repeats a start that has
+    /// failed everywhere. The failure thus stays reported until the agent runs.
+    #[must_use]
+    pub fn reported_holder(&self, desired: &DesiredState<'_>) -> Option<(NodeId, &'a AgentStatus)> {
+        self.holder(&desired.name).filter(|(_, status)| {
+            status.phase != AgentPhase::Starting || self.failure(desired).is_none()
+        })
+    }
+
     /// Returns the time and the cause of the failure if no node can run an agent, after an attempt
     /// on every permitted node. The agent starts automatically once a node can run it.
     #[must_use]

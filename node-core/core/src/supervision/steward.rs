@@ -20,7 +20,7 @@ use crate::supervision::{
     DataGate, DesiredState, HoldReason, Lineage,
     decision_inputs::DecisionInputs,
     placement::{self, Exclusion, MemberReachability, PlacementCandidate, score},
-    start_failure::{data_exclusion, exclusions_of, start_failure},
+    start_failure::{data_exclusion, excluding_failure, exclusions_of},
 };
 
 /// Assignments by this node as steward that node records do not reflect yet.
@@ -281,7 +281,9 @@ impl DecisionInputs<'_> {
         let lineage = is_unplaced.then(|| Lineage::of(&desired.name, self.view));
         if let Some(DataGate::Only(node)) = lineage.as_ref().map(Lineage::gate) {
             // Neither a drain nor a pin to another node may separate the agent from its data.
-            let can_run = start_failure(self.view.gossip, desired, node).is_none();
+            let can_run = self.candidate(node).is_some_and(|holder| {
+                excluding_failure(self.view.gossip, desired, holder).is_none()
+            });
             let hold_choice = TargetChoice::Nowhere(HoldReason::LastSnapshot(node));
             return if can_run { TargetChoice::Node(node) } else { hold_choice };
         }
@@ -322,7 +324,7 @@ impl DecisionInputs<'_> {
             return TargetChoice::Node(home.node);
         }
         let is_capable = |candidate: &&PlacementCandidate<'_>| {
-            start_failure(gossip, desired, candidate.node).is_none()
+            excluding_failure(gossip, desired, candidate).is_none()
                 && candidate.lacks(desired.spec).is_none()
                 && data_exclusion(self.view, &desired.name, desired.spec, candidate).is_none()
         };

@@ -353,6 +353,7 @@ fn candidates(summaries: &[(NodeId, NodeSummary)]) -> Vec<PlacementCandidate<'_>
             name: Some(&summary.name),
             secrets: SecretRights { shared: &NO_SECRETS.0, roster: &NO_SECRETS.1 },
             unmet: None,
+            is_retried: false,
         })
         .collect()
 }

@@ -69,11 +69,27 @@ pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
 }
 
 async fn check_in_rounds(base: Base, results: CheckResults) {
+    // A registry that does not respond must not delay the discovery of a mounted share.
+    let is_image = |requirement: &Requirement| matches!(requirement, Requirement::Image(_));
+    tokio::join!(
+        check_selected(&base, &results, is_image),
+        check_selected(&base, &results, |requirement| !is_image(requirement)),
+    );
+}
+
+async fn check_selected(
+    base: &Base,
+    results: &CheckResults,
+    select: impl Fn(&Requirement) -> bool,
+) {
     let mut ticks = Ticks::new(ROUND_INTERVAL, &base.inputs);
     while ticks.next().await {
         let Ok(needed) = base.requests.read(Node::requirements).await else { return };
         results.retain(|requirement| needed.contains(requirement));
-        let due = needed.into_iter().filter(|requirement| results.is_due(requirement)).collect();
+        let due = needed
+            .into_iter()
+            .filter(|requirement| select(requirement) && results.is_due(requirement))
+            .collect();
         results.check_all(due).await;
     }
 }

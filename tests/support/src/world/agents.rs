@@ -68,7 +68,8 @@ impl World {
             self.after(delay, SimEvent::Ended { machine, boot_count, name, epoch, reason });
             return;
         }
-        let script = Script::of(spec);
+        let crashes = self.crashing.contains(&(machine, name.clone()));
+        let script = if crashes { Some(Script::Crashes) } else { Script::of(spec) };
         if script != Some(Script::Hangs) {
             self.after(delay, SimEvent::Started { machine, boot_count, name: name.clone(), epoch });
         }

@@ -70,7 +70,7 @@
   <SelectField
     label="Restart policy"
     hint={draft.policy === "permanent" && draft.group.trim() === ""
-      ? "After 5 restarts in a minute, one every 30 seconds."
+      ? "After 5 restarts in a minute, one every 10 seconds."
       : "Up to 5 restarts per minute, then the agent fails."}
     options={POLICIES}
     bind:value={draft.policy}

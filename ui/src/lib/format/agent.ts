@@ -239,6 +239,6 @@ export function restartSentence({ restart: rule, group }: AgentView): string {
   if (rule.policy === "temporary") return "Never restarts";
   if (rule.policy === "transient" && rule.max_restarts === 0) return "Does not restart on failure";
   const limitText = `up to ${pluralize(rule.max_restarts, "time")} in ${span(rule.window_ms)}`;
-  const suffix = rule.policy === "permanent" && group === undefined ? ", then every 30 s" : "";
+  const suffix = rule.policy === "permanent" && group === undefined ? ", then every 10 s" : "";
   return `Restarts ${POLICIES[rule.policy]}, ${limitText}${suffix}`;
 }

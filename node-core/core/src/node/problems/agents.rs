@@ -27,7 +27,7 @@ impl Node {
             .flat_map(|spec| spec.instances())
             .filter_map(|name| desired_state(&self.gossip, &name))
             .filter(|desired| desired.intent.run)
-            .filter_map(|desired_agent| match inputs.holder(&desired_agent.name) {
+            .filter_map(|desired_agent| match inputs.reported_holder(&desired_agent) {
                 Some((host, status)) => crash_problem(&desired_agent.name, status, self.now.wall)
                     .or_else(|| service_problem(&desired_agent.name, status))
                     .or_else(|| no_failover_problem(&desired_agent, host, inputs)),

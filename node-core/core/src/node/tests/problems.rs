@@ -44,6 +44,23 @@ fn slow_crash_loop_is_unhealthy_too() {
 }
 
 #[test]
+fn refused_pull_is_repeated_within_the_limits_of_registries() {
+    let mut node = node_with_agent();
+    let error = format!("the image a {}", crate::records::StartFailure::REFUSED_PULL);
+
+    let mut pulls_in_an_hour = 0;
+    for _ in 0..720 {
+        if node.phase("a") == Some(AgentPhase::Starting) {
+            pulls_in_an_hour += 1;
+            node.report_exit("a", ExitReason::CannotRun { error: error.clone() });
+        }
+        node.run_for_ms(5_000);
+    }
+
+    assert_eq!(pulls_in_an_hour, 12);
+}
+
+#[test]
 fn missing_secret_is_a_problem_whose_remedy_sets_it() {
     let mut node = TestNode::start();
     let secret: covey_types::secret::SecretName = "TOKEN".parse().unwrap();

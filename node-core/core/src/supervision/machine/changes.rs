@@ -8,7 +8,7 @@ use covey_types::{
     ids::{Name, NodeId},
     limits::{MAX_SETTLE_TIME, SETTLE_TIMEOUT},
     secret::SecretName,
-    time::{Instant, Now},
+    time::Now,
 };
 
 use super::{reachability, summary_of};
@@ -182,18 +182,6 @@ impl Supervision {
             desired_state(gossip, name).is_some_and(|desired| desired.spec.secrets.contains(secret))
         };
         self.clear_start_failures(|agent, _| uses_secret(agent), out);
-    }
-
-    /// Clears the start failures that `select` picks by agent and expiry, so that the agents are
-    /// tried again.
-    pub(super) fn clear_start_failures(
-        &mut self,
-        mut select: impl FnMut(&Name, Instant) -> bool,
-        out: &mut Outbox,
-    ) {
-        for (agent, _) in self.start_failures.extract_if(.., |agent, until| select(agent, *until)) {
-            out.publish_record(NodeRecordKey::StartFailure(agent), None);
-        }
     }
 
     /// Marks an agent and its replicas for evaluation, after a change of the desired state.

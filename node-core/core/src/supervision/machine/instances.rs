@@ -15,22 +15,17 @@ use covey_types::{
     time::Now,
 };
 
+use super::retries::FailedStart;
 use crate::{
     outbox::{Effect, HandOffStep, HostReport, InternalEvent, Outbox},
-    records::{NodeRecord, NodeRecordKey, StartFailure},
+    records::{NodeRecord, NodeRecordKey},
     supervision::{HostedAgent, LocalView, MigrationStage, Supervision, desired_state},
 };
 
 impl Supervision {
-    /// Publishes that this node cannot run the program of an agent, before the status of the agent
-    /// is withdrawn.
-    fn publish_start_failure(&mut self, now: Now, name: &Name, error: String, out: &mut Outbox) {
-        let Some(hosted) = self.hosted.get(name) else { return };
-        let failure = StartFailure { generation: hosted.status.generation, at: now.wall, error };
-        let value = NodeRecord::StartFailure(Arc::new(failure));
-        out.publish_record(NodeRecordKey::StartFailure(name.clone()), Some(value));
-        self.start_failures.insert(name.clone(), now.at + StartFailure::LIFETIME);
-    }
+    /// Delay between two attempts of a parked agent. With its jitter, a program that waits for a
+    /// network share runs at most 15 s after the share is mounted.
+    const PARKED_DELAY: Duration = Duration::from_secs(10);
 
     /// Handles a report of the host about an agent.
     pub fn on_host(
@@ -53,6 +48,7 @@ impl Supervision {
                 set_phase(now, hosted, AgentPhase::Running, out);
                 out.internal_event(InternalEvent::AgentRunning(Arc::clone(&hosted.spec), epoch));
                 out.event(EventKind::AgentStarted { name: name.clone() });
+                self.clear_start_failures(|agent, _| agent == name, out);
             }
             HostReport::Started => {}
             HostReport::Exited(exit) => {
@@ -91,7 +87,10 @@ impl Supervision {
     }
 
     fn on_exit(&mut self, now: Now, name: &Name, exit: AgentExit, out: &mut Outbox) {
+        let mut is_repetition = false;
         if let ExitReason::CannotRun { error } = &exit.reason {
+            is_repetition =
+                self.start_failures.get(name).is_some_and(|last| last.is_retry_of(error));
             self.publish_start_failure(now, name, error.clone(), out);
         }
         let Some(hosted) = self.hosted.get_mut(name) else { return };
@@ -127,7 +126,9 @@ impl Supervision {
             let name = name.clone();
             let reason = exit.reason;
             self.remove_hosted(&name, out);
-            out.event(EventKind::AgentExited { name, reason, next: AgentPhase::Failed });
+            if !is_repetition {
+                out.event(EventKind::AgentExited { name, reason, next: AgentPhase::Failed });
+            }
             return;
         }
         let AgentStatus { exit_times, .. } = &mut hosted.status;
@@ -140,8 +141,7 @@ impl Supervision {
             }
             ExitConsequence::Finish => (AgentPhase::Finished, None),
             ExitConsequence::Park => {
-                let delay =
-                    hosted.spec.retries_after_failure().then_some(ExitConsequence::MAX_BACKOFF);
+                let delay = hosted.spec.retries_after_failure().then_some(Self::PARKED_DELAY);
                 (AgentPhase::Failed, delay)
             }
         };
@@ -304,7 +304,9 @@ impl Supervision {
         }
         hosted.restart_reason = None;
         hosted.status.epoch = out.epoch(now);
-        out.event(EventKind::AgentPlaced { name: name.clone(), reason });
+        if !self.start_failures.get(name).is_some_and(FailedStart::is_offered) {
+            out.event(EventKind::AgentPlaced { name: name.clone(), reason });
+        }
         let epoch = hosted.status.epoch;
         self.tcp_ports.close(&hosted.spec, out);
         out.effect(Effect::StartAgent { spec: Arc::clone(&hosted.spec), epoch, token });

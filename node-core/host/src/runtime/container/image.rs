@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use covey_core::records::StartFailure;
 use covey_types::agent::LogStream;
 use http_body_util::BodyExt as _;
 use hyper::Method;
@@ -9,6 +10,20 @@ use serde_json::Value;
 
 use super::engine::{Engine, EngineError, no_response};
 use crate::log::InstanceLog;
+
+/// Substrings of the errors of a pull that has not reached its registry, or only a proxy before it.
+const CONNECTION_FAILURES: [&str; 10] = [
+    "dial tcp",
+    "no such host",
+    "connection refused",
+    "pinging container registry",
+    "TLS handshake timeout",
+    "Client.Timeout",
+    "context deadline exceeded",
+    "Bad Gateway",
+    "Service Unavailable",
+    "Gateway Time",
+];
 
 /// Progress of a pull: received and total bytes of each layer.
 #[derive(Debug, Default)]
@@ -41,7 +56,12 @@ impl Engine {
         };
         show(format!("pulling the image {image}"));
         let path = format!("/images/create?fromImage={}", with_tag(image));
-        let mut body = self.request(Method::POST, &path, None).await?.into_body();
+        let mut body = match self.request(Method::POST, &path, None).await {
+            Err(EngineError::Missing(error) | EngineError::Reported(error)) => {
+                return Err(pull_error(image, &error));
+            }
+            response => response?.into_body(),
+        };
         let mut progress = PullProgress::default();
         let mut buffer = Vec::new();
         while let Some(frame) = body.frame().await {
@@ -50,8 +70,7 @@ impl Engine {
             while let Some(end) = buffer.iter().position(|byte| *byte == b'\n') {
                 let line: Vec<u8> = buffer.drain(..=end).collect();
                 if let Err(error) = progress.add(&line) {
-                    let error = format!("the image {image} cannot be pulled: {error}");
-                    return Err(EngineError::Reported(error));
+                    return Err(pull_error(image, &error));
                 }
             }
             if let (received, total @ 1..) = progress.mib() {
@@ -63,6 +82,16 @@ impl Engine {
         }
         Ok(())
     }
+}
+
+/// Words the `error` of a pull. Only a pull that has reached the registry counts against its limits.
+fn pull_error(image: &str, error: &str) -> EngineError {
+    let is_unreachable = CONNECTION_FAILURES.iter().any(|failure| error.contains(failure));
+    EngineError::Reported(if is_unreachable {
+        format!("the registry of the image {image} cannot be reached: {error}")
+    } else {
+        format!("the image {image} {}: {error}", StartFailure::REFUSED_PULL)
+    })
 }
 
 /// Adds the default tag to a name without tag and digest, for which Docker would pull every tag.
@@ -99,6 +128,17 @@ impl PullProgress {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_pull_that_reached_its_registry_counts_as_refused() {
+        let is_refused =
+            |error| pull_error("web", error).to_string().contains(StartFailure::REFUSED_PULL);
+
+        assert!(is_refused("toomanyrequests: You have reached your pull rate limit"));
+        assert!(is_refused("no matching manifest for linux/arm64"));
+        assert!(!is_refused("dial tcp 192.168.1.2:5000: connect: no route to host"));
+        assert!(!is_refused("received unexpected HTTP status: 503 Service Unavailable"));
+    }
 
     #[test]
     fn progress_is_the_sum_of_all_layers() {

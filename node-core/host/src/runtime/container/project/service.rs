@@ -4,8 +4,7 @@ use std::{future::pending, time::Duration};
 
 use covey_os::{clock, task::Task};
 use covey_types::agent::{
-    AgentLimits, ExitConsequence, ExitReason, LogStream, ProjectService, RestartPolicy,
-    ServicePhase,
+    AgentLimits, ExitReason, LogStream, ProjectService, RestartPolicy, ServicePhase,
 };
 use futures::future::select_all;
 use tokio::time::{Instant, sleep};
@@ -27,6 +26,8 @@ use crate::{
 const SETTLE_TIME: Duration = Duration::from_secs(2);
 /// Longest interval between the checks of the ports of a starting service.
 const PORT_CHECK_INTERVAL: Duration = Duration::from_millis(200);
+/// Longest delay before a restart, so that a service runs soon after a late database or share.
+const MAX_RESTART_DELAY: Duration = Duration::from_secs(10);
 /// Number of consecutive exits from which a service counts as crashing.
 const CRASH_LOOP_EXITS: u32 = 3;
 /// Time that those exits must span. Many services exit until their database has started.
@@ -111,7 +112,7 @@ impl<'a> RunningService<'a> {
             };
             self.containers().record_exit(self.name, exit);
             sleep(delay).await;
-            let delay = (delay * 2).min(ExitConsequence::MAX_BACKOFF);
+            let delay = (delay * 2).min(MAX_RESTART_DELAY);
             crash_loop = Some(CrashLoop { since, delay, exits: exits.saturating_add(1) });
             self.containers().update(self.name, |status| status.restarts += 1);
         }

@@ -1,0 +1,137 @@
+//! Failed starts on this node, and the times at which it offers to repeat them (S15).
+
+use std::{sync::Arc, time::Duration};
+
+use covey_types::{
+    agent::{Requirement, Runtime},
+    ids::{Name, NodeId},
+    time::{Instant, Now},
+};
+
+use crate::{
+    outbox::Outbox,
+    records::{NodeRecord, NodeRecordKey, StartFailure},
+    supervision::{DesiredState, Lineage, LocalView, Supervision, desired_state, unmet_of},
+};
+
+/// Latest failed start of an agent on this node.
+#[derive(Debug)]
+pub(super) struct FailedStart {
+    record: StartFailure,
+    at: Instant,
+    /// Number of consecutive attempts whose pull a registry has refused.
+    refusals: u32,
+    /// `true` for one sweep after the offer of another attempt. Nodes that make their offers at the
+    /// same moment learn of each other in that time, so only one of them starts the agent.
+    is_announced: bool,
+}
+
+impl FailedStart {
+    /// Delay before the next attempt. Two sweeps add to it.
+    const RETRY_DELAY: Duration = Duration::from_secs(5);
+    /// Delay before an attempt that takes the data folder away from another node.
+    const TRANSFER_DELAY: Duration = Duration::from_mins(1);
+    /// Longest delay after a refused pull: seven requests an hour. It is shorter than
+    /// [`StartFailure::LIFETIME`], whose end resets the count of refusals.
+    const MAX_PULL_DELAY: Duration = Duration::from_mins(9);
+
+    pub(super) fn is_announced(&self) -> bool {
+        self.is_announced
+    }
+
+    pub(super) fn is_offered(&self) -> bool {
+        self.record.is_due
+    }
+
+    /// Returns `true` if an offered attempt has ended with the same `error` as this one.
+    pub(super) fn is_retry_of(&self, error: &str) -> bool {
+        self.record.is_due && self.record.error == error
+    }
+
+    /// Returns the time from the failure to the next attempt on `me`; `None` while the cause is
+    /// known to last.
+    fn delay(
+        &self,
+        me: NodeId,
+        desired: &DesiredState<'_>,
+        view: LocalView<'_>,
+    ) -> Option<Duration> {
+        let spec = desired.spec;
+        // A new secret clears the failure, and providers lock out clients that repeat a wrong key.
+        let awaits_secret = matches!(spec.runtime, Runtime::Endpoint { .. })
+            || spec.secrets.iter().any(|secret| self.record.error.contains(secret.as_str()));
+        // Only the checks of files are always a few seconds old.
+        let is_missing = |requirement: &Requirement| {
+            matches!(
+                requirement,
+                Requirement::Program { .. } | Requirement::Folder(_) | Requirement::Path(_)
+            ) && unmet_of(view.gossip, me).is_some_and(|unmet| unmet.contains_key(requirement))
+        };
+        if awaits_secret || spec.requirements().iter().any(is_missing) {
+            return None;
+        }
+
+        let factor = 2_u32.saturating_pow(self.refusals);
+        let delay = Self::RETRY_DELAY.saturating_mul(factor).min(Self::MAX_PULL_DELAY);
+        let needs_transfer = desired.intent.pin != Some(me)
+            && Lineage::of(&desired.name, view).home().is_some_and(|home| home != me);
+        Some(if needs_transfer { delay.max(Self::TRANSFER_DELAY) } else { delay })
+    }
+
+    fn publish(&self, name: &Name, out: &mut Outbox) {
+        let value = NodeRecord::StartFailure(Arc::new(self.record.clone()));
+        out.publish_record(NodeRecordKey::StartFailure(name.clone()), Some(value));
+    }
+}
+
+impl Supervision {
+    /// Publishes that this node cannot run the program of an agent, before the status of the agent
+    /// is withdrawn.
+    pub(super) fn publish_start_failure(
+        &mut self,
+        now: Now,
+        name: &Name,
+        error: String,
+        out: &mut Outbox,
+    ) {
+        let Some(hosted) = self.hosted.get(name) else { return };
+        let refusals = if error.contains(StartFailure::REFUSED_PULL) {
+            self.start_failures.get(name).map_or(0, |last| last.refusals).saturating_add(1)
+        } else {
+            0
+        };
+
+        let generation = hosted.status.generation;
+        let record = StartFailure { generation, at: now.wall, error, is_due: false };
+        let failure = FailedStart { record, at: now.at, refusals, is_announced: false };
+        failure.publish(name, out);
+        self.start_failures.insert(name.clone(), failure);
+    }
+
+    /// Withdraws the expired failures, and offers the attempts that are due.
+    pub(super) fn offer_retries(&mut self, view: LocalView<'_>, out: &mut Outbox) {
+        let now = view.now.at;
+        self.clear_start_failures(|_, at| now.since(at) >= StartFailure::LIFETIME, out);
+
+        for (name, failure) in &mut self.start_failures {
+            let desired = desired_state(view.gossip, name).filter(|_| !failure.record.is_due);
+            let delay = desired.and_then(|desired| failure.delay(self.me, &desired, view));
+            failure.is_announced = delay.is_some_and(|delay| now.since(failure.at) >= delay);
+            if failure.is_announced {
+                failure.record.is_due = true;
+                failure.publish(name, out);
+            }
+        }
+    }
+
+    /// Withdraws the failures that `select` picks by agent and time.
+    pub(super) fn clear_start_failures(
+        &mut self,
+        mut select: impl FnMut(&Name, Instant) -> bool,
+        out: &mut Outbox,
+    ) {
+        for (agent, _) in self.start_failures.extract_if(.., |agent, last| select(agent, last.at)) {
+            out.publish_record(NodeRecordKey::StartFailure(agent), None);
+        }
+    }
+}
