@@ -90,6 +90,39 @@ fn program_that_exits_until_its_share_is_mounted_runs_soon() {
     }
 }
 
+#[test]
+fn crashing_agent_returns_to_where_it_ran_well_for_every_seed() {
+    each_seed("retries::crashing_agent_returns", 0..12, |seed| {
+        let machines = 2 + usize::from(seed % 2 == 1);
+        let (mut world, notes, first) = cluster_with_notes(seed, machines);
+        let others = (0..machines).filter(|machine| *machine != first);
+        world.crashing.extend(others.map(|machine| (machine, notes.clone())));
+        shut_down(&mut world, first);
+        world.run_for(MINUTE);
+        if seed % 3 == 0 {
+            (0..machines).for_each(|machine| world.power_off(machine));
+        }
+
+        world.boot_all();
+        world.run_for(SOON * 2);
+
+        assert_eq!((machine_of(&world, &notes), world.count(&notes)), (first, Some(1)));
+        assert_eq!(world.agent(first, &notes).unwrap().health, AgentHealth::Healthy);
+        Ok(())
+    });
+}
+
+#[test]
+fn agent_that_crashes_where_it_ran_well_stays_there() {
+    let (mut world, notes, first) = cluster_with_notes(0, 2);
+
+    world.crashing.insert((first, notes.clone()));
+    world.crash_agent(first, &notes);
+    world.run_for(MINUTE * 2);
+
+    assert!(world.starts.iter().all(|start| start.machine == first));
+}
+
 /// Returns a cluster with a running agent that has one write, and the machine of that agent.
 fn cluster_with_notes(seed: u64, machines: usize) -> (World, Name, usize) {
     let mut world = World::cluster(setup(seed, machines));

@@ -46,6 +46,8 @@
 //!   returns. It starts only with evidence that its own node is not cut off.
 //! - **S15 Tried again.** A start that has failed on every node is repeated within seconds, unless
 //!   its cause is known to last or a registry has refused the image.
+//! - **S16 Way back.** An agent that keeps crashing returns to its preferred node, or else to the
+//!   node on which it last ran well. Crashes never move it away from that node.
 //!
 //! # Not here
 //!
@@ -68,6 +70,7 @@ mod machine;
 mod majority;
 mod moves;
 pub mod placement;
+mod proven_host;
 mod relations;
 mod requirements;
 mod rollout;

@@ -244,8 +244,10 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         // Workers write these keys in normal operation. The host of an agent amends its intent at
         // its end and in a planned move, and stewards write assignments and alerts.
         SharedKey::Amendment(_) | SharedKey::Assignment(_) | SharedKey::Alert(..) => Role::Worker,
-        // The host of an instance judges its trial.
-        SharedKey::UpdatePass(_) | SharedKey::UpdateFailure(_) => Role::Worker,
+        // The host of an instance judges its trial, and whether it runs well.
+        SharedKey::UpdatePass(_) | SharedKey::UpdateFailure(_) | SharedKey::ProvenHost(_) => {
+            Role::Worker
+        }
         SharedKey::NodeName(subject)
         | SharedKey::LanAddresses(subject)
         | SharedKey::Successors(subject)

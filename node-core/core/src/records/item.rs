@@ -235,6 +235,8 @@ pub enum SharedKey {
     ModelKeyUsage(NodeId),
     /// Data set whose agent a person has removed.
     RemovedData(DataSetId),
+    /// Node on which an agent last ran well.
+    ProvenHost(Name),
     /// Key that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -335,6 +337,8 @@ pub enum SharedValue {
     ModelKeyUsage(Arc<KeyUsageRecord>),
     /// Mark of a data set whose agent a person has removed.
     RemovedData,
+    /// Node on which an agent last ran well.
+    ProvenHost(Arc<NodeId>),
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),

@@ -370,6 +370,7 @@ fn delete_replica_intents(replicas: &[Name], out: &mut Outbox) {
 
 fn remove_assignments(spec: &AgentSpec, gossip: &GossipState, out: &mut Outbox) {
     delete_existing(spec.instances().map(SharedKey::Assignment), gossip, out);
+    delete_existing(spec.instances().map(SharedKey::ProvenHost), gossip, out);
 }
 
 /// Deletes the values that exist among `keys`.

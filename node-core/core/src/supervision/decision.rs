@@ -30,6 +30,8 @@ pub(super) enum Decision {
     Wait,
     /// Stops the local instance.
     Stop,
+    /// Stops the local instance, and excludes this node because of the given fault.
+    GiveUp(String),
     /// Restarts the local instance.
     Restart,
     /// Replaces the local instance on request of a user. `Some` holds the specification and
@@ -143,7 +145,14 @@ impl DecisionInputs<'_> {
             return Decision::Stop;
         }
         match self.check_running_conditions(hosted, desired) {
-            HostedDecision::Keep => self.advance_update(hosted, desired),
+            HostedDecision::Keep => {
+                let step = self.advance_update(hosted, desired);
+                if matches!(step, Decision::Nothing) {
+                    self.decide_return(hosted, desired)
+                } else {
+                    step
+                }
+            }
             HostedDecision::Stop => Decision::Stop,
             HostedDecision::Restart => Decision::Restart,
         }

@@ -20,6 +20,8 @@ pub struct HostedAgent {
     /// Time since which the latest instance runs, with all its services; `None` before the first run.
     pub running_since: Option<Instant>,
     pub successor: Option<Successor>,
+    /// Number of crashes on this node since the agent last recovered.
+    pub crashes: u32,
 }
 
 impl HostedAgent {
@@ -33,7 +35,15 @@ impl HostedAgent {
         status: AgentStatus,
         migration: MigrationStage,
     ) -> Self {
-        Self { spec, status, restart_reason: None, migration, running_since: None, successor: None }
+        Self {
+            spec,
+            status,
+            restart_reason: None,
+            migration,
+            running_since: None,
+            successor: None,
+            crashes: 0,
+        }
     }
 
     /// Returns `true` if the instance has been running for `span`, with all its services.

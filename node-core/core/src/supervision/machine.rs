@@ -37,6 +37,7 @@ use crate::{
         is_leaving,
         moves::MoveTracker,
         placement::{MemberReachability, PlacementCandidate, SecretRights},
+        proven_host,
         requirements::unmet_of,
         tcp_ports::TcpPorts,
     },
@@ -330,6 +331,9 @@ impl Supervision {
             self.sweep_at = now.at + Self::SWEEP_INTERVAL;
             self.holders.sweep(view);
             self.forget_old_exits(now, out);
+            for hosted in self.hosted.values() {
+                proven_host::record(self.me, hosted, view, out);
+            }
             self.offer_retries(view, out);
             self.dirty.append(&mut self.waiting);
         }
@@ -403,6 +407,7 @@ impl Supervision {
                 self.waiting.insert(name.clone());
             }
             Decision::Stop => self.stop(now, name, None, out),
+            Decision::GiveUp(fault) => self.give_up(now, name, fault, out),
             Decision::Restart => {
                 let Some(grace) = self.hosted.get(name).map(|hosted| hosted.spec.stop_grace())
                 else {

@@ -20,6 +20,7 @@ use crate::supervision::{
     DataGate, DesiredState, HoldReason, Lineage,
     decision_inputs::DecisionInputs,
     placement::{self, Exclusion, MemberReachability, PlacementCandidate, score},
+    proven_host::fallback_host,
     start_failure::{data_exclusion, excluding_failure, exclusions_of},
 };
 
@@ -294,7 +295,9 @@ impl DecisionInputs<'_> {
         if let Some(target) = self.frozen_target(desired) {
             return target;
         }
-        let pin = desired.intent.pin.and_then(|pin| self.candidate(pin));
+        let pin = fallback_host(self.view.gossip, desired)
+            .filter(|_| desired.intent.pin.is_some() || self.has_failed_start(desired))
+            .and_then(|pin| self.candidate(pin));
         let needs_steward = self.needs_steward(desired.spec, &desired.name);
         if let Some(pinned_candidate) = pin {
             let is_eligible = if needs_steward {

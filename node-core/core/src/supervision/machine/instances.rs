@@ -157,6 +157,7 @@ impl Supervision {
         });
         if consequence != ExitConsequence::Finish {
             hosted.status.crash_epoch = out.epoch(now);
+            hosted.crashes = hosted.crashes.saturating_add(u32::from(!exit.handling));
         }
         hosted.status.last_exit = Some(exit);
         set_phase(now, hosted, next_phase, out);
@@ -189,6 +190,7 @@ impl Supervision {
             let has_recovered = hosted.has_run_for(window.max(HostedAgent::RECOVERY_TIME), now.at);
             if has_recovered && !hosted.status.exit_times.is_empty() {
                 hosted.status.exit_times.clear();
+                hosted.crashes = 0;
                 publish_status(name, Some(&hosted.status), out);
             }
         }
@@ -334,6 +336,7 @@ impl Supervision {
             hosted.spec = spec;
             hosted.status.generation = generation;
             hosted.status.restarts = 0;
+            hosted.crashes = 0;
             hosted.status.exit_times.clear();
         }
         self.end_instance(now, name, restart_reason, grace, out);

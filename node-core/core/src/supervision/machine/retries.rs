@@ -11,7 +11,10 @@ use covey_types::{
 use crate::{
     outbox::Outbox,
     records::{NodeRecord, NodeRecordKey, StartFailure},
-    supervision::{DesiredState, Lineage, LocalView, Supervision, desired_state, unmet_of},
+    supervision::{
+        DesiredState, Lineage, LocalView, Supervision, desired_state, proven_host::fallback_host,
+        unmet_of,
+    },
 };
 
 /// Latest failed start of an agent on this node.
@@ -21,6 +24,8 @@ pub(super) struct FailedStart {
     at: Instant,
     /// Number of consecutive attempts whose pull a registry has refused.
     refusals: u32,
+    /// `true` if the program started, but kept crashing.
+    has_crashed: bool,
     /// `true` for one sweep after the offer of another attempt. Nodes that make their offers at the
     /// same moment learn of each other in that time, so only one of them starts the agent.
     is_announced: bool,
@@ -29,7 +34,7 @@ pub(super) struct FailedStart {
 impl FailedStart {
     /// Delay before the next attempt. Two sweeps add to it.
     const RETRY_DELAY: Duration = Duration::from_secs(5);
-    /// Delay before an attempt that takes the data folder away from another node.
+    /// Delay before an attempt that takes the agent or its data away from a better node.
     const TRANSFER_DELAY: Duration = Duration::from_mins(1);
     /// Longest delay after a refused pull: seven requests an hour. It is shorter than
     /// [`StartFailure::LIFETIME`], whose end resets the count of refusals.
@@ -73,8 +78,13 @@ impl FailedStart {
 
         let factor = 2_u32.saturating_pow(self.refusals);
         let delay = Self::RETRY_DELAY.saturating_mul(factor).min(Self::MAX_PULL_DELAY);
-        let needs_transfer = desired.intent.pin != Some(me)
-            && Lineage::of(&desired.name, view).home().is_some_and(|home| home != me);
+        let fallback = fallback_host(view.gossip, desired);
+        let better_node = if self.has_crashed {
+            fallback.filter(|node| view.membership.is_present(*node))
+        } else {
+            Lineage::of(&desired.name, view).home()
+        };
+        let needs_transfer = fallback != Some(me) && better_node.is_some_and(|node| node != me);
         Some(if needs_transfer { delay.max(Self::TRANSFER_DELAY) } else { delay })
     }
 
@@ -103,9 +113,19 @@ impl Supervision {
 
         let generation = hosted.status.generation;
         let record = StartFailure { generation, at: now.wall, error, is_due: false };
-        let failure = FailedStart { record, at: now.at, refusals, is_announced: false };
+        let failure =
+            FailedStart { record, at: now.at, refusals, has_crashed: false, is_announced: false };
         failure.publish(name, out);
         self.start_failures.insert(name.clone(), failure);
+    }
+
+    /// Releases an agent that keeps crashing, so that placement selects another node.
+    pub(super) fn give_up(&mut self, now: Now, name: &Name, fault: String, out: &mut Outbox) {
+        self.publish_start_failure(now, name, fault, out);
+        if let Some(failure) = self.start_failures.get_mut(name) {
+            failure.has_crashed = true;
+        }
+        self.stop(now, name, None, out);
     }
 
     /// Withdraws the expired failures, and offers the attempts that are due.

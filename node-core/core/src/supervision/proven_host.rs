@@ -1,0 +1,90 @@
+//! Return of a crashing agent to the node on which it last ran well (S16).
+
+use std::{sync::Arc, time::Duration};
+
+use covey_types::{
+    agent::{AgentExit, AgentPhase, PlacementStrategy, RuntimeKind},
+    ids::{Name, NodeId},
+};
+
+use crate::{
+    gossip::GossipState,
+    outbox::Outbox,
+    records::{SharedKey, SharedValue},
+    supervision::{
+        DecisionInputs, DesiredState, HostedAgent, LocalView, data_record, decision::Decision,
+    },
+};
+
+/// Running time after which the first host of an agent counts as proven. Any later host has to
+/// run it for [`HostedAgent::RECOVERY_TIME`], since a program may crash late in its start.
+const FIRST_PROOF_TIME: Duration = Duration::from_secs(3);
+/// Number of crashes on a node after which an agent returns.
+const MAX_CRASHES: u32 = 3;
+
+/// Records `me` as the proven host of an agent that runs well there.
+pub(super) fn record(me: NodeId, hosted: &HostedAgent, view: LocalView<'_>, out: &mut Outbox) {
+    // A built-in agent needs nothing of its computer.
+    if hosted.spec.runtime.kind() == RuntimeKind::Builtin {
+        return;
+    }
+
+    let name = &hosted.spec.name;
+    let proof_time = match proven_host(view.gossip, name) {
+        Some(node) if node == me => return,
+        Some(_) => HostedAgent::RECOVERY_TIME,
+        None => FIRST_PROOF_TIME,
+    };
+    if hosted.has_run_for(proof_time, view.now.at) {
+        out.write_shared(
+            SharedKey::ProvenHost(name.clone()),
+            SharedValue::ProvenHost(Arc::new(me)),
+        );
+    }
+}
+
+/// Returns the node to which an agent returns after failures: the preferred or the proven one.
+pub(super) fn fallback_host(gossip: &GossipState, desired: &DesiredState<'_>) -> Option<NodeId> {
+    let is_free = desired.spec.placement.strategy != PlacementStrategy::Pinned;
+    desired.intent.pin.or_else(|| proven_host(gossip, &desired.name).filter(|_| is_free))
+}
+
+fn proven_host(gossip: &GossipState, name: &Name) -> Option<NodeId> {
+    let value = gossip.shared().get(&SharedKey::ProvenHost(name.clone()))?;
+    if let SharedValue::ProvenHost(node) = value { Some(**node) } else { None }
+}
+
+impl DecisionInputs<'_> {
+    /// Gives up an agent that keeps crashing here, once its fallback host can take it.
+    pub(super) fn decide_return(
+        &self,
+        hosted: &HostedAgent,
+        desired: &DesiredState<'_>,
+    ) -> Decision {
+        let gossip = self.view.gossip;
+        let Some(fault) = lasting_fault(hosted) else { return Decision::Nothing };
+        let Some(target) = fallback_host(gossip, desired).filter(|node| *node != self.me) else {
+            return Decision::Nothing;
+        };
+
+        let candidates = self.candidates_with_retries(desired);
+        let ratings = DecisionInputs { candidates: &candidates, ..*self }.rate_nodes(desired);
+        let is_eligible =
+            ratings.iter().any(|rating| rating.node == target && rating.excluded.is_empty());
+        let is_bound = self.frozen_target(desired).is_some()
+            || data_record(gossip, self.me, &desired.name)
+                .is_some_and(|data| data.failure.is_some());
+        if is_eligible && !is_bound { Decision::GiveUp(fault) } else { Decision::Wait }
+    }
+}
+
+/// Describes the fault of an agent that does not work on this node; `None` if it may yet.
+fn lasting_fault(hosted: &HostedAgent) -> Option<String> {
+    let status = &hosted.status;
+    let keeps_crashing = status.phase == AgentPhase::Failed
+        || status.phase == AgentPhase::BackingOff && hosted.crashes >= MAX_CRASHES;
+    if keeps_crashing {
+        return status.last_exit.as_ref().map(AgentExit::cause);
+    }
+    status.service_fault.clone().filter(|_| status.phase == AgentPhase::Running)
+}
