@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_core::Command;
+use covey_core::{Command, records::StartFailure};
 use covey_sim::{World, workload, world::Gateway};
 use covey_types::Name;
 
@@ -34,6 +34,20 @@ fn agents_return_to_their_preferred_node_with_all_writes_for_every_seed() {
         assert_eq!(home.world.count(&home.notes), write_count);
         Ok(())
     });
+}
+
+#[test]
+fn failed_return_is_tried_again() {
+    let mut home = cluster_after_takeover(0);
+    home.world.lacking.extend([(0, home.bot.clone()), (0, home.notes.clone())]);
+    home.world.boot(0);
+    home.world.run_for(STABLE_PERIOD + SOON);
+    assert!(!agent_machines(&home).contains(&0));
+
+    home.world.lacking.clear();
+    home.world.run_for(StartFailure::LIFETIME + SOON);
+
+    assert_eq!(agent_machines(&home), [0, 0]);
 }
 
 #[test]
