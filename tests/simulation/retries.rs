@@ -123,6 +123,18 @@ fn agent_that_crashes_where_it_ran_well_stays_there() {
     assert!(world.starts.iter().all(|start| start.machine == first));
 }
 
+#[test]
+fn stopping_node_waits_for_a_slow_copy() {
+    let (mut world, notes, first) = cluster_with_notes(0, 2);
+    world.slow_copies = Some(Duration::from_secs(45));
+    assert!(world.call(first, &notes).is_some());
+
+    shut_down(&mut world, first);
+
+    assert!(all_run(&mut world, slice::from_ref(&notes), MINUTE));
+    assert_eq!(world.count(&notes), Some(2));
+}
+
 /// Returns a cluster with a running agent that has one write, and the machine of that agent.
 fn cluster_with_notes(seed: u64, machines: usize) -> (World, Name, usize) {
     let mut world = World::cluster(setup(seed, machines));

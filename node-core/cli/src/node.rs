@@ -5,11 +5,12 @@ mod headless;
 mod retirement;
 mod scheduling;
 mod sensors;
+mod shutdown;
 pub(super) mod store;
 mod succession;
 mod versions;
 
-use std::{path::Path, time::Duration};
+use std::time::Duration;
 
 use covey_core::{
     node::{FailoverTargetView, FreezeView, NetworkView, NodeView, StatusView},
@@ -17,11 +18,12 @@ use covey_core::{
 };
 use covey_node::control::{
     GetStatus, LabelNode, ListNodes, ReadNodeLog, RenameNode, ReplaceToken, RevokeMember, SetHome,
-    SetPortable, SetPrograms, SetRole, StopNode, WakeNode, WhatIfLost, endpoint::Endpoint,
+    SetPortable, SetPrograms, SetRole, WakeNode, WhatIfLost,
 };
 use covey_os::clock;
 use covey_types::{agent::ProgramPolicy, certificate::Role};
 
+pub(super) use self::shutdown::stop;
 use super::{
     CliError, CliResult,
     args::{NodeArgs, NodeSelector, NodeVerb, PortableChoice},
@@ -31,11 +33,6 @@ use super::{
     pairing,
     text::{self, NodeNameTable},
 };
-
-/// Timeout for the graceful leave of a node, in addition to the stop timeouts of its agents.
-const STOP_TIMEOUT: Duration = Duration::from_secs(30);
-/// Polling interval of [`stop`].
-const STOP_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Runs a headless node or, given a subcommand such as `ls`, executes that.
 pub(super) async fn run(selector: &NodeSelector, out: &Out, args: NodeArgs) -> CliResult<()> {
@@ -315,32 +312,6 @@ async fn wake(client: &Client, out: &Out, text: &str) -> CliResult<()> {
     let node = find::node(text, &find::named(&nodes))?;
     let text = format!("sent a wake-up signal to {text}; `covey node ls` shows when it is up");
     client.change(out, &WakeNode { node }, &text).await
-}
-
-/// Stops the node and waits for its exit.
-pub(super) async fn stop(client: &Client, out: &Out, data: &Path, force: bool) -> CliResult<()> {
-    // Ignore a failure of this request, so that a node in any state can be stopped.
-    let agents = client.request(&covey_node::control::ListAgents {}).await.unwrap_or_default();
-    let stop_ms = agents.iter().map(|agent| agent.stop_ms).max().unwrap_or(0);
-    client.request(&StopNode { force }).await?;
-    let node_exit = async {
-        let mut has_printed_note = false;
-        for poll_count in 1_u32.. {
-            if !matches!(Endpoint::find(data), Ok(Some(_))) {
-                return;
-            }
-            if !has_printed_note && STOP_POLL_INTERVAL * poll_count > Duration::from_secs(1) {
-                out.note("waiting: the node stops its agents ...");
-                has_printed_note = true;
-            }
-            tokio::time::sleep(STOP_POLL_INTERVAL).await;
-        }
-    };
-    let timeout_error = |_| CliError::TimedOut("the node did not stop in time".to_owned());
-    tokio::time::timeout(STOP_TIMEOUT + Duration::from_millis(stop_ms), node_exit)
-        .await
-        .map_err(timeout_error)?;
-    Ok(())
 }
 
 /// Prints the newest log lines of the node that `text` names; `None` selects this node.

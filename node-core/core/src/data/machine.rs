@@ -280,6 +280,21 @@ impl DataService {
         })
     }
 
+    /// Returns the agents whose head only this node stores, while a keeper that stays is fetching it.
+    #[must_use]
+    pub fn outgoing_copies(&self, supervision: &Supervision, view: LocalView<'_>) -> Vec<Name> {
+        let mut candidates = supervision.candidates(view);
+        candidates.retain(|candidate| candidate.node != self.me && !candidate.cordoned);
+        let is_outgoing = |name: &&Name| {
+            let lineage = Lineage::of(name, view);
+            desired_state(view.gossip, name).zip(lineage.head()).is_some_and(|(desired, head)| {
+                lineage.sources(&head.version) == [self.me]
+                    && !keepers(head, &desired, &lineage, &candidates, view).is_empty()
+            })
+        };
+        self.agents.keys().filter(is_outgoing).cloned().collect()
+    }
+
     /// Returns the revision of an agent's catalog on this node.
     #[must_use]
     pub fn revision(&self, name: &Name) -> u64 {

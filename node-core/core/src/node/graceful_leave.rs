@@ -8,13 +8,14 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use covey_types::{
-    ids::{NodeId, Ticket},
+    ids::{Name, NodeId, Ticket},
     time::{Instant, Now},
 };
 
 use crate::{
     node::Node,
     outbox::{CommandOutcome, Liveness},
+    supervision::desired_state,
 };
 
 /// Pending graceful leave.
@@ -26,15 +27,17 @@ pub(super) struct GracefulLeave {
     /// Number of digest comparisons that are still required with each member.
     pending: BTreeMap<NodeId, u8>,
     until: Instant,
+    /// Time up to which a copy in progress postpones `until`.
+    latest: Instant,
 }
 
 impl GracefulLeave {
     /// Comparisons per member. Records sent during the first have arrived by the end of the second.
     const COMPARISONS: u8 = 2;
-    /// Maximum duration: five times the timeout of a lost comparison.
+    /// Maximum duration without a copy: five times the timeout of a lost comparison.
     const TIMEOUT: Duration = Duration::from_secs(5);
 
-    /// Returns the time at which the leave completes unconditionally.
+    /// Returns the time at which the leave completes, unless a copy is in progress.
     pub(super) fn until(&self) -> Instant {
         self.until
     }
@@ -46,6 +49,24 @@ impl GracefulLeave {
 }
 
 impl Node {
+    /// Longest wait of a stopping node for [`Self::awaited_copies`]. A shutdown must end, and
+    /// 20 Mbit/s carry some 280 MiB in this time.
+    pub const COPY_TIMEOUT: Duration = Duration::from_mins(2);
+
+    /// Returns the agents that can continue on another node only after a copy of their data, which
+    /// this node is sending.
+    #[must_use]
+    pub fn awaited_copies(&self) -> Vec<Name> {
+        let view = self.local_view();
+        let mut agents = self.data.outgoing_copies(&self.supervision, view);
+        agents.retain(|name| {
+            desired_state(&self.gossip, name)
+                .is_some_and(|desired| desired.intent.run && !desired.travels(view))
+                && self.has_other_node(name, self.me)
+        });
+        agents
+    }
+
     /// Begins the graceful leave after the last agent has stopped.
     pub(super) fn on_all_stopped(&mut self, now: Now) {
         let Some(ticket) = self.leaving.take() else { return };
@@ -66,7 +87,9 @@ impl Node {
         for peer in pending.keys() {
             self.gossip.schedule_sync(now, *peer, self.events.ranges(), &mut self.out);
         }
-        self.graceful_leave = Some(GracefulLeave { ticket, pending, until });
+        // The deadline of a hand-over is set by its caller: a sleep cannot be postponed.
+        let latest = if ticket.is_some() { now.at + Self::COPY_TIMEOUT } else { until };
+        self.graceful_leave = Some(GracefulLeave { ticket, pending, until, latest });
         self.finish_leave_if_synced(now);
     }
 
@@ -102,6 +125,12 @@ impl Node {
         if self.graceful_leave.is_none() {
             return;
         }
+        if !self.awaited_copies().is_empty()
+            && let Some(leave) = &mut self.graceful_leave
+        {
+            leave.until = leave.until.max(now.at + GracefulLeave::TIMEOUT).min(leave.latest);
+        }
+
         let is_backed_up = self.data.is_handed_over(&self.supervision, self.local_view());
         let is_complete = |leave: &mut GracefulLeave| {
             leave.pending.is_empty() && is_backed_up || leave.until <= now.at

@@ -147,6 +147,8 @@ pub(super) async fn leave(control: &Control, request: LeaveCluster) -> ApiResult
         departure::hand_over_foreign_agents(&control.node).await,
         request.force,
     )?;
+    // An agent that has stopped for the hand-over leaves a last snapshot behind.
+    precondition::check(&control.node, Operation::Leave, request.force).await?;
     departure::transfer_vote(&control.node).await;
     control.execute(Command::LeaveCluster).await
 }

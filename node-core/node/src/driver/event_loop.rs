@@ -142,9 +142,11 @@ impl Driver {
     const ADDRESSES_INTERVAL: Duration = Duration::from_secs(10);
     /// Interval for checking pending route requests.
     const ROUTE_CHECK_INTERVAL: Duration = Duration::from_millis(50);
-    /// Timeout of a graceful leave: hand-offs, and the last exchange with the members. The longest
-    /// stop timeout of the agents adds to it.
-    const LEAVE_TIMEOUT: Duration = Migration::LEAVE_TIMEOUT.saturating_add(Duration::from_secs(6));
+    /// Timeout of a graceful leave: hand-offs, copies, and the last exchange with the members. The
+    /// longest stop timeout of the agents adds to it.
+    const LEAVE_TIMEOUT: Duration = Migration::LEAVE_TIMEOUT
+        .saturating_add(Node::COPY_TIMEOUT)
+        .saturating_add(Duration::from_secs(6));
     /// Time for the last messages to reach the network.
     pub(super) const SHUTDOWN_GRACE: Duration = Duration::from_millis(100);
 

@@ -134,7 +134,15 @@ impl World {
     pub(super) fn schedule_data_step(&mut self, machine: usize, name: Name, step: DataStep) {
         let boot_count = self.machine(machine).boot_count;
         let default_delay = self.rng.log_micros(1_000, 300_000);
-        let is_fetch = matches!(step, DataStep::Operate(DataOperation::Fetch { .. }));
+        let is_fetch = if let DataStep::Open(_, start) = &step {
+            let catalog = self.catalog(machine, &name);
+            start
+                .snapshot
+                .as_ref()
+                .is_some_and(|head| catalog.tips().all(|tip| tip.version != head.version))
+        } else {
+            matches!(step, DataStep::Operate(DataOperation::Fetch { .. }))
+        };
         let delay = self.slow_copies.filter(|_| is_fetch).map_or(default_delay, micros);
         self.after(delay, SimEvent::Data { machine, boot_count, name, step });
     }

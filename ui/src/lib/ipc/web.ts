@@ -57,6 +57,7 @@ const LONG_COMMANDS: readonly CommandName[] = [
   "model.copy_file",
   "name.wait",
   "node.retire",
+  "node.stop",
   "person.ask",
   "session.wait",
   "task.wait",

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_core::problems::Operation;
+use covey_core::{Node, problems::Operation};
 use tokio::time::{Instant, sleep};
 
 use super::RetireError;
@@ -22,6 +22,10 @@ pub(crate) async fn check(
     if force {
         return Ok(());
     }
+    if matches!(operation, Operation::Stop | Operation::Leave) {
+        await_copies(handle).await?;
+    }
+
     let deadline = Instant::now() + COPY_TIMEOUT;
     loop {
         let operation = operation.clone();
@@ -35,6 +39,26 @@ pub(crate) async fn check(
         }
         sleep(POLL_INTERVAL).await;
     }
+}
+
+/// Waits until another node has caught up once with each agent whose data this node is sending. The
+/// agents keep running meanwhile.
+async fn await_copies(handle: &NodeHandle) -> Result<(), RetireError> {
+    let deadline = Instant::now() + Node::COPY_TIMEOUT;
+    let mut agents = handle.read(Node::awaited_copies).await?;
+    while !agents.is_empty() {
+        if Instant::now() >= deadline {
+            let risks = agents.iter().map(|agent| {
+                format!("The newest data of {agent} is still being copied to another computer")
+            });
+            return Err(RetireError::DataAtRisk { risks: risks.collect() });
+        }
+
+        sleep(POLL_INTERVAL).await;
+        let remaining_agents = handle.read(Node::awaited_copies).await?;
+        agents.retain(|agent| remaining_agents.contains(agent));
+    }
+    Ok(())
 }
 
 /// Checks the result of the hand-over before a departure. With `force`, an incomplete hand-over is
