@@ -58,6 +58,25 @@ fn laptop_is_the_last_choice_for_agents_of_others() {
 }
 
 #[test]
+fn server_without_its_laptops_is_not_cut_off() {
+    let mut world = home_cluster(0);
+    run(&mut world, PI, |_| Command::SetPortable { portable: Some(true) });
+    let notes = start(&mut world, DESKTOP, with_data("notes"), None);
+    world.run_for(SOON);
+
+    world.power_off(PI);
+    world.power_off(LAPTOP);
+    world.run_for(SOON);
+    let problems = world.node(DESKTOP).unwrap().problems();
+    world.power_off(DESKTOP);
+    world.boot(DESKTOP);
+
+    assert!(problems.iter().all(|problem| problem.kind != ProblemKind::CutOff));
+    assert!(all_run(&mut world, &[notes], Duration::from_mins(1) + SOON));
+    assert_eq!(world.node(DESKTOP).unwrap().portable_members().count(), 2);
+}
+
+#[test]
 fn laptop_in_a_cafe_runs_only_what_belongs_there() {
     for_seeds("portable::laptop_in_a_cafe", |mut world| {
         let bot = start(&mut world, DESKTOP, workload::spec(name("bot")), Some(DESKTOP));

@@ -27,15 +27,14 @@ impl RaftGroup {
 
     /// Leaves like [`Self::leave`] before a sleep or a stop.
     ///
-    /// The only fixed computer of a cluster keeps its vote if it is the only voter: a portable
-    /// computer could take the vote away from the home network.
+    /// The only voter keeps its vote if only portable computers could take it from a fixed one,
+    /// since they could carry the vote away from the home network.
     pub async fn leave_temporarily(&self, limit: Duration) {
-        let is_only_fixed_member = {
+        let has_successor = {
             let membership = self.membership.borrow();
-            let is_fixed = |node: &&NodeId| !membership.portable.contains(node);
-            membership.members.keys().filter(is_fixed).eq([&self.me])
+            !membership.electorate().is_disjoint(&membership.alive)
         };
-        if !is_only_fixed_member || voters(&self.raft.metrics().borrow()).len() > 1 {
+        if has_successor || voters(&self.raft.metrics().borrow()).len() > 1 {
             self.leave(limit).await;
         }
     }
@@ -72,6 +71,14 @@ impl RaftGroup {
         }
     }
 
+    /// As the leader, passes all votes to `new_voters`, and the leadership to one of them.
+    pub(crate) async fn resign_for(&self, new_voters: BTreeSet<RaftId>, limit: Duration) {
+        let change = self.raft.change_membership(ChangeMembers::ReplaceAllVoters(new_voters), true);
+        if matches!(timeout(limit, change).await, Ok(Ok(_))) {
+            self.step_down(Instant::now() + limit).await;
+        }
+    }
+
     /// As the leader, changes the voters so that a majority remains without `leaver`. Returns
     /// `false` if the voters could not be changed now.
     ///
@@ -86,7 +93,9 @@ impl RaftGroup {
             replication.and_then(|progress| *progress.get(&id)?).map_or(0, |log_id| log_id.index)
         };
         let last_index = metrics.last_log_index.unwrap_or(0);
-        let spare = self.best_successor(&metrics, |id| !old_voters.contains(&id));
+        let heirs = self.heirs(&metrics, leaver);
+        let spare =
+            self.best_successor(&metrics, |id| heirs.contains(&id) && !old_voters.contains(&id));
         let spare =
             spare.filter(|spare| matched_index(*spare) + VoterReconciler::MAX_LAG >= last_index);
         let members = metrics.membership_config.membership();
@@ -124,6 +133,22 @@ impl RaftGroup {
             Err(_) => tracing::debug!("removal of the leaving node from the voters timed out"),
         }
         false
+    }
+
+    /// Returns the reachable members that may get the vote of `leaver`: portable computers only if
+    /// no fixed one stays.
+    fn heirs(&self, metrics: &Metrics, leaver: RaftId) -> BTreeSet<RaftId> {
+        let members = metrics.membership_config.membership().nodes();
+        let mut heirs: Vec<(RaftId, NodeId)> = members
+            .map(|(id, peer)| (*id, peer.node()))
+            .filter(|(id, node)| *id != leaver && self.is_reachable(*id, *node))
+            .collect();
+
+        let electorate = self.membership.borrow().electorate();
+        if heirs.iter().any(|(_, node)| electorate.contains(node)) {
+            heirs.retain(|(_, node)| electorate.contains(node));
+        }
+        heirs.into_iter().map(|(id, _)| id).collect()
     }
 
     /// As the leader, removes the vote of the leaving member `from`.

@@ -4,6 +4,7 @@
 mod calls;
 mod changes;
 mod damage;
+mod laptops;
 mod leaving;
 mod linearizability;
 mod links;

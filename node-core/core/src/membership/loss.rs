@@ -122,6 +122,12 @@ impl Membership {
         self.witness.kind()
     }
 
+    /// Returns `true` if the router or the link of this node has failed.
+    #[must_use]
+    pub fn has_lost_witness(&self, now: Now) -> bool {
+        self.witness.lost_since(now.at).is_some()
+    }
+
     /// Handles the result of [`Effect::ProbeUplink`].
     pub fn on_uplink(&mut self, now: Now, uplink: Uplink) {
         self.witness.on_probed(now.at, uplink);

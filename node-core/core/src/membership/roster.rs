@@ -250,12 +250,16 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         }
         SharedKey::NodeName(subject)
         | SharedKey::LanAddresses(subject)
+        | SharedKey::Portable(subject)
         | SharedKey::Successors(subject)
             if *subject == node =>
         {
             Role::Observer
         }
-        SharedKey::NodeName(_) | SharedKey::LanAddresses(_) | SharedKey::Successors(_) => {
+        SharedKey::NodeName(_)
+        | SharedKey::LanAddresses(_)
+        | SharedKey::Portable(_)
+        | SharedKey::Successors(_) => {
             return None;
         }
         // Unknown key: the nodes that support the key check the role.

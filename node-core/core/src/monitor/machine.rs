@@ -272,7 +272,7 @@ impl AlertMonitor {
             }
         }
         // An isolated node cannot judge the state of other members.
-        let is_cut_off = inputs.membership.is_isolated(inputs.roster.iter().map(|(node, _)| node));
+        let is_cut_off = inputs.is_isolated();
         for (node, since) in self.down_members.iter().filter(|_| !is_cut_off) {
             if inputs.now.at.since(*since) >= self.lost_after {
                 let incarnation =

@@ -200,6 +200,10 @@ impl Node {
                 self.out.write_shared(key, value);
             }
         }
+        if summary.portable != self.local_view().is_portable(self.me) {
+            let mark = if summary.portable { SharedValue::Portable } else { SharedValue::Deleted };
+            self.out.write_shared(SharedKey::Portable(self.me), mark);
+        }
         let value = NodeRecord::Summary(Arc::new(summary));
         self.out.publish_record(NodeRecordKey::Summary, Some(value));
     }

@@ -73,9 +73,7 @@ impl Node {
 
     /// Returns the members that are known to be portable, including this node.
     pub fn portable_members(&self) -> impl Iterator<Item = NodeId> {
-        let is_portable =
-            |node| summary_of(&self.gossip, node).is_some_and(|summary| summary.portable);
-        self.roster.iter().map(|(node, _)| node).filter(move |node| is_portable(*node))
+        self.roster.iter().map(|(node, _)| node).filter(|node| self.local_view().is_portable(*node))
     }
 
     /// Handles the current networks of the machine.

@@ -8,6 +8,7 @@ use covey_state::cluster_state::Voters;
 use covey_types::{
     alert::{AlertRule, Subject},
     node_summary::DiskState,
+    uplink::Witness,
 };
 
 use crate::{
@@ -50,7 +51,7 @@ impl Node {
     }
 
     fn quorum_problem(&self, nodes: &[NodeView]) -> Option<ProblemView> {
-        /// Time after the loss of one of two nodes in which no lost majority is reported. Within it
+        /// Time after the loss of the only voter in which no lost majority is reported. Within it
         /// the shell reports that the survivor continues alone.
         const SURVIVOR_GRACE_MS: u64 = 5_000;
         let is_just_lost = |node: &NodeView| {
@@ -58,7 +59,8 @@ impl Node {
                 && self.now.wall.0.abs_diff(node.since.0) < SURVIVOR_GRACE_MS
         };
         if self.shell_problems.iter().any(|problem| problem.kind == ProblemKind::NoQuorum)
-            || nodes.len() == 2 && nodes.iter().filter(|node| !node.this).any(is_just_lost)
+            || self.supervision.voters().need == 1
+                && nodes.iter().filter(|node| !node.this).any(is_just_lost)
         {
             return None;
         }
@@ -75,11 +77,18 @@ impl Node {
     fn member_problems(&self, nodes: &[NodeView]) -> Vec<ProblemView> {
         let mut problems: Vec<ProblemView> = nodes.iter().filter_map(remote_disk_problem).collect();
         let down_nodes = nodes.iter().filter(|node| node.state == NodeState::Down);
-        if self.membership.is_isolated(self.roster.iter().map(|(node, _)| node)) {
+        if self.local_view().is_isolated() {
             let since = down_nodes.map(|node| node.since).max().unwrap_or(self.now.wall);
+            let reaches_router = self.membership.witness() == Witness::Router
+                && !self.membership.has_lost_witness(self.now);
+            let advice = if reaches_router {
+                "Its router answers, so check that the others are on and in the same network."
+            } else {
+                "Check its cable or Wi-Fi."
+            };
             let text = "This computer is cut off: no connection to any other";
             let problem = ProblemView::new(ProblemKind::CutOff, Subject::Node(self.me), text)
-                .detail("Check its cable or Wi-Fi. The data of other computers is outdated.")
+                .detail(format!("{advice} The data of other computers is outdated."))
                 .since(since)
                 .remedy(Remedy::check_connection());
             // The problem is marked as alerted directly, so that the local user is notified

@@ -19,14 +19,19 @@ impl Node {
         self.membership.loss(self.now, node)
     }
 
-    /// Returns `true` if an absent member has had its time to return while this node was not cut
-    /// off, or if its machine refuses connections.
+    /// Returns `true` if an absent member has had its time to return while this node was not cut off.
     #[must_use]
     pub fn has_stayed_away(&self, node: NodeId) -> bool {
         let since = self.membership.reachable_since(self.now, node);
         let is_late =
             since.is_some_and(|since| self.now.at.since(since) >= Membership::RETURN_TIME);
-        self.loss(node).is_some() && (is_late || self.membership.is_refusing(self.now, node))
+        self.loss(node).is_some() && is_late
+    }
+
+    /// Returns `true` if the machine of an absent member refuses connections.
+    #[must_use]
+    pub fn is_refusing(&self, node: NodeId) -> bool {
+        self.membership.is_refusing(self.now, node)
     }
 
     /// Handles the result of a probe.

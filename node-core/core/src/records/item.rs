@@ -237,6 +237,8 @@ pub enum SharedKey {
     RemovedData(DataSetId),
     /// Node on which an agent last ran well.
     ProvenHost(Name),
+    /// Mark of a portable computer, for members that start while it is absent.
+    Portable(NodeId),
     /// Key that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -339,6 +341,8 @@ pub enum SharedValue {
     RemovedData,
     /// Node on which an agent last ran well.
     ProvenHost(Arc<NodeId>),
+    /// Mark of a portable computer.
+    Portable,
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),

@@ -60,6 +60,23 @@ impl<'a> LocalView<'a> {
     pub fn secret_rights(self) -> SecretRights<'a> {
         SecretRights { shared: self.gossip.shared(), roster: self.roster }
     }
+
+    /// Returns `true` if a member, present or not, is a portable computer.
+    #[must_use]
+    pub fn is_portable(self, node: NodeId) -> bool {
+        self.gossip.shared().get(&SharedKey::Portable(node)) == Some(&SharedValue::Portable)
+    }
+
+    /// Returns `true` if this node is probably cut off. The silence of portable computers suggests
+    /// that only if this node has lost its witness too.
+    #[must_use]
+    pub fn is_isolated(self) -> bool {
+        let is_offline = self.membership.has_lost_witness(self.now);
+        let members = self.roster.iter().map(|(node, _)| node);
+        self.membership.is_isolated(members.filter(|node| {
+            is_offline || self.membership.is_present(*node) || !self.is_portable(*node)
+        }))
+    }
 }
 
 /// Agents hosted by this node, and agents that this node may have to start.

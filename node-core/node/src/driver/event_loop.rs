@@ -255,10 +255,11 @@ impl Driver {
         };
         // A portable computer that is away never counts its peer as lost, so that it does not run
         // the schedules in place of the computer at home.
-        if let Some(peer) = membership.only_peer(me).filter(|_| !self.node.is_away()) {
+        if let Some(peer) = membership.partner(me).filter(|_| !self.node.is_away()) {
             membership.peer_loss = match self.node.loss(peer) {
                 Some(Loss::Announced | Loss::Seen { .. }) => PeerLoss::Seen,
-                Some(Loss::Unseen) if self.node.has_stayed_away(peer) => PeerLoss::Presumed,
+                Some(Loss::Unseen) if self.node.has_stayed_away(peer) => PeerLoss::Lasting,
+                Some(Loss::Unseen) if self.node.is_refusing(peer) => PeerLoss::Presumed,
                 Some(Loss::Unseen) | None => PeerLoss::Unconfirmed,
             };
         }

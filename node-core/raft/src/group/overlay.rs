@@ -1,6 +1,6 @@
 //! Jobs and schedules on the survivor of two nodes, without a majority.
 //!
-//! When the other member has seen the loss of the voter, it creates an [`Overlay`] over its latest
+//! When the partner of the only voter has evidence of its loss, it creates an [`Overlay`] over its latest
 //! state. Proposals and reads of tasks and schedules go to the overlay, so stewards and the job
 //! runner continue unchanged. Once a majority is back, the member submits the overlay's changes to
 //! the log, and deletes the overlay. The voters never change, and all other proposals fail as
@@ -24,7 +24,7 @@ use covey_state::{
     cluster_state::{ApplyResponse, ClusterState, Overlay, Proposal, ProposalEntry},
     schedules::AloneRule,
 };
-use covey_types::{ClusterId, NodeId, certificate::Role};
+use covey_types::{ClusterId, NodeId};
 use parking_lot::{Mutex, RwLock};
 use tokio::{
     sync::OwnedMutexGuard,
@@ -45,14 +45,16 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// Pause after a write of the overlay to the disk has failed.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Evidence that the other member of a cluster of two is lost.
+/// Evidence that the partner of this node is lost.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum PeerLoss {
     /// The member is present, or may return soon, or this node is the one that is cut off.
     #[default]
     Unconfirmed,
-    /// The loss was not observed, but the member has been absent for longer than a return takes.
+    /// The loss was not observed, but the member's machine refuses connections.
     Presumed,
+    /// The loss was not observed, but the member has been absent for longer than a return takes.
+    Lasting,
     /// This node observed the loss, or the member announced it.
     Seen,
 }
@@ -194,19 +196,62 @@ impl RaftGroup {
     /// Returns `true` if this node may start runs of a schedule. `runs_alone_on` states whether the
     /// schedule runs on a given node without a majority.
     ///
-    /// In a cluster of two, the voter needs evidence that the other member starts no runs, and has
-    /// entered all runs that it started into the log.
+    /// With a single voter, this needs evidence that no other member starts runs in an overlay, or
+    /// has started some that are not in the log.
     pub async fn may_start_runs(&self, runs_alone_on: impl Fn(NodeId) -> bool) -> bool {
         let membership = self.membership.borrow().clone();
         let is_alone = membership.peer_loss != PeerLoss::Unconfirmed;
         if self.has_overlay() {
             return is_alone && runs_alone_on(self.me);
         }
-        let can_run_jobs = |peer: &NodeId| membership.members.get(peer) != Some(&Role::Observer);
-        let peer = membership.only_peer(self.me).filter(can_run_jobs);
-        let Some(peer) = peer.filter(|peer| runs_alone_on(*peer) && !is_alone) else { return true };
-        let response = self.calls.request(peer, None, RaftRequest::HasOverlay, PROPOSE_TIMEOUT);
-        matches!(response.await, Ok(RaftResponse::HasOverlay(false)))
+
+        let partner = membership.partner(self.me);
+        // A laptop that has left does not come back because the router fails.
+        let has_left = |peer| {
+            membership.portable.contains(&peer)
+                && !membership.portable.contains(&self.me)
+                && self.stays_alone()
+        };
+        let may_run_alone = |peer: &NodeId| match partner {
+            Some(partner) => *peer == partner && !is_alone && !has_left(partner),
+            None => membership.alive.contains(peer),
+        };
+        let peers: Vec<NodeId> = membership
+            .pair()
+            .into_iter()
+            .flatten()
+            .filter(may_run_alone)
+            .filter(|peer| membership.may_vote(*peer) && runs_alone_on(*peer))
+            .collect();
+
+        for peer in peers {
+            let response = self.calls.request(peer, None, RaftRequest::HasOverlay, PROPOSE_TIMEOUT);
+            if !matches!(response.await, Ok(RaftResponse::HasOverlay(false))) {
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Returns `true` from the evidence of the partner's loss until its return.
+    fn stays_alone(&self) -> bool {
+        self.overlay.was_alone.load(Ordering::Relaxed) && self.is_partner_absent()
+    }
+
+    fn is_partner_absent(&self) -> bool {
+        let membership = self.membership.borrow();
+        membership.partner(self.me).is_some_and(|partner| !membership.alive.contains(&partner))
+    }
+
+    /// Returns `true` if this node has the evidence to continue in place of the voter. A laptop must
+    /// have observed the loss, because its state may be weeks old.
+    fn may_stand_in(&self) -> bool {
+        let membership = self.membership.borrow();
+        match membership.peer_loss {
+            PeerLoss::Seen => true,
+            PeerLoss::Lasting => !membership.portable.contains(&self.me),
+            PeerLoss::Presumed | PeerLoss::Unconfirmed => false,
+        }
     }
 
     /// Returns `true` if the scheduled run `job` was assigned to this node at some moment during
@@ -219,9 +264,7 @@ impl RaftGroup {
             self.overlay.read(|running| is_assigned_here(running.overlay.state()));
         // Once the other member's loss was evident, this node keeps the run until that member
         // returns, even if the evidence lapses, for example because the router restarts.
-        let stays_alone = runs_alone
-            && self.overlay.was_alone.load(Ordering::Relaxed)
-            && self.membership.borrow().alive.is_empty();
+        let stays_alone = runs_alone && self.stays_alone();
         if !stays_alone && !self.may_start_runs(|_| runs_alone).await {
             return false;
         }
@@ -274,10 +317,8 @@ impl RaftGroup {
 
     /// Creates an overlay after the loss of the voter, and enters it after the return.
     async fn reconcile_overlay(&self) -> io::Result<()> {
-        let (loss, is_peer_absent) = {
-            let membership = self.membership.borrow();
-            (membership.peer_loss, membership.alive.is_empty())
-        };
+        let loss = self.membership.borrow().peer_loss;
+        let is_peer_absent = self.is_partner_absent();
         if loss != PeerLoss::Unconfirmed || !is_peer_absent {
             self.overlay.was_alone.store(is_peer_absent, Ordering::Relaxed);
         }
@@ -285,7 +326,7 @@ impl RaftGroup {
             if self.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await.is_ok() {
                 self.enter_overlay().await?;
             }
-        } else if loss == PeerLoss::Seen && self.voters().is_lost() {
+        } else if self.may_stand_in() && self.voters().is_lost() {
             let store = Arc::clone(&self.overlay);
             let mut journal = self.lock_journal().await;
             let overlay = Overlay::new(self.me, self.latest_state().0);

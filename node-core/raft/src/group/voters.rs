@@ -31,8 +31,7 @@ pub struct MembershipSnapshot {
     pub members: BTreeMap<NodeId, Role>,
     /// Live members, without this node.
     pub alive: BTreeSet<NodeId>,
-    /// Members that are portable computers. They become voters only if there are too few fixed
-    /// ones.
+    /// Members that are portable computers. They vote only in a cluster without fixed ones.
     pub portable: BTreeSet<NodeId>,
     /// Set if this node founded the cluster.
     pub founder: bool,
@@ -40,7 +39,7 @@ pub struct MembershipSnapshot {
     pub progress: PeerProgress,
     /// Current generation of the cluster's Raft group.
     pub generation: u64,
-    /// Evidence about the other member of a cluster of two.
+    /// Evidence about the [partner](Self::partner) of this node.
     pub peer_loss: PeerLoss,
 }
 
@@ -53,10 +52,33 @@ impl MembershipSnapshot {
         self.progress == PeerProgress::Compared && self.steward(me, key) == Some(me)
     }
 
-    /// Returns the other member of a cluster of two, as the node `me` sees it.
+    /// Returns the two members of which either runs jobs and schedules without the other; `None`
+    /// unless the cluster has a single voter. Fixed computers come first.
+    pub(crate) fn pair(&self) -> Option<[NodeId; 2]> {
+        if voters_for(self.electorate().len()) > 1 {
+            return None;
+        }
+
+        let mut members: Vec<NodeId> = self.members.keys().copied().collect();
+        members.sort_by_key(|node| (!self.may_vote(*node), self.portable.contains(node)));
+        members.first_chunk().copied()
+    }
+
+    /// Returns the member that runs jobs and schedules in place of `me`, and the reverse, in a
+    /// cluster with a single voter.
     #[must_use]
-    pub fn only_peer(&self, me: NodeId) -> Option<NodeId> {
-        self.members.keys().copied().find(|node| *node != me).filter(|_| self.members.len() == 2)
+    pub fn partner(&self, me: NodeId) -> Option<NodeId> {
+        self.pair().filter(|pair| pair.contains(&me))?.into_iter().find(|node| *node != me)
+    }
+
+    /// Returns the members among which the voters are chosen: the fixed computers that may vote,
+    /// or the portable ones if there are none.
+    #[must_use]
+    pub fn electorate(&self) -> BTreeSet<NodeId> {
+        let eligible = self.members.keys().copied().filter(|node| self.may_vote(*node));
+        let (portable, fixed): (BTreeSet<_>, BTreeSet<_>) =
+            eligible.partition(|node| self.portable.contains(node));
+        if fixed.is_empty() { portable } else { fixed }
     }
 
     /// Returns `true` if the role of `node` allows it to vote and to lead.
@@ -154,6 +176,9 @@ impl VoterReconciler {
     /// Downtime after which a node's queued requests are withdrawn. The delay gives a new leader
     /// time to see every member.
     const WITHDRAW_DELAY: Duration = Duration::from_secs(2);
+    /// Longest probation of a fixed computer while a portable one votes, which may vanish at any
+    /// moment. A new member has stated by then whether it is portable itself.
+    const SHORT_PROBATION: Duration = Duration::from_secs(3);
     /// Timeout of a membership change.
     const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -382,16 +407,50 @@ impl VoterReconciler {
             group.leave(Self::CHANGE_TIMEOUT).await;
             return None;
         }
-        self.next_voters(group, &membership, &nodes, voters).await
+        if let Some(fixed_voters) = self.fixed_voters(group, &membership, &nodes, &voters) {
+            if fixed_voters.contains(&group.id) {
+                return Some(ChangeMembers::ReplaceAllVoters(fixed_voters));
+            }
+            group.resign_for(fixed_voters, Self::CHANGE_TIMEOUT).await;
+            return None;
+        }
+        self.next_voters(group, &membership, &nodes, &voters)
     }
 
-    /// Returns the next change of `voters`, if one is due. `nodes` lists voters and learners.
-    async fn next_voters(
+    /// Returns the fixed computers that replace all `voters`; `None` unless a portable computer
+    /// votes, and a fixed one is ready.
+    fn fixed_voters(
         &self,
         group: &RaftGroup,
         membership: &MembershipSnapshot,
         nodes: &BTreeMap<RaftId, NodeId>,
-        voters: BTreeSet<RaftId>,
+        voters: &BTreeSet<RaftId>,
+    ) -> Option<BTreeSet<RaftId>> {
+        let is_portable = |node: &NodeId| membership.portable.contains(node);
+        if !voters.iter().filter_map(|id| nodes.get(id)).any(is_portable) {
+            return None;
+        }
+
+        let probation = self.thresholds.borrow().probation.min(Self::SHORT_PROBATION);
+        let is_ready = |(id, node): &(&RaftId, &NodeId)| {
+            !is_portable(node)
+                && membership.may_vote(**node)
+                && !self.is_gone(**id, **node, membership)
+                && self.healthy_since.get(id).is_some_and(|since| since.elapsed() >= probation)
+        };
+        let mut ready: Vec<RaftId> = nodes.iter().filter(is_ready).map(|(id, _)| *id).collect();
+        ready.sort_by_key(|id| (*id != group.id, !voters.contains(id)));
+        ready.truncate(voters_for(ready.len()));
+        (!ready.is_empty()).then(|| ready.into_iter().collect())
+    }
+
+    /// Returns the next change of `voters`, if one is due. `nodes` lists voters and learners.
+    fn next_voters(
+        &self,
+        group: &RaftGroup,
+        membership: &MembershipSnapshot,
+        nodes: &BTreeMap<RaftId, NodeId>,
+        voters: &BTreeSet<RaftId>,
     ) -> Option<ChangeMembers<RaftId, RaftNode>> {
         let is_excluded = |id: &RaftId| {
             let node = nodes.get(id).filter(|node| membership.may_vote(**node));
@@ -401,22 +460,21 @@ impl VoterReconciler {
         let VoterThresholds { probation, absence } = *self.thresholds.borrow();
         let has_lasted =
             |since: Option<&Instant>, threshold| since.is_some_and(|at| now - *at >= threshold);
+        let electorate = membership.electorate();
         let mut spares: Vec<RaftId> = nodes
             .keys()
+            .filter(|id| nodes.get(id).is_some_and(|node| electorate.contains(node)))
             .filter(|id| !voters.contains(id) && !is_excluded(id))
             .filter(|id| has_lasted(self.healthy_since.get(id), probation))
             .copied()
             .collect();
-        let is_portable =
-            |id: &RaftId| nodes.get(id).is_some_and(|node| membership.portable.contains(node));
-        // Fixed computers first, then the longest uptime.
-        spares.sort_by_key(|id| (is_portable(id), self.healthy_since.get(id).copied()));
+        // The longest uptime comes first.
+        spares.sort_by_key(|id| self.healthy_since.get(id).copied());
         let lost_voter = voters
             .iter()
             .find(|id| is_excluded(id) || has_lasted(self.missing_since.get(id), absence))
             .copied();
-        let eligible_nodes = membership.members.keys().filter(|node| membership.may_vote(**node));
-        let target_count = voters_for(eligible_nodes.count());
+        let target_count = voters_for(electorate.len());
         let mut next_voters = voters.clone();
         match (lost_voter, spares.first()) {
             (Some(lost_voter), Some(spare)) => {
@@ -439,21 +497,9 @@ impl VoterReconciler {
                 let surplus_voter = voters.iter().rev().find(|id| **id != group.id)?;
                 next_voters.remove(surplus_voter);
             }
-            // A portable voter is replaced by a fixed spare. If that voter is this leader, it hands
-            // over its leadership as well.
-            (None, Some(spare)) if !is_portable(spare) => {
-                match voters.iter().find(|id| is_portable(id)) {
-                    Some(id) if *id == group.id => group.leave(Self::CHANGE_TIMEOUT).await,
-                    Some(id) => {
-                        next_voters.remove(id);
-                        next_voters.insert(*spare);
-                    }
-                    None => {}
-                }
-            }
             _ => {}
         }
-        (next_voters != voters).then_some(ChangeMembers::ReplaceAllVoters(next_voters))
+        (next_voters != *voters).then_some(ChangeMembers::ReplaceAllVoters(next_voters))
     }
 
     /// Finds a live node outside the Raft group, which becomes a learner.

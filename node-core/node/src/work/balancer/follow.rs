@@ -159,6 +159,8 @@ impl TaskSteward {
     /// such a node reports no result. A node that was down may return, and still run these jobs.
     fn lost_jobs(&self, queues: &[Queue]) -> Vec<Settlement> {
         let stewardship = &self.handles.stewardship;
+        // Other members cannot report to an overlay.
+        let only_node = stewardship.has_overlay().then(|| stewardship.node());
         let find_lost = |state: &ClusterState| {
             let tasks = state.tasks();
             let queues = queues.iter().filter(|queue| queue.is_job());
@@ -168,7 +170,7 @@ impl TaskSteward {
                 let task = tasks.get(id)?;
                 let TaskState::Running { agent, .. } = &task.state else { return None };
                 let node = agent.as_str().parse::<NodeId>().ok()?;
-                if stewardship.can_run_programs(node) {
+                if stewardship.can_run_programs(node) && only_node.is_none_or(|only| only == node) {
                     return None;
                 }
                 let end = AttemptEnd::Late { reason: "its computer was lost".to_owned() };

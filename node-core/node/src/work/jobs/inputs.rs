@@ -56,18 +56,23 @@ pub(crate) async fn keep_inputs(
     }
 }
 
-/// Fetches the inputs of the other member's schedules in a cluster of two, since this node runs
-/// them after the loss of that member. Returns the inputs that this node has.
+/// Fetches the inputs of other members' schedules, which must run while their owners are absent.
+/// Returns the inputs that this node has. A laptop keeps them only as the partner of the voter.
 async fn fetch_peer_inputs(jobs: &Jobs, group: &RaftGroup) -> Vec<ContentId> {
     let membership = jobs.consensus.membership().borrow().clone();
     let Some((_, membership)) = membership else { return Vec::new() };
-    let Some(peer) = membership.only_peer(jobs.node()) else { return Vec::new() };
+    let me = jobs.node();
+    if membership.partner(me).is_none() && !membership.electorate().contains(&me) {
+        return Vec::new();
+    }
+
     let inputs = group.read_tasks(ClusterState::schedule_inputs).into_iter();
-    let inputs: Vec<ContentId> =
-        inputs.filter_map(|(files, owner)| (owner == peer).then_some(files)).collect();
-    let mut local_ids = jobs.content().find(jobs.node(), inputs.clone()).await;
-    for files in inputs.into_iter().filter(|_| membership.alive.contains(&peer)) {
-        if !local_ids.contains(&files) && jobs.content().fetch(files, &[peer]).await.is_ok() {
+    let inputs: Vec<_> = inputs.filter(|(_, owner)| *owner != me).collect();
+    let ids = inputs.iter().map(|(files, _)| *files).collect();
+    let mut local_ids = jobs.content().find(me, ids).await;
+    for (files, owner) in inputs {
+        let is_needed = membership.alive.contains(&owner) && !local_ids.contains(&files);
+        if is_needed && jobs.content().fetch(files, &[owner]).await.is_ok() {
             local_ids.push(files);
         }
     }

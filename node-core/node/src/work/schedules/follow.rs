@@ -112,7 +112,7 @@ async fn run_round(stewardship: &Stewardship, now: Wall) -> Duration {
     pause
 }
 
-/// Proposes the decision on a planned time. In a cluster of two, does nothing if the other member
+/// Proposes the decision on a planned time. With a single voter, does nothing if another member
 /// may be starting runs on its own.
 async fn propose(stewardship: &Stewardship, name: Name, command: ScheduleCommand) {
     let Some(group) = stewardship.group() else { return };
