@@ -8,6 +8,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     path::Path,
+    sync::Arc,
     time::Duration,
 };
 
@@ -22,7 +23,7 @@ use super::{
     error::ConsensusError,
     group::RaftGroup,
     packet::{RaftRequest, RaftResponse},
-    types::{LogId, ProposalBatch, RaftNode, SnapshotMeta, Vote},
+    types::{LogId, ProposalBatch, RaftId, RaftNode, SnapshotMeta, Vote},
 };
 
 /// Data that a forced recovery on this node would keep, and may lose.
@@ -69,6 +70,21 @@ pub enum RecoveryError {
 const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl RaftGroup {
+    /// Returns `true` if so many voters were removed from the cluster that no majority can return.
+    #[must_use]
+    pub fn needs_recovery(&self) -> bool {
+        let config = Arc::clone(&self.raft.metrics().borrow().membership_config);
+        let group = config.membership();
+        let cluster = self.membership.borrow();
+        let is_removed = |id: &&RaftId| {
+            group.get_node(id).is_some_and(|peer| !cluster.members.contains_key(&peer.node()))
+        };
+        let has_no_majority = |voters: &BTreeSet<RaftId>| {
+            !voters.is_empty() && voters.iter().filter(is_removed).count() * 2 >= voters.len()
+        };
+        group.get_node(&self.id).is_some() && group.get_joint_config().iter().any(has_no_majority)
+    }
+
     /// Returns the data that a forced recovery would keep, and may lose.
     ///
     /// # Errors

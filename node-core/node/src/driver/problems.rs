@@ -60,8 +60,10 @@ impl ShellProblems {
         if let Some(group) = parts.consensus.group() {
             problems.extend(self.leader.problem(Instant::now(), &group.view()));
             let is_alone = group.has_overlay() && group.voters().is_lost();
-            problems
-                .extend(self.survivor.problem(Instant::now(), is_alone.then(|| group.cluster())));
+            let survival = self.survivor.problem(Instant::now(), is_alone.then(|| group.cluster()));
+            let removal =
+                group.needs_recovery().then(|| survivor::removal_problem(group.cluster()));
+            problems.extend(removal.or(survival));
             let add_schedule_problems = |state: &ClusterState| {
                 let entries = state.schedules().iter();
                 problems.extend(

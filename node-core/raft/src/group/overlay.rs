@@ -202,7 +202,7 @@ impl RaftGroup {
         let membership = self.membership.borrow().clone();
         let is_alone = membership.peer_loss != PeerLoss::Unconfirmed;
         if self.has_overlay() {
-            return is_alone && runs_alone_on(self.me);
+            return (is_alone || self.needs_recovery()) && runs_alone_on(self.me);
         }
 
         let partner = membership.partner(self.me);
@@ -246,11 +246,15 @@ impl RaftGroup {
     /// Returns `true` if this node has the evidence to continue in place of the voter. A laptop must
     /// have observed the loss, because its state may be weeks old.
     fn may_stand_in(&self) -> bool {
+        let needs_recovery = self.needs_recovery();
         let membership = self.membership.borrow();
         match membership.peer_loss {
             PeerLoss::Seen => true,
             PeerLoss::Lasting => !membership.portable.contains(&self.me),
-            PeerLoss::Presumed | PeerLoss::Unconfirmed => false,
+            // The last member has no partner, and so no evidence.
+            PeerLoss::Presumed | PeerLoss::Unconfirmed => {
+                needs_recovery && membership.members.keys().eq([&self.me])
+            }
         }
     }
 

@@ -65,6 +65,18 @@ async fn voter_starts_no_run_that_the_survivor_may_have_started() {
     assert!(!site.group(1).has_overlay());
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn removal_of_the_voter_calls_for_a_recovery_and_stops_no_run() {
+    let mut site = site_with_survivor().await;
+    assert!(!site.group(1).needs_recovery());
+
+    site.members.retain(|node| *node != 0);
+    site.update_membership();
+
+    assert!(site.group(1).needs_recovery());
+    assert!(site.group(1).may_start_runs(|_| true).await);
+}
+
 /// Returns a site whose second member has seen the loss of the voter.
 async fn site_with_survivor() -> Site {
     let mut site = Site::new();

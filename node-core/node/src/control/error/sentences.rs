@@ -196,7 +196,7 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
         ErrorCode::NoQuorum { have, need } => (
             "Nothing was changed.",
             format!("Too few computers are reachable: {have} of {need} needed."),
-            "Start a missing computer, or wait until one returns.",
+            "Start a missing computer. If it is gone for good, recover the cluster without it.",
         ),
         ErrorCode::NoLeader => (
             "Nothing was changed.",

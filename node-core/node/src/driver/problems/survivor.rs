@@ -42,6 +42,14 @@ impl SurvivorWatch {
     }
 }
 
+/// Returns the problem of a cluster whose majority of voters was removed, and so cannot return.
+pub(super) fn removal_problem(cluster: ClusterId) -> ProblemView {
+    let text = "The cluster still depends on a removed computer";
+    ProblemView::new(ProblemKind::NoQuorum, Subject::Cluster(cluster), text)
+        .detail("Settings, locks and exclusive agents wait until you recover without it.")
+        .remedy(Remedy::view_recovery())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
