@@ -1,6 +1,6 @@
-//! Combines one path of a tree with the rest of another.
+//! Combines some paths of a tree with the rest of another.
 
-use std::{collections::BTreeMap, path::Path};
+use std::collections::BTreeMap;
 
 use covey_types::ContentId;
 
@@ -14,28 +14,38 @@ use crate::{
 };
 
 impl ContentStore {
-    /// Returns a tree with the file or folder `path` of the tree `source`, and all other files of the tree
-    /// `base`. Needs no chunks. The tree is freed unless it is [kept](Self::keep) under a
+    /// Returns a tree with the `paths` of a [`file_group`](Self::file_group) as they are in the tree
+    /// `source`, and all other files of the tree `base`.
+    ///
+    /// Needs no chunks. The tree is freed unless it is [kept](Self::keep) under a
     /// [guard](Self::guard) from before this call.
     ///
     /// # Errors
     ///
-    /// [`ContentError::NoFile`] if `source` lacks the path, [`ContentError::Path`] if `base` has a file in
+    /// [`ContentError::NoFile`] if `source` lacks the first path, [`ContentError::Path`] if `base` has a file in
     /// place of a folder above the path, [`ContentError::Missing`] if a page is not here, and I/O errors.
     pub fn graft(
         &self,
         base: Option<ContentId>,
         source: ContentId,
-        path: &Path,
+        paths: &[Vec<u8>],
     ) -> Result<StoredFolder, ContentError> {
         let _guard = self.guard();
-        let scope = TreePath::from_path(path)?;
-        let mut entries = self.entries_at(source, &scope)?;
+        let scopes: Vec<TreePath> = paths.iter().map(|path| TreePath::from_bytes(path)).collect();
+        let is_grafted = |path: &TreePath| scopes.iter().any(|scope| scope.contains(path));
+        let mut entries = BTreeMap::new();
+        for (index, scope) in scopes.iter().enumerate() {
+            match self.entries_at(source, scope) {
+                Err(ContentError::NoFile { .. }) if index > 0 => {}
+                result => entries.extend(result?),
+            }
+        }
         if let Some(base) = base {
             let base_entries = self.entries_at(base, &TreePath::default())?;
-            entries.extend(base_entries.into_iter().filter(|(path, _)| !scope.contains(path)));
+            entries.extend(base_entries.into_iter().filter(|(path, _)| !is_grafted(path)));
         }
-        let mut folder = scope.parent();
+
+        let mut folder = scopes.first().map(TreePath::parent).unwrap_or_default();
         let mut missing_folders = Vec::new();
         while !folder.is_root() {
             match entries.get(&folder) {
@@ -59,7 +69,7 @@ impl ContentStore {
         for (path, mut entry) in entries {
             // Breaks hard links between files that come from different trees.
             if let EntryKind::File { same_as, .. } = &mut entry.kind {
-                same_as.take_if(|first| scope.contains(first) != scope.contains(&path));
+                same_as.take_if(|first| is_grafted(first) != is_grafted(&path));
             }
             tree.push(entry, None)?;
         }

@@ -42,6 +42,7 @@
 
 mod archive;
 mod builder;
+mod database;
 mod disk;
 mod error;
 mod file;

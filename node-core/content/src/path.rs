@@ -43,6 +43,11 @@ impl TreePath {
         })
     }
 
+    /// Wraps the result of [`Self::as_bytes`].
+    pub(crate) fn from_bytes(bytes: &[u8]) -> Self {
+        Self(Bytes(bytes.to_vec()))
+    }
+
     /// Returns the path of a file in this folder.
     pub(crate) fn join(&self, name: &OsStr) -> Self {
         let separator: &[u8] = if self.is_root() { &[] } else { &[SEPARATOR] };

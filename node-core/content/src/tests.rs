@@ -1,6 +1,7 @@
 //! Store of one node, on a real disk.
 
 mod damage;
+mod database;
 #[cfg(unix)]
 mod files;
 mod pages;

@@ -52,7 +52,7 @@
 {#snippet restorePath(path: string)}
   <Confirm
     action="Restore {path.slice(path.lastIndexOf('/') + 1)}"
-    sentence="Stops {name}, puts back {path} as of {when}, and starts it again if it ran. All other files stay as they are."
+    sentence="Stops {name}, puts back {path} as of {when}, and starts it again if it ran. A database comes back with its journal. All other files stay as they are."
     {reason}
     line="{line} --path {shellQuote(path)}"
     onconfirm={() => restoreAndClose(path)}>Restore…</Confirm

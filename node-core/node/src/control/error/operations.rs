@@ -25,6 +25,9 @@ impl BackupError {
                 "Take an id from the list of its snapshots."
             }
             Self::NoFile { .. } => "Choose another snapshot, or a path within the data folder.",
+            Self::PartOfDatabase { .. } => {
+                "Restore that whole folder, or download the file instead."
+            }
             Self::NoDataFolder { .. } => {
                 "Start an agent that keeps its files; of several copies name one, as in notes.1."
             }

@@ -29,6 +29,13 @@ pub enum BackupError {
         /// Latest snapshot with the path.
         latest: Option<String>,
     },
+    /// The path is valid only together with the other files of a database.
+    #[error("{path} is part of the database in {}, which would be damaged by restoring only a part", if folder.is_empty() { "the data folder" } else { folder.as_str() })]
+    PartOfDatabase {
+        path: String,
+        /// Folder of the database; empty for the data folder itself.
+        folder: String,
+    },
     /// No agent of this name has a data folder.
     #[error("there is no agent {name} with a data folder")]
     NoDataFolder { name: Name },

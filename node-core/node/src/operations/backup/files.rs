@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use covey_content::{ContentError, ContentStore, FileChange, FileInfo, FileKind, StoredFolder};
+use covey_content::{ContentError, ContentStore, FileChange, FileInfo, FileKind};
 use covey_types::{ContentId, Name};
 
 use super::{
@@ -95,7 +95,7 @@ pub(crate) async fn download(
     let selection = history.select(snapshot.as_deref())?;
     let _guard = content.store().guard();
     let id = match path {
-        Some(path) => tree_with_only_path(content, &history, &selection, path).await?.content,
+        Some(path) => tree_with_only_path(content, &history, &selection, path).await?.0,
         None => selection.snapshot.files.content,
     };
     match fetch_intact(content, id, &selection).await {
@@ -125,20 +125,38 @@ pub(super) async fn fetch_intact(
     content.fetch(id, &source.view.nodes).await
 }
 
-/// Returns a tree that contains only `path` of a snapshot. The chunks of that tree may not be on
-/// this node yet.
+/// Returns a tree that contains only `path` of a snapshot and the files that belong to it, and the
+/// encoded paths of this group. The chunks of the tree may not be on this node yet.
 pub(super) async fn tree_with_only_path(
     content: &Content,
     history: &History,
     source: &SelectedSnapshot,
     path: PathBuf,
-) -> Result<StoredFolder, DataOperationError> {
+) -> Result<(ContentId, Vec<Vec<u8>>), DataOperationError> {
     let id = source.snapshot.files.content;
     let graft_path = path.clone();
     // Ignore a failed fetch: the local pages may cover `path`, and `graft` fails if they do not.
     drop(fetch_pages(content, source).await);
-    let tree = content.run(move |store| store.graft(None, id, &graft_path)).await;
+    let graft = move |store: &ContentStore| {
+        let paths = store.file_group(id, &graft_path)?;
+        Ok((store.graft(None, id, &paths)?.content, paths))
+    };
+    let tree = content.run(graft).await;
     with_snapshot_hint(content, history, &path, tree).await
+}
+
+/// Refuses to restore `path` alone if it is a part of a database folder.
+pub(super) async fn check_separable(
+    content: &Content,
+    source: &SelectedSnapshot,
+    path: PathBuf,
+) -> Result<(), DataOperationError> {
+    let id = source.snapshot.files.content;
+    let text = escape(&path);
+    match content.run(move |store| Ok(store.database_around(id, &path)?.map(escape))).await? {
+        Some(folder) => Err(BackupError::PartOfDatabase { path: text, folder }.into()),
+        None => Ok(()),
+    }
 }
 
 /// Converts an error that occurred while reading or writing the local `folder`.

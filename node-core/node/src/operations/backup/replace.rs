@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep};
 
 use super::{
     BackupError, DataOperationError, DataOperations,
-    files::{fetch_intact, folder_error, tree_with_only_path},
+    files::{check_separable, fetch_intact, folder_error, tree_with_only_path},
     history::History,
     paths::{local_folder, parse_snapshot_path},
     view::SnapshotView,
@@ -46,8 +46,8 @@ pub(super) struct NewAgent {
 #[derive(Debug)]
 struct Replacement {
     content: ContentId,
-    /// Only path to replace; `None` for all files.
-    path: Option<PathBuf>,
+    /// Only paths to replace; `None` for all files.
+    path: Option<Vec<Vec<u8>>>,
     cause: SnapshotCause,
 }
 
@@ -89,9 +89,14 @@ pub(crate) async fn restore(
         let store = &node.parts.content;
         let source = history.select(Some(&snapshot))?;
         let _guard = store.store().guard();
-        let content = match path.clone() {
-            Some(path) => tree_with_only_path(store, &history, &source, path).await?.content,
-            None => source.snapshot.files.content,
+        let (content, path) = match path {
+            Some(path) => {
+                let (tree, paths) =
+                    tree_with_only_path(store, &history, &source, path.clone()).await?;
+                check_separable(store, &source, path).await?;
+                (tree, Some(paths))
+            }
+            None => (source.snapshot.files.content, None),
         };
         fetch_intact(store, content, &source).await?;
         if let (Some(_), Ok(newest)) = (&path, history.select(None)) {
@@ -230,7 +235,16 @@ pub(super) async fn store_folder(
         if !source.is_dir() {
             return Err(io::Error::from(io::ErrorKind::NotADirectory).into());
         }
-        store.put_data(&name, &source, &exclude, None)
+
+        // Files that are read at different times, such as a database and its journal, fit
+        // together only if none has changed meanwhile.
+        let first = store.put_data(&name, &source, &exclude, None)?;
+        let second = store.put_data(&name, &source, &exclude, Some(first.content))?;
+        if first.digest != second.digest {
+            let reason = "its files changed during the copy; stop the program that writes to them";
+            return Err(io::Error::other(reason).into());
+        }
+        Ok(second)
     });
     task.await.map_err(|error| folder_error(&folder, error))
 }
@@ -284,7 +298,7 @@ async fn with_path(
     content: &Content,
     current: &DataStart,
     source: ContentId,
-    path: PathBuf,
+    path: Vec<Vec<u8>>,
 ) -> Result<ContentId, DataOperationError> {
     let base = current.snapshot.as_ref().map(|snapshot| snapshot.files.content);
     if let Some(base) = base {
