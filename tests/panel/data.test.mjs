@@ -12,7 +12,7 @@ const MINUTE_MS = 60_000;
 
 const historyOf = (node) => node.replyTo("data.history", { name: "notes" });
 
-test("conflict shows what differs, and its side is restored before it is discarded", async () => {
+test("conflict shows what differs, and a restore of its side decides it", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
     const history = historyOf(node);
     const { snapshots } = history;
@@ -27,10 +27,9 @@ test("conflict shows what differs, and its side is restored before it is discard
     history.snapshots = [...snapshots, conflict];
     const changes = [{ path: "calendars/ann/dentist.ics", kind: "removed" }];
     node.stub("data.diff", { changes, total: 1 });
-    node.stub("data.restore", conflict);
-    node.stub("data.discard", () => {
-      assert.equal(node.requestsOf("data.restore").length, 1);
+    node.stub("data.restore", () => {
       history.snapshots = snapshots;
+      return conflict;
     });
     await go("#/agents/notes?tab=data");
     const card = page.getByRole("region", { name: /^Conflict with/ });
@@ -43,7 +42,6 @@ test("conflict shows what differs, and its side is restored before it is discard
 
     await card.waitFor({ state: "detached" });
     assert.equal(node.requestsOf("data.restore")[0].snapshot, conflict.id);
-    assert.equal(node.requestsOf("data.discard")[0].id, conflict.id);
   });
 });
 

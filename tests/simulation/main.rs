@@ -75,7 +75,10 @@ mod requirements;
 #[cfg(test)]
 mod restart;
 #[cfg(test)]
+mod restore;
+#[cfg(test)]
 mod retries;
+#[cfg(test)]
 mod rolling;
 #[cfg(test)]
 mod secrets;

@@ -28,10 +28,12 @@
 mod command;
 mod local;
 mod machine;
+mod replacement;
 mod standby;
 mod status;
 mod takeover;
 
 pub use crate::outbox::DataError;
 pub use machine::DataService;
+pub use replacement::ReplacementProgress;
 pub use status::{DataConflict, DataRisk, DataStatus, DataWait, StoredSnapshot};

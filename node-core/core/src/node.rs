@@ -36,6 +36,7 @@ mod monitor;
 mod names;
 mod problems;
 mod queries;
+mod replacement;
 mod requirements;
 mod restore;
 mod secrets;

@@ -23,7 +23,7 @@ mod writer;
 pub use alert::{Acknowledged, Alert, AlertChange, AlertSilence, Breach, Muted};
 pub use amendment::Amendment;
 pub use clock::{Causality, VectorClock};
-pub use data::{DataRecord, Discarded};
+pub use data::{DataRecord, Discarded, ReplacementOrder, ReplacementRecord};
 pub use invite::{InviteId, InviteKey, InviteRecord};
 pub use item::{
     AgentAssignment, ForwardingRecord, GroupMembership, NodeRecord, NodeRecordKey, RecordKind,

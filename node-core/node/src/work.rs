@@ -2,7 +2,6 @@
 
 pub(crate) mod balancer;
 pub(crate) mod catalogs;
-pub(crate) mod data;
 pub(crate) mod event_feeds;
 pub(crate) mod exec;
 pub(crate) mod images;

@@ -21,6 +21,7 @@ mod project;
 mod protocol;
 mod queue;
 mod relation;
+mod replacement;
 pub mod replica;
 mod requirement;
 mod restart;
@@ -55,6 +56,7 @@ pub use project::{
 pub use protocol::{is_callers_mistake, is_reserved};
 pub use queue::{MessageQueue, MessageRank, TaskPriority};
 pub use relation::{Dependency, GroupStrategy, Handoff, OnLoss, PartitionClass, SupervisionGroup};
+pub use replacement::{Replacement, ReplacementStage, ReplacementStep};
 pub use requirement::{Requirement, UnmetRequirements};
 pub use restart::{ExitConsequence, RestartPolicy, RestartRule};
 pub use runtime::{Builtin, Program, Runtime, RuntimeKind, SpecFile, Stdio, relative_program};

@@ -291,6 +291,11 @@ pub enum EventKind {
     AgentUpdated { name: Name },
     /// The new version of an agent or a replica has failed its trial, which ends the update.
     AgentUpdateFailed { name: Name, reason: Excerpt },
+    /// The user of `by` replaced files of an agent: by those of a snapshot if `restored`, and else
+    /// by a copy of a folder.
+    DataReplaced { name: Name, by: NodeId, restored: bool },
+    /// A restore, a put, an import or an export has failed.
+    DataOperationFailed { name: Name, reason: Excerpt },
     /// Event with a kind or fields that this version does not know, or with repeats. New variants
     /// go before this one.
     #[serde(skip)]

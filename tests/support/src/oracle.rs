@@ -170,7 +170,9 @@ const MIN_STAMP: Stamp = Stamp { wall: Wall(0), counter: 0, node: covey_types::N
 /// Shared keys that a command writes.
 fn written_by(command: &Command) -> Vec<SharedKey> {
     match command {
-        Command::StartAgent { spec, .. } | Command::CreateAgent { spec, .. } => {
+        Command::StartAgent { spec, .. }
+        | Command::CreateAgent { spec, .. }
+        | Command::StartAgentWithData { spec, .. } => {
             vec![SharedKey::Spec(spec.name.clone()), SharedKey::Intent(spec.name.clone())]
         }
         Command::UpdateAgent { spec } => vec![SharedKey::Spec(spec.name.clone())],
@@ -208,7 +210,10 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
             vec![SharedKey::Cleanup(namespace.clone())]
         }
         Command::DiscardSnapshot { name, .. } => vec![SharedKey::Discarded(name.clone())],
+        Command::ReplaceData { name, .. } => vec![SharedKey::Replacement(name.clone())],
         Command::AcceptDataLoss { .. }
+        | Command::ReportDataFailure { .. }
+        | Command::DismissDataFailure { .. }
         | Command::FixImages { .. }
         | Command::ModelKey(_)
         | Command::Report { .. }

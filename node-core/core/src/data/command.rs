@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use covey_types::{
-    agent::{DataStart, HolderState, SnapshotId},
+    agent::{HolderState, SnapshotId},
     event::EventKind,
     ids::{Name, NodeId},
 };
@@ -12,7 +12,7 @@ use crate::{
     data::{DataError, DataService, takeover::restate},
     outbox::Outbox,
     records::{Discarded, SharedKey, SharedValue},
-    supervision::{DataGate, Lineage, LocalView, desired_state, discarded, name_of, status_of},
+    supervision::{DataGate, Lineage, LocalView, discarded},
 };
 
 impl DataService {
@@ -67,41 +67,5 @@ impl DataService {
         );
         out.event_by(actor, EventKind::DataDiscarded { name, snapshot: id });
         Ok(())
-    }
-
-    /// Returns the current data of a stopped agent. Files that a user supplies become a child of
-    /// this version.
-    ///
-    /// # Errors
-    ///
-    /// The agent has no folder, has not stopped, or its current data is in no reachable snapshot.
-    pub fn base(name: &Name, view: LocalView<'_>) -> Result<DataStart, DataError> {
-        let lineage = Lineage::of(name, view);
-        let owned_name = || name.clone();
-        let start = lineage.start().ok_or_else(|| DataError::NoFolder { name: owned_name() })?;
-        let runs_on = |node| {
-            let status = status_of(view.gossip, node, name);
-            view.membership.is_present(node)
-                && status.is_some_and(|status| status.phase.is_active())
-        };
-        let should_run = desired_state(view.gossip, name).is_some_and(|desired| desired.intent.run);
-        if should_run || view.roster.iter().any(|(node, _)| runs_on(node)) {
-            return Err(DataError::InUse { name: owned_name() });
-        }
-        match lineage.gate() {
-            DataGate::Open => Ok(start),
-            DataGate::Closing(_) => Err(DataError::InUse { name: owned_name() }),
-            DataGate::Only(node) => {
-                let reason = lineage.record(node).and_then(|record| record.failure.clone());
-                Err(DataError::SnapshotFailed {
-                    name: owned_name(),
-                    reason: reason.unwrap_or_default(),
-                })
-            }
-            DataGate::Awaits(node) => {
-                let node = name_of(view.gossip, node).map_or_else(|| node.short(), str::to_owned);
-                Err(DataError::HolderAbsent { name: owned_name(), node })
-            }
-        }
     }
 }

@@ -38,6 +38,10 @@ pub(super) struct LocalData {
     pub(super) provisional_since: Option<Instant>,
     /// Time from which the missing second copy is reported as a risk.
     pub(super) risk_from: Option<Instant>,
+    /// `true` while the host takes a step of a replacement.
+    pub(super) is_replacing: bool,
+    /// Id of the replacement whose latest step has failed, and the reason.
+    pub(super) replacement_failure: Option<(u64, String)>,
 }
 
 impl LocalData {
@@ -79,6 +83,10 @@ impl LocalData {
             DataOutcome::Refused(reason) => {
                 let until = now + Self::REFUSAL_DURATION;
                 (self.refusal, self.fetch_at) = (Some((reason, until)), Some(until));
+            }
+            DataOutcome::ReplacementStep { id, failure } => {
+                self.is_replacing = false;
+                self.replacement_failure = failure.map(|reason| (id, reason));
             }
             DataOutcome::Done => {}
         }
@@ -134,6 +142,7 @@ impl LocalData {
                 .collect(),
             failure: self.failure.clone(),
             refusal: self.refusal.as_ref().map(|(reason, _)| reason.clone()),
+            replacement: self.catalog.replacement,
         };
         (record != DataRecord::default()).then_some(record)
     }

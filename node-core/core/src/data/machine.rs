@@ -23,6 +23,7 @@ use crate::{
     data::{
         DataRisk, DataStatus, DataWait,
         local::LocalData,
+        replacement,
         standby::{keepers, obsolete_snapshots, spare_folder},
         status::is_only_on,
         takeover::{LossEvidence, refutation, restate, takeover_wait, verdict},
@@ -32,7 +33,8 @@ use crate::{
     records::{NodeRecord, NodeRecordKey, SharedKey},
     supervision::{
         DataGate, DesiredState, Lineage, LocalView, Supervision, Update, data_record,
-        desired_state, is_data_final, needs_restart, placement::PlacementCandidate, status_of,
+        desired_state, is_data_final, needs_restart, open_order, placement::PlacementCandidate,
+        status_of,
     },
 };
 
@@ -85,7 +87,13 @@ impl DataService {
     }
 
     /// Publishes the catalogs on the disk, before any agent is placed.
-    pub fn begin(&self, out: &mut Outbox) {
+    pub fn begin(&mut self, view: LocalView<'_>, out: &mut Outbox) {
+        // An order may concern an agent of which no member has data yet.
+        for (key, _) in view.gossip.shared().iter() {
+            if let SharedKey::Replacement(name) = key {
+                self.touch(view.now, name);
+            }
+        }
         self.agents.iter().for_each(|(name, local)| publish(name, local, out));
     }
 
@@ -124,6 +132,9 @@ impl DataService {
                 SharedKey::Intent(name) | SharedKey::Amendment(name) | SharedKey::Discarded(name),
             ) if self.agents.contains_key(name) => {
                 self.dirty.insert(name.clone());
+            }
+            InternalEvent::SharedChanged(SharedKey::Replacement(name)) => {
+                self.touch(view.now, name);
             }
             InternalEvent::AgentAwaitsData(spec, epoch) => {
                 self.provide_data(spec, *epoch, view, out);
@@ -238,11 +249,16 @@ impl DataService {
                 evaluation.decide_holder(local, is_sweeping);
             }
             evaluation.request_operations(local, supervision, out);
+            if supervision.is_settled() {
+                replacement::advance(me, name, local, &evaluation.lineage, view, out);
+            }
             let record = local.record();
             if record.as_ref() != data_record(view.gossip, me, name) {
                 publish(name, local, out);
             } else if record.is_none()
                 && !local.is_fetching()
+                && !local.is_replacing
+                && open_order(view.gossip, name).is_none()
                 && evaluation.lineage.present().next().is_none()
             {
                 self.agents.remove(name);

@@ -244,6 +244,8 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         // Workers write these keys in normal operation. The host of an agent amends its intent at
         // its end and in a planned move, and stewards write assignments and alerts.
         SharedKey::Amendment(_) | SharedKey::Assignment(_) | SharedKey::Alert(..) => Role::Worker,
+        // The executor writes the outcome, and checks the rights of the signer of an order.
+        SharedKey::Replacement(_) => Role::Worker,
         // The host of an instance judges its trial, and whether it runs well.
         SharedKey::UpdatePass(_) | SharedKey::UpdateFailure(_) | SharedKey::ProvenHost(_) => {
             Role::Worker

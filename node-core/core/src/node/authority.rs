@@ -46,6 +46,10 @@ impl Command {
             | Self::RemoveAgent { .. }
             | Self::AcceptDataLoss { .. }
             | Self::DiscardSnapshot { .. }
+            | Self::StartAgentWithData { .. }
+            | Self::ReplaceData { .. }
+            | Self::ReportDataFailure { .. }
+            | Self::DismissDataFailure { .. }
             | Self::Cordon { .. }
             | Self::Drain { .. }
             | Self::Alert { .. }
@@ -164,12 +168,15 @@ impl Node {
     ) -> Result<Option<CommandOutcome>, CommandError> {
         match command {
             Command::StartAgent { spec, pin, replace } => {
-                self.start_agent(actor, AgentOrder { spec: *spec, pin, replace, run: true })?;
+                self.start_agent(
+                    actor,
+                    AgentOrder { spec: *spec, pin, replace, run: true, first_data: None },
+                )?;
             }
             Command::CreateAgent { spec, pin } => {
                 self.start_agent(
                     actor,
-                    AgentOrder { spec: *spec, pin, replace: false, run: false },
+                    AgentOrder { spec: *spec, pin, replace: false, run: false, first_data: None },
                 )?;
             }
             Command::UpdateAgent { spec } => {
@@ -196,6 +203,27 @@ impl Node {
             }
             Command::DiscardSnapshot { name, id } => {
                 DataService::discard(actor, name, id, local_view!(self), &mut self.out)?;
+            }
+            Command::StartAgentWithData { spec, pin, set } => {
+                let names: Vec<Name> = spec.instances().collect();
+                let first_data = Some(set);
+                let order = AgentOrder { spec: *spec, pin, replace: false, run: true, first_data };
+                self.start_agent(actor, order)?;
+                for name in names {
+                    DataService::dismiss_failure(name.clone(), local_view!(self), &mut self.out);
+                    let event = EventKind::DataReplaced { name, by: actor, restored: false };
+                    self.out.event_by(actor, event);
+                }
+            }
+            Command::ReplaceData { name, replacement } => {
+                let view = local_view!(self);
+                DataService::order_replacement(actor, name, *replacement, view, &mut self.out)?;
+            }
+            Command::ReportDataFailure { name, reason } => {
+                DataService::report_failure(name, &reason, local_view!(self), &mut self.out);
+            }
+            Command::DismissDataFailure { name } => {
+                DataService::dismiss_failure(name, local_view!(self), &mut self.out);
             }
             Command::MoveAgent { name, to } => {
                 self.supervision.move_agent(actor, name, to, local_view!(self), &mut self.out)?;

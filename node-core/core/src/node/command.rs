@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use covey_types::{
-    agent::{AgentSpec, ProgramPolicy, SnapshotId, image::ImageDigests},
+    agent::{AgentSpec, DataSetId, ProgramPolicy, Replacement, SnapshotId, image::ImageDigests},
     alert::{AlertRule, Subject},
     audience::Audience,
     certificate::Role,
@@ -33,7 +33,9 @@ pub enum Command {
         /// `true` to permit replacing an agent of the same name.
         replace: bool,
     },
-    /// Creates an agent that is stopped, so that it can be given data before it runs.
+    /// Starts a new agent with the data set `set`, whose first snapshots this node has recorded.
+    StartAgentWithData { spec: Box<AgentSpec>, pin: Option<NodeId>, set: DataSetId },
+    /// Creates an agent that is stopped.
     CreateAgent {
         spec: Box<AgentSpec>,
         /// Preferred node, chosen by the user; used while that node is up.
@@ -58,6 +60,13 @@ pub enum Command {
     AcceptDataLoss { name: Name },
     /// Deletes one side of a conflict, or the data of a removed agent, on all members.
     DiscardSnapshot { name: Name, id: SnapshotId },
+    /// Orders the replacement of an agent's files; see
+    /// [`Node::replacement_progress`](crate::Node::replacement_progress).
+    ReplaceData { name: Name, replacement: Box<Replacement> },
+    /// Makes a problem of an operation on data that has failed after its client left.
+    ReportDataFailure { name: Name, reason: String },
+    /// Ends the problem of a failed operation on data, whose client has got the error.
+    DismissDataFailure { name: Name },
     /// Claims names for this node.
     Register { names: Vec<(Name, Metadata)> },
     /// Releases names of this node.

@@ -41,6 +41,7 @@ impl Node {
         problems.extend(self.network_problem());
         problems.extend(self.agent_problems());
         problems.extend(self.update_problems());
+        problems.extend(self.replacement_problems());
         problems.extend(self.secret_problem());
         problems.extend(addresses::problems(self.specs().map(AsRef::as_ref).collect()));
         problems.extend(self.tls_problem());

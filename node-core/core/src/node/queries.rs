@@ -15,7 +15,7 @@ use covey_types::{
 };
 
 use crate::{
-    data::{DataError, DataService, DataStatus},
+    data::DataStatus,
     event_store::{EventLag, Retention},
     gossip::shared::SharedValues,
     membership::Peer,
@@ -446,16 +446,6 @@ impl Node {
     #[must_use]
     pub fn data_only_on(&self, node: NodeId) -> Vec<Name> {
         self.data.only_on(node, self.local_view())
-    }
-
-    /// Returns the current snapshot of a stopped agent. Files that a person imports become a
-    /// descendant of this snapshot.
-    ///
-    /// # Errors
-    ///
-    /// See [`DataService::base`].
-    pub fn data_base(&self, name: &Name) -> Result<DataStart, DataError> {
-        DataService::base(name, self.local_view())
     }
 
     /// Returns the newest snapshot of an agent on a present member, with its sources; `None` for an

@@ -15,12 +15,15 @@ pub enum DataError {
     /// agent, on a reachable member.
     #[error("{id} is neither a conflict of {name} nor the data of a removed agent")]
     NotDiscardable { name: Name, id: SnapshotId },
-    /// The agent still uses its data: stop it, and wait for its last snapshot.
-    #[error("{name} has not stopped yet")]
-    InUse { name: Name },
-    /// The last snapshot failed: remove the cause, so that the present files are not lost.
-    #[error("the present files of {name} are in no snapshot: {reason}")]
-    SnapshotFailed { name: Name, reason: String },
+    /// A replacement of the files has not ended: wait for it.
+    #[error("another command replaces the files of {name}")]
+    InProgress { name: Name },
+    /// The user may not run commands in the agent: use the computer of its owner.
+    #[error("changing the files of {name} needs the right to run commands in it, but {reason}")]
+    NoRight { name: Name, reason: String },
+    /// No present member may store the files: start one.
+    #[error("no computer that may keep the data of {name} is reachable")]
+    NoKeeper { name: Name },
     /// The node with the newest data is unreachable: start that computer, or accept the loss.
     #[error("the newest data of {name} may be on {node}, which is not reachable")]
     HolderAbsent { name: Name, node: String },

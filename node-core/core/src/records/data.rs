@@ -1,6 +1,10 @@
-//! Published state of an agent's data on a node, and snapshots that a person discarded.
+//! Published state of an agent's data on a node, and the decisions of people about data.
 
-use covey_types::agent::{DataSnapshot, FolderState, Holder, Version};
+use covey_types::{
+    agent::{DataSnapshot, FolderState, Holder, Replacement, ReplacementStage, Version},
+    event::Excerpt,
+    ids::NodeId,
+};
 use serde::{Deserialize, Serialize};
 
 /// Data of one agent on one node. Every snapshot in it is on the disk of that node.
@@ -21,6 +25,9 @@ pub struct DataRecord {
     /// Snapshots from before the latest updates, which follow the head to its keepers.
     #[serde(default)]
     pub ways_back: Vec<DataSnapshot>,
+    /// Stage of the latest replacement that the node executes.
+    #[serde(default)]
+    pub replacement: Option<ReplacementStage>,
 }
 
 /// Side of a conflict, or data of a removed agent, that a person discarded.
@@ -43,4 +50,27 @@ impl Discarded {
         *version == self.version
             || self.version.descends_from(version) && !kept.may_descend_from(version)
     }
+}
+
+/// Latest replacement of an agent's files: an order, which its executor overwrites with the outcome.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ReplacementRecord {
+    /// The signer wants the files replaced.
+    Ordered(Box<ReplacementOrder>),
+    /// The signer has recorded the new files as a snapshot.
+    Done { id: u64 },
+    /// The files are unchanged. `id` is `None` for an operation that wrote no order.
+    Failed { id: Option<u64>, reason: Excerpt },
+}
+
+/// Order to replace the files of an agent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReplacementOrder {
+    pub replacement: Replacement,
+    /// Only node that may execute the order, so that it takes effect at most once.
+    pub executor: NodeId,
+    /// Version of the head that the signer knew.
+    pub head: Version,
+    /// Node and term of the holder that the signer knew. The order lapses with the next holder.
+    pub holder: Option<(NodeId, u64)>,
 }

@@ -21,8 +21,8 @@ use serde::{Deserialize, Serialize};
 use crate::records::{
     Alert, AlertSilence, Amendment, Breach, CounterEntry, DataRecord, Discarded, Freeze, InviteId,
     InviteRecord, KeyUsageRecord, MemberViews, MigrationStatus, ModelKeyRecord, RebalancePlan,
-    SealedSecret, SnapshotVersion, SpecVersion, TlsAuthority, UpdateFailure, UpdateRecord,
-    VariableEntry, WrappedKey, WriterId,
+    ReplacementRecord, SealedSecret, SnapshotVersion, SpecVersion, TlsAuthority, UpdateFailure,
+    UpdateRecord, VariableEntry, WrappedKey, WriterId,
 };
 
 /// Key of a node record.
@@ -239,6 +239,8 @@ pub enum SharedKey {
     ProvenHost(Name),
     /// Mark of a portable computer, for members that start while it is absent.
     Portable(NodeId),
+    /// Latest replacement of the files of an agent or a replica.
+    Replacement(Name),
     /// Key that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -343,6 +345,8 @@ pub enum SharedValue {
     ProvenHost(Arc<NodeId>),
     /// Mark of a portable computer.
     Portable,
+    /// Latest replacement of the files of an agent or a replica.
+    Replacement(Arc<ReplacementRecord>),
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),

@@ -40,6 +40,8 @@ pub struct AgentOrder {
     pub replace: bool,
     /// `false` to leave the agent stopped.
     pub run: bool,
+    /// Data set that has the first files of a new agent already.
+    pub first_data: Option<DataSetId>,
 }
 
 /// Agent, replicated agent or replica behind a requested name.
@@ -65,7 +67,7 @@ impl Supervision {
     pub fn start_agent(
         &self,
         actor: NodeId,
-        AgentOrder { mut spec, pin, replace, run }: AgentOrder,
+        AgentOrder { mut spec, pin, replace, run, first_data }: AgentOrder,
         view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
@@ -96,8 +98,11 @@ impl Supervision {
             return Err(SpecError::Cycle { path }.into());
         }
         let generation = previous.as_ref().map_or(0, |previous| previous.intent.generation + 1);
-        let mut data_set =
-            previous.as_ref().map(|previous| previous.intent.data_set).unwrap_or_default();
+        let mut data_set = previous
+            .as_ref()
+            .map(|previous| previous.intent.data_set)
+            .or(first_data)
+            .unwrap_or_default();
         // Drawn before the agent has a folder, so that a command from a node that has missed the
         // first folder writes the same data set.
         let may_have_data =
@@ -284,6 +289,7 @@ impl Supervision {
                 SharedValue::RemovedData,
             );
         }
+        delete_existing(target.spec.instances().map(SharedKey::Replacement), view.gossip, out);
         let verdicts = target.spec.instances().map(SharedKey::UpdatePass);
         let update = [SharedKey::Update(name.clone()), SharedKey::UpdateFailure(name.clone())];
         delete_existing(verdicts.chain(update), view.gossip, out);

@@ -12,7 +12,7 @@ use covey_types::{
 use crate::{
     records::SharedKey,
     supervision::{
-        DesiredState, TargetChoice,
+        DesiredState, Lineage, TargetChoice,
         decision_inputs::DecisionInputs,
         gate::HostedDecision,
         hosted_agent::{HostedAgent, MigrationStage},
@@ -139,6 +139,11 @@ impl DecisionInputs<'_> {
         }
         if hosted.status.phase == AgentPhase::Finished {
             return Decision::Finish;
+        }
+        // A parked instance is removed too, so that the agent tries the new files at once.
+        if desired.spec.data.is_some() && Lineage::of(&desired.name, self.view).is_being_replaced()
+        {
+            return Decision::Stop;
         }
         // A restart after an exit would give the program the newest value of the secret.
         if !self.may_use_secrets(&hosted.spec, desired.intent.owner) {

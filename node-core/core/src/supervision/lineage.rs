@@ -12,6 +12,7 @@ use crate::{
     supervision::{
         LocalView, desired_state,
         placement::{Exclusion, PlacementCandidate},
+        replacement::replacing_node,
     },
 };
 
@@ -28,6 +29,8 @@ pub struct Lineage<'a> {
     /// Snapshots on present members from which no other one descends, of all data sets.
     tips: Vec<&'a DataSnapshot>,
     head: Option<&'a DataSnapshot>,
+    /// Node that is ready to replace the files.
+    replacing: Option<NodeId>,
 }
 
 /// Precondition of the start of an agent with data.
@@ -60,8 +63,16 @@ impl<'a> Lineage<'a> {
             .filter(|holder| Some(holder.set) == set)
             .reduce(|latest, holder| if holder.supersedes(latest) { holder } else { latest });
         let discarded = discarded(view.gossip, name);
-        let mut lineage =
-            Self { view, set, records, discarded, holder, tips: Vec::new(), head: None };
+        let mut lineage = Self {
+            view,
+            set,
+            records,
+            discarded,
+            holder,
+            tips: Vec::new(),
+            head: None,
+            replacing: None,
+        };
         lineage.tips = lineage.maximal_tips();
         let current_tips =
             lineage.tips.iter().copied().filter(|tip| lineage.is_current(&tip.version));
@@ -71,6 +82,7 @@ impl<'a> Lineage<'a> {
         lineage.head = current_tips
             .filter(|tip| !is_overruled(tip))
             .reduce(|head, tip| if tip.prevails_over(head) { tip } else { head });
+        lineage.replacing = replacing_node(name, &lineage, view);
         lineage
     }
 
@@ -181,6 +193,16 @@ impl<'a> Lineage<'a> {
     /// Returns the precondition of a start (D1, D2).
     #[must_use]
     pub fn gate(&self) -> DataGate {
+        self.replacing.map_or_else(|| self.holder_gate(), DataGate::Closing)
+    }
+
+    /// Returns `true` while no instance may run, because a node is ready to replace the files.
+    pub(crate) fn is_being_replaced(&self) -> bool {
+        self.replacing.is_some()
+    }
+
+    /// Returns the precondition of a new snapshot after the head.
+    pub(crate) fn holder_gate(&self) -> DataGate {
         let is_open = |record: &DataRecord| {
             record
                 .folder

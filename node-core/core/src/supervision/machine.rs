@@ -288,7 +288,9 @@ impl Supervision {
             InternalEvent::SharedChanged(SharedKey::Intent(name) | SharedKey::Amendment(name)) => {
                 self.schedule_evaluation(name, view.gossip);
             }
-            InternalEvent::SharedChanged(SharedKey::Assignment(name)) => {
+            InternalEvent::SharedChanged(
+                SharedKey::Assignment(name) | SharedKey::Replacement(name),
+            ) => {
                 self.dirty.insert(name.clone());
             }
             InternalEvent::LivenessChanged(node, liveness) => {

@@ -4,11 +4,14 @@ use std::{io, sync::Arc};
 
 use covey_types::{
     ContentId, Epoch, Name,
-    agent::{Catalog, DataOperation, DataOutcome, DataStart, SnapshotCause},
+    agent::{
+        Catalog, DataOperation, DataOutcome, DataSetId, DataStart, Replacement, ReplacementStage,
+        ReplacementStep,
+    },
 };
 
 use super::Host;
-use crate::runtime::table::InstanceLookup;
+use crate::{node_api::FetchError, runtime::table::InstanceLookup};
 
 impl Host {
     /// Returns the catalogs of all agents with data on this node.
@@ -50,6 +53,20 @@ impl Host {
                 };
                 return host.report_data(&name, outcome).await;
             }
+            DataOperation::Replace(replacement, step) => {
+                let id = replacement.id;
+                let result = match step {
+                    ReplacementStep::Prepare => self.prepare_replacement(agent, *replacement).await,
+                    ReplacementStep::Apply(base) => {
+                        self.apply_replacement(agent, base, replacement).await
+                    }
+                };
+                let failure = result.err().map(|error| error.to_string());
+                return host.report_data(&name, DataOutcome::ReplacementStep { id, failure }).await;
+            }
+            DataOperation::AbandonReplacement(id) => {
+                host.update_catalog(agent, move |catalog| catalog.abandon_replacement(id)).await
+            }
             DataOperation::RecordHolder(holder) => {
                 host.update_catalog(agent, |catalog| catalog.record_holder(holder)).await
             }
@@ -76,25 +93,51 @@ impl Host {
         host.report_data(&name, DataOutcome::Done).await;
     }
 
-    /// Makes the stored tree `content` the newest snapshot of a stopped agent, as a child of
-    /// `base`. Emits [`HostEvent::Data`](crate::HostEvent::Data).
+    /// Makes the stored tree `content` the first snapshot of a new data set. Emits
+    /// [`HostEvent::Data`](crate::HostEvent::Data).
     ///
     /// # Errors
     ///
-    /// The tree is incomplete, the store is full, or the agent has started on this node. The data
-    /// of the agent is then unchanged.
-    pub async fn put_data(
+    /// The tree is incomplete, the store is full, or an agent of this name still runs on this node.
+    pub async fn begin_data_set(
         &self,
         name: &Name,
-        base: DataStart,
+        set: DataSetId,
         content: ContentId,
-        cause: SnapshotCause,
+    ) -> io::Result<()> {
+        let agent = name.clone();
+        self.inner.on_disk(move |folders| folders.begin_set(&agent, set, content)).await?;
+        self.inner.report_data(name, DataOutcome::Done).await;
+        Ok(())
+    }
+
+    async fn prepare_replacement(&self, name: Name, replacement: Replacement) -> io::Result<()> {
+        let Replacement { id, content, sources, .. } = replacement;
+        let host = &self.inner;
+        let _guard = host.programs.folders.guard();
+
+        host.on_disk(move |folders| folders.verify(content)).await?;
+        let result = host.programs.agent_api.fetch(content, sources).await;
+        if matches!(result, Err(FetchError::Unavailable(_))) {
+            return Err(io::Error::other("the new files are damaged, or on no reachable computer"));
+        }
+        result.map_err(|error| io::Error::other(error.to_string()))?;
+
+        let stage = ReplacementStage::Prepared { id, content };
+        host.update_catalog(name, move |catalog| catalog.replacement = Some(stage)).await
+    }
+
+    async fn apply_replacement(
+        &self,
+        name: Name,
+        base: Box<DataStart>,
+        replacement: Box<Replacement>,
     ) -> io::Result<()> {
         let _guard = self.inner.programs.folders.guard();
         // Fetches the replaced snapshot, so that the history on this node has both. A failure is
         // tolerated, because damage to that snapshot may be the reason for the restore.
         if let Some(parent) = &base.snapshot
-            && let Err(error) = self.inner.store_snapshot(name, parent, &base.sources).await
+            && let Err(error) = self.inner.store_snapshot(&name, parent, &base.sources).await
         {
             tracing::info!(
                 agent = %name,
@@ -102,10 +145,9 @@ impl Host {
                 "cannot fetch the replaced snapshot; it stays on its nodes only"
             );
         }
-        let agent = name.clone();
-        let result =
-            self.inner.on_disk(move |folders| folders.put(&agent, &base, content, cause)).await;
-        self.inner.report_data(name, DataOutcome::Done).await;
-        result
+
+        self.inner
+            .on_disk(move |folders| folders.apply_replacement(&name, &base, &replacement))
+            .await
     }
 }

@@ -6,6 +6,7 @@
 //! at any time.
 
 mod access;
+mod replacement;
 
 use std::{
     collections::BTreeMap,
@@ -327,25 +328,6 @@ impl DataFolders {
         self.update(name, |catalog| catalog.add(snapshot)).map(drop)
     }
 
-    /// Records a stored tree that a person supplied as a new snapshot, with `start` as its parent.
-    pub(crate) fn put(
-        &self,
-        name: &Name,
-        start: &DataStart,
-        content: ContentId,
-        cause: SnapshotCause,
-    ) -> io::Result<()> {
-        let agent_entry = self.agent_entry(name);
-        let _guard = self.guard();
-        let folder = agent_entry.folder.lock();
-        if folder.has_instance {
-            return Err(io::Error::other(format!("{name} has started again")));
-        }
-        let files = files_of(self.content.put_as_data(name, content).map_err(io::Error::other)?);
-        let capture = self.capture(files, SnapshotContext::without_instance(cause))?;
-        self.update(name, |catalog| catalog.put(self.node, start, &capture)).map(drop)
-    }
-
     /// Records the files from before a failed trial as a new snapshot, which sets `start` aside.
     /// Returns the start from that snapshot, or `start` itself if it undoes no trial.
     pub(crate) fn undo_trial(&self, name: &Name, mut start: DataStart) -> io::Result<DataStart> {
@@ -563,7 +545,10 @@ fn owner_of(name: &Name) -> String {
 fn snapshot_trees(catalog: &Catalog) -> Vec<ContentId> {
     let mut trees: Vec<ContentId> = Vec::new();
     let next_base = catalog.trial.and_then(|trial| trial.before).map(|files| files.content);
-    for tree in catalog.snapshots.iter().flat_map(DataSnapshot::trees).chain(next_base) {
+    let prepared = catalog.replacement.and_then(|stage| stage.prepared_tree());
+    for tree in
+        catalog.snapshots.iter().flat_map(DataSnapshot::trees).chain(next_base).chain(prepared)
+    {
         if !trees.contains(&tree) {
             trees.push(tree);
         }

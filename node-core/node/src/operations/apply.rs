@@ -50,8 +50,9 @@ pub(crate) async fn run(
 
     let agents = steps.iter().filter(|step| step.subject == ImportSubject::Agent);
     let names: Vec<Name> = agents.map(|step| step.name.clone()).collect();
+    let node = commands.node().clone();
     let work = async move { Ok(steps::take(&*commands, &plan, &contents, steps).await) };
-    running.run(names, Box::pin(work)).await
+    running.run(&node, names, Box::pin(work)).await
 }
 
 /// Checks that nothing prevents the steps.

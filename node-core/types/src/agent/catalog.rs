@@ -16,7 +16,8 @@ use crate::{
     DurationExt as _,
     agent::{
         Change, Confirmation, DataSetId, DataSnapshot, DataStart, DataTrial, Holder, HolderState,
-        SideRecord, SnapshotCause, SnapshotFiles, SnapshotId, Version,
+        Replacement, ReplacementStage, SideRecord, SnapshotCause, SnapshotFiles, SnapshotId,
+        Version,
     },
     hlc::Stamp,
     ids::NodeId,
@@ -51,6 +52,9 @@ pub struct Catalog {
     /// Trial that marks the next snapshots of the folder.
     #[serde(default)]
     pub trial: Option<DataTrial>,
+    /// Latest replacement of the files that this node has begun, and not abandoned.
+    #[serde(default)]
+    pub replacement: Option<ReplacementStage>,
 }
 
 /// Copies of an agent's data on other members, which may be absent by now.
@@ -332,10 +336,34 @@ impl Catalog {
     /// Records files that a user put into the folder as a child snapshot of `start`. No program
     /// runs meanwhile.
     pub fn put(&mut self, me: NodeId, start: &DataStart, capture: &Capture) {
+        self.put_after(me, start, start.version(), capture);
+    }
+
+    /// Records the result of a replacement as [`Self::put`] does, and marks it as applied.
+    pub fn replace(
+        &mut self,
+        me: NodeId,
+        start: &DataStart,
+        replacement: &Replacement,
+        capture: &Capture,
+    ) {
+        let mut base = start.version();
+        if let Some(side) = replacement.resolves.as_ref().filter(|side| side.set == start.set) {
+            base = base.merged(side);
+        }
+        self.put_after(me, start, base, capture);
+        self.replacement = Some(ReplacementStage::Applied { id: replacement.id });
+    }
+
+    /// Releases the files of the replacement `id`, unless it is applied.
+    pub fn abandon_replacement(&mut self, id: u64) {
+        self.replacement.take_if(|stage| stage.id() == id && stage.prepared_tree().is_some());
+    }
+
+    fn put_after(&mut self, me: NodeId, start: &DataStart, mut base: Version, capture: &Capture) {
         let mut holder = self.become_holder(me, start, HolderState::Open);
         let capture = Capture { has_served: true, os: None, ..*capture };
         self.trial = None;
-        let mut base = start.version();
         if let Some(fork) = start.fork.filter(|fork| *fork < base.position()) {
             self.overruled.extend(start.snapshot.as_ref().map(|replaced| replaced.change));
             base = base.up_to(fork);

@@ -8,7 +8,7 @@ use ts_rs::TS;
 use crate::{
     agent::{
         AgentState, BeforeUpdate, Catalog, Change, Confirmation, DataSetId, DataSnapshot,
-        DataTrial, Holder, KnownCopies, SnapshotId, Version,
+        DataTrial, Holder, KnownCopies, Replacement, ReplacementStep, SnapshotId, Version,
     },
     hlc::Stamp,
     ids::NodeId,
@@ -165,6 +165,10 @@ pub enum DataOperation {
     Forget(Vec<SnapshotId>),
     /// Stops marking snapshots as taken during the trial of this update.
     EndTrial(Stamp),
+    /// Takes a step of a replacement; ends with [`DataOutcome::ReplacementStep`].
+    Replace(Box<Replacement>, ReplacementStep),
+    /// Releases the prepared files of the replacement with this id.
+    AbandonReplacement(u64),
 }
 
 /// Report of a host on the data of one agent, after a change. The reported catalog is already
@@ -188,6 +192,8 @@ pub enum DataOutcome {
     Unavailable,
     /// This node cannot store the snapshot, for this reason.
     Refused(String),
+    /// A step of the replacement `id` has ended. After a `failure`, the data is unchanged.
+    ReplacementStep { id: u64, failure: Option<String> },
     /// Any other operation has ended.
     Done,
 }

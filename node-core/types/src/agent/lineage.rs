@@ -115,6 +115,17 @@ impl Version {
         next
     }
 
+    /// Returns the earliest version that descends from this one and from `other`, which belongs to
+    /// the same data set.
+    #[must_use]
+    pub fn merged(&self, other: &Self) -> Self {
+        let mut merged = Self { horizon: self.horizon.max(other.horizon), ..self.clone() };
+        for (&writer, &count) in &other.counts {
+            merged.counts.insert(writer, count.max(self.count(writer)));
+        }
+        merged
+    }
+
     /// Returns the base of a branch that lacks the changes after `position`.
     pub(super) fn up_to(&self, position: u64) -> Self {
         let counts = self.changes().map(|change| (change.writer, change.count.min(position)));

@@ -138,6 +138,8 @@ kinds! {
     /// An agent runs on a restarted node that has not heard from the standby, which may have later
     /// data.
     DataUnconfirmed "data_unconfirmed" Notice;
+    /// A restore, a put, an import or an export has failed after its client left, or waits for a node.
+    OperationFailed "operation_failed" Warning;
 }
 
 impl ProblemKind {

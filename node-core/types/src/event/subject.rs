@@ -48,6 +48,8 @@ impl EventKind {
             | Self::DataRestored { name, .. }
             | Self::DataConflicted { name, .. }
             | Self::DataDiscarded { name, .. }
+            | Self::DataReplaced { name, .. }
+            | Self::DataOperationFailed { name, .. }
             | Self::DataLossAccepted { name, .. }
             | Self::ClaimLost { name, .. }
             | Self::Reported(AppEvent { source: Some(name), .. }) => {

@@ -2,6 +2,8 @@
 //!
 //! A program only appends, so the last write of a folder identifies all of its content.
 
+mod replacement;
+
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use covey_core::Input;
@@ -40,6 +42,8 @@ pub struct Write {
 #[derive(Debug, Default)]
 pub(super) struct DataDisks {
     writes: Vec<Write>,
+    /// Files of each replacement, by its id.
+    replacements: BTreeMap<u64, SnapshotFiles>,
     agents: BTreeMap<(usize, Name), StoredAgent>,
 }
 
@@ -194,7 +198,10 @@ impl World {
                 DataOutcome::Refused(_) | DataOutcome::SnapshotFailed(_) => {
                     Some(ExitReason::CannotRun { error })
                 }
-                DataOutcome::Fetched | DataOutcome::Verified | DataOutcome::Done => None,
+                DataOutcome::Fetched
+                | DataOutcome::Verified
+                | DataOutcome::Done
+                | DataOutcome::ReplacementStep { .. } => None,
             };
             if let Some(reason) = failure {
                 self.after(0, SimEvent::Ended { machine, boot_count, name, epoch, reason });
@@ -263,6 +270,14 @@ impl World {
                 if folder.is_some_and(|folder| !folder.is_open() && folder.version == version) {
                     self.update_catalog(machine, name, |catalog| catalog.folder = None);
                 }
+            }
+            DataOperation::Replace(replacement, step) => {
+                let failure =
+                    self.replace_files(machine, name, &replacement, step).err().map(str::to_owned);
+                return DataOutcome::ReplacementStep { id: replacement.id, failure };
+            }
+            DataOperation::AbandonReplacement(id) => {
+                self.update_catalog(machine, name, |catalog| catalog.abandon_replacement(id));
             }
             DataOperation::RecordHolder(holder) => {
                 self.update_catalog(machine, name, |catalog| catalog.record_holder(holder));

@@ -11,7 +11,7 @@
   import { commandLineOf } from "$lib/format/shell";
   import { formatTime } from "$lib/format/time";
   import type { SnapshotView } from "$lib/ipc/bindings";
-  import { discard, restoreConflict } from "$lib/state/data";
+  import { discard, restore } from "$lib/state/data";
 
   import ChangeTable from "./ChangeTable.svelte";
 
@@ -61,7 +61,7 @@
       sentence="Stops {name}, and lets it continue with the files of {computer} as of {when}. The present files stay in the history."
       {reason}
       line={commandLineOf("data.restore", name, shortSnapshot(id))}
-      onconfirm={() => restoreConflict(name, id, when)}>Use this one…</Confirm
+      onconfirm={() => restore(name, id, when)}>Use this one…</Confirm
     >
     <Confirm
       action="Discard for good"

@@ -63,6 +63,8 @@ const APPEARANCES = {
   data_restored: { category: "placement", tone: "warn" },
   data_conflicted: { category: "placement", tone: "warn" },
   data_discarded: { category: "placement", tone: "idle" },
+  data_replaced: { category: "placement", tone: "idle" },
+  data_operation_failed: { category: "placement", tone: "warn" },
   data_loss_accepted: { category: "placement", tone: "warn" },
   agent_start_requested: { category: "agents", tone: "active" },
   agent_stop_requested: { category: "agents", tone: "idle" },

@@ -34,18 +34,6 @@ export function restore(name: string, snapshot: string, timeText: string, path?:
 export const discard = (name: string, id: string) =>
   runCommand("Snapshot discarded", "data.discard", { name, id });
 
-/** Resolves a conflict in favour of the snapshot `id`: restores it, then discards the conflict. */
-export async function restoreConflict(
-  name: string,
-  id: string,
-  timeText: string,
-): Promise<boolean> {
-  return (
-    (await restore(name, id, timeText)) &&
-    runCommand("Conflict decided", "data.discard", { name, id })
-  );
-}
-
 export const acceptLoss = (name: string) =>
   runCommand(`Starting ${name}…`, "data.accept_loss", { name });
 

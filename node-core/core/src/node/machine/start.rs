@@ -117,7 +117,7 @@ impl Node {
             self.share_own_certificate(now);
         }
         self.out.event(EventKind::NodeStarted { version: self.machine.version.clone() });
-        self.data.begin(&mut self.out);
+        self.data.begin(local_view!(self), &mut self.out);
         self.supervision.schedule_all_evaluations(&self.gossip);
         self.registry.apply_all_backends(&self.gossip, &mut self.out);
         self.crdt.rebuild_index(&self.gossip);

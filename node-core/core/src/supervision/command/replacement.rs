@@ -26,7 +26,7 @@ impl AgentOrder {
     /// Returns [`CommandError::NoAgent`] if the agent is unknown.
     pub(crate) fn update(spec: AgentSpec, gossip: &GossipState) -> Result<Self, CommandError> {
         let Intent { pin, run, .. } = resolve_target(&spec.name, gossip)?.intent;
-        Ok(Self { spec, pin, replace: true, run })
+        Ok(Self { spec, pin, replace: true, run, first_data: None })
     }
 }
 

@@ -12,6 +12,8 @@ impl BackupError {
     pub(super) fn effect(&self) -> &'static str {
         if matches!(self, Self::StaleExport { .. }) {
             "The newest snapshot was exported."
+        } else if matches!(self, Self::Unconfirmed { .. }) {
+            "The outcome is unknown."
         } else {
             "Nothing was changed."
         }
@@ -36,7 +38,11 @@ impl BackupError {
             }
             Self::NotWaiting { .. } => "Look at the state of the agent again.",
             Self::InProgress { .. } => "Wait until that command has ended.",
-            Self::Unsaved { .. } | Self::StaleExport { .. } => {
+            Self::NotReplaced { .. } => "Remove that cause, and try again.",
+            Self::Unconfirmed { .. } => {
+                "Check the status and the snapshots of the agent before you try again."
+            }
+            Self::StaleExport { .. } => {
                 "Resolve the problem that the status shows for the agent, and try again."
             }
             Self::Folder { .. } => "Check the folder, or choose another.",

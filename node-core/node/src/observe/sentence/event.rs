@@ -187,6 +187,17 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             let discard_text = format!(" discarded the snapshot {} of ", snapshot.short());
             sentence![origin, discard_text, agent(name)]
         }
+        EventKind::DataReplaced { name, by, restored } => {
+            let verb = if *restored { " restored files of " } else { " put files into " };
+            sentence![by, verb, agent(name)]
+        }
+        EventKind::DataOperationFailed { name, reason } => {
+            sentence![
+                "A command on the data of ",
+                agent(name),
+                format!(" failed: {}", reason.as_str())
+            ]
+        }
         EventKind::DataLossAccepted { name, node } => {
             sentence![origin, " let ", agent(name), " continue without the data on ", node]
         }

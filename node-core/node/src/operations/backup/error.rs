@@ -9,7 +9,8 @@ use ts_rs::TS;
 
 use crate::{base::requests::AskError, content::ContentFetchError};
 
-/// Reason why a command about data failed. The data of the agent is unchanged.
+/// Reason why a command about data failed. The data of the agent is unchanged, unless the outcome
+/// is unconfirmed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS, thiserror::Error)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum BackupError {
@@ -48,9 +49,12 @@ pub enum BackupError {
     /// This node is already replacing or exporting the data.
     #[error("another command works on the data of {name}")]
     InProgress { name: Name },
-    /// The present files cannot be kept in the history, so they are not replaced.
-    #[error("the present files of {name} are in no snapshot: {reason}")]
-    Unsaved { name: Name, reason: String },
+    /// The agent continues with its present files.
+    #[error("the files of {name} were not replaced: {reason}")]
+    NotReplaced { name: Name, reason: String },
+    /// The replacement was ordered, and may still take effect.
+    #[error("the new files of {name} are not confirmed: {reason}")]
+    Unconfirmed { name: Name, reason: String },
     /// The newest snapshot was exported, but the agent may have later changes.
     #[error("it may lack the latest changes of {name}: {reason}")]
     StaleExport { name: Name, reason: String },

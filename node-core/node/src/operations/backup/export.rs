@@ -78,7 +78,7 @@ pub(crate) async fn export(
 ) -> Result<WrittenSnapshot, DataOperationError> {
     let folder = local_folder(folder)?.join(folder_name(&name));
     let work = write_export(node.clone(), name.clone(), folder);
-    running.run([name], work).await
+    running.run(node, [name], work).await
 }
 
 async fn write_export(
@@ -254,7 +254,7 @@ pub(crate) async fn import(
     };
     let rows: Vec<ImportedData> = exports.iter().map(row).collect();
     let names: Vec<Name> = rows.iter().map(|agent| agent.name.clone()).collect();
-    running.run(names, start_exports(node.clone(), exports)).await?;
+    running.run(node, names, start_exports(node.clone(), exports)).await?;
     Ok(rows)
 }
 

@@ -1,38 +1,33 @@
 //! Replaces the files of an agent, and starts new agents from files.
 //!
-//! The new files are on this node before the agent stops, and the agent's current files are in a
-//! snapshot before they are replaced. An agent that should run is started again, whatever the
-//! outcome.
+//! Each operation stores the files first, and then changes the cluster by a single command. The
+//! loss of this node therefore leaves no agent stopped, or without its files.
 
 use std::{collections::BTreeMap, fs, io, path::PathBuf, sync::Arc, time::Duration};
 
 use covey_content::StoredFolder;
-use covey_core::{Command, CommandOutcome, Node, data::DataError};
+use covey_core::{Command, CommandError, data::ReplacementProgress};
+use covey_os::entropy;
 use covey_types::{
     ContentId, Name, NodeId,
-    agent::{AgentSpec, DataStart, SnapshotCause},
+    agent::{AgentSpec, DataSetId, Replacement, SnapshotCause},
 };
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 
 use super::{
     BackupError, DataOperationError, DataOperations,
-    files::{check_separable, fetch_intact, folder_error, tree_with_only_path},
+    files::{check_separable, folder_error, tree_with_only_path},
     history::History,
     paths::{local_folder, parse_snapshot_path},
     view::SnapshotView,
 };
-use crate::{
-    NodeHandle,
-    base::requests::AskError,
-    content::Content,
-    work::data::{self, PutError},
-};
+use crate::{NodeHandle, base::requests::AskError};
 
-/// Time allowed for the last snapshot, in addition to the stop timeout. It covers tens of gigabytes
-/// on a slow disk.
-const SNAPSHOT_TIMEOUT: Duration = Duration::from_mins(10);
-/// Polling interval for a stopping agent; short, because the wait adds to the agent's downtime.
+/// Interval between two checks of a replacement; too short for a person to notice.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Outcome of an order. The cluster itself reports its failure as a problem.
+type OrderResult = Result<(), BackupError>;
 
 /// Agent to start, with the stored files of each of its replicas.
 #[derive(Debug)]
@@ -42,15 +37,6 @@ pub(super) struct NewAgent {
     pub(super) folders: BTreeMap<Name, ContentId>,
 }
 
-/// Files that replace those of an agent; all of them are on this node.
-#[derive(Debug)]
-struct Replacement {
-    content: ContentId,
-    /// Only paths to replace; `None` for all files.
-    path: Option<Vec<Vec<u8>>>,
-    cause: SnapshotCause,
-}
-
 /// Replaces the files of an agent by a copy of a folder, and returns the new snapshot.
 pub(crate) async fn put(
     node: &NodeHandle,
@@ -58,21 +44,25 @@ pub(crate) async fn put(
     name: Name,
     folder: &str,
 ) -> Result<SnapshotView, DataOperationError> {
-    let node = node.clone();
-    let agent = name.clone();
-    let folder = local_folder(folder)?;
-    let work = async move {
-        let spec = data_spec(&node, &name).await?;
-        let _guard = node.parts.content.store().guard();
-        let content = store_folder(&node, &name, folder, exclude_patterns(&spec)).await?.content;
-        replace(&node, &name, Replacement { content, path: None, cause: SnapshotCause::Put })
-            .await?;
-        Ok(History::tips(&node, &name).await?.select(None)?.view)
-    };
-    running.run([agent], work).await
+    let work = put_folder(node.clone(), name.clone(), local_folder(folder)?);
+    let outcome = running.run(node, [name.clone()], work).await?;
+    deliver(node, name.clone(), outcome).await?;
+    Ok(History::tips(node, &name).await?.select(None)?.view)
 }
 
-/// Puts the files of a snapshot back, or only `path`, and returns that snapshot.
+async fn put_folder(
+    node: NodeHandle,
+    name: Name,
+    folder: PathBuf,
+) -> Result<OrderResult, DataOperationError> {
+    let spec = data_spec(&node, &name).await?;
+    let _guard = node.parts.content.store().guard();
+    let content = store_folder(&node, &name, folder, exclude_patterns(&spec)).await?.content;
+    replace(&node, name, whole_tree(&node, content, SnapshotCause::Put)?).await
+}
+
+/// Puts the files of a snapshot back, or only `path`, and returns that snapshot. Restoring all files
+/// of a conflict decides it.
 pub(crate) async fn restore(
     node: &NodeHandle,
     running: &DataOperations,
@@ -80,35 +70,89 @@ pub(crate) async fn restore(
     snapshot: String,
     path: Option<String>,
 ) -> Result<SnapshotView, DataOperationError> {
-    let node = node.clone();
-    let agent = name.clone();
     let path = parse_snapshot_path(path.as_deref())?;
-    let work = async move {
-        data_spec(&node, &name).await?;
-        let history = History::collect(&node, &name).await?;
-        let store = &node.parts.content;
-        let source = history.select(Some(&snapshot))?;
-        let _guard = store.store().guard();
-        let (content, path) = match path {
-            Some(path) => {
-                let (tree, paths) =
-                    tree_with_only_path(store, &history, &source, path.clone()).await?;
-                check_separable(store, &source, path).await?;
-                (tree, Some(paths))
-            }
-            None => (source.snapshot.files.content, None),
-        };
-        fetch_intact(store, content, &source).await?;
-        if let (Some(_), Ok(newest)) = (&path, history.select(None)) {
-            // Prefetch the other files, to shorten the downtime. A failure is harmless, because
-            // missing files are fetched again after the agent's last snapshot.
-            drop(store.fetch(newest.snapshot.files.content, &newest.view.nodes).await);
+    let work = restore_snapshot(node.clone(), name.clone(), snapshot, path);
+    let (source, outcome) = running.run(node, [name.clone()], work).await?;
+    deliver(node, name, outcome).await?;
+    Ok(source)
+}
+
+async fn restore_snapshot(
+    node: NodeHandle,
+    name: Name,
+    snapshot: String,
+    path: Option<PathBuf>,
+) -> Result<(SnapshotView, OrderResult), DataOperationError> {
+    data_spec(&node, &name).await?;
+    let history = History::collect(&node, &name).await?;
+    let source = history.select(Some(&snapshot))?;
+    let content = &node.parts.content;
+    let _guard = content.store().guard();
+
+    let mut replacement =
+        whole_tree(&node, source.snapshot.files.content, SnapshotCause::Restored)?;
+    replacement.sources.extend(&source.view.nodes);
+    if let Some(path) = path {
+        (replacement.content, replacement.paths) =
+            tree_with_only_path(content, &history, &source, path.clone()).await?;
+        check_separable(content, &source, path).await?;
+    } else if source.view.standing.is_undecided() {
+        replacement.resolves = Some(source.snapshot.version);
+    }
+
+    let outcome = replace(&node, name, replacement).await?;
+    Ok((source.view, outcome))
+}
+
+/// Returns the replacement of all files by a tree of this node.
+fn whole_tree(
+    node: &NodeHandle,
+    content: ContentId,
+    cause: SnapshotCause,
+) -> Result<Replacement, DataOperationError> {
+    let sources = vec![node.id()];
+    Ok(Replacement { id: random_id()?, content, sources, paths: Vec::new(), cause, resolves: None })
+}
+
+/// Orders a replacement, and waits for its outcome.
+async fn replace(
+    node: &NodeHandle,
+    name: Name,
+    replacement: Replacement,
+) -> Result<OrderResult, DataOperationError> {
+    let id = replacement.id;
+    let command = Command::ReplaceData { name: name.clone(), replacement: Box::new(replacement) };
+    match node.execute(command).await {
+        Err(AskError::Refused(CommandError::Data(error))) => {
+            return Err(BackupError::NotReplaced { name, reason: error.to_string() }.into());
         }
-        replace(&node, &name, Replacement { content, path, cause: SnapshotCause::Restored })
-            .await?;
-        Ok(source.view)
+        result => result?,
+    }
+
+    let outcome = loop {
+        let agent = name.clone();
+        match node.read(move |node| node.replacement_progress(&agent, id)).await? {
+            ReplacementProgress::Pending => sleep(POLL_INTERVAL).await,
+            ReplacementProgress::Done => break Ok(()),
+            ReplacementProgress::Failed(reason) => {
+                break Err(BackupError::NotReplaced { name, reason });
+            }
+            ReplacementProgress::Unknown(reason) => {
+                break Err(BackupError::Unconfirmed { name, reason });
+            }
+        }
     };
-    running.run([agent], work).await
+    Ok(outcome)
+}
+
+/// Passes an outcome to the client that has waited for it. A failure then needs no problem.
+async fn deliver(node: &NodeHandle, name: Name, outcome: OrderResult) -> OrderResult {
+    if matches!(outcome, Err(BackupError::NotReplaced { .. }))
+        && let Err(error) = node.execute(Command::DismissDataFailure { name }).await
+    {
+        tracing::debug!(%error, "problem of a failed replacement stays");
+    }
+    outcome
 }
 
 /// Starts a new agent whose data begins as a copy of a folder.
@@ -119,18 +163,17 @@ pub(crate) async fn start(
     pin: Option<NodeId>,
     folder: &str,
 ) -> Result<(), DataOperationError> {
-    let node = node.clone();
     let folder = local_folder(folder)?;
-    prepare_start(&node, &spec).await?;
+    prepare_start(node, &spec).await?;
     let names: Vec<Name> = spec.instances().collect();
-    let work = async move {
+    let work = |node: NodeHandle| async move {
         let _guard = node.parts.content.store().guard();
         let content =
             store_folder(&node, &spec.name, folder, exclude_patterns(&spec)).await?.content;
         let folders = spec.instances().map(|name| (name, content)).collect();
         start_agents(&node, vec![NewAgent { spec, pin, folders }]).await
     };
-    running.run(names, work).await
+    running.run(node, names, work(node.clone())).await
 }
 
 /// Checks that an agent with data can be created, before its files are read.
@@ -143,68 +186,53 @@ pub(super) async fn prepare_start(
     if spec.data.is_none() {
         return Err(BackupError::NoDataFolder { name }.into());
     }
-    if node.read(move |node| node.spec(&name).is_some()).await? {
-        return Err(DataOperationError::AgentExists { name: spec.name.clone() });
-    }
-    Ok(())
+
+    let names: Vec<Name> = [name].into_iter().chain(spec.instances()).collect();
+    let taken = node.read(move |node| names.into_iter().find(|name| node.spec(name).is_some()));
+    taken.await?.map_or(Ok(()), |name| Err(DataOperationError::AgentExists { name }))
 }
 
-/// Creates agents, gives them their files, and then starts them. If creating an agent or storing
-/// its files fails, all created agents are removed again.
+/// Records the files of all agents as snapshots, and then starts each agent. Tries every start, and
+/// returns the first error. The files of an agent that was not started count as those of a removed one.
 pub(super) async fn start_agents(
     node: &NodeHandle,
     agents: Vec<NewAgent>,
 ) -> Result<(), DataOperationError> {
-    let mut created_names = Vec::new();
-    let create = async {
-        for NewAgent { spec, pin, folders } in agents {
-            let name = spec.name.clone();
-            node.command(node.id(), Command::CreateAgent { spec: Box::new(spec), pin }).await?;
-            created_names.push(name);
-            for (name, content) in folders {
-                let result = data::put(
-                    &node.parts.host,
-                    node.messages.request_queue(),
-                    &name,
-                    content,
-                    SnapshotCause::Put,
-                )
-                .await;
-                result.map_err(|error| put_error(&name, error))?;
-            }
+    let mut commands = Vec::new();
+    for NewAgent { spec, pin, folders } in agents {
+        let set = DataSetId(random_id()?);
+        for (name, content) in folders {
+            begin_data_set(node, &name, set, content).await?;
         }
-        Ok::<(), DataOperationError>(())
-    };
-    let preparation = create.await;
-    resume_or_remove(created_names, preparation, |command| node.command(node.id(), command)).await
+        commands.push(Command::StartAgentWithData { spec: Box::new(spec), pin, set });
+    }
+
+    let mut result = Ok(());
+    for command in commands {
+        result = result.and(node.execute(command).await);
+    }
+    Ok(result?)
 }
 
-/// Resumes the created agents, or removes them if `preparation` failed. Tries every agent, and
-/// returns the first error.
-async fn resume_or_remove<F>(
-    names: Vec<Name>,
-    preparation: Result<(), DataOperationError>,
-    mut execute: impl FnMut(Command) -> F,
-) -> Result<(), DataOperationError>
-where
-    F: Future<Output = Result<CommandOutcome, AskError>>,
-{
-    let is_prepared = preparation.is_ok();
-    let mut result = preparation;
-    for name in names {
-        // Remove the agents after a failure, because they would otherwise run on an empty folder at
-        // their next start.
-        let command = if is_prepared {
-            Command::ResumeAgent { name: name.clone() }
-        } else {
-            Command::RemoveAgent { name: name.clone() }
-        };
-        if let Err(error) = execute(command).await {
-            tracing::warn!(agent = %name, %error, "created agent was neither resumed nor removed");
-            result = result.and(Err(error.into()));
+/// Records a stored tree as the first snapshot of a data set, and waits until the node knows it.
+async fn begin_data_set(
+    node: &NodeHandle,
+    name: &Name,
+    set: DataSetId,
+    content: ContentId,
+) -> Result<(), DataOperationError> {
+    let host = &node.parts.host;
+    host.begin_data_set(name, set, content).await.map_err(DataOperationError::Record)?;
+
+    // The host's report and a following command reach the node through different queues, so the
+    // command could overtake the report.
+    let revision = host.catalog(name).revision;
+    loop {
+        let agent = name.clone();
+        if node.read(move |node| node.catalog_revision(&agent)).await? >= revision {
+            return Ok(());
         }
     }
-    result
 }
 
 /// Returns the specification of an agent, or of a replica, with a data folder.
@@ -249,111 +277,12 @@ pub(super) async fn store_folder(
     task.await.map_err(|error| folder_error(&folder, error))
 }
 
-/// Stops an agent, records `files` as the child of its last snapshot, and starts the agent again if
-/// it should run.
-async fn replace(
-    node: &NodeHandle,
-    name: &Name,
-    files: Replacement,
-) -> Result<(), DataOperationError> {
-    let history = History::tips(node, name).await?;
-    // Refuse early only if the agent waits for an absent holder. If snapshots merely failed, the
-    // snapshot at the stop may still succeed.
-    if let Some(reason) = history.unsaved.filter(|_| history.view.wait.is_some()) {
-        return Err(BackupError::Unsaved { name: name.clone(), reason }.into());
-    }
-    let views = node.view_now().await?;
-    let should_run = views.agents.iter().any(|agent| agent.id == *name && agent.should_run);
-    if should_run {
-        node.command(node.id(), Command::StopAgent { name: name.clone() }).await?;
-    }
-    let result = replace_stopped(node, name, files).await;
-    if should_run
-        && let Err(error) =
-            node.command(node.id(), Command::ResumeAgent { name: name.clone() }).await
-    {
-        tracing::warn!(agent = %name, %error, "agent was not resumed after a change of its files");
-        return result.and(Err(error.into()));
-    }
-    result
-}
-
-async fn replace_stopped(
-    node: &NodeHandle,
-    name: &Name,
-    files: Replacement,
-) -> Result<(), DataOperationError> {
-    let current = last_snapshot(node, name).await?;
-    let content = match files.path {
-        Some(path) => with_path(&node.parts.content, &current, files.content, path).await?,
-        None => files.content,
-    };
-    data::put(&node.parts.host, node.messages.request_queue(), name, content, files.cause)
-        .await
-        .map_err(|error| put_error(name, error))
-}
-
-/// Returns a tree with the agent's current files, in which `path` is taken from the tree `source`.
-async fn with_path(
-    content: &Content,
-    current: &DataStart,
-    source: ContentId,
-    path: Vec<Vec<u8>>,
-) -> Result<ContentId, DataOperationError> {
-    let base = current.snapshot.as_ref().map(|snapshot| snapshot.files.content);
-    if let Some(base) = base {
-        content.fetch(base, &current.sources).await?;
-    }
-    Ok(content.run(move |store| store.graft(base, source, &path)).await?.content)
-}
-
-/// Waits until an agent has stopped, and returns its final snapshot.
-async fn last_snapshot(node: &NodeHandle, name: &Name) -> Result<DataStart, DataOperationError> {
-    let deadline = Instant::now() + data_spec(node, name).await?.stop_grace() + SNAPSHOT_TIMEOUT;
-    loop {
-        let agent = name.clone();
-        match node.read(move |node: &Node| node.data_base(&agent)).await? {
-            Err(DataError::InUse { .. }) if Instant::now() < deadline => sleep(POLL_INTERVAL).await,
-            base => return base.map_err(|error| put_error(name, error.into())),
-        }
-    }
-}
-
-fn put_error(name: &Name, error: PutError) -> DataOperationError {
-    let name = name.clone();
-    match error {
-        PutError::Refused(DataError::NoFolder { .. }) => BackupError::NoDataFolder { name }.into(),
-        PutError::Refused(DataError::SnapshotFailed { reason, .. }) => {
-            BackupError::Unsaved { name, reason }.into()
-        }
-        PutError::Refused(error) => BackupError::Unsaved { name, reason: error.to_string() }.into(),
-        PutError::Io(error) => DataOperationError::Record(error),
-    }
+/// Returns a random number other than zero.
+fn random_id() -> Result<u64, DataOperationError> {
+    let bytes = entropy::bytes().map_err(io::Error::other).map_err(DataOperationError::Record)?;
+    Ok(u64::from_le_bytes(bytes).max(1))
 }
 
 fn exclude_patterns(spec: &AgentSpec) -> Vec<String> {
     spec.data.as_ref().map(|folder| folder.exclude.clone()).unwrap_or_default()
-}
-
-#[cfg(test)]
-mod tests {
-    use std::future::ready;
-
-    use super::*;
-
-    #[tokio::test]
-    async fn failed_removal_skips_no_agent_and_hides_no_error() {
-        let names = ["a", "b"].map(|text| Name::new(text).unwrap());
-        let cause = DataOperationError::Record(io::Error::other("disk full"));
-        let mut commands = Vec::new();
-        let execute = |command| {
-            commands.push(command);
-            ready(Err(AskError::TimedOut))
-        };
-
-        let result = resume_or_remove(names.to_vec(), Err(cause), execute).await;
-
-        assert_eq!(result.unwrap_err().to_string(), "disk full");
-        assert_eq!(commands, names.map(|name| Command::RemoveAgent { name }));
-    }
 }

@@ -1,14 +1,14 @@
-//! Operations on data that outlive their requests, so that an agent does not stay stopped because a
-//! client disconnected.
+//! Operations on data that outlive their requests.
 
 use std::{collections::BTreeSet, fmt::Display, sync::Arc};
 
+use covey_core::Command;
 use covey_types::Name;
 use parking_lot::Mutex;
 use tokio::{sync::oneshot, task::JoinSet};
 
 use super::BackupError;
-use crate::base::requests::AskError;
+use crate::{NodeHandle, base::requests::AskError};
 
 /// Running operations, at most one for each agent; cheap to clone. Dropping the last clone aborts
 /// the operations.
@@ -33,8 +33,10 @@ impl Drop for ClaimedNames {
 
 impl DataOperations {
     /// Runs `work` on the data of the agents `names` to its end, also if this future is dropped.
+    /// A failure is then a problem of each agent.
     pub(crate) async fn run<T, E>(
         &self,
+        node: &NodeHandle,
         names: impl IntoIterator<Item = Name>,
         work: impl Future<Output = Result<T, E>> + Send + 'static,
     ) -> Result<T, E>
@@ -42,18 +44,38 @@ impl DataOperations {
         T: Send + 'static,
         E: From<BackupError> + From<AskError> + Display + Send + 'static,
     {
-        let claim = self.claim(names.into_iter().collect())?;
+        let node = node.clone();
+        let report = move |names: BTreeSet<Name>, reason: String| async move {
+            for name in names {
+                let command = Command::ReportDataFailure { name, reason: reason.clone() };
+                if let Err(error) = node.execute(command).await {
+                    tracing::warn!(%reason, %error, "failure of a data command is not reported");
+                }
+            }
+        };
+        self.run_or_report(names.into_iter().collect(), Box::pin(work), report).await
+    }
+
+    /// Runs `work` to its end, and passes an error to `report` if this future is gone by then.
+    async fn run_or_report<T, E, F>(
+        &self,
+        names: BTreeSet<Name>,
+        work: impl Future<Output = Result<T, E>> + Send + 'static,
+        report: impl FnOnce(BTreeSet<Name>, String) -> F + Send + 'static,
+    ) -> Result<T, E>
+    where
+        T: Send + 'static,
+        E: From<BackupError> + From<AskError> + Display + Send + 'static,
+        F: Future<Output = ()> + Send + 'static,
+    {
+        let claim = self.claim(names)?;
         let (reply, result) = oneshot::channel();
         self.spawn(async move {
             let outcome = work.await;
             let agents = claim.own_names.clone();
             drop(claim);
             if let Err(Err(error)) = reply.send(outcome) {
-                tracing::warn!(
-                    ?agents,
-                    %error,
-                    "data command failed after its client disconnected"
-                );
+                report(agents, error.to_string()).await;
             }
         });
         result.await.unwrap_or_else(|_| Err(AskError::Stopped.into()))
@@ -83,22 +105,25 @@ mod tests {
     use crate::operations::backup::DataOperationError;
 
     #[tokio::test]
-    async fn operation_ends_without_its_client_and_excludes_another() {
+    async fn operation_without_client_excludes_another_and_reports_failure() {
         let operations = DataOperations::default();
         let name = Name::new("notes").unwrap();
         let (start_sender, start_receiver) = oneshot::channel();
         let (end_sender, end_receiver) = oneshot::channel();
         let work = async move {
             start_receiver.await.unwrap_or(());
-            Ok::<_, DataOperationError>(end_sender.send(()).is_ok())
+            Err::<(), DataOperationError>(AskError::TimedOut.into())
         };
+        let names = BTreeSet::from([name.clone()]);
+        let report = |names, _| async move { end_sender.send(names).unwrap() };
 
-        assert!(operations.run([name.clone()], work).now_or_never().is_none());
+        assert!(operations.run_or_report(names.clone(), work, report).now_or_never().is_none());
 
-        let second = operations.run([name.clone()], async { Ok(()) }).await;
+        let second =
+            operations.run_or_report(names.clone(), async { Ok(()) }, |_, _| async {}).await;
         let Err(DataOperationError::Refused(reason)) = second else { panic!("{second:?}") };
         assert_eq!(reason, BackupError::InProgress { name });
         start_sender.send(()).unwrap();
-        end_receiver.await.unwrap();
+        assert_eq!(end_receiver.await.unwrap(), names);
     }
 }

@@ -1,0 +1,68 @@
+//! Files that people give to agents: the progress and the problems of these operations.
+
+use std::time::Duration;
+
+use covey_types::{alert::Subject, ids::Name};
+
+use crate::{
+    data::{DataService, ReplacementProgress},
+    node::Node,
+    problems::{ProblemKind, ProblemView, Remedy},
+    records::{ReplacementRecord, SharedKey},
+    supervision::{Lineage, has_lapsed, name_of, replacement_of},
+};
+
+/// Time after which a failure is only a notice, since its user may no longer want the operation.
+const WARNING_TIME: Duration = Duration::from_hours(24);
+/// Time after which only the event of a failure remains.
+const NOTICE_TIME: Duration = Duration::from_hours(7 * 24);
+
+impl Node {
+    /// Returns the progress of the replacement `id` of an agent's files.
+    #[must_use]
+    pub fn replacement_progress(&self, name: &Name, id: u64) -> ReplacementProgress {
+        DataService::progress(name, id, self.local_view())
+    }
+
+    /// Returns the problems of operations on data that have failed, or lost their executor.
+    pub(super) fn replacement_problems(&self) -> impl Iterator<Item = ProblemView> {
+        self.gossip.shared().iter().filter_map(|(key, _)| {
+            let SharedKey::Replacement(name) = key else { return None };
+            self.replacement_problem(name)
+        })
+    }
+
+    fn replacement_problem(&self, name: &Name) -> Option<ProblemView> {
+        let (stamp, record) = replacement_of(&self.gossip, name)?;
+        let problem = |text: String| {
+            ProblemView::new(ProblemKind::OperationFailed, Subject::Agent(name.clone()), text)
+                .remedy(Remedy::view_snapshots(name))
+        };
+
+        let text = match record {
+            ReplacementRecord::Failed { id: Some(_), reason } => {
+                format!("The files of {name} were not replaced: {}", reason.as_str())
+            }
+            ReplacementRecord::Failed { id: None, reason } => {
+                format!("A command on the data of {name} failed: {}", reason.as_str())
+            }
+            ReplacementRecord::Ordered(order) if !self.membership.is_present(order.executor) => {
+                let computer = name_of(&self.gossip, order.executor).unwrap_or("A computer");
+                let text = format!("{computer} was lost while it replaced the files of {name}");
+                let may_return = self.roster.role(order.executor).is_some();
+                if may_return && !has_lapsed(order, &Lineage::of(name, self.local_view())) {
+                    let detail =
+                        "It continues when it is back, unless another computer takes over.";
+                    return Some(problem(text).detail(detail));
+                }
+                text
+            }
+            ReplacementRecord::Ordered(_) | ReplacementRecord::Done { .. } => return None,
+        };
+
+        let age = self.now.wall.since(stamp.wall);
+        let problem = problem(text).detail("Repeat the command if you still want it.");
+        let problem = if age < WARNING_TIME { problem } else { problem.quiet() };
+        (age < NOTICE_TIME).then_some(problem)
+    }
+}

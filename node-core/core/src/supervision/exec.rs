@@ -1,0 +1,37 @@
+//! Right to run commands in an agent, and to change its files.
+
+use covey_types::{
+    agent::{AgentSpec, Intent},
+    certificate::Role,
+    ids::NodeId,
+};
+
+use crate::supervision::{LocalView, desired_state, placement::is_permitted, summary_of};
+
+/// Checks that the user of `member` may start the instance `spec` on `host`. The error is the
+/// missing right, as a fragment for that user.
+pub(crate) fn check_exec(
+    spec: &AgentSpec,
+    host: NodeId,
+    member: NodeId,
+    view: LocalView<'_>,
+) -> Result<(), String> {
+    if view.roster.role(member) < Some(Role::Operator) {
+        return Err("only operators and admins may run commands".to_owned());
+    }
+    let Some(desired) = desired_state(view.gossip, &spec.name) else {
+        return Err("the agent was removed".to_owned());
+    };
+    let intent = Intent { owner: member, ..desired.intent };
+    let summary = summary_of(view.gossip, host);
+    if !summary.is_some_and(|summary| is_permitted(spec, &intent, host, summary)) {
+        return Err(
+            "the computer of the agent accepts no such programs from other computers".to_owned()
+        );
+    }
+    let rights = view.secret_rights();
+    let denied_secret = spec.secrets.iter().find(|name| rights.denies_use(name, member));
+    denied_secret.map_or(Ok(()), |name| {
+        Err(format!("the agent has the secret {name}, which this computer may not read"))
+    })
+}

@@ -1,0 +1,73 @@
+//! Files that a person gives to an agent.
+
+use std::io;
+
+use covey_types::{
+    ContentId, Name,
+    agent::{DataSetId, DataStart, Replacement, SnapshotCause},
+};
+
+use super::{DataFolders, STAGED, SnapshotContext, files_of};
+
+impl DataFolders {
+    /// Reads the stored parts of a tree, so that damaged ones count as missing.
+    pub(crate) fn verify(&self, content: ContentId) -> io::Result<()> {
+        self.content.verify(content).map(drop).map_err(io::Error::other)
+    }
+
+    /// Records a stored tree as the first snapshot of a data set.
+    pub(crate) fn begin_set(
+        &self,
+        name: &Name,
+        set: DataSetId,
+        content: ContentId,
+    ) -> io::Result<()> {
+        let agent_entry = self.agent_entry(name);
+        let _guard = self.guard();
+        let folder = agent_entry.folder.lock();
+        if folder.has_instance {
+            return Err(io::Error::other(format!("an earlier agent {name} has not stopped yet")));
+        }
+
+        let files = files_of(self.content.put_as_data(name, content).map_err(io::Error::other)?);
+        let capture = self.capture(files, SnapshotContext::without_instance(SnapshotCause::Put))?;
+        self.update(name, |catalog| catalog.put(self.node, &DataStart::empty(set), &capture))
+            .map(drop)
+    }
+
+    /// Records the result of a prepared replacement as a snapshot, with `base` as its parent.
+    pub(crate) fn apply_replacement(
+        &self,
+        name: &Name,
+        base: &DataStart,
+        replacement: &Replacement,
+    ) -> io::Result<()> {
+        let agent_entry = self.agent_entry(name);
+        let _guard = self.guard();
+        let folder = agent_entry.folder.lock();
+        if folder.has_instance {
+            return Err(io::Error::other(format!("{name} has started again")));
+        }
+
+        let mut content = replacement.content;
+        if !replacement.paths.is_empty() {
+            let present = base.snapshot.as_ref().map(|snapshot| snapshot.files.content);
+            let tree = self.content.graft(present, content, &replacement.paths);
+            content = tree.map_err(io::Error::other)?.content;
+        }
+        let files = files_of(self.content.put_as_data(name, content).map_err(io::Error::other)?);
+
+        // Files that do not fit on the disk must fail the replacement, and not every later start.
+        if self.path(name).is_dir() {
+            let _staging = agent_entry.staging.lock();
+            if let Err(error) = self.write_staged(name, Some(files.content)) {
+                self.remove(&self.agent_path(name).join(STAGED))?;
+                return Err(error);
+            }
+        }
+
+        let capture = self.capture(files, SnapshotContext::without_instance(replacement.cause))?;
+        self.update(name, |catalog| catalog.replace(self.node, base, replacement, &capture))
+            .map(drop)
+    }
+}
