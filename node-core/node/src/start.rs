@@ -235,6 +235,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         supervisor,
         tasks,
         archives: Archives::new(options.path("archive")),
+        export_targets: options.path("exports.json"),
         name_lease: NameLeaseClock::default(),
         sealed_bids,
         monitor,

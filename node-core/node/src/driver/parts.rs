@@ -1,6 +1,6 @@
 //! Components of a running node.
 
-use std::{net::IpAddr, sync::Arc};
+use std::{net::IpAddr, path::PathBuf, sync::Arc};
 
 use covey_host::Host;
 use covey_net::Net;
@@ -40,6 +40,8 @@ pub(crate) struct NodeParts {
     /// Owner of the tasks of single requests and connections.
     pub(crate) tasks: TaskSet,
     pub(crate) archives: Archives,
+    /// File that lists the folders to which this node has exported.
+    pub(crate) export_targets: PathBuf,
     pub(crate) name_lease: NameLeaseClock,
     pub(crate) sealed_bids: SealedBidStore,
     pub(crate) monitor: Monitor,

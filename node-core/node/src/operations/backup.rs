@@ -8,6 +8,7 @@ pub(crate) mod paths;
 pub(crate) mod replace;
 mod running;
 mod selector;
+mod target;
 pub(crate) mod view;
 
 pub use self::error::BackupError;

@@ -46,6 +46,9 @@ impl BackupError {
                 "Resolve the problem that the status shows for the agent, and try again."
             }
             Self::Folder { .. } => "Check the folder, or choose another.",
+            Self::VanishedExport { .. } => {
+                "Mount the disk. For a new or emptied disk, create that folder and export again."
+            }
             Self::ChangedExport { .. } => {
                 "Use the export before it, or start the agent from these files as they are."
             }

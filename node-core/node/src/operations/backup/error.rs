@@ -61,6 +61,9 @@ pub enum BackupError {
     /// The folder of this computer is not suitable.
     #[error("the folder {folder} cannot be used: {reason}")]
     Folder { folder: String, reason: String },
+    /// The earlier exports of this node are no longer in their place.
+    #[error("the earlier exports are gone, so the disk for {folder} is probably not mounted")]
+    VanishedExport { folder: String },
     /// The files of an export are not those that were exported.
     #[error("the files in {folder} are damaged, or were changed after the export")]
     ChangedExport { folder: String },

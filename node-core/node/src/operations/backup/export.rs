@@ -33,6 +33,7 @@ use super::{
     history::History,
     paths::{local_folder, unusable_folder},
     replace::{self, NewAgent},
+    target::{self, LOCK_FILE},
     view::{ImportedData, LeftOutPaths, WrittenSnapshot},
 };
 use crate::NodeHandle;
@@ -44,8 +45,6 @@ const SPEC_FILE: &str = "agent.json";
 const RECORD_FILE: &str = "export.json";
 const FILES: &str = "files";
 const PROGRAM: &str = "program";
-/// Lock file that prevents concurrent exports. Its presence also marks the folder as an export.
-const LOCK_FILE: &str = "covey-export.lock";
 
 /// Description of an exported snapshot.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -87,6 +86,8 @@ async fn write_export(
     folder: PathBuf,
 ) -> Result<WrittenSnapshot, DataOperationError> {
     let spec = replace::data_spec(&node, &name).await?;
+    check_target(&node, &folder).await?;
+
     let history = History::tips(&node, &name).await?;
     let newest_snapshot = history.select(None)?;
     let content = &node.parts.content;
@@ -105,8 +106,17 @@ async fn write_export(
         digest: snapshot.files.digest,
         owners: Some(owners),
     };
-    let target = folder.clone();
-    let result = content.run(move |store| write(store, &target, id, &spec, &record)).await;
+
+    let (list, path) = (node.parts.export_targets.clone(), folder.clone());
+    let write = move |store: &ContentStore| {
+        write(store, &path, id, &spec, &record)?;
+        // An export must succeed while the disk of the node itself is full.
+        if let Err(error) = target::remember(&list, &path) {
+            tracing::warn!(%error, "folder of an export is not remembered");
+        }
+        Ok(())
+    };
+    let result = content.run(write).await;
     result.map_err(|error| folder_error(&folder, error))?;
     if let Some(reason) = history.unsaved {
         return Err(BackupError::StaleExport { name, reason }.into());
@@ -117,6 +127,15 @@ async fn write_export(
         folder,
         left_out: LeftOutPaths::default(),
     })
+}
+
+/// Refuses the folder of an agent if the earlier exports beside it have vanished.
+async fn check_target(node: &NodeHandle, folder: &Path) -> Result<(), DataOperationError> {
+    let (list, path) = (node.parts.export_targets.clone(), folder.to_owned());
+    if node.parts.content.run(move |_| Ok(target::has_vanished(&list, &path)?)).await? {
+        return Err(BackupError::VanishedExport { folder: folder.display().to_string() }.into());
+    }
+    Ok(())
 }
 
 /// Writes the tree `files` as the latest export in `folder`.

@@ -98,6 +98,16 @@ async fn export_and_import(person: &Person<'_>, scratch: &std::path::Path) {
     let mut entries =
         fs::read_dir(folder.join("notes.1")).unwrap().map(|entry| entry.unwrap().file_name());
     assert!(entries.any(|name| name.to_string_lossy().starts_with("earlier-agent")));
+
+    drop(entries);
+    fs::rename(&folder, scratch.join("unmounted")).unwrap();
+    let request = json!({ "name": "notes.1", "folder": folder });
+    let refusal = expect_backup_error(person, "data.export", request).await;
+    assert!(matches!(refusal, BackupError::VanishedExport { .. }), "{refusal}");
+    assert!(!folder.exists());
+    fs::create_dir_all(folder.join("notes.1")).unwrap();
+    export("notes.1").await;
+    export("notes.2").await;
 }
 
 async fn file_names(person: &Person<'_>, agent: &str) -> Vec<Value> {
