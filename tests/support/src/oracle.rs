@@ -200,6 +200,9 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
         Command::BeginGeneration { .. } => vec![SharedKey::Generation],
         // The key of the readers names the owner, which the command does not state.
         Command::ShareSecret { .. } => Vec::new(),
+        Command::UpdateAgentWithSecrets { secrets, .. } => {
+            secrets.iter().map(|(name, _)| SharedKey::Secret(name.clone())).collect()
+        }
         Command::SetSecret { name, .. } | Command::RemoveSecret { name } => {
             vec![SharedKey::Secret(name.clone())]
         }

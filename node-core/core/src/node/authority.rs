@@ -38,6 +38,7 @@ impl Command {
             Self::StartAgent { .. }
             | Self::CreateAgent { .. }
             | Self::UpdateAgent { .. }
+            | Self::UpdateAgentWithSecrets { .. }
             | Self::FixImages { .. }
             | Self::StopAgent { .. }
             | Self::RestartAgent { .. }
@@ -182,6 +183,9 @@ impl Node {
             Command::UpdateAgent { spec } => {
                 let order = AgentOrder::update(*spec, &self.gossip)?;
                 self.start_agent(actor, order)?;
+            }
+            Command::UpdateAgentWithSecrets { name, spec, secrets } => {
+                self.update_with_secrets(actor, name, spec, secrets)?;
             }
             Command::FixImages { name, digests } => {
                 self.supervision.fix_images(actor, &name, &digests, &self.gossip, &mut self.out);
@@ -334,7 +338,11 @@ impl Node {
 
     /// Starts or creates an agent, unless one of its names is registered by a node instead of an
     /// agent.
-    fn start_agent(&mut self, actor: NodeId, order: AgentOrder) -> Result<(), CommandError> {
+    pub(super) fn start_agent(
+        &mut self,
+        actor: NodeId,
+        order: AgentOrder,
+    ) -> Result<(), CommandError> {
         let registered_owner = |name: Name| {
             let owner = self.registry.owner(&name)?;
             (owner.epoch == covey_types::Epoch(0)).then_some((name, owner.node))

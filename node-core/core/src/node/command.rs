@@ -49,6 +49,15 @@ pub enum Command {
     ResumeAgent { name: Name },
     /// Replaces the specification of an agent, and keeps its pin. A stopped agent stays stopped.
     UpdateAgent { spec: Box<AgentSpec> },
+    /// Sets secrets of an agent, and updates it to `spec` if there is one. Restarts a running agent
+    /// unless the update does, so that no instance keeps the former values.
+    ///
+    /// After a refusal, some of the secrets may be set.
+    UpdateAgentWithSecrets {
+        name: Name,
+        spec: Option<Box<AgentSpec>>,
+        secrets: Vec<(SecretName, SecretValue)>,
+    },
     /// Adds the digests of the images that an agent of the actor runs, without a restart. Does
     /// nothing during an update.
     FixImages { name: Name, digests: ImageDigests },

@@ -3,19 +3,22 @@
 use std::sync::Arc;
 
 use covey_types::{
+    agent::AgentSpec,
     alert::Subject,
     audience::Audience,
     hlc::Stamp,
-    ids::Name,
+    ids::{Name, NodeId},
     secret::{SecretName, SecretValue},
     time::{Now, Wall},
 };
 
 use crate::{
-    node::Node,
+    node::{Node, machine::local_view},
+    outbox::CommandError,
     problems::{ProblemKind, ProblemView, Remedy},
     records::{SharedKey, SharedValue},
     secrets::{self, Envelope, MissingSecret, SecretView},
+    supervision::{AgentOrder, Supervision, needs_restart, stored_agent},
 };
 
 impl Node {
@@ -51,6 +54,32 @@ impl Node {
     #[must_use]
     pub fn open_envelope(&self, envelope: &Envelope, context: &[u8]) -> Option<Vec<u8>> {
         envelope.open(&self.key, context)
+    }
+
+    /// Executes [`Command::UpdateAgentWithSecrets`](crate::Command::UpdateAgentWithSecrets).
+    pub(super) fn update_with_secrets(
+        &mut self,
+        actor: NodeId,
+        name: Name,
+        spec: Option<Box<AgentSpec>>,
+        values: Vec<(SecretName, SecretValue)>,
+    ) -> Result<(), CommandError> {
+        let Some((present, intent)) = stored_agent(&self.gossip, &name) else {
+            return Err(CommandError::NoAgent { name });
+        };
+        let keeps_instances = spec.as_ref().is_none_or(|spec| !needs_restart(present, spec));
+
+        for (secret, value) in values {
+            secrets::set(actor, secret, &value, None, local_view!(self), &mut self.out)?;
+        }
+        if let Some(spec) = spec {
+            let order = AgentOrder::update(*spec, &self.gossip)?;
+            self.start_agent(actor, order)?;
+        }
+        if intent.run && keeps_instances {
+            self.run_supervision(actor, name, Supervision::restart_agent)?;
+        }
+        Ok(())
     }
 
     /// Retries the agents that could not start on this node because the secret `name` was missing.

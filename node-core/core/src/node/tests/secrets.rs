@@ -1,7 +1,7 @@
 //! Secrets on one node.
 
 use covey_types::{
-    agent::{AgentSpec, ExitReason, Program, Runtime},
+    agent::{AgentPhase, AgentSpec, ExitReason, Program, Runtime},
     ids::Name,
     secret::{SecretName, SecretValue},
 };
@@ -84,6 +84,29 @@ fn removed_secret_is_unknown() {
     node.sync();
     let refusal = Err(CommandError::NoSecret { name: token() });
     assert!(node.replies.iter().any(|(_, result)| *result == refusal), "{:?}", node.replies);
+}
+
+#[test]
+fn new_secret_restarts_an_agent_whose_update_would_not() {
+    let mut node = TestNode::start();
+
+    update_with_new_token(&mut node, |spec| spec.restart.max_restarts += 1);
+
+    assert_eq!(node.phase("a"), Some(AgentPhase::Stopping));
+    assert_eq!(node.node.open_secrets(&[token()]), Ok(vec![(token(), value("new"))]));
+}
+
+/// Starts the agent `a`, and then changes its specification and its secret.
+fn update_with_new_token(node: &mut TestNode, change: impl FnOnce(&mut AgentSpec)) {
+    node.command(set_token());
+    node.command(start_with_token());
+    node.report_started("a");
+
+    let name = Name::new("a").unwrap();
+    let mut spec = Box::new(AgentSpec::clone(node.node.spec(&name).unwrap()));
+    change(&mut spec);
+    let secrets = vec![(token(), value("new"))];
+    node.command(Command::UpdateAgentWithSecrets { name, spec: Some(spec), secrets });
 }
 
 fn start_with_token() -> Command {

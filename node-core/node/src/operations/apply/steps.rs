@@ -86,7 +86,7 @@ pub(super) async fn take(
     outcomes
 }
 
-/// Sets the secrets of an agent that differ, and then starts or changes the agent.
+/// Starts or changes an agent, with those of its secrets that differ.
 ///
 /// After a failure the secrets get their former values: the former version stays in effect, and the
 /// next comparison shows the change again.
@@ -99,12 +99,12 @@ async fn apply_agent(
     new_secrets.retain(|secret| !contents.has_secret(&secret.name, &secret.value));
     let before = view_now(commands).await?.agents.clone();
     let change = async {
-        set_secrets(commands, new_secrets.clone()).await?;
         match contents.agent(&planned.spec.name) {
-            Some(old) => {
-                change_agent(commands, planned, old, contents, !new_secrets.is_empty()).await
+            Some(old) => change_agent(commands, planned, old, contents, &new_secrets).await,
+            None => {
+                set_secrets(commands, new_secrets.clone()).await?;
+                add_agent(commands, planned).await
             }
-            None => add_agent(commands, planned).await,
         }
     };
     let minutes = ImportedAgent::START_TIMEOUT.as_secs() / 60;
@@ -178,13 +178,13 @@ async fn add_agent(commands: &dyn StepCommands, planned: &ImportedAgent) -> Resu
     await_instances(commands, planned, &[]).await
 }
 
-/// Updates an agent, or restarts it if only its secrets are new. A stopped agent stays stopped.
+/// Updates an agent, and restarts it if it has new secrets. A stopped agent stays stopped.
 async fn change_agent(
     commands: &dyn StepCommands,
     planned: &ImportedAgent,
     old: &ExistingAgent,
     contents: &ClusterContents,
-    has_new_secrets: bool,
+    new_secrets: &[ImportedSecret],
 ) -> Result<(), String> {
     let spec = contents.complete(&planned.spec);
     let name = &planned.spec.name;
@@ -203,20 +203,26 @@ async fn change_agent(
         let to = chosen_computer(commands, planned).await?;
         commands.move_agent(name.clone(), to).await?;
     }
-    if !is_same {
-        execute(commands, Command::UpdateAgent { spec: Box::new(spec) }).await?;
+
+    let spec = (!is_same).then(|| Box::new(spec));
+    if !new_secrets.is_empty() {
+        let secrets =
+            new_secrets.iter().cloned().map(|secret| (secret.name, secret.value)).collect();
+        execute(commands, Command::UpdateAgentWithSecrets { name: name.clone(), spec, secrets })
+            .await?;
+    } else if let Some(spec) = spec {
+        execute(commands, Command::UpdateAgent { spec }).await?;
+        // An update leaves the running instances that it does not concern.
+        previous.retain(|view| view.phase != Some(AgentPhase::Running));
+    } else {
+        return Ok(());
     }
     if is_stopped {
         return Ok(());
     }
-    if is_same && has_new_secrets {
-        execute(commands, Command::RestartAgent { name: name.clone() }).await?;
-    } else if is_same {
-        return Ok(());
-    } else {
+
+    if !is_same {
         await_update(commands, name).await?;
-        // An update leaves the running instances that it does not concern.
-        previous.retain(|view| view.phase != Some(AgentPhase::Running));
     }
     await_instances(commands, planned, &previous).await
 }
