@@ -1,7 +1,8 @@
 //! Replicas of the files with which agents start.
 //!
 //! Two live members keep the files of each agent, selected by rendezvous hashing, so that the agent
-//! can start elsewhere after the loss of a node.
+//! can start elsewhere after the loss of a node. The node that sent the files keeps them too,
+//! because the two may be off, or may not have fetched them yet.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -12,7 +13,7 @@ use covey_content::{ContentError, ContentStore};
 use covey_core::{Node, records::SharedValue, supervision::placement::steward};
 use covey_types::{
     ContentId, NodeId,
-    agent::{Program, Runtime},
+    agent::{AgentSpec, Program, Runtime},
 };
 
 use super::Content;
@@ -24,29 +25,54 @@ const INTERVAL: Duration = Duration::from_secs(5);
 /// Prefix of the owner names under which the store keeps the files of agents.
 const OWNER_PREFIX: &str = "agent/";
 
+impl Content {
+    /// Syncs the files that were sent with `spec` to the disk, before the specification is written.
+    /// Does nothing if they are on other nodes.
+    pub(crate) async fn sync_program(&self, spec: &AgentSpec) -> Result<(), ContentError> {
+        let Runtime::Program(Program { tree: Some(tree), .. }) = spec.runtime else {
+            return Ok(());
+        };
+        let owner = format!("{OWNER_PREFIX}{}", spec.name);
+        self.run(move |store| keep_also(store, &owner, tree)).await
+    }
+}
+
+/// Adds a tree to those of `owner`, if the store has all of it.
+fn keep_also(store: &ContentStore, owner: &str, tree: ContentId) -> Result<(), ContentError> {
+    let mut trees = store.owners()?.remove(owner).unwrap_or_default();
+    if trees.contains(&tree) || !store.missing(tree)?.is_empty() {
+        return Ok(());
+    }
+    trees.push(tree);
+    store.keep(owner, &trees)
+}
+
 /// Keeps the files of the agents for which this node is selected, until the node stops.
 pub(super) async fn keep_copies(base: Base, content: Content) {
     let Base { id: me, consensus, requests, inputs, .. } = base;
     let membership = consensus.membership();
     let mut ticks = Ticks::new(INTERVAL, &inputs);
     while ticks.next().await {
-        let Ok(mut files) = requests.read(files_of_agents).await else { return };
         let eligible = membership
             .borrow()
             .as_ref()
             .map(|(_, members)| -> BTreeSet<NodeId> { members.eligible_members(me).collect() });
         let Some(eligible) = eligible else { continue };
-        files.retain(|owner, _| is_selected(me, owner, &eligible));
+        let files = requests.read(move |node| files_to_keep(node, &eligible)).await;
+        let Ok(files) = files else { return };
         if let Err(error) = keep(&content, files).await {
             tracing::warn!(%error, "the content store fails");
         }
     }
 }
 
-/// Returns the stored files of all agents, by owner. Those of earlier versions stay for a rollback.
-fn files_of_agents(node: &Node) -> BTreeMap<String, BTreeSet<ContentId>> {
+/// Returns the files that `node` keeps, by owner. Those of earlier versions stay for a rollback.
+fn files_to_keep(
+    node: &Node,
+    eligible: &BTreeSet<NodeId>,
+) -> BTreeMap<String, BTreeSet<ContentId>> {
     let mut files: BTreeMap<String, BTreeSet<ContentId>> = BTreeMap::new();
-    for (_, value) in node.shared().iter() {
+    for (key, value) in node.shared().iter() {
         let spec = if let SharedValue::Spec(spec) = value {
             spec
         } else if let SharedValue::SpecVersion(version) = value {
@@ -55,7 +81,11 @@ fn files_of_agents(node: &Node) -> BTreeMap<String, BTreeSet<ContentId>> {
             continue;
         };
         if let Runtime::Program(Program { tree: Some(tree), .. }) = spec.runtime {
-            files.entry(format!("{OWNER_PREFIX}{}", spec.name)).or_default().insert(tree);
+            let owner = format!("{OWNER_PREFIX}{}", spec.name);
+            let is_sender = node.shared().stamp(key).is_some_and(|stamp| stamp.node == node.id());
+            if is_sender || is_selected(node.id(), &owner, eligible) {
+                files.entry(owner).or_default().insert(tree);
+            }
         }
     }
     files
@@ -100,6 +130,22 @@ async fn keep(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn sent_files_are_kept_beside_those_of_earlier_versions() {
+        let folder = tempfile::tempdir().unwrap();
+        let store = ContentStore::open(folder.path().join("content"), 1 << 30).unwrap();
+        let trees = ["first", "second"].map(|text| {
+            std::fs::write(folder.path().join("app"), text).unwrap();
+            store.put_tree(&folder.path().join("app")).unwrap()
+        });
+
+        for tree in trees.into_iter().chain([ContentId([7; 32])]) {
+            keep_also(&store, "agent/a", tree).unwrap();
+        }
+
+        assert_eq!(store.owners().unwrap()["agent/a"], trees);
+    }
 
     #[test]
     fn two_members_keep_the_files_of_an_agent() {

@@ -150,6 +150,7 @@ pub(super) async fn start(control: &Control, request: StartAgent) -> ApiResult<(
     let wait_ms = wait_for_quorum_ms.unwrap_or(0);
     let wait = wait_time("wait_for_quorum_ms", wait_ms, StartAgent::MAX_WAIT)?;
     let deadline = Instant::now() + wait;
+    control.node.parts.content.sync_program(&spec).await?;
     let class = spec.class;
     let command = Command::StartAgent { spec: Box::new(spec), pin, replace };
     loop {

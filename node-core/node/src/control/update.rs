@@ -71,6 +71,7 @@ pub(super) async fn update(control: &Control, request: UpdateAgent) -> ApiResult
     let UpdateAgent { spec } = request;
     let name = spec.name.clone();
     let before = spec_in_effect(control, &name).await?;
+    control.node.parts.content.sync_program(&spec).await?;
     control.execute(Command::UpdateAgent { spec: Box::new(spec) }).await?;
     let after = spec_in_effect(control, &name).await?;
     Ok(difference::between(&before, &after))

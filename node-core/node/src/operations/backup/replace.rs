@@ -200,6 +200,7 @@ pub(super) async fn start_agents(
 ) -> Result<(), DataOperationError> {
     let mut commands = Vec::new();
     for NewAgent { spec, pin, folders } in agents {
+        node.parts.content.sync_program(&spec).await?;
         let set = DataSetId(random_id()?);
         for (name, content) in folders {
             begin_data_set(node, &name, set, content).await?;
