@@ -156,6 +156,18 @@ fn restore_needs_the_right_to_run_commands() {
     expect(&world, SERVER, (PRESENT, true)).unwrap();
 }
 
+#[test]
+fn snapshot_is_not_current_while_its_holder_is_missing() {
+    let (mut world, ..) = cluster(0);
+    let lags = |world: &World| world.node(LAPTOP).unwrap().data_lag(&notes()).is_some();
+    assert!(!lags(&world));
+
+    world.power_off(SERVER);
+    world.run_for(Duration::from_secs(20));
+
+    assert!(lags(&world));
+}
+
 /// Returns two computers with an agent that has two writes, and the restore of the first write.
 fn cluster(seed: u64) -> (World, u64, Command) {
     let mut world = World::cluster(setup(seed, 2));

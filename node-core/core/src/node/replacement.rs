@@ -1,4 +1,4 @@
-//! Files that people give to agents: the progress and the problems of these operations.
+//! Restores, puts and exports: their preconditions, progress and problems.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use crate::{
     node::Node,
     problems::{ProblemKind, ProblemView, Remedy},
     records::{ReplacementRecord, SharedKey},
-    supervision::{Lineage, has_lapsed, name_of, replacement_of},
+    supervision::{DataGate, Lineage, has_lapsed, name_of, replacement_of},
 };
 
 /// Time after which a failure is only a notice, since its user may no longer want the operation.
@@ -22,6 +22,27 @@ impl Node {
     #[must_use]
     pub fn replacement_progress(&self, name: &Name, id: u64) -> ReplacementProgress {
         DataService::progress(name, id, self.local_view())
+    }
+
+    /// Returns the reason why the newest reachable snapshot of an agent may lack more than the
+    /// changes that a takeover may lose; `None` if the members have shown that it is current.
+    #[must_use]
+    pub fn data_lag(&self, name: &Name) -> Option<String> {
+        let lineage = Lineage::of(name, self.local_view());
+        let computer = |node| name_of(&self.gossip, node).unwrap_or("its computer");
+        if let DataGate::Awaits(node) = lineage.gate() {
+            return Some(format!("{} is not reachable, and may have later files", computer(node)));
+        }
+
+        let (node, record) = lineage.present().find(|(_, record)| {
+            let folder = record.folder.as_ref().filter(|folder| folder.is_open());
+            record.current.is_none()
+                && folder.is_some_and(|folder| lineage.is_current(&folder.version))
+        })?;
+        Some(match &record.failure {
+            Some(reason) => format!("snapshots fail on {}: {reason}", computer(node)),
+            None => format!("{} has taken no recent snapshot", computer(node)),
+        })
     }
 
     /// Returns the problems of operations on data that have failed, or lost their executor.

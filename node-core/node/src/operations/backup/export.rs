@@ -88,6 +88,8 @@ async fn write_export(
     let spec = replace::data_spec(&node, &name).await?;
     check_target(&node, &folder).await?;
 
+    let agent = name.clone();
+    let lag = node.read(move |node| node.data_lag(&agent)).await?;
     let history = History::tips(&node, &name).await?;
     let newest_snapshot = history.select(None)?;
     let content = &node.parts.content;
@@ -118,7 +120,7 @@ async fn write_export(
     };
     let result = content.run(write).await;
     result.map_err(|error| folder_error(&folder, error))?;
-    if let Some(reason) = history.unsaved {
+    if let Some(reason) = lag {
         return Err(BackupError::StaleExport { name, reason }.into());
     }
     let folder = folder.join(LATEST).display().to_string();

@@ -28,8 +28,6 @@ use crate::{NodeHandle, Views, base::requests::AskError, work::catalogs};
 #[derive(Debug)]
 pub(crate) struct History {
     pub(crate) view: DataHistory,
-    /// Reason why the agent's latest changes may be missing from all reachable snapshots.
-    pub(crate) unsaved: Option<String>,
     /// Snapshots by their ids.
     snapshots: BTreeMap<String, StoredSnapshot>,
 }
@@ -209,10 +207,9 @@ impl History {
             .as_ref()
             .filter(|_| wait.is_none())
             .map(|risk| risk_sentence(risk, views));
-        let unsaved = unsaved_reason(&local_data.status, views);
         let KnownData { name, has_agent, .. } = local_data;
         let view = DataHistory { name, has_agent, snapshots: rows, silent: Vec::new(), wait, risk };
-        Self { view, unsaved, snapshots }
+        Self { view, snapshots }
     }
 
     /// Returns the snapshot that the selector `text` names; by default the newest.
@@ -309,15 +306,6 @@ fn snapshot_view(stored: &StoredSnapshot, standing: SnapshotStanding) -> Snapsho
         node: snapshot.node,
         nodes: nodes.clone(),
     }
-}
-
-/// Returns the reason why the agent's latest changes may be missing from all reachable snapshots.
-fn unsaved_reason(status: &DataStatus, views: &Views) -> Option<String> {
-    if let Some(DataRisk::SnapshotsFail { node, reason }) = &status.risk {
-        return Some(format!("snapshots fail on {}: {reason}", node_name(views, *node)));
-    }
-    let holder = node_name(views, status.wait.as_ref()?.holder);
-    Some(format!("the agent waits for {holder}, which may have later files"))
 }
 
 fn risk_sentence(risk: &DataRisk, views: &Views) -> String {
