@@ -89,6 +89,8 @@ mod sessions;
 #[cfg(test)]
 mod spares;
 #[cfg(test)]
+mod statements;
+#[cfg(test)]
 mod stories;
 #[cfg(test)]
 mod succession;

@@ -18,6 +18,8 @@ pub(super) struct LocalData {
     /// Versions of the open folder, oldest first, each with the last time at which the host
     /// verified that the folder had this version.
     verified: VecDeque<(Version, Instant)>,
+    /// Time of the last verification, while it is younger than [`Self::FRESH_TIME`].
+    fresh_since: Option<Instant>,
     /// Reason for the failure of the last snapshot.
     failure: Option<String>,
     /// Reason why this node refuses to fetch snapshots, and the end of the refusal.
@@ -53,6 +55,9 @@ impl LocalData {
     /// Duration of a refusal. A node with a full disk may fetch many files before it refuses again,
     /// so retries should be rare.
     const REFUSAL_DURATION: Duration = Duration::from_mins(2);
+    /// Time for which a verification supports the statement that all data is copied: three default
+    /// intervals. A snapshot that takes longer is usually reading large changes.
+    const FRESH_TIME: Duration = Duration::from_secs(15);
 
     pub(super) fn new(now: Instant, catalog: Arc<Catalog>) -> Self {
         let holder = catalog.holder.clone();
@@ -66,6 +71,7 @@ impl LocalData {
         match outcome {
             DataOutcome::Verified => {
                 self.failure = None;
+                self.fresh_since = Some(now);
                 if let Some(folder) = &catalog.folder {
                     let version = &folder.version;
                     self.verified
@@ -116,6 +122,7 @@ impl LocalData {
     /// Drops expired verifications, refusals and requests. A verification is valid for `max_loss`.
     pub(super) fn expire(&mut self, now: Instant, max_loss: Duration) {
         self.verified.retain(|(_, at)| now.since(*at) <= max_loss);
+        self.fresh_since.take_if(|at| now.since(*at) > Self::FRESH_TIME);
         self.refusal.take_if(|(_, until)| *until <= now);
         self.recent_operations.retain(|(_, until)| now < *until);
     }
@@ -140,6 +147,7 @@ impl LocalData {
                 .take(SpecVersion::CAPACITY.into())
                 .cloned()
                 .collect(),
+            is_unverified: is_watched && self.fresh_since.is_none(),
             failure: self.failure.clone(),
             refusal: self.refusal.as_ref().map(|(reason, _)| reason.clone()),
             replacement: self.catalog.replacement,

@@ -1,8 +1,10 @@
 //! Headline and summary of the cluster, which the panel, the tray and the command line show.
 
 use crate::{
+    data::Protection,
     node::{AgentHealth, AgentView, Node, NodeState, NodeView},
     problems::{ProblemKind, ProblemView},
+    supervision::Lineage,
 };
 
 /// Number of names that a sentence lists; more are counted.
@@ -22,28 +24,61 @@ impl Node {
         health_line(&healths, problems.iter().filter(|problem| !problem.is_notice()).count())
     }
 
-    /// Returns a sentence about the computers, and one about the data if any agent has some.
+    /// Returns a sentence about the computers, and sentences about the data if any agent has some.
     pub(super) fn status_summary(
         &self,
         nodes: &[NodeView],
         agents: &[AgentView],
         problems: &[ProblemView],
     ) -> String {
-        let computers = computers_sentence(nodes);
-        let has_folder =
-            |agent: &&AgentView| self.spec(&agent.id).is_some_and(|spec| spec.data.is_some());
-        let with_data: Vec<&AgentView> = agents.iter().filter(has_folder).collect();
-        let unprotected = with_data.iter().filter(|agent| !is_protected(agent, problems));
-        let names: Vec<&str> = unprotected.map(|agent| agent.id.as_str()).collect();
-        if with_data.is_empty() {
-            computers
-        } else if names.is_empty() {
-            format!("{computers} All data has a snapshot on a second computer.")
-        } else {
-            let names = list_or_count(&names, "agents");
-            format!("{computers} The newest data of {names} is on one computer only.")
+        let folders: Vec<(&str, Protection)> = agents
+            .iter()
+            .filter_map(|agent| Some((agent.id.as_str(), self.protection(agent, problems)?)))
+            .collect();
+        let mut sentences = exposure_sentences(&folders, nodes.len());
+
+        if sentences.is_empty() && !folders.is_empty() {
+            sentences.push("All data has a snapshot on a second computer.".to_owned());
+        }
+        sentences.insert(0, computers_sentence(nodes));
+        sentences.join(" ")
+    }
+
+    /// Returns the protection of an agent's data folder; `None` if there is nothing to protect.
+    fn protection(&self, agent: &AgentView, problems: &[ProblemView]) -> Option<Protection> {
+        self.spec(&agent.id)?.data.as_ref()?;
+        let is_damaged = problems.iter().any(|problem| {
+            problem.kind == ProblemKind::SnapshotDamaged
+                && problem.subject.agent() == Some(&agent.id)
+        });
+        if is_damaged {
+            return Some(Protection::OneComputer);
+        }
+        Protection::of(&Lineage::of(&agent.id, self.local_view()))
+    }
+}
+
+/// Returns a sentence for each way in which data folders lack a second copy, the gravest first.
+fn exposure_sentences(folders: &[(&str, Protection)], computer_count: usize) -> Vec<String> {
+    let mut sentences = Vec::new();
+    for (protection, subject, predicate) in [
+        (Protection::OneComputer, "The newest data", "is on one computer only"),
+        (Protection::NoSnapshot, "The data", "has no snapshot yet"),
+        (Protection::CopyAbsent, "The second copy", "is on a computer that isn't reachable"),
+        (Protection::Lagging, "The latest changes", "may not be copied yet"),
+    ] {
+        let applies = |(_, actual): &&(&str, Protection)| {
+            // A single computer will never catch up.
+            let is_alone = computer_count == 1 && *actual == Protection::Lagging;
+            protection == if is_alone { Protection::OneComputer } else { *actual }
+        };
+        let names: Vec<&str> = folders.iter().filter(applies).map(|(name, _)| *name).collect();
+        if !names.is_empty() {
+            sentences
+                .push(format!("{subject} of {} {predicate}.", list_or_count(&names, "agents")));
         }
     }
+    sentences
 }
 
 /// Words the health of the agents. The line never reports only good news while a problem is open.
@@ -93,17 +128,6 @@ fn computers_sentence(nodes: &[NodeView]) -> String {
         }
     }
     format!("{}.", parts.join(", "))
-}
-
-/// Returns `true` if two computers have the data of an agent, and no problem says otherwise.
-fn is_protected(agent: &AgentView, problems: &[ProblemView]) -> bool {
-    const RISKS: [ProblemKind; 3] =
-        [ProblemKind::DataWaiting, ProblemKind::SnapshotFailing, ProblemKind::DataUnprotected];
-    let is_at_risk = problems
-        .iter()
-        .any(|problem| RISKS.contains(&problem.kind) && problem.subject.agent() == Some(&agent.id));
-    let copies = agent.data.as_ref().map_or(0, |data| data.nodes.len());
-    !is_at_risk && copies + usize::from(agent.node.is_some()) >= 2
 }
 
 /// Lists a few names as `a, b and c`, and counts more as `4 agents`.

@@ -542,6 +542,12 @@ impl Node {
             waiting: target.hold_reasons.iter().map(|reason| inputs.sentence(reason)).collect(),
         };
         let mut targets: Vec<_> = inputs.failover_targets(node).into_iter().map(view).collect();
+        for target in targets.iter_mut().filter(|target| target.to.is_some()) {
+            if !self.has_copy(&target.agent, node) {
+                target.to = None;
+                target.waiting = vec!["no other computer that is on has its data yet".to_owned()];
+            }
+        }
         for DataAtStake { agent, text, .. } in self.data_at_stake(&Operation::Retire(node)) {
             targets.retain(|target| target.agent != agent);
             let waiting = vec![format!("Data at risk. {text}")];

@@ -6,7 +6,7 @@ use covey_types::ids::{Name, NodeId};
 
 use crate::{
     node::{Node, TakeoverView},
-    supervision::{FailoverTarget, data_record, desired_state},
+    supervision::{FailoverTarget, Lineage, data_record, desired_state},
 };
 
 impl Node {
@@ -24,12 +24,31 @@ impl Node {
             for FailoverTarget { name, to, .. } in inputs.failover_targets(host) {
                 let status = self.data_status(&name);
                 let stake = status.and_then(|status| self.stake_on(host, &name, &status, &nodes));
-                if let Some(to) = to.filter(|_| stake.is_none()) {
+                if let Some(to) = to.filter(|_| stake.is_none() && self.has_copy(&name, host)) {
                     takeovers.insert(name, to);
                 }
             }
         }
         takeovers
+    }
+
+    /// Returns `true` unless an agent has data of which no present member besides `host` has a
+    /// current snapshot. The empty folder of a first start does not stand for later files.
+    pub(super) fn has_copy(&self, name: &Name, host: NodeId) -> bool {
+        if self.spec(name).is_none_or(|spec| spec.data.is_none()) {
+            return true;
+        }
+        let lineage = Lineage::of(name, self.local_view());
+        let Some(record) = lineage.record(host) else { return false };
+        let Some(head) = lineage.head_version() else { return false };
+        if head.is_empty() {
+            return !record.is_unverified;
+        }
+
+        let oldest = record.current.as_ref().unwrap_or(&head);
+        let others = lineage.present().filter(|(node, _)| *node != host);
+        let mut copies = others.flat_map(|(_, other)| &other.tips).map(|tip| &tip.version);
+        copies.any(|copy| !copy.is_empty() && copy.descends_from(oldest))
     }
 
     /// Returns the takeover of an agent by `node`, with the newest snapshot there.

@@ -28,6 +28,9 @@ pub struct DataRecord {
     /// Stage of the latest replacement that the node executes.
     #[serde(default)]
     pub replacement: Option<ReplacementStage>,
+    /// `true` if the open folder was not compared with its newest snapshot in the last seconds.
+    #[serde(default)]
+    pub is_unverified: bool,
 }
 
 /// Side of a conflict, or data of a removed agent, that a person discarded.

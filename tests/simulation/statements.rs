@@ -1,0 +1,69 @@
+//! Statements of safety hold for all data, and agents stay with the files that no snapshot has.
+
+use std::{slice, time::Duration};
+
+use covey_core::Command;
+use covey_sim::World;
+use covey_types::{
+    Name,
+    agent::{AgentSpec, PartitionClass},
+};
+
+use crate::harness::{all_run, machine_of, name, setup, start_agent};
+
+const ALL_COPIED: &str = "All data has a snapshot on a second computer.";
+const SOON: Duration = Duration::from_secs(8);
+
+#[test]
+fn data_is_not_called_safe_during_its_first_copy_or_a_later_one() {
+    let mut world = pair_with(with_data());
+    world.run_for(SOON);
+    world.slow_copies = Some(SOON * 2);
+
+    for is_first in [true, false] {
+        world.call(0, &notes()).unwrap();
+        world.run_for(SOON);
+
+        assert!(summary(&world, 0).ends_with("may not be copied yet."), "{}", summary(&world, 0));
+        assert_eq!(world.node(0).unwrap().takeovers().is_empty(), is_first);
+        world.run_for(SOON * 2);
+        assert!(summary(&world, 0).ends_with(ALL_COPIED), "{}", summary(&world, 0));
+    }
+}
+
+#[test]
+fn copy_of_a_stopped_agent_on_an_absent_computer_does_not_count() {
+    let mut world = pair_with(with_data());
+    let holder = machine_of(&world, &notes());
+    world.call(0, &notes()).unwrap();
+    world.command(0, Command::StopAgent { name: notes() });
+    world.run_for(SOON);
+    assert!(summary(&world, holder).ends_with(ALL_COPIED));
+
+    world.power_off(1 - holder);
+    world.run_for(SOON * 2);
+
+    assert!(summary(&world, holder).ends_with("isn't reachable."), "{}", summary(&world, holder));
+}
+
+/// Returns two computers, of which the first has started the agent.
+fn pair_with(spec: AgentSpec) -> World {
+    let mut world = World::cluster(setup(0, 2));
+    world.found_group();
+    world.run_for(Duration::from_secs(1));
+    start_agent(&mut world, 0, spec);
+    assert!(all_run(&mut world, slice::from_ref(&notes()), SOON));
+    world
+}
+
+fn with_data() -> AgentSpec {
+    crate::data::spec(&notes(), PartitionClass::default())
+}
+
+fn summary(world: &World, index: usize) -> String {
+    world.node(index).unwrap().status().summary
+}
+
+fn notes() -> Name {
+    name("notes")
+}
