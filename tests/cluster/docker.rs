@@ -85,7 +85,7 @@ fn move_away_from_an_external_volume_fails_with_its_reason() {
     home.engines[0].create_volume("old");
     let line = format!("start web --on a --image {} --external-volume old:/data", home.image);
     let start = first.cli(&line.split(' ').collect::<Vec<_>>());
-    assert!(start.stderr.contains("old is not copied"), "{start:?}");
+    assert!(start.stderr.contains("no snapshots of the volume old"), "{start:?}");
     first.await_running_on("web", first);
 
     let output = first.cli(&["agent", "move", "web", second.name()]);

@@ -6,7 +6,7 @@ use covey_core::Command;
 use covey_sim::World;
 use covey_types::{
     Name,
-    agent::{AgentSpec, PartitionClass},
+    agent::{AgentSpec, PartitionClass, Runtime},
 };
 
 use crate::harness::{all_run, machine_of, name, setup, start_agent};
@@ -46,6 +46,19 @@ fn copy_of_a_stopped_agent_on_an_absent_computer_does_not_count() {
     assert!(summary(&world, holder).ends_with("isn't reachable."), "{}", summary(&world, holder));
 }
 
+#[test]
+fn folder_of_the_computer_is_named_beside_copied_data() {
+    let mut world = pair_with(in_folder());
+
+    world.call(0, &notes()).unwrap();
+    world.run_for(SOON);
+
+    let expected = "2 computers are on. Covey takes no snapshots of /srv/notes, used by notes.";
+    assert_eq!(summary(&world, 1), expected);
+    let problems = world.node(1).unwrap().problems();
+    assert!(problems.iter().any(|problem| problem.text == "notes has no snapshots of /srv/notes"));
+}
+
 /// Returns two computers, of which the first has started the agent.
 fn pair_with(spec: AgentSpec) -> World {
     let mut world = World::cluster(setup(0, 2));
@@ -58,6 +71,14 @@ fn pair_with(spec: AgentSpec) -> World {
 
 fn with_data() -> AgentSpec {
     crate::data::spec(&notes(), PartitionClass::default())
+}
+
+fn in_folder() -> AgentSpec {
+    let mut spec = with_data();
+    if let Runtime::Program(program) = &mut spec.runtime {
+        program.folder = Some("/srv/notes".to_owned());
+    }
+    spec
 }
 
 fn summary(world: &World, index: usize) -> String {

@@ -19,7 +19,7 @@ use crate::{
     client::{Client, MAX_TIMEOUT},
     node,
     out::Out,
-    text,
+    text, unprotected,
 };
 
 pub(super) async fn run(client: &Client, out: &Out, verb: DataVerb) -> CliResult<()> {
@@ -42,6 +42,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: DataVerb) -> CliResult
             show(client, out, &request, text).await
         }
         DataVerb::Restore { name, snapshot, path } => {
+            unprotected::print(client, out, Some(&name)).await?;
             let subject =
                 path.as_ref().map_or(name.to_string(), |path| format!("{path} of {name}"));
             let text = |source: &SnapshotView| {
@@ -135,7 +136,8 @@ async fn show<R: CommandRequest>(
 
 async fn list(client: &Client, out: &Out) -> CliResult<()> {
     let names = node::names_for(client, out).await?;
-    client.show(out, &ListData {}, |histories| tables::agents(histories, &names)).await
+    client.show(out, &ListData {}, |histories| tables::agents(histories, &names)).await?;
+    unprotected::print(client, out, None).await
 }
 
 async fn history(client: &Client, out: &Out, name: Name) -> CliResult<()> {
@@ -146,7 +148,7 @@ async fn history(client: &Client, out: &Out, name: Name) -> CliResult<()> {
         out.note(&format!("no answer from {}: snapshots may be missing", names.of(*node)));
     }
     tables::remarks(&history, &names).iter().for_each(|remark| out.note(remark));
-    Ok(())
+    unprotected::print(client, out, Some(&history.name)).await
 }
 
 async fn download(client: &Client, out: &Out, request: &DownloadData) -> CliResult<()> {

@@ -48,6 +48,7 @@ mod task;
 mod tests;
 mod text;
 mod trace;
+mod unprotected;
 mod wait;
 mod workflow;
 

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 use covey_types::{
     Name,
-    agent::{AgentExit, AgentPhase, AgentSpec, PlacementStrategy},
+    agent::{AgentExit, AgentPhase, AgentSpec, PlacementStrategy, UnprotectedPlace},
     secret::{SecretName, SecretValue},
 };
 use serde::{Deserialize, Serialize};
@@ -197,7 +197,7 @@ impl ImportPlan {
     /// # Errors
     ///
     /// The dependencies form a circle.
-    pub fn new(mut unsorted: Vec<ImportedAgent>, notes: ImportNotes) -> Result<Self, String> {
+    pub fn new(mut unsorted: Vec<ImportedAgent>, mut notes: ImportNotes) -> Result<Self, String> {
         let mut agents = Vec::new();
         while !unsorted.is_empty() {
             let is_ready = |agent: &ImportedAgent| {
@@ -215,6 +215,15 @@ impl ImportPlan {
                 return Err(format!("circular dependency among {}", names.join(", ")));
             };
             agents.push(unsorted.remove(next));
+        }
+
+        for agent in &agents {
+            if let Some(places) = UnprotectedPlace::list(&agent.spec.unprotected_places()) {
+                let note = format!(
+                    "back up {places} yourself: no snapshot, export or rollback includes these files"
+                );
+                notes.add(ImportNoteKind::ToDo, Some(&agent.service), note);
+            }
         }
         Ok(Self { agents, schedules: Vec::new(), scope: ImportScope::Listed, notes })
     }

@@ -20,6 +20,7 @@ use crate::{
     data, node,
     out::Out,
     text::{self, NodeNameTable},
+    unprotected,
 };
 
 /// Agent or replica in the JSON output.
@@ -70,6 +71,7 @@ pub(super) async fn run(client: &Client, out: &Out, name: &Name) -> CliResult<Ve
     for agent in &agents {
         data::describe(client, out, &agent.id).await?;
     }
+    unprotected::print(client, out, Some(name)).await?;
     Ok(agents)
 }
 

@@ -20,7 +20,7 @@ use crate::{
     client::{Client, RESPONSE_TIMEOUT},
     node,
     out::Out,
-    text,
+    text, unprotected,
 };
 
 /// Interval at which the state of an update is read; small against the trial of an instance.
@@ -38,6 +38,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: UpdateVerb) -> CliResu
         }
         UpdateVerb::Rollback { target, number } => {
             away::confirm(client, out, &target.name).await?;
+            unprotected::print(client, out, Some(&target.name)).await?;
             let request = RollBackAgent { name: target.name.clone(), version: number };
             (target, client.request(&request).await?)
         }

@@ -2,9 +2,9 @@
 
 use std::{collections::BTreeSet, path::Path};
 
-use covey_types::agent::{AgentSpec, PlacementStrategy, Project, ProjectService, Runtime};
+use covey_types::agent::{AgentSpec, Project, ProjectService, Runtime};
 
-use crate::{CliError, CliResult, args::StartArgs};
+use crate::{CliError, CliResult, args::StartArgs, unprotected};
 
 /// Returns the project that runs `service` with the volumes that `args` name.
 pub(super) fn runtime(mut service: ProjectService, args: &StartArgs) -> CliResult<Runtime> {
@@ -58,7 +58,7 @@ pub(super) fn check_seed(spec: &AgentSpec, folder: &Path) -> CliResult<()> {
 }
 
 /// Describes each named volume, which a user of `docker run` may take for a volume of the engine,
-/// and each mount that a failover would leave behind.
+/// and the places that have no snapshots.
 pub(crate) fn describe_volumes(spec: &AgentSpec) -> Vec<String> {
     let mut lines = Vec::new();
     for name in data_volumes(spec) {
@@ -69,17 +69,6 @@ pub(crate) fn describe_volumes(spec: &AgentSpec) -> Vec<String> {
         ));
     }
 
-    if let Runtime::Project(project) = &spec.runtime
-        && spec.placement.strategy != PlacementStrategy::Pinned
-    {
-        let external_volumes = project.external_volumes.iter().map(String::as_str);
-        for source in external_volumes.chain(project.node_paths()) {
-            lines.push(format!(
-                "{source} is not copied to other computers; to keep {} with it, use \
-                 `--strategy pinned --on NODE`",
-                spec.name
-            ));
-        }
-    }
+    lines.extend(unprotected::sentence(&spec.name, &spec.unprotected_places()));
     lines
 }

@@ -1,5 +1,7 @@
 //! Headline and summary of the cluster, which the panel, the tray and the command line show.
 
+use std::collections::BTreeSet;
+
 use crate::{
     data::Protection,
     node::{AgentHealth, AgentView, Node, NodeState, NodeView},
@@ -36,6 +38,7 @@ impl Node {
             .filter_map(|agent| Some((agent.id.as_str(), self.protection(agent, problems)?)))
             .collect();
         let mut sentences = exposure_sentences(&folders, nodes.len());
+        sentences.extend(unprotected_sentence(agents));
 
         if sentences.is_empty() && !folders.is_empty() {
             sentences.push("All data has a snapshot on a second computer.".to_owned());
@@ -79,6 +82,22 @@ fn exposure_sentences(folders: &[(&str, Protection)], computer_count: usize) -> 
         }
     }
     sentences
+}
+
+/// Names the places that have no snapshots, and their agents; `None` if there are none.
+fn unprotected_sentence(agents: &[AgentView]) -> Option<String> {
+    let (mut names, mut places) = (BTreeSet::new(), BTreeSet::new());
+    for agent in agents.iter().filter(|agent| !agent.unprotected.is_empty()) {
+        names.insert(agent.replica_of.as_ref().unwrap_or(&agent.id).as_str());
+        places.extend(agent.unprotected.iter().map(ToString::to_string));
+    }
+    if names.is_empty() {
+        return None;
+    }
+
+    let places = list_or_count(&Vec::from_iter(places.iter().map(String::as_str)), "places");
+    let names = list_or_count(&Vec::from_iter(names), "agents");
+    Some(format!("Covey takes no snapshots of {places}, used by {names}."))
 }
 
 /// Words the health of the agents. The line never reports only good news while a problem is open.

@@ -3,6 +3,7 @@
 mod addresses;
 mod agents;
 mod data;
+mod places;
 
 use covey_state::cluster_state::Voters;
 use covey_types::{
@@ -46,6 +47,7 @@ impl Node {
         problems.extend(addresses::problems(self.specs().map(AsRef::as_ref).collect()));
         problems.extend(self.tls_problem());
         problems.extend(self.data_problems(nodes));
+        problems.extend(self.unprotected_notices());
         self.add_alerts(&mut problems, nodes);
         problems.sort_by_key(|problem| (problem.severity, problem.kind));
         problems

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use covey_types::{
     agent::{
-        AgentSpec,
+        AgentSpec, UnprotectedPlace,
         difference::{self, FieldChange},
     },
     alert::Subject,
@@ -115,13 +115,10 @@ impl Node {
     /// Returns a problem for each agent whose latest update has failed.
     pub(super) fn update_problems(&self) -> Vec<ProblemView> {
         let problem = |spec: &Arc<AgentSpec>| {
-            let failure = Update::of(&self.gossip, &spec.name)?.failure()?;
+            let reason = failure_reason(Update::of(&self.gossip, &spec.name)?)?;
             let instance = spec.instances().next()?;
             let text = format!("The update of {} failed", spec.name);
-            let detail = format!(
-                "The previous version is in effect again. The new one: {}",
-                failure.reason.as_str()
-            );
+            let detail = format!("The previous version is in effect again. The new one: {reason}");
             let subject = Subject::Agent(instance.clone());
             let problem = ProblemView::new(ProblemKind::UpdateFailed, subject, text);
             Some(problem.detail(detail).remedy(Remedy::view_versions(&instance)))
@@ -130,9 +127,18 @@ impl Node {
     }
 }
 
+/// Returns the reason why an update has failed, and the places in which its changes remain.
+fn failure_reason(update: Update<'_>) -> Option<String> {
+    let reason = update.failure()?.reason.as_str();
+    Some(match UnprotectedPlace::list(&update.spec.unprotected_places()) {
+        Some(places) => format!("{reason}; its changes to {places} were not rolled back"),
+        None => reason.to_owned(),
+    })
+}
+
 fn latest_state(update: Update<'_>) -> SpecVersionState {
     if let Some(failure) = update.failure() {
-        let reason = failure.reason.as_str().to_owned();
+        let reason = failure_reason(update).unwrap_or_default();
         return SpecVersionState::Failed { instance: failure.instance.clone(), reason };
     }
     let pending = update.pending();

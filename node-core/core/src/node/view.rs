@@ -7,7 +7,7 @@ use covey_types::{
     ContentId,
     agent::{
         AgentExit, AgentKind, AgentPhase, Port, ProgramPolicy, RestartRule, Runtime,
-        SupervisionGroup,
+        SupervisionGroup, UnprotectedPlace,
     },
     certificate::Role,
     credits::Ask,
@@ -306,6 +306,10 @@ pub struct AgentView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub data: Option<DataView>,
+    /// Places to which the agent may write, and that no snapshot includes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[ts(optional, as = "Option<Vec<UnprotectedPlace>>")]
+    pub unprotected: Vec<UnprotectedPlace>,
     /// Supervision group of the agent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]

@@ -145,6 +145,12 @@ impl Remedy {
         Self::open("View logs", &format!("logs {agent}"), &format!("agents/{agent}?tab=logs"))
     }
 
+    /// Shows an agent.
+    #[must_use]
+    pub fn view_agent(agent: &Name) -> Self {
+        Self::open("View agent", &format!("show {agent}"), &format!("agents/{agent}"))
+    }
+
     /// Explains the placement of an agent.
     #[must_use]
     pub fn view_placement(agent: &Name) -> Self {

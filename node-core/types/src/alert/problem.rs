@@ -140,6 +140,8 @@ kinds! {
     DataUnconfirmed "data_unconfirmed" Notice;
     /// A restore, a put, an import or an export has failed after its client left, or waits for a node.
     OperationFailed "operation_failed" Warning;
+    /// An agent may write to folders, volumes or files that no snapshot includes.
+    NoSnapshots "no_snapshots" Notice;
 }
 
 impl ProblemKind {

@@ -1,7 +1,7 @@
 //! Health of the services of a project: its problem, and the trial of an update.
 
 use covey_types::{
-    agent::{AgentSpec, ExitReason, Project, ProjectHealth, ProjectService},
+    agent::{AgentSpec, ExitReason, Project, ProjectHealth, ProjectService, Runtime},
     ids::Name,
 };
 
@@ -54,6 +54,21 @@ fn trial_lasts_until_all_services_have_been_ready_for_its_time() {
     assert_eq!(latest_state(&node), SpecVersionState::Current);
 }
 
+#[test]
+fn failed_update_names_the_mounts_that_keep_its_changes() {
+    let mut node = TestNode::start();
+    node.command(Command::StartAgent { spec: with_mount("shop:1"), pin: None, replace: false });
+    node.report_started("shop");
+    node.run_for_ms(1_000);
+    node.command(Command::UpdateAgent { spec: with_mount("shop:2") });
+    node.report_exit("shop", ExitReason::Stopped);
+
+    report(&mut node, ProjectHealth::Failing(FAULT.to_owned()));
+
+    let reason = format!("{FAULT}; its changes to /srv/db were not rolled back");
+    assert_eq!(latest_state(&node), SpecVersionState::Failed { instance: shop(), reason });
+}
+
 fn running_project() -> TestNode {
     let mut node = TestNode::start();
     node.command(Command::StartAgent { spec: Box::new(spec("shop:1")), pin: None, replace: false });
@@ -84,6 +99,14 @@ fn spec(image: &str) -> AgentSpec {
     let service = ProjectService { image: image.to_owned(), ..ProjectService::default() };
     let project = Project { services: [("web".to_owned(), service)].into(), ..Project::default() };
     project.into_spec(shop(), Vec::new())
+}
+
+fn with_mount(image: &str) -> Box<AgentSpec> {
+    let mut spec = spec(image);
+    if let Runtime::Project(project) = &mut spec.runtime {
+        project.services.get_mut("web").unwrap().volumes.push("/srv/db:/db".to_owned());
+    }
+    Box::new(spec)
 }
 
 fn shop() -> Name {

@@ -71,6 +71,7 @@ pub(super) fn agent(name: &str) -> AgentView {
         waiting: Vec::new(),
         moving_to: None,
         data: None,
+        unprotected: Vec::new(),
         group: None,
         depends_on: Vec::new(),
         updated: None,
