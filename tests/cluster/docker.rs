@@ -82,7 +82,7 @@ fn volume_of_an_image_has_its_files_after_a_power_loss() {
 fn move_away_from_an_external_volume_fails_with_its_reason() {
     let Some(home) = Home::new() else { return };
     let [first, second] = &home.cluster.nodes[..] else { panic!("two nodes") };
-    home.engines[0].create_volume("old");
+    home.engines.iter().for_each(|engine| engine.create_volume("old"));
     let line = format!("start web --on a --image {} --external-volume old:/data", home.image);
     let start = first.cli(&line.split(' ').collect::<Vec<_>>());
     assert!(start.stderr.contains("no snapshots of the volume old"), "{start:?}");
@@ -90,7 +90,7 @@ fn move_away_from_an_external_volume_fails_with_its_reason() {
 
     let output = first.cli(&["agent", "move", "web", second.name()]);
 
-    assert!(output.code == Some(1) && output.stderr.contains("no volume old"), "{output:?}");
+    assert!(output.code == Some(1) && output.stderr.contains("old are only on a"), "{output:?}");
     first.await_running_on("web", first);
 }
 

@@ -2,7 +2,7 @@
 
 use std::{slice, time::Duration};
 
-use covey_core::Command;
+use covey_core::{Command, problems::Operation};
 use covey_sim::World;
 use covey_types::{
     Name,
@@ -57,6 +57,41 @@ fn folder_of_the_computer_is_named_beside_copied_data() {
     assert_eq!(summary(&world, 1), expected);
     let problems = world.node(1).unwrap().problems();
     assert!(problems.iter().any(|problem| problem.text == "notes has no snapshots of /srv/notes"));
+}
+
+#[test]
+fn agent_with_a_folder_fails_over_only_if_the_folder_is_shared() {
+    for is_shared in [false, true] {
+        let mut spec = AgentSpec { data: None, ..in_folder() };
+        spec.placement.shared_folders = is_shared;
+        let mut world = pair_with(spec);
+        world.run_for(SOON);
+
+        world.power_off(machine_of(&world, &notes()));
+        world.run_for(Duration::from_mins(3));
+
+        assert_eq!(world.instances(&notes()).len(), usize::from(is_shared));
+    }
+}
+
+#[test]
+fn no_command_takes_an_agent_from_its_folder_unasked() {
+    let mut world = pair_with(in_folder());
+    let [home, other] = [0, 1].map(|index| world.id(index));
+    let replace = |pin| Command::StartAgent { spec: Box::new(in_folder()), pin, replace: true };
+    let unpin = Command::MoveAgent { name: notes(), to: None };
+
+    for command in [replace(Some(other)), replace(None), unpin] {
+        world.command(1, command);
+        world.run_for(SOON);
+
+        let agent = world.agent(1, &notes()).unwrap();
+        assert_eq!((agent.node, agent.pin), (Some(home), Some(home)));
+    }
+    let stakes = |operation| world.node(1).unwrap().data_at_stake(&operation).len();
+    assert_eq!(stakes(Operation::Pin(notes(), other)), 1);
+    assert_eq!(stakes(Operation::Pin(notes(), home)), 0);
+    assert_eq!(stakes(Operation::Retire(home)), 1);
 }
 
 /// Returns two computers, of which the first has started the agent.

@@ -154,7 +154,7 @@ fn project_agent(
     let ties = ties_to_computer(&project);
     let mut spec = project.into_spec(name.clone(), ports);
     spec.placement = placement;
-    if !ties.is_empty() {
+    if !ties.is_empty() && !extension.project(&spec)?.spec.placement.shared_folders {
         spec.placement.strategy = PlacementStrategy::Pinned;
     }
     let mut agent = ImportedAgent { secrets, taken_over, ..extension.project(&spec)? };

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 use covey_types::{
     Name,
-    agent::{AgentExit, AgentPhase, AgentSpec, PlacementStrategy, UnprotectedPlace},
+    agent::{AgentExit, AgentPhase, AgentSpec, UnprotectedPlace},
     secret::{SecretName, SecretValue},
 };
 use serde::{Deserialize, Serialize};
@@ -177,7 +177,7 @@ impl ImportedAgent {
     /// Returns `true` if the agent stays on one computer: by default the importing one.
     #[must_use]
     pub fn is_pinned(&self) -> bool {
-        self.spec.placement.strategy == PlacementStrategy::Pinned
+        self.spec.is_pinned()
     }
 
     /// Returns `true` if an instance in this state lets the next agent start: the instance runs,

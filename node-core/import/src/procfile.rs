@@ -32,7 +32,7 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
     let folder = source.folder.as_ref().ok_or_else(|| needs_folder("the programs"))?;
     let folder = folder.display().to_string();
     let mut notes = ImportNotes::default();
-    let note = format!("the agents work in {folder}; a computer without this folder runs none");
+    let note = format!("the agents work in {folder}, and stay on this computer");
     notes.add(ImportNoteKind::Changed, None, note);
     let mut agents = Vec::new();
     for (line, number) in source.text.lines().zip(1..) {

@@ -70,5 +70,11 @@ pub(crate) fn describe_volumes(spec: &AgentSpec) -> Vec<String> {
     }
 
     lines.extend(unprotected::sentence(&spec.name, &spec.unprotected_places()));
+    if !spec.pinning_places().is_empty() {
+        lines.push(format!(
+            "{} stays on one computer; if the others have the same files, add `--shared-folders`",
+            spec.name
+        ));
+    }
     lines
 }

@@ -490,6 +490,8 @@ impl Node {
     #[must_use]
     pub fn preview_agent(&self, spec: AgentSpec, pin: Option<NodeId>) -> PlacementView {
         let previous_intent = intent_of(&self.gossip, &spec.name);
+        let home = previous_intent.and_then(|intent| intent.pin).unwrap_or(self.me);
+        let pin = pin.or((!spec.pinning_places().is_empty()).then_some(home));
         let generation =
             previous_intent.map_or(0, |previous_intent| previous_intent.generation + 1);
         let intent = Intent {

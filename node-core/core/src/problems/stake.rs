@@ -8,6 +8,8 @@ use covey_types::ids::{Name, NodeId};
 pub enum Operation {
     /// Move of an agent to another node.
     Move(Name),
+    /// Choice of this node for an agent, which may have files on the node chosen before.
+    Pin(Name, NodeId),
     /// Removal of an agent.
     Remove(Name),
     /// Drain or removal of a member, whose disk may be wiped next.

@@ -1,5 +1,6 @@
 //! Commands of users to supervision: a command changes only the desired state.
 
+mod local_files;
 mod replacement;
 
 use std::sync::Arc;
@@ -93,6 +94,7 @@ impl Supervision {
         if let Some(name) = new_names.into_iter().find(is_taken) {
             return Err(CommandError::AgentExists { name });
         }
+        let pin = self.pin_to_files(actor, &spec, pin, previous.as_ref(), view)?;
         choose_numbers(&mut spec, previous.as_ref().map(|previous| &*previous.spec), gossip)?;
         if let Some(path) = cycle(&spec, &self.relations, gossip) {
             return Err(SpecError::Cycle { path }.into());
@@ -310,6 +312,11 @@ impl Supervision {
             if spec.placement.strategy == PlacementStrategy::Pinned {
                 let needs = "a computer that is chosen for it";
                 return Err(SpecError::Needs { field: "the strategy pinned", needs }.into());
+            }
+            if spec.is_pinned() {
+                let field = "an agent that writes to folders or volumes of its computer";
+                let needs = "a chosen computer, or placement.shared_folders for a network share";
+                return Err(SpecError::Needs { field, needs }.into());
             }
             return Ok(());
         };

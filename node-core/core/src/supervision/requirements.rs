@@ -2,10 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use covey_types::{
-    agent::{PlacementStrategy, UnmetRequirements},
-    ids::NodeId,
-};
+use covey_types::{agent::UnmetRequirements, ids::NodeId};
 
 use crate::{
     gossip::GossipState,
@@ -59,9 +56,7 @@ impl DecisionInputs<'_> {
             candidate.unmet.is_none()
                 && candidate.summary.is_none_or(|summary| Some(&summary.os) == host_os)
         };
-        if desired.spec.placement.strategy == PlacementStrategy::Pinned
-            || others().all(is_like_host)
-        {
+        if desired.spec.is_pinned() || others().all(is_like_host) {
             return None;
         }
         let mut nodes_by_cause: BTreeMap<String, Vec<String>> = BTreeMap::new();

@@ -136,7 +136,7 @@ impl DecisionInputs<'_> {
             }
             PlacementStrategy::Pinned => false,
         };
-        depends_on_others && rule.strategy != PlacementStrategy::Pinned
+        depends_on_others && !spec.is_pinned()
     }
 
     /// Returns the rating of every member for an agent, with the violated constraints.
@@ -314,7 +314,7 @@ impl DecisionInputs<'_> {
                 return TargetChoice::Nowhere(HoldReason::Awaited(pinned_candidate.node));
             }
         }
-        if desired.spec.placement.strategy == PlacementStrategy::Pinned {
+        if desired.spec.is_pinned() {
             let hold = desired.intent.pin.map_or(HoldReason::NoPin, HoldReason::PinAway);
             return TargetChoice::Nowhere(hold);
         }

@@ -2,11 +2,7 @@
 
 use std::time::Duration;
 
-use covey_types::{
-    agent::{AgentPhase, PlacementStrategy},
-    ids::NodeId,
-    time::Wall,
-};
+use covey_types::{agent::AgentPhase, ids::NodeId, time::Wall};
 
 use crate::{
     membership::{Loss, Membership},
@@ -52,7 +48,7 @@ impl DecisionInputs<'_> {
         let wait = unseen_members
             .filter(|node| !self.has_left(*node))
             .find_map(|node| self.return_wait(node))?;
-        let is_pinned = desired.spec.placement.strategy == PlacementStrategy::Pinned;
+        let is_pinned = desired.spec.is_pinned();
         (!is_pinned && !self.is_recent_request(desired) && !self.has_older_member()).then_some(wait)
     }
 

@@ -211,6 +211,8 @@ pub(super) async fn relocate(control: &Control, request: MoveAgent) -> ApiResult
         precondition::check(&control.node, Operation::Move(request.name.clone()), request.force)
             .await?;
         check_target(control, request.name.clone(), node).await?;
+        let pin = Operation::Pin(request.name.clone(), node);
+        precondition::check(&control.node, pin, request.force).await?;
     }
     control.execute(Command::MoveAgent { name: request.name, to: request.to }).await
 }

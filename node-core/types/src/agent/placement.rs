@@ -39,6 +39,10 @@ pub struct Placement {
     /// runs only on these.
     #[ts(as = "Option<Audience>", optional)]
     pub keepers: Audience,
+    /// `true` if the folders and external volumes of the agent have the same files on all computers,
+    /// as on a network share. Otherwise an agent that may write to one stays on its computer.
+    #[ts(as = "Option<bool>", optional)]
+    pub shared_folders: bool,
 }
 
 /// Strategy that selects a node among those permitted. All but the first two depend on existing

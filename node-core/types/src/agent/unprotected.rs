@@ -5,7 +5,9 @@ use std::{collections::BTreeSet, fmt};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::agent::{AgentSpec, Mount, Project, Runtime, runtime::is_absolute_path};
+use crate::agent::{
+    AgentSpec, Mount, PlacementStrategy, Project, Runtime, runtime::is_absolute_path,
+};
 
 /// Place to which an agent may write, and that no snapshot, export, rollback or move includes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, TS)]
@@ -66,6 +68,19 @@ impl AgentSpec {
             }
         };
         places.into_iter().collect()
+    }
+
+    /// Returns the local places that keep the agent on its computer, because the same path or name
+    /// has other files on another one.
+    #[must_use]
+    pub fn pinning_places(&self) -> Vec<UnprotectedPlace> {
+        if self.placement.shared_folders { Vec::new() } else { self.local_places() }
+    }
+
+    /// Returns `true` if the agent runs only on its chosen computer.
+    #[must_use]
+    pub fn is_pinned(&self) -> bool {
+        self.placement.strategy == PlacementStrategy::Pinned || !self.pinning_places().is_empty()
     }
 }
 

@@ -14,6 +14,10 @@ pub(crate) struct PlaceArgs {
     /// Placement strategy
     #[arg(long, value_parser = choice::<PlacementStrategy>(PLACEMENTS))]
     strategy: Option<PlacementStrategy>,
+    /// Its folders and external volumes have the same files on all nodes, as on a NAS; without
+    /// this, an agent that may write to one stays on its node
+    #[arg(long)]
+    shared_folders: bool,
     /// Label that the node must have, with any value
     #[arg(long, value_name = "LABEL")]
     needs: Vec<String>,
@@ -40,6 +44,7 @@ impl PlaceArgs {
         if let Some(strategy) = self.strategy {
             placement.strategy = strategy;
         }
+        placement.shared_folders |= self.shared_folders;
         placement.capabilities.extend(self.needs.iter().cloned());
         if let Some(replicas) = self.replicas {
             spec.replicas = replicas;

@@ -115,7 +115,13 @@ impl Node {
             Operation::Remove(name) => {
                 stakes_of(name, &[failing, waiting, ProblemKind::DataConflict])
             }
-            Operation::Retire(node) => self.data_lost_with(*node, &nodes),
+            Operation::Pin(name, to) => {
+                self.local_files(&nodes, |agent, home| is_instance_of(agent, name) && home != *to)
+            }
+            Operation::Retire(node) => {
+                let local_files = self.local_files(&nodes, |_, home| home == *node);
+                [self.data_lost_with(*node, &nodes), local_files].concat()
+            }
             Operation::Leave => {
                 let mut stakes = self.data_lost_with(self.me, &nodes);
                 // The agents of this node's user move with it to the new cluster, together with
@@ -289,6 +295,6 @@ fn agent_problem(kind: ProblemKind, name: &Name, text: String) -> ProblemView {
     ProblemView::new(kind, Subject::Agent(name.clone()), text)
 }
 
-fn name_of(node: NodeId, nodes: &[NodeView]) -> String {
+pub(super) fn name_of(node: NodeId, nodes: &[NodeView]) -> String {
     nodes.iter().find(|view| view.id == node).map_or_else(|| node.short(), |view| view.name.clone())
 }
