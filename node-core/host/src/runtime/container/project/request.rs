@@ -191,6 +191,15 @@ impl ProjectPlan<'_> {
             && let Some(folder) = self.volumes.parent()
         {
             binds.push(format!("{}:{}:rw,z", folder.display(), DataFolder::CONTAINER_PATH));
+
+            // The data folder would be a second, writable path to a read-only volume.
+            let mounts = || service.volumes.iter().map(|text| Mount::parse(text));
+            let parent = format!("{}/{}", DataFolder::CONTAINER_PATH, Project::VOLUMES_FOLDER);
+            for name in self.project.data_volumes() {
+                if mounts().all(|mount| mount.source != name || mount.is_read_only) {
+                    binds.push(self.bind(&format!("{name}:{parent}/{name}:ro")));
+                }
+            }
         }
         binds
     }
@@ -376,7 +385,7 @@ mod tests {
             "image": "notes",
             "command": ["--port=${PORT}", "${COVEY_DATA}"],
             "env": { "UI": "${PORT_UI}" },
-            "volumes": ["notes:/notes"],
+            "volumes": ["notes:/notes", "site:/www:ro"],
             "extra_hosts": ["cache:host-gateway"],
         });
         let runtime = Runtime::standalone(serde_json::from_value(service).unwrap());
@@ -392,7 +401,12 @@ mod tests {
         let config = &docker["HostConfig"];
         assert_eq!(docker["Entrypoint"], Value::Null, "the one of the image");
         assert_eq!(docker["Cmd"], json!(["--port=80", "/covey-data"]));
-        let binds = ["/data/volumes/notes:/notes:rw,z", "/data:/covey-data:rw,z"];
+        let binds = [
+            "/data/volumes/notes:/notes:rw,z",
+            "/data/volumes/site:/www:ro,z",
+            "/data:/covey-data:rw,z",
+            "/data/volumes/site:/covey-data/volumes/site:ro,z",
+        ];
         assert_eq!(config["Binds"], json!(binds));
         assert_eq!((&config["Memory"], &config["CpuQuota"]), (&json!(512 << 20), &json!(150_000)));
 
