@@ -94,6 +94,26 @@ fn move_away_from_an_external_volume_fails_with_its_reason() {
     first.await_running_on("web", first);
 }
 
+#[test]
+fn stack_does_not_start_beside_a_container_on_its_folder() {
+    let Some(home) = Home::new() else { return };
+    let (node, engine) = (&home.cluster.nodes[0], &home.engines[0]);
+    let folder = tempfile::tempdir().unwrap();
+    let mount = format!("{}:/data", folder.path().display());
+    let file = folder.path().join("compose.yaml");
+    let service = format!("{{ image: '{}', volumes: ['{mount}'] }}", home.image);
+    fs::write(&file, format!("name: web\nservices: {{ db: {service} }}")).unwrap();
+    engine.run(&["run", "--detach", "--name", "old", "--volume", &mount, &home.image]);
+
+    let apply = node.cli(&["apply", "--yes", file.to_str().unwrap()]);
+    assert!(apply.code == Some(1) && apply.stderr.contains("docker stop old"), "{apply:?}");
+    let start = node.cli(&["start", "web", "--image", &home.image, "--volume", &mount]);
+    assert!(start.code == Some(1) && start.stderr.contains("docker stop old"), "{start:?}");
+
+    engine.run(&["kill", "old"]);
+    node.await_running_on("web", node);
+}
+
 /// Two computers, of which the second must pull the image.
 struct Home {
     // The engines end first, because their containers write to the folders of the nodes.

@@ -30,7 +30,7 @@ use tokio::{
 };
 
 pub use self::measure::AgentMeasure;
-pub use self::requirements::check_requirement;
+pub use self::requirements::{check_requirement, other_writer};
 use crate::{
     call::{LocalCall, LocalCallError},
     config::HostConfig,

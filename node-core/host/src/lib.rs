@@ -52,7 +52,7 @@ mod sampler;
 mod sandbox;
 pub mod sharded;
 
-pub use agents::{AgentMeasure, Host, check_requirement};
+pub use agents::{AgentMeasure, Host, check_requirement, other_writer};
 pub use call::{LocalCall, LocalCallError};
 pub use certificate::CertificateError;
 pub use config::HostConfig;

@@ -132,7 +132,12 @@ impl Docker {
         name
     }
 
-    fn run(&self, arguments: &[&str]) -> String {
+    /// Runs a command of `docker`, and returns its output.
+    ///
+    /// # Panics
+    ///
+    /// If the command fails.
+    pub fn run(&self, arguments: &[&str]) -> String {
         self.try_run(arguments).unwrap_or_else(|error| panic!("docker {arguments:?}: {error}"))
     }
 

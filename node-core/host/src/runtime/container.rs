@@ -17,6 +17,7 @@ mod source;
 #[cfg(test)]
 #[cfg(unix)]
 mod tests;
+pub(crate) mod writers;
 
 use std::{sync::Arc, time::Duration};
 

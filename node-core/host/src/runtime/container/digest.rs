@@ -68,7 +68,7 @@ impl Engine {
 
 /// Returns `true` if `REPOSITORY@DIGEST` names the repository of `image`. Docker omits the default
 /// registry, and Podman adds it.
-fn is_of_repository(name: &str, image: &str) -> bool {
+pub(super) fn is_of_repository(name: &str, image: &str) -> bool {
     let short = |name: &str| {
         let name = reference(name, Some(""));
         name.trim_start_matches("docker.io/").trim_start_matches("library/").to_owned()

@@ -72,6 +72,7 @@ async fn run(
         for service in project.services.values() {
             engine.ensure_image(&request::image(service), context.log).await?;
         }
+        volumes::check_writers(&engine, context.spec).await?;
         Ok::<_, ProgramStartError>((engine, secrets))
     };
     let (engine, secrets) = tokio::select! {

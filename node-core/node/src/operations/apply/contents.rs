@@ -38,6 +38,18 @@ pub(crate) async fn compare(
         let error = calendar.and_then(|calendar| calendar.next(clock::wall())).err();
         comparison.obstacles.extend(error.map(|error| format!("{name}: {error}")));
     }
+
+    // Any other computer checks its containers when it starts the agent.
+    let here = handle.view_now().await?.status.name.clone();
+    for agent in &plan.agents {
+        let old = contents.agent(&agent.spec.name);
+        let computer = agent.on.as_ref().or_else(|| old?.on.as_ref());
+        let is_stopped = agent.is_stopped || old.is_some_and(|old| old.is_stopped);
+        let is_here = agent.spec.placement.shared_folders || computer.is_none_or(|on| *on == here);
+        if is_here && !is_stopped {
+            comparison.obstacles.extend(Box::pin(covey_host::other_writer(&agent.spec)).await);
+        }
+    }
     Ok((contents, comparison))
 }
 

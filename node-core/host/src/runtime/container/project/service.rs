@@ -11,6 +11,7 @@ use tokio::time::{Instant, sleep};
 
 use super::{
     ProjectContainers, RunningProject, containers::ServiceExit, health::CommandCheck, request,
+    volumes,
 };
 use crate::{
     log::InstanceLog,
@@ -130,6 +131,9 @@ impl<'a> RunningService<'a> {
         let container = self.container.clone();
         let image = request::image(self.service);
         let check = CommandCheck::of(&container.engine, &image, &self.service.health).await?;
+        if self.output.is_some() {
+            volumes::check_writers(&container.engine, self.project.context.spec).await?;
+        }
         // The engine keeps the output of earlier runs, which is in the log already.
         let since = self.output.is_some().then(clock::wall);
         let not_paused = self.containers().gate.read().await;

@@ -9,7 +9,7 @@ use std::{
 use covey_os::folder;
 use covey_types::{
     Name,
-    agent::{Mount, Project, ProjectService},
+    agent::{AgentSpec, Mount, Project, ProjectService},
 };
 use hyper::Method;
 use serde_json::json;
@@ -55,6 +55,19 @@ pub(super) async fn check_computer(
         }
     }
     Ok(())
+}
+
+/// Checks that no other container writes to the paths and external volumes of an agent.
+pub(super) async fn check_writers(
+    engine: &Engine,
+    spec: &AgentSpec,
+) -> Result<(), ProgramStartError> {
+    match engine.other_writer(spec).await? {
+        None => Ok(()),
+        Some(conflict) if spec.is_pinned() => Err(ProgramStartError::CannotRun(conflict)),
+        // The agent must not go to another computer, which has the same files but sees no writer.
+        Some(conflict) => Err(io::Error::other(conflict).into()),
+    }
 }
 
 /// Creates the volumes that the data folder lacks, and returns the folder that contains them.
