@@ -114,6 +114,25 @@ fn stack_does_not_start_beside_a_container_on_its_folder() {
     node.await_running_on("web", node);
 }
 
+#[test]
+fn volume_that_only_the_image_declares_survives_a_move_and_a_name() {
+    let Some(home) = Home::new() else { return };
+    let [first, second] = &home.cluster.nodes[..] else { panic!("two nodes") };
+    let image = format!("{}-volume", home.image);
+    home.engines[0].run(&["create", "--name", "base", &home.image]);
+    home.engines[0].run(&["commit", "--change", "VOLUME /data", "base", &image]);
+    home.engines[0].run(&["push", &image]);
+    let start = ["start", "web", "--image", &image, "--port", "80", "--stop-timeout", "1s"];
+    first.cli_ok(&[&start[..], &["--on", second.name()]].concat());
+    write_private_file(first, "/data/note");
+
+    first.cli_ok(&["agent", "move", "web", first.name()]);
+    assert_private_file(first, "/data/note");
+
+    first.cli_ok(&[&start[..], &["--replace", "--volume", "notes:/data"]].concat());
+    assert_private_file(first, "/data/note");
+}
+
 /// Two computers, of which the second must pull the image.
 struct Home {
     // The engines end first, because their containers write to the folders of the nodes.

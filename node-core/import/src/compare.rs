@@ -105,7 +105,7 @@ impl ClusterContents {
     }
 
     /// Returns `spec` with the values that the cluster has chosen for the agent, where `spec` leaves
-    /// them open: numbers of TCP ports, and digests of unchanged images.
+    /// them open: numbers of TCP ports, digests of unchanged images, and the data folder of a project.
     #[must_use]
     pub fn complete(&self, spec: &AgentSpec) -> AgentSpec {
         let mut spec = spec.clone();
@@ -114,6 +114,7 @@ impl ClusterContents {
             let old_port = old.ports.iter().find(|old_port| old_port.name == port.name);
             port.number = port.number.or(old_port.and_then(Port::tcp_number));
         }
+        spec.inherit_data_folder(old);
         spec.runtime.fill_digests(&old.runtime.digests());
         spec
     }

@@ -18,7 +18,7 @@ use std::collections::BTreeSet;
 
 use covey_types::{
     Name,
-    agent::{PlacementStrategy, Project},
+    agent::{Mount, PlacementStrategy, Project},
 };
 
 use crate::{
@@ -145,9 +145,11 @@ fn project_agent(
             let note = format!("depends_on: {on} is left out");
             notes.add(ImportNoteKind::NotTakenOver, Some(service), note);
         }
-        // Compose keeps a stopped container, and with it the volumes that its image declares.
-        if value.volumes.is_empty() {
-            let note = "without a volume in this file, all written files are deleted at each stop";
+        // Compose keeps a stopped container, and with it the files outside of its volumes.
+        let holds_data =
+            |mount: Mount<'_>| !mount.is_read_only && !COMMON_FILES.contains(&mount.source);
+        if !value.volumes.iter().any(|text| holds_data(Mount::parse(text))) {
+            let note = "files outside of the image's volumes are deleted at each stop";
             notes.add(ImportNoteKind::Changed, Some(service), note.to_owned());
         }
     }

@@ -256,7 +256,7 @@ fn comparison_names_the_volume_that_a_renamed_service_leaves_behind() {
     let comparison = cluster_of(&plan("db")).compare(&plan("store"));
 
     let changes = &comparison.steps[0].changes;
-    assert!(changes.iter().any(|change| change.field == "volume db-data"), "{changes:?}");
+    assert!(changes.iter().any(|change| change.field == "volume db.data"), "{changes:?}");
 }
 
 #[test]

@@ -131,6 +131,7 @@ fn gossip_with_snapshots(name: &Name, out: &mut Outbox) -> GossipState {
         exit_times: Vec::new(),
         crash_epoch: Epoch(0),
         service_fault: None,
+        needs_data_folder: false,
         last_exit: None,
     };
     let record = NodeRecord::Agent(Arc::new(status));

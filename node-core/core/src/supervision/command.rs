@@ -1,5 +1,6 @@
 //! Commands of users to supervision: a command changes only the desired state.
 
+mod image_volumes;
 mod local_files;
 mod replacement;
 
@@ -93,6 +94,9 @@ impl Supervision {
         };
         if let Some(name) = new_names.into_iter().find(is_taken) {
             return Err(CommandError::AgentExists { name });
+        }
+        if let Some(previous) = &previous {
+            spec.inherit_data_folder(&previous.spec);
         }
         let pin = self.pin_to_files(actor, &spec, pin, previous.as_ref(), view)?;
         choose_numbers(&mut spec, previous.as_ref().map(|previous| &*previous.spec), gossip)?;

@@ -74,11 +74,11 @@ impl Host {
         self.table.latest(name).map(|agent| agent.instance.meter.methods.all()).unwrap_or_default()
     }
 
-    /// Returns the health of each instance of a project on this node whose containers exist.
+    /// Returns the health of each instance of a project on this node that is past its preparation.
     #[must_use]
     pub fn project_health(&self) -> Vec<(Name, Epoch, ProjectHealth)> {
         let instances = self.table.all();
-        let health = |instance: &Instance| instance.project().map(|project| project.health());
+        let health = Instance::project_health;
         instances
             .iter()
             .map(|agent| &agent.instance)

@@ -10,7 +10,7 @@ use std::{
 
 use covey_types::{
     Epoch, Name,
-    agent::{AgentKind, AgentLimits, AgentSpec, ExitReason},
+    agent::{AgentKind, AgentLimits, AgentSpec, ExitReason, ProjectHealth},
 };
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, watch};
@@ -45,6 +45,8 @@ pub(crate) struct Instance {
     ports: OnceLock<Vec<AssignedPort>>,
     /// Containers of a project, once they exist.
     project: OnceLock<Arc<dyn ContainerGroup>>,
+    /// `true` while a project waits for a data folder.
+    pub(crate) needs_data_folder: AtomicBool,
     workload: Mutex<Option<Workload>>,
     stopping: AtomicBool,
     orders: mpsc::Sender<TerminateOrder>,
@@ -77,6 +79,7 @@ impl Instance {
             execs: InstanceExecs::default(),
             ports: OnceLock::new(),
             project: OnceLock::new(),
+            needs_data_folder: AtomicBool::new(false),
             workload: Mutex::default(),
             stopping: AtomicBool::new(false),
             orders,
@@ -111,6 +114,14 @@ impl Instance {
     /// Returns the containers of the project; `None` before they exist, and for other agents.
     pub(crate) fn project(&self) -> Option<&Arc<dyn ContainerGroup>> {
         self.project.get()
+    }
+
+    /// Returns the health of the project; `None` during its preparation, and for other agents.
+    pub(crate) fn project_health(&self) -> Option<ProjectHealth> {
+        if self.needs_data_folder.load(Ordering::Acquire) {
+            return Some(ProjectHealth::NeedsDataFolder);
+        }
+        self.project().map(|project| project.health())
     }
 
     /// Sets the processes or containers of the instance. Must be called with `None` before an ended

@@ -1,6 +1,6 @@
 //! Volumes of services.
 
-use covey_types::agent::ProjectService;
+use covey_types::agent::{Mount, ProjectService};
 
 use super::{
     service::ServiceReader,
@@ -35,8 +35,7 @@ impl ServiceReader<'_> {
                 Some(self.folder(name, source, &options)?)
             }
             None | Some("volume") if source.is_empty() => {
-                let volume = format!("{name}{target}");
-                let volume = volume.replace(|c: char| !c.is_ascii_alphanumeric(), "-");
+                let volume = Mount::anonymous_name(name, target);
                 self.note_changed(name, &format!("the volume at {target} gets the name {volume}"));
                 Some(volume)
             }

@@ -27,6 +27,9 @@ pub struct AgentStatus {
     /// Lasting fault of a service of a project, such as "the service db fails its health check".
     #[serde(default)]
     pub service_fault: Option<String>,
+    /// `true` while a project waits for a data folder, because one of its images declares a volume.
+    #[serde(default)]
+    pub needs_data_folder: bool,
 }
 
 /// Phase of an agent instance on its node.

@@ -122,6 +122,12 @@ impl Node {
             InternalEvent::RecordChanged(node, NodeRecordKey::Summary) => {
                 self.on_member_seen(*node);
             }
+            InternalEvent::RecordChanged(host, NodeRecordKey::Agent(name))
+                if self.read_only.is_none() =>
+            {
+                let view = local_view!(self);
+                self.supervision.provide_data_folder(self.me, *host, name, view, &mut self.out);
+            }
             InternalEvent::IncarnationSeen(node, incarnation) => {
                 self.gossip.fence_incarnation(*node, *incarnation, &mut self.out);
             }

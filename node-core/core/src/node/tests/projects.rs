@@ -69,6 +69,19 @@ fn failed_update_names_the_mounts_that_keep_its_changes() {
     assert_eq!(latest_state(&node), SpecVersionState::Failed { instance: shop(), reason });
 }
 
+#[test]
+fn volume_of_an_image_brings_a_data_folder_that_outlasts_updates() {
+    let mut node = TestNode::start();
+    node.command(Command::StartAgent { spec: Box::new(spec("shop:1")), pin: None, replace: false });
+
+    report(&mut node, ProjectHealth::NeedsDataFolder);
+    node.report_exit("shop", ExitReason::Stopped);
+
+    assert_eq!((node.started.len(), node.node.spec_versions(&shop()).len()), (2, 1));
+    node.command(Command::UpdateAgent { spec: Box::new(spec("shop:2")) });
+    assert!(node.node.spec_version(&shop(), 2).unwrap().data.is_some());
+}
+
 fn running_project() -> TestNode {
     let mut node = TestNode::start();
     node.command(Command::StartAgent { spec: Box::new(spec("shop:1")), pin: None, replace: false });

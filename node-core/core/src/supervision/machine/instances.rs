@@ -53,6 +53,7 @@ impl Supervision {
             HostReport::Started => {}
             HostReport::Exited(exit) => {
                 hosted.status.service_fault = None;
+                hosted.status.needs_data_folder = false;
                 self.cancel_successor(name, out);
                 self.on_exit(now, name, exit, out);
             }
@@ -75,12 +76,16 @@ impl Supervision {
         if health != ProjectHealth::Ready {
             hosted.running_since = hosted.running_since.map(|_| now.at);
         }
+        let needs_data_folder = health == ProjectHealth::NeedsDataFolder;
         let fault = match health {
             ProjectHealth::Failing(fault) => Some(fault),
-            ProjectHealth::Ready | ProjectHealth::Starting => None,
+            ProjectHealth::Ready | ProjectHealth::Starting | ProjectHealth::NeedsDataFolder => None,
         };
-        if fault != hosted.status.service_fault {
+        if fault != hosted.status.service_fault
+            || needs_data_folder != hosted.status.needs_data_folder
+        {
             hosted.status.service_fault = fault;
+            hosted.status.needs_data_folder = needs_data_folder;
             publish_status(name, Some(&hosted.status), out);
             self.dirty.insert(name.clone());
         }
@@ -288,6 +293,7 @@ impl Supervision {
             crash_epoch: Epoch(0),
             last_exit: ended_status.and_then(|ended_status| ended_status.last_exit.clone()),
             service_fault: None,
+            needs_data_folder: false,
         }
     }
 

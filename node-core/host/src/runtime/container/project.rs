@@ -7,6 +7,7 @@
 mod containers;
 mod group;
 mod health;
+mod image_volumes;
 mod network;
 mod request;
 mod service;
@@ -72,13 +73,15 @@ async fn run(
         for service in project.services.values() {
             engine.ensure_image(&request::image(service), context.log).await?;
         }
+        let project = image_volumes::add(&engine, context, project).await?;
         volumes::check_writers(&engine, context.spec).await?;
-        Ok::<_, ProgramStartError>((engine, secrets))
+        Ok::<_, ProgramStartError>((engine, secrets, project))
     };
-    let (engine, secrets) = tokio::select! {
+    let (engine, secrets, project) = tokio::select! {
         result = preparation => result?,
         order = orders.recv() => return Ok(ended_by(order)),
     };
+    let project = &project;
     let log = context.log.masking(&secrets);
     let context = ProgramParts { log: &log, secrets: &secrets, ..context };
     let containers = Arc::new(ProjectContainers::new(engine, context, project));

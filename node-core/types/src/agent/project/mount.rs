@@ -1,5 +1,7 @@
 //! Mounts of a service.
 
+use crate::agent::{AgentSpec, RuntimeKind};
+
 /// Entry of the `volumes` of a service.
 #[derive(Clone, Copy, Debug)]
 pub struct Mount<'a> {
@@ -18,5 +20,29 @@ impl<'a> Mount<'a> {
         let mut next = || parts.next().unwrap_or_default();
         let (source, target, options) = (next(), next(), next());
         Self { source, target, is_read_only: options.split(',').any(|option| option == "ro") }
+    }
+
+    /// Returns the name for a volume that a compose file or an image gives none, such as
+    /// `db.var.lib.mysql`. Different paths of a service have different names.
+    #[must_use]
+    pub fn anonymous_name(service: &str, target: &str) -> String {
+        let escape = |byte: u8| match byte {
+            b'0'..=b'9' | b'A'..=b'Z' | b'a'..=b'z' | b'-' => char::from(byte).to_string(),
+            _ => format!("_{byte:02x}"),
+        };
+        let parts = target.split('/').filter(|part| !part.is_empty());
+        let parts: Vec<String> = parts.map(|part| part.bytes().map(escape).collect()).collect();
+        format!("{service}.{}", parts.join("."))
+    }
+}
+
+impl AgentSpec {
+    /// Gives a project without a data folder that of its `previous` version. The folder may hold
+    /// volumes that only the images declare, and that no specification shows.
+    pub fn inherit_data_folder(&mut self, previous: &Self) {
+        let kinds = [self.runtime.kind(), previous.runtime.kind()];
+        if self.data.is_none() && kinds == [RuntimeKind::Project; 2] {
+            self.data.clone_from(&previous.data);
+        }
     }
 }

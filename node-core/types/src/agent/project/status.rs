@@ -45,6 +45,8 @@ pub enum ProjectHealth {
     Starting,
     /// A service has a lasting fault, such as "the service db fails its health check".
     Failing(String),
+    /// No service has started: an image declares a volume, and the project has no data folder.
+    NeedsDataFolder,
 }
 
 impl ServicePhase {

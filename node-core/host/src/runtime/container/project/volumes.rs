@@ -86,6 +86,9 @@ pub(super) async fn prepare(
         if is_folder(&path).await? {
             continue;
         }
+        if adopt_anonymous(&parent, project, name).await? {
+            continue;
+        }
         let draft = parent.join(DRAFT);
         // The name has no epoch, so that the next attempt finds the remains of a crash.
         let seed = format!("covey-seed-{}-{}", programs.node, agent.as_str().replace('/', "."));
@@ -104,6 +107,30 @@ pub(super) async fn prepare(
         folder::sync(&parent)?;
     }
     Ok(parent)
+}
+
+/// Gives the new volume `name` the files of the anonymous volume that was at its path before. Returns
+/// `false` if there is none.
+async fn adopt_anonymous(
+    parent: &Path,
+    project: &Project,
+    name: &str,
+) -> Result<bool, ProgramStartError> {
+    for (service_name, service) in &project.services {
+        for text in &service.volumes {
+            let mount = Mount::parse(text);
+            let former = Mount::anonymous_name(service_name, mount.target);
+            if mount.source == name
+                && !project.data_volumes().contains(former.as_str())
+                && is_folder(&parent.join(&former)).await?
+            {
+                fs::rename(parent.join(former), parent.join(name)).await?;
+                folder::sync(parent)?;
+                return Ok(true);
+            }
+        }
+    }
+    Ok(false)
 }
 
 /// Returns `true` for a folder, and `false` for a missing path. A link is an error: a restored snapshot

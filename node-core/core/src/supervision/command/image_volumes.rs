@@ -1,0 +1,60 @@
+//! Data folders for volumes that only an image declares.
+//!
+//! The host learns of such a volume after it has pulled the image, and then waits. The node of the
+//! agent's owner adds the folder, because it alone signs the specification.
+
+use covey_types::{
+    agent::{AgentPhase, AgentSpec, DataFolder, DataSetId, Intent, RuntimeKind},
+    certificate::Role,
+    ids::{Name, NodeId},
+};
+
+use super::{delete_replica_intents, resolve_target, write_intent};
+use crate::{
+    outbox::Outbox,
+    supervision::{LocalView, Supervision, Update, desired_state, status_of, versions},
+};
+
+impl Supervision {
+    /// Restarts a project of `me` with a data folder, if its instance `name` on `host` waits for one.
+    pub(crate) fn provide_data_folder(
+        &self,
+        me: NodeId,
+        host: NodeId,
+        name: &Name,
+        view: LocalView<'_>,
+        out: &mut Outbox,
+    ) {
+        let gossip = view.gossip;
+        let is_waiting = status_of(gossip, host, name)
+            .is_some_and(|status| status.needs_data_folder && status.phase == AgentPhase::Starting);
+        if !is_waiting || !self.is_settled() || view.roster.role(me) < Some(Role::Operator) {
+            return;
+        }
+        let Some(desired) = desired_state(gossip, name) else { return };
+        let Ok(target) = resolve_target(&desired.spec.name, gossip) else { return };
+        if desired.intent.owner != me
+            || target.spec.data.is_some()
+            || target.spec.runtime.kind() != RuntimeKind::Project
+        {
+            return;
+        }
+
+        // An update that has not passed keeps its fallback. Otherwise there is no new version,
+        // because the one without a folder could never run.
+        let agent = target.spec.name.clone();
+        let spec =
+            AgentSpec { data: Some(DataFolder::default()), ..AgentSpec::clone(&target.spec) };
+        match Update::of(gossip, &agent).filter(|update| !update.is_complete()) {
+            Some(update) => versions::write_next(spec, me, update.failure().is_none(), gossip, out),
+            None => versions::rewrite_latest(spec, gossip, out),
+        }
+
+        let mut intent = Intent { generation: target.intent.generation + 1, ..target.intent };
+        if intent.data_set == DataSetId::default() {
+            intent.data_set = DataSetId(1 + out.random_below(u64::MAX));
+        }
+        delete_replica_intents(&target.replicas_with_intent, out);
+        write_intent(agent, intent, out);
+    }
+}
