@@ -133,6 +133,22 @@ fn volume_that_only_the_image_declares_survives_a_move_and_a_name() {
     assert_private_file(first, "/data/note");
 }
 
+#[test]
+fn stack_without_data_leaves_a_dead_engine() {
+    let Some(mut home) = Home::new() else { return };
+    let [first, second] = &home.cluster.nodes[..] else { panic!("two nodes") };
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("compose.yaml");
+    let services = format!("{{ web: {{ image: '{}', ports: ['8080:80'] }} }}", home.image);
+    let text = format!("name: web\nservices: {services}\nx-covey: {{ project: {{ on: a }} }}");
+    fs::write(&file, text).unwrap();
+    first.cli_ok(&["apply", "--yes", file.to_str().unwrap()]);
+
+    home.engines[0].cut_power();
+
+    second.await_running_on("web", second);
+}
+
 /// Two computers, of which the second must pull the image.
 struct Home {
     // The engines end first, because their containers write to the folders of the nodes.

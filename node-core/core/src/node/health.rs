@@ -106,6 +106,9 @@ impl Node {
             let note = if has_spare { "a spare answers" } else { "does not answer" };
             return noted(AgentHealth::Waiting, note);
         }
+        if status.phase != AgentPhase::Starting && self.lacks_engine(desired.spec, node) {
+            return noted(AgentHealth::Unhealthy, "has lost its container engine");
+        }
         if service_fault(status).is_some() {
             return noted(AgentHealth::Unhealthy, "has a failing service");
         }

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use covey_types::{
-    agent::{Requirement, UnmetRequirements},
+    agent::{AgentSpec, Requirement, RuntimeKind, UnmetRequirements},
     alert::Subject,
     certificate::Role,
     ids::{Name, NodeId},
@@ -60,6 +60,13 @@ impl Node {
                 placement::is_suitable(desired.spec, summary)
                     && placement::is_permitted(desired.spec, &desired.intent, self.me, summary)
             })
+    }
+
+    /// Returns `true` for a project on a `host` whose container engine does not answer.
+    pub(super) fn lacks_engine(&self, spec: &AgentSpec, host: NodeId) -> bool {
+        spec.runtime.kind() == RuntimeKind::Project
+            && unmet_of(&self.gossip, host)
+                .is_some_and(|unmet| unmet.contains_key(&Requirement::Engine))
     }
 
     /// Publishes the unmet requirements, if they have changed.

@@ -78,6 +78,12 @@ pub(crate) async fn sweep_at_start(swept: Arc<OnceCell<()>>, node: NodeId) {
     }
 }
 
+/// Returns `true` if an engine answers on this computer.
+pub(crate) async fn has_engine() -> bool {
+    let Ok(engine) = Engine::find().await else { return false };
+    engine.answers().await
+}
+
 impl InstanceContainer {
     /// Requests a graceful stop. Returns `true` if the container has ended within `grace`.
     async fn stop(&self, grace: Duration) -> bool {
@@ -149,11 +155,14 @@ impl InstanceContainer {
     }
 
     /// Removes the container, if it was created. A container that cannot be removed stays
-    /// registered with the guard.
-    async fn remove(&self, programs: &Programs) {
-        let deadline = Instant::now() + ENGINE_RESTART_TIMEOUT;
+    /// registered with the guard, and is abandoned if the engine is silent until `deadline`.
+    async fn remove(&self, programs: &Programs, deadline: Instant) {
         while let Err(error) = self.engine.remove(&self.name).await {
-            if !matches!(error, EngineError::NoResponse(_)) || Instant::now() > deadline {
+            let is_silent = matches!(error, EngineError::NoResponse(_));
+            if !is_silent || Instant::now() > deadline {
+                if is_silent {
+                    programs.abandoned.lock().push(self.name.clone());
+                }
                 return tracing::warn!(
                     container = %self.name,
                     %error,

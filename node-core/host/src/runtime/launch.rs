@@ -37,7 +37,9 @@ pub(crate) fn start_programs(
 
     let proxy = ProxyContainer::new(config.node, config.guard.clone(), Arc::clone(&swept));
     let proxy = proxy.map(|proxy| -> Box<dyn ProxySource> { Box::new(proxy) });
-    Programs::start(config, swept, proxy, container_networks, tasks)
+    let programs = Programs::start(config, swept, proxy, container_networks, tasks);
+    tasks.spawn(project::outage::clear_in_rounds(Arc::clone(&programs.abandoned)));
+    programs
 }
 
 /// Runs a program or containers until their end, between the preparation of their data folder and its

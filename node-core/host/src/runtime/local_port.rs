@@ -127,7 +127,7 @@ impl LocalPort {
     }
 
     /// Makes one check; returns the reason of a failure.
-    async fn check(&self) -> Result<(), String> {
+    pub(crate) async fn check(&self) -> Result<(), String> {
         let check = async {
             let mut stream = self.connect().await?;
             match &self.health.path {

@@ -21,6 +21,10 @@ const REGISTRY_IMAGE_TTL: Duration = Duration::from_hours(24);
 /// Validity of a check that did not find the image, or got no clear response. A person may be
 /// providing the image.
 const MISSING_IMAGE_TTL: Duration = Duration::from_mins(5);
+/// Validity of a check that reached the engine, and so the time for which a dead one goes unnoticed.
+const ENGINE_TTL: Duration = Duration::from_secs(15);
+/// Cause of all requirements that are unmet for lack of an engine.
+const NO_ENGINE: &str = "neither Podman nor Docker can be reached";
 
 /// Checks a requirement. Starts no program, and pulls no image.
 pub(crate) async fn check(requirement: &Requirement) -> RequirementCheck {
@@ -47,6 +51,10 @@ pub(crate) async fn check(requirement: &Requirement) -> RequirementCheck {
             (error == Some(ErrorKind::NotFound)).then(|| format!("there is no {path}"))
         }
         Requirement::Image(image) => return check_image(image).await,
+        Requirement::Engine if container::has_engine().await => {
+            return RequirementCheck { unmet: None, valid_for: ENGINE_TTL };
+        }
+        Requirement::Engine => Some(NO_ENGINE.to_owned()),
         Requirement::CpuLimit => {
             let is_refused = matches!(spawn_blocking(cpu_limit::check_support).await, Ok(Err(_)));
             is_refused.then(|| "the CPU time of programs cannot be limited".to_owned())
@@ -57,9 +65,7 @@ pub(crate) async fn check(requirement: &Requirement) -> RequirementCheck {
 
 async fn check_image(image: &str) -> RequirementCheck {
     let (unmet, valid_for) = match container::locate_image(image).await {
-        ImageSource::NoEngine => {
-            (Some("neither Podman nor Docker can be reached".to_owned()), Duration::ZERO)
-        }
+        ImageSource::NoEngine => (Some(NO_ENGINE.to_owned()), Duration::ZERO),
         ImageSource::Engine => (None, LOCAL_IMAGE_TTL),
         ImageSource::Registry => (None, REGISTRY_IMAGE_TTL),
         ImageSource::Nowhere => {

@@ -56,6 +56,9 @@ pub(crate) struct Programs {
     groups: Arc<ProcessGroups>,
     /// Set once the containers of earlier processes of this node are removed.
     pub(crate) swept: Arc<OnceCell<()>>,
+    /// Names of the containers and networks that a silent engine did not remove, in the order of
+    /// their removal. The containers may still run.
+    pub(crate) abandoned: Arc<Mutex<Vec<String>>>,
     pub(crate) container_networks: watch::Sender<ContainerNetworks>,
     starts: PendingStarts,
     /// Leases of exclusive agents.
@@ -200,6 +203,7 @@ impl Programs {
             tokens: ProgramTokens::default(),
             groups,
             swept,
+            abandoned: Arc::default(),
             container_networks,
             starts: PendingStarts::default(),
             leases: Mutex::default(),

@@ -26,6 +26,8 @@ pub enum Requirement {
     Image(String),
     /// Means to limit the CPU time of a program.
     CpuLimit,
+    /// Container engine that answers.
+    Engine,
 }
 
 /// Requirements that a node does not meet, each with the cause as a phrase for people.
@@ -51,7 +53,8 @@ impl AgentSpec {
                 let image =
                     |service: &ProjectService| reference(&service.image, service.digest.as_deref());
                 let images = project.services.values().map(image);
-                project.node_paths().map(path).chain(images.map(Requirement::Image)).collect()
+                let paths = project.node_paths().map(path);
+                paths.chain(images.map(Requirement::Image)).chain([Requirement::Engine]).collect()
             }
         }
     }
@@ -140,8 +143,11 @@ mod tests {
     fn containers_need_their_images_and_the_paths_of_the_computer() {
         let image = "postgres:16".to_owned();
         let volumes = vec!["data:/data".to_owned(), "/srv/site:/www:ro".to_owned()];
-        let expected =
-            [Requirement::Path("/srv/site".to_owned()), Requirement::Image(image.clone())];
+        let expected = [
+            Requirement::Path("/srv/site".to_owned()),
+            Requirement::Image(image.clone()),
+            Requirement::Engine,
+        ];
         let service = ProjectService { image, volumes, ..ProjectService::default() };
         let project =
             Project { services: [("db".to_owned(), service)].into(), ..Project::default() };

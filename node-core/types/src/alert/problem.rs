@@ -142,6 +142,8 @@ kinds! {
     OperationFailed "operation_failed" Warning;
     /// An agent may write to folders, volumes or files that no snapshot includes.
     NoSnapshots "no_snapshots" Notice;
+    /// The container engine of a node with containers does not answer.
+    EngineSilent "engine_silent" Critical;
 }
 
 impl ProblemKind {

@@ -1,22 +1,58 @@
-//! Problems of the places that agents use on their computers.
+//! Problems of the folders and engines that agents use on their computers.
 
 use covey_types::{
-    agent::{AgentSpec, UnprotectedPlace},
+    agent::{AgentPhase, AgentSpec, UnprotectedPlace},
     alert::Subject,
     ids::{Name, NodeId},
 };
 
 use super::data::name_of;
 use crate::{
-    node::{Node, NodeView},
+    node::{Node, NodeView, headline::list_or_count},
     problems::{DataAtStake, ProblemKind, ProblemView, Remedy},
-    supervision::desired_state,
+    supervision::{desired_state, unmet_of},
 };
 
 impl Node {
     /// Returns a notice for each agent, also a stopped one, with places that have no snapshots.
     pub(super) fn unprotected_notices(&self) -> impl Iterator<Item = ProblemView> {
         self.specs().filter_map(|spec| unprotected_notice(spec))
+    }
+
+    /// Adds one problem for each silent engine with projects, in place of those that it causes.
+    pub(super) fn add_engine_problems(&self, problems: &mut Vec<ProblemView>, nodes: &[NodeView]) {
+        const EFFECTS: [ProblemKind; 2] =
+            [ProblemKind::AgentUnhealthy, ProblemKind::SnapshotFailing];
+
+        for node in nodes.iter().filter(|node| self.reports_unmet(node.id)) {
+            // A start finds out by itself, and the check may be some seconds old.
+            let agents = self.gossip.agents_of(node.id).filter(|(name, status)| {
+                !matches!(status.phase, AgentPhase::Starting | AgentPhase::Finished)
+                    && self.spec(name).is_some_and(|spec| self.lacks_engine(spec, node.id))
+            });
+            let names: Vec<&str> = agents.map(|(name, _)| name.as_str()).collect();
+            if names.is_empty() {
+                continue;
+            }
+
+            problems.retain(|problem| {
+                let agent = problem.subject.agent().filter(|_| EFFECTS.contains(&problem.kind));
+                agent.is_none_or(|agent| !names.contains(&agent.as_str()))
+            });
+            let text = format!("Docker or Podman on {} does not answer", node.name);
+            let detail = format!(
+                "Restart it there, as with `sudo systemctl restart docker`. Until then Covey can't \
+                 check or stop {}, and takes no snapshots. Containers with data stay on {}.",
+                list_or_count(&names, "agents"),
+                node.name
+            );
+            let problem = ProblemView::new(ProblemKind::EngineSilent, Subject::Node(node.id), text);
+            problems.push(problem.detail(detail).remedy(Remedy::view_node(node.id, &node.name)));
+        }
+    }
+
+    fn reports_unmet(&self, node: NodeId) -> bool {
+        self.membership.is_present(node) && unmet_of(&self.gossip, node).is_some()
     }
 
     /// Returns the files that pin agents to their nodes, for each affected agent and node.

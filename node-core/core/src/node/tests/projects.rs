@@ -1,7 +1,7 @@
 //! Health of the services of a project: its problem, and the trial of an update.
 
 use covey_types::{
-    agent::{AgentSpec, ExitReason, Project, ProjectHealth, ProjectService, Runtime},
+    agent::{AgentSpec, ExitReason, Project, ProjectHealth, ProjectService, Requirement, Runtime},
     ids::Name,
 };
 
@@ -80,6 +80,18 @@ fn volume_of_an_image_brings_a_data_folder_that_outlasts_updates() {
     assert_eq!((node.started.len(), node.node.spec_versions(&shop()).len()), (2, 1));
     node.command(Command::UpdateAgent { spec: Box::new(spec("shop:2")) });
     assert!(node.node.spec_version(&shop(), 2).unwrap().data.is_some());
+}
+
+#[test]
+fn silent_engine_is_one_problem_and_its_projects_are_not_healthy() {
+    let mut node = running_project();
+
+    node.input(Input::Unmet([(Requirement::Engine, String::new())].into()));
+
+    assert_eq!(node.node.agents()[0].health, AgentHealth::Unhealthy);
+    report(&mut node, ProjectHealth::Failing(FAULT.to_owned()));
+    let kinds: Vec<_> = node.node.problems().iter().map(|problem| problem.kind).collect();
+    assert_eq!(kinds, [ProblemKind::EngineSilent]);
 }
 
 fn running_project() -> TestNode {

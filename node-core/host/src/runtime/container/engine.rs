@@ -108,6 +108,14 @@ impl Engine {
         Err(ProgramStartError::CannotRun(describe_failures(&failures)))
     }
 
+    /// Returns `true` if the engine responds to a request that costs it no work.
+    pub(super) async fn answers(&self) -> bool {
+        /// Long enough for an engine that was swapped out, or that systemd has to start.
+        const PING_TIMEOUT: Duration = Duration::from_secs(20);
+
+        matches!(timeout(PING_TIMEOUT, self.call(Method::GET, "/_ping", None)).await, Ok(Ok(_)))
+    }
+
     /// Creates a container; `request` describes it.
     pub(super) async fn create(&self, name: &str, request: &Value) -> Result<(), EngineError> {
         let path = format!("/containers/create?name={name}");

@@ -9,6 +9,7 @@ mod group;
 mod health;
 mod image_volumes;
 mod network;
+pub(crate) mod outage;
 mod request;
 mod service;
 mod volumes;
@@ -20,12 +21,12 @@ use futures::{TryStreamExt as _, future::join_all, stream::FuturesUnordered};
 use tokio::{
     sync::{mpsc, oneshot},
     task::JoinSet,
-    time::timeout,
+    time::{Instant, timeout},
 };
 
 pub(crate) use self::containers::ProjectContainers;
 use self::{request::ProjectPlan, service::RunningService};
-use super::{cpu_limit, engine::Engine, sweep};
+use super::{ENGINE_RESTART_TIMEOUT, cpu_limit, engine::Engine, sweep};
 use crate::{
     log::InstanceLog,
     runtime::{
@@ -68,6 +69,7 @@ async fn run(
     let preparation = async {
         sweep(&programs.swept, programs.node).await?;
         let engine = Engine::find().await?;
+        outage::clear(&engine, &programs.abandoned).await?;
         volumes::check_computer(&engine, project).await?;
         let secrets = programs.secrets(&context.spec.secrets).await?;
         for service in project.services.values() {
@@ -92,10 +94,16 @@ async fn run(
         }
         Err(error) => Err(error),
     };
+
+    // A restarting engine gets time to end the containers before the last snapshot, or a new start.
+    let is_given_up =
+        matches!(reason, Ok(ExitReason::CannotRun { .. })) && !context.spec.keeps_state();
+    let deadline =
+        Instant::now() + if is_given_up { Duration::ZERO } else { ENGINE_RESTART_TIMEOUT };
     // Podman removes no container whose network another container uses.
     for stage in project.stages().into_iter().rev() {
         let stage: Vec<_> = stage.into_iter().map(|name| containers.container(name)).collect();
-        join_all(stage.iter().map(|container| container.remove(programs))).await;
+        join_all(stage.iter().map(|container| container.remove(programs, deadline))).await;
     }
     network::remove(programs, &containers).await;
     reason
@@ -184,7 +192,13 @@ impl RunningProject<'_> {
         }
         let mut failure = None;
         let runs: FuturesUnordered<_> = services.iter_mut().map(RunningService::run).collect();
-        let end = async { failure = runs.try_collect::<()>().await.err() };
+        let outage = outage::until_given_up(&self.containers.engine, context.spec, &self.ports);
+        let end = async {
+            failure = tokio::select! {
+                result = runs.try_collect::<()>() => result.err(),
+                reason = outage => Some(reason),
+            };
+        };
         let verdict = supervisor.follow(context, orders, started, end).await;
 
         let grace = context.spec.stop_grace();

@@ -71,6 +71,9 @@ pub(super) async fn remove(programs: &Programs, containers: &ProjectContainers) 
     programs.container_networks.send_if_modified(|networks| networks.remove(name).is_some());
     if let Err(error) = containers.engine.remove_network(name).await {
         tracing::warn!(network = %name, %error, "cannot remove the network");
+        if matches!(error, EngineError::NoResponse(_)) {
+            programs.abandoned.lock().push(name.clone());
+        }
     }
 }
 
@@ -94,7 +97,7 @@ impl Engine {
         self.call(Method::POST, path, Some(&request)).await.map(drop)
     }
 
-    async fn remove_network(&self, name: &str) -> Result<(), EngineError> {
+    pub(super) async fn remove_network(&self, name: &str) -> Result<(), EngineError> {
         match self.call(Method::DELETE, &format!("/networks/{name}"), None).await {
             Ok(_) | Err(EngineError::Missing(_)) => Ok(()),
             Err(error) => Err(error),
