@@ -48,6 +48,7 @@ impl Node {
         problems.extend(self.tls_problem());
         problems.extend(self.data_problems(nodes));
         problems.extend(self.unprotected_notices());
+        problems.extend(nodes.iter().filter_map(|node| self.space_problem(node)));
         self.add_engine_problems(&mut problems, nodes);
         self.add_alerts(&mut problems, nodes);
         problems.sort_by_key(|problem| (problem.severity, problem.kind));

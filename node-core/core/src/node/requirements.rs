@@ -25,7 +25,8 @@ use crate::{
 const MAX_UNMET_LEN: usize = 32 << 10;
 
 impl Node {
-    /// Returns the requirements to check: those of the agents that should run, and may run here.
+    /// Returns the requirements to check: those of the agents that should run, and may run here,
+    /// and the free space for those that do.
     #[must_use]
     pub fn requirements(&self) -> BTreeSet<Requirement> {
         let mut requirements = BTreeSet::new();
@@ -39,6 +40,9 @@ impl Node {
                 requirements.extend(needed);
             }
         }
+
+        let hosted = self.gossip.agents_of(self.me).filter_map(|(name, _)| self.spec(name));
+        requirements.extend(hosted.flat_map(|spec| spec.space_requirements()));
         requirements
     }
 

@@ -84,6 +84,12 @@ pub(crate) async fn has_engine() -> bool {
     engine.answers().await
 }
 
+/// Returns the folder in which the engine stores images, containers and volumes.
+pub(crate) async fn storage_folder() -> Option<String> {
+    let description: serde_json::Value = Engine::find().await.ok()?.get("/info").await.ok()?;
+    Some(description.get("DockerRootDir")?.as_str()?.to_owned())
+}
+
 impl InstanceContainer {
     /// Requests a graceful stop. Returns `true` if the container has ended within `grace`.
     async fn stop(&self, grace: Duration) -> bool {

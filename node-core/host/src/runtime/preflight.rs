@@ -2,6 +2,7 @@
 
 use std::{ffi::OsString, io::ErrorKind, path::Path, time::Duration};
 
+use covey_os::volume;
 use covey_types::agent::Requirement;
 use tokio::{fs, task::spawn_blocking};
 
@@ -23,6 +24,8 @@ const REGISTRY_IMAGE_TTL: Duration = Duration::from_hours(24);
 const MISSING_IMAGE_TTL: Duration = Duration::from_mins(5);
 /// Validity of a check that reached the engine, and so the time for which a dead one goes unnoticed.
 const ENGINE_TTL: Duration = Duration::from_secs(15);
+/// Validity of a check of the engine's disk. Podman needs most of a second to name its folder.
+const ENGINE_SPACE_TTL: Duration = Duration::from_mins(1);
 /// Cause of all requirements that are unmet for lack of an engine.
 const NO_ENGINE: &str = "neither Podman nor Docker can be reached";
 
@@ -55,12 +58,34 @@ pub(crate) async fn check(requirement: &Requirement) -> RequirementCheck {
             return RequirementCheck { unmet: None, valid_for: ENGINE_TTL };
         }
         Requirement::Engine => Some(NO_ENGINE.to_owned()),
+        Requirement::Space(path) => check_space(path.clone()).await,
+        Requirement::EngineSpace => {
+            let check = async { check_space(container::storage_folder().await?).await };
+            return RequirementCheck { unmet: check.await, valid_for: ENGINE_SPACE_TTL };
+        }
         Requirement::CpuLimit => {
             let is_refused = matches!(spawn_blocking(cpu_limit::check_support).await, Ok(Err(_)));
             is_refused.then(|| "the CPU time of programs cannot be limited".to_owned())
         }
     };
     RequirementCheck { unmet, valid_for: Duration::ZERO }
+}
+
+/// Returns `path` if its disk is almost full. The cause has no numbers, because all members receive
+/// each change.
+async fn check_space(path: String) -> Option<String> {
+    let check = move || {
+        // The node may not enter a folder of another user, whose parent is usually on the same disk.
+        let nearest = Path::new(&path).ancestors().find(|path| path.try_exists().is_ok())?;
+        let (free, capacity) = volume::usable_room(nearest)?;
+        is_almost_full(free, capacity).then_some(path)
+    };
+    spawn_blocking(check).await.ok()?
+}
+
+/// Returns `true` below a tenth of the capacity, unless a large disk still has 10 GiB.
+fn is_almost_full(free_bytes: u64, capacity_bytes: u64) -> bool {
+    free_bytes < (capacity_bytes / 10).min(10 << 30)
 }
 
 async fn check_image(image: &str) -> RequirementCheck {

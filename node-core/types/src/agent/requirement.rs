@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::agent::{
-    AgentSpec, Program, ProjectService, Runtime, image::reference, relative_program,
+    AgentSpec, Program, ProjectService, Runtime, RuntimeKind, UnprotectedPlace, image::reference,
+    relative_program,
 };
 
 /// Thing that an agent needs on its computer. Agents that need the same thing share one check.
@@ -28,12 +29,27 @@ pub enum Requirement {
     CpuLimit,
     /// Container engine that answers.
     Engine,
+    /// Free space on the disk of this absolute path. It is watched, and excludes no node.
+    Space(String),
+    /// Like [`Self::Space`], for the disk with the engine's images, containers and volumes.
+    EngineSpace,
 }
 
 /// Requirements that a node does not meet, each with the cause as a phrase for people.
 pub type UnmetRequirements = BTreeMap<Requirement, String>;
 
 impl AgentSpec {
+    /// Returns the requirements for the disks to which the agent writes, besides that of its node.
+    #[must_use]
+    pub fn space_requirements(&self) -> Vec<Requirement> {
+        let paths = self.local_places().into_iter().filter_map(|place| match place {
+            UnprotectedPlace::Path(path) => Some(Requirement::Space(path)),
+            UnprotectedPlace::Volume(_) | UnprotectedPlace::Excluded(_) => None,
+        });
+        let is_project = self.runtime.kind() == RuntimeKind::Project;
+        paths.chain(is_project.then_some(Requirement::EngineSpace)).collect()
+    }
+
     /// Returns the requirements that the specification shows. Files and libraries that the program
     /// opens by itself are not among them.
     #[must_use]

@@ -144,6 +144,8 @@ kinds! {
     NoSnapshots "no_snapshots" Notice;
     /// The container engine of a node with containers does not answer.
     EngineSilent "engine_silent" Critical;
+    /// A disk with a folder or the containers of an agent is full, or almost full.
+    AgentDiskFull "agent_disk_full" Warning;
 }
 
 impl ProblemKind {

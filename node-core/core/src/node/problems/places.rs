@@ -1,5 +1,7 @@
 //! Problems of the folders and engines that agents use on their computers.
 
+use std::collections::BTreeSet;
+
 use covey_types::{
     agent::{AgentPhase, AgentSpec, UnprotectedPlace},
     alert::Subject,
@@ -49,6 +51,28 @@ impl Node {
             let problem = ProblemView::new(ProblemKind::EngineSilent, Subject::Node(node.id), text);
             problems.push(problem.detail(detail).remedy(Remedy::view_node(node.id, &node.name)));
         }
+    }
+
+    /// Returns the problem of a node on which agents write to disks that are almost full.
+    pub(super) fn space_problem(&self, node: &NodeView) -> Option<ProblemView> {
+        let unmet =
+            unmet_of(&self.gossip, node.id).filter(|_| self.membership.is_present(node.id))?;
+        let (mut names, mut paths) = (BTreeSet::new(), BTreeSet::new());
+        for spec in self.gossip.agents_of(node.id).filter_map(|(name, _)| self.spec(name)) {
+            for path in spec.space_requirements().iter().filter_map(|space| unmet.get(space)) {
+                names.insert(spec.name.as_str());
+                paths.insert(path.as_str());
+            }
+        }
+
+        let text = format!("Disk almost full on {}: {}", node.name, paths.first()?);
+        let detail = format!(
+            "Free some space for {}, or {} will fail to write there.",
+            Vec::from_iter(paths).join(", "),
+            list_or_count(&Vec::from_iter(names), "agents")
+        );
+        let problem = ProblemView::new(ProblemKind::AgentDiskFull, Subject::Node(node.id), text);
+        Some(problem.detail(detail).remedy(Remedy::view_node(node.id, &node.name)))
     }
 
     fn reports_unmet(&self, node: NodeId) -> bool {

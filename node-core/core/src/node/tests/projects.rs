@@ -94,6 +94,19 @@ fn silent_engine_is_one_problem_and_its_projects_are_not_healthy() {
     assert_eq!(kinds, [ProblemKind::EngineSilent]);
 }
 
+#[test]
+fn full_disk_of_a_mount_is_a_problem() {
+    let mut node = TestNode::start();
+    node.command(Command::StartAgent { spec: with_mount("shop:1"), pin: None, replace: false });
+    let space = Requirement::Space("/srv/db".to_owned());
+    assert!(node.node.requirements().contains(&space));
+
+    node.input(Input::Unmet([(space, "/srv/db".to_owned())].into()));
+
+    let problem = node.node.problems().remove(0);
+    assert!(problem.kind == ProblemKind::AgentDiskFull && problem.text.ends_with("/srv/db"));
+}
+
 fn running_project() -> TestNode {
     let mut node = TestNode::start();
     node.command(Command::StartAgent { spec: Box::new(spec("shop:1")), pin: None, replace: false });
