@@ -173,7 +173,7 @@ fn fault_notice(detail: String) -> Notice {
         title: "The node has stopped".to_owned(),
         text: vec![
             "An internal error stopped the node on this computer. Its agents start on other \
-             eligible computers; acknowledged data is safe."
+             eligible computers; their files stay on this disk."
                 .to_owned(),
             "Try again to restart the node, and please report the text below.".to_owned(),
         ],

@@ -19,10 +19,12 @@
   import Survival from "$features/agents/Survival.svelte";
   import Terminal from "$features/agents/Terminal.svelte";
   import Tools from "$features/agents/Tools.svelte";
+  import Unprotected from "$features/agents/Unprotected.svelte";
   import Versions from "$features/agents/Versions.svelte";
   import ConnectAssistant from "$features/assistants/ConnectAssistant.svelte";
   import Snapshots from "$features/data/Snapshots.svelte";
   import { acceptsMessages, servesMcp, statusOf } from "$lib/format/agent";
+  import { strategyOf } from "$lib/format/volumes";
   import { operatorReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster, replicasOf } from "$lib/state/cluster.svelte";
@@ -89,6 +91,7 @@
   /** Changes with each new instance and each new version, which reloads the specification. */
   const instanceKey = $derived(agent && `${specName} ${agent.since ?? ""} ${agent.updated ?? ""}`);
   const spec = $derived(specResult?.ok ? specResult.value : undefined);
+  const strategy = $derived(spec && strategyOf(spec.placement, agent?.unprotected));
   const specReason = $derived(
     specResult === undefined
       ? "Loading the specification…"
@@ -180,7 +183,7 @@
           what={id}
           isName
           agents={group.agents}
-          strategy={spec?.placement.strategy}
+          {strategy}
           nodes={cluster.nodes}
           reason={operatorReason()}
           actions={handlers}
@@ -200,15 +203,9 @@
         onconnect={remedies.connect}
       />
     {:else}
-      <Survival
-        {agent}
-        strategy={spec?.placement.strategy}
-        nodes={cluster.nodes}
-        {nodeName}
-        {reason}
-        actions={remedies}
-      />
+      <Survival {agent} {strategy} nodes={cluster.nodes} {nodeName} {reason} actions={remedies} />
     {/if}
+    <Unprotected places={agent.unprotected ?? []} />
     <div>
       <Segments label="Part" options={tabs} value={tab} onchange={(tab) => setQuery({ tab })} />
     </div>
@@ -294,7 +291,7 @@
       {#if !hasReplicas && (hasData || route().query["tab"] === "data")}
         {@render snapshots(hasData ? "decisions" : "kept")}
       {/if}
-      <AgentOverview {group} strategy={spec?.placement.strategy} {nodeName} />
+      <AgentOverview {group} {strategy} {nodeName} />
     {/if}
   {:else if cluster.agentsLoaded && route().query["tab"] === "data"}
     <h1>{id}</h1>

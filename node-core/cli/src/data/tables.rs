@@ -15,7 +15,7 @@ use crate::{
 /// Formats a row for each name with data.
 pub(super) fn agents(histories: &[DataHistory], names: &NodeNameTable) -> String {
     if histories.is_empty() {
-        return "No agent keeps data. `covey start --keep-data` gives an agent a folder."
+        return "No agent has snapshots. `covey start --keep-data` gives an agent a folder."
             .to_owned();
     }
     let row = |data: &DataHistory| {

@@ -17,6 +17,7 @@
   import { jsonFault } from "$lib/format/fault";
   import { nameFault } from "$lib/format/id";
   import { count, pluralize } from "$lib/format/number";
+  import { cluster } from "$lib/state/cluster.svelte";
   import { startAgent } from "$lib/state/commands";
   import { type Dropped, onDrop } from "$lib/state/files.svelte";
   import { notify } from "$lib/state/notices.svelte";
@@ -36,8 +37,17 @@
   import PlacementFields from "./PlacementFields.svelte";
   import ProgramFields from "./ProgramFields.svelte";
   import ProgramFiles from "./ProgramFiles.svelte";
-  import { emptyDraft, filled, hasDataVolumes, isBuiltin, switchTemplate, toSpec } from "./spec";
+  import {
+    emptyDraft,
+    filled,
+    hasDataVolumes,
+    hasLocalFiles,
+    isBuiltin,
+    switchTemplate,
+    toSpec,
+  } from "./spec";
   import { TITLES } from "./titles";
+  import Unprotected from "./Unprotected.svelte";
 
   type Props = {
     /** Initial template with dropped files, or an agent to edit or to duplicate. */
@@ -95,6 +105,9 @@
       ...(from === to ? [] : [{ path: "run on", from, to }]),
     ];
   });
+  const edited = $derived(
+    edits ? cluster.agents.find(({ id, replica_of }) => (replica_of ?? id) === name) : undefined,
+  );
   const otherNodes = $derived(nodes.filter((node) => !node.this && node.state === "alive"));
   /** Number of other nodes that do not run programs of other computers. */
   const restrictedCount = $derived(otherNodes.filter((node) => node.programs === "own").length);
@@ -243,7 +256,9 @@
         />
         <Field
           label="Run on"
-          hint={pinSentence(nodeName(pin) ?? null, draft.strategy)}
+          hint={hasLocalFiles(draft) && !draft.sharedFolders
+            ? "Stays with its files on one computer: for a new agent, this one unless you choose another."
+            : pinSentence(nodeName(pin) ?? null, draft.strategy)}
           fault={pinFault}
         >
           {#snippet children({ id, describedby, invalid })}
@@ -270,7 +285,8 @@
             bind:keeps={draft.data}
             bind:folder={dataFrom}
             isNew={!exists}
-            hasVolumes={hasDataVolumes(draft)}
+            hasVolumes={hasDataVolumes(draft) ||
+              (edits && draft.template === "container" && Boolean(model?.spec.data))}
           />
         {/if}
         {#if otherNodes.length > 0 && restrictedCount > 0}
@@ -301,6 +317,7 @@
       </Field>
     {/if}
 
+    <Unprotected places={edited?.unprotected ?? []} />
     {#if edits}<Changes {changes} {name} />{/if}
     {#if startError}
       <p

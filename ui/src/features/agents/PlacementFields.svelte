@@ -1,5 +1,6 @@
 <!-- @component Placement fields: permitted computers, affinity, replicas and state transfer. -->
 <script lang="ts">
+  import CheckField from "$design/CheckField.svelte";
   import NumberField from "$design/NumberField.svelte";
   import SelectField from "$design/SelectField.svelte";
   import TextField from "$design/TextField.svelte";
@@ -9,7 +10,14 @@
 
   import type { Faults } from "./faults";
   import Options from "./Options.svelte";
-  import { type Draft, keepsState, describePlacement, canSpreadByLabel, splitList } from "./spec";
+  import {
+    type Draft,
+    isBuiltin,
+    keepsState,
+    describePlacement,
+    canSpreadByLabel,
+    splitList,
+  } from "./spec";
 
   type Props = {
     draft: Draft;
@@ -114,6 +122,13 @@
     bind:value={draft.apart}
   />
   <SelectField label="Placement strategy" options={STRATEGIES} bind:value={draft.strategy} />
+  {#if !isBuiltin(draft.template)}
+    <CheckField
+      label="Its mounts have the same files on all computers"
+      hint="As on a NAS. Otherwise an agent that writes to a folder or an external volume stays on its computer."
+      bind:checked={draft.sharedFolders}
+    />
+  {/if}
   <TextField
     label="Required labels"
     hint="For example room=lab, or gpu with any value."

@@ -164,7 +164,7 @@
       <PathField
         label="Working folder"
         kind="folder"
-        hint="In place of files. Runs only on computers that have this folder."
+        hint="In place of files. It has no snapshots, and keeps the agent on its computer."
         error={faults.folder}
         bind:value={draft.folder}
       />
@@ -199,7 +199,7 @@
   {#if isContainer}
     <Rows
       noun="volume"
-      hint="A named volume has snapshots and follows the container. A folder stays on its computer."
+      hint="A named volume has snapshots and follows the container. A folder has none, and stays on its computer."
       fault={tried ? faults.volumes : undefined}
       create={(): VolumeRow => ({ key: "", value: "" })}
       bind:rows={draft.volumes}

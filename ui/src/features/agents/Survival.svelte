@@ -129,6 +129,8 @@
           {remedy.node.name} does not accept agents from other computers
         {:else if remedy?.kind === "uncordon"}
           {remedy.node.name} takes no new agents
+        {:else if strategy === "pinned" && localVolumes !== ""}
+          it stays with {localVolumes}
         {:else if strategy === "pinned" && agent.pin === host}
           it is set to run only there
         {:else}

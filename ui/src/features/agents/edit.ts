@@ -70,6 +70,7 @@ export function draftOf(spec: AgentSpec): Draft {
     handoff: handoff.state,
     checkpointMs: handoff.checkpoint_ms,
     redistribute: placement.redistribute,
+    sharedFolders: placement.shared_folders ?? false,
     group: group?.name ?? "",
     groupStrategy: group?.strategy ?? "one_for_one",
     groupOrder: group?.order ?? 0,

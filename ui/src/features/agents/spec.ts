@@ -103,6 +103,8 @@ export type Draft = {
   handoff: boolean;
   checkpointMs: number;
   redistribute: boolean;
+  /** True if its folders and external volumes have the same files on all computers. */
+  sharedFolders: boolean;
   group: string;
   groupStrategy: GroupStrategy;
   groupOrder: number;
@@ -211,6 +213,7 @@ export function emptyDraft(template: Template): Draft {
     handoff: false,
     checkpointMs: 1_000,
     redistribute: false,
+    sharedFolders: false,
     group: "",
     groupStrategy: "one_for_one",
     groupOrder: 0,
@@ -266,6 +269,7 @@ export function toUnlinkedSpec(draft: Draft): SpecDraft {
         canSpreadByLabel(draft) && draft.spreadBy.trim() !== "" ? draft.spreadBy.trim() : null,
       redistribute: handoff && draft.redistribute,
       keepers: draft.keepers,
+      ...(draft.sharedFolders ? { shared_folders: true } : {}),
     },
     limits: {
       memory_mib: draft.memoryMib ?? UNLIMITED_MIB,
@@ -303,6 +307,13 @@ export const isNamedVolume = ({ key }: Pair): boolean => /^[^/]/.test(key.trim()
 /** Returns `true` if a container has volumes that are kept in its data folder. */
 export const hasDataVolumes = ({ template, volumes }: Draft): boolean =>
   template === "container" && volumes.some((row) => isNamedVolume(row) && !row.isExternal);
+
+/** Returns `true` if the form names a writable folder or external volume of the computer. */
+export function hasLocalFiles({ template, volumes, folder }: Draft): boolean {
+  if (template !== "container") return folder.trim() !== "";
+  const isLocal = (row: VolumeRow) => row.key.trim().startsWith("/") || row.isExternal === true;
+  return volumes.some((row) => isLocal(row) && !/[:,]ro\b/.test(row.value));
+}
 
 const keepsData = (draft: Draft): boolean => draft.data || hasDataVolumes(draft);
 

@@ -4,6 +4,7 @@
   import Modal from "$design/Modal.svelte";
   import SelectField from "$design/SelectField.svelte";
   import { pinSentence } from "$lib/format/agent";
+  import { strategyOf } from "$lib/format/volumes";
   import type { PlacementStrategy, PlacementView } from "$lib/ipc/bindings";
   import { cluster } from "$lib/state/cluster.svelte";
   import { explainAgent, moveAgent, readAgentSpec } from "$lib/state/commands";
@@ -32,7 +33,7 @@
   $effect(() => {
     void Promise.all([explainAgent(name), readAgentSpec(name)]).then(([placement, spec]) => {
       if (placement.ok) candidates = placement.value.candidates;
-      if (spec.ok) strategy = spec.value.placement.strategy;
+      if (spec.ok) strategy = strategyOf(spec.value.placement, cluster.agent(name)?.unprotected);
     });
   });
 

@@ -84,7 +84,7 @@ export function dataOf({ runtime }: AgentSpec, newFolders: readonly string[]): s
   if (runtime.kind !== "project") return [];
   const containers = Object.values(runtime.services);
   const volumes = [...new Set(containers.flatMap(({ volumes }) => volumes))];
-  if (volumes.length === 0) return ["Keeps no data: its files end with the container."];
+  if (volumes.length === 0) return ["Keeps only the volumes that its images declare."];
   const follows = (source: string) =>
     !source.startsWith("/") && !runtime.external_volumes.includes(source);
   return volumes.map((volume) => {

@@ -13,14 +13,21 @@
   const MAX_NAMES = 3;
 
   const rows = $derived(
-    [...groupBy(agents, ({ node, should_run }) => (should_run ? node : null))]
+    [...groupBy(agents, homeOf)]
       .flatMap(([node, hosted]) => (node === null ? [] : [{ node, ...outcomeOf(hosted) }]))
-      .toSorted(
-        (a, b) => b.waiting - a.waiting || nodeName(a.node).localeCompare(nodeName(b.node)),
-      ),
+      .toSorted((a, b) => b.risks - a.risks || nodeName(a.node).localeCompare(nodeName(b.node))),
   );
 
-  function outcomeOf(hosted: readonly AgentView[]) {
+  /** Returns the computer that runs an agent, or else the only one with some of its files. */
+  function homeOf({ node, should_run, data, pin, unprotected }: AgentView): string | null {
+    if (should_run && node !== null) return node;
+    if (data?.nodes.length === 1) return data.nodes[0] ?? null;
+    return unprotected ? pin : null;
+  }
+
+  function outcomeOf(all: readonly AgentView[]) {
+    const hosted = all.filter(({ node, should_run }) => should_run && node !== null);
+    const exposed = all.length - hosted.filter(({ unprotected }) => !unprotected).length;
     const targets = hosted.flatMap(({ takeover }) => takeover?.node ?? []);
     const names = [...new Set(targets)].map(nodeName);
     const places =
@@ -29,19 +36,16 @@
     const parts = [
       targets.length > 0 && `${pluralize(targets.length, "agent")} would continue on ${places}`,
       waiting > 0 && `${pluralize(waiting, "agent")} would have to wait`,
+      exposed > 0 && `Covey has no copy of some files of ${pluralize(exposed, "agent")}`,
     ];
-    return { waiting, text: parts.filter(Boolean).join("; ") };
+    return { risks: waiting + exposed, text: parts.filter(Boolean).join("; ") };
   }
 </script>
 
 <ul>
-  {#each rows as { node, waiting, text } (node)}
+  {#each rows as { node, risks, text } (node)}
     <li>
-      <StatusMark
-        tone={waiting > 0 ? "warn" : "ok"}
-        label={waiting > 0 ? "At risk" : "Safe"}
-        bare
-      />
+      <StatusMark tone={risks > 0 ? "warn" : "ok"} label={risks > 0 ? "At risk" : "Safe"} bare />
       <a class="clip" href={nodeHref(node)}>{nodeName(node)}</a>
       <span>{text}.</span>
     </li>

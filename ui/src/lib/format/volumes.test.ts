@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 
 import type { EventKind, Runtime } from "$lib/ipc/bindings";
 
-import { leftVolumes, moveWarning } from "./volumes";
+import { leftVolumes, moveWarning, strategyOf } from "./volumes";
 
 function container(id: string, node: string | null, volumes: string[]) {
   const runtime: unknown = {
@@ -41,4 +41,12 @@ test("running, moved and stopped containers may all leave volumes", () => {
     ["pinned", true],
     ["stopped", false],
   ]);
+});
+
+test("folder pins its agent unless it is shared", () => {
+  const folder = [{ kind: "path", name: "/srv" }] as const;
+
+  expect(strategyOf({ strategy: "spread" }, folder)).toBe("pinned");
+  expect(strategyOf({ strategy: "spread", shared_folders: true }, folder)).toBe("spread");
+  expect(strategyOf({ strategy: "spread" }, [{ kind: "excluded", name: "*.log" }])).toBe("spread");
 });

@@ -1,10 +1,16 @@
 // External volumes and mounted folders. They stay on their computer when an agent moves.
 
-import type { AgentView, EventRecord } from "$lib/ipc/bindings";
+import type {
+  AgentSpec,
+  AgentView,
+  EventRecord,
+  PlacementStrategy,
+  UnprotectedPlace,
+} from "$lib/ipc/bindings";
 
 import { localVolumes } from "./project";
 
-type Agent = Pick<AgentView, "id" | "runtime" | "node" | "pin">;
+type Agent = Pick<AgentView, "id" | "runtime" | "node" | "pin" | "unprotected">;
 
 /** Container with volumes. `isCertain` is false if it is not known to have used the computer. */
 export type LeftVolumes = { agent: string; volumes: string; isCertain: boolean };
@@ -12,9 +18,29 @@ export type LeftVolumes = { agent: string; volumes: string; isCertain: boolean }
 /** Files that every computer has. */
 const COMMON_FILES = ["/etc/localtime", "/etc/timezone"];
 
+const PLACE_NOUNS = {
+  path: "the folder",
+  volume: "the volume",
+  excluded: "the excluded files",
+} as const satisfies Record<UnprotectedPlace["kind"], string>;
+
+const isLocal = ({ kind }: UnprotectedPlace): boolean => kind !== "excluded";
+
+/** Lists places that have no snapshots, for a sentence. */
+export const describePlaces = (places: readonly UnprotectedPlace[]): string =>
+  places.map(({ kind, name }) => `${PLACE_NOUNS[kind]} ${name}`).join(", ");
+
+/** Returns the strategy in effect: an agent stays with the folders and volumes that it writes. */
+export function strategyOf(
+  placement: Pick<AgentSpec["placement"], "strategy" | "shared_folders">,
+  places: readonly UnprotectedPlace[] = [],
+): PlacementStrategy {
+  return placement.shared_folders !== true && places.some(isLocal) ? "pinned" : placement.strategy;
+}
+
 /** Names the volumes and mounted folders of an agent; an empty text if it has none. */
-export function describeVolumes({ runtime }: Agent): string {
-  if (runtime.kind !== "project") return "";
+export function describeVolumes({ runtime, unprotected = [] }: Agent): string {
+  if (runtime.kind !== "project") return describePlaces(unprotected.filter(isLocal));
   return localVolumes(runtime)
     .filter((source) => !COMMON_FILES.includes(source))
     .map((source) => `the ${/[/\\]/u.test(source) ? "folder" : "volume"} ${source}`)
