@@ -44,6 +44,8 @@ pub(super) const CLUSTER: Plan = Plan {
         "::days::",
         "::disk::read_only_disk_stops",
         "::docker::move_away_from_an_external_volume",
+        "::docker::stack_does_not_start_beside",
+        "::docker::stack_without_data_leaves",
         "::exclusive::agent_of_a_killed_node",
         "::exclusive::start_waits",
         "::failover::outage_of_five_seconds",
