@@ -28,14 +28,14 @@
 mod command;
 mod local;
 mod machine;
-mod replacement;
 mod protection;
+mod replacement;
 mod standby;
 mod status;
 mod takeover;
 
 pub use crate::outbox::DataError;
 pub use machine::DataService;
-pub use replacement::ReplacementProgress;
 pub(crate) use protection::Protection;
+pub use replacement::ReplacementProgress;
 pub use status::{DataConflict, DataRisk, DataStatus, DataWait, StoredSnapshot};

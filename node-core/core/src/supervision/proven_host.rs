@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use covey_types::{
-    agent::{AgentExit, AgentPhase, PlacementStrategy, RuntimeKind},
+    agent::{AgentExit, AgentPhase, RuntimeKind},
     ids::{Name, NodeId},
 };
 
@@ -45,7 +45,7 @@ pub(super) fn record(me: NodeId, hosted: &HostedAgent, view: LocalView<'_>, out:
 
 /// Returns the node to which an agent returns after failures: the preferred or the proven one.
 pub(super) fn fallback_host(gossip: &GossipState, desired: &DesiredState<'_>) -> Option<NodeId> {
-    let is_free = desired.spec.placement.strategy != PlacementStrategy::Pinned;
+    let is_free = !desired.spec.is_pinned();
     desired.intent.pin.or_else(|| proven_host(gossip, &desired.name).filter(|_| is_free))
 }
 

@@ -69,11 +69,16 @@ pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
 }
 
 async fn check_in_rounds(base: Base, results: CheckResults) {
-    // A registry that does not respond must not delay the discovery of a mounted share.
-    let is_image = |requirement: &Requirement| matches!(requirement, Requirement::Image(_));
+    // A registry or an engine that does not respond must not delay the discovery of a mounted share.
+    let asks_engine = |requirement: &Requirement| {
+        matches!(
+            requirement,
+            Requirement::Image(_) | Requirement::Engine | Requirement::EngineSpace
+        )
+    };
     tokio::join!(
-        check_selected(&base, &results, is_image),
-        check_selected(&base, &results, |requirement| !is_image(requirement)),
+        check_selected(&base, &results, asks_engine),
+        check_selected(&base, &results, |requirement| !asks_engine(requirement)),
     );
 }
 

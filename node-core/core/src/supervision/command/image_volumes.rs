@@ -4,7 +4,7 @@
 //! agent's owner adds the folder, because it alone signs the specification.
 
 use covey_types::{
-    agent::{AgentPhase, AgentSpec, DataFolder, DataSetId, Intent, RuntimeKind},
+    agent::{AgentPhase, AgentSpec, DataFolder, Intent, RuntimeKind},
     certificate::Role,
     ids::{Name, NodeId},
 };
@@ -50,10 +50,7 @@ impl Supervision {
             None => versions::rewrite_latest(spec, gossip, out),
         }
 
-        let mut intent = Intent { generation: target.intent.generation + 1, ..target.intent };
-        if intent.data_set == DataSetId::default() {
-            intent.data_set = DataSetId(1 + out.random_below(u64::MAX));
-        }
+        let intent = Intent { generation: target.intent.generation + 1, ..target.intent };
         delete_replica_intents(&target.replicas_with_intent, out);
         write_intent(agent, intent, out);
     }
