@@ -34,6 +34,23 @@ fn broken_update_ends_with_the_old_version_on_the_old_data() {
     assert_eq!(history[1].state, SpecVersionState::Current);
 }
 
+#[test]
+fn rollback_with_data_undoes_a_migration_and_keeps_it_as_a_conflict() {
+    let Some(cluster) = Cluster::new(1, 0) else { return };
+    let node = &cluster.nodes[0];
+    cluster.serve(release("app").keep_data());
+    set_release(node, "app", "second", 0);
+
+    node.cli_ok(&["agent", "rollback", "app", "--with-data", "--wait", "0s"]);
+
+    await_page(node, "app", "first: first");
+    let list = format!("{:?}", node.cli(&["data", "ls", "app"]));
+    assert!(
+        list.contains("conflict") && list.contains("before the update from version 1"),
+        "{list}"
+    );
+}
+
 /// The shortened run has only the broken update of one replica, which needs no full trial.
 #[test]
 fn no_request_fails_during_updates_and_rollbacks() {

@@ -132,6 +132,38 @@ fn stale_command_that_switches_the_data_is_a_conflict() {
     assert!(has_problem(&world, user, ProblemKind::DataConflict));
 }
 
+#[test]
+fn rollback_with_data_needs_its_computer_alone_for_every_seed() {
+    each_seed("lineage::rollback_with_data", 0..20, |seed| {
+        let mut world = cluster_with_one_write(seed, 3);
+        let holder = machine_of(&world, &notes());
+        let user = if holder == 1 { 2 } else { 1 };
+        execute(&mut world, user, update(version("second")));
+        world.run_for(SOON);
+        assert_eq!(world.call(0, &notes()), Some(2), "seed {seed}");
+        let before = world.catalog(holder, &notes()).ways_back().next().cloned().unwrap();
+        let (_, restore) = world.restore_command(&notes(), &before, false);
+        let Command::ReplaceData { name, mut replacement } = restore else { unreachable!() };
+        replacement.fork = Some(before.version.position());
+        world.writing_at_start.insert(notes());
+
+        let spec = Box::new(version("first"));
+        let replacements = vec![(name, *replacement)];
+        execute(&mut world, user, Command::RollBackWithData { spec, replacements });
+        assert!(
+            world.run_until(SOON, |world| world.route(holder, &notes()).is_none()),
+            "seed {seed}"
+        );
+        world.power_off(user);
+        world.run_for(3 * SOON);
+
+        assert_eq!((world.count(&notes()), conflicts(&world)), (Some(1), vec![2]), "seed {seed}");
+        assert_eq!(world.writes().len(), 3, "seed {seed}: one start, on the restored files");
+        assert_eq!(**world.node(0).unwrap().spec(&notes()).unwrap(), version("first"));
+        Ok(())
+    });
+}
+
 /// Returns a world in which a successor has worked without clients and is off, and the machine of
 /// the former holder, which has started alone and has served one write.
 fn replaced_holder_alone(seed: u64) -> (World, usize) {

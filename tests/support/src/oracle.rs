@@ -175,7 +175,9 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
         | Command::StartAgentWithData { spec, .. } => {
             vec![SharedKey::Spec(spec.name.clone()), SharedKey::Intent(spec.name.clone())]
         }
-        Command::UpdateAgent { spec } => vec![SharedKey::Spec(spec.name.clone())],
+        Command::UpdateAgent { spec } | Command::RollBackWithData { spec, .. } => {
+            vec![SharedKey::Spec(spec.name.clone())]
+        }
         Command::StopAgent { name }
         | Command::RestartAgent { name }
         | Command::ResumeAgent { name }

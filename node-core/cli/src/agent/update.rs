@@ -17,7 +17,7 @@ use crate::{
     CliError, CliResult,
     args::{StartArgs, UpdateTarget, UpdateVerb},
     away,
-    client::{Client, RESPONSE_TIMEOUT},
+    client::{Client, MAX_TIMEOUT, RESPONSE_TIMEOUT},
     node,
     out::Out,
     text, unprotected,
@@ -36,11 +36,24 @@ pub(super) async fn run(client: &Client, out: &Out, verb: UpdateVerb) -> CliResu
             let spec = fields::changed(spec, &args).map_err(CliError::Failed)?;
             (args.target, client.request(&UpdateAgent { spec }).await?)
         }
-        UpdateVerb::Rollback { target, number } => {
+        UpdateVerb::Rollback { target, number, with_data } => {
             away::confirm(client, out, &target.name).await?;
             unprotected::print(client, out, Some(&target.name)).await?;
-            let request = RollBackAgent { name: target.name.clone(), version: number };
-            (target, client.request(&request).await?)
+            let request = RollBackAgent {
+                name: target.name.clone(),
+                version: number,
+                with_data: Some(with_data),
+            };
+            let limit = if with_data { MAX_TIMEOUT } else { RESPONSE_TIMEOUT };
+            let changes = client.request_within(&request, limit).await?;
+            if with_data {
+                let name = &target.name;
+                out.note(&format!(
+                    "restored the data of {name} from before the update; any later changes are \
+                     kept as a conflict: see `covey data ls`"
+                ));
+            }
+            (target, changes)
         }
         UpdateVerb::Pull(target) => {
             out.note(&format!("pulling the images of {} ...", target.name));

@@ -7,8 +7,8 @@ use std::{sync::Arc, time::Duration};
 
 use covey_types::{
     agent::{
-        AgentPhase, Catalog, DataOperation, Replacement, ReplacementStage, ReplacementStep,
-        SnapshotCause,
+        AgentPhase, Catalog, DataOperation, DataStart, Replacement, ReplacementStage,
+        ReplacementStep, SnapshotCause,
     },
     event::{EventKind, Excerpt},
     ids::{Name, NodeId},
@@ -21,8 +21,8 @@ use crate::{
     outbox::{Effect, Outbox},
     records::{ReplacementOrder, ReplacementRecord, SharedKey, SharedValue},
     supervision::{
-        DataGate, Lineage, LocalView, check_exec, data_record, desired_state, has_lapsed, name_of,
-        open_order, replacement_of, status_of,
+        DataGate, Lineage, LocalView, Update, check_exec, data_record, desired_state, has_lapsed,
+        name_of, open_order, replacement_of, status_of,
     },
 };
 
@@ -53,6 +53,23 @@ impl DataService {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), DataError> {
+        let order = Self::plan_replacement(actor, name.clone(), replacement, view)?;
+        Self::submit_replacement(name, order, out);
+        Ok(())
+    }
+
+    /// Writes an order of [`Self::plan_replacement`].
+    pub(crate) fn submit_replacement(name: Name, order: ReplacementOrder, out: &mut Outbox) {
+        write(name, ReplacementRecord::Ordered(Box::new(order)), out);
+    }
+
+    /// Returns the order of a replacement without writing it.
+    pub(crate) fn plan_replacement(
+        actor: NodeId,
+        name: Name,
+        replacement: Replacement,
+        view: LocalView<'_>,
+    ) -> Result<ReplacementOrder, DataError> {
         let lineage = Lineage::of(&name, view);
         let Some((desired, head)) = desired_state(view.gossip, &name).zip(lineage.head_version())
         else {
@@ -78,9 +95,7 @@ impl DataService {
         };
         check_right(&name, executor, actor, view)?;
 
-        let order = ReplacementOrder { replacement, executor, head, holder };
-        write(name, ReplacementRecord::Ordered(Box::new(order)), out);
-        Ok(())
+        Ok(ReplacementOrder { replacement, executor, head, holder })
     }
 
     /// Records the failure of an operation whose client has left. An open order stays.
@@ -164,7 +179,22 @@ pub(super) fn advance(
             let operation = DataOperation::Replace(Box::new(order.replacement.clone()), step);
             out.effect(Effect::Data { name: name.clone(), operation });
         }
-        Err(reason) => fail(name.clone(), Some(id), &reason, out),
+        Err(reason) => {
+            if order.replacement.fork.is_some() {
+                cancel_rollback(name, view, out);
+            }
+            fail(name.clone(), Some(id), &reason, out);
+        }
+    }
+}
+
+/// Ends the update of a rollback whose files cannot be restored, so that the present version keeps
+/// running on the present files.
+fn cancel_rollback(name: &Name, view: LocalView<'_>, out: &mut Outbox) {
+    let desired = desired_state(view.gossip, name);
+    let update = desired.and_then(|desired| Update::of(view.gossip, &desired.spec.name));
+    if let Some(update) = update.filter(|update| update.is_on_trial(name)) {
+        update.verdict(name, "not started, because its data could not be restored").publish(out);
     }
 }
 
@@ -200,7 +230,11 @@ fn next_step(
         return Ok(None);
     }
     match lineage.holder_gate() {
-        DataGate::Open => Ok(lineage.start().map(|base| ReplacementStep::Apply(Box::new(base)))),
+        DataGate::Open => {
+            let base =
+                lineage.start().map(|base| DataStart { fork: order.replacement.fork, ..base });
+            Ok(base.map(|base| ReplacementStep::Apply(Box::new(base))))
+        }
         DataGate::Closing(_) => Ok(None),
         DataGate::Only(node) => {
             let reason = lineage.record(node).and_then(|record| record.failure.as_deref());

@@ -49,6 +49,7 @@ impl Command {
             | Self::DiscardSnapshot { .. }
             | Self::StartAgentWithData { .. }
             | Self::ReplaceData { .. }
+            | Self::RollBackWithData { .. }
             | Self::ReportDataFailure { .. }
             | Self::DismissDataFailure { .. }
             | Self::Cordon { .. }
@@ -222,6 +223,9 @@ impl Node {
             Command::ReplaceData { name, replacement } => {
                 let view = local_view!(self);
                 DataService::order_replacement(actor, name, *replacement, view, &mut self.out)?;
+            }
+            Command::RollBackWithData { spec, replacements } => {
+                self.roll_back_with_data(actor, *spec, replacements)?;
             }
             Command::ReportDataFailure { name, reason } => {
                 DataService::report_failure(name, &reason, local_view!(self), &mut self.out);

@@ -72,6 +72,8 @@ pub enum Command {
     /// Orders the replacement of an agent's files; see
     /// [`Node::replacement_progress`](crate::Node::replacement_progress).
     ReplaceData { name: Name, replacement: Box<Replacement> },
+    /// Updates an agent to an earlier specification, and replaces the files of each instance first.
+    RollBackWithData { spec: Box<AgentSpec>, replacements: Vec<(Name, Replacement)> },
     /// Makes a problem of an operation on data that has failed after its client left.
     ReportDataFailure { name: Name, reason: String },
     /// Ends the problem of a failed operation on data, whose client has got the error.

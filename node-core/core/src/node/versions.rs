@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use covey_types::{
     agent::{
-        AgentSpec, UnprotectedPlace,
+        AgentSpec, Replacement, UnprotectedPlace,
         difference::{self, FieldChange},
     },
     alert::Subject,
@@ -15,9 +15,11 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use crate::{
+    data::DataService,
     node::Node,
+    outbox::CommandError,
     problems::{ProblemKind, ProblemView, Remedy},
-    supervision::{KnownVersion, Update, specs, versions_of},
+    supervision::{AgentOrder, KnownVersion, Update, specs, versions_of},
 };
 
 /// Version of the specification of an agent.
@@ -103,6 +105,28 @@ impl Node {
     /// Returns the specifications that are in effect, ordered by name.
     pub fn specs(&self) -> impl Iterator<Item = &Arc<AgentSpec>> {
         specs(&self.gossip)
+    }
+
+    /// Executes [`Command::RollBackWithData`](crate::Command::RollBackWithData). Writes nothing
+    /// unless the update and every replacement are permitted.
+    pub(super) fn roll_back_with_data(
+        &mut self,
+        actor: NodeId,
+        spec: AgentSpec,
+        replacements: Vec<(Name, Replacement)>,
+    ) -> Result<(), CommandError> {
+        let mut orders = Vec::new();
+        for (name, replacement) in replacements {
+            let order =
+                DataService::plan_replacement(actor, name.clone(), replacement, self.local_view())?;
+            orders.push((name, order));
+        }
+
+        self.start_agent(actor, AgentOrder::update(spec, &self.gossip)?)?;
+        for (name, order) in orders {
+            DataService::submit_replacement(name, order, &mut self.out);
+        }
+        Ok(())
     }
 
     /// Returns [`AgentView::updated`](super::AgentView::updated) under the name of a specification.

@@ -39,6 +39,7 @@ pub(crate) fn has_lapsed(order: &ReplacementOrder, lineage: &Lineage<'_>) -> boo
 }
 
 /// Returns the present node that has prepared a replacement, and not published its snapshot yet.
+/// A rollback counts from its order.
 pub(super) fn replacing_node(
     name: &Name,
     lineage: &Lineage<'_>,
@@ -47,6 +48,10 @@ pub(super) fn replacing_node(
     let (stamp, record) = replacement_of(view.gossip, name)?;
     let (node, id) = match record {
         ReplacementRecord::Ordered(order) if !has_lapsed(order, lineage) => {
+            // The earlier version of a rollback must not start on the present files.
+            if order.replacement.fork.is_some() && view.membership.is_present(order.executor) {
+                return Some(order.executor);
+            }
             (order.executor, order.replacement.id)
         }
         // The outcome may arrive before the record with the snapshot.

@@ -13,9 +13,9 @@ use covey_types::{
 use crate::{
     gossip::GossipState,
     outbox::Outbox,
-    records::{SharedKey, SharedValue, UpdateFailure, UpdateRecord},
+    records::{ReplacementRecord, SharedKey, SharedValue, UpdateFailure, UpdateRecord},
     supervision::{
-        intent_of,
+        intent_of, replacement_of,
         tcp_ports::loopback_ports,
         versions::{KnownVersion, stored_versions, written_spec},
     },
@@ -106,7 +106,12 @@ impl<'a> Update<'a> {
         let marked_by = start.snapshot.as_ref().and_then(|snapshot| snapshot.trial);
         start.undoes_trial = marked_by.is_some_and(|trial| self.undoes(instance, trial.update));
         start.trial = self.is_on_trial(instance).then_some(self.id);
-        start.before_update = start.trial.and_then(|_| self.label(now));
+
+        // The fallback never ran on files that were replaced after the update, as by a rollback.
+        let is_replaced = replacement_of(self.gossip, instance).is_some_and(|(stamp, record)| {
+            stamp > self.id && matches!(record, ReplacementRecord::Done { .. })
+        });
+        start.before_update = start.trial.filter(|_| !is_replaced).and_then(|_| self.label(now));
     }
 
     /// Returns the label of the data that the fallback leaves. It also names the versions from which

@@ -90,7 +90,7 @@ commands! {
         agent, with their differences." ["revisions", "changes", "diff"];
     "agent.rollback" update::roll_back: RollBackAgent => Vec<FieldChange>,
         Operator T1 "Roll an agent back" "Return to an earlier version of an agent, with its \
-        present data." ["undo", "revert", "previous"];
+        present data or that from before the update." ["undo", "revert", "previous"];
     "agent.pull" update::pull: PullAgentImages => Vec<FieldChange>,
         Operator T1 "Update the images of an agent" "Pull the newest images under the tags of an \
         agent, and update it to them." ["upgrade", "docker", "latest", "digest"];

@@ -16,6 +16,7 @@ use ts_rs::TS;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, requests::requests_with};
 use crate::{
+    operations::backup::replace,
     rpc::PeerQuery as _,
     work::images::{DigestQuery, running_instance},
 };
@@ -44,8 +45,8 @@ pub struct UpdateAgent {
     pub spec: AgentSpec,
 }
 
-/// Updates an agent to an earlier specification, which becomes its latest version. The data of the
-/// agent stays as it is, unless the update to the present version has not ended.
+/// Updates an agent to an earlier specification, which becomes its latest version. By default, the
+/// data of the agent stays as it is, unless the update to the present version has not ended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
@@ -53,6 +54,8 @@ pub struct RollBackAgent {
     pub name: Name,
     /// Number of the version; default: the one that was in effect before the latest.
     pub version: Option<u32>,
+    /// `true` to restore the data that this version left. Later changes are kept as a conflict.
+    pub with_data: Option<bool>,
 }
 
 pub(super) async fn history(
@@ -81,7 +84,7 @@ pub(super) async fn roll_back(
     control: &Control,
     request: RollBackAgent,
 ) -> ApiResult<Vec<FieldChange>> {
-    let RollBackAgent { name, version } = request;
+    let RollBackAgent { name, version, with_data } = request;
     let number = match version {
         Some(number) => number,
         None => previous_version(control, &name).await?,
@@ -89,7 +92,14 @@ pub(super) async fn roll_back(
     let agent = name.clone();
     let spec = control.node.read(move |node| node.spec_version(&agent, number).cloned()).await?;
     let spec = spec.ok_or_else(|| ErrorCode::bad_value("version", number.to_string()))?;
-    update(control, UpdateAgent { spec: Arc::unwrap_or_clone(spec) }).await
+    let spec = Arc::unwrap_or_clone(spec);
+    if with_data != Some(true) {
+        return update(control, UpdateAgent { spec }).await;
+    }
+
+    let changes = difference::between(&*spec_in_effect(control, &name).await?, &spec);
+    replace::roll_back(&control.node, spec, number).await?;
+    Ok(changes)
 }
 
 /// Returns the number of the version before the latest one.

@@ -22,6 +22,10 @@ pub struct Replacement {
     pub cause: SnapshotCause,
     /// Side of a conflict that the replacement decides: the new snapshot descends from it too.
     pub resolves: Option<Version>,
+    /// Position to which a rollback returns: see [`DataStart::fork`]. The order then comes with an
+    /// update, whose trial waits for it.
+    #[serde(default)]
+    pub fork: Option<u64>,
 }
 
 /// Stage of a [`Replacement`] on the node that executes it.

@@ -6,9 +6,9 @@
   import { commandLineOf } from "$lib/format/shell";
   import { ago } from "$lib/format/time";
   import { repeat } from "$lib/state/repeat";
-  import { pullImages, readVersions, rollBack } from "$lib/state/versions";
+  import { pullImages, readVersions, rollBack, rollBackWithData } from "$lib/state/versions";
 
-  import { describeVersion, rollbackSentence } from "./versions";
+  import { dataRollbackSentence, describeVersion, rollbackSentence } from "./versions";
 
   type Props = {
     name: string;
@@ -81,6 +81,15 @@
               line={commandLineOf("agent.rollback", name, String(number))}
               onconfirm={() => rollBack(name, number)}>{isKept ? "Keep…" : "Roll back…"}</Confirm
             >
+            {#if hasData && state.kind === "earlier"}
+              <Confirm
+                action="Roll back with data"
+                sentence={dataRollbackSentence(name, version)}
+                {reason}
+                line="{commandLineOf('agent.rollback', name, String(number))} --with-data"
+                onconfirm={() => rollBackWithData(name, number)}>Roll back with data…</Confirm
+              >
+            {/if}
           {/if}
         </div>
         {#if note}<p>{note}</p>{/if}

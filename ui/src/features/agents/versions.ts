@@ -40,6 +40,10 @@ export function rollbackSentence(
   const effect = `${name} is updated to the settings of version ${version.number}.`;
   if (!hasData) return effect;
   return latest.state.kind === "updating"
-    ? `${effect} Changes that the unfinished update made to its data are undone.`
-    : `${effect} Its data stays as it is now; the tab Data has earlier snapshots.`;
+    ? `${effect} Changes that the unfinished update made to its data are undone, and kept as a conflict.`
+    : `${effect} Its data stays as it is now.`;
 }
+
+/** States the effect of a rollback to `version` that also restores its data. */
+export const dataRollbackSentence = (name: string, { number }: SpecVersionView): string =>
+  `${name} returns to version ${number}, and to the data as that version left it. Everything saved since then is kept as a conflict on the tab Data.`;

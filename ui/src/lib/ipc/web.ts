@@ -34,6 +34,7 @@ const LONG_COMMANDS: readonly CommandName[] = [
   "agent.pack",
   "agent.pull",
   "agent.result",
+  "agent.rollback",
   "alert.test",
   "archive.replay",
   "barrier.wait",

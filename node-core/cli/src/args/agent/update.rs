@@ -17,13 +17,16 @@ pub(crate) enum UpdateVerb {
         #[arg(value_name = "AGENT")]
         name: Name,
     },
-    /// Return to an earlier version of an agent, with its present data
+    /// Return to an earlier version of an agent
     Rollback {
         #[command(flatten)]
         target: UpdateTarget,
         /// Number of the version; default: the one before the latest
         #[arg(value_name = "VERSION")]
         number: Option<u32>,
+        /// Also restore the data from before the update; later changes are kept as a conflict
+        #[arg(long)]
+        with_data: bool,
     },
     /// Update an agent to the newest images under its tags
     Pull(UpdateTarget),

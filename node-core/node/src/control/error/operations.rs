@@ -26,6 +26,9 @@ impl BackupError {
             Self::NoSnapshot { .. } | Self::AmbiguousId { .. } => {
                 "Take an id from the list of its snapshots."
             }
+            Self::NoWayBack { .. } => {
+                "Roll back without data, and restore a snapshot of your choice."
+            }
             Self::NoFile { .. } => "Choose another snapshot, or a path within the data folder.",
             Self::PartOfDatabase { .. } => {
                 "Restore that whole folder, or download the file instead."

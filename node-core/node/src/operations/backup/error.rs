@@ -20,6 +20,9 @@ pub enum BackupError {
     /// No reachable member has a matching snapshot.
     #[error("no reachable computer has such a snapshot of {name}")]
     NoSnapshot { name: Name },
+    /// No reachable member has the snapshot that a version left: restore another one.
+    #[error("no reachable computer has the data of {name} as version {version} left it")]
+    NoWayBack { name: Name, version: u32 },
     /// Several ids begin with the digits.
     #[error("several snapshots of {name} begin with {digits}")]
     AmbiguousId { name: Name, digits: String },

@@ -218,6 +218,17 @@ impl History {
         self.find(&text.map_or(Ok(SnapshotSelector::Newest), parse)?)
     }
 
+    /// Returns the latest snapshot that a version of the specification left to an update.
+    pub(crate) fn left_by(&self, version: u32) -> Result<SelectedSnapshot, BackupError> {
+        let is_candidate = |selected: &SelectedSnapshot| {
+            matches!(selected.view.standing, SnapshotStanding::Newest | SnapshotStanding::Earlier)
+                && selected.snapshot.before_update.is_some_and(|label| label.covers(version))
+        };
+        let candidates = self.all().filter(is_candidate);
+        let latest = candidates.max_by_key(|selected| selected.snapshot.version.position());
+        latest.ok_or_else(|| BackupError::NoWayBack { name: self.view.name.clone(), version })
+    }
+
     /// Returns the snapshot that a selector selects.
     fn find(&self, selector: &SnapshotSelector) -> Result<SelectedSnapshot, BackupError> {
         let selection = self.selection_for(selector.select(&self.view)?);

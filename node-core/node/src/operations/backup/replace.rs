@@ -104,6 +104,34 @@ async fn restore_snapshot(
     Ok((source.view, outcome))
 }
 
+/// Updates an agent to `spec`, its version `number`, with the files that this version left. The
+/// changes since then become a conflict.
+pub(crate) async fn roll_back(
+    node: &NodeHandle,
+    spec: AgentSpec,
+    number: u32,
+) -> Result<(), DataOperationError> {
+    let mut replacements = Vec::new();
+    let mut ids = Vec::new();
+    for name in spec.instances() {
+        data_spec(node, &name).await?;
+        let source = History::collect(node, &name).await?.left_by(number)?;
+        let mut replacement =
+            whole_tree(node, source.snapshot.files.content, SnapshotCause::Restored)?;
+        replacement.sources.extend(&source.view.nodes);
+        replacement.fork = Some(source.snapshot.version.position());
+        ids.push((name.clone(), replacement.id));
+        replacements.push((name, replacement));
+    }
+
+    node.execute(Command::RollBackWithData { spec: Box::new(spec), replacements }).await?;
+    for (name, id) in ids {
+        let outcome = await_outcome(node, name.clone(), id).await?;
+        deliver(node, name, outcome).await?;
+    }
+    Ok(())
+}
+
 /// Returns the replacement of all files by a tree of this node.
 fn whole_tree(
     node: &NodeHandle,
@@ -111,7 +139,15 @@ fn whole_tree(
     cause: SnapshotCause,
 ) -> Result<Replacement, DataOperationError> {
     let sources = vec![node.id()];
-    Ok(Replacement { id: random_id()?, content, sources, paths: Vec::new(), cause, resolves: None })
+    Ok(Replacement {
+        id: random_id()?,
+        content,
+        sources,
+        paths: Vec::new(),
+        cause,
+        resolves: None,
+        fork: None,
+    })
 }
 
 /// Orders a replacement, and waits for its outcome.
@@ -128,7 +164,14 @@ async fn replace(
         }
         result => result?,
     }
+    await_outcome(node, name, id).await
+}
 
+async fn await_outcome(
+    node: &NodeHandle,
+    name: Name,
+    id: u64,
+) -> Result<OrderResult, DataOperationError> {
     let outcome = loop {
         let agent = name.clone();
         match node.read(move |node| node.replacement_progress(&agent, id)).await? {

@@ -33,6 +33,7 @@ impl World {
             paths: Vec::new(),
             cause: SnapshotCause::Restored,
             resolves: resolves_conflict.then(|| snapshot.version.clone()),
+            fork: None,
         };
         (id, Command::ReplaceData { name: name.clone(), replacement: Box::new(replacement) })
     }
