@@ -28,6 +28,7 @@ fn broken_update_ends_with_the_old_version_on_the_old_data() {
 
     assert_eq!(output.code, Some(1), "{output:?}");
     assert!(format!("{output:?}").contains("no module named missing"), "{output:?}");
+    assert!(format!("{output:?}").contains("kept as a conflict"), "{output:?}");
     assert_eq!(node.http_get("app").unwrap(), (200, "first: first".to_owned()));
     let history: Vec<SpecVersionView> = node.cli_as(&["agent", "history", "app"]);
     assert!(matches!(history[0].state, SpecVersionState::Failed { .. }), "{history:?}");

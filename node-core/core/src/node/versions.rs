@@ -153,10 +153,18 @@ impl Node {
 
 /// Returns the reason why an update has failed, and the places in which its changes remain.
 fn failure_reason(update: Update<'_>) -> Option<String> {
-    let reason = update.failure()?.reason.as_str();
+    let failure = update.failure()?;
+    let mut reason = failure.reason.as_str().to_owned();
+    if update.spec.data.is_some() {
+        let name = &failure.instance;
+        reason = format!(
+            "{reason}; any data that it saved is kept as a conflict (`covey data ls {name}`)"
+        );
+    }
+
     Some(match UnprotectedPlace::list(&update.spec.unprotected_places()) {
         Some(places) => format!("{reason}; its changes to {places} were not rolled back"),
-        None => reason.to_owned(),
+        None => reason,
     })
 }
 
