@@ -67,6 +67,7 @@ mod store;
 #[cfg(test)]
 mod tests;
 mod tree;
+mod unsaved;
 mod update;
 mod verify;
 mod version;
@@ -82,4 +83,5 @@ pub use proxy::FileProxy;
 pub use scan::FrozenFolder;
 pub use store::{ContentStore, EvictionGuard};
 pub use tree::{LeftOut, StoredFolder};
+pub use unsaved::{FileSelection, move_files};
 pub use verify::DamagedTree;

@@ -59,6 +59,13 @@ impl TreePath {
         Self(Bytes(self.split().0.to_vec()))
     }
 
+    /// Returns the path of the database, if this is named like a journal of SQLite.
+    pub(crate) fn database(&self) -> Option<Self> {
+        let strip = |suffix: &str| self.as_bytes().strip_suffix(suffix.as_bytes());
+        let bytes = ["-journal", "-shm", "-wal"].into_iter().find_map(strip)?;
+        Some(Self(Bytes(bytes.to_vec()))).filter(Self::is_valid)
+    }
+
     /// Returns `true` for the empty path.
     pub(crate) fn is_root(&self) -> bool {
         self.as_bytes().is_empty()

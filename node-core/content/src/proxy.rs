@@ -2,8 +2,9 @@
 //! user ids.
 //!
 //! The proxy is a process with the rights of `root` over one folder and all below it. It lists
-//! folders, passes open files, and changes owners. Owners are the ids in its user namespace, which
-//! is that of the containers, so they mean the same under an engine with and without root.
+//! folders, passes open files, moves files, and changes owners. Owners are the ids in its user
+//! namespace, which is that of the containers, so they mean the same under an engine with and
+//! without root.
 
 #[cfg_attr(target_os = "linux", path = "proxy/channel.rs")]
 #[cfg_attr(not(target_os = "linux"), path = "proxy/no_channel.rs")]
@@ -25,7 +26,7 @@ use serde::{Deserialize, Serialize};
 
 use self::channel::Channel;
 use crate::{
-    ContentError, ContentStore,
+    ContentError, ContentStore, FileSelection,
     disk::{FileId, FolderHandle, Stat, StatKind},
     open_entry::{OpenEntry, Source},
     page::FileOwner,
@@ -56,6 +57,7 @@ enum Request {
     Open { path: TreePath, kind: StatKind },
     SetOwners(Vec<(TreePath, FileOwner)>),
     Reclaim,
+    Move { to: Bytes, selection: FileSelection },
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -73,6 +75,9 @@ enum Response {
     Vanished,
     Done,
     Failed(String),
+    Moved {
+        is_complete: bool,
+    },
 }
 
 impl FileProxy {
@@ -122,6 +127,23 @@ impl FileProxy {
         })?;
         self.session(folder)?.call(&Request::SetOwners(owners))?;
         Ok(())
+    }
+
+    /// Does the same as [`move_files`](crate::move_files), with the rights of the proxy.
+    ///
+    /// # Errors
+    ///
+    /// The proxy has ended, or the disk failed. A part of the files may have moved.
+    pub fn move_files(
+        &self,
+        from: &Path,
+        to: &Path,
+        selection: &FileSelection,
+    ) -> io::Result<bool> {
+        let to = Bytes(fs::canonicalize(to)?.into_os_string().into_encoded_bytes());
+        let request = Request::Move { to, selection: selection.clone() };
+        let (response, _) = self.session(from)?.call(&request)?;
+        Ok(matches!(response, Response::Moved { is_complete: true }))
     }
 
     pub(crate) fn session(&self, folder: &Path) -> io::Result<ProxySession> {

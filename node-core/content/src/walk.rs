@@ -10,7 +10,7 @@ use glob::{MatchOptions, Pattern};
 
 use crate::{
     ContentError,
-    disk::{FileId, FolderHandle, Stat, StatKind},
+    disk::{self, FileId, FolderHandle, Stat, StatKind},
     path::TreePath,
 };
 
@@ -42,8 +42,10 @@ pub(crate) struct Stamp([u8; 16]);
 
 struct Walk<'a> {
     root: &'a FolderHandle,
-    exclude: &'a [Pattern],
+    exclude: Vec<Pattern>,
     entries: Vec<DiskEntry>,
+    /// Outermost paths that match a pattern.
+    excluded: Vec<TreePath>,
     /// First paths of the files with hard links.
     linked: BTreeMap<FileId, TreePath>,
 }
@@ -87,6 +89,7 @@ impl Walk<'_> {
         };
         for (path, stat) in files {
             if self.is_excluded(&path) {
+                self.excluded.push(path);
                 continue;
             }
             let link_id = stat.id().filter(|_| stat.has_hard_links());
@@ -117,6 +120,24 @@ pub(crate) fn walk(
     root: &FolderHandle,
     exclude: &[String],
 ) -> Result<Vec<DiskEntry>, ContentError> {
+    Ok(complete_walk(root, exclude)?.entries)
+}
+
+/// Lists the outermost entries that a snapshot leaves out: excluded ones, pipes and devices.
+///
+/// Sockets are not listed. They end with their process, and a stale one would block its address.
+pub(crate) fn unsaved(
+    root: &FolderHandle,
+    exclude: &[String],
+) -> Result<Vec<TreePath>, ContentError> {
+    let Walk { entries, excluded: mut paths, .. } = complete_walk(root, exclude)?;
+    let special_files = entries.into_iter().filter(|entry| entry.stat.kind == StatKind::Special);
+    paths.extend(special_files.map(|entry| entry.path));
+    paths.retain(|path| !root.place(path).is_ok_and(|place| disk::is_socket(&place)));
+    Ok(paths)
+}
+
+fn complete_walk<'a>(root: &'a FolderHandle, exclude: &[String]) -> Result<Walk<'a>, ContentError> {
     let parse = |text: &String| {
         let invalid = |error: glob::PatternError| ContentError::Pattern {
             pattern: text.clone(),
@@ -125,9 +146,10 @@ pub(crate) fn walk(
         Pattern::new(text).map_err(invalid)
     };
     let exclude: Vec<Pattern> = exclude.iter().map(parse).collect::<Result<_, _>>()?;
-    let mut walk = Walk { root, exclude: &exclude, entries: Vec::new(), linked: BTreeMap::new() };
+    let mut walk =
+        Walk { root, exclude, entries: Vec::new(), excluded: Vec::new(), linked: BTreeMap::new() };
     walk.descend(&TreePath::default())?;
-    Ok(walk.entries)
+    Ok(walk)
 }
 
 /// Returns `true` if a file, or a folder that led to it, is gone.
@@ -136,7 +158,10 @@ pub(crate) fn has_vanished(error: &io::Error) -> bool {
 }
 
 /// Lists the files of one folder, in the order of their names.
-fn list_folder(root: &FolderHandle, folder: &TreePath) -> io::Result<Vec<(TreePath, Stat)>> {
+pub(crate) fn list_folder(
+    root: &FolderHandle,
+    folder: &TreePath,
+) -> io::Result<Vec<(TreePath, Stat)>> {
     let mut files = Vec::new();
     for file in root.list(folder)? {
         let file = file?;

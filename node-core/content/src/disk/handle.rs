@@ -63,6 +63,16 @@ impl FolderHandle {
         Ok(Place { parent, name: name.into(), path: self.path.join(&relative) })
     }
 
+    /// Returns the metadata of the entry at a path; `None` if there is none.
+    pub(crate) fn find(&self, path: &TreePath) -> io::Result<Option<Stat>> {
+        use ErrorKind::{NotADirectory, NotFound};
+
+        match self.place(path).and_then(|place| place.stat()) {
+            Err(error) if matches!(error.kind(), NotFound | NotADirectory) => Ok(None),
+            stat => stat.map(Some),
+        }
+    }
+
     /// Lists a folder. Fails with `NotFound` if a link on the way leads outside.
     pub(crate) fn list(&self, folder: &TreePath) -> io::Result<ReadDir> {
         if folder.is_root() {
@@ -120,6 +130,11 @@ impl Place {
     /// Returns the target of a symbolic link.
     pub(crate) fn read_link(&self) -> io::Result<PathBuf> {
         self.parent.read_link_contents(&self.name)
+    }
+
+    /// Moves the entry to `target`, and replaces a file there.
+    pub(crate) fn rename(&self, target: &Self) -> io::Result<()> {
+        self.parent.rename(&self.name, &target.parent, &target.name)
     }
 
     /// Deletes a file or link.

@@ -38,6 +38,11 @@ pub(crate) fn is_media_error(_: &io::Error) -> bool {
     false
 }
 
+/// Returns `false`, because sockets cannot be told from other files.
+pub(crate) fn is_socket(_: &Place) -> bool {
+    false
+}
+
 /// Opens a file for reading.
 pub(crate) fn open_file(place: &Place) -> io::Result<File> {
     Ok(place.parent.open(&place.name)?.into_std())

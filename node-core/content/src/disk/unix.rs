@@ -7,7 +7,7 @@ use std::{
     path::Path,
 };
 
-use cap_std::fs::{Metadata, MetadataExt as _, Permissions, PermissionsExt as _};
+use cap_std::fs::{FileTypeExt as _, Metadata, MetadataExt as _, Permissions, PermissionsExt as _};
 use rustix::{
     fs::{AtFlags, Mode, OFlags, Timespec, Timestamps, UTIME_OMIT, XattrFlags},
     io::Errno,
@@ -52,6 +52,11 @@ pub(super) fn inode(metadata: &Metadata) -> Option<Inode> {
 /// Returns `true` if the disk or the file system reports damage.
 pub(crate) fn is_media_error(error: &io::Error) -> bool {
     matches!(Errno::from_io_error(error), Some(Errno::IO | Errno::BADMSG))
+}
+
+/// Returns `true` if a socket is at this place.
+pub(crate) fn is_socket(place: &Place) -> bool {
+    place.parent.symlink_metadata(&place.name).is_ok_and(|file| file.file_type().is_socket())
 }
 
 /// Opens a regular file for reading. Fails with `NotFound` if a link, a pipe or a folder has taken its place.

@@ -19,6 +19,7 @@ use crate::{
     open_entry::{OpenEntry, Source},
     page::FileOwner,
     path::{Bytes, system_name},
+    unsaved::move_files,
     walk,
 };
 
@@ -64,9 +65,7 @@ fn answer(
     request: Request,
     node_owner: FileOwner,
 ) -> Result<(Response, Option<File>), ContentError> {
-    if !folder.canonicalize()?.starts_with(root) {
-        return Err(ContentError::Path { path: folder.display().to_string() });
-    }
+    check_inside(root, folder)?;
     let handle = FolderHandle::open(folder)?;
     match request {
         Request::Walk { exclude } => {
@@ -88,6 +87,12 @@ fn answer(
             }
             disk::sync_volume(folder)?;
         }
+        Request::Move { to, selection } => {
+            let to = system_name(&to.0);
+            check_inside(root, &to)?;
+            let is_complete = move_files(folder, &to, &selection)?;
+            return Ok((Response::Moved { is_complete }, None));
+        }
         Request::Reclaim => {
             for entry in walk::walk(&handle, &[])? {
                 disk::change_owner(&handle.place(&entry.path)?, node_owner)?;
@@ -96,6 +101,13 @@ fn answer(
         }
     }
     Ok((Response::Done, None))
+}
+
+fn check_inside(root: &Path, folder: &Path) -> Result<(), ContentError> {
+    if folder.canonicalize()?.starts_with(root) {
+        return Ok(());
+    }
+    Err(ContentError::Path { path: folder.display().to_string() })
 }
 
 fn opened(OpenEntry { extended, source }: OpenEntry) -> (Response, Option<File>) {

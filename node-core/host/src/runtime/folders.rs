@@ -7,6 +7,7 @@
 
 mod access;
 mod replacement;
+mod unsaved;
 
 use std::{
     collections::BTreeMap,
@@ -208,6 +209,7 @@ impl DataFolders {
             let content = start.snapshot.as_ref().map(|snapshot| snapshot.files.content);
             self.write_staged(name, content)?;
             self.restore_owners(name, content, owners)?;
+            self.stash_unsaved(name, exclude)?;
             // After a crash between the two renames, the catalog names a missing folder.
             // `read_catalog` repairs that.
             self.remove(&path.join(DISCARDED))?;
@@ -219,6 +221,7 @@ impl DataFolders {
             self.remove(&path.join(DISCARDED))?;
             self.reset_owners(name, owners)?;
         }
+        self.unstash(name, start.set)?;
         folder.has_instance = true;
         Ok(outcome)
     }
@@ -315,6 +318,7 @@ impl DataFolders {
         // Checks again, because the snapshot may have found changes and advanced the version.
         if can_retire() {
             let _staging = agent_entry.staging.lock();
+            self.stash_unsaved(name, &[])?;
             self.remove(&path.join(STAGED))?;
             fs::rename(path.join(FILES), path.join(STAGED))?;
             covey_os::folder::sync(&path)?;

@@ -83,6 +83,28 @@ async fn folder_gets_new_snapshots_after_the_loss_of_the_store() {
     assert!(second.version().descends_from(&first.version()));
 }
 
+#[tokio::test]
+async fn excluded_files_outlast_replacements_of_their_folder() {
+    let (_store_folder, content) = store(1 << 30);
+    let [mut host_a, mut host_b] = [1, 2].map(|node| computer(node, &content));
+    let first = run_instance(&mut host_a, 1, &empty_start(), 1).await;
+    let film = files_folder(&host_a).join("wedding.film");
+    fs::write(&film, "kept").unwrap();
+
+    let second = run_instance(&mut host_b, 2, &first, 2).await;
+    let third = run_instance(&mut host_a, 3, &second, 3).await;
+    assert!(film.exists(), "the replacement deleted the file");
+
+    let fourth = run_instance(&mut host_b, 4, &third, 4).await;
+    for operation in [DataOperation::Retire(third.version()), DataOperation::EndStandby] {
+        host_a.host.operate_on_data(name("notes"), operation).await;
+    }
+    assert!(catalog(&host_a).folder.is_none());
+    run_instance(&mut host_a, 5, &fourth, 5).await;
+
+    assert_eq!(fs::read_to_string(film).unwrap(), "kept");
+}
+
 fn store(quota: u64) -> (tempfile::TempDir, ContentStore) {
     let folder = tempfile::tempdir().unwrap();
     let content = ContentStore::open(folder.path().join("content"), quota).unwrap();
@@ -138,5 +160,6 @@ fn spec() -> AgentSpec {
     let mut spec = program("notes", &["sh", "-c", SCRIPT], &[]);
     let Runtime::Program(program) = &mut spec.runtime else { panic!() };
     program.stdio = Stdio::Log;
-    AgentSpec { data: Some(DataFolder::default()), ..spec }
+    let exclude = vec!["*.film".to_owned()];
+    AgentSpec { data: Some(DataFolder { exclude, ..DataFolder::default() }), ..spec }
 }

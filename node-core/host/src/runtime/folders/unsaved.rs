@@ -1,0 +1,80 @@
+//! Files of a data folder that no snapshot has: excluded ones, pipes and devices.
+//!
+//! Before a folder is replaced or retired, these files move to the stash of its data set. Each
+//! start moves them back. Only a person deletes a stash with files.
+
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+};
+
+use covey_content::{FileSelection, move_files};
+use covey_os::{entropy, folder};
+use covey_types::{Name, agent::DataSetId};
+
+use super::DataFolders;
+
+/// Prefix of the names of stashes, in the directory of their agent.
+const STASH_PREFIX: &str = "excluded-";
+
+impl DataFolders {
+    /// Moves the unsaved files out of the folder, and also those that match `next_exclude`. The
+    /// snapshot that replaces the folder was taken with these patterns.
+    pub(super) fn stash_unsaved(&self, name: &Name, next_exclude: &[String]) -> io::Result<()> {
+        let catalog = self.catalog(name);
+        let Some(state) = &catalog.folder else { return Ok(()) };
+        let stash = self.stash_path(name, state.version.set);
+        let selection = FileSelection::Unsaved([&catalog.exclude[..], next_exclude].concat());
+
+        // The second round begins with an empty stash, in which no place is taken.
+        for _round in 0..2 {
+            folder::create_private(&stash)?;
+            folder::sync(&self.agent_path(name))?;
+            let result = self.move_files(name, &self.path(name), &stash, &selection);
+            let _has_files = fs::remove_dir(&stash);
+            if result? {
+                return Ok(());
+            }
+            self.detach_stash(name, &stash)?;
+        }
+        Err(io::Error::other("its excluded files cannot be moved"))
+    }
+
+    /// Moves the stashed files of a data set into its folder, unless their places are taken.
+    pub(super) fn unstash(&self, name: &Name, set: DataSetId) -> io::Result<()> {
+        let stash = self.stash_path(name, set);
+        if !stash.try_exists()? {
+            return Ok(());
+        }
+
+        if self.move_files(name, &stash, &self.path(name), &FileSelection::All)? {
+            self.remove(&stash)
+        } else {
+            self.detach_stash(name, &stash)
+        }
+    }
+
+    /// Renames a stash, so that it belongs to no data set.
+    fn detach_stash(&self, name: &Name, stash: &Path) -> io::Result<()> {
+        let no_set = DataSetId(u64::from_le_bytes(entropy::bytes().map_err(io::Error::other)?));
+        fs::rename(stash, self.stash_path(name, no_set))?;
+        folder::sync(&self.agent_path(name))
+    }
+
+    fn move_files(
+        &self,
+        name: &Name,
+        from: &Path,
+        to: &Path,
+        selection: &FileSelection,
+    ) -> io::Result<bool> {
+        match self.proxy_for(name)? {
+            Some(proxy) => proxy.move_files(from, to, selection),
+            None => move_files(from, to, selection).map_err(io::Error::other),
+        }
+    }
+
+    fn stash_path(&self, name: &Name, set: DataSetId) -> PathBuf {
+        self.agent_path(name).join(format!("{STASH_PREFIX}{:016x}", set.0))
+    }
+}
