@@ -30,6 +30,49 @@ fn data_follows_a_program_that_moves_or_loses_its_node() {
     follow_data("sqlite", rounds_or(ROUNDS));
 }
 
+#[test]
+fn working_folder_outlasts_restart_update_move_and_failover() {
+    let Some(mut cluster) = Cluster::new(3, 0) else { return };
+    let scratch = tempfile::tempdir().unwrap();
+    let [script, report] = ["app.sh", "report"].map(|name| scratch.path().join(name));
+    // Each start adds the version of the program to `notes.db`, and reports that file.
+    let deploy = |node: &Node, version: u8, option: &str| {
+        let text = format!("printf {version} >>notes.db; cp notes.db \"$1\"; exec sleep 900");
+        fs::write(&script, text).unwrap();
+        let start = ["start", "notes", "--keep-data", "--copy-every=1s", "--takeover-after=5s"];
+        let [script, report] = [&script, &report].map(|path| path.to_str().unwrap());
+        node.cli_ok(
+            &[&start[..], &[option, "--file", script, "--", "sh", "app.sh", report]].concat(),
+        );
+    };
+    let await_notes = |expected: &str| {
+        let read = || fs::read_to_string(&report).unwrap_or_default();
+        await_state("the program has its notes", read, |notes| notes == expected);
+    };
+
+    deploy(&cluster.nodes[0], 1, "--wait=60s");
+    await_notes("1");
+    cluster.nodes[0].cli_ok(&["restart", "notes"]);
+    await_notes("11");
+    deploy(&cluster.nodes[0], 2, "--replace");
+    await_notes("112");
+
+    let source = cluster.host_index("notes");
+    let target = (source + 1) % 3;
+    cluster.nodes[source].cli_ok(&["move", "notes", cluster.nodes[target].name()]);
+    await_notes("1122");
+
+    let read_history = || -> DataHistory { cluster.nodes[source].cli_as(&["data", "ls", "notes"]) };
+    await_state("the last note is copied", read_history, |history| {
+        let [newest, earlier @ ..] = &history.snapshots[..] else { return false };
+        let writer = cluster.nodes[target].id();
+        let has_grown = earlier.iter().all(|old| old.node == writer || old.size < newest.size);
+        newest.node == writer && has_grown && newest.nodes.len() > 1
+    });
+    cluster.nodes[target].kill();
+    await_notes("11222");
+}
+
 /// Repeatedly kills the node of a program with a database, and sometimes moves the program.
 pub(crate) fn follow_data(database: &str, rounds: u32) {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };

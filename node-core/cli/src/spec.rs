@@ -249,17 +249,25 @@ pub(super) fn describe_files(spec: &AgentSpec) -> Vec<String> {
     /// Extensions of the files of SQLite, `DuckDB`, Redis, LMDB and Bolt.
     const DATABASES: [&str; 7] = ["db", "sqlite", "sqlite3", "duckdb", "rdb", "mdb", "bolt"];
 
-    let Runtime::Program(Program { files, .. }) = &spec.runtime else { return Vec::new() };
+    let Runtime::Program(Program { files, folder, .. }) = &spec.runtime else { return Vec::new() };
+    if let (Some(folder), Some(_)) = (folder, &spec.data) {
+        return vec![format!(
+            "warning: files in {folder} stay on their computer and get no snapshots; only those in \
+             $COVEY_DATA do. To keep all files, use `--data-from` in place of `--folder`"
+        )];
+    }
+
     let paths: Vec<&str> = files.iter().map(|file| &*file.path).collect();
     let file_list =
         (!paths.is_empty()).then(|| format!("files of {}: {}", spec.name, paths.join(", ")));
     let warning = |SpecFile { path, contents, .. }: &SpecFile| {
         let extension = path.rsplit_once('.').map_or("", |(_, extension)| extension);
-        if contents.starts_with(b"SQLite format 3\0") || DATABASES.contains(&extension) {
+        let is_database =
+            contents.starts_with(b"SQLite format 3\0") || DATABASES.contains(&extension);
+        if is_database && spec.data.is_none() {
             return Some(format!(
-                "warning: {path} looks like a database. Each start gets a fresh copy, and all \
-                 changes are lost at its end: keep it in $COVEY_DATA with `--keep-data`, or work \
-                 on the original with `--folder .`"
+                "warning: {path} looks like a database. Each start gets a fresh copy: keep its \
+                 changes with `--keep-data`, or work on the original with `--folder .`"
             ));
         }
         (extension == "sh" && contents.windows(2).any(|pair| pair == b"\r\n")).then(|| {

@@ -178,7 +178,7 @@ pub(crate) struct StartArgs {
     /// Secret that the program gets as an environment variable; set by `covey secret set`
     #[arg(long, value_name = "NAME", conflicts_with = "builtin")]
     pub(crate) secret: Vec<SecretName>,
-    /// Working folder of the program, which must exist on its node; default: an empty folder
+    /// Working folder of the program, which must exist on its node; default: a folder of its own
     #[arg(long, value_name = "DIR", conflicts_with_all = ["builtin", "spec", "file"])]
     pub(crate) folder: Option<PathBuf>,
     /// Port on which the program serves HTTP; 0: a free one, which the program gets as PORT

@@ -89,6 +89,8 @@ const FILES: &str = "files";
 const STAGED: &str = "staged";
 /// Name of a folder that is being deleted.
 const DISCARDED: &str = "discarded";
+/// Name of the folder in which the files of a program wait for their installation.
+const SENT: &str = "sent";
 const CATALOG: &str = "catalog.json";
 
 impl DataFolders {
@@ -120,6 +122,11 @@ impl DataFolders {
     /// Returns the path of an agent's data folder.
     pub(crate) fn path(&self, name: &Name) -> PathBuf {
         self.agent_path(name).join(FILES)
+    }
+
+    /// Returns the path of a temporary folder for the files of a program, beside its data folder.
+    pub(crate) fn sent_path(&self, name: &Name) -> PathBuf {
+        self.agent_path(name).join(SENT)
     }
 
     /// Returns the catalog of an agent, which is empty if this node has nothing of it.

@@ -21,3 +21,4 @@ mod pipes;
 pub(crate) mod run;
 #[cfg_attr(windows, path = "program/windows/terminal.rs")]
 mod terminal;
+mod working_folder;

@@ -14,9 +14,8 @@ use covey_types::{
 
 use crate::support::{WAIT_TIMEOUT, World, config, eventually, name, program};
 
-/// Adds a line to a file, and counts the lines.
-const SCRIPT: &str =
-    r#"cd "$COVEY_DATA"; echo new >> notes; echo "$(($(wc -l < notes))) notes"; exec sleep 1000"#;
+/// Adds a line to a file in the current folder, and counts the lines.
+const SCRIPT: &str = r#"echo new >> notes; echo "$(($(wc -l < notes))) notes"; exec sleep 1000"#;
 
 #[tokio::test]
 async fn agent_continues_with_the_stated_snapshot() {

@@ -287,6 +287,7 @@
             isNew={!exists}
             hasVolumes={hasDataVolumes(draft) ||
               (edits && draft.template === "container" && Boolean(model?.spec.data))}
+            worksInData={draft.template !== "container" && draft.folder.trim() === ""}
           />
         {/if}
         {#if otherNodes.length > 0 && restrictedCount > 0}

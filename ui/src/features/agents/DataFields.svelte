@@ -11,14 +11,24 @@
     isNew: boolean;
     /** True for a container with named volumes, which always keeps its data. */
     hasVolumes: boolean;
+    /** True for a program without a working folder of the user. */
+    worksInData: boolean;
   };
-  let { keeps = $bindable(), folder = $bindable(), isNew, hasVolumes }: Props = $props();
+  let {
+    keeps = $bindable(),
+    folder = $bindable(),
+    isNew,
+    hasVolumes,
+    worksInData,
+  }: Props = $props();
 </script>
 
 {#if !hasVolumes}
   <CheckField
-    label="Keep the files that it writes"
-    hint="Files in the folder $COVEY_DATA follow the agent when it moves or its computer is lost."
+    label="Keep the files that it writes{worksInData ? '' : ' to $COVEY_DATA'}"
+    hint="{worksInData
+      ? 'Files in its working folder'
+      : 'Only these files'} follow the agent when it moves or its computer is lost."
     bind:checked={keeps}
   />
 {/if}

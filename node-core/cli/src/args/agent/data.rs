@@ -9,7 +9,7 @@ use crate::text::parse_span;
 
 #[derive(Debug, Default, Args)]
 pub(crate) struct DataArgs {
-    /// Keep a folder for the program, which gets its path as `COVEY_DATA`: the files are there after a
+    /// Keep the working folder of the program, whose path is also in `COVEY_DATA`: the files are there after a
     /// restart, after a move, and after the loss of the computer; `covey data` has their history
     #[arg(long, conflicts_with = "builtin")]
     pub(crate) keep_data: bool,

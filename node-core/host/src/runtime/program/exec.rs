@@ -16,10 +16,10 @@ use tokio::{
 };
 
 use super::{
-    files,
     job::exit_of,
     run::{TERM_GRACE, grant_rights, isolated, prepare},
     terminal::PseudoTerminal,
+    working_folder::WorkingFolder,
 };
 use crate::{
     identity::ProgramToken,
@@ -117,8 +117,7 @@ async fn command(
     let Runtime::Program(agent) = &spec.runtime else {
         return Err(io::Error::other("the agent has no program").into());
     };
-    let own_folder = files::folder_of(&programs.work_dir, &spec.name, instance.epoch);
-    let folder = agent.folder.clone().unwrap_or_else(|| own_folder.display().to_string());
+    let folder = WorkingFolder::of(programs, context).path.display().to_string();
     let mut program = Program { command: request.words_or_shell(), ..agent.clone() };
     let in_folder = Program { folder: Some(folder), ..program.clone() };
     let prepared = prepare(&in_folder, Path::new("")).await?;

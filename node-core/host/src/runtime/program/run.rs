@@ -26,6 +26,7 @@ use super::{
     files::{self, PreparedProgram, RunPaths},
     node_requests::NodeRequests,
     pipes,
+    working_folder::WorkingFolder,
 };
 use crate::{
     config::HostConfig,
@@ -79,10 +80,10 @@ pub(crate) async fn run_to_end(
     orders: &mut mpsc::Receiver<TerminateOrder>,
     mut on_started: impl FnMut() + Send,
 ) -> (ExitReason, bool) {
-    let folder = files::folder_of(&programs.work_dir, &context.spec.name, context.instance.epoch);
+    let folder = WorkingFolder::of(programs, context);
     let fetch_result = tokio::select! {
         biased;
-        fetch_result = fetch_files(programs, context.spec, &folder) => fetch_result.map_err(ExitReason::from),
+        fetch_result = fetch_files(programs, context.spec, &folder.sent) => fetch_result.map_err(ExitReason::from),
         order = orders.recv() => Err(ended_by(order)),
     };
     let started_program = match fetch_result {
@@ -115,8 +116,7 @@ pub(crate) async fn run_to_end(
         Err(reason) => reason,
     };
     let was_handling = context.mailbox.fail_pending_calls();
-    let removal = task::spawn_blocking(move || files::remove(&folder)).await;
-    if let Ok(Err(error)) = removal {
+    if let Err(error) = folder.clear().await {
         tracing::warn!(agent = %context.spec.name, %error, "cannot remove the agent folder");
     }
     context.log.write(LogStream::Host, format!("ended: {reason}"));
@@ -141,7 +141,7 @@ async fn start(
     programs: &Programs,
     context: ProgramParts<'_>,
     mcp_server: Option<&Arc<McpServer>>,
-    folder: &Path,
+    folder: &WorkingFolder,
 ) -> Result<RunningProgram, ProgramStartError> {
     let missing = |what: &str| io::Error::other(format!("the program has no {what}"));
     let Runtime::Program(program) = &context.spec.runtime else {
@@ -151,7 +151,7 @@ async fn start(
     let log = context.log.masking(&secrets);
     let context = ProgramParts { log: &log, secrets: &secrets, ..context };
     check_cpu_limit(context.spec.limits.cpu_percent)?;
-    let prepared_program = prepare(program, folder).await?;
+    let prepared_program = folder.enter(prepare(program, &folder.sent).await?, &log).await?;
     let assigned_ports = ports::assign(&context.spec.ports).await?;
     let lease_end = programs.lease_end(context.instance);
     let mut command = command(programs, context, program, &assigned_ports, &prepared_program);
@@ -238,13 +238,22 @@ pub(super) async fn grant_rights(
     command.env(HostConfig::TOKEN_VARIABLE, token.reveal());
     let folder = files::folder_of(&programs.work_dir, &spec.name, instance.epoch);
     let data_folder = spec.data.as_ref().map(|_| programs.folders.path(&spec.name));
+    let scratch = files::scratch_of(&folder);
+    let own_folder = data_folder.or(program.folder.is_none().then_some(folder));
     let paths = RunPaths {
         home: programs.home.clone(),
-        scratch: files::scratch_of(&folder),
-        own: program.folder.is_none().then_some(folder).into_iter().chain(data_folder).collect(),
+        scratch,
+        own: own_folder.iter().cloned().collect(),
         stated_folder: program.folder.clone(),
     };
     confine(command, program, prepared, paths).await?;
+    // Programs keep their state below `HOME`, so it must not end with the temporary files.
+    if let Some(home) = own_folder
+        && program.confinement.is_some()
+        && !program.env.contains_key("HOME")
+    {
+        command.env("HOME", std::path::absolute(home)?);
+    }
     Ok(token)
 }
 

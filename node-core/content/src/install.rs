@@ -1,0 +1,227 @@
+//! Installs the files that were sent with a program into its data folder.
+//!
+//! A manifest in the folder has the hashes of the installed versions of each file, and is part of
+//! every snapshot. A file with any other content is data, and is neither replaced nor deleted.
+//! `dpkg` treats configuration files in the same way.
+
+#[cfg(test)]
+mod tests;
+
+use std::{
+    collections::BTreeMap,
+    fs,
+    io::{self, ErrorKind, Read as _},
+    path::{Path, PathBuf},
+};
+
+use covey_os::clock;
+use covey_types::{content::ObjectId, wire};
+
+use crate::{
+    ContentError,
+    disk::{self, FolderHandle, Stat, StatKind},
+    path::TreePath,
+    walk::{self, DiskEntry},
+};
+
+/// Name of the manifest in a data folder.
+const MANIFEST: &str = ".covey-files";
+/// Maximum size of a manifest in bytes, enough for 500,000 files. The program can write to it.
+const MAX_MANIFEST_SIZE: u64 = 64 << 20;
+/// Number of hashes that the manifest keeps for a file; an agent has ten versions.
+const MAX_HASHES: usize = 16;
+
+/// Hashes of the sent versions of each path, oldest first.
+type Manifest = BTreeMap<TreePath, Vec<ObjectId>>;
+
+/// Changes that give a data folder the sent files of a program.
+#[derive(Debug)]
+pub struct Installation {
+    sent: FolderHandle,
+    folder: FolderHandle,
+    old_manifest: Manifest,
+    manifest: Manifest,
+    /// Unchanged files that are no longer sent, in order.
+    obsolete: Vec<TreePath>,
+    /// Sent entries to install, in order.
+    additions: Vec<(TreePath, Stat)>,
+    /// Sent entries whose places are taken by data.
+    skipped: Vec<TreePath>,
+}
+
+impl Installation {
+    /// Compares the files in `sent` with the data folder `folder`, which is on the same volume.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors. Nothing is changed.
+    pub fn plan(sent: &Path, folder: &Path) -> Result<Self, ContentError> {
+        let sent = FolderHandle::open(sent)?;
+        let folder = FolderHandle::open(folder)?;
+        let mut entries = walk::walk(&sent, &[])?;
+        entries.retain(|entry| !manifest_path().contains(&entry.path));
+        let manifest = read_manifest(&folder)?;
+        let mut plan = Self {
+            sent,
+            folder,
+            old_manifest: manifest.clone(),
+            manifest,
+            obsolete: Vec::new(),
+            additions: Vec::new(),
+            skipped: Vec::new(),
+        };
+
+        for path in plan.old_manifest.keys() {
+            let index = entries.binary_search_by(|entry| entry.path.cmp(path)).ok();
+            let entry = index.and_then(|index| entries.get(index));
+            if entry.is_none_or(|entry| entry.stat.kind == StatKind::Folder)
+                && plan.is_replaceable(path, hash_of(&plan.folder, path)?)?
+            {
+                plan.manifest.remove(path);
+                plan.obsolete.push(path.clone());
+            }
+        }
+
+        for entry in entries {
+            if !plan.skipped.last().is_some_and(|skipped| skipped.contains(&entry.path)) {
+                plan.compare(entry)?;
+            }
+        }
+        Ok(plan)
+    }
+
+    /// Returns the sent files that are not installed, because the folder has changed ones.
+    pub fn skipped(&self) -> impl Iterator<Item = PathBuf> {
+        self.skipped.iter().map(TreePath::to_path)
+    }
+
+    /// Returns the first skipped file whose sent version is new, so that both sides have changed.
+    #[must_use]
+    pub fn conflict(&self) -> Option<PathBuf> {
+        let is_new = |path: &&TreePath| self.manifest.get(*path) != self.old_manifest.get(*path);
+        self.skipped.iter().find(is_new).map(TreePath::to_path)
+    }
+
+    /// Moves the sent files into the folder.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors. Another installation completes this one.
+    pub fn apply(self) -> io::Result<()> {
+        for path in &self.obsolete {
+            self.folder.place(path)?.remove_file()?;
+        }
+
+        // The manifest and the bytes of a file are durable before the file is in the folder. After
+        // a power failure it would otherwise look like data.
+        if self.manifest != self.old_manifest {
+            let draft = tempfile::NamedTempFile::new_in(self.sent.path())?;
+            fs::write(&draft, wire::encode(&self.manifest))?;
+            draft.as_file().sync_all()?;
+            draft.persist(self.folder.path().join(MANIFEST))?;
+            disk::sync_paths(self.folder.path(), &[])?;
+        }
+        let files = self.additions.iter().filter(|(_, stat)| stat.kind == StatKind::File);
+        let paths: Vec<_> = files.map(|(path, _)| self.sent.path().join(path.to_path())).collect();
+        if !paths.is_empty() {
+            disk::sync_paths(self.sent.path(), &paths)?;
+        }
+
+        // Caches such as those of Python notice a new version of a file by its time.
+        let now = i64::try_from(clock::wall().0.saturating_mul(1_000_000)).ok();
+        for (path, stat) in &self.additions {
+            let target = self.folder.place(path)?;
+            if stat.kind == StatKind::Folder {
+                target.create_folder()?;
+                continue;
+            }
+            let source = self.sent.place(path)?;
+            if stat.kind == StatKind::File {
+                disk::set_mode_and_time(&source, stat.mode, now)?;
+            }
+            disk::set_mode_and_time(&self.sent.place(&path.parent())?, 0o700, None)?;
+            source.rename(&target)?;
+        }
+        Ok(())
+    }
+
+    /// Decides whether a sent entry is installed.
+    fn compare(&mut self, DiskEntry { path, stat, .. }: DiskEntry) -> io::Result<()> {
+        let hash = hash_of(&self.sent, &path)?;
+        if let Some(hash) = hash {
+            let hashes = self.manifest.entry(path.clone()).or_default();
+            if !hashes.contains(&hash) {
+                hashes.drain(..hashes.len().saturating_sub(MAX_HASHES - 1));
+                hashes.push(hash);
+            }
+        }
+
+        let is_obsolete = self.obsolete.binary_search(&path).is_ok();
+        let Some(present) = self.folder.find(&path)?.filter(|_| !is_obsolete) else {
+            // A journal that the program has deleted would corrupt the later state of its database.
+            if !path.database().is_some_and(|database| self.skipped.contains(&database)) {
+                self.additions.push((path, stat));
+            }
+            return Ok(());
+        };
+
+        let present_hash = hash_of(&self.folder, &path)?;
+        if present.kind == stat.kind && present_hash == hash {
+            let becomes_executable = stat.mode & !present.mode & 0o100 != 0;
+            if stat.kind == StatKind::File && becomes_executable {
+                self.additions.push((path, stat));
+            }
+        } else if self.is_replaceable(&path, present_hash)? {
+            self.additions.push((path, stat));
+        } else {
+            self.skipped.push(path);
+        }
+        Ok(())
+    }
+
+    /// Returns `true` if the file of the folder with this hash is as it was installed. A database
+    /// with a journal is not, because its changes may be in the journal alone.
+    fn is_replaceable(&self, path: &TreePath, hash: Option<ObjectId>) -> io::Result<bool> {
+        for journal in path.journals() {
+            if self.folder.find(&journal)?.is_some() {
+                return Ok(false);
+            }
+        }
+        let installed = self.old_manifest.get(path);
+        Ok(installed.zip(hash).is_some_and(|(installed, hash)| installed.contains(&hash)))
+    }
+}
+
+fn manifest_path() -> TreePath {
+    TreePath::default().join(MANIFEST.as_ref())
+}
+
+/// Reads the manifest of a folder. A missing or damaged one is empty, so all files count as data.
+fn read_manifest(folder: &FolderHandle) -> io::Result<Manifest> {
+    let file = match disk::open_file(&folder.place(&manifest_path())?) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Manifest::new()),
+        file => file?,
+    };
+    let mut bytes = Vec::new();
+    file.take(MAX_MANIFEST_SIZE).read_to_end(&mut bytes)?;
+
+    let mut manifest: Manifest = wire::decode(&bytes).unwrap_or_default();
+    manifest.retain(|path, _| path.is_valid());
+    Ok(manifest)
+}
+
+/// Returns the hash of a file or link; `None` if the path has neither.
+fn hash_of(folder: &FolderHandle, path: &TreePath) -> io::Result<Option<ObjectId>> {
+    let mut hasher = blake3::Hasher::new();
+    match folder.find(path)?.map(|stat| stat.kind) {
+        Some(StatKind::File) => {
+            hasher.update(b"f").update_reader(disk::open_file(&folder.place(path)?)?)?;
+        }
+        Some(StatKind::Link) => {
+            let target = folder.place(path)?.read_link()?;
+            hasher.update(b"l").update(target.as_os_str().as_encoded_bytes());
+        }
+        Some(StatKind::Folder | StatKind::Special) | None => return Ok(None),
+    }
+    Ok(Some(ObjectId(hasher.finalize().into())))
+}

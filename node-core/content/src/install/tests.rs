@@ -1,0 +1,64 @@
+//! Sent files across updates and rollbacks.
+
+use super::*;
+
+#[test]
+fn unchanged_files_follow_updates_and_rollbacks() {
+    let folder = tempfile::tempdir().unwrap();
+    let texts = || ["app", "lib/old", "notes"].map(|name| read(folder.path(), name));
+    let first_version = [("app", "1"), ("lib/old", "1")];
+    install(folder.path(), &first_version);
+    fs::write(folder.path().join("notes"), "milk").unwrap();
+
+    install(folder.path(), &[("app", "2")]);
+    assert_eq!(texts(), ["2", "", "milk"]);
+
+    install(folder.path(), &first_version);
+    assert_eq!(texts(), ["1", "1", "milk"]);
+}
+
+#[test]
+fn changed_file_is_neither_replaced_nor_deleted() {
+    let folder = tempfile::tempdir().unwrap();
+    let first_version = [("db", "seed"), ("db-wal", "stale")];
+    install(folder.path(), &first_version);
+    fs::write(folder.path().join("db"), "rows").unwrap();
+    fs::remove_file(folder.path().join("db-wal")).unwrap();
+
+    assert_eq!(install(folder.path(), &first_version), None);
+    assert_eq!(read(folder.path(), "db-wal"), "");
+    assert_eq!(install(folder.path(), &[("db", "other seed")]), Some("db".into()));
+    install(folder.path(), &[]);
+
+    assert_eq!(read(folder.path(), "db"), "rows");
+}
+
+#[test]
+fn database_with_a_journal_counts_as_changed() {
+    let folder = tempfile::tempdir().unwrap();
+    install(folder.path(), &[("db", "seed")]);
+    fs::write(folder.path().join("db-wal"), "rows").unwrap();
+
+    install(folder.path(), &[]);
+
+    assert_eq!(read(folder.path(), "db"), "seed");
+}
+
+/// Installs files, and returns the conflict.
+fn install(folder: &Path, files: &[(&str, &str)]) -> Option<PathBuf> {
+    let sent = tempfile::tempdir().unwrap();
+    for (name, text) in files {
+        let path = sent.path().join(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text).unwrap();
+    }
+
+    let installation = Installation::plan(sent.path(), folder).unwrap();
+    let conflict = installation.conflict();
+    installation.apply().unwrap();
+    conflict
+}
+
+fn read(folder: &Path, name: &str) -> String {
+    fs::read_to_string(folder.join(name)).unwrap_or_default()
+}
