@@ -52,7 +52,7 @@ pub(super) use coordination::{
     BarrierVerb, CoordinationVerb, CounterVerb, DecisionVerb, ElectionVerb, HoldArgs, LockVerb,
     PrimitiveVerb, SemaphoreVerb, VariableVerb,
 };
-pub(super) use data::DataVerb;
+pub(super) use data::{DataVerb, LeftoverVerb};
 pub(super) use event::{AppendArgs, EventExportFormat, EventVerb, FilterArgs, QueryArgs, TailArgs};
 pub(super) use exec::ExecArgs;
 pub(super) use guard::GuardVerb;

@@ -1,13 +1,14 @@
 //! Implements `covey data`: snapshots of the data folders of agents.
 
+pub(crate) mod leftovers;
 mod tables;
 
 use std::path::{self, Path};
 
 use covey_node::control::{
     AcceptDataLoss, CommandRequest, DataHistory, DiffData, DiscardData, DownloadData, EventQuery,
-    ExportData, GetDataHistory, ImportData, ListAgents, ListData, ListDataFiles, MAX_LISTED_FILES,
-    PutData, RestoreData, SnapshotStanding, SnapshotView, StartWithData,
+    ExportData, GetDataHistory, ImportData, ListAgents, ListData, ListDataFiles, ListLeftovers,
+    MAX_LISTED_FILES, PutData, RestoreData, SnapshotStanding, SnapshotView, StartWithData,
 };
 use covey_os::clock;
 use covey_types::{Name, NodeId, Wall, agent::AgentSpec, event::EventKind};
@@ -58,6 +59,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: DataVerb) -> CliResult
             let text = format!("discarded {id} of {name}");
             client.change(out, &DiscardData { name, id }, &text).await
         }
+        DataVerb::Leftovers { verb } => leftovers::run(client, out, verb).await,
         DataVerb::AcceptLoss { name } => accept_loss(client, out, name).await,
         DataVerb::Export { folder, names } => export(client, out, &folder, names).await,
         DataVerb::Import { folder, names } => import(client, out, &folder, names).await,
@@ -148,7 +150,11 @@ async fn history(client: &Client, out: &Out, name: Name) -> CliResult<()> {
         out.note(&format!("no answer from {}: snapshots may be missing", names.of(*node)));
     }
     tables::remarks(&history, &names).iter().for_each(|remark| out.note(remark));
-    unprotected::print(client, out, Some(&history.name)).await
+    unprotected::print(client, out, Some(&history.name)).await?;
+
+    let request = ListLeftovers { agent: Some(history.name), ..ListLeftovers::default() };
+    leftovers::mention(client, out, &request).await;
+    Ok(())
 }
 
 async fn download(client: &Client, out: &Out, request: &DownloadData) -> CliResult<()> {

@@ -9,7 +9,8 @@ use std::{path::Path, pin::pin, time::Duration};
 
 use covey_node::{
     control::{
-        CancelTasks, GetJob, JobReply, JobRequest, ListJobs, ListNodes, RunJobs, WaitForTasks,
+        CancelTasks, GetJob, JobReply, JobRequest, ListJobs, ListLeftovers, ListNodes, RunJobs,
+        WaitForTasks,
     },
     work::maps::{Downloads, FetchPattern},
 };
@@ -21,6 +22,7 @@ use super::{
     CliError, CliResult,
     args::{JobArgs, JobVerb, RunArgs},
     client::{Client, RESPONSE_TIMEOUT},
+    data::leftovers,
     find, node,
     out::{Out, failure, table},
     task,
@@ -126,6 +128,10 @@ async fn finish(
     }
     if matches!(result.exit, JobExit::Timeout(_) | JobExit::OverMemory(_)) {
         out.note(&format!("covey: job {} {}", view.job, describe_exit(result.exit)));
+    }
+    if result.fetched.is_none() {
+        let request = ListLeftovers { agent: None, job: Some(view.job), node: Some(result.node) };
+        leftovers::mention(client, out, &request).await;
     }
     let status = result.exit.status().max(u8::from(file_error.is_some()));
     if CANNOT_RUN_EXIT_CODES.contains(&status) {

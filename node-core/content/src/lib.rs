@@ -64,6 +64,7 @@ mod record_cache;
 mod restore;
 mod scan;
 mod space;
+mod stamps;
 mod store;
 #[cfg(test)]
 mod tests;
@@ -83,6 +84,7 @@ pub use ownership::FileOwnership;
 pub use program::append_files;
 pub use proxy::FileProxy;
 pub use scan::FrozenFolder;
+pub use stamps::FolderStamps;
 pub use store::{ContentStore, EvictionGuard};
 pub use tree::{LeftOut, StoredFolder};
 pub use unsaved::{FileSelection, move_files};

@@ -80,6 +80,20 @@ impl ContentStore {
         Ok(Scan::new(self, path, None, &[], None)?.finish()?.content)
     }
 
+    /// Does the same as [`put_tree`](Self::put_tree), with the rights of `proxy` if there is one.
+    ///
+    /// # Errors
+    ///
+    /// See [`ContentError`].
+    pub fn put_tree_through(
+        &self,
+        proxy: Option<&FileProxy>,
+        path: &Path,
+    ) -> Result<ContentId, ContentError> {
+        let _guard = self.guard();
+        Ok(Scan::through(proxy, self, path, None, &[], None)?.finish()?.content)
+    }
+
     /// Stores the data folder of an agent as [`put_tree`](Self::put_tree) stores other folders. The tree
     /// names the agent, and the owners of the files. It is freed unless it is [kept](Self::keep) under a
     /// [guard](Self::guard) from before this call.

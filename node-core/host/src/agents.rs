@@ -4,6 +4,7 @@ mod data;
 mod exec;
 mod handoff;
 mod images;
+mod leftovers;
 mod measure;
 mod requirements;
 

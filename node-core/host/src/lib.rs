@@ -36,6 +36,7 @@ mod guard;
 pub mod http_client;
 mod identity;
 mod job;
+mod leftovers;
 mod log;
 #[cfg(any(target_os = "macos", all(unix, test)))]
 mod login_shell;
@@ -62,6 +63,7 @@ pub use exec::ExecStreams;
 pub use guard::{GuardProgram, guard_main};
 pub use identity::{JobIdentity, ProgramIdentity};
 pub use job::{JobError, JobMeasure, JobProgram, JobSpool, JobStream, MissingProgram, OutputFrame};
+pub use leftovers::{Leftover, LeftoverOrigin, Leftovers};
 pub use log::AgentLogStore;
 pub use methods::MethodMeasure;
 pub use node_api::{

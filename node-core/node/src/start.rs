@@ -39,8 +39,8 @@ use crate::{
     serve::{gateway, https, mcp, model_copies, models, scrape, wake::WakeOnLan},
     settings::{self, NodeSettings, SettingsFile},
     work::{
-        balancer, catalogs, exec, images, jobs, maps, messages::Messages, power, preflight,
-        retirement, schedules,
+        balancer, catalogs, exec, images, jobs, leftovers, maps, messages::Messages, power,
+        preflight, retirement, schedules,
     },
 };
 
@@ -211,6 +211,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     balancer::start(&base, messages.clone(), settings);
     let maps = maps::start(&base, jobs.clone(), options.path("maps"));
     catalogs::start(&base);
+    leftovers::start(&base, &rpc);
     let execs = exec::start(&base);
     images::start(&base, &rpc);
     preflight::start(&base, &rpc);

@@ -6,6 +6,7 @@ pub(crate) mod event_feeds;
 pub(crate) mod exec;
 pub(crate) mod images;
 pub(crate) mod jobs;
+pub(crate) mod leftovers;
 pub mod maps;
 pub mod messages;
 pub(crate) mod power;

@@ -87,6 +87,7 @@ export class ReplayNode {
         ? queryEvents(this.rows("events"), args)
         : this.replyTo(command, args);
     if (reply !== undefined) return { reply };
+    if (command === "leftover.list") return { reply: [] };
     this.unanswered.add(command);
     const what = `No reply to ${command} was recorded.`;
     return { error: { code: "unknown_command", what, why: "", next: "" } };

@@ -22,6 +22,7 @@
   import Unprotected from "$features/agents/Unprotected.svelte";
   import Versions from "$features/agents/Versions.svelte";
   import ConnectAssistant from "$features/assistants/ConnectAssistant.svelte";
+  import Leftovers from "$features/data/Leftovers.svelte";
   import Snapshots from "$features/data/Snapshots.svelte";
   import { acceptsMessages, servesMcp, statusOf } from "$lib/format/agent";
   import { strategyOf } from "$lib/format/volumes";
@@ -295,7 +296,7 @@
     {/if}
   {:else if cluster.agentsLoaded && route().query["tab"] === "data"}
     <h1>{id}</h1>
-    <p>No agent has this name now. Its data stays until you discard it.</p>
+    <p>No agent has this name now. Its snapshots stay until you discard them.</p>
     {@render snapshots("all")}
   {:else if isOverdue && cluster.agentsLoaded}
     <Empty title="Agent not found" text="{id} was removed or never started." />
@@ -303,6 +304,7 @@
   {:else}
     <p class="quiet" role="status">Loading…</p>
   {/if}
+  {#if !agent || tab === "overview" || tab === "data"}<Leftovers origin={id} />{/if}
 </div>
 
 <style>

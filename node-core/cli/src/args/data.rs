@@ -80,6 +80,11 @@ pub(crate) enum DataVerb {
         /// Id of the snapshot, or its first digits
         id: String,
     },
+    /// Get back files that a job, or an agent without `--keep-data`, wrote into its working folder
+    Leftovers {
+        #[command(subcommand)]
+        verb: LeftoverVerb,
+    },
     /// Start an agent that waits for a lost computer from the best snapshot, without later changes
     AcceptLoss {
         /// Name of the agent
@@ -101,5 +106,30 @@ pub(crate) enum DataVerb {
         /// Names of agents; default: all in the folder
         #[arg(value_name = "AGENT")]
         names: Vec<Name>,
+    },
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum LeftoverVerb {
+    /// List the leftover files on all reachable computers
+    Ls {
+        /// Only those of this agent
+        #[arg(value_name = "AGENT")]
+        agent: Option<Name>,
+        /// Only those of the job with this number
+        #[arg(long, conflicts_with = "agent")]
+        job: Option<u64>,
+    },
+    /// Write leftover files to a folder of this computer
+    Get {
+        /// Id from the list
+        id: String,
+        /// Folder that is new or empty
+        folder: PathBuf,
+    },
+    /// Delete leftover files for good
+    Rm {
+        /// Id from the list
+        id: String,
     },
 }

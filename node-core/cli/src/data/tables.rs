@@ -198,7 +198,7 @@ fn join_node_names(nodes: &[NodeId], names: &NodeNameTable, separator: &str) -> 
     if nodes.is_empty() { "no computer".to_owned() } else { nodes.join(separator) }
 }
 
-fn size(bytes: u64) -> String {
+pub(super) fn size(bytes: u64) -> String {
     match bytes.div_ceil(1_024) {
         kib @ 0..10_240 => format!("{kib} KiB"),
         kib => format!("{} MiB", kib >> 10),

@@ -28,7 +28,6 @@ pub(crate) fn start_programs(
     // The shell takes seconds, for which a running node must not block.
     #[cfg(target_os = "macos")]
     crate::login_shell::search_path();
-    files::sweep(&config.work_dir);
     // The port of the last run may belong to another user by now, who must get no token.
     let _missing = fs::remove_file(HostConfig::address_file(&config.home));
     tree::resume_below(&config.data_dir);
@@ -39,6 +38,7 @@ pub(crate) fn start_programs(
     let proxy = proxy.map(|proxy| -> Box<dyn ProxySource> { Box::new(proxy) });
     let programs = Programs::start(config, swept, proxy, container_networks, tasks);
     tasks.spawn(project::outage::clear_in_rounds(Arc::clone(&programs.abandoned)));
+    files::sweep(&programs.work_dir, &programs.leftovers);
     programs
 }
 

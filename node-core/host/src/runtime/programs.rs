@@ -37,6 +37,7 @@ use crate::{
     container_network::ContainerNetworks,
     guard::GuardProgram,
     identity::ProgramTokens,
+    leftovers::Leftovers,
     log::InstanceLog,
     node_api::{AgentSecrets, NodeApi},
 };
@@ -50,6 +51,7 @@ pub(crate) struct Programs {
     pub(crate) guard: GuardProgram,
     pub(crate) agent_api: Arc<dyn NodeApi>,
     pub(crate) folders: Arc<DataFolders>,
+    pub(crate) leftovers: Leftovers,
     pub(crate) job_meter: JobMeter,
     pub(crate) tokens: ProgramTokens,
     spawner: io::Result<Spawner>,
@@ -193,6 +195,7 @@ impl Programs {
             DataFolders::new(config.node, config.wall, &config.data_dir, config.content, proxy);
         Self {
             folders: Arc::new(folders),
+            leftovers: Leftovers::new(config.home.join("leftovers"), config.wall),
             home: config.home,
             work_dir: config.work_dir,
             node: config.node,

@@ -99,9 +99,23 @@ async fn excluded_files_outlast_replacements_of_their_folder() {
         host_a.host.operate_on_data(name("notes"), operation).await;
     }
     assert!(catalog(&host_a).folder.is_none());
+    assert_eq!(host_a.host.list_leftovers(|_| true)[0].names, ["wedding.film"]);
     run_instance(&mut host_a, 5, &fourth, 5).await;
 
     assert_eq!(fs::read_to_string(film).unwrap(), "kept");
+}
+
+#[tokio::test]
+async fn files_of_an_agent_without_data_are_set_aside() {
+    let mut world = World::new();
+    world.run(&AgentSpec { data: None, ..spec() }).await;
+    eventually("the line is written", || world.log("notes").contains(&"1 notes".to_owned())).await;
+
+    world.stop("notes", WAIT_TIMEOUT);
+    wait_for_exit(&mut world).await;
+
+    let leftovers = world.host.list_leftovers(|_| true);
+    assert_eq!(fs::read_to_string(leftovers[0].path.join("notes")).unwrap(), "new\n");
 }
 
 fn store(quota: u64) -> (tempfile::TempDir, ContentStore) {

@@ -38,9 +38,11 @@ async fn agent_and_its_children_die_with_a_killed_node() {
     node.wait().unwrap();
 
     eventually("agent and child are dead", || !pids.iter().any(|pid| is_running(*pid))).await;
-    // The next start removes the files that the killed node left.
+    // The next start removes the files that the killed node left, except for written ones.
     assert!(agents.join("victim/1/agent.py").exists());
-    let (_host, _events) = Host::start(config(agents.clone()));
+    std::fs::write(agents.join("victim/1/notes"), "milk").unwrap();
+    let (host, _events) = Host::start(config(agents.clone()));
+    assert_eq!(host.list_leftovers(|_| true)[0].names, ["notes"]);
     assert!(!agents.join("victim").exists());
 }
 

@@ -204,6 +204,15 @@ commands! {
     "data.import" data::import: ImportData => Vec<ImportedData>,
         Operator T0 "Import an export" "Start the agents of an export with their data."
         ["backup", "restore", "disaster"];
+    "leftover.list" leftover::list: ListLeftovers => Vec<LeftoverView>,
+        Operator Read "List leftover files" "List the files that agents and jobs wrote, and that no \
+        snapshot has." ["lost", "excluded", "results"];
+    "leftover.get" leftover::download: DownloadLeftover => (),
+        Operator T0 "Download leftover files" "Write the files that an agent or a job left to a \
+        folder of this computer." ["recover", "lost", "results"];
+    "leftover.remove" leftover::remove: RemoveLeftover => (),
+        Operator T1 "Delete leftover files" "Delete the files that an agent or a job left."
+        ["space", "excluded"];
 
     "task.submit" task::submit: SubmitTasks => TasksSubmitted,
         Worker T0 "Submit tasks" "Submit tasks to any agents that offer this kind of work."

@@ -1,8 +1,8 @@
-<!-- @component Data of removed agents, and the import of an export. -->
+<!-- @component Data of removed agents, leftover files, and the import of an export. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import { commandLineOf } from "$lib/format/shell";
-  import { followData, importData } from "$lib/state/data";
+  import { followData, followLeftovers, importData } from "$lib/state/data";
   import { agentHref, route, setQuery } from "$lib/state/route.svelte";
 
   import FolderDialog from "./FolderDialog.svelte";
@@ -17,6 +17,20 @@
   const { isEmpty, computer, reason }: Props = $props();
 
   let removed = $state.raw<readonly string[]>([]);
+  let withLeftovers = $state.raw<readonly string[]>([]);
+
+  const lists = $derived(
+    [
+      { label: "Data of removed agents", names: removed },
+      { label: "Leftover files", names: withLeftovers },
+    ].filter(({ names }) => names.length > 0),
+  );
+
+  $effect(() =>
+    followLeftovers({}, (leftovers) => {
+      withLeftovers = [...new Set(leftovers.flatMap(({ agent }) => agent ?? []))];
+    }),
+  );
 
   $effect(() =>
     followData((result) => {
@@ -28,16 +42,16 @@
   );
 </script>
 
-{#if removed.length > 0 || isEmpty}
+{#if lists.length > 0 || isEmpty}
   <div class="kept">
-    {#if removed.length > 0}
+    {#each lists as { label, names } (label)}
       <p>
-        Data of removed agents:
-        {#each removed as name, index (name)}
+        {label}:
+        {#each names as name, index (name)}
           {index > 0 ? ", " : ""}<a href={agentHref(name, { tab: "data" })}>{name}</a>
         {/each}
       </p>
-    {/if}
+    {/each}
     <Button small {reason} onclick={() => setQuery({ show: "import" })}>Import an export…</Button>
   </div>
 {/if}

@@ -120,7 +120,7 @@
     kind="folder"
     hint="Files that the command creates or changes are saved here; none of yours is replaced.{isMap
       ? ''
-      : ' Without a folder, only the printed output is kept.'}"
+      : ' Without a folder, you can download them for a week.'}"
     bind:value={results}
   />
   <Columns>

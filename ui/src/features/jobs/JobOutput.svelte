@@ -1,6 +1,7 @@
 <!-- @component End of the output of a job, with its colours. -->
 <script lang="ts">
   import AnsiText from "$design/AnsiText.svelte";
+  import Leftovers from "$features/data/Leftovers.svelte";
   import type { JobOutputView } from "$lib/ipc/bindings";
   import { POLL_MS } from "$lib/state/maps.svelte";
   import { type Result, tryCommand } from "$lib/state/commands";
@@ -63,6 +64,7 @@
     aria-label="Output of {label}"
     {onscroll}><AnsiText text={output.value.text} /></pre>
 {/if}
+{#if !follows}<Leftovers origin={number} />{/if}
 
 <style>
   pre {

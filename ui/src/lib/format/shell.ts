@@ -22,6 +22,8 @@ const LINES = {
   "data.get": `covey data get NAME SNAPSHOT FOLDER`,
   "data.put": `covey data put NAME FOLDER`,
   "data.restore": `covey data restore NAME SNAPSHOT`,
+  "leftover.get": `covey data leftovers get ID FOLDER`,
+  "leftover.remove": `covey data leftovers rm ID`,
   "data.discard": `covey data discard NAME ID`,
   "data.accept_loss": `covey data accept-loss NAME`,
   "data.export": `covey data export FOLDER NAME`,

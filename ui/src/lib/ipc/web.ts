@@ -44,6 +44,8 @@ const LONG_COMMANDS: readonly CommandName[] = [
   "data.export",
   "data.files",
   "data.get",
+  "leftover.get",
+  "leftover.remove",
   "data.import",
   "data.put",
   "data.restore",

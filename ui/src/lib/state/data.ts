@@ -1,6 +1,6 @@
 // Queries and actions for the snapshots of agents' data folders.
 
-import type { DataHistory } from "$lib/ipc/bindings";
+import type { DataHistory, LeftoverView, ListLeftovers } from "$lib/ipc/bindings";
 import { pluralize } from "$lib/format/number";
 
 import { tryCommand, runCommand, type Result } from "./commands";
@@ -9,6 +9,8 @@ import { repeat } from "./repeat";
 
 /** Polling interval. Each poll asks every member, and snapshots are ten seconds apart. */
 const POLL_MS = 3_000;
+/** Polling interval for leftovers, for which the members count files on their disks. */
+const LEFTOVER_POLL_MS = 10_000;
 
 /** Polls the history of an agent. Returns a function that stops polling. */
 export const followHistory = (name: string, onResult: (result: Result<DataHistory>) => void) =>
@@ -77,3 +79,17 @@ export const importData = async (folder: string) =>
       ? importedText
       : `${importedText}. Set the secrets ${secrets.join(", ")}.`;
   });
+
+/** Polls leftovers; a role that may not list them gets none. Returns a function that stops polling. */
+export const followLeftovers = (filter: ListLeftovers, onList: (list: LeftoverView[]) => void) =>
+  repeat(
+    LEFTOVER_POLL_MS,
+    () => tryCommand("leftover.list", filter),
+    (result) => onList(result.ok ? result.value : []),
+  );
+
+export const downloadLeftover = async (id: string, folder: string) =>
+  reportResult(await tryCommand("leftover.get", { id, folder }), () => `Saved in ${folder}`);
+
+export const removeLeftover = (id: string) =>
+  runCommand("Files deleted", "leftover.remove", { id });

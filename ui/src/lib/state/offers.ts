@@ -94,6 +94,8 @@ export const OFFERS: readonly Offer[] = [
       "data.discard",
       "data.accept_loss",
       "data.export",
+      "leftover.get",
+      "leftover.remove",
     ],
   },
   { group: "Agents", page: "agents", query: { show: "import" }, commands: ["data.import"] },

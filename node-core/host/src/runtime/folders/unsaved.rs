@@ -6,13 +6,15 @@
 use std::{
     fs, io,
     path::{Path, PathBuf},
+    time::UNIX_EPOCH,
 };
 
 use covey_content::{FileSelection, move_files};
 use covey_os::{entropy, folder};
-use covey_types::{Name, agent::DataSetId};
+use covey_types::{ContentId, DurationExt as _, Name, Wall, agent::DataSetId};
 
 use super::DataFolders;
+use crate::leftovers::{Leftover, LeftoverOrigin};
 
 /// Prefix of the names of stashes, in the directory of their agent.
 const STASH_PREFIX: &str = "excluded-";
@@ -52,6 +54,38 @@ impl DataFolders {
         } else {
             self.detach_stash(name, &stash)
         }
+    }
+
+    /// Lists the stashes of an agent.
+    pub(crate) fn stashes(&self, name: &Name) -> Vec<Leftover> {
+        let mut stashes = Vec::new();
+        for entry in fs::read_dir(self.agent_path(name)).into_iter().flatten().flatten() {
+            if entry.file_name().to_string_lossy().starts_with(STASH_PREFIX) {
+                let time =
+                    entry.metadata().and_then(|stash| stash.modified()).unwrap_or(UNIX_EPOCH);
+                let at =
+                    Wall(time.duration_since(UNIX_EPOCH).unwrap_or_default().saturating_millis());
+                stashes.push(Leftover::measure(
+                    LeftoverOrigin::Agent(name.clone()),
+                    entry.path(),
+                    at,
+                ));
+            }
+        }
+        stashes
+    }
+
+    /// Stores the files of a leftover; those of a stash may belong to other users.
+    pub(crate) fn store_leftover(&self, leftover: &Leftover) -> io::Result<ContentId> {
+        let proxy = leftover.stash_owner().map_or(Ok(None), |name| self.proxy_for(name))?;
+        self.content.put_tree_through(proxy.as_ref(), &leftover.path).map_err(io::Error::other)
+    }
+
+    /// Deletes a stash, unless a start takes its files first.
+    pub(crate) fn remove_stash(&self, name: &Name, stash: &Path) -> io::Result<()> {
+        let agent_entry = self.agent_entry(name);
+        let _folder = agent_entry.folder.lock();
+        self.remove(stash)
     }
 
     /// Renames a stash, so that it belongs to no data set.

@@ -6,6 +6,7 @@ use std::{
     io::{self, Write as _},
     iter,
     path::{Path, PathBuf},
+    time::{Duration, SystemTime},
 };
 
 use covey_os::folder::create_private;
@@ -15,7 +16,14 @@ use covey_types::{
 };
 
 use super::format::{self, may_execute};
-use crate::{job::MissingProgram, runtime::lifecycle::ProgramStartError};
+use crate::{
+    job::MissingProgram,
+    leftovers::{LeftoverOrigin, Leftovers, start_record_of},
+    runtime::lifecycle::ProgramStartError,
+};
+
+/// Step of the coarsest file times.
+const TIME_RESOLUTION: Duration = Duration::from_secs(2);
 
 /// Prepared working folder and program of an instance.
 #[derive(Debug)]
@@ -103,26 +111,29 @@ pub(crate) fn scratch_of(folder: &Path) -> PathBuf {
 pub(crate) fn remove(folder: &Path) -> io::Result<()> {
     covey_os::folder::remove(&scratch_of(folder))?;
     covey_os::folder::remove(folder)?;
+    let _missing = fs::remove_file(start_record_of(folder));
     if let Some(parent) = folder.parent() {
         let _not_empty = fs::remove_dir(parent);
     }
     Ok(())
 }
 
-/// Removes instance folders that a killed node left behind; other files stay.
-pub(crate) fn sweep(work_dir: &Path) {
+/// Removes instance folders that a killed node left behind, and sets aside what their programs
+/// wrote. Other files stay.
+pub(crate) fn sweep(work_dir: &Path, leftovers: &Leftovers) {
     let children = |folder: &Path| fs::read_dir(folder).into_iter().flatten().flatten();
     for agent in children(work_dir) {
         let parse_name = |name: &OsStr| Name::new(&name.to_str()?.replacen('+', "/", 1)).ok();
-        if parse_name(&agent.file_name()).is_none() {
-            continue;
-        }
+        let Some(name) = parse_name(&agent.file_name()) else { continue };
+        let origin = LeftoverOrigin::Agent(name);
         for instance in children(&agent.path()) {
             let path = instance.path();
+            let folder = path.with_extension("");
             let parse_epoch = |name: &OsStr| name.to_str()?.parse::<u64>().ok();
             if path.file_stem().and_then(parse_epoch).is_some()
                 && (path.extension().is_none() || path == scratch_of(&path))
-                && let Err(error) = remove(&path)
+                && let Err(error) =
+                    leftovers.set_aside(&folder, &origin).and_then(|_| remove(&folder))
             {
                 tracing::debug!(
                     path = %path.display(),
@@ -149,7 +160,10 @@ fn write(folder: &Path, file: &SpecFile, executable: bool) -> io::Result<()> {
     let mut options = OpenOptions::new();
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, if executable { 0o700 } else { 0o600 });
-    options.write(true).create_new(true).open(&path)?.write_all(&file.contents)
+    let mut target = options.write(true).create_new(true).open(&path)?;
+    target.write_all(&file.contents)?;
+    // With an earlier time, even a change in the first moment of the program is noticed.
+    target.set_modified(SystemTime::now() - TIME_RESOLUTION)
 }
 
 /// Returns the program that `command` names: `agent_file` if the agent brought its own program, a

@@ -11,9 +11,7 @@ use std::{
 };
 
 use covey_os::task::Task;
-use covey_types::agent::{
-    AgentSpec, ExitReason, LogStream, Program, Runtime, Stdio as ProgramStdio,
-};
+use covey_types::agent::{ExitReason, LogStream, Program, Runtime, Stdio as ProgramStdio};
 use tokio::{
     process::{Child, ChildStdin, Command},
     sync::{mpsc, oneshot},
@@ -81,9 +79,13 @@ pub(crate) async fn run_to_end(
     mut on_started: impl FnMut() + Send,
 ) -> (ExitReason, bool) {
     let folder = WorkingFolder::of(programs, context);
+    if let Err(error) = folder.clear(programs, context).await {
+        return (ProgramStartError::Io(error).into(), context.mailbox.fail_pending_calls());
+    }
+
     let fetch_result = tokio::select! {
         biased;
-        fetch_result = fetch_files(programs, context.spec, &folder.sent) => fetch_result.map_err(ExitReason::from),
+        fetch_result = fetch_files(programs, context, &folder) => fetch_result.map_err(ExitReason::from),
         order = orders.recv() => Err(ended_by(order)),
     };
     let started_program = match fetch_result {
@@ -116,7 +118,7 @@ pub(crate) async fn run_to_end(
         Err(reason) => reason,
     };
     let was_handling = context.mailbox.fail_pending_calls();
-    if let Err(error) = folder.clear().await {
+    if let Err(error) = folder.clear(programs, context).await {
         tracing::warn!(agent = %context.spec.name, %error, "cannot remove the agent folder");
     }
     context.log.write(LogStream::Host, format!("ended: {reason}"));
@@ -126,14 +128,13 @@ pub(crate) async fn run_to_end(
 /// Writes the stored files of an agent to the `folder` of an instance.
 async fn fetch_files(
     programs: &Programs,
-    spec: &AgentSpec,
-    folder: &Path,
+    context: ProgramParts<'_>,
+    folder: &WorkingFolder,
 ) -> Result<(), ProgramStartError> {
-    let Runtime::Program(Program { tree: Some(tree), .. }) = &spec.runtime else {
+    let Runtime::Program(Program { tree: Some(tree), .. }) = &context.spec.runtime else {
         return Ok(());
     };
-    files::remove(folder)?;
-    let result = programs.agent_api.files(*tree, folder.to_owned()).await;
+    let result = programs.agent_api.files(*tree, folder.sent.clone()).await;
     result.map_err(ProgramStartError::CannotRun)
 }
 

@@ -11,6 +11,7 @@ use tokio::task::spawn_blocking;
 
 use super::files::{self, PreparedProgram};
 use crate::{
+    leftovers::{LeftoverOrigin, Leftovers, start_record_of},
     log::InstanceLog,
     runtime::programs::{ProgramParts, Programs},
 };
@@ -70,15 +71,30 @@ impl WorkingFolder {
         let log = log.clone();
         let work = move || match folder.kind {
             FolderKind::Data { .. } => folder.install(&prepared, &log),
-            FolderKind::Stated | FolderKind::Temporary => Ok(prepared),
+            FolderKind::Temporary => Leftovers::record_start(&folder.path).map(|()| prepared),
+            FolderKind::Stated => Ok(prepared),
         };
         spawn_blocking(work).await.map_err(io::Error::other)?
     }
 
-    /// Removes the folders that end with the instance.
-    pub(super) async fn clear(&self) -> io::Result<()> {
+    /// Removes the folders that end with the instance, and sets aside what the program wrote there.
+    pub(super) async fn clear(
+        &self,
+        programs: &Programs,
+        context: ProgramParts<'_>,
+    ) -> io::Result<()> {
         let Self { temporary, sent, .. } = self.clone();
+        let leftovers = programs.leftovers.clone();
+        let origin = LeftoverOrigin::Agent(context.spec.name.clone());
+        let log = context.log.clone();
         let work = move || {
+            if start_record_of(&temporary).try_exists()?
+                && leftovers.set_aside(&temporary, &origin)?.is_some()
+            {
+                let text = "the files that it wrote were set aside, see `covey data leftovers ls`; \
+                            `--keep-data` keeps them for the next start";
+                log.write(LogStream::Host, text.to_owned());
+            }
             covey_os::folder::remove(&sent)?;
             files::remove(&temporary)
         };

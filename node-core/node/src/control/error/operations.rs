@@ -29,6 +29,8 @@ impl BackupError {
             Self::NoWayBack { .. } => {
                 "Roll back without data, and restore a snapshot of your choice."
             }
+            Self::NoLeftover { .. } => "Take an id from the list of leftover files.",
+            Self::Leftover { .. } => "Try again, or open that folder on its computer.",
             Self::NoFile { .. } => "Choose another snapshot, or a path within the data folder.",
             Self::PartOfDatabase { .. } => {
                 "Restore that whole folder, or download the file instead."

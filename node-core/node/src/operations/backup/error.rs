@@ -23,6 +23,12 @@ pub enum BackupError {
     /// No reachable member has the snapshot that a version left: restore another one.
     #[error("no reachable computer has the data of {name} as version {version} left it")]
     NoWayBack { name: Name, version: u32 },
+    /// No reachable member has a leftover with this id.
+    #[error("no reachable computer has the leftover files {id}")]
+    NoLeftover { id: String },
+    /// The member with a leftover cannot store or delete it.
+    #[error("the leftover files in {folder} are not available: {reason}")]
+    Leftover { folder: String, reason: String },
     /// Several ids begin with the digits.
     #[error("several snapshots of {name} begin with {digits}")]
     AmbiguousId { name: Name, digits: String },

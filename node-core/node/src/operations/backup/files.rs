@@ -223,7 +223,8 @@ fn children(folder: &Path, descendants: Vec<FileInfo>) -> Vec<ListedFile> {
     entries
 }
 
-fn check_empty(folder: &Path) -> io::Result<()> {
+/// Checks that the target of a download is empty or missing.
+pub(crate) fn check_empty(folder: &Path) -> io::Result<()> {
     match fs::read_dir(folder).map(|mut entries| entries.next()) {
         Ok(None) => Ok(()),
         Ok(Some(_)) => Err(io::Error::other("it has files, which a download never replaces")),

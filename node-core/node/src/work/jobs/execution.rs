@@ -14,7 +14,9 @@ use std::{
 
 use cap_std::{ambient_authority, fs::Dir};
 use covey_content::ContentError;
-use covey_host::{Host, JobError, JobIdentity, JobProgram, JobSpool, JobStream};
+use covey_host::{
+    Host, JobError, JobIdentity, JobProgram, JobSpool, JobStream, LeftoverOrigin, Leftovers,
+};
 use covey_os::folder;
 use covey_state::balancer::{AttemptEnd, JobTerms, NewTask, Queue, Task, TaskValue};
 use covey_types::{
@@ -38,6 +40,10 @@ use crate::{base::requests::RequestQueue, content::ContentFetchError};
 const BEGIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// Exit code of a shell for a program that it does not find.
 const EXIT_NOT_FOUND: i32 = 127;
+/// Name of the working folder, in the folder of its job.
+const WORK: &str = "work";
+/// Name of the folder to which the files of the result move.
+const FETCHED: &str = "fetched";
 
 /// Runs single jobs; cheap to clone.
 #[derive(Clone, Debug)]
@@ -105,7 +111,7 @@ impl JobExecution {
     /// Opens the folder of the jobs.
     ///
     /// Also returns the ids of the interrupted jobs: those that had begun before the node's last
-    /// shutdown, and whose ends were not reported. Their files are deleted.
+    /// shutdown, and whose ends were not reported. Their files are set aside.
     pub(crate) fn open(
         folder: PathBuf,
         jobs: Jobs,
@@ -114,7 +120,7 @@ impl JobExecution {
         processors: u16,
     ) -> io::Result<(Self, BTreeSet<u64>)> {
         folder::create_private(&folder)?;
-        let interrupted = recover_interrupted(&folder)?;
+        let interrupted = recover_interrupted(&folder, host.leftovers())?;
         let processors = array::from_fn(|_| Arc::new(Semaphore::new(processors.into())));
         let starts = StartLog::open(folder.with_extension("starts"))?;
         Ok((Self { jobs, host, requests, folder, starts, processors }, interrupted))
@@ -132,6 +138,7 @@ impl JobExecution {
             preparation = self.prepare(id, task, &folder) => preparation,
             _ = &mut stop_signal => Err(ExecutionError::NotBegun("it was cancelled")),
         };
+        let is_prepared = preparation.is_ok();
         let end = match preparation {
             Ok(job) => {
                 let limit = Duration::from_millis(task.spec.timeout_ms);
@@ -168,8 +175,20 @@ impl JobExecution {
         };
         self.jobs.close_spool(id);
         let has_begun = !matches!(end, AttemptEnd::NotStarted { .. } | AttemptEnd::Unable { .. });
-        let clean_up =
-            move || if has_begun { clear_but_keep_marker(&folder) } else { remove(&folder) };
+        let has_result = matches!(end, AttemptEnd::Done { .. });
+        let written: &[&str] = match (is_prepared, has_result) {
+            (false, _) => &[],
+            (true, true) => &[WORK],
+            (true, false) => &[WORK, FETCHED],
+        };
+        let leftovers = self.host.leftovers().clone();
+        let clean_up = move || {
+            if has_begun {
+                clear_but_keep_marker(&folder, id, written, &leftovers)
+            } else {
+                remove(&folder)
+            }
+        };
         if let Err(error) = spawn_blocking(clean_up).await {
             tracing::warn!(job = id, %error, "cannot delete the files of a job");
         }
@@ -228,7 +247,7 @@ impl JobExecution {
         };
         let (terms, has_alternative) = self.authorise(task).await?;
         let spec = job_of(&task.spec)?.clone();
-        let work = folder.join("work");
+        let work = folder.join(WORK);
         let input = folder.join("input");
         // `io::Error::other` hides the kind of the error. A full disk then does not fail the job:
         // the command has not begun, so another node may run it.
@@ -251,6 +270,8 @@ impl JobExecution {
             })?;
         }
         let program = job_program(&spec, id, self.jobs.node(), &work);
+        let recording = spawn_blocking(move || Leftovers::record_start(&work)).await;
+        recording.map_err(io::Error::other)?.map_err(io::Error::other)?;
         let scratch = folder.join("tmp");
         let stdin = spec.stdin.map(|_| input_file(&input, "stdin")).transpose()?;
         let arguments = match spec.arguments {
@@ -377,8 +398,8 @@ impl JobExecution {
         if patterns.is_empty() {
             return Ok(None);
         }
-        let work = folder.join("work");
-        let fetched = folder.join("fetched");
+        let work = folder.join(WORK);
+        let fetched = folder.join(FETCHED);
         let to = fetched.clone();
         let move_task = spawn_blocking(move || move_matching(&work, &patterns, &to));
         if move_task.await.map_err(io::Error::other)?? {
@@ -484,15 +505,15 @@ fn store_error_to_io(error: ContentError) -> io::Error {
     io::Error::new(kind, error)
 }
 
-/// Returns the jobs with a folder below `parent`, and deletes their files. The empty folders stay
+/// Returns the jobs with a folder below `parent`, and clears these folders. The empty folders stay
 /// as markers, so that these jobs still count as begun after another restart.
-fn recover_interrupted(parent: &Path) -> io::Result<BTreeSet<u64>> {
+fn recover_interrupted(parent: &Path, leftovers: &Leftovers) -> io::Result<BTreeSet<u64>> {
     let folders: Vec<PathBuf> = fs::read_dir(parent)?.flatten().map(|job| job.path()).collect();
     let mut jobs = BTreeSet::new();
     for folder in folders {
         let name = folder.file_name().and_then(OsStr::to_str);
         if let Some(job) = name.and_then(|name| name.parse().ok()) {
-            clear_but_keep_marker(&folder);
+            clear_but_keep_marker(&folder, job, &[WORK, FETCHED], leftovers);
             jobs.insert(job);
         } else {
             remove(&folder);
@@ -501,10 +522,12 @@ fn recover_interrupted(parent: &Path) -> io::Result<BTreeSet<u64>> {
     Ok(jobs)
 }
 
-/// Deletes the files of a job that has begun, but keeps its folder. The folder marks the job as
-/// begun until its end is reported (J3).
-fn clear_but_keep_marker(folder: &Path) {
-    if let Err(error) = clear_folder(folder)
+/// Sets aside what a job wrote to its subfolders `written`, and deletes its other files. The folder
+/// stays, and marks the job as begun until its end is reported (J3).
+fn clear_but_keep_marker(folder: &Path, job: u64, written: &[&str], leftovers: &Leftovers) {
+    let origin = LeftoverOrigin::Job(job);
+    let set_aside = |name: &&str| leftovers.set_aside(&folder.join(name), &origin).map(drop);
+    if let Err(error) = written.iter().try_for_each(set_aside).and_then(|()| clear_folder(folder))
         && error.kind() != ErrorKind::NotFound
     {
         tracing::warn!(path = %folder.display(), %error, "cannot delete the files of a job");
@@ -811,10 +834,14 @@ mod tests {
     fn job_counts_as_started_until_its_end_is_reported() {
         let root = tempfile::tempdir().unwrap();
         fs::create_dir_all(root.path().join("17/work")).unwrap();
+        fs::write(root.path().join("17/work/result"), "half").unwrap();
+        let kept = tempfile::tempdir().unwrap();
+        let leftovers = Leftovers::new(kept.path().to_owned(), covey_os::clock::wall);
 
         for _restart in 0..2 {
-            assert_eq!(recover_interrupted(root.path()).unwrap(), BTreeSet::from([17]));
+            assert_eq!(recover_interrupted(root.path(), &leftovers).unwrap(), BTreeSet::from([17]));
             assert!(!root.path().join("17/work").exists());
+            assert_eq!(fs::read_dir(&kept).unwrap().count(), 1);
         }
     }
 
@@ -826,8 +853,9 @@ mod tests {
         let root = tempfile::tempdir().unwrap();
         fs::create_dir_all(root.path().join("17/work")).unwrap();
         let marker = fs::File::open(root.path().join("17")).unwrap();
+        let leftovers = Leftovers::new(root.path().join("kept"), covey_os::clock::wall);
 
-        recover_interrupted(root.path()).unwrap();
+        recover_interrupted(root.path(), &leftovers).unwrap();
 
         assert_ne!(marker.metadata().unwrap().nlink(), 0, "the folder was deleted");
     }

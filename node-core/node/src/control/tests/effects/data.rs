@@ -55,8 +55,24 @@ pub(super) async fn data(person: &Person<'_>) {
     .await;
     assert!(matches!(refusal, BackupError::NotDiscardable { .. }), "{refusal}");
 
+    leftovers(person, scratch.path()).await;
     export_and_import(person, scratch.path()).await;
     person.run("agent.remove", json!({ "name": "notes" })).await;
+}
+
+async fn leftovers(person: &Person<'_>, scratch: &std::path::Path) {
+    let [work, folder] = ["work", "recovered"].map(|name| scratch.join(name));
+    fs::create_dir(&work).unwrap();
+    fs::write(work.join("sorted"), "a b").unwrap();
+    let origin = covey_host::LeftoverOrigin::Job(17);
+    person.control.node.parts.host.leftovers().set_aside(&work, &origin).unwrap();
+
+    let id = person.run("leftover.list", json!({ "job": 17 })).await[0]["id"].clone();
+    person.run("leftover.get", json!({ "id": id, "folder": folder })).await;
+    assert_eq!(fs::read_to_string(folder.join("sorted")).unwrap(), "a b");
+
+    person.run("leftover.remove", json!({ "id": id })).await;
+    assert_eq!(person.run("leftover.list", json!({})).await, json!([]));
 }
 
 async fn export_and_import(person: &Person<'_>, scratch: &std::path::Path) {

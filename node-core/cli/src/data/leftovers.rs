@@ -1,0 +1,83 @@
+//! Implements `covey data leftovers`.
+
+use covey_node::control::{DownloadLeftover, LeftoverView, ListLeftovers, RemoveLeftover};
+
+use super::{absolute, show, tables::size};
+use crate::{
+    CliResult,
+    args::LeftoverVerb,
+    client::Client,
+    node,
+    out::{Out, table},
+    text::{self, NodeNameTable},
+};
+
+pub(super) async fn run(client: &Client, out: &Out, verb: LeftoverVerb) -> CliResult<()> {
+    match verb {
+        LeftoverVerb::Ls { agent, job } => {
+            let names = node::names_for(client, out).await?;
+            let request = ListLeftovers { agent, job, node: None };
+            client.show(out, &request, |leftovers| leftover_table(leftovers, &names)).await
+        }
+        LeftoverVerb::Get { id, folder } => {
+            let request = DownloadLeftover { id, folder: absolute(&folder)? };
+            show(client, out, &request, |()| format!("wrote the files to {}", request.folder)).await
+        }
+        LeftoverVerb::Rm { id } => {
+            let text = format!("deleted the leftover files {id}");
+            show(client, out, &RemoveLeftover { id }, |()| text).await
+        }
+    }
+}
+
+/// Tells people how to get the leftovers that `request` selects, if they may list them.
+pub(crate) async fn mention(client: &Client, out: &Out, request: &ListLeftovers) {
+    if out.json {
+        return;
+    }
+    for leftover in client.request(request).await.unwrap_or_default() {
+        out.note(&format!(
+            "{} left {}, kept until {}: `covey data leftovers get {} FOLDER`",
+            origin(&leftover),
+            file_names(&leftover),
+            expiry(&leftover),
+            leftover.id,
+        ));
+    }
+}
+
+fn leftover_table(leftovers: &[LeftoverView], names: &NodeNameTable) -> String {
+    if leftovers.is_empty() {
+        return "No reachable computer has such leftover files.".to_owned();
+    }
+    let row = |leftover: &LeftoverView| {
+        vec![
+            leftover.id.clone(),
+            origin(leftover),
+            names.of(leftover.node),
+            expiry(leftover),
+            size(leftover.size),
+            file_names(leftover),
+        ]
+    };
+    let rows: Vec<_> = leftovers.iter().map(row).collect();
+    table(&["ID", "FROM", "NODE", "KEPT UNTIL", ">SIZE", "FILES"], &rows)
+}
+
+fn origin(leftover: &LeftoverView) -> String {
+    let agent = leftover.agent.as_ref().map(ToString::to_string);
+    agent.or_else(|| leftover.job.map(|job| format!("job {job}"))).unwrap_or_default()
+}
+
+fn expiry(leftover: &LeftoverView) -> String {
+    leftover.expires.map_or_else(|| "you delete them".to_owned(), text::format_time)
+}
+
+fn file_names(leftover: &LeftoverView) -> String {
+    let names = leftover.names.join(", ");
+    match leftover.files.saturating_sub(leftover.names.len() as u64) {
+        0 if names.is_empty() => "folders".to_owned(),
+        0 => names,
+        more => format!("{names} and {more} more"),
+    }
+}

@@ -1,0 +1,71 @@
+//! Tells the files that a program wrote from those that it was given.
+
+use std::{collections::BTreeMap, path::Path};
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    ContentError,
+    disk::{FolderHandle, Stat, StatKind},
+    path::TreePath,
+    walk::{self, DiskEntry},
+};
+
+/// Folder in which Python caches the compiled form of a program.
+const PYTHON_CACHE: &str = "__pycache__";
+
+/// Sizes and times of the files in a folder at one moment.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct FolderStamps(BTreeMap<TreePath, FileStamp>);
+
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct FileStamp {
+    size: u64,
+    modified: i64,
+    changed: Option<i64>,
+}
+
+impl FolderStamps {
+    /// Lists a folder, without reading its files.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors.
+    pub fn read(folder: &Path) -> Result<Self, ContentError> {
+        let entries = walk::walk(&FolderHandle::open(folder)?, &[])?.into_iter();
+        Ok(Self(entries.map(|entry| (entry.path, FileStamp::of(&entry.stat))).collect()))
+    }
+
+    /// Deletes the files that have not changed since they were listed, and entries without data:
+    /// empty folders, sockets, pipes and caches of Python. Returns `true` if a written file remains.
+    ///
+    /// # Errors
+    ///
+    /// The folder cannot be listed, and is unchanged.
+    pub fn remove_unchanged(&self, folder: &Path) -> Result<bool, ContentError> {
+        let folder = FolderHandle::open(folder)?;
+        let mut has_written_file = false;
+        for DiskEntry { path, stat, .. } in walk::walk(&folder, &[])?.into_iter().rev() {
+            let is_written = self.0.get(&path) != Some(&FileStamp::of(&stat))
+                && !path.parent().to_path().ends_with(PYTHON_CACHE);
+            // An entry that cannot be deleted does no harm.
+            match stat.kind {
+                StatKind::File | StatKind::Link if is_written => has_written_file = true,
+                StatKind::Folder => {
+                    drop(folder.place(&path).and_then(|place| place.remove_folder()))
+                }
+                StatKind::File | StatKind::Link | StatKind::Special => {
+                    drop(folder.place(&path).and_then(|place| place.remove_file()));
+                }
+            }
+        }
+        Ok(has_written_file)
+    }
+}
+
+impl FileStamp {
+    fn of(stat: &Stat) -> Self {
+        let changed = stat.inode.map(|inode| inode.changed);
+        Self { size: stat.size, modified: stat.modified, changed }
+    }
+}

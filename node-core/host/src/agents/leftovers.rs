@@ -1,0 +1,51 @@
+//! Access to leftovers: former working folders, and the stashes of data folders.
+
+use std::io;
+
+use covey_types::ContentId;
+
+use super::Host;
+use crate::leftovers::{Leftover, LeftoverOrigin, Leftovers};
+
+impl Host {
+    /// Returns the place at which working folders are set aside.
+    #[must_use]
+    pub fn leftovers(&self) -> &Leftovers {
+        &self.inner.programs.leftovers
+    }
+
+    /// Lists the leftovers of the origins that `is_wanted` selects. Blocks.
+    #[must_use]
+    pub fn list_leftovers(&self, is_wanted: impl Fn(&LeftoverOrigin) -> bool) -> Vec<Leftover> {
+        let mut leftovers = self.leftovers().list();
+        leftovers.retain(|leftover| is_wanted(&leftover.origin));
+
+        for (name, _) in self.catalogs() {
+            if is_wanted(&LeftoverOrigin::Agent(name.clone())) {
+                leftovers.extend(self.inner.programs.folders.stashes(&name));
+            }
+        }
+        leftovers
+    }
+
+    /// Copies a listed leftover to the cache of the content store. Blocks.
+    ///
+    /// # Errors
+    ///
+    /// The files cannot be read, or the store is full.
+    pub fn store_leftover(&self, leftover: &Leftover) -> io::Result<ContentId> {
+        self.inner.programs.folders.store_leftover(leftover)
+    }
+
+    /// Deletes a listed leftover. Blocks.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors; a part may be deleted.
+    pub fn remove_leftover(&self, leftover: &Leftover) -> io::Result<()> {
+        match leftover.stash_owner() {
+            Some(name) => self.inner.programs.folders.remove_stash(name, &leftover.path),
+            None => self.leftovers().remove(&leftover.path),
+        }
+    }
+}

@@ -1,0 +1,186 @@
+//! Leftovers of this node: served to other members, and deleted beyond their limits.
+
+use std::{
+    cmp::Reverse,
+    hash::{DefaultHasher, Hash as _, Hasher as _},
+    io,
+    time::Duration,
+};
+
+use covey_host::{Host, Leftover, LeftoverOrigin};
+use covey_types::{ContentId, Name, NodeId, Wall, certificate::Role};
+use futures::FutureExt as _;
+use serde::{Deserialize, Serialize};
+use tokio::task::spawn_blocking;
+use ts_rs::TS;
+
+use crate::{
+    base::{Base, ticks::Ticks},
+    rpc::{NodeRpc, PeerQuery},
+};
+
+/// Interval between two checks of the limits; short, because a program may have filled the disk.
+const TRIM_INTERVAL: Duration = Duration::from_secs(5);
+/// Maximum number of leftovers in a response, which then fits into a frame.
+const MAX_LISTED: usize = 500;
+/// Timeout for reading or deleting a leftover: hundreds of gigabytes on a slow disk.
+const DISK_TIMEOUT: Duration = Duration::from_hours(1);
+
+/// Files that an agent or a job left on a computer, and that no snapshot has.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct LeftoverView {
+    /// Id in hexadecimal digits.
+    pub id: String,
+    pub agent: Option<Name>,
+    pub job: Option<u64>,
+    /// Node that has the files.
+    pub node: NodeId,
+    /// Folder with the files on that node.
+    pub folder: String,
+    /// Time at which the files were set aside.
+    pub at: Wall,
+    /// Time of their deletion; `None` for the excluded files of a data folder, which stay.
+    pub expires: Option<Wall>,
+    /// Size of all files, in bytes.
+    pub size: u64,
+    /// Number of files.
+    pub files: u64,
+    /// Names of some of the files.
+    pub names: Vec<String>,
+}
+
+/// Query for the leftovers that match all stated fields.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct LeftoversQuery {
+    /// Agent, which stands for its replicas too.
+    pub(crate) agent: Option<Name>,
+    pub(crate) job: Option<u64>,
+    pub(crate) id: Option<String>,
+}
+
+/// Request to put the leftover with this id into the content store.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct StoreLeftoverQuery(pub(crate) String);
+
+/// Request to delete the leftover with this id.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct RemoveLeftoverQuery(pub(crate) String);
+
+impl PeerQuery for LeftoversQuery {
+    const NAME: &'static str = "leftovers";
+    const ROLE: Role = Role::Operator;
+    const TIMEOUT: Duration = Duration::from_secs(5);
+    type Response = Vec<LeftoverView>;
+}
+
+impl PeerQuery for StoreLeftoverQuery {
+    const NAME: &'static str = "store_leftover";
+    const ROLE: Role = Role::Operator;
+    const TIMEOUT: Duration = DISK_TIMEOUT;
+    type Response = Result<ContentId, String>;
+}
+
+impl PeerQuery for RemoveLeftoverQuery {
+    const NAME: &'static str = "remove_leftover";
+    const ROLE: Role = Role::Operator;
+    const TIMEOUT: Duration = DISK_TIMEOUT;
+    type Response = Result<(), String>;
+}
+
+/// Answers the queries of this module, and enforces the limits of leftovers.
+pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
+    let host = base.host.clone();
+    rpc.register(move |_, query: LeftoversQuery| {
+        let host = host.clone();
+        spawn_blocking(move || list(&host, &query)).map(Result::ok)
+    });
+    let host = base.host.clone();
+    rpc.register(move |_, StoreLeftoverQuery(id)| apply(host.clone(), id, Host::store_leftover));
+    let host = base.host.clone();
+    rpc.register(move |_, RemoveLeftoverQuery(id)| apply(host.clone(), id, Host::remove_leftover));
+
+    base.supervise("leftover limits", trim);
+}
+
+async fn trim(base: Base) {
+    let mut ticks = Ticks::new(TRIM_INTERVAL, &base.inputs);
+    while ticks.next().await {
+        let leftovers = base.host.leftovers().clone();
+        covey_os::task::propagate_panic(spawn_blocking(move || leftovers.trim()).await);
+    }
+}
+
+fn list(host: &Host, query: &LeftoversQuery) -> Vec<LeftoverView> {
+    let leftovers = host.list_leftovers(|origin| match origin {
+        LeftoverOrigin::Agent(name) => {
+            query.job.is_none() && query.agent.as_ref().is_none_or(|agent| is_instance(name, agent))
+        }
+        LeftoverOrigin::Job(job) => query.agent.is_none() && query.job.is_none_or(|id| id == *job),
+    });
+
+    let mut views: Vec<_> =
+        leftovers.into_iter().map(|leftover| view(host.node(), leftover)).collect();
+    views.retain(|view| query.id.as_ref().is_none_or(|id| *id == view.id));
+    // The jobs of a map must not hide the agents.
+    views.sort_by_key(|view| (view.job.is_some(), Reverse(view.at)));
+    views.truncate(MAX_LISTED);
+    views
+}
+
+/// Returns `true` if `name` is `agent`, or one of its replicas.
+fn is_instance(name: &Name, agent: &Name) -> bool {
+    let number = name.as_str().strip_prefix(agent.as_str()).and_then(|rest| rest.strip_prefix('.'));
+    name == agent || number.is_some_and(|number| number.parse::<u16>().is_ok())
+}
+
+/// Runs an operation on the leftover `id`, on a thread that may block.
+async fn apply<T: Send + 'static>(
+    host: Host,
+    id: String,
+    operation: fn(&Host, &Leftover) -> io::Result<T>,
+) -> Option<Result<T, String>> {
+    let work = move || {
+        let leftovers = host.list_leftovers(|_| true);
+        let leftover = leftovers.iter().find(|leftover| id_of(host.node(), leftover) == id);
+        operation(&host, leftover.ok_or("the files are gone")?).map_err(|error| error.to_string())
+    };
+    spawn_blocking(work).await.ok()
+}
+
+/// Returns an id of 48 bits, so that thousands of leftovers have different ones.
+fn id_of(node: NodeId, leftover: &Leftover) -> String {
+    let mut hasher = DefaultHasher::new();
+    (node.0, &leftover.path).hash(&mut hasher);
+    format!("{:012x}", hasher.finish() >> 16)
+}
+
+fn view(node: NodeId, leftover: Leftover) -> LeftoverView {
+    let id = id_of(node, &leftover);
+    let Leftover { origin, path, at, expires, size, files, names } = leftover;
+    let (agent, job) = match origin {
+        LeftoverOrigin::Agent(name) => (Some(name), None),
+        LeftoverOrigin::Job(job) => (None, Some(job)),
+    };
+    let folder = path.display().to_string();
+    LeftoverView { id, agent, job, node, folder, at, expires, size, files, names }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::rpc::check_corpus;
+
+    #[test]
+    fn list_keeps_its_encoding() {
+        check_corpus::<super::LeftoversQuery>();
+    }
+
+    #[test]
+    fn storing_keeps_its_encoding() {
+        check_corpus::<super::StoreLeftoverQuery>();
+    }
+
+    #[test]
+    fn removal_keeps_its_encoding() {
+        check_corpus::<super::RemoveLeftoverQuery>();
+    }
+}
