@@ -290,6 +290,36 @@ impl Index {
         }
     }
 
+    /// Returns the bytes that a [`release`](Self::release) of each list of trees in turn would make
+    /// evictable. Objects that were used since `before` do not count.
+    pub(crate) fn freed_by(&self, steps: &[Vec<ContentId>], before: u64) -> Vec<u64> {
+        // Numbers of released references to each object, and to it as a page.
+        let mut released = BTreeMap::<ObjectId, (u32, u32)>::new();
+        let mut sizes = Vec::new();
+        for trees in steps {
+            let mut size = 0;
+            let mut pending: Vec<_> = trees.iter().copied().map(Reference::root).collect();
+            while let Some(Reference { id, kind }) = pending.pop() {
+                let object = self.objects.get(&id).filter(|object| object.last_use < before);
+                let Some(object) = object else { continue };
+                let (as_object, as_page) = released.entry(id).or_default();
+                *as_object += 1;
+                if *as_object == object.references {
+                    size += object.size;
+                }
+
+                let page = self.pages.get(&id).filter(|_| kind == ReferenceKind::Inner);
+                let Some(page) = page else { continue };
+                *as_page += 1;
+                if *as_page == page.references {
+                    pending.extend(page.children.iter().flatten().copied());
+                }
+            }
+            sizes.push(size);
+        }
+        sizes
+    }
+
     /// Returns the children of a kept page, for a search for missing objects. The list is empty if
     /// all kept trees are complete, because there is nothing to search for.
     ///

@@ -1,5 +1,7 @@
 //! Reads folders and files into the store.
 
+mod estimate;
+
 use std::{
     cmp::Reverse,
     collections::BTreeMap,

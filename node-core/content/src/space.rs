@@ -1,10 +1,13 @@
 //! Space of the store: the quota, the reserve of the volume, and the deletion of unused objects.
 
-use std::{path::Path, sync::atomic::Ordering};
+use std::{collections::BTreeMap, path::Path, sync::atomic::Ordering};
 
 use covey_os::volume;
+use covey_types::ContentId;
 
-use crate::{ContentError, ContentStore, index::Index};
+use crate::{
+    ContentError, ContentStore, index::Index, page::FileContent, path::TreePath, tree::OnDamage,
+};
 
 /// Minimum free space in bytes that content leaves to the database, the Raft store and the logs.
 const MIN_RESERVE: u64 = 8 * volume::MIN_FREE_BYTES;
@@ -34,7 +37,7 @@ impl VolumeSpace {
 
     /// Returns how many bytes must be freed to write `size` bytes without touching the reserve.
     fn shortfall(self, size: u64) -> u64 {
-        (self.reserve() + size).saturating_sub(self.free)
+        self.reserve().saturating_add(size).saturating_sub(self.free)
     }
 }
 
@@ -93,6 +96,51 @@ impl ContentStore {
             self.evict(&mut index, excess, before)?;
         }
         Ok(())
+    }
+
+    /// Returns the bytes that must be freed before `size` further bytes fit into the quota and on
+    /// the volume.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors.
+    pub fn deficit(&self, size: u64) -> Result<u64, ContentError> {
+        let space = VolumeSpace::measure(&self.0.folder);
+        let needed_bytes = self.index()?.size().saturating_add(size);
+        Ok(needed_bytes.saturating_sub(self.quota_in(space)).max(space.shortfall(size)))
+    }
+
+    /// Returns the bytes that each step would free, if an owner released these lists of trees in turn.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors.
+    pub fn freed_by(&self, steps: &[Vec<ContentId>]) -> Result<Vec<u64>, ContentError> {
+        Ok(self.index()?.freed_by(steps, self.first_guarded_use()))
+    }
+
+    /// Returns the size of the chunks of a tree that are missing here, in bytes; `None` while one of
+    /// its pages is missing.
+    ///
+    /// # Errors
+    ///
+    /// See [`missing`](Self::missing).
+    pub fn missing_size(&self, id: ContentId) -> Result<Option<u64>, ContentError> {
+        if !self.missing_pages(id)?.is_empty() {
+            return Ok(None);
+        }
+
+        let mut lengths: BTreeMap<_, u64> =
+            self.missing(id)?.into_iter().map(|id| (id, 0)).collect();
+        self.visit(id, &TreePath::default(), OnDamage::Fail, |entry| {
+            if let Some(FileContent::Parts(list)) = entry.content() {
+                for chunk in self.chunks(list)? {
+                    lengths.entry(chunk.id).and_modify(|length| *length = chunk.length);
+                }
+            }
+            Ok(())
+        })?;
+        Ok(Some(lengths.into_values().fold(0, u64::saturating_add)))
     }
 
     /// Makes room for an object of `size` bytes, within the quota and on the volume.

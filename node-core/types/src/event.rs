@@ -275,6 +275,8 @@ pub enum EventKind {
     /// A workflow failed or was cancelled, and has undone its effects; `reason` lists the steps whose
     /// effects remain.
     WorkflowFailed { workflow: Name, reason: Excerpt },
+    /// The reporting node deleted `count` old snapshots of an agent, to make room for a new one.
+    DataHistoryShed { name: Name, count: u64 },
     /// A user discarded one side of a conflict, or the data of a removed agent.
     DataDiscarded { name: Name, snapshot: SnapshotId },
     /// A user let an agent continue without the later data that the absent `node` may have.

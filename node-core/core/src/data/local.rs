@@ -94,7 +94,7 @@ impl LocalData {
                 self.is_replacing = false;
                 self.replacement_failure = failure.map(|reason| (id, reason));
             }
-            DataOutcome::Done => {}
+            DataOutcome::HistoryShed(_) | DataOutcome::Done => {}
         }
         self.is_fetching_way_back &= self.is_fetching();
         if catalog.revision >= self.catalog.revision {

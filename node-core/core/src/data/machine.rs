@@ -10,8 +10,8 @@ use std::{
 
 use covey_types::{
     agent::{
-        AgentPhase, AgentSpec, AgentState, Catalog, DataFolder, DataOperation, DataReport, Holder,
-        HolderState,
+        AgentPhase, AgentSpec, AgentState, Catalog, DataFolder, DataOperation, DataOutcome,
+        DataReport, Holder, HolderState,
     },
     event::EventKind,
     ids::{Epoch, Name, NodeId},
@@ -99,6 +99,9 @@ impl DataService {
 
     /// Handles a report of the host.
     pub fn on_report(&mut self, now: Now, name: &Name, report: DataReport, out: &mut Outbox) {
+        if let DataOutcome::HistoryShed(count) = report.outcome {
+            out.event(EventKind::DataHistoryShed { name: name.clone(), count });
+        }
         let local = self.touch(now, name);
         local.on_report(now.at, report);
         publish(name, local, out);

@@ -7,6 +7,7 @@
 
 mod access;
 mod replacement;
+mod shedding;
 mod unsaved;
 
 use std::{
@@ -44,6 +45,8 @@ pub(crate) struct DataFolders {
     /// Proxy for files of other users; `None` if the node may access them itself.
     proxy: Option<Box<dyn ProxySource>>,
     agents: Mutex<BTreeMap<Name, Arc<AgentEntry>>>,
+    /// Numbers of snapshots that were deleted for room, and are not reported yet.
+    shed_counts: Mutex<BTreeMap<Name, u64>>,
 }
 
 /// Locks and catalog of one agent. The locks are taken in the order of the fields.
@@ -116,7 +119,15 @@ impl DataFolders {
             Some((name, Arc::new(AgentEntry { catalog, ..AgentEntry::default() })))
         };
         let agents = fs::read_dir(&root).into_iter().flatten().flatten().filter_map(load).collect();
-        Self { root, content, node, wall, proxy, agents: Mutex::new(agents) }
+        Self {
+            root,
+            content,
+            node,
+            wall,
+            proxy,
+            agents: Mutex::new(agents),
+            shed_counts: Mutex::default(),
+        }
     }
 
     /// Returns the path of an agent's data folder.
@@ -391,25 +402,6 @@ impl DataFolders {
         self.remove(&self.agent_path(name).join(STAGED))
     }
 
-    /// Deletes one expendable snapshot of the agent with the most snapshots, to make room for a
-    /// snapshot of `size` bytes. Returns `false` if no snapshot is expendable, or if `size` exceeds
-    /// the whole quota.
-    pub(crate) fn shed_history(&self, size: u64) -> io::Result<bool> {
-        let candidate_of = |(name, catalog): (Name, Arc<Catalog>)| {
-            Some((catalog.snapshots.len(), catalog.expendable()?.id(), name))
-        };
-        let best_candidate = self.catalogs().into_iter().filter_map(candidate_of).max();
-        let Some((_, id, name)) = best_candidate.filter(|_| size <= self.content.quota()) else {
-            return Ok(false);
-        };
-        tracing::info!(
-            agent = %name,
-            snapshot = %id,
-            "deleting an old snapshot to make room for a newer one"
-        );
-        self.update(&name, |catalog| catalog.forget(&[id])).map(|_| true)
-    }
-
     /// Changes the catalog of an agent durably.
     ///
     /// New trees are kept in the store before the catalog is written, and dropped trees are
@@ -478,7 +470,7 @@ impl DataFolders {
     }
 
     /// Reads the folder into the store with `read`. While the store is full, deletes old snapshots
-    /// and retries.
+    /// if that helps, and retries.
     fn read_folder<T>(
         &self,
         name: &Name,
@@ -497,9 +489,14 @@ impl DataFolders {
         let last =
             folder.scanned.or(catalog.folder_snapshot().map(|snapshot| snapshot.files.content));
         let proxy = self.proxy_for(name)?;
+        let measure = |limit| {
+            self.content.unstored_size(proxy.as_ref(), &path, &catalog.exclude, last, limit)
+        };
         loop {
             match read(&self.content, proxy.as_ref(), name, &path, &catalog.exclude, last) {
-                Err(error) if error.is_full() && self.shed_history(folder_size(&path))? => {}
+                Err(error)
+                    if error.is_full()
+                        && self.shed_history(measure).map_err(io::Error::other)? => {}
                 result => return result.map_err(io::Error::other),
             }
         }
@@ -570,16 +567,6 @@ fn snapshot_trees(catalog: &Catalog) -> Vec<ContentId> {
 fn files_of(summary: StoredFolder) -> SnapshotFiles {
     let StoredFolder { content, digest, size, files } = summary;
     SnapshotFiles { content, digest, size, count: files }
-}
-
-/// Returns the size of all files in a folder, in bytes.
-fn folder_size(folder: &Path) -> u64 {
-    let size = |entry: DirEntry| match entry.metadata() {
-        Ok(metadata) if metadata.is_dir() => folder_size(&entry.path()),
-        Ok(metadata) => metadata.len(),
-        Err(_) => 0,
-    };
-    fs::read_dir(folder).into_iter().flatten().flatten().map(size).sum()
 }
 
 /// Reads the catalog in the directory of an agent. Without a catalog, a data folder there has an

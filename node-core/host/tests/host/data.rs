@@ -7,8 +7,8 @@ use covey_host::{Host, HostConfig, HostEvent};
 use covey_types::{
     Epoch, NodeId,
     agent::{
-        AgentSpec, AgentState, Catalog, DataFolder, DataOperation, DataSetId, DataStart,
-        ExitReason, Runtime, Stdio,
+        AgentSpec, AgentState, Catalog, DataFolder, DataOperation, DataOutcome, DataSetId,
+        DataStart, ExitReason, Runtime, Stdio,
     },
 };
 
@@ -116,6 +116,36 @@ async fn files_of_an_agent_without_data_are_set_aside() {
 
     let leftovers = world.host.list_leftovers(|_| true);
     assert_eq!(fs::read_to_string(leftovers[0].path.join("notes")).unwrap(), "new\n");
+}
+
+#[tokio::test]
+async fn history_is_shed_only_if_the_snapshot_then_fits() {
+    let (_store_folder, content) = store(4 << 20);
+    let mut world = computer(1, &content);
+    let mut start = run_instance(&mut world, 1, &empty_start(), 1).await;
+    let video = files_folder(&world).join("video");
+    let write_video = |version: u64, kib: u64| {
+        let words = (0..kib * 128).map(|index| (version << 32) + index);
+        fs::write(&video, words.flat_map(u64::to_be_bytes).collect::<Vec<u8>>()).unwrap();
+    };
+    for run in [2_u32, 3] {
+        write_video(run.into(), 1_500);
+        start = run_instance(&mut world, run.into(), &start, run).await;
+    }
+    let history = catalog(&world).snapshots.clone();
+    let take_snapshot = DataOperation::Retire(start.version());
+
+    write_video(4, 3_500);
+    world.host.operate_on_data(name("notes"), take_snapshot.clone()).await;
+    assert_eq!(catalog(&world).snapshots, history);
+
+    write_video(5, 1_500);
+    world.host.operate_on_data(name("notes"), take_snapshot).await;
+    assert_ne!(catalog(&world).snapshots.last(), history.last());
+    while !matches!(
+        world.event().await,
+        HostEvent::Data { report, .. } if matches!(report.outcome, DataOutcome::HistoryShed(_))
+    ) {}
 }
 
 fn store(quota: u64) -> (tempfile::TempDir, ContentStore) {

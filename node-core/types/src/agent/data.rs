@@ -194,6 +194,8 @@ pub enum DataOutcome {
     Refused(String),
     /// A step of the replacement `id` has ended. After a `failure`, the data is unchanged.
     ReplacementStep { id: u64, failure: Option<String> },
+    /// This number of old snapshots was deleted, to make room for a new one of any agent.
+    HistoryShed(u64),
     /// Any other operation has ended.
     Done,
 }

@@ -47,6 +47,7 @@ impl EventKind {
             | Self::BreakerChanged { name, .. }
             | Self::DataRestored { name, .. }
             | Self::DataConflicted { name, .. }
+            | Self::DataHistoryShed { name, .. }
             | Self::DataDiscarded { name, .. }
             | Self::DataReplaced { name, .. }
             | Self::DataOperationFailed { name, .. }

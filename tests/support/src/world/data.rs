@@ -200,8 +200,9 @@ impl World {
                 }
                 DataOutcome::Fetched
                 | DataOutcome::Verified
-                | DataOutcome::Done
-                | DataOutcome::ReplacementStep { .. } => None,
+                | DataOutcome::ReplacementStep { .. }
+                | DataOutcome::HistoryShed(_)
+                | DataOutcome::Done => None,
             };
             if let Some(reason) = failure {
                 self.after(0, SimEvent::Ended { machine, boot_count, name, epoch, reason });

@@ -14,14 +14,21 @@ use crate::{
 };
 
 impl HostInner {
-    /// Reports the catalog of an agent to the node.
+    /// Reports the catalog of an agent to the node, and any history that was deleted for room.
     pub(crate) async fn report_data(&self, name: &Name, outcome: DataOutcome) {
-        let report = DataReport { catalog: self.programs.folders.catalog(name), outcome };
-        self.emit(HostEvent::Data { name: name.clone(), report }).await;
+        for (agent, count) in self.programs.folders.take_shed_counts() {
+            self.emit_report(agent, DataOutcome::HistoryShed(count)).await;
+        }
+        self.emit_report(name.clone(), outcome).await;
+    }
+
+    async fn emit_report(&self, name: Name, outcome: DataOutcome) {
+        let report = DataReport { catalog: self.programs.folders.catalog(&name), outcome };
+        self.emit(HostEvent::Data { name, report }).await;
     }
 
     /// Fetches the files of a snapshot, and adds it to the catalog. While the store is full,
-    /// deletes old snapshots and retries.
+    /// deletes old snapshots if that helps, and retries.
     pub(crate) async fn store_snapshot(
         &self,
         name: &Name,
@@ -35,9 +42,12 @@ impl HostInner {
         for content in trees {
             loop {
                 let result = self.programs.agent_api.fetch(content, sources.to_vec()).await;
-                let shed = || self.on_disk(move |folders| folders.shed_history(size));
+                let agent = name.clone();
+                let shed = move |folders: &DataFolders| {
+                    folders.shed_for_fetch(&agent, content, size).map_err(io::Error::other)
+                };
                 if !matches!(result, Err(FetchError::Full(_)))
-                    || !shed().await.map_err(to_fetch_error)?
+                    || !self.on_disk(shed).await.map_err(to_fetch_error)?
                 {
                     break result?;
                 }

@@ -183,6 +183,11 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             let conflict_text = format!(" keeps them as the snapshot {}", snapshot.short());
             sentence![agent(name), " continued without some changes: ", origin, conflict_text]
         }
+        EventKind::DataHistoryShed { name, count } => {
+            let shed_text =
+                format!(" ran out of room, and deleted {count} of the old snapshots of ");
+            sentence![origin, shed_text, agent(name)]
+        }
         EventKind::DataDiscarded { name, snapshot } => {
             let discard_text = format!(" discarded the snapshot {} of ", snapshot.short());
             sentence![origin, discard_text, agent(name)]
