@@ -350,8 +350,8 @@ impl DataService {
                 }
                 Some(Loss::Unseen) | None => has_lasted(local.waiting_since, Self::COPY_GRACE),
             };
-            status.wait =
-                is_wait_overdue.then(|| DataWait { holder, offer: lineage.head().cloned() });
+            status.wait = is_wait_overdue
+                .then(|| DataWait { holder, offer: lineage.written_head().cloned() });
         }
         Some(status)
     }

@@ -82,8 +82,8 @@ pub(super) fn spare_folder<'c>(
     (lineage.is_discarded(version) || is_replaced && is_safe).then_some(version)
 }
 
-/// Returns the snapshots to delete: discarded ones, and old ancestors of a head that two other
-/// members store.
+/// Returns the snapshots to delete: discarded ones, the empty first one of a removed agent, and old
+/// ancestors of a head that two other members store.
 ///
 /// Old ancestors are deleted only if `former_keeper_at` is set: it holds the current time on a node
 /// that is no keeper. Both that time and the head's timestamp must show that a snapshot is old, so
@@ -104,9 +104,13 @@ pub(super) fn obsolete_snapshots(
                 && head.version.descends_from(&snapshot.version)
         })
     };
+    let is_void = |version: &Version| version.is_empty() && !lineage.is_current(version);
     let base = catalog.folder_snapshot();
     let deletable = catalog.snapshots.iter().filter(|snapshot| Some(*snapshot) != base);
-    let deletable = deletable
-        .filter(|snapshot| lineage.is_discarded(&snapshot.version) || is_expired(snapshot));
+    let deletable = deletable.filter(|snapshot| {
+        lineage.is_discarded(&snapshot.version)
+            || is_void(&snapshot.version)
+            || is_expired(snapshot)
+    });
     deletable.map(DataSnapshot::id).collect()
 }

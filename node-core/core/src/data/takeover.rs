@@ -36,7 +36,7 @@ pub(super) fn verdict(
     let folder = desired.spec.data.as_ref()?;
     let is_unattended = folder.unattended && evidence.waited >= Membership::RETURN_TIME;
     if is_unattended || desired.spec.class == PartitionClass::AnyPartition {
-        return lineage.head().map(|head| HolderState::Lost(head.version.clone()));
+        return lineage.written_head().map(|head| HolderState::Lost(head.version.clone()));
     }
     // A holder that is restarting has no summary for a moment, and may be a portable computer.
     let may_travel = desired.travels(view) || summary_of(view.gossip, holder.node).is_none();

@@ -113,6 +113,12 @@ impl<'a> Lineage<'a> {
         self.head
     }
 
+    /// Returns the head, unless it is the empty folder with which the data set began.
+    #[must_use]
+    pub fn written_head(&self) -> Option<&'a DataSnapshot> {
+        self.head.filter(|head| !head.version.is_empty())
+    }
+
     /// Returns the version of the head, or the empty one; `None` for an agent without data.
     #[must_use]
     pub fn head_version(&self) -> Option<Version> {
@@ -141,7 +147,10 @@ impl<'a> Lineage<'a> {
 
     /// Returns the last snapshots of other data sets under this name.
     pub fn earlier(&self) -> impl Iterator<Item = &'a DataSnapshot> {
-        self.tips.iter().copied().filter(|tip| !self.is_current(&tip.version))
+        self.tips
+            .iter()
+            .copied()
+            .filter(|tip| !self.is_current(&tip.version) && !tip.version.is_empty())
     }
 
     /// Returns `true` if a version belongs to the agent's data set.
@@ -238,7 +247,7 @@ impl<'a> Lineage<'a> {
             // is accepted; all members must be present, so that none hides newer data.
             HolderState::Open => {
                 let all_present = roster.iter().all(|(member, _)| membership.is_present(member));
-                !is_member && all_present && self.head.is_some()
+                !is_member && all_present && self.written_head().is_some()
             }
         };
         if may_continue { DataGate::Open } else { DataGate::Awaits(*node) }

@@ -1,5 +1,6 @@
 //! Catalog of one agent's data on one node: snapshots, the folder, and the last known holder.
 
+mod same_version;
 #[cfg(test)]
 mod tests;
 mod way_back;
@@ -211,11 +212,7 @@ impl Catalog {
         self.label(&snapshot.version, snapshot.before_update);
         if self.snapshot(&snapshot.version).is_none() {
             // History that a retiring member passes on is older than the snapshots here.
-            let descendant = self
-                .snapshots
-                .iter()
-                .position(|later| later.version.descends_from(&snapshot.version));
-            self.snapshots.insert(descendant.unwrap_or(self.snapshots.len()), snapshot);
+            self.insert(snapshot);
             self.prune();
         }
     }
@@ -318,6 +315,8 @@ impl Catalog {
             folder.version =
                 self.add_child(&folder.version, parent.as_ref(), &folder.holder, &capture);
             self.mark_confirmation(&mut folder);
+        } else if parent.is_none() {
+            self.add_empty(&folder, capture);
         }
         folder.is_behind = false;
         if capture.cause != SnapshotCause::Running {

@@ -20,6 +20,18 @@ fn folder_with_the_same_files_makes_no_snapshot() {
 }
 
 #[test]
+fn empty_folder_has_a_snapshot_that_precedes_all_others() {
+    let [mut desktop, mut laptop] = [1, 2].map(|node| Disk::open(node, None));
+    let mut capture = desktop.capture(0, 0);
+    capture.files.count = 0;
+
+    desktop.catalog.capture(&capture);
+
+    let empty = desktop.catalog.tips().next().unwrap();
+    assert!(laptop.write(1, 0).version.descends_from(&empty.version));
+}
+
+#[test]
 fn ancestry_outlives_the_history() {
     let mut desktop = Disk::open(1, None);
     let first = desktop.write(1, 0);
