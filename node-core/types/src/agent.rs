@@ -40,8 +40,8 @@ pub use continuity::ContinuityError;
 pub use data::{DataFolder, DataOperation, DataOutcome, DataReport, DataStart};
 pub use kind::AgentKind;
 pub use lineage::{
-    Change, DataSetId, DataSnapshot, DataTrial, Holder, HolderState, SnapshotCause, SnapshotFiles,
-    SnapshotId, Version,
+    Amendment, Change, DataSetId, DataSnapshot, DataTrial, Holder, HolderState, SnapshotCause,
+    SnapshotFiles, SnapshotId, Version,
 };
 pub use log::{LogFilter, LogLine, LogPosition, LogStream};
 pub use mcp::McpOptions;

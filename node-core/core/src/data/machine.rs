@@ -289,8 +289,10 @@ impl DataService {
                 other_keepers.into_iter().filter(|node| *node != self.me).peekable();
             let sources = lineage.sources(&head.version);
             let is_up_to_date = |node: NodeId| {
-                let known_holder = lineage.record(node).and_then(|record| record.holder.as_ref());
-                sources.contains(&node) && known_holder == local.holder.as_ref()
+                lineage.record(node).is_some_and(|record| {
+                    record.holder == local.holder
+                        && record.tips.iter().any(|tip| tip.includes(head))
+                })
             };
             let is_holder = local.holder.as_ref().is_some_and(|holder| holder.node == self.me);
             let depends_on_me = is_holder || sources == [self.me];
@@ -515,8 +517,7 @@ impl Evaluation<'_> {
             if is_head {
                 self.fetch_way_back(local, out);
             }
-            let is_stored =
-                local.catalog.tips().any(|own_tip| own_tip.version.descends_from(&tip.version));
+            let is_stored = local.catalog.tips().any(|own_tip| own_tip.includes(tip));
             if !is_stored && local.begin_fetch(self.view.now.at) {
                 // Only the head is also kept as standby files.
                 local.is_standby |= is_head;

@@ -90,8 +90,7 @@ impl<'a> Lineage<'a> {
     fn maximal_tips(&self) -> Vec<&'a DataSnapshot> {
         let mut tips: Vec<&DataSnapshot> = Vec::new();
         for tip in self.present().flat_map(|(_, record)| &record.tips) {
-            let is_covered =
-                tips.iter().any(|listed_tip| listed_tip.version.descends_from(&tip.version));
+            let is_covered = tips.iter().any(|listed_tip| listed_tip.includes(tip));
             if !is_covered && !self.is_discarded(&tip.version) {
                 tips.retain(|listed_tip| !tip.version.descends_from(&listed_tip.version));
                 tips.push(tip);

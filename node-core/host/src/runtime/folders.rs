@@ -191,11 +191,18 @@ impl DataFolders {
         self.expect_owners(name, owners)?;
         let has_files = path.join(FILES).is_dir();
         // First reconciles the catalog with the presence of the folder on the disk.
-        let old_catalog = self.update(name, |catalog| match (&catalog.folder, has_files) {
+        self.update(name, |catalog| match (&catalog.folder, has_files) {
             (Some(_), false) => catalog.folder = None,
             (None, true) => catalog.adopt_folder(self.node, start.set),
             (Some(_), true) | (None, false) => {}
         })?;
+        if has_files && !self.catalog(name).has_folder_for(start) {
+            // Changes that this snapshot finds may turn the folder into a descendant of `start`.
+            let context = SnapshotContext::without_instance(SnapshotCause::Stopped);
+            self.snapshot(name, &mut folder, context)?;
+        }
+
+        let old_catalog = self.catalog(name);
         let open = |catalog: &mut Catalog| {
             catalog.open(self.node, start);
             catalog.exclude = exclude.to_vec();
@@ -216,13 +223,6 @@ impl DataFolders {
                 result?;
             }
         } else {
-            if has_files {
-                self.snapshot(
-                    name,
-                    &mut folder,
-                    SnapshotContext::without_instance(SnapshotCause::Stopped),
-                )?;
-            }
             let _staging = agent_entry.staging.lock();
             let content = start.snapshot.as_ref().map(|snapshot| snapshot.files.content);
             self.write_staged(name, content)?;

@@ -16,9 +16,9 @@ pub use self::way_back::BeforeUpdate;
 use crate::{
     DurationExt as _,
     agent::{
-        Change, Confirmation, DataSetId, DataSnapshot, DataStart, DataTrial, Holder, HolderState,
-        Replacement, ReplacementStage, SideRecord, SnapshotCause, SnapshotFiles, SnapshotId,
-        Version,
+        Amendment, Change, Confirmation, DataSetId, DataSnapshot, DataStart, DataTrial, Holder,
+        HolderState, Replacement, ReplacementStage, SideRecord, SnapshotCause, SnapshotFiles,
+        SnapshotId, Version,
     },
     hlc::Stamp,
     ids::NodeId,
@@ -79,11 +79,20 @@ pub struct FolderState {
     pub is_behind: bool,
     #[serde(default)]
     pub confirmation: Confirmation,
+    /// Snapshot of `version` from which the files descend.
+    #[serde(default)]
+    pub amendment: Amendment,
 }
 
 impl FolderState {
     fn new(holder: Holder, version: Version) -> Self {
-        Self { holder, version, is_behind: false, confirmation: Confirmation::Confirmed }
+        Self {
+            holder,
+            version,
+            is_behind: false,
+            confirmation: Confirmation::Confirmed,
+            amendment: Amendment::default(),
+        }
     }
 
     /// Returns `true` if a program may have made changes that are in no snapshot.
@@ -131,13 +140,14 @@ impl Catalog {
             let descends =
                 if was_ancestor { Version::may_descend_from } else { Version::descends_from };
             let is_later = |other: &DataSnapshot| {
-                other.change != snapshot.change && descends(&other.version, &snapshot.version)
+                (other.change != snapshot.change || other.amendment > snapshot.amendment)
+                    && descends(&other.version, &snapshot.version)
             };
             !self.snapshots.iter().rev().any(is_later)
         })
     }
 
-    /// Returns the snapshot with exactly this version.
+    /// Returns the latest snapshot with exactly this version.
     #[must_use]
     pub fn snapshot(&self, version: &Version) -> Option<&DataSnapshot> {
         self.snapshots.iter().rev().find(|snapshot| snapshot.version == *version)
@@ -146,17 +156,23 @@ impl Catalog {
     /// Returns the snapshot from which the files of the folder descend.
     #[must_use]
     pub fn folder_snapshot(&self) -> Option<&DataSnapshot> {
-        self.snapshot(&self.folder.as_ref()?.version)
+        let FolderState { version, amendment, .. } = self.folder.as_ref()?;
+        let is_exact = |own: &&DataSnapshot| own.version == *version && own.amendment == *amendment;
+        self.snapshots.iter().rfind(is_exact).or_else(|| self.snapshot(version))
     }
 
     /// Returns `true` if an instance that begins with `start` can use the existing folder
     /// unchanged.
     #[must_use]
     pub fn has_folder_for(&self, start: &DataStart) -> bool {
-        self.folder.as_ref().is_some_and(|folder| folder.version.descends_from(&start.version()))
+        let Some(folder) = &self.folder else { return false };
+        let is_amended = start.snapshot.as_ref().is_some_and(|snapshot| {
+            snapshot.version == folder.version && snapshot.amendment > folder.amendment
+        });
+        folder.version.descends_from(&start.version()) && (folder.is_open() || !is_amended)
     }
 
-    /// Returns `true` if `files`, read from the folder, equal the files of the folder's version.
+    /// Returns `true` if `files`, read from the folder, have the names and bytes of its version.
     #[must_use]
     pub fn is_unchanged(&self, files: &SnapshotFiles) -> bool {
         match self.folder_snapshot() {
@@ -210,7 +226,7 @@ impl Catalog {
     /// Adds a snapshot taken by another node. All of its files must be stored on this node.
     pub fn add(&mut self, snapshot: DataSnapshot) {
         self.label(&snapshot.version, snapshot.before_update);
-        if self.snapshot(&snapshot.version).is_none() {
+        if self.snapshot(&snapshot.version).is_none_or(|own| own.amendment < snapshot.amendment) {
             // History that a retiring member passes on is older than the snapshots here.
             self.insert(snapshot);
             self.prune();
@@ -261,12 +277,13 @@ impl Catalog {
     /// the folder has been replaced by the files of `start`.
     pub fn open(&mut self, me: NodeId, start: &DataStart) {
         let holder = self.become_holder(me, start, HolderState::Open);
-        let reusable_folder =
-            self.folder.take().filter(|folder| folder.version.descends_from(&start.version()));
+        let is_reused = self.has_folder_for(start);
+        let reusable_folder = self.folder.take().filter(|_| is_reused);
+        let amendment = start.snapshot.as_ref().map(|base| base.amendment).unwrap_or_default();
         self.folder = Some(match reusable_folder {
             Some(folder) if folder.holder.term == holder.term => FolderState { holder, ..folder },
             Some(folder) => FolderState { holder, confirmation: Confirmation::Confirmed, ..folder },
-            None => FolderState::new(holder, start.version()),
+            None => FolderState { amendment, ..FolderState::new(holder, start.version()) },
         });
         let base = self.folder_snapshot();
         let begin = |update: Stamp| {
@@ -315,7 +332,10 @@ impl Catalog {
             folder.version =
                 self.add_child(&folder.version, parent.as_ref(), &folder.holder, &capture);
             self.mark_confirmation(&mut folder);
-        } else if parent.is_none() {
+            folder.amendment = Amendment::default();
+        } else if let Some(base) = parent {
+            self.amend(&mut folder, base, capture);
+        } else {
             self.add_empty(&folder, capture);
         }
         folder.is_behind = false;
@@ -464,6 +484,7 @@ impl Catalog {
             os: capture.os.map(str::to_owned).or_else(|| parent?.os.clone()),
             precedence: SideRecord::inherit(parent, &self.overruled),
             before_update: None,
+            amendment: Amendment::default(),
         });
         version
     }
@@ -513,6 +534,7 @@ impl Catalog {
 
     /// Thins out the history of each data set.
     fn prune(&mut self) {
+        self.drop_outdated_amendments();
         let mut retained_ids = self.required_snapshot_ids();
         let sets: BTreeSet<DataSetId> =
             self.snapshots.iter().map(|snapshot| snapshot.version.set).collect();

@@ -167,7 +167,7 @@ impl Version {
 pub struct SnapshotFiles {
     /// Tree in the content store.
     pub content: ContentId,
-    /// Hash of the file names and contents only; a folder with the same digest has not changed.
+    /// Hash of the file names and contents only; a folder with the same digest keeps its version.
     pub digest: ContentId,
     /// Size of all files, in bytes.
     pub size: u64,
@@ -225,6 +225,17 @@ pub struct DataSnapshot {
     /// Label of the last snapshot before an update; added when the new version starts.
     #[serde(default)]
     pub before_update: Option<BeforeUpdate>,
+    #[serde(default)]
+    pub amendment: Amendment,
+}
+
+/// Order among the snapshots of one version, which differ only in the access rights, owners, times
+/// and extended attributes of their files. The first snapshot has the default value.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Amendment {
+    /// Term of the holder that saw the change.
+    pub term: u64,
+    pub count: u64,
 }
 
 /// Trial of a new version of an agent, and the files to which its data returns if the trial fails.
@@ -244,7 +255,15 @@ impl DataSnapshot {
     /// Returns the identifier.
     #[must_use]
     pub fn id(&self) -> SnapshotId {
-        self.change.id()
+        let Amendment { term, count } = self.amendment;
+        Change { writer: self.change.writer ^ term.rotate_left(40) ^ count, ..self.change }.id()
+    }
+
+    /// Returns `true` if this snapshot is `other`, amends it, or descends from it.
+    #[must_use]
+    pub fn includes(&self, other: &Self) -> bool {
+        self.version.descends_from(&other.version)
+            && (self.change != other.change || self.amendment >= other.amendment)
     }
 
     /// Returns the trees that a node needs to store the snapshot.

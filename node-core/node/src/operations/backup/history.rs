@@ -304,6 +304,7 @@ fn snapshot_view(stored: &StoredSnapshot, standing: SnapshotStanding) -> Snapsho
     let cause = match snapshot.before_update {
         Some(label) => format!("before the update from version {}", label.last),
         None if snapshot.trial.is_some() => "during an update".to_owned(),
+        None if snapshot.amendment.count > 0 => "permissions or times changed".to_owned(),
         None => cause.to_owned(),
     };
     SnapshotView {

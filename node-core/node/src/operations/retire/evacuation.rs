@@ -109,7 +109,9 @@ fn retained_only_on(history: &History, member: NodeId) -> Vec<DataSnapshot> {
     let whole = history.as_catalog();
     let sole = history.all().filter(|selected| selected.view.nodes == [member]);
     let mut snapshots: Vec<DataSnapshot> = sole.map(|selected| selected.snapshot).collect();
-    snapshots.retain(|snapshot| whole.snapshot(&snapshot.version).is_some());
+    snapshots.retain(|snapshot| {
+        whole.snapshot(&snapshot.version).map(DataSnapshot::id) == Some(snapshot.id())
+    });
     snapshots.sort_by_key(|snapshot| Reverse(snapshot.taken));
     snapshots
 }

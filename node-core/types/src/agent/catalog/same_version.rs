@@ -1,7 +1,7 @@
 //! Snapshots that leave the version of their folder as it is, and so never cause a conflict.
 
 use super::{Capture, Catalog, FolderState};
-use crate::agent::{Change, DataSnapshot, Precedence, SnapshotCause};
+use crate::agent::{Amendment, Change, DataSnapshot, SideRecord, SnapshotCause};
 
 impl Catalog {
     /// Adds the snapshot of a folder that has never had a file. It has the same id on every node.
@@ -19,16 +19,50 @@ impl Catalog {
             served: None,
             trial: None,
             os: None,
-            precedence: Precedence::default(),
+            precedence: SideRecord::default(),
             before_update: None,
+            amendment: Amendment::default(),
         };
         self.insert(snapshot);
     }
 
-    /// Inserts a snapshot before its descendants.
+    /// Amends `base`, the snapshot of the folder, if the attributes of its files have changed.
+    pub(super) fn amend(
+        &mut self,
+        folder: &mut FolderState,
+        base: DataSnapshot,
+        capture: &Capture,
+    ) {
+        if base.files.content == capture.files.content {
+            return;
+        }
+
+        let Amendment { term, count } = base.amendment;
+        folder.amendment = Amendment { term: term.max(folder.holder.term), count: count + 1 };
+        self.insert(DataSnapshot {
+            files: capture.files,
+            taken: capture.taken,
+            trial: self.trial,
+            amendment: folder.amendment,
+            ..base
+        });
+    }
+
+    /// Keeps only the first and the last snapshot of each version, and that of the folder. A program
+    /// that keeps touching a file would otherwise crowd out the history.
+    pub(super) fn drop_outdated_amendments(&mut self) {
+        let is_outdated = |snapshot: &&DataSnapshot| {
+            snapshot.amendment != Amendment::default()
+                && self.snapshot(&snapshot.version) != Some(*snapshot)
+                && self.folder_snapshot() != Some(*snapshot)
+        };
+        let ids: Vec<_> = self.snapshots.iter().filter(is_outdated).map(DataSnapshot::id).collect();
+        self.snapshots.retain(|snapshot| !ids.contains(&snapshot.id()));
+    }
+
+    /// Inserts a snapshot before its amendments and descendants.
     pub(super) fn insert(&mut self, snapshot: DataSnapshot) {
-        let descendant =
-            self.snapshots.iter().position(|later| later.version.descends_from(&snapshot.version));
+        let descendant = self.snapshots.iter().position(|later| later.includes(&snapshot));
         self.snapshots.insert(descendant.unwrap_or(self.snapshots.len()), snapshot);
     }
 }

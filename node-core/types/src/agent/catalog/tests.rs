@@ -32,6 +32,27 @@ fn empty_folder_has_a_snapshot_that_precedes_all_others() {
 }
 
 #[test]
+fn changed_attributes_travel_without_a_new_version() {
+    let mut desktop = Disk::open(1, None);
+    let first = desktop.write(1, 0);
+    desktop.catalog.capture(&Capture { cause: SnapshotCause::Stopped, ..desktop.capture(1, 0) });
+    let mut laptop = Disk::open(2, Some(&first));
+
+    for mode in 1..=9 {
+        let mut capture = laptop.capture(1, MINUTE);
+        capture.files.content = ContentId([mode; 32]);
+        laptop.catalog.capture(&capture);
+    }
+    let amended = laptop.catalog.folder_snapshot().cloned().unwrap();
+    desktop.catalog.add(amended.clone());
+
+    assert_eq!((amended.files.content, &amended.version), (ContentId([9; 32]), &first.version));
+    assert_eq!(desktop.catalog.tips().collect::<Vec<_>>(), [&amended]);
+    assert!(!desktop.catalog.has_folder_for(&start(Some(&amended))));
+    assert_eq!(laptop.catalog.snapshots, [first, amended]);
+}
+
+#[test]
 fn ancestry_outlives_the_history() {
     let mut desktop = Disk::open(1, None);
     let first = desktop.write(1, 0);
