@@ -10,17 +10,19 @@ mod tests;
 use std::{
     collections::BTreeMap,
     fs,
-    io::{self, ErrorKind, Read as _},
+    io::{self, ErrorKind, Read},
     path::{Path, PathBuf},
 };
 
 use covey_os::clock;
-use covey_types::{content::ObjectId, wire};
+use covey_types::{ContentId, content::ObjectId, wire};
 
 use crate::{
-    ContentError,
+    ContentError, ContentStore, FileChange, FileKind,
     disk::{self, FolderHandle, Stat, StatKind},
+    page::Entry,
     path::TreePath,
+    stamps::PYTHON_CACHE,
     walk::{self, DiskEntry},
 };
 
@@ -192,16 +194,61 @@ impl Installation {
     }
 }
 
+impl ContentStore {
+    /// Returns `true` if two snapshots differ only in installed files, and in caches of Python.
+    ///
+    /// # Errors
+    ///
+    /// [`ContentError::NoFile`] if `after` has no installed files, a missing part, and I/O errors.
+    pub fn differs_only_in_program(
+        &self,
+        before: ContentId,
+        after: ContentId,
+    ) -> Result<bool, ContentError> {
+        let open = |tree: ContentId, path: &TreePath| {
+            let entries = self.entries_at(tree, path)?;
+            self.file(entries.get(path).and_then(Entry::content).ok_or_else(|| path.to_error())?)
+        };
+        let manifest_of =
+            |tree| Ok::<_, ContentError>(decode_manifest(open(tree, &manifest_path())?)?);
+        let old_manifest = manifest_of(before).unwrap_or_default();
+        let new_manifest = manifest_of(after)?;
+
+        for change in self.diff(before, after)? {
+            let (file, tree, manifest) = match change {
+                FileChange::Added(file) | FileChange::Changed { after: file, .. } => {
+                    (file, after, &new_manifest)
+                }
+                FileChange::Removed(file) => (file, before, &old_manifest),
+            };
+            let path = TreePath::from_path(&file.path)?;
+            let is_cache = path.parent().to_path().ends_with(PYTHON_CACHE);
+            if is_cache || file.kind == FileKind::Folder || path == manifest_path() {
+                continue;
+            }
+
+            let Some(hashes) = manifest.get(&path) else { return Ok(false) };
+            if file.kind == FileKind::File && !hashes.contains(&file_hash(open(tree, &path)?)?) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+}
+
 fn manifest_path() -> TreePath {
     TreePath::default().join(MANIFEST.as_ref())
 }
 
 /// Reads the manifest of a folder. A missing or damaged one is empty, so all files count as data.
 fn read_manifest(folder: &FolderHandle) -> io::Result<Manifest> {
-    let file = match disk::open_file(&folder.place(&manifest_path())?) {
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Manifest::new()),
-        file => file?,
-    };
+    match disk::open_file(&folder.place(&manifest_path())?) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(Manifest::new()),
+        file => decode_manifest(file?),
+    }
+}
+
+fn decode_manifest(file: impl Read) -> io::Result<Manifest> {
     let mut bytes = Vec::new();
     file.take(MAX_MANIFEST_SIZE).read_to_end(&mut bytes)?;
 
@@ -212,16 +259,16 @@ fn read_manifest(folder: &FolderHandle) -> io::Result<Manifest> {
 
 /// Returns the hash of a file or link; `None` if the path has neither.
 fn hash_of(folder: &FolderHandle, path: &TreePath) -> io::Result<Option<ObjectId>> {
-    let mut hasher = blake3::Hasher::new();
     match folder.find(path)?.map(|stat| stat.kind) {
-        Some(StatKind::File) => {
-            hasher.update(b"f").update_reader(disk::open_file(&folder.place(path)?)?)?;
-        }
+        Some(StatKind::File) => file_hash(disk::open_file(&folder.place(path)?)?).map(Some),
         Some(StatKind::Link) => {
             let target = folder.place(path)?.read_link()?;
-            hasher.update(b"l").update(target.as_os_str().as_encoded_bytes());
+            Ok(Some(ObjectId(blake3::derive_key("link", target.as_os_str().as_encoded_bytes()))))
         }
-        Some(StatKind::Folder | StatKind::Special) | None => return Ok(None),
+        Some(StatKind::Folder | StatKind::Special) | None => Ok(None),
     }
-    Ok(Some(ObjectId(hasher.finalize().into())))
+}
+
+fn file_hash(file: impl Read) -> io::Result<ObjectId> {
+    Ok(ObjectId(blake3::Hasher::new().update_reader(file)?.finalize().into()))
 }

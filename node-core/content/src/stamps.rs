@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// Folder in which Python caches the compiled form of a program.
-const PYTHON_CACHE: &str = "__pycache__";
+pub(crate) const PYTHON_CACHE: &str = "__pycache__";
 
 /// Sizes and times of the files in a folder at one moment.
 #[derive(Debug, Default, Serialize, Deserialize)]

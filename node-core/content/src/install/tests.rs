@@ -44,6 +44,21 @@ fn database_with_a_journal_counts_as_changed() {
     assert_eq!(read(folder.path(), "db"), "seed");
 }
 
+#[test]
+fn update_alone_is_no_change_of_data() {
+    let [folder, store_folder] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let store = ContentStore::open(store_folder.path().to_owned(), 1 << 30).unwrap();
+    let snapshot = || store.put_tree(folder.path()).unwrap();
+    install(folder.path(), &[("app", "1"), ("old", "1"), ("db", "seed")]);
+    let before = snapshot();
+
+    install(folder.path(), &[("app", "2"), ("db", "seed")]);
+    assert!(store.differs_only_in_program(before, snapshot()).unwrap());
+
+    fs::write(folder.path().join("db"), "rows").unwrap();
+    assert!(!store.differs_only_in_program(before, snapshot()).unwrap());
+}
+
 /// Installs files, and returns the conflict.
 fn install(folder: &Path, files: &[(&str, &str)]) -> Option<PathBuf> {
     let sent = tempfile::tempdir().unwrap();

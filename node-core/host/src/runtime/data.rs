@@ -163,7 +163,7 @@ impl InstanceFolder {
         let result = host.on_disk(move |folders| folders.undo_trial(&name, start)).await;
         let start = result.map_err(|error| FetchError::Store(error.to_string()))?;
         if let Some(log) = self.log.get() {
-            let text = "restored its data folder to the state before the update; the changes since \
+            let text = "restored its data folder to the state before the update; any writes since \
                         then are kept as a conflict";
             log.write(LogStream::Host, text.to_owned());
         }

@@ -356,6 +356,15 @@ impl DataFolders {
         let Some(trial) = start.trial_to_undo() else { return Ok(start) };
         let _guard = self.guard();
         let files = trial.before.map_or_else(|| self.store_empty_folder(name), Ok)?;
+        // The files of the failed version are no writes that a person has to decide about.
+        if let Some(last) = &start.snapshot
+            && self
+                .content
+                .differs_only_in_program(files.content, last.files.content)
+                .unwrap_or(false)
+        {
+            start.fork = Some(last.version.position());
+        }
         let context = SnapshotContext::without_instance(SnapshotCause::Restored);
         let capture = self.capture(files, context)?;
         self.update(name, |catalog| start = catalog.undo_trial(self.node, &start, &capture))?;

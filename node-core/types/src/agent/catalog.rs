@@ -307,7 +307,7 @@ impl Catalog {
     /// Records `capture`, the files from before a trial, as a snapshot beside which the changes of
     /// the trial are a conflict. Returns the start from that snapshot.
     pub fn undo_trial(&mut self, me: NodeId, start: &DataStart, capture: &Capture) -> DataStart {
-        let fork = start.trial_to_undo().map(|trial| trial.position);
+        let fork = start.fork.or(start.trial_to_undo().map(|trial| trial.position));
         self.put(me, &DataStart { fork, ..start.clone() }, capture);
         DataStart {
             snapshot: self.snapshots.last().cloned(),
