@@ -175,12 +175,7 @@ impl JobExecution {
         };
         self.jobs.close_spool(id);
         let has_begun = !matches!(end, AttemptEnd::NotStarted { .. } | AttemptEnd::Unable { .. });
-        let has_result = matches!(end, AttemptEnd::Done { .. });
-        let written: &[&str] = match (is_prepared, has_result) {
-            (false, _) => &[],
-            (true, true) => &[WORK],
-            (true, false) => &[WORK, FETCHED],
-        };
+        let written = if is_prepared { undelivered_folders(&end) } else { &[] };
         let leftovers = self.host.leftovers().clone();
         let clean_up = move || {
             if has_begun {
@@ -522,6 +517,16 @@ fn recover_interrupted(parent: &Path, leftovers: &Leftovers) -> io::Result<BTree
     Ok(jobs)
 }
 
+/// Returns the subfolders of an ended job whose files may reach nobody. The result of a failed job
+/// is not always delivered.
+fn undelivered_folders(end: &AttemptEnd) -> &'static [&'static str] {
+    let has_succeeded = matches!(
+        end,
+        AttemptEnd::Done { value: TaskValue::Job(result), .. } if result.exit.is_success()
+    );
+    if has_succeeded { &[WORK] } else { &[WORK, FETCHED] }
+}
+
 /// Sets aside what a job wrote to its subfolders `written`, and deletes its other files. The folder
 /// stays, and marks the job as begun until its end is reported (J3).
 fn clear_but_keep_marker(folder: &Path, job: u64, written: &[&str], leftovers: &Leftovers) {
@@ -834,7 +839,7 @@ mod tests {
     fn job_counts_as_started_until_its_end_is_reported() {
         let root = tempfile::tempdir().unwrap();
         fs::create_dir_all(root.path().join("17/work")).unwrap();
-        fs::write(root.path().join("17/work/result"), "half").unwrap();
+        fs::write(root.path().join("17/work").join("result"), "half").unwrap();
         let kept = tempfile::tempdir().unwrap();
         let leftovers = Leftovers::new(kept.path().to_owned(), covey_os::clock::wall);
 
