@@ -497,6 +497,7 @@ impl DataFolders {
         let catalog = self.catalog(name);
         let last =
             folder.scanned.or(catalog.folder_snapshot().map(|snapshot| snapshot.files.content));
+        let last = last.filter(|_| !is_on_tmpfs(&path));
         let proxy = self.proxy_for(name)?;
         let measure = |limit| {
             self.content.unstored_size(proxy.as_ref(), &path, &catalog.exclude, last, limit)
@@ -576,6 +577,20 @@ fn snapshot_trees(catalog: &Catalog) -> Vec<ContentId> {
 fn files_of(summary: StoredFolder) -> SnapshotFiles {
     let StoredFolder { content, digest, size, files } = summary;
     SnapshotFiles { content, digest, size, count: files }
+}
+
+/// Returns `true` for a folder on a tmpfs, where a write to mapped memory changes no time of the
+/// file. Only reading all files finds such a change.
+#[cfg(target_os = "linux")]
+fn is_on_tmpfs(folder: &Path) -> bool {
+    const TMPFS_MAGIC: rustix::fs::FsWord = 0x0102_1994;
+
+    rustix::fs::statfs(folder).is_ok_and(|volume| volume.f_type == TMPFS_MAGIC)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn is_on_tmpfs(_: &Path) -> bool {
+    false
 }
 
 /// Reads the catalog in the directory of an agent. Without a catalog, a data folder there has an
