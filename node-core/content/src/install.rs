@@ -10,7 +10,7 @@ mod tests;
 use std::{
     collections::BTreeMap,
     fs,
-    io::{self, ErrorKind, Read},
+    io::{self, BufRead as _, BufReader, ErrorKind, Read},
     path::{Path, PathBuf},
 };
 
@@ -270,5 +270,15 @@ fn hash_of(folder: &FolderHandle, path: &TreePath) -> io::Result<Option<ObjectId
 }
 
 fn file_hash(file: impl Read) -> io::Result<ObjectId> {
-    Ok(ObjectId(blake3::Hasher::new().update_reader(file)?.finalize().into()))
+    let mut reader = BufReader::with_capacity(64 << 10, file);
+    let mut hasher = blake3::Hasher::new();
+    loop {
+        let bytes = reader.fill_buf()?;
+        let length = bytes.len();
+        if length == 0 {
+            return Ok(ObjectId(hasher.finalize().into()));
+        }
+        hasher.update(bytes);
+        reader.consume(length);
+    }
 }
