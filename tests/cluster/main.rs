@@ -63,6 +63,8 @@ mod first_hour;
 #[cfg(test)]
 mod frozen;
 #[cfg(test)]
+mod generated;
+#[cfg(test)]
 mod guard;
 #[cfg(test)]
 mod harness;

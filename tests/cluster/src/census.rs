@@ -1,6 +1,7 @@
 //! Counts the actual agent processes on all hosts, independent of the nodes' reports.
 
 use std::{
+    borrow::Borrow,
     collections::BTreeMap,
     fs::{self, DirEntry},
     path::Path,
@@ -27,12 +28,12 @@ pub fn processes_of(agent: &str, nodes: &[Node]) -> Vec<AgentProcess> {
 
 /// Running processes of all agents that any of `nodes` started.
 #[must_use]
-pub fn all_processes(nodes: &[Node]) -> BTreeMap<String, Vec<AgentProcess>> {
+pub fn all_processes(nodes: &[impl Borrow<Node>]) -> BTreeMap<String, Vec<AgentProcess>> {
     let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
     let mut processes_by_agent: BTreeMap<String, Vec<AgentProcess>> = BTreeMap::new();
     for entry in entries {
         if let Some((agent, process)) = agent_process(&entry)
-            && nodes.iter().any(|node| node.id() == process.node)
+            && nodes.iter().any(|node| node.borrow().id() == process.node)
         {
             processes_by_agent.entry(agent).or_default().push(process);
         }

@@ -70,12 +70,16 @@ fn creator_pid(namespace: &str) -> Option<u32> {
 /// Kills the processes in a namespace and removes it. Errors are ignored: another test may do the
 /// same at this moment.
 pub(crate) fn remove(namespace: &str) {
-    let pids = Command::new("ip").args(["netns", "pids", namespace]).output();
-    let pids = pids.map(|output| String::from_utf8_lossy(&output.stdout).into_owned());
-    for pid in pids.unwrap_or_default().lines().filter_map(|line| line.trim().parse().ok()) {
-        if let Some(pid) = Pid::from_raw(pid) {
-            let _gone = kill_process(pid, Signal::KILL);
-        }
+    for pid in pids_in(namespace) {
+        let _gone = kill_process(pid, Signal::KILL);
     }
     drop(Command::new("ip").args(["netns", "del", namespace]).output());
+}
+
+/// Returns the processes in a namespace.
+pub(crate) fn pids_in(namespace: &str) -> Vec<Pid> {
+    let pids = Command::new("ip").args(["netns", "pids", namespace]).output();
+    let pids = pids.map(|output| String::from_utf8_lossy(&output.stdout).into_owned());
+    let parse = |line: &str| Pid::from_raw(line.trim().parse().ok()?);
+    pids.unwrap_or_default().lines().filter_map(parse).collect()
 }

@@ -179,7 +179,7 @@ pub fn pair(joiner: &Node, host: &Node) {
 }
 
 /// Pairs two nodes; `joiner` gets this role.
-fn pair_as(role: Role, joiner: &Node, host: &Node) {
+pub fn pair_as(role: Role, joiner: &Node, host: &Node) {
     joiner.await_nearby(host);
     joiner.request(&RequestJoin { node: host.id() });
 

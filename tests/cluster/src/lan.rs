@@ -199,6 +199,15 @@ impl Lan {
         shape(&self.namespace(host), &command);
     }
 
+    /// Limits the rate at which a host receives, in Mbit/s; `None` ends the limit.
+    pub fn limit_inbound(&self, host: u8, mbit_per_second: Option<u32>) {
+        let queue = match mbit_per_second {
+            Some(rate) => format!("tbf rate {rate}mbit burst 32kb latency 100ms"),
+            None => "pfifo".to_owned(),
+        };
+        shape(&self.switch(), &format!("qdisc replace dev p{host} root {queue}\n"));
+    }
+
     /// Drops packets of a host that match one of the `nft` rules, such as `udp dport 5353`;
     /// replaces earlier rules.
     pub fn drop_matching_packets(&self, host: u8, inbound_rules: &[&str], outbound_rules: &[&str]) {
@@ -247,7 +256,7 @@ impl Lan {
         format!("{}-rt", self.name)
     }
 
-    fn namespace(&self, host: u8) -> String {
+    pub(crate) fn namespace(&self, host: u8) -> String {
         assert!((1..=self.hosts).contains(&host), "there is no host {host}");
         format!("{}-h{host}", self.name)
     }

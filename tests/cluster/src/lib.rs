@@ -59,6 +59,7 @@ mod node;
 mod panel;
 mod podman;
 mod privileges;
+mod processes;
 mod requests;
 mod slow;
 mod spec;
@@ -72,7 +73,7 @@ pub use agent::{
 };
 pub use capture::Tap;
 pub use census::{AgentProcess, all_processes, processes_of};
-pub use cluster::{Cluster, pair, start_all};
+pub use cluster::{Cluster, pair, pair_as, start_all};
 pub use control_client::{Caller, ErrorResponse};
 pub use docker::{Docker, Registry};
 pub use expect::{TIMEOUT, await_eq, await_ok, await_some, await_state, until};
@@ -84,6 +85,7 @@ pub use node::{CliOutput, Node};
 pub use panel::{Panel, PanelPage};
 pub use podman::Podman;
 pub use privileges::{require_root, skip};
+pub use processes::FrozenHost;
 pub use requests::{
     acquire_lock, add_to_counter, agent_call, append_event, ask_model, broadcast_to, get_counter,
     get_variable, move_agent, named, register_name, session_of, set_variable, strings,

@@ -19,7 +19,7 @@ use crate::{
     api::NodeId,
     cleanup::{NODE_FOLDER, remove_folder},
     control_client::{Caller, ControlEndpoint},
-    eventually,
+    eventually, field,
 };
 
 /// Number of log lines that a failed test prints.
@@ -213,7 +213,11 @@ impl Node {
             ControlEndpoint::from_json(&control_file).filter(|_| is_own_process).ok_or(text)
         });
         self.endpoint = Some(endpoint);
-        self.id = Some(self.status().node);
+
+        // The other fields of the status may be those of another version.
+        let status = self.ask("status.get", &json!({}));
+        let status = status.unwrap_or_else(|error| panic!("{} has no status: {error}", self.name));
+        self.id = Some(field(&status, "/node"));
     }
 
     /// Kills the process.
@@ -406,7 +410,9 @@ impl Node {
         fs::read_to_string(self.log_path()).unwrap_or_default()
     }
 
-    fn covey(&self) -> Command {
+    /// Returns the command `covey` for this node. Start it [inside](Lan::inside) the host.
+    #[must_use]
+    pub fn covey(&self) -> Command {
         self.with_data(Command::new(&self.program))
     }
 

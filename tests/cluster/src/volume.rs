@@ -7,7 +7,9 @@ use std::{
     process::Command,
 };
 
-use crate::Node;
+use rustix::fs::{FallocateFlags, fallocate};
+
+use crate::{Node, until};
 
 /// Bytes per write when filling a volume; less than a page stays free.
 const CHUNK_SIZE: usize = 4_096;
@@ -98,7 +100,8 @@ impl Volume {
 
     fn mount_image(&self) {
         let image = self.image.as_deref().and_then(Path::to_str).unwrap_or_default();
-        mount(&["-o", "loop,errors=remount-ro", image], &self.path);
+        // By default, ext4 makes up for a sync that is missing before a rename.
+        mount(&["-o", "loop,errors=remount-ro,noauto_da_alloc", image], &self.path);
     }
 
     /// Triggers a file system error: the volume turns read-only, even for open files.
@@ -120,7 +123,11 @@ impl Volume {
     ///
     /// If the volume is in use.
     pub fn remount(&self) {
-        run("umount", Command::new("umount").arg(&self.path));
+        // The threads of a killed process close their files a moment later.
+        until("the volume is unmounted", || {
+            let output = Command::new("umount").arg(&self.path).output();
+            output.is_ok_and(|output| output.status.success())
+        });
 
         // A mount namespace of another test may have copied the mount, which keeps the broken file
         // system alive. Removing the mount point detaches all copies: see mount_namespaces(7).
@@ -128,6 +135,43 @@ impl Volume {
         result.unwrap_or_else(|error| panic!("cannot renew {}: {error}", self.path.display()));
 
         self.mount_image();
+    }
+
+    /// Saves an image of the volume at one instant, like a snapshot of a virtual machine.
+    ///
+    /// # Panics
+    ///
+    /// If the volume is in memory.
+    pub fn save_image(&self) {
+        let script = r#"trap 'fsfreeze -u "$0"' EXIT; fsfreeze -f "$0" && cp "$1" "$1.saved""#;
+        run("cp", Command::new("sh").args(["-c", script]).arg(&self.path).args(&self.image));
+    }
+
+    /// Returns the volume to the last image of [`Self::save_image`].
+    ///
+    /// # Panics
+    ///
+    /// If the volume is in use, or has no image.
+    pub fn restore_image(&self) {
+        let script = r#"cp --remove-destination "$0.saved" "$0""#;
+        run("cp", Command::new("sh").args(["-c", script]).args(&self.image));
+        self.remount();
+    }
+
+    /// Fills the volume durably until at most `free_mib` mebibytes are left, without writing the
+    /// bytes. Replaces an earlier filling.
+    ///
+    /// # Panics
+    ///
+    /// If no file can be created.
+    pub fn fill_up_to(&self, free_mib: u64) {
+        let result = File::create(self.filler_path()).and_then(|file| {
+            // On ext4, the file keeps the blocks that it got before the error.
+            let _no_space = fallocate(&file, FallocateFlags::empty(), 0, 1 << 32);
+            file.set_len(file.metadata()?.len().saturating_sub(free_mib << 20))?;
+            file.sync_all()
+        });
+        result.unwrap_or_else(|error| panic!("cannot fill the volume: {error}"));
     }
 
     /// Fills the volume.
@@ -142,13 +186,15 @@ impl Volume {
         while file.write_all(&[1; CHUNK_SIZE]).is_ok() {}
     }
 
-    /// Frees the space again.
+    /// Frees the space again, durably.
     ///
     /// # Panics
     ///
-    /// If the volume was not filled.
+    /// If the volume is read-only.
     pub fn free(&self) {
-        let result = fs::remove_file(self.filler_path());
+        let result = File::create(self.filler_path())
+            .and_then(|file| file.sync_all())
+            .and_then(|()| fs::remove_file(self.filler_path()));
         result.unwrap_or_else(|error| panic!("cannot create or remove the filler file: {error}"));
     }
 

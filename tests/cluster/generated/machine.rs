@@ -1,0 +1,118 @@
+//! One computer: a node on its own disk, with a power switch and a cable.
+
+use std::{
+    env,
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
+
+use covey_cluster::{FrozenHost, Lan, Node, Volume};
+use covey_history::{Computer, Home};
+use serde_json::{Value, json};
+
+/// Size of a disk. The content store leaves 64 MiB free, and the Raft store reserves more.
+const DISK_MIB: u32 = 600;
+
+/// Way in which a computer has left the cluster, or may have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Departure {
+    Left,
+    Retired,
+    Destroyed,
+}
+
+pub(super) struct Machine {
+    /// Comes first, so that it is unmounted before the folder of the node is removed.
+    pub(super) volume: Volume,
+    pub(super) node: Node,
+    pub(super) departure: Option<Departure>,
+    /// Mebibytes that are left on a filled disk.
+    pub(super) room: Option<u64>,
+    pub(super) is_plugged: bool,
+    sleep: Option<FrozenHost>,
+}
+
+impl Machine {
+    /// Returns a new computer that is off. It runs the program in `COVEY_BIN`, if that is set.
+    pub(super) fn new(lan: &Arc<Lan>, home: &Home, computer: Computer) -> Self {
+        let host = u8::try_from(computer + 1).unwrap();
+        let is_portable = home.portable.contains(&computer);
+        let settings = format!("programs = \"cluster\"\nportable = {is_portable}");
+        let mut node = Node::new(lan, host, &format!("computer{computer}"), &settings);
+        node.set_program(env::var_os("COVEY_BIN").map(PathBuf::from).as_deref());
+
+        let volume = Volume::journaled(&node, DISK_MIB);
+        Self { volume, node, departure: None, room: None, is_plugged: true, sleep: None }
+    }
+
+    /// Starts the node with its wall clock ahead by `skipped`, and with a preloaded library.
+    pub(super) fn power_on(&mut self, skipped: Duration, library: Option<&Path>) {
+        let library = library.unwrap_or(Path::new("")).display();
+        self.node.prepare(&match skipped.as_secs() {
+            0 => format!("export LD_PRELOAD={library}"),
+            seconds => format!(
+                "export LD_PRELOAD=\"{library} $(faketime -m -f +0 printenv LD_PRELOAD)\" \
+                 FAKETIME=+{seconds} NO_FAKE_STAT=1 FAKETIME_DONT_FAKE_MONOTONIC=1"
+            ),
+        });
+
+        if self.is_plugged {
+            self.node.plug();
+        }
+        self.node.start();
+    }
+
+    /// Cuts the power: no peer sees a connection close, and the disk keeps only synced writes.
+    pub(super) fn power_off(&mut self) {
+        self.fall_asleep();
+        self.volume.cut_power();
+
+        self.node.lan().kill_all(self.node.host());
+        self.node.kill();
+        self.sleep = None;
+        self.volume.remount();
+    }
+
+    pub(super) fn fall_asleep(&mut self) {
+        self.sleep = Some(self.node.lan().freeze(self.node.host()));
+        self.node.unplug();
+    }
+
+    /// Wakes the computer; its network returns after its processes.
+    pub(super) fn wake(&mut self) {
+        self.sleep.take().unwrap().thaw();
+        self.update_link();
+    }
+
+    pub(super) fn is_awake(&self) -> bool {
+        self.node.is_running() && self.sleep.is_none()
+    }
+
+    /// Makes the link match [`Self::is_plugged`].
+    pub(super) fn update_link(&self) {
+        if self.is_plugged && self.is_awake() { self.node.plug() } else { self.node.unplug() }
+    }
+
+    /// Fills or frees the disk.
+    pub(super) fn set_room(&mut self, room: Option<u64>) {
+        self.room = room;
+        match room {
+            Some(mib) => self.volume.fill_up_to(mib),
+            None => self.volume.free(),
+        }
+    }
+
+    /// Returns the status; `None` if the node does not answer.
+    pub(super) fn status(&self) -> Option<Value> {
+        self.node.ask("status.get", &json!({})).ok()
+    }
+}
+
+impl Drop for Machine {
+    fn drop(&mut self) {
+        if self.node.is_running() {
+            self.node.lan().kill_all(self.node.host());
+        }
+    }
+}
