@@ -277,12 +277,21 @@ impl Catalog {
     /// the folder has been replaced by the files of `start`.
     pub fn open(&mut self, me: NodeId, start: &DataStart) {
         let holder = self.become_holder(me, start, HolderState::Open);
+        let own_term = (me, holder.term);
+        let is_own_and_provisional = |snapshot: &DataSnapshot| {
+            snapshot.precedence.is_provisional && (snapshot.node, snapshot.term) == own_term
+        };
         let is_reused = self.has_folder_for(start);
         let reusable_folder = self.folder.take().filter(|_| is_reused);
         let amendment = start.snapshot.as_ref().map(|base| base.amendment).unwrap_or_default();
         self.folder = Some(match reusable_folder {
             Some(folder) if folder.holder.term == holder.term => FolderState { holder, ..folder },
             Some(folder) => FolderState { holder, confirmation: Confirmation::Confirmed, ..folder },
+            None if start.snapshot.as_ref().is_some_and(is_own_and_provisional) => FolderState {
+                confirmation: Confirmation::Provisional,
+                amendment,
+                ..FolderState::new(holder, start.version())
+            },
             None => FolderState { amendment, ..FolderState::new(holder, start.version()) },
         });
         let base = self.folder_snapshot();
@@ -389,6 +398,13 @@ impl Catalog {
         }
 
         let version = self.add_child(&base, start.snapshot.as_ref(), &holder, &capture);
+        // New files tell the holder nothing about a successor.
+        if let Some((folder, snapshot)) = self.folder.as_ref().zip(self.snapshots.last_mut()) {
+            snapshot.precedence.is_provisional = folder.holder.set == holder.set
+                && folder.holder.term == holder.term
+                && folder.confirmation == Confirmation::Provisional;
+        }
+
         holder.state = HolderState::Closed(version);
         self.raise_holder(holder);
         self.prune();

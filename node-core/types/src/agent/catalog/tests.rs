@@ -10,6 +10,23 @@ const MINUTE: u64 = 60_000;
 const DAY: u64 = 24 * 60 * MINUTE;
 
 #[test]
+fn restore_on_a_holder_that_started_alone_yields_to_its_successor() {
+    let mut server = Disk::open(1, None);
+    let common = server.write(1, 0);
+    let mut laptop = Disk::open(2, Some(&common));
+    let successor = laptop.write(2, 0);
+    server.catalog.copies.standby = Some(laptop.node);
+    server.catalog.after_restart();
+
+    server.catalog.put(server.node, &start(Some(&common)), &server.capture(3, 0));
+    let restored = server.catalog.snapshots.last().cloned().unwrap();
+    server.start(Some(&restored));
+
+    assert!(successor.prevails_over(&restored));
+    assert!(successor.prevails_over(&server.write(4, 0)));
+}
+
+#[test]
 fn folder_with_the_same_files_makes_no_snapshot() {
     let mut desktop = Disk::open(1, None);
     desktop.write(1, 0);
