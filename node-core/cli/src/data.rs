@@ -1,6 +1,7 @@
 //! Implements `covey data`: snapshots of the data folders of agents.
 
 pub(crate) mod leftovers;
+mod omissions;
 mod tables;
 
 use std::path::{self, Path};
@@ -13,7 +14,10 @@ use covey_node::control::{
 use covey_os::clock;
 use covey_types::{Name, NodeId, Wall, agent::AgentSpec, event::EventKind};
 
-use self::tables::{files_and_size, snapshot_label};
+use self::{
+    omissions::{Omissions, without},
+    tables::{files_and_size, snapshot_label},
+};
 use crate::{
     CliError, CliResult,
     args::DataVerb,
@@ -185,6 +189,13 @@ async fn accept_loss(client: &Client, out: &Out, name: Name) -> CliResult<()> {
 async fn export(client: &Client, out: &Out, folder: &Path, names: Vec<Name>) -> CliResult<()> {
     let folder = absolute(folder)?;
     let histories = client.request(&ListData {}).await?;
+    let omissions = if names.is_empty() {
+        Omissions::collect(client, &histories).await?
+    } else {
+        Omissions::default()
+    };
+    omissions.notes.iter().for_each(|note| out.note(note));
+
     let names = exported_names(client, &histories, names).await?;
     let mut is_complete = true;
     for name in names {
@@ -192,10 +203,11 @@ async fn export(client: &Client, out: &Out, folder: &Path, names: Vec<Name>) -> 
         match client.request_within(&request, MAX_TIMEOUT).await {
             Ok(result) if out.json => out.json_line(&result),
             Ok(result) => out.line(&format!(
-                "exported {name} to {}: {} from {}",
+                "exported {name} to {}: {} from {}{}",
                 result.folder,
                 files_and_size(&result.snapshot),
-                snapshot_label(&result.snapshot)
+                snapshot_label(&result.snapshot),
+                without(&result.unprotected)
             )),
             Err(error) => {
                 out.error(&error);
@@ -203,6 +215,8 @@ async fn export(client: &Client, out: &Out, folder: &Path, names: Vec<Name>) -> 
             }
         }
     }
+
+    omissions.check()?;
     if is_complete { Ok(()) } else { Err(CliError::Exit(1)) }
 }
 
@@ -235,7 +249,8 @@ async fn import(client: &Client, out: &Out, folder: &Path, names: Vec<Name>) -> 
     let imported_agents = client.request_within(&request, MAX_TIMEOUT).await?;
     out.result(&imported_agents, || {
         let lines = imported_agents.iter().map(|agent| {
-            format!("starting {} with its data of {}", agent.name, text::format_time(agent.taken))
+            let (time, lack) = (text::format_time(agent.taken), without(&agent.unprotected));
+            format!("starting {} with its data of {time}{lack}", agent.name)
         });
         lines.collect::<Vec<_>>().join("\n")
     });

@@ -1,6 +1,6 @@
 // Queries and actions for the snapshots of agents' data folders.
 
-import type { DataHistory, LeftoverView, ListLeftovers } from "$lib/ipc/bindings";
+import type { DataHistory, LeftoverView, ListLeftovers, UnprotectedPlace } from "$lib/ipc/bindings";
 import { pluralize } from "$lib/format/number";
 
 import { tryCommand, runCommand, type Result } from "./commands";
@@ -65,16 +65,20 @@ export const putFolder = async (name: string, folder: string) =>
     ({ files }) => `${pluralize(files, "file")} put into ${name}`,
   );
 
+const without = (places: UnprotectedPlace[]) =>
+  places.length === 0 ? "" : `, without ${places.map(({ name }) => name).join(", ")}`;
+
 export const exportData = async (name: string, folder: string) =>
   reportResult(
     await tryCommand("data.export", { name, folder }),
-    ({ folder }) => `Exported to ${folder}`,
+    ({ folder, unprotected }) => `Exported to ${folder}${without(unprotected)}`,
   );
 
 export const importData = async (folder: string) =>
   reportResult(await tryCommand("data.import", { folder }), (agents) => {
     const secrets = [...new Set(agents.flatMap(({ missing_secrets }) => missing_secrets))];
-    const importedText = `Imported ${agents.map(({ name }) => name).join(", ")}`;
+    const omitted = without(agents.flatMap(({ unprotected }) => unprotected));
+    const importedText = `Imported ${agents.map(({ name }) => name).join(", ")}${omitted}`;
     return secrets.length === 0
       ? importedText
       : `${importedText}. Set the secrets ${secrets.join(", ")}.`;

@@ -86,6 +86,7 @@ async fn write_export(
     folder: PathBuf,
 ) -> Result<WrittenSnapshot, DataOperationError> {
     let spec = replace::data_spec(&node, &name).await?;
+    let unprotected = spec.unprotected_places();
     check_target(&node, &folder).await?;
 
     let agent = name.clone();
@@ -128,6 +129,7 @@ async fn write_export(
         snapshot: newest_snapshot.view,
         folder,
         left_out: LeftOutPaths::default(),
+        unprotected,
     })
 }
 
@@ -271,7 +273,13 @@ pub(crate) async fn import(
         let missing_names =
             spec.secrets.iter().filter(|name| secrets.iter().all(|item| item.name != **name));
         let missing_secrets = missing_names.cloned().collect();
-        ImportedData { name: record.name.clone(), taken: record.taken, missing_secrets }
+        let unprotected = spec.unprotected_places();
+        ImportedData {
+            name: record.name.clone(),
+            taken: record.taken,
+            missing_secrets,
+            unprotected,
+        }
     };
     let rows: Vec<ImportedData> = exports.iter().map(row).collect();
     let names: Vec<Name> = rows.iter().map(|agent| agent.name.clone()).collect();

@@ -111,6 +111,7 @@ pub(crate) async fn download(
         snapshot: selection.view,
         folder: folder.display().to_string(),
         left_out: LeftOutPaths { paths, total: skipped_paths.len() as u64 },
+        unprotected: Vec::new(),
     })
 }
 

@@ -1,6 +1,6 @@
 //! Snapshots and their files, as people see them.
 
-use covey_types::{Name, NodeId, Wall, secret::SecretName};
+use covey_types::{Name, NodeId, Wall, agent::UnprotectedPlace, secret::SecretName};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -153,6 +153,8 @@ pub struct WrittenSnapshot {
     pub folder: String,
     /// Files that are damaged, or on no reachable node.
     pub left_out: LeftOutPaths,
+    /// Places of the agent that an export does not include; empty for a download.
+    pub unprotected: Vec<UnprotectedPlace>,
 }
 
 /// Paths that a download lacks.
@@ -172,4 +174,6 @@ pub struct ImportedData {
     pub taken: Wall,
     /// Secrets that the agent needs and that this cluster lacks. Exports never contain secrets.
     pub missing_secrets: Vec<SecretName>,
+    /// Places of the agent whose files the export does not have.
+    pub unprotected: Vec<UnprotectedPlace>,
 }

@@ -16,7 +16,7 @@ pub(super) async fn data(person: &Person<'_>) {
     fs::write(path("second/diary"), "Monday").unwrap();
     // The label matches no node on purpose, because the nodes of this test cannot run programs.
     let spec = json!({
-        "name": "notes", "data": {}, "replicas": 2,
+        "name": "notes", "data": { "exclude": ["cache/**"] }, "replicas": 2,
         "placement": { "labels": { "room": "none" } },
         "runtime": { "kind": "program", "command": ["sleep", "600"], "stdio": "log" },
     });
@@ -81,7 +81,7 @@ async fn export_and_import(person: &Person<'_>, scratch: &std::path::Path) {
         async |name| person.run("data.export", json!({ "name": name, "folder": folder })).await;
     let import = json!({ "folder": folder });
     for name in ["notes.1", "notes.1", "notes.2"] {
-        export(name).await;
+        assert_eq!(export(name).await["unprotected"][0]["name"], "cache/**");
     }
     let refusal = person.expect_error("data.import", import.clone()).await;
     assert!(matches!(refusal, ErrorCode::AgentExists { .. }), "{refusal:?}");
@@ -123,7 +123,12 @@ async fn export_and_import(person: &Person<'_>, scratch: &std::path::Path) {
     assert!(!folder.exists());
     fs::create_dir_all(folder.join("notes.1")).unwrap();
     export("notes.1").await;
+
+    let empty = scratch.join("empty");
+    fs::create_dir(&empty).unwrap();
+    person.run("data.put", json!({ "name": "notes.2", "folder": empty })).await;
     export("notes.2").await;
+    assert_eq!(fs::read_dir(folder.join("notes.2/latest/files")).unwrap().count(), 0);
 }
 
 async fn file_names(person: &Person<'_>, agent: &str) -> Vec<Value> {

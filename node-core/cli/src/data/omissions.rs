@@ -1,0 +1,83 @@
+//! Files that an export leaves out.
+
+use covey_node::control::{DataHistory, ListAgents, SnapshotStanding};
+use covey_types::{
+    Name,
+    agent::{RuntimeKind, UnprotectedPlace},
+};
+
+use crate::{CliError, CliResult, client::Client};
+
+/// Files that an export of all agents leaves out.
+#[derive(Debug, Default)]
+pub(super) struct Omissions {
+    /// Lines about agents and snapshots that are not exported at all.
+    pub(super) notes: Vec<String>,
+    /// Places outside the data folders, each with its agent.
+    places: Vec<String>,
+}
+
+impl Omissions {
+    /// Collects the omissions of all agents, given their data.
+    pub(super) async fn collect(client: &Client, histories: &[DataHistory]) -> CliResult<Self> {
+        let mut omissions = Self::default();
+        for agent in client.request(&ListAgents {}).await? {
+            if matches!(agent.runtime.kind(), RuntimeKind::Builtin | RuntimeKind::Endpoint) {
+                continue;
+            }
+            let data = histories.iter().find(|data| data.name == agent.id && data.has_agent);
+            omissions.add(&agent.id, data, &agent.unprotected);
+        }
+        Ok(omissions)
+    }
+
+    fn add(&mut self, name: &Name, data: Option<&DataHistory>, places: &[UnprotectedPlace]) {
+        let mut snapshots = data.iter().flat_map(|data| &data.snapshots);
+        if data.is_none() {
+            let files = UnprotectedPlace::list(places);
+            let files = files.as_deref().unwrap_or("its working folder");
+            self.notes.push(format!("not exported: {name}, which has no data folder, and {files}"));
+        } else if snapshots.any(|snapshot| snapshot.standing == SnapshotStanding::Conflict) {
+            self.notes.push(format!("not exported: the other side of the conflict of {name}"));
+        }
+
+        // The user has chosen to do without excluded files.
+        let places = places.iter().filter(|place| !matches!(place, UnprotectedPlace::Excluded(_)));
+        self.places.extend(places.map(|place| format!("{place} of {name}")));
+    }
+
+    /// Fails if an agent writes to a place that the export lacks.
+    pub(super) fn check(&self) -> CliResult<()> {
+        if self.places.is_empty() {
+            return Ok(());
+        }
+        Err(CliError::Failed(format!(
+            "the export does not include {}; back these up another way, and list the agents to \
+             export only their data folders: `covey data export FOLDER AGENT…`",
+            self.places.join(", ")
+        )))
+    }
+}
+
+/// Returns the end of a line about the files of an agent that lack `places`.
+pub(super) fn without(places: &[UnprotectedPlace]) -> String {
+    UnprotectedPlace::list(places).map(|list| format!(", without {list}")).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn bind_mount_makes_an_export_incomplete_and_excluded_files_do_not() {
+        let name = Name::new("wiki").unwrap();
+        let mut omissions = Omissions::default();
+
+        omissions.add(&name, None, &[UnprotectedPlace::Excluded("cache/**".to_owned())]);
+        assert!(omissions.check().is_ok());
+        omissions.add(&name, None, &[UnprotectedPlace::Path("/srv/db".to_owned())]);
+
+        let Err(CliError::Failed(text)) = omissions.check() else { panic!() };
+        assert!(text.contains("/srv/db of wiki"), "{text}");
+    }
+}
