@@ -19,6 +19,7 @@ use crate::{
     node::Node,
     outbox::CommandError,
     problems::{ProblemKind, ProblemView, Remedy},
+    records::SharedKey,
     supervision::{AgentOrder, KnownVersion, Update, specs, versions_of},
 };
 
@@ -139,15 +140,32 @@ impl Node {
     /// Returns a problem for each agent whose latest update has failed.
     pub(super) fn update_problems(&self) -> Vec<ProblemView> {
         let problem = |spec: &Arc<AgentSpec>| {
-            let reason = failure_reason(Update::of(&self.gossip, &spec.name)?)?;
+            let update = Update::of(&self.gossip, &spec.name)?;
+            let reason = failure_reason(update)?;
+            let secrets = self.changed_secrets(update).unwrap_or_default();
             let instance = spec.instances().next()?;
             let text = format!("The update of {} failed", spec.name);
-            let detail = format!("The previous version is in effect again. The new one: {reason}");
+            let detail =
+                format!("The previous version is in effect again{secrets}. The new one: {reason}");
             let subject = Subject::Agent(instance.clone());
             let problem = ProblemView::new(ProblemKind::UpdateFailed, subject, text);
             Some(problem.detail(detail).remedy(Remedy::view_versions(&instance)))
         };
         self.specs().filter_map(problem).collect()
+    }
+
+    /// Returns a clause about the secrets that were changed between the fallback and its update, and
+    /// not set back since; `None` if there are none.
+    fn changed_secrets(&self, update: Update<'_>) -> Option<String> {
+        let fallback = update.fallback()?;
+        let mut names = Vec::new();
+        for name in &fallback.spec.secrets {
+            let stamp = self.gossip.shared().stamp(&SharedKey::Secret(name.clone()));
+            if stamp.is_some_and(|stamp| (fallback.written..update.id).contains(&stamp)) {
+                names.push(name.as_str());
+            }
+        }
+        (!names.is_empty()).then(|| format!(", but with the new value of {}", names.join(", ")))
     }
 }
 

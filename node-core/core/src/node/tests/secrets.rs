@@ -96,6 +96,20 @@ fn new_secret_restarts_an_agent_whose_update_would_not() {
     assert_eq!(node.node.open_secrets(&[token()]), Ok(vec![(token(), value("new"))]));
 }
 
+#[test]
+fn failed_update_names_the_secrets_that_are_not_set_back() {
+    let mut node = TestNode::start();
+    let is_named = |node: &TestNode| format!("{:?}", node.node.problems()).contains("API_TOKEN");
+    update_with_new_token(&mut node, |spec| spec.capabilities.push("new".to_owned()));
+    node.report_exit("a", ExitReason::Stopped);
+
+    node.report_crash("a");
+
+    assert!(is_named(&node));
+    node.command(set_token());
+    assert!(!is_named(&node));
+}
+
 /// Starts the agent `a`, and then changes its specification and its secret.
 fn update_with_new_token(node: &mut TestNode, change: impl FnOnce(&mut AgentSpec)) {
     node.command(set_token());
