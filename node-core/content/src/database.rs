@@ -6,9 +6,6 @@ use covey_types::ContentId;
 
 use crate::{ContentError, ContentStore, FileInfo, FileKind, path::TreePath};
 
-/// Endings of the files that SQLite and `DuckDB` keep beside a database (SQLite, *How To Corrupt An
-/// SQLite Database File*, 1.4).
-const JOURNAL_SUFFIXES: [&str; 4] = ["-wal", "-shm", "-journal", ".wal"];
 /// Smallest page of SQLite, in bytes; the size of a database is a multiple.
 const PAGE_SIZE: u64 = 512;
 /// Files that mark the folder of PostgreSQL, `MySQL`, `MariaDB`, `MongoDB` or Redis.
@@ -26,23 +23,22 @@ impl ContentStore {
     ///
     /// [`ContentError::Missing`] if a page is not here, and I/O errors.
     pub fn file_group(&self, id: ContentId, path: &Path) -> Result<Vec<Vec<u8>>, ContentError> {
-        let own = TreePath::from_path(path)?.as_bytes().to_vec();
-        let stem = JOURNAL_SUFFIXES.iter().find_map(|suffix| own.strip_suffix(suffix.as_bytes()));
+        let own = TreePath::from_path(path)?;
+        let mut group = vec![own.clone()];
 
-        for database in stem.into_iter().chain([own.as_slice()]) {
-            let file = self.plain_file(id, &TreePath::from_bytes(database).to_path())?;
+        for database in own.database().into_iter().chain([own.clone()]) {
+            let file = self.plain_file(id, &database.to_path())?;
             // The header would not do, because an encrypted database has none.
             let may_be_database = file.is_some_and(|file| {
                 file.size.is_multiple_of(PAGE_SIZE) || file.path.extension().is_some()
             });
             if may_be_database {
-                let suffixes = JOURNAL_SUFFIXES.into_iter().chain([""]);
-                let group = suffixes.map(|suffix| [database, suffix.as_bytes()].concat());
-                let others = group.filter(|other| *other != own);
-                return Ok([own.clone()].into_iter().chain(others).collect());
+                let members = database.journals().into_iter().chain([database]);
+                group.extend(members.filter(|member| *member != own));
+                break;
             }
         }
-        Ok(vec![own])
+        Ok(group.iter().map(|member| member.as_bytes().to_vec()).collect())
     }
 
     /// Returns the outermost folder above `path` whose files form one database; an empty path for

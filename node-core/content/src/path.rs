@@ -13,8 +13,9 @@ use crate::ContentError;
 /// Separator between the names in a path. It sorts before every byte of a name, so that the
 /// contents of a folder directly follow the folder.
 const SEPARATOR: u8 = 0;
-/// Ends of the names of the files that SQLite keeps beside a database.
-const JOURNAL_SUFFIXES: [&str; 3] = ["-journal", "-shm", "-wal"];
+/// Ends of the names of the files that SQLite and `DuckDB` keep beside a database (SQLite, *How To
+/// Corrupt An SQLite Database File*, 1.4).
+const JOURNAL_SUFFIXES: [&str; 4] = ["-journal", "-shm", "-wal", ".wal"];
 
 /// Byte vector that is serialized as one byte string, and not element by element.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -61,15 +62,15 @@ impl TreePath {
         Self(Bytes(self.split().0.to_vec()))
     }
 
-    /// Returns the path of the database, if this is named like a journal of SQLite.
+    /// Returns the path of the database, if this is named like a journal.
     pub(crate) fn database(&self) -> Option<Self> {
         let strip = |suffix: &str| self.as_bytes().strip_suffix(suffix.as_bytes());
         let bytes = JOURNAL_SUFFIXES.into_iter().find_map(strip)?;
         Some(Self(Bytes(bytes.to_vec()))).filter(Self::is_valid)
     }
 
-    /// Returns the paths of the journals that a database of SQLite at this path would have.
-    pub(crate) fn journals(&self) -> [Self; 3] {
+    /// Returns the paths of the journals that a database at this path would have.
+    pub(crate) fn journals(&self) -> [Self; 4] {
         JOURNAL_SUFFIXES.map(|suffix| Self(Bytes([self.as_bytes(), suffix.as_bytes()].concat())))
     }
 
