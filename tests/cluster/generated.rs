@@ -44,7 +44,7 @@ fn random_histories_break_no_rule() {
     let minutes = env::var("COVEY_HISTORY_MINUTES").map_or(60, |text| text.parse().unwrap());
     let end = Instant::now() + Duration::from_mins(minutes);
     let seeds = env::var("COVEY_SEED").unwrap_or_else(|_| format!("0..{}", u64::MAX));
-    let seeds = Mutex::new(seeds.split(',').flat_map(parse_seeds));
+    let seeds = Mutex::new(seeds.split(',').flat_map(parse_seeds).filter(|seed| is_short(*seed)));
     let next_seed = || seeds.lock().unwrap().next().filter(|_| Instant::now() < end);
     let failed = Mutex::new(Vec::new());
 
@@ -114,6 +114,12 @@ fn outage_with_a_lost_disk() -> History {
 
 fn two_computers() -> Home {
     Home { computers: 2, portable: [].into(), broken: None, preferred: Some(0) }
+}
+
+/// Returns `false` for a history with a wait that only simulated time can afford.
+fn is_short(seed: u64) -> bool {
+    let is_long = |step: &Step| matches!(step, Step::Wait(time) if *time > Duration::from_mins(10));
+    !History::generate(seed).steps.iter().any(is_long)
 }
 
 /// Parses a seed such as `7`, or a range such as `7..20`.

@@ -147,7 +147,8 @@ with socket.socket(type=socket.SOCK_DGRAM) as probe:
     probe.connect((os.environ["ROUTER"], 9))
     computer = int(probe.getsockname()[0].split(".")[-1]) - 1
 
-if "COVEY_DATA" not in os.environ:
+# A computer that joins again may bring a copy of the agent under another name.
+if os.environ["COVEY_AGENT"].split(".")[0] != "notes":
     serve(None)
 if flag("broken").exists():
     sys.exit("this computer lacks a library")

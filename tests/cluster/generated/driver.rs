@@ -25,7 +25,7 @@ use serde_json::{Value, json};
 
 use super::{
     commands::RunningCommand,
-    machine::Machine,
+    machine::{Departure, Machine},
     workload::{Part, Workload},
 };
 
@@ -137,9 +137,9 @@ impl Driver for RealHome {
     fn wait(&mut self, duration: Duration, load: Load) {
         for (computer, machine) in self.machines.iter().enumerate() {
             // A gateway may deliver a request long after the load has changed.
+            let load = if machine.departure == Some(Departure::Left) { Load::Idle } else { load };
             self.workload.set_flag(computer, "clients", load == Load::Clients);
-            let logs = load == Load::Logger && machine.departure.is_none();
-            self.workload.set_flag(computer, "logger", logs);
+            self.workload.set_flag(computer, "logger", load == Load::Logger);
         }
         if load == Load::Clients && self.now() >= self.next_requests_at {
             self.send_requests();
