@@ -51,9 +51,17 @@ impl Catalog {
     /// Keeps only the first and the last snapshot of each version, and that of the folder. A program
     /// that keeps touching a file would otherwise crowd out the history.
     pub(super) fn drop_outdated_amendments(&mut self) {
+        // Amendments inherit a label, so the first one has the access rights from before the update.
+        let is_before_update = |snapshot: &DataSnapshot| {
+            let label = snapshot.before_update;
+            label.is_some()
+                && self.snapshots.iter().find(|first| first.before_update == label)
+                    == Some(snapshot)
+        };
         let is_outdated = |snapshot: &&DataSnapshot| {
             snapshot.amendment != Amendment::default()
                 && self.snapshot(&snapshot.version) != Some(*snapshot)
+                && !is_before_update(snapshot)
                 && self.folder_snapshot() != Some(*snapshot)
         };
         let ids: Vec<_> = self.snapshots.iter().filter(is_outdated).map(DataSnapshot::id).collect();

@@ -65,6 +65,20 @@ fn hour_without_changes_establishes_nothing() {
     assert!(on_laptop.version.descends_from(&server.write(1, DAY).version));
 }
 
+#[test]
+fn access_rights_from_before_an_update_outlast_their_change() {
+    let mut server = Disk::open(1, None);
+    let version = server.write(1, 0).version;
+    let [mut before, mut after] = [server.capture(1, 0); 2];
+    (before.files.content, after.files.content) = (ContentId([2; 32]), ContentId([3; 32]));
+    server.catalog.capture(&before);
+    server.catalog.label(&version, Some(BeforeUpdate { first: 1, last: 1, at: Wall(0) }));
+
+    server.catalog.capture(&after);
+
+    assert_eq!(server.catalog.ways_back().last().unwrap().files, before.files);
+}
+
 /// Returns a server, and the snapshot of a laptop that has served for two minutes in its place.
 fn replaced_server() -> (Disk, DataSnapshot) {
     let mut server = Disk::open(1, None);
