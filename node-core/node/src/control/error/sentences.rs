@@ -301,7 +301,7 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
         }
         ErrorCode::DataRejected { reason } => (reason.effect(), sentence(reason), reason.remedy()),
         ErrorCode::BadSpec { reason } => (
-            "The agent was not started.",
+            "The agent was not started or changed.",
             format!("Its specification is invalid: {reason}."),
             "Correct the specification and try again.",
         ),
