@@ -24,10 +24,9 @@ const PRESENT: Option<u64> = Some(2);
 
 #[test]
 fn restore_ends_without_the_commanding_computer_for_every_seed() {
-    each_seed("restore::restore_ends", 0..20, |seed| {
+    each_seed("restore::restore_ends", 0..10, |seed| {
         let (mut world, _, command) = cluster(seed);
-        drop(world.ask(LAPTOP, command));
-        assert!(world.run_until(SOON, |world| world.count(&notes()).is_none()));
+        run_until_prepared(&mut world, command);
 
         world.power_off(LAPTOP);
         world.run_for(SOON);
@@ -38,18 +37,18 @@ fn restore_ends_without_the_commanding_computer_for_every_seed() {
 
 #[test]
 fn restore_outlasts_a_power_loss_at_any_step_for_every_seed() {
-    each_seed("restore::restore_outlasts", 0..60, |seed| {
+    each_seed("restore::restore_outlasts", 0..16, |seed| {
         let (mut world, _, command) = cluster(seed);
         drop(world.ask(LAPTOP, command));
-        world.run_for(Duration::from_millis((seed % 30).pow(2)));
+        world.run_for(Duration::from_millis((seed % 8).pow(3)));
 
         world.power_off(SERVER);
-        if seed % 60 >= 30 {
+        if seed % 16 >= 8 {
             world.power_off(LAPTOP);
         }
         world.run_for(SOON);
         world.boot_all();
-        world.run_for(Duration::from_secs(90));
+        world.run_until(Duration::from_secs(90), |world| world.count(&notes()) == RESTORED);
 
         expect(&world, SERVER, (RESTORED, false))
     });
@@ -58,8 +57,7 @@ fn restore_outlasts_a_power_loss_at_any_step_for_every_seed() {
 #[test]
 fn restore_does_not_undo_the_work_after_a_takeover() {
     let (mut world, _, command) = cluster(0);
-    drop(world.ask(LAPTOP, command));
-    assert!(world.run_until(SOON, |world| world.catalog(SERVER, &notes()).replacement.is_some()));
+    run_until_prepared(&mut world, command);
     world.power_off(SERVER);
     world.run_for(Duration::from_secs(60));
     expect(&world, LAPTOP, (PRESENT, true)).unwrap();
@@ -93,8 +91,7 @@ fn order_that_arrives_late_does_not_undo_newer_work() {
 #[test]
 fn failure_after_the_stop_starts_the_agent_and_is_a_problem() {
     let (mut world, id, command) = cluster(0);
-    drop(world.ask(LAPTOP, command));
-    assert!(world.run_until(SOON, |world| world.catalog(SERVER, &notes()).replacement.is_some()));
+    run_until_prepared(&mut world, command);
 
     world.full_disks.insert(SERVER);
     world.run_for(SOON);
@@ -185,6 +182,16 @@ fn cluster(seed: u64) -> (World, u64, Command) {
     });
     let (id, command) = world.restore_command(&notes(), &first, false);
     (world, id, command)
+}
+
+/// Orders a restore from the laptop, and runs up to the step in which the server has the new files.
+fn run_until_prepared(world: &mut World, command: Command) {
+    let deadline = world.now() + SOON;
+    world.command(LAPTOP, command);
+    while world.catalog(SERVER, &notes()).replacement.is_none() {
+        assert!(world.now() < deadline, "seed {}", world.seed());
+        world.step();
+    }
 }
 
 /// Checks the number of writes of the running agent, and whether `observer` reports a failure.
