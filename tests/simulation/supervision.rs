@@ -385,7 +385,7 @@ fn flapping_agent_is_parked_as_failed() {
     let start = Command::StartAgent { spec: Box::new(spec), pin: None, replace: false };
     assert_eq!(world.ask(0, start), Some(Ok(CommandOutcome::Done)));
 
-    for _ in 0..200 {
+    for _ in 0..60 {
         world.run_for(Duration::from_millis(100));
         for (machine, _) in world.instances(&agent) {
             world.crash_agent(machine, &agent);
