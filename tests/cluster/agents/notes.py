@@ -6,6 +6,7 @@ there any damage to its files.
 
 With a folder as its argument, the program lists the notes in that copy of a data folder."""
 
+import functools
 import json
 import os
 import select
@@ -71,7 +72,9 @@ def check_files():
         report("damage", part="excluded_file", evidence=f"{film} is gone")
 
 
+@functools.cache
 def open_files():
+    """Waits for the first note, since the model expects a start alone to change no file."""
     os.umask(0)
     for name, mode in MODES.items():
         write_durably(data / name, b"", os.O_APPEND, mode)
@@ -89,12 +92,16 @@ def open_files():
     return database
 
 
-def write_note(database):
+def write_note():
+    if not has_notes or flag("outside").exists():
+        return
+
     with open(outside / "ids", "ab", buffering=0) as ids:
         ids.write(b".")
         id = ids.tell()
 
     try:
+        database = open_files()
         if (outside / "upload").exists():
             (outside / "upload").unlink()
             write_durably(data / "upload", os.urandom(UPLOAD_BYTES))
@@ -106,15 +113,15 @@ def write_note(database):
     report("writes", id=id, version=int(os.environ["VERSION"]))
 
 
-def answer(client, database):
+def answer(client):
     request = client.recv(65536)
-    if request.startswith(b"POST") and flag("clients").exists():
-        write_note(database)
+    if request.startswith(b"POST"):
+        write_note()
     notes = read_notes(data) if request.startswith(b"GET /notes") else []
     client.sendall(b"HTTP/1.0 200 OK\r\n\r\n" + json.dumps(notes).encode())
 
 
-def serve(database):
+def serve():
     server = socket.create_server(("127.0.0.1", int(os.environ["PORT"])))
     flag(f"port-{os.getpid()}").write_text(os.environ["PORT"])
     end = time.monotonic() + float(os.environ["LIFETIME"])
@@ -124,11 +131,11 @@ def serve(database):
             try:
                 with server.accept()[0] as client:
                     client.settimeout(2)
-                    answer(client, database)
+                    answer(client)
             except (ConnectionError, TimeoutError):
                 pass
-        elif database and flag("logger").exists():
-            write_note(database)
+        elif flag("logger").exists():
+            write_note()
     # A crash leaves the log of the database behind.
     os._exit(1)
 
@@ -148,8 +155,9 @@ with socket.socket(type=socket.SOCK_DGRAM) as probe:
     computer = int(probe.getsockname()[0].split(".")[-1]) - 1
 
 # A computer that joins again may bring a copy of the agent under another name.
-if os.environ["COVEY_AGENT"].split(".")[0] != "notes":
-    serve(None)
+has_notes = os.environ["COVEY_AGENT"].split(".")[0] == "notes"
+if not has_notes:
+    serve()
 if flag("broken").exists():
     sys.exit("this computer lacks a library")
 
@@ -158,4 +166,4 @@ journal = Path("journal.txt")
 film = data / "films" / str(computer)
 film_receipt = flag("film")
 check_files()
-serve(open_files())
+serve()

@@ -136,9 +136,7 @@ impl Driver for RealHome {
 
     fn wait(&mut self, duration: Duration, load: Load) {
         for (computer, machine) in self.machines.iter().enumerate() {
-            // A gateway may deliver a request long after the load has changed.
-            let load = if machine.departure == Some(Departure::Left) { Load::Idle } else { load };
-            self.workload.set_flag(computer, "clients", load == Load::Clients);
+            self.workload.set_flag(computer, "outside", machine.departure == Some(Departure::Left));
             self.workload.set_flag(computer, "logger", load == Load::Logger);
         }
         if load == Load::Clients && self.now() >= self.next_requests_at {
