@@ -40,7 +40,7 @@ pub enum BackupError {
         latest: Option<String>,
     },
     /// The path is valid only together with the other files of a database.
-    #[error("{path} is part of the database in {}, which would be damaged by restoring only a part", if folder.is_empty() { "the data folder" } else { folder.as_str() })]
+    #[error("the path {path} is part of the database in {}, which would be damaged by restoring only a part", if folder.is_empty() { "the data folder" } else { folder.as_str() })]
     PartOfDatabase {
         path: String,
         /// Folder of the database; empty for the data folder itself.
