@@ -19,7 +19,7 @@ use crate::{
 /// Running time after which the first host of an agent counts as proven. Any later host has to
 /// run it for [`HostedAgent::RECOVERY_TIME`], since a program may crash late in its start.
 const FIRST_PROOF_TIME: Duration = Duration::from_secs(3);
-/// Number of crashes on a node after which an agent returns.
+/// Number of crashes after which an agent returns.
 const MAX_CRASHES: u32 = 3;
 
 /// Records `me` as the proven host of an agent that runs well there.
@@ -81,8 +81,10 @@ impl DecisionInputs<'_> {
 /// Describes the fault of an agent that does not work on this node; `None` if it may yet.
 fn lasting_fault(hosted: &HostedAgent) -> Option<String> {
     let status = &hosted.status;
+    // Recent exits on other nodes count: this node may have taken an agent that was on its way back.
+    let crashes = hosted.crashes.max(u32::try_from(status.exit_times.len()).unwrap_or(u32::MAX));
     let keeps_crashing = status.phase == AgentPhase::Failed
-        || status.phase == AgentPhase::BackingOff && hosted.crashes >= MAX_CRASHES;
+        || status.phase == AgentPhase::BackingOff && crashes >= MAX_CRASHES;
     if keeps_crashing {
         return status.last_exit.as_ref().map(AgentExit::cause);
     }
