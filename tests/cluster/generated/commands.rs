@@ -7,11 +7,15 @@ use std::{
     process::{Child, Stdio},
 };
 
-use covey_cluster::{Lan, Node};
+use covey_cluster::{Lan, Node, until};
 use covey_history::{Action, Agent, Command, Computer, Outcome};
 use serde_json::json;
 
-use super::{driver::RealHome, machine::Departure, workload::Part};
+use super::{
+    driver::RealHome,
+    machine::{Departure, Machine},
+    workload::Part,
+};
 
 /// Process of a command; killed on drop.
 pub(super) struct RunningCommand {
@@ -102,7 +106,21 @@ impl RealHome {
 
     fn start_line(&self, from: Computer, agent: Agent) -> String {
         let name = agent.name();
-        if self.machines[from].node.ask("agent.spec", &json!({ "name": name })).is_ok() {
+        let knows_agent =
+            |machine: &Machine| machine.ask("agent.spec", &json!({ "name": name })).is_some();
+        let is_well = |machine: &Machine| {
+            machine.is_awake()
+                && machine.is_plugged
+                && machine.room.is_none()
+                && machine.departure.is_none()
+        };
+        if self.machines.iter().all(is_well) {
+            // A computer that has only returned may still list an agent that was removed.
+            until("the computers agree on the existence of the agent", || {
+                self.machines.iter().all(knows_agent) || !self.machines.iter().any(knows_agent)
+            });
+        }
+        if knows_agent(&self.machines[from]) {
             return format!("start {name}");
         }
 

@@ -205,7 +205,7 @@ impl Driver for RealHome {
 
     fn snapshots(&mut self, from: Computer) -> Vec<Snapshot> {
         let request = json!({ "name": Agent::Notes.name() });
-        let history = self.machines[from].node.ask("data.history", &request);
+        let history = self.machines[from].ask("data.history", &request);
         let views: Vec<Value> =
             history.map(|reply| field(&reply, "/snapshots")).unwrap_or_default();
         views.iter().map(|view| self.parse_snapshot(view)).collect()
@@ -214,7 +214,7 @@ impl Driver for RealHome {
     fn read(&mut self, from: Computer, id: &str) -> Option<Vec<WriteId>> {
         let copy = tempfile::tempdir().ok()?;
         let request = json!({ "name": Agent::Notes.name(), "snapshot": id, "folder": copy.path() });
-        let reply = self.machines[from].node.ask("data.get", &request).ok()?;
+        let reply = self.machines[from].ask("data.get", &request)?;
         self.workload
             .read_copy(copy.path())
             .filter(|_| field::<u64>(&reply, "/left_out/total") == 0)

@@ -30,6 +30,7 @@ pub(super) struct Machine {
     /// Mebibytes that are left on a filled disk.
     pub(super) room: Option<u64>,
     pub(super) is_plugged: bool,
+    has_power: bool,
     sleep: Option<FrozenHost>,
 }
 
@@ -43,7 +44,15 @@ impl Machine {
         node.set_program(env::var_os("COVEY_BIN").map(PathBuf::from).as_deref());
 
         let volume = Volume::journaled(&node, DISK_MIB);
-        Self { volume, node, departure: None, room: None, is_plugged: true, sleep: None }
+        Self {
+            volume,
+            node,
+            departure: None,
+            room: None,
+            is_plugged: true,
+            has_power: false,
+            sleep: None,
+        }
     }
 
     /// Starts the node with its wall clock ahead by `skipped`, and with a preloaded library.
@@ -57,10 +66,19 @@ impl Machine {
             ),
         });
 
-        if self.is_plugged {
-            self.node.plug();
+        self.has_power = true;
+        self.update_link();
+        self.start_service();
+    }
+
+    /// Starts the node unless it runs, as the service manager does every few seconds.
+    fn start_service(&mut self) {
+        if !self.has_power || self.sleep.is_some() || self.node.is_running() {
+            return;
         }
-        self.node.start();
+
+        let has_started = self.node.try_start();
+        assert!(has_started || self.room == Some(0), "only a disk without room prevents a start");
     }
 
     /// Cuts the power: no peer sees a connection close, and the disk keeps only synced writes.
@@ -69,7 +87,10 @@ impl Machine {
         self.volume.cut_power();
 
         self.node.lan().kill_all(self.node.host());
-        self.node.kill();
+        if self.node.is_running() {
+            self.node.kill();
+        }
+        self.has_power = false;
         self.sleep = None;
         self.volume.remount();
     }
@@ -83,6 +104,7 @@ impl Machine {
     pub(super) fn wake(&mut self) {
         self.sleep.take().unwrap().thaw();
         self.update_link();
+        self.start_service();
     }
 
     pub(super) fn is_awake(&self) -> bool {
@@ -91,7 +113,8 @@ impl Machine {
 
     /// Makes the link match [`Self::is_plugged`].
     pub(super) fn update_link(&self) {
-        if self.is_plugged && self.is_awake() { self.node.plug() } else { self.node.unplug() }
+        let is_up = self.is_plugged && self.has_power && self.sleep.is_none();
+        if is_up { self.node.plug() } else { self.node.unplug() }
     }
 
     /// Fills or frees the disk.
@@ -101,11 +124,17 @@ impl Machine {
             Some(mib) => self.volume.fill_up_to(mib),
             None => self.volume.free(),
         }
+        self.start_service();
     }
 
     /// Returns the status; `None` if the node does not answer.
     pub(super) fn status(&self) -> Option<Value> {
-        self.node.ask("status.get", &json!({})).ok()
+        self.ask("status.get", &json!({}))
+    }
+
+    /// Executes a command; `None` if it fails, or if the node has not started.
+    pub(super) fn ask(&self, command: &str, arguments: &Value) -> Option<Value> {
+        if self.node.is_running() { self.node.ask(command, arguments).ok() } else { None }
     }
 }
 

@@ -188,36 +188,56 @@ impl Node {
     ///
     /// If the process ends, or opens no endpoint in time.
     pub fn await_endpoint(&mut self) {
-        self.await_endpoint_of(Some(self.pid()));
+        assert!(self.await_endpoint_of(Some(self.pid())), "{} has ended", self.name);
+    }
+
+    /// Like [`start`](Self::start), but returns `false` if the process ends instead.
+    pub fn try_start(&mut self) -> bool {
+        self.launch();
+        self.await_endpoint_of(Some(self.pid()))
     }
 
     /// Like [`start`](Self::start), for a program in an emulator that has its own process ids.
+    ///
+    /// # Panics
+    ///
+    /// If the process ends, or opens no endpoint in time.
     pub fn start_emulated(&mut self) {
         // Only a killed node has left the file.
         drop(fs::remove_file(self.data().join("control.json")));
         self.launch();
-        self.await_endpoint_of(None);
+        assert!(self.await_endpoint_of(None), "{} has ended", self.name);
     }
 
-    fn await_endpoint_of(&mut self, pid: Option<u32>) {
+    /// Returns `false` if the process ends first.
+    fn await_endpoint_of(&mut self, pid: Option<u32>) -> bool {
         let description = format!("{} opens its control endpoint", self.name);
         let file = self.data().join("control.json");
         let (endpoint, _) = eventually(&description, TIMEOUT, || {
             if let Some(status) = self.process.as_mut().and_then(|child| child.try_wait().ok()?) {
-                panic!("{} ended: {status}", self.name);
+                eprintln!("{} ended: {status}", self.name);
+                return Ok(None);
             }
             let text = fs::read_to_string(&file).map_err(|error| error.to_string())?;
             let control_file: Value =
                 serde_json::from_str(&text).map_err(|error| error.to_string())?;
             let is_own_process = pid.is_none_or(|pid| control_file.get("pid") == Some(&json!(pid)));
-            ControlEndpoint::from_json(&control_file).filter(|_| is_own_process).ok_or(text)
+            ControlEndpoint::from_json(&control_file)
+                .filter(|_| is_own_process)
+                .map(Some)
+                .ok_or(text)
         });
-        self.endpoint = Some(endpoint);
+        self.endpoint = endpoint;
+        if self.endpoint.is_none() {
+            self.process = None;
+            return false;
+        }
 
         // The other fields of the status may be those of another version.
         let status = self.ask("status.get", &json!({}));
         let status = status.unwrap_or_else(|error| panic!("{} has no status: {error}", self.name));
         self.id = Some(field(&status, "/node"));
+        true
     }
 
     /// Kills the process.
