@@ -76,7 +76,7 @@ pub async fn start(mut options: StartOptions) -> Result<NodeHandle, StartError> 
     let (store, stored) = Store::open(&options.path(DATABASE), id, store_events).await?;
     let guard_program = find_guard_program(&options)?;
     let (net, from_net, fabric) = covey_net::start(net_config(&options, key.to_bytes(), &stored))?;
-    let incarnation = store.next_incarnation().await?;
+    let incarnation = store.next_incarnation(clock::wall()).await?;
 
     let (request_sender, from_handles) = mpsc::channel(QUEUE_CAPACITY);
     let requests = RequestQueue::new(request_sender.downgrade());

@@ -7,7 +7,7 @@ use covey_core::{
     outbox::{Expiry, StoreRecord},
 };
 use covey_os::task::Task;
-use covey_types::{Incarnation, NodeId, Ticket, event::EventRecord};
+use covey_types::{Incarnation, NodeId, Ticket, Wall, event::EventRecord};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::{
@@ -125,14 +125,17 @@ impl Store {
     /// Starts the next incarnation, and returns its number. The number is on disk by then, and was
     /// never issued before.
     ///
+    /// The number is at least `now` in milliseconds, because a disk that was restored from an image
+    /// has forgotten its latest numbers, and members ignore a node that repeats one.
+    ///
     /// # Errors
     ///
     /// See [`StoreError`]; the number may be used up nevertheless.
-    pub async fn next_incarnation(&self) -> Result<Incarnation, StoreError> {
+    pub async fn next_incarnation(&self, now: Wall) -> Result<Incarnation, StoreError> {
         let (reply, answer) = oneshot::channel();
         // If the writer has ended, the failed send drops the reply channel, which ends the wait
         // below.
-        drop(self.jobs.send(WriterJob::NextIncarnation(reply)).await);
+        drop(self.jobs.send(WriterJob::NextIncarnation(now, reply)).await);
         answer
             .await
             .unwrap_or(Err(sql::Error::WorkerCrashed))

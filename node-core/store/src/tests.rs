@@ -89,7 +89,7 @@ async fn closing_removes_the_write_ahead_log_although_handles_remain() {
 
     let log = PathBuf::from(format!("{}-wal", folder.database().display()));
     assert!(!log.exists());
-    assert!(handle.next_incarnation().await.is_err());
+    assert!(handle.next_incarnation(Wall(0)).await.is_err());
 }
 
 #[tokio::test]
@@ -188,6 +188,18 @@ async fn incarnation_counts_up_over_restarts() {
     }
 
     assert_eq!(incarnations, [1, 2, 3, 4, 5, 6]);
+}
+
+/// A disk from an earlier image must not repeat the numbers that it has forgotten.
+#[tokio::test]
+async fn incarnation_follows_the_clock_but_never_goes_back() {
+    let folder = Folder::new();
+    let (store, _) = open(&folder.database()).await;
+
+    let first = store.store.next_incarnation(Wall(5_000)).await.unwrap();
+    let second = store.store.next_incarnation(Wall(1_000)).await.unwrap();
+
+    assert_eq!([first.0, second.0], [5_000, 5_001]);
 }
 
 #[tokio::test]
@@ -322,7 +334,7 @@ impl TestStore {
     }
 
     async fn next_incarnation(&self) -> Result<covey_types::Incarnation, StoreError> {
-        self.store.next_incarnation().await
+        self.store.next_incarnation(Wall(0)).await
     }
 
     async fn notifications(&mut self, count: usize) -> Vec<StoreEvent> {

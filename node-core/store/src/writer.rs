@@ -7,7 +7,7 @@ use covey_core::{
     outbox::{Expiry, StoreRecord},
 };
 use covey_os::volume::{self, VolumeRefusal};
-use covey_types::{Incarnation, NodeId, Ticket};
+use covey_types::{Incarnation, NodeId, Ticket, Wall};
 use tokio::{
     runtime,
     sync::{mpsc, oneshot, watch},
@@ -62,7 +62,7 @@ pub(super) enum WriterJob {
         records: Vec<StoreRecord>,
     },
     Addresses(Vec<StoredAddresses>),
-    NextIncarnation(oneshot::Sender<Result<Incarnation, sql::Error>>),
+    NextIncarnation(Wall, oneshot::Sender<Result<Incarnation, sql::Error>>),
     Drop(Expiry),
     Flush(oneshot::Sender<()>),
     Close(oneshot::Sender<()>),
@@ -168,8 +168,8 @@ impl StoreWriter {
                 }
             };
             match control_job {
-                Some(WriterJob::NextIncarnation(reply)) => {
-                    let next = self.next_incarnation().await;
+                Some(WriterJob::NextIncarnation(now, reply)) => {
+                    let next = self.next_incarnation(now).await;
                     let _caller_gone = reply.send(next);
                 }
                 Some(WriterJob::Flush(reply)) => {
@@ -253,7 +253,7 @@ impl StoreWriter {
                     records.into_iter().for_each(|record| batch.add(record));
                 }
                 WriterJob::Addresses(addresses) => batch.set_addresses(addresses),
-                WriterJob::NextIncarnation(_)
+                WriterJob::NextIncarnation(..)
                 | WriterJob::Drop(_)
                 | WriterJob::Flush(_)
                 | WriterJob::Close(_)
@@ -448,14 +448,14 @@ impl StoreWriter {
         self.send_reports();
     }
 
-    async fn next_incarnation(&mut self) -> Result<Incarnation, sql::Error> {
+    async fn next_incarnation(&mut self, now: Wall) -> Result<Incarnation, sql::Error> {
         self.ensure_undamaged()?;
         let mut transaction = self.file.connection.begin().await?;
         let last = load::incarnation(&mut transaction).await?;
         let last =
             last.map_err(|BadRow(table)| sql::Error::Protocol(format!("a bad row of {table}")))?;
         let last = last.unwrap_or_default();
-        let next = Incarnation(last.0.saturating_add(1));
+        let next = Incarnation(last.0.saturating_add(1).max(now.0));
         let value = next.0.to_be_bytes().to_vec();
         rows::write_single(rows::INCARNATION, value, &mut transaction).await?;
         transaction.commit().await?;
