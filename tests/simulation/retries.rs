@@ -113,6 +113,23 @@ fn crashing_agent_returns_to_where_it_ran_well_for_every_seed() {
 }
 
 #[test]
+fn crashing_agent_returns_also_after_an_update() {
+    let (mut world, notes, first) = cluster_with_notes(0, 2);
+    let other = 1 - first;
+    world.crashing.insert((other, notes.clone()));
+    shut_down(&mut world, first);
+    let mut spec = AgentSpec::clone(world.node(other).unwrap().spec(&notes).unwrap());
+    spec.restart.max_restarts += 1;
+    world.ask(other, Command::UpdateAgent { spec: Box::new(spec) }).unwrap().unwrap();
+    world.run_for(MINUTE);
+
+    world.boot_all();
+    world.run_for(SOON * 2);
+
+    assert_eq!((machine_of(&world, &notes), world.count(&notes)), (first, Some(1)));
+}
+
+#[test]
 fn agent_that_crashes_where_it_ran_well_stays_there() {
     let (mut world, notes, first) = cluster_with_notes(0, 2);
 

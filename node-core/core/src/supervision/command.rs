@@ -288,6 +288,7 @@ impl Supervision {
         out.event_by(actor, EventKind::AgentRemoved { name: name.clone() });
         delete_replica_intents(&target.replicas_with_intent, out);
         remove_assignments(&target.spec, view.gossip, out);
+        delete_existing(target.spec.instances().map(SharedKey::ProvenHost), view.gossip, out);
         versions::delete_versions(&name, view.gossip, out);
         if target.spec.data.is_some() {
             out.write_shared(
@@ -387,7 +388,6 @@ fn delete_replica_intents(replicas: &[Name], out: &mut Outbox) {
 
 fn remove_assignments(spec: &AgentSpec, gossip: &GossipState, out: &mut Outbox) {
     delete_existing(spec.instances().map(SharedKey::Assignment), gossip, out);
-    delete_existing(spec.instances().map(SharedKey::ProvenHost), gossip, out);
 }
 
 /// Deletes the values that exist among `keys`.

@@ -8,12 +8,13 @@ use covey_types::{
 };
 
 use super::{
-    AgentOrder, NamedTarget, delete_replica_intents, remove_assignments, resolve_target,
-    write_intent,
+    AgentOrder, NamedTarget, delete_existing, delete_replica_intents, remove_assignments,
+    resolve_target, write_intent,
 };
 use crate::{
     gossip::GossipState,
     outbox::{CommandError, Outbox},
+    records::SharedKey,
     supervision::{Lineage, LocalView, Supervision, Update, owner_of, spec_of, versions},
 };
 
@@ -89,6 +90,9 @@ impl Supervision {
         }
         if changes_intent || !is_unchanged {
             remove_assignments(&previous.spec, gossip, out);
+            let is_dropped = |instance: &Name| spec.instances().all(|kept| kept != *instance);
+            let dropped = previous.spec.instances().filter(is_dropped);
+            delete_existing(dropped.map(SharedKey::ProvenHost), gossip, out);
         }
         if !is_unchanged {
             versions::write_next(spec, actor, is_guarded, gossip, out);
