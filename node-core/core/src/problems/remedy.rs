@@ -45,6 +45,9 @@ pub enum RemedyAction {
     /// Quarantines the damaged store of the Raft group.
     #[serde(rename = "coordination.quarantine")]
     QuarantineGroup {},
+    /// Moves an agent.
+    #[serde(rename = "agent.move")]
+    MoveAgent { name: Name, to: NodeId },
 }
 
 impl Remedy {
@@ -176,6 +179,13 @@ impl Remedy {
     pub fn restart_agent(agent: &Name) -> Self {
         let action = RemedyAction::RestartAgent { name: agent.clone() };
         Self::button("Restart", &format!("restart {agent}"), action)
+    }
+
+    /// Moves an agent to the member `to`, whose name is `computer`.
+    #[must_use]
+    pub fn move_agent(agent: &Name, to: NodeId, computer: &str) -> Self {
+        let action = RemedyAction::MoveAgent { name: agent.clone(), to };
+        Self::button(format!("Try on {computer}"), &format!("move {agent} {}", to.short()), action)
     }
 
     /// Shows the snapshots of an agent.

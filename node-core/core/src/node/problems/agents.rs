@@ -29,6 +29,7 @@ impl Node {
             .filter(|desired| desired.intent.run)
             .filter_map(|desired_agent| match inputs.reported_holder(&desired_agent) {
                 Some((host, status)) => crash_problem(&desired_agent.name, status, self.now.wall)
+                    .map(|problem| offer_move(problem, &desired_agent, host, inputs))
                     .or_else(|| service_problem(&desired_agent.name, status))
                     .or_else(|| no_failover_problem(&desired_agent, host, inputs)),
                 // A computer that is away cannot tell whether its agents run on the nodes at home.
@@ -113,6 +114,27 @@ fn crash_problem(name: &Name, status: &AgentStatus, now: Wall) -> Option<Problem
     let problem = ProblemView::new(kind, Subject::Agent(name.clone()), text)
         .detail(exit.map(AgentExit::cause).unwrap_or_default());
     Some(problem.remedy(Remedy::view_logs(name)).remedy(Remedy::restart_agent(name)))
+}
+
+/// Adds the move to another node as a remedy, because the cause of crashes may lie with `host`.
+fn offer_move(
+    problem: ProblemView,
+    desired: &DesiredState<'_>,
+    host: NodeId,
+    inputs: DecisionInputs<'_>,
+) -> ProblemView {
+    let ratings = inputs.rate_nodes(desired);
+    let others = ratings.iter().filter(|rating| rating.node != host && rating.excluded.is_empty());
+    let target = others
+        .filter_map(|rating| inputs.candidate(rating.node))
+        .min_by_key(|candidate| candidate.summary.is_none_or(|summary| summary.portable));
+
+    match target.filter(|_| !desired.spec.is_pinned()) {
+        Some(target) => {
+            problem.remedy(Remedy::move_agent(&desired.name, target.node, &target.title()))
+        }
+        None => problem,
+    }
 }
 
 /// Returns the problem of a running project with a service that fails.
