@@ -211,6 +211,16 @@ impl Catalog {
             && self.copies.standby.is_some()
         {
             folder.confirmation = Confirmation::Provisional;
+
+            // A crash right after a snapshot leaves no later one that would carry the mark.
+            let is_last = |snapshot: &&mut DataSnapshot| {
+                folder.is_open()
+                    && snapshot.version == folder.version
+                    && snapshot.term == folder.holder.term
+            };
+            for snapshot in self.snapshots.iter_mut().filter(is_last) {
+                snapshot.precedence.is_provisional = true;
+            }
         }
     }
 
