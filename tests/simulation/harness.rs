@@ -101,7 +101,11 @@ fn seeds_from_env() -> Option<Range<u64>> {
     })
 }
 
-fn run_seed(seed: u64, test: impl Fn(u64) -> Result<(), Violation>) -> Result<(), String> {
+/// Runs `test` for one seed, and returns a violation or a panic as text.
+pub(crate) fn run_seed(
+    seed: u64,
+    test: impl Fn(u64) -> Result<(), Violation>,
+) -> Result<(), String> {
     match catch_unwind(AssertUnwindSafe(|| test(seed))) {
         Ok(result) => result.map_err(|violation| violation.to_string()),
         Err(panic) => {

@@ -33,6 +33,8 @@ mod growth;
 #[cfg(test)]
 mod harness;
 #[cfg(test)]
+mod histories;
+#[cfg(test)]
 mod joining;
 #[cfg(test)]
 mod lineage;

@@ -24,6 +24,10 @@ impl History {
                 generator.episode();
             }
         }
+        // An hour costs as much as twenty other histories.
+        if seed % 200 == 199 {
+            generator.hour_alone();
+        }
         Self { home, steps: generator.steps }
     }
 }
@@ -87,6 +91,16 @@ impl Generator {
             self.pass_time();
         }
         self.outage();
+    }
+
+    /// Lets a computer that may have been replaced work alone for more than an hour.
+    fn hour_alone(&mut self) {
+        let holder = Target::Offset(0);
+        self.steps.extend([Step::Recover, Step::Event(holder, Event::PowerOff)]);
+        self.pass_time();
+        self.pass_time();
+        self.steps.extend([Step::Outage(DAY), Step::Event(holder, Event::PowerOn)]);
+        self.steps.push(Step::Wait(Duration::from_mins(65)));
     }
 
     fn outage(&mut self) {

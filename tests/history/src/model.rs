@@ -121,8 +121,8 @@ impl Model {
         self.check_writes(seen, &data)?;
         for conflict in seen.snapshots_of(SnapshotKind::Conflict) {
             let is_lost = |id: &&WriteId| self.owed.contains_key(id) && !data.contains(id);
-            let lost = self.resolve(conflict.iter().filter(is_lost));
-            let kept = self.resolve(seen.data.iter().filter(|id| !conflict.contains(id)));
+            let lost = self.resolve(conflict.iter().filter(is_lost).copied());
+            let kept = self.resolve(seen.data.iter().filter(|id| !conflict.contains(id)).copied());
             sides::check(&self.round, &lost, &kept)?;
         }
         self.check_ways_back(seen)?;
@@ -139,7 +139,7 @@ impl Model {
             listed.extend(seen.snapshots_of(SnapshotKind::Removed).flatten());
         }
 
-        let missing = self.resolve(self.owed.keys().filter(|id| !listed.contains(id)));
+        let missing = self.resolve(self.owed.keys().filter(|id| !listed.contains(id)).copied());
         let Some(first) = missing.first() else { return Ok(()) };
         let was_safe = self.round.promised.contains(&first.id);
         let rule = if was_safe { Rule::SafeDataSurvives } else { Rule::WriteIsKept };
@@ -163,8 +163,8 @@ impl Model {
         Ok(())
     }
 
-    fn resolve<'a>(&self, ids: impl Iterator<Item = &'a WriteId>) -> Vec<Write> {
-        ids.filter_map(|id| self.writes.get(id).copied()).collect()
+    fn resolve(&self, ids: impl Iterator<Item = WriteId>) -> Vec<Write> {
+        ids.filter_map(|id| self.writes.get(&id).copied()).collect()
     }
 }
 

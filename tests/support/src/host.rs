@@ -26,6 +26,7 @@ pub enum InstanceState {
 #[derive(Clone, Debug)]
 struct Agent {
     state: InstanceState,
+    spec: AgentSpec,
     /// `true` if the instance needs a restored state before it handles messages.
     needs_state: bool,
     /// `true` if the instance of a new version may run beside this one.
@@ -78,6 +79,7 @@ impl Host {
         let state = InstanceState::Starting;
         let agent = Agent {
             state,
+            spec: spec.clone(),
             needs_state: spec.keeps_state(),
             may_overlap: spec.may_overlap(),
             pending_state: None,
@@ -194,6 +196,13 @@ impl Host {
     /// Instances that have not ended.
     pub fn instances(&self) -> impl Iterator<Item = (&Name, Epoch, InstanceState)> {
         self.instances.iter().map(|((name, epoch), agent)| (name, *epoch, agent.state))
+    }
+
+    /// Returns the specifications and epochs of the instances that handle messages.
+    pub fn running(&self) -> impl Iterator<Item = (&AgentSpec, Epoch)> {
+        let running =
+            self.instances.iter().filter(|(_, agent)| agent.state == InstanceState::Running);
+        running.map(|((_, epoch), agent)| (&agent.spec, *epoch))
     }
 
     /// Messages that the running instance of an agent has handled.

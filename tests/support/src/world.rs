@@ -7,6 +7,7 @@
 mod agents;
 mod bootstrap;
 mod data;
+mod disks;
 mod fabric;
 pub mod fault;
 mod gossip;
@@ -37,6 +38,7 @@ use covey_types::{Epoch, Name, NodeId, Ticket};
 pub(crate) use self::injection::Recovery;
 pub use self::{
     data::Write,
+    disks::DiskImage,
     router::Gateway,
     shell::{Merge, Start},
 };
@@ -131,6 +133,10 @@ pub struct World {
     /// Duration of the transfer of a data folder's snapshot; `None` for the default of up to 300
     /// ms.
     pub slow_copies: Option<Duration>,
+    /// Machines to which the transfer of a snapshot takes this long, whatever `slow_copies` is.
+    pub slow_links: BTreeMap<usize, Duration>,
+    /// Interval between snapshots of an agent's state or data folder.
+    pub snapshot_interval: Duration,
     /// Machines without room for snapshots of data folders.
     pub full_disks: BTreeSet<usize>,
     /// Agents that write to their data folder when they start.
@@ -202,6 +208,8 @@ impl World {
             lacking: BTreeSet::new(),
             crashing: BTreeSet::new(),
             slow_copies: None,
+            slow_links: BTreeMap::new(),
+            snapshot_interval: Duration::from_secs(1),
             full_disks: BTreeSet::new(),
             writing_at_start: BTreeSet::new(),
             data: data::DataDisks::default(),

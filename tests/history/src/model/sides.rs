@@ -32,6 +32,11 @@ pub(super) fn check(round: &Round, lost: &[Write], kept: &[Write]) -> Result<(),
         return violation(Rule::RightSideContinues, "a side without writes prevails");
     };
 
+    let is_established = lost.iter().any(|write| write.at > first_lost.at + PROBATION);
+    if is_established && last_kept.at < first_kept.at + PROBATION {
+        return violation(Rule::RightSideContinues, "minutes prevail over an hour");
+    }
+
     let must_yield = |absence: &Absence| {
         absence.is_crash_of_holder
             && absence.computer == first_kept.computer

@@ -104,14 +104,17 @@ impl Run<'_> {
 
     fn record_action(&mut self, agent: Agent, action: Action, is_done: bool) {
         let is_certain = is_done && self.model.round.absences.is_empty();
+        // An agent without data takes a version without a trial while it does not run, and a
+        // removal at another computer deletes the earlier versions.
+        let may_lack_fallback =
+            agent == Agent::Web || self.model.round.causes.contains(&Cause::Removal);
         let wish = self.wishes.entry(agent).or_default();
         wish.may_run = !(is_certain && matches!(action, Action::Stop | Action::Remove));
         match action {
             Action::Start => wish.may_rest &= !is_certain,
             Action::Stop | Action::Remove => wish.may_rest = true,
             Action::Scale(replicas) => wish.replicas.extend([replicas as usize]),
-            // An agent that does not run takes a new version without a trial.
-            Action::BadUpdate(_) if is_done || agent == Agent::Web => wish.mistake = Some(action),
+            Action::BadUpdate(_) if is_done || may_lack_fallback => wish.mistake = Some(action),
             Action::Restart
             | Action::Edit
             | Action::Update(_)

@@ -6,8 +6,8 @@ use super::Run;
 use crate::{Agent, Computer, Event, SnapshotKind, model::Absence};
 
 /// Age up to which a write may lack its second copy while the status calls all data safe: the
-/// default of `--max-loss`, and one interval of snapshots.
-const STATED_WINDOW: Duration = Duration::from_secs(65);
+/// stated 15 seconds, and one interval of snapshots.
+const STATED_WINDOW: Duration = Duration::from_secs(20);
 /// Time for which the snapshot before an update must stay.
 const WAY_BACK_TIME: Duration = Duration::from_hours(7 * 24);
 

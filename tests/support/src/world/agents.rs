@@ -47,9 +47,6 @@ impl Script {
 }
 
 impl World {
-    /// Interval between snapshots of an agent's state, in microseconds.
-    const CHECKPOINT_INTERVAL: u64 = 1_000_000;
-
     pub(super) fn start_agent(&mut self, machine: usize, spec: &AgentSpec, epoch: Epoch) {
         let boot_count = self.machine(machine).boot_count;
         let at = self.now();
@@ -79,7 +76,7 @@ impl World {
             self.after(delay + micros(lifetime), end);
         }
         if spec.keeps_state() {
-            let delay = Self::CHECKPOINT_INTERVAL;
+            let delay = micros(self.snapshot_interval);
             self.after(delay, SimEvent::Checkpoint { machine, boot_count, name, epoch });
         }
     }
@@ -182,7 +179,7 @@ impl World {
             let name = name.clone();
             self.deliver(machine, boot_count, Input::AgentSnapshot { name, epoch, state });
         }
-        let delay = Self::CHECKPOINT_INTERVAL;
+        let delay = micros(self.snapshot_interval);
         self.after(delay, SimEvent::Checkpoint { machine, boot_count, name, epoch });
     }
 

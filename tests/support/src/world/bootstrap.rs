@@ -99,17 +99,11 @@ impl World {
     /// If the nodes do not form one cluster within half a minute.
     pub fn pair_all(&mut self) {
         let machines = self.setup.machines;
-        let first_node = self.id(0);
         for index in 1..machines {
             if self.node(index).map(Node::cluster) == self.node(0).map(Node::cluster) {
                 continue;
             }
-            self.wait_for_discovery(index);
-            self.command(index, Command::Ask { peer: first_node });
-            let node = self.id(index);
-            self.confirm_code(index, 0);
-            let role = if index % 2 == 0 { Role::Admin } else { Role::Operator };
-            self.command(0, Command::Accept { node, role });
+            self.pair(index, 0, if index % 2 == 0 { Role::Admin } else { Role::Operator });
         }
         assert!(
             self.run_until(Self::PAIRING_TIMEOUT, Self::one_cluster),
@@ -117,6 +111,18 @@ impl World {
             self.live().map(|(_, process)| process.node.status()).collect::<Vec<_>>()
         );
         self.run_for(Duration::from_secs(2));
+    }
+
+    /// Lets `joiner` ask to join the cluster of `admin`, which accepts it.
+    ///
+    /// # Panics
+    ///
+    /// If a step takes more than half a minute.
+    pub fn pair(&mut self, joiner: usize, admin: usize, role: Role) {
+        self.wait_for_discovery(joiner, admin);
+        self.command(joiner, Command::Ask { peer: self.id(admin) });
+        self.confirm_code(joiner, admin);
+        self.command(admin, Command::Accept { node: self.id(joiner), role });
     }
 
     /// Confirms the code of the join request of `joiner`, and runs until `admin` shows the
@@ -149,13 +155,13 @@ impl World {
         live.all(|(_, process)| process.node.status().nodes_alive == machines)
     }
 
-    /// Runs until the node of machine `index` has discovered the first node.
-    fn wait_for_discovery(&mut self, index: usize) {
-        let first_node = self.id(0);
+    /// Runs until the node of machine `index` has discovered that of `other`.
+    fn wait_for_discovery(&mut self, index: usize, other: usize) {
+        let node = self.id(other);
         let is_discovered = self.run_until(Self::PAIRING_TIMEOUT, |world| {
             let nearby = world.node(index).map(|n| n.pairing().nearby).unwrap_or_default();
-            nearby.iter().any(|candidate| candidate.node == first_node)
+            nearby.iter().any(|candidate| candidate.node == node)
         });
-        assert!(is_discovered, "n{index} does not find n0");
+        assert!(is_discovered, "n{index} does not find n{other}");
     }
 }

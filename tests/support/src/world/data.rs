@@ -44,12 +44,12 @@ pub(super) struct DataDisks {
     writes: Vec<Write>,
     /// Files of each replacement, by its id.
     replacements: BTreeMap<u64, SnapshotFiles>,
-    agents: BTreeMap<(usize, Name), StoredAgent>,
+    pub(super) agents: BTreeMap<(usize, Name), StoredAgent>,
 }
 
 /// Data of one agent on one disk.
-#[derive(Debug, Default)]
-struct StoredAgent {
+#[derive(Clone, Debug, Default)]
+pub(super) struct StoredAgent {
     catalog: Arc<Catalog>,
     /// Last write in the folder.
     last: Option<usize>,
@@ -147,7 +147,8 @@ impl World {
         } else {
             matches!(step, DataStep::Operate(DataOperation::Fetch { .. }))
         };
-        let delay = self.slow_copies.filter(|_| is_fetch).map_or(default_delay, micros);
+        let slow_copy = self.slow_links.get(&machine).copied().or(self.slow_copies);
+        let delay = slow_copy.filter(|_| is_fetch).map_or(default_delay, micros);
         self.after(delay, SimEvent::Data { machine, boot_count, name, step });
     }
 
@@ -339,6 +340,24 @@ impl World {
                 .for_each(|instance| instance.has_served = true);
             self.append_write(machine, name, true);
         }
+    }
+
+    /// Appends an acknowledged write that a running program makes without a client.
+    pub fn write_unasked(&mut self, machine: usize, name: &Name) {
+        self.append_write(machine, name, true);
+    }
+
+    /// Copies a snapshot to a machine at once; returns `false` if that fails.
+    pub fn copy_snapshot(
+        &mut self,
+        name: &Name,
+        snapshot: DataSnapshot,
+        from: usize,
+        to: usize,
+    ) -> bool {
+        let outcome = self.fetch(to, name, snapshot, &[self.id(from)]);
+        self.report(to, name.clone(), DataOutcome::Done);
+        outcome == DataOutcome::Fetched
     }
 
     fn append_write(&mut self, machine: usize, name: &Name, is_acknowledged: bool) {

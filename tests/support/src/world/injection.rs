@@ -24,6 +24,8 @@ pub(crate) enum Recovery {
     Boot(usize),
     /// Restarts the process and frees the disk.
     Restart(usize),
+    /// Restarts the process with an empty database.
+    Quarantine(usize),
     Thaw(usize),
     /// Wakes a machine from its sleep. The flag is `true` if the monotonic clock stopped during the
     /// sleep.
@@ -70,8 +72,10 @@ impl World {
         let os = self.system(index).to_owned();
         let share = self.setup.shares.get(&index).copied();
         let (weight, max_agents) = share.unwrap_or((defaults.weight, defaults.max_agents));
+        let wall = self.local_time(index).wall;
         let machine = self.machine_mut(index);
-        machine.disk.incarnation = Incarnation(machine.disk.incarnation.0 + 1);
+        machine.disk.quarantine_if_refused();
+        machine.disk.incarnation = Incarnation(wall.0.max(machine.disk.incarnation.0 + 1));
         let disk = &machine.disk;
         Restore {
             key: machine.key.clone(),
@@ -86,7 +90,7 @@ impl World {
                 writes_since: disk.writes_since,
                 locals: disk.locals.clone().into_iter().collect(),
                 event_extents: disk.event_extents.clone(),
-                events_from: 1,
+                events_from: disk.events_from,
                 events: disk.recent(),
                 addresses: Vec::new(),
             },
@@ -349,6 +353,7 @@ impl World {
                 self.boot(index);
                 self.restarts.remove(&index);
             }
+            Recovery::Quarantine(index) => self.quarantine(index),
             Recovery::Thaw(index) => self.thaw(index),
             Recovery::Wake(index, clock_paused) => self.wake_up(index, clock_paused),
             Recovery::RestoreLink(cut) => self.restore_link(cut),

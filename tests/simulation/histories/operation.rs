@@ -1,0 +1,240 @@
+//! Commands of a history as the steps that the shell of a node takes for them.
+//!
+//! The steps are in the memory of one process, and end with it. They follow `control` and
+//! `operations` of `covey-node`, which the simulator cannot run.
+
+use std::{collections::VecDeque, time::Duration};
+
+use covey_core::{
+    Command, Node, data::ReplacementProgress, migration::HandOverReason, node::SpecVersionState,
+    problems,
+};
+use covey_history::{Action, Agent, Command as UserCommand, Computer, Home, Outcome, SnapshotKind};
+use covey_sim::World;
+use covey_types::{
+    Name, Ticket,
+    agent::{AgentSpec, DataFolder, Program, Runtime},
+};
+
+use super::driver::find_snapshot;
+use crate::harness::name;
+
+/// Time for which a check waits for a copy in progress.
+const COPY_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time after which any other step fails.
+const STEP_TIMEOUT: Duration = Duration::from_mins(2);
+
+/// Command in progress.
+pub(super) struct Operation {
+    from: Computer,
+    stages: VecDeque<Stage>,
+    /// World time at which the first of `stages` began.
+    since: Duration,
+    pub(super) outcome: Option<Outcome>,
+}
+
+enum Stage {
+    /// Refuses an operation that endangers data.
+    Check(problems::Operation),
+    Send(Command),
+    AwaitReply(Ticket),
+    /// Waits for the verdict on the latest version of an agent.
+    AwaitTrial(Name),
+    /// Waits until a computer has no agents.
+    AwaitDrain(Computer),
+    /// Copies all snapshots of a computer to the one that runs the operation.
+    Evacuate(Computer),
+    /// Waits until another computer has caught up with the data on this one.
+    AwaitCopies,
+    /// Waits for the outcome of the restore with this id.
+    AwaitRestore(Name, u64),
+}
+
+impl Operation {
+    pub(super) fn new(
+        world: &mut World,
+        home: &Home,
+        from: Computer,
+        command: &UserCommand,
+    ) -> Self {
+        let stages = stages(world, home, from, command);
+        let outcome = stages.is_none().then(|| Outcome::Failed("not possible".to_owned()));
+        Self { from, stages: stages.unwrap_or_default().into(), since: world.now(), outcome }
+    }
+
+    /// Takes all steps that need no more time.
+    pub(super) fn advance(&mut self, world: &mut World) {
+        while self.outcome.is_none() {
+            match self.try_stage(world) {
+                Ok(false) if world.now() < self.since + STEP_TIMEOUT => return,
+                Ok(false) => self.outcome = Some(Outcome::Failed("timed out".to_owned())),
+                Err(error) => self.outcome = Some(Outcome::Failed(error)),
+                Ok(true) => {
+                    self.stages.pop_front();
+                    self.since = world.now();
+                    self.outcome = self.stages.is_empty().then_some(Outcome::Done);
+                }
+            }
+        }
+    }
+
+    /// Returns `true` if the first stage is complete.
+    fn try_stage(&mut self, world: &mut World) -> Result<bool, String> {
+        let node = world.node(self.from).ok_or("the node has ended")?;
+        match &self.stages[0] {
+            Stage::Check(operation) => {
+                let stakes = node.data_at_stake(operation);
+                let is_late = world.now() >= self.since + COPY_TIMEOUT;
+                let refusal = stakes.iter().find(|stake| stake.is_lasting || is_late);
+                refusal.map_or(Ok(stakes.is_empty()), |stake| Err(stake.text.clone()))
+            }
+            Stage::Send(command) => {
+                self.stages[0] = Stage::AwaitReply(world.command(self.from, command.clone()));
+                Ok(false)
+            }
+            Stage::AwaitReply(ticket) => {
+                let reply = world.reply(*ticket).transpose();
+                reply.map(|outcome| outcome.is_some()).map_err(|error| error.to_string())
+            }
+            Stage::AwaitTrial(name) => has_passed_trial(node, name),
+            Stage::AwaitDrain(computer) => {
+                let member = Some(world.id(*computer));
+                let mut agents = node.agents().into_iter().filter(|agent| agent.should_run);
+                Ok(agents.all(|agent| agent.node.is_some() && agent.node != member))
+            }
+            Stage::Evacuate(computer) => {
+                for name in node.data_names() {
+                    for snapshot in world.catalog(*computer, &name).snapshots.iter().rev() {
+                        if !world.copy_snapshot(&name, snapshot.clone(), *computer, self.from) {
+                            return Err("a snapshot was not copied".to_owned());
+                        }
+                    }
+                }
+                Ok(true)
+            }
+            Stage::AwaitCopies => Ok(node.awaited_copies().is_empty()),
+            Stage::AwaitRestore(name, id) => match node.replacement_progress(name, *id) {
+                ReplacementProgress::Pending => Ok(false),
+                ReplacementProgress::Done => Ok(true),
+                ReplacementProgress::Failed(reason) | ReplacementProgress::Unknown(reason) => {
+                    Err(reason)
+                }
+            },
+        }
+    }
+}
+
+fn has_passed_trial(node: &Node, name: &Name) -> Result<bool, String> {
+    match node.spec_versions(name).into_iter().next().map(|version| version.state) {
+        Some(SpecVersionState::Failed { reason, .. }) => Err(reason),
+        Some(SpecVersionState::Updating { .. }) => {
+            Ok(node.agent(name).is_some_and(|agent| !agent.should_run))
+        }
+        Some(_) | None => Ok(true),
+    }
+}
+
+/// Returns the stages of a command; `None` if the computer does not know its subject.
+fn stages(
+    world: &mut World,
+    home: &Home,
+    from: Computer,
+    command: &UserCommand,
+) -> Option<Vec<Stage>> {
+    let name = name(Agent::Notes.name());
+    Some(match command {
+        UserCommand::Agent(agent, action) => agent_stages(world, home, from, *agent, *action)?,
+        UserCommand::Restore(id) => {
+            let (row, snapshot) = find_snapshot(world, from, id)?;
+            let is_conflict = row.kind == SnapshotKind::Conflict;
+            let (id, command) = world.restore_command(&name, &snapshot, is_conflict);
+            vec![Stage::Send(command), Stage::AwaitRestore(name, id)]
+        }
+        UserCommand::Discard(id) => {
+            vec![Stage::Send(Command::DiscardSnapshot { name, id: id.parse().ok()? })]
+        }
+        UserCommand::AcceptLoss => vec![Stage::Send(Command::AcceptDataLoss { name })],
+        UserCommand::Shutdown => {
+            vec![
+                Stage::AwaitCopies,
+                Stage::Check(problems::Operation::Stop),
+                Stage::Send(Command::Leave),
+            ]
+        }
+        UserCommand::Leave => vec![
+            Stage::AwaitCopies,
+            Stage::Check(problems::Operation::Leave),
+            Stage::Send(Command::HandOver {
+                before: HandOverReason::Departure,
+                limit: STEP_TIMEOUT,
+            }),
+            Stage::Send(Command::LeaveCluster),
+        ],
+        UserCommand::Retire(computer) => {
+            let node = world.id(*computer);
+            let mut members = world.node(from)?.members();
+            members.find(|(member, _, state)| *member == node && state.is_present())?;
+            vec![
+                Stage::Send(Command::Drain { node, deadline: Duration::from_mins(1) }),
+                Stage::AwaitDrain(*computer),
+                Stage::Evacuate(*computer),
+                Stage::Check(problems::Operation::Retire(node)),
+                Stage::Send(Command::Revoke { node }),
+            ]
+        }
+    })
+}
+
+fn agent_stages(
+    world: &World,
+    home: &Home,
+    from: Computer,
+    agent: Agent,
+    action: Action,
+) -> Option<Vec<Stage>> {
+    let node = world.node(from)?;
+    let name = name(agent.name());
+    let Some(spec) = node.spec(&name) else {
+        let data = (agent == Agent::Notes).then(DataFolder::default);
+        let pin = home.preferred.filter(|_| data.is_some()).map(|computer| world.id(computer));
+        let spec = Box::new(AgentSpec { data, ..AgentSpec::new(name, program("serve", 0)) });
+        let create = Stage::Send(Command::StartAgent { spec, pin, replace: false });
+        return (action == Action::Start).then(|| vec![create]);
+    };
+
+    let mut spec = AgentSpec::clone(spec);
+    let send = |command| Some(vec![Stage::Send(command)]);
+    let checked = |check, command| Some(vec![Stage::Check(check), Stage::Send(command)]);
+    match action {
+        Action::Start => return send(Command::ResumeAgent { name }),
+        Action::Stop => return send(Command::StopAgent { name }),
+        Action::Restart => return send(Command::RestartAgent { name }),
+        Action::Remove => {
+            return checked(problems::Operation::Remove(spec.name), Command::RemoveAgent { name });
+        }
+        Action::Move(to) => {
+            let command = Command::MoveAgent { name, to: Some(world.id(to)) };
+            return checked(problems::Operation::Move(spec.name), command);
+        }
+        Action::Edit => spec.restart.max_restarts += 1,
+        Action::Scale(replicas) => spec.replicas = replicas,
+        Action::Update(version) => spec.runtime = program("serve", version),
+        Action::BadUpdate(version) => spec.runtime = program("crash", version),
+        Action::RollBack => {
+            let previous = node.spec_versions(&name).first()?.previous?;
+            spec = AgentSpec::clone(node.spec_version(&name, previous)?);
+        }
+    }
+    Some(vec![Stage::Send(Command::UpdateAgent { spec: Box::new(spec) }), Stage::AwaitTrial(name)])
+}
+
+fn program(script: &str, version: u32) -> Runtime {
+    let command = vec![script.to_owned(), version.to_string()];
+    Runtime::Program(Program { command, ..Program::default() })
+}
+
+/// Returns the version of the program in a specification.
+pub(super) fn version_of(spec: &AgentSpec) -> u32 {
+    let Runtime::Program(program) = &spec.runtime else { panic!("{} is no program", spec.name) };
+    program.command[1].parse().unwrap()
+}

@@ -1,0 +1,59 @@
+//! Histories that have shown a fault.
+
+use std::{collections::BTreeSet, time::Duration};
+
+use covey_history::{Action, Agent, Command, Event, History, Home, Load, Step, Target};
+
+const SERVER: Target = Target::Offset(0);
+
+#[test]
+fn agent_that_crashes_on_its_preferred_computer_has_a_remedy() {
+    let steps = vec![notes(SERVER, Action::Move(1))];
+
+    assert_passes(Home { broken: Some(1), ..home(2) }, steps);
+}
+
+#[test]
+fn computer_from_an_image_of_several_starts_ago_is_heard() {
+    let mut steps = vec![Step::Event(SERVER, Event::SaveImage)];
+    for _ in 0..3 {
+        steps.extend([Event::PowerOff, Event::PowerOn].map(|event| Step::Event(SERVER, event)));
+        steps.push(wait(5));
+    }
+    steps.extend([Event::PowerOff, Event::RestoreImage].map(|event| Step::Event(SERVER, event)));
+    steps.extend([Step::Event(SERVER, Event::PowerOn), wait(90)]);
+
+    assert_passes(home(2), steps);
+}
+
+#[test]
+fn holder_that_crashed_after_a_snapshot_yields_to_a_logger() {
+    let standby = Target::Offset(1);
+    let steps = vec![
+        Step::Event(standby, Event::SlowLink),
+        wait(3),
+        Step::Load(Load::Idle),
+        wait(6),
+        Step::Event(SERVER, Event::PowerOff),
+        Step::Load(Load::Logger),
+        wait(90),
+    ];
+
+    assert_passes(home(2), steps);
+}
+
+fn home(computers: usize) -> Home {
+    Home { computers, portable: BTreeSet::new(), broken: None, preferred: Some(0) }
+}
+
+fn notes(from: Target, action: Action) -> Step {
+    Step::Command(from, Command::Agent(Agent::Notes, action))
+}
+
+fn wait(seconds: u64) -> Step {
+    Step::Wait(Duration::from_secs(seconds))
+}
+
+fn assert_passes(home: Home, steps: Vec<Step>) {
+    super::run(0, &History { home, steps }).unwrap_or_else(|report| panic!("{report}"));
+}

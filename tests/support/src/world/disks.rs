@@ -1,0 +1,76 @@
+//! Faults of whole disks: the return to an earlier image, and the replacement of a machine.
+
+use std::time::Duration;
+
+use covey_types::Name;
+
+use crate::{
+    disk::{Disk, RestoredDatabase},
+    machine::Machine,
+    world::{Recovery, World, data::StoredAgent},
+};
+
+/// Database and data folders of a machine at one instant.
+#[derive(Debug)]
+pub struct DiskImage {
+    machine: usize,
+    disk: Disk,
+    agents: Vec<((usize, Name), StoredAgent)>,
+}
+
+impl World {
+    /// Time until a person quarantines a refused database, as its problem advises.
+    const QUARANTINE_DELAY: Duration = Duration::from_secs(3);
+    /// Event numbers that the store reserves beyond the last one that it knows.
+    const RESERVED_EVENTS: u64 = 1_000_000;
+
+    /// Returns an image of a machine's disk, without the writes in flight.
+    #[must_use]
+    pub fn save_image(&self, machine: usize) -> DiskImage {
+        let mut disk = self.machine(machine).disk.clone();
+        disk.crash(0);
+        let agents = self.data.agents.iter().filter(|((index, _), _)| *index == machine);
+        let agents = agents.map(|(key, agent)| (key.clone(), agent.clone())).collect();
+        DiskImage { machine, disk, agents }
+    }
+
+    /// Switches the machine of an image off, and returns its disk to the image.
+    pub fn restore_image(&mut self, DiskImage { machine, mut disk, agents }: DiskImage) {
+        self.power_off(machine);
+        disk.restored.get_or_insert(RestoredDatabase::InUse);
+        *self.disk_mut(machine) = disk;
+        self.data.agents.retain(|(index, _), _| *index != machine);
+        self.data.agents.extend(agents);
+    }
+
+    /// Replaces a machine by a new one with an empty disk and another identity, which is off.
+    pub fn replace_machine(&mut self, machine: usize) {
+        self.power_off(machine);
+        self.data.agents.retain(|(index, _), _| *index != machine);
+
+        let Machine { id, key, disk, .. } = Machine::new(machine, &mut self.rng);
+        self.ids.retain(|_, index| *index != machine);
+        self.ids.insert(id, machine);
+        let slot = self.machine_mut(machine);
+        (slot.id, slot.key, slot.disk) = (id, key, disk);
+    }
+
+    /// Rejects all further writes, as the store does when members have the node's events up to
+    /// `last` and it has not. The next start finds the database quarantined.
+    pub(super) fn refuse_database(&mut self, machine: usize, last: u64) {
+        let disk = self.disk_mut(machine);
+        disk.restored = Some(RestoredDatabase::Refused);
+        disk.full = true;
+        disk.events_from = last + Self::RESERVED_EVENTS;
+        self.recover_after(Self::QUARANTINE_DELAY, Recovery::Quarantine(machine));
+    }
+
+    /// Restarts a node that runs with a refused database.
+    pub(super) fn quarantine(&mut self, machine: usize) {
+        let Machine { disk, powered, .. } = self.machine(machine);
+        if *powered && disk.restored == Some(RestoredDatabase::Refused) {
+            self.kill(machine);
+            self.boot(machine);
+        }
+    }
+}
