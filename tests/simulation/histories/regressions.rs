@@ -42,6 +42,14 @@ fn holder_that_crashed_after_a_snapshot_yields_to_a_logger() {
     assert_passes(home(2), steps);
 }
 
+#[test]
+fn shutdown_is_refused_as_soon_as_the_standby_refuses_a_copy() {
+    let fill = Step::Event(Target::Offset(1), Event::FillDisk);
+    let steps = vec![fill, wait(10), Step::Command(SERVER, Command::Shutdown)];
+
+    assert_passes(home(2), steps);
+}
+
 fn home(computers: usize) -> Home {
     Home { computers, portable: BTreeSet::new(), broken: None, preferred: Some(0) }
 }

@@ -11,7 +11,7 @@ use crate::{
     node::{Node, NodeView},
     problems::{DataAtStake, Operation, ProblemKind, ProblemView, Remedy},
     records::SharedKey,
-    supervision::{TargetChoice, desired_state, stored_agent},
+    supervision::{Lineage, TargetChoice, desired_state, stored_agent},
 };
 
 impl Node {
@@ -135,6 +135,12 @@ impl Node {
                 // The data stays on the disk, so stopping the last node strands nothing. A
                 // replication in progress completes before the node stops.
                 let mut stakes = self.data_lost_with(self.me, &nodes);
+                for name in self.data_names() {
+                    if stakes.iter().all(|stake| stake.agent != name || !stake.is_lasting) {
+                        stakes.extend(self.refused_copy(name, &nodes));
+                    }
+                }
+
                 let should_run =
                     |name: &Name| self.agent(name).is_some_and(|agent| agent.should_run);
                 stakes.retain(|stake| {
@@ -143,6 +149,23 @@ impl Node {
                 stakes
             }
         }
+    }
+
+    /// Returns the data of an agent on this node if a member has refused its newest snapshot, and
+    /// none is fetching it. A takeover could use an earlier copy, but a hand-over cannot.
+    fn refused_copy(&self, agent: Name, nodes: &[NodeView]) -> Option<DataAtStake> {
+        let lineage = Lineage::of(&agent, self.local_view());
+        let mut others = lineage.present().filter(|(node, _)| *node != self.me);
+        let (node, reason) =
+            others.find_map(|(node, record)| Some((node, record.refusal.clone()?)))?;
+        if lineage.sources(&lineage.head()?.version) != [self.me]
+            || self.awaited_copies().contains(&agent)
+        {
+            return None;
+        }
+
+        let text = format!("{} refuses the newest data of {agent}: {reason}", name_of(node, nodes));
+        Some(DataAtStake { agent, text, is_lasting: true })
     }
 
     /// Returns the data that only `node` has.
