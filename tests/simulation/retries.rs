@@ -119,7 +119,7 @@ fn crashing_agent_returns_also_after_an_update() {
     world.crashing.insert((other, notes.clone()));
     shut_down(&mut world, first);
     let mut spec = AgentSpec::clone(world.node(other).unwrap().spec(&notes).unwrap());
-    spec.restart.max_restarts += 1;
+    spec.restart.max_restarts -= 1;
     world.ask(other, Command::UpdateAgent { spec: Box::new(spec) }).unwrap().unwrap();
     world.run_for(MINUTE);
 

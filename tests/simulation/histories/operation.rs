@@ -6,7 +6,10 @@
 use std::{collections::VecDeque, time::Duration};
 
 use covey_core::{
-    Command, Node, data::ReplacementProgress, migration::HandOverReason, node::SpecVersionState,
+    Command, Node,
+    data::ReplacementProgress,
+    migration::HandOverReason,
+    node::{NodeState, SpecVersionState},
     problems,
 };
 use covey_history::{Action, Agent, Command as UserCommand, Computer, Home, Outcome, SnapshotKind};
@@ -103,6 +106,12 @@ impl Operation {
                 Ok(agents.all(|agent| agent.node.is_some() && agent.node != member))
             }
             Stage::Evacuate(computer) => {
+                let view = world.node_view(self.from, *computer);
+                let is_alive = view.is_some_and(|view| view.state == NodeState::Alive);
+                if !is_alive || !world.machine(*computer).powered {
+                    return Err("the computer does not list its snapshots".to_owned());
+                }
+
                 for name in node.data_names() {
                     for snapshot in world.catalog(*computer, &name).snapshots.iter().rev() {
                         if !world.copy_snapshot(&name, snapshot.clone(), *computer, self.from) {

@@ -20,13 +20,21 @@ pub(super) struct Wish {
     pub(super) may_rest: bool,
     /// Numbers of replicas of all versions.
     pub(super) replicas: BTreeSet<usize>,
+    /// Computers to which a person has moved the agent.
+    chosen: BTreeSet<Computer>,
     /// Command that may keep the agent from running, and that only a person can take back.
     pub(super) mistake: Option<Action>,
 }
 
 impl Default for Wish {
     fn default() -> Self {
-        Self { may_run: true, may_rest: false, replicas: BTreeSet::from([1]), mistake: None }
+        Self {
+            may_run: true,
+            may_rest: false,
+            replicas: BTreeSet::from([1]),
+            chosen: BTreeSet::new(),
+            mistake: None,
+        }
     }
 }
 
@@ -113,14 +121,14 @@ impl Run<'_> {
         match action {
             Action::Start => wish.may_rest &= !is_certain,
             Action::Stop | Action::Remove => wish.may_rest = true,
+            Action::Move(to) => wish.chosen.extend([to]),
             Action::Scale(replicas) => wish.replicas.extend([replicas as usize]),
             Action::BadUpdate(_) if is_done || may_lack_fallback => wish.mistake = Some(action),
             Action::Restart
             | Action::Edit
             | Action::Update(_)
             | Action::BadUpdate(_)
-            | Action::RollBack
-            | Action::Move(_) => {}
+            | Action::RollBack => {}
         }
         if agent != Agent::Notes {
             return;
@@ -150,10 +158,13 @@ impl Run<'_> {
             return Ok(());
         }
         let is_heir = |other| other != computer && !self.home.portable.contains(&other);
+        // An agent travels with the portable computer that a person has chosen for it.
+        let travels =
+            |wish: &Wish| wish.chosen.contains(&computer) && self.home.portable.contains(&computer);
         let must_continue = self.model.round.absences.is_empty()
             && self.home.broken.is_none()
             && (0..self.home.computers).any(is_heir)
-            && self.wishes.get(&Agent::Notes).is_some_and(|wish| !wish.may_rest)
+            && self.wishes.get(&Agent::Notes).is_some_and(|wish| !wish.may_rest && !travels(wish))
             && !self.driver.instances(Agent::Notes).is_empty();
         if !self.command(computer, &Command::Shutdown, None) || !must_continue {
             return Ok(());
