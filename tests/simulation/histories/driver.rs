@@ -38,6 +38,8 @@ pub(super) struct SimulatedHome {
     operation: Option<Operation>,
     images: BTreeMap<Computer, DiskImage>,
     destroyed: BTreeSet<Computer>,
+    /// Computer that was told to leave, and keeps its disk.
+    leaver: Option<Computer>,
     /// Writes that the model has not taken yet.
     writes: Vec<Write>,
     next_write_at: Duration,
@@ -61,6 +63,7 @@ impl SimulatedHome {
             operation: None,
             images: BTreeMap::new(),
             destroyed: BTreeSet::new(),
+            leaver: None,
             writes: Vec::new(),
             next_write_at: Duration::ZERO,
         };
@@ -92,6 +95,10 @@ impl SimulatedHome {
         let node = self.world.id(computer);
         let is_listed = self.node(admin).role_of(node).is_some();
 
+        // An image from before the departure makes the computer forget it.
+        if self.leaver.take() == Some(computer) && !is_listed && self.is_awake_member(computer) {
+            drop(self.world.ask(computer, Command::LeaveCluster));
+        }
         if self.destroyed.remove(&computer) || !is_listed && self.is_awake_member(computer) {
             drop(self.world.ask(admin, Command::Revoke { node }));
             self.world.replace_machine(computer);
@@ -181,6 +188,9 @@ impl Driver for SimulatedHome {
     }
 
     fn begin(&mut self, from: Computer, command: &covey_history::Command) {
+        if *command == covey_history::Command::Leave {
+            self.leaver = Some(from);
+        }
         let operation = Operation::new(&mut self.world, &self.home, from, command);
         self.operation.insert(operation).advance(&mut self.world);
     }
