@@ -494,6 +494,10 @@ waiting: Array<string>,
  */
 data?: DataView, 
 /**
+ * Places to which the agent may write, and that no snapshot includes.
+ */
+unprotected?: Array<UnprotectedPlace>, 
+/**
  * Supervision group of the agent.
  */
 group?: SupervisionGroup, 
@@ -743,7 +747,7 @@ rpc_code: number, message: string, data: unknown, } | { "code": "interrupted", n
 /**
  * Node that received the call.
  */
-node: string, } | { "code": "message_too_large" } | { "code": "answer_too_large" } | { "code": "name_taken", name: string, owner: string, } | { "code": "not_registered", name: string, } | { "code": "revision_conflict", name: string, 
+node: string, } | { "code": "message_too_large" } | { "code": "answer_too_large" } | { "code": "output_masked" } | { "code": "name_taken", name: string, owner: string, } | { "code": "not_registered", name: string, } | { "code": "revision_conflict", name: string, 
 /**
  * Current revision.
  */
@@ -1298,13 +1302,18 @@ pem: string,
 link: string, };
 
 /**
- * Reason why a command about data failed. The data of the agent is unchanged.
+ * Reason why a command about data failed. The data of the agent is unchanged, unless the outcome
+ * is unconfirmed.
  */
-export type BackupError = { "kind": "selector", text: string, } | { "kind": "no_snapshot", name: string, } | { "kind": "ambiguous_id", name: string, digits: string, } | { "kind": "no_file", path: string, 
+export type BackupError = { "kind": "selector", text: string, } | { "kind": "no_snapshot", name: string, } | { "kind": "no_way_back", name: string, version: number, } | { "kind": "no_leftover", id: string, } | { "kind": "leftover", folder: string, reason: string, } | { "kind": "ambiguous_id", name: string, digits: string, } | { "kind": "no_file", path: string, 
 /**
  * Latest snapshot with the path.
  */
-latest: string | null, } | { "kind": "no_data_folder", name: string, } | { "kind": "not_discardable", id: string, } | { "kind": "not_waiting", name: string, } | { "kind": "in_progress", name: string, } | { "kind": "unsaved", name: string, reason: string, } | { "kind": "stale_export", name: string, reason: string, } | { "kind": "folder", folder: string, reason: string, } | { "kind": "changed_export", folder: string, };
+latest: string | null, } | { "kind": "part_of_database", path: string, 
+/**
+ * Folder of the database; empty for the data folder itself.
+ */
+folder: string, } | { "kind": "no_data_folder", name: string, } | { "kind": "not_discardable", id: string, } | { "kind": "not_waiting", name: string, } | { "kind": "in_progress", name: string, } | { "kind": "not_replaced", name: string, reason: string, } | { "kind": "unconfirmed", name: string, reason: string, } | { "kind": "stale_export", name: string, reason: string, } | { "kind": "folder", folder: string, reason: string, } | { "kind": "vanished_export", folder: string, } | { "kind": "changed_export", folder: string, };
 
 /**
  * Distribution of tasks.
@@ -1812,7 +1821,11 @@ text: string,
 /**
  * Sentences on all that a new cluster needs besides the file, which has them as comments.
  */
-omissions: Array<string>, };
+omissions: Array<string>, 
+/**
+ * Sentences on the passwords that the file contains or may contain, which are comments too.
+ */
+warnings: Array<string>, };
 
 /**
  * Entry of the command table, which the command palette, permissions and documentation read.
@@ -2446,6 +2459,15 @@ path?: string,
 folder: string, };
 
 /**
+ * Writes the files of a leftover to a folder of this computer.
+ */
+export type DownloadLeftover = { id: string, 
+/**
+ * New or empty folder: an absolute path, or a path that begins with `~`.
+ */
+folder: string, };
+
+/**
  * Drains a node: hands its agents over to other nodes.
  */
 export type DrainNode = { node: string, 
@@ -2519,7 +2541,7 @@ export type EventKind = { "kind": "node_started", version: string, } | { "kind":
 /**
  * `true` if programs of other nodes must be confined, or containers.
  */
-confined?: boolean, } | { "kind": "labels_set", labels: Array<string>, } | { "kind": "member_admitted", node: string, name: string, role: Role, } | { "kind": "member_revoked", node: string, } | { "kind": "role_changed", node: string, role: Role, } | { "kind": "member_up", node: string, } | { "kind": "member_suspected", node: string, } | { "kind": "member_down", node: string, cause: DownCause, } | { "kind": "member_left", node: string, } | { "kind": "member_sleeping", node: string, } | { "kind": "join_requested", node: string, name: string, code: string, } | { "kind": "join_refused", node: string, } | { "kind": "invite_created", role: Role, } | { "kind": "agent_start_requested", name: string, } | { "kind": "agent_stop_requested", name: string, } | { "kind": "agent_restart_requested", name: string, } | { "kind": "agent_move_requested", name: string, to: string, } | { "kind": "agent_removed", name: string, } | { "kind": "agent_placed", name: string, reason: PlacementReason, } | { "kind": "agent_started", name: string, } | { "kind": "agent_exited", name: string, reason: ExitReason, next: AgentPhase, } | { "kind": "agent_handed_over", name: string, to: string, } | { "kind": "hand_over_failed", name: string, to: string, reason: string, } | { "kind": "state_restored", name: string, snapshot_node: string, } | { "kind": "state_lost", name: string, snapshot_node: string, } | { "kind": "node_cordoned", node: string, cordoned: boolean, } | { "kind": "drain_requested", node: string, until: number, } | { "kind": "drained", moved: number, } | { "kind": "rebalance_set", phase: PlanPhase, moves: number, } | { "kind": "claim_lost", name: string, winner: string, reason: Precedence, lost: { [key in string]: string | string[] }, won: { [key in string]: string | string[] }, } | { "kind": "namespace_set", namespace: string, backend: NameBackend, } | { "kind": "namespace_cleaned", namespace: string, } | { "kind": "clock_ahead", node: string, } | { "kind": "reported" } & AppEvent | { "kind": "setting_changed", key: string, layer: SettingLayer, node: string | null, old: string | null, new: string | null, version: number | null, } | { "kind": "settings_queued", change: string, } | { "kind": "settings_dropped", change: string, reason: string, } | { "kind": "store_quarantined", path: string, } | { "kind": "group_recovered", revision: number, } | { "kind": "lease_granted", lock: LockKey, holder: LeaseHolder, token: number, } | { "kind": "lease_ended", lock: LockKey, holder: LeaseHolder, token: number, reason: ReleaseReason, } | { "kind": "barrier_ended", barrier: string, generation: number, parties: number, outcome: BarrierOutcome, } | { "kind": "counter_created", counter: string, } | { "kind": "counter_removed", counter: string, value: string, } | { "kind": "variable_changed", variable: string, old: Excerpt | null, new: Excerpt | null, old_version: number, version: number, } | { "kind": "question_settled", question: string, answer: Excerpt, } | { "kind": "question_reopened", question: string, answer: Excerpt, } | { "kind": "changes_omitted", name: string | null, count: number | null, } | { "kind": "events_lost", from: number, to: number, } | { "kind": "cluster_entered", from: string, agents: number, } | { "kind": "breaker_changed", name: string, to: BreakerTransition, } | { "kind": "rate_reset", operation: string, actor: string | null, } | { "kind": "counter_changed", counter: string, by: number, value: string, } | { "kind": "variable_written", variable: string, scope: ReplicationScope, old: Excerpt | null, new: Excerpt | null, removed: boolean, } | { "kind": "events_omitted", name: string | null, count: number | null, } | { "kind": "agent_conflicted", name: string, } | { "kind": "credits_issued", to: Account, amount: Credits, } | { "kind": "auction_opened", auction: number, auction_kind: string, lot: Excerpt, seller: Account, } | { "kind": "auction_closed", auction: number, auction_kind: string, lot: Excerpt, seller: Account, winner: Account | null, price: Credits | null, } | { "kind": "auction_cancelled", auction: number, auction_kind: string, lot: Excerpt, reason: Excerpt, } | { "kind": "session_started", session: number, protocol: string, participants: number, subject: Excerpt, } | { "kind": "session_ended", session: number, protocol: string, outcome: SessionOutcome, summary: Excerpt, } | { "kind": "alert_raised", rule: AlertRule, subject: Subject, severity: AlertSeverity, value: number | null, episode: number, } | { "kind": "alert_cleared", rule: AlertRule, subject: Subject, raised: number, episode: number, } | { "kind": "alert_muted", rule: AlertRule, subject: Subject, until: number | null, } | { "kind": "alert_unmuted", rule: AlertRule, subject: Subject, } | { "kind": "alert_acknowledged", rule: AlertRule, subject: Subject, } | { "kind": "secret_set", name: string, } | { "kind": "secret_removed", name: string, } | { "kind": "secret_shared", name: string, } | { "kind": "schedule_failed", schedule: string, planned: number, task: number | null, reason: Excerpt, } | { "kind": "schedule_missed", schedule: string, planned: number, count: number, } | { "kind": "data_restored", name: string, node: string, age_ms: number, } | { "kind": "data_conflicted", name: string, snapshot: string, } | { "kind": "placement_frozen", frozen: boolean, } | { "kind": "person_asked", question: number, text: Excerpt, agent: string | null, } | { "kind": "person_answered", question: number, answer: Excerpt | null, in_time: boolean, } | { "kind": "workflow_done", workflow: string, } | { "kind": "workflow_failed", workflow: string, reason: Excerpt, } | { "kind": "data_discarded", name: string, snapshot: string, } | { "kind": "data_loss_accepted", name: string, node: string, } | { "kind": "agent_moved", name: string, from: string, to: string, cause: MoveCause, downtime_ms: number | null, } | { "kind": "assistant_called", client: string, agent: string | null, tool: Excerpt, outcome: AssistantOutcome, } | { "kind": "agent_update_requested", name: string, } | { "kind": "agent_updated", name: string, } | { "kind": "agent_update_failed", name: string, reason: Excerpt, };
+confined?: boolean, } | { "kind": "labels_set", labels: Array<string>, } | { "kind": "member_admitted", node: string, name: string, role: Role, } | { "kind": "member_revoked", node: string, } | { "kind": "role_changed", node: string, role: Role, } | { "kind": "member_up", node: string, } | { "kind": "member_suspected", node: string, } | { "kind": "member_down", node: string, cause: DownCause, } | { "kind": "member_left", node: string, } | { "kind": "member_sleeping", node: string, } | { "kind": "join_requested", node: string, name: string, code: string, } | { "kind": "join_refused", node: string, } | { "kind": "invite_created", role: Role, } | { "kind": "agent_start_requested", name: string, } | { "kind": "agent_stop_requested", name: string, } | { "kind": "agent_restart_requested", name: string, } | { "kind": "agent_move_requested", name: string, to: string, } | { "kind": "agent_removed", name: string, } | { "kind": "agent_placed", name: string, reason: PlacementReason, } | { "kind": "agent_started", name: string, } | { "kind": "agent_exited", name: string, reason: ExitReason, next: AgentPhase, } | { "kind": "agent_handed_over", name: string, to: string, } | { "kind": "hand_over_failed", name: string, to: string, reason: string, } | { "kind": "state_restored", name: string, snapshot_node: string, } | { "kind": "state_lost", name: string, snapshot_node: string, } | { "kind": "node_cordoned", node: string, cordoned: boolean, } | { "kind": "drain_requested", node: string, until: number, } | { "kind": "drained", moved: number, } | { "kind": "rebalance_set", phase: PlanPhase, moves: number, } | { "kind": "claim_lost", name: string, winner: string, reason: Precedence, lost: { [key in string]: string | string[] }, won: { [key in string]: string | string[] }, } | { "kind": "namespace_set", namespace: string, backend: NameBackend, } | { "kind": "namespace_cleaned", namespace: string, } | { "kind": "clock_ahead", node: string, } | { "kind": "reported" } & AppEvent | { "kind": "setting_changed", key: string, layer: SettingLayer, node: string | null, old: string | null, new: string | null, version: number | null, } | { "kind": "settings_queued", change: string, } | { "kind": "settings_dropped", change: string, reason: string, } | { "kind": "store_quarantined", path: string, } | { "kind": "group_recovered", revision: number, } | { "kind": "lease_granted", lock: LockKey, holder: LeaseHolder, token: number, } | { "kind": "lease_ended", lock: LockKey, holder: LeaseHolder, token: number, reason: ReleaseReason, } | { "kind": "barrier_ended", barrier: string, generation: number, parties: number, outcome: BarrierOutcome, } | { "kind": "counter_created", counter: string, } | { "kind": "counter_removed", counter: string, value: string, } | { "kind": "variable_changed", variable: string, old: Excerpt | null, new: Excerpt | null, old_version: number, version: number, } | { "kind": "question_settled", question: string, answer: Excerpt, } | { "kind": "question_reopened", question: string, answer: Excerpt, } | { "kind": "changes_omitted", name: string | null, count: number | null, } | { "kind": "events_lost", from: number, to: number, } | { "kind": "cluster_entered", from: string, agents: number, } | { "kind": "breaker_changed", name: string, to: BreakerTransition, } | { "kind": "rate_reset", operation: string, actor: string | null, } | { "kind": "counter_changed", counter: string, by: number, value: string, } | { "kind": "variable_written", variable: string, scope: ReplicationScope, old: Excerpt | null, new: Excerpt | null, removed: boolean, } | { "kind": "events_omitted", name: string | null, count: number | null, } | { "kind": "agent_conflicted", name: string, } | { "kind": "credits_issued", to: Account, amount: Credits, } | { "kind": "auction_opened", auction: number, auction_kind: string, lot: Excerpt, seller: Account, } | { "kind": "auction_closed", auction: number, auction_kind: string, lot: Excerpt, seller: Account, winner: Account | null, price: Credits | null, } | { "kind": "auction_cancelled", auction: number, auction_kind: string, lot: Excerpt, reason: Excerpt, } | { "kind": "session_started", session: number, protocol: string, participants: number, subject: Excerpt, } | { "kind": "session_ended", session: number, protocol: string, outcome: SessionOutcome, summary: Excerpt, } | { "kind": "alert_raised", rule: AlertRule, subject: Subject, severity: AlertSeverity, value: number | null, episode: number, } | { "kind": "alert_cleared", rule: AlertRule, subject: Subject, raised: number, episode: number, } | { "kind": "alert_muted", rule: AlertRule, subject: Subject, until: number | null, } | { "kind": "alert_unmuted", rule: AlertRule, subject: Subject, } | { "kind": "alert_acknowledged", rule: AlertRule, subject: Subject, } | { "kind": "secret_set", name: string, } | { "kind": "secret_removed", name: string, } | { "kind": "secret_shared", name: string, } | { "kind": "schedule_failed", schedule: string, planned: number, task: number | null, reason: Excerpt, } | { "kind": "schedule_missed", schedule: string, planned: number, count: number, } | { "kind": "data_restored", name: string, node: string, age_ms: number, } | { "kind": "data_conflicted", name: string, snapshot: string, } | { "kind": "placement_frozen", frozen: boolean, } | { "kind": "person_asked", question: number, text: Excerpt, agent: string | null, } | { "kind": "person_answered", question: number, answer: Excerpt | null, in_time: boolean, } | { "kind": "workflow_done", workflow: string, } | { "kind": "workflow_failed", workflow: string, reason: Excerpt, } | { "kind": "data_history_shed", name: string, count: number, } | { "kind": "data_discarded", name: string, snapshot: string, } | { "kind": "data_loss_accepted", name: string, node: string, } | { "kind": "agent_moved", name: string, from: string, to: string, cause: MoveCause, downtime_ms: number | null, } | { "kind": "assistant_called", client: string, agent: string | null, tool: Excerpt, outcome: AssistantOutcome, } | { "kind": "agent_update_requested", name: string, } | { "kind": "agent_updated", name: string, } | { "kind": "agent_update_failed", name: string, reason: Excerpt, } | { "kind": "data_replaced", name: string, by: string, restored: boolean, } | { "kind": "data_operation_failed", name: string, reason: Excerpt, };
 
 /**
  * Replication lag of a member.
@@ -2948,6 +2970,11 @@ admitted: Array<string>, };
  * Consequences of the loss of a member's disk.
  */
 export type ExposureView = { held: Exposure, 
+/**
+ * Unencrypted fields of agents and schedules that seem to hold a password, also in earlier
+ * versions, such as `shop: cache.command`.
+ */
+passwords: Array<string>, 
 /**
  * Schedules that the member added. They stay after its removal.
  */
@@ -3955,7 +3982,11 @@ taken: number,
 /**
  * Secrets that the agent needs and that this cluster lacks. Exports never contain secrets.
  */
-missing_secrets: Array<string>, };
+missing_secrets: Array<string>, 
+/**
+ * Places of the agent whose files the export does not have.
+ */
+unprotected: Array<UnprotectedPlace>, };
 
 /**
  * Schedule of a file. Its work is either a job or a task.
@@ -4505,6 +4536,43 @@ paths: Array<string>,
 total: number, };
 
 /**
+ * Files that an agent or a job left on a computer, and that no snapshot has.
+ */
+export type LeftoverView = { 
+/**
+ * Id in hexadecimal digits.
+ */
+id: string, agent: string | null, job: number | null, 
+/**
+ * Node that has the files.
+ */
+node: string, 
+/**
+ * Folder with the files on that node.
+ */
+folder: string, 
+/**
+ * Time at which the files were set aside.
+ */
+at: number, 
+/**
+ * Time of their deletion; `None` for the excluded files of a data folder, which stay.
+ */
+expires: number | null, 
+/**
+ * Size of all files, in bytes.
+ */
+size: number, 
+/**
+ * Number of files.
+ */
+files: number, 
+/**
+ * Names of some of the files.
+ */
+names: Array<string>, };
+
+/**
  * Link, as measured by this node.
  */
 export type LinkView = { 
@@ -4648,6 +4716,23 @@ before?: number,
  * Maximum number of jobs: default 100, at most 1,000.
  */
 limit?: number, };
+
+/**
+ * Lists the leftovers on the reachable computers, newest first, and at most 500 of each computer.
+ */
+export type ListLeftovers = { 
+/**
+ * Only those of this agent and of its replicas.
+ */
+agent?: string, 
+/**
+ * Only those of this job.
+ */
+job?: number, 
+/**
+ * Only those on this node.
+ */
+node?: string, };
 
 /**
  * Reads the links between all members that are up.
@@ -6325,7 +6410,12 @@ redistribute: boolean,
  * Members that may store snapshots and copies of the log. An agent that keeps data or state
  * runs only on these.
  */
-keepers?: Audience, };
+keepers?: Audience, 
+/**
+ * `true` if the folders and external volumes of the agent have the same files on all computers,
+ * as on a network share. Otherwise an agent that may write to one stays on its computer.
+ */
+shared_folders?: boolean, };
 
 /**
  * Reason to start an agent on a node.
@@ -6581,7 +6671,7 @@ spread_percent: number, };
 /**
  * Kind of a problem.
  */
-export type ProblemKind = "duplicate_identity" | "disk_full" | "disk_read_only" | "disk_failing" | "store_damaged" | "group_damaged" | "group_unusable" | "group_filling" | "no_quorum" | "no_leader" | "cut_off" | "node_down" | "node_disk" | "clock_ahead" | "agent_failed" | "agent_restarting" | "agent_unhealthy" | "agent_unplaced" | "schedule_failed" | "schedule_hung" | "schedule_missed" | "threshold" | "one_admin" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "killed_at_stop" | "unknown_network" | "snapshot_damaged" | "internal_error" | "port_blocked" | "secret_exposed" | "admin_claimed" | "update_failed" | "tls_key_exposed" | "https_failing" | "no_failover" | "model_copy_failed" | "models_not_saved";
+export type ProblemKind = "duplicate_identity" | "disk_full" | "disk_read_only" | "disk_failing" | "store_damaged" | "group_damaged" | "group_unusable" | "group_filling" | "no_quorum" | "no_leader" | "cut_off" | "node_down" | "node_disk" | "clock_ahead" | "agent_failed" | "agent_restarting" | "agent_unhealthy" | "agent_unplaced" | "schedule_failed" | "schedule_hung" | "schedule_missed" | "threshold" | "one_admin" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "killed_at_stop" | "unknown_network" | "snapshot_damaged" | "internal_error" | "port_blocked" | "secret_exposed" | "admin_claimed" | "update_failed" | "tls_key_exposed" | "https_failing" | "no_failover" | "model_copy_failed" | "models_not_saved" | "data_unconfirmed" | "operation_failed" | "no_snapshots" | "engine_silent" | "agent_disk_full";
 
 /**
  * Severity of a problem, the most severe first.
@@ -7355,7 +7445,7 @@ snapshot_taken: number | null, };
 /**
  * Place of the panel, or command of the control interface with its arguments.
  */
-export type RemedyAction = { "command": "open", "arguments": { place: string, } } | { "command": "agent.restart", "arguments": { name: string, } } | { "command": "schedule.run", "arguments": { name: string, } } | { "command": "data.accept_loss", "arguments": { name: string, } } | { "command": "task.cancel", "arguments": { tasks: Array<number>, } } | { "command": "coordination.quarantine", "arguments": Record<symbol, never> };
+export type RemedyAction = { "command": "open", "arguments": { place: string, } } | { "command": "agent.restart", "arguments": { name: string, } } | { "command": "schedule.run", "arguments": { name: string, } } | { "command": "data.accept_loss", "arguments": { name: string, } } | { "command": "task.cancel", "arguments": { tasks: Array<number>, } } | { "command": "coordination.quarantine", "arguments": Record<symbol, never> } | { "command": "agent.move", "arguments": { name: string, to: string, } };
 
 /**
  * Stops an agent and deletes its specification.
@@ -7375,6 +7465,11 @@ export type RemoveAuthority = Record<symbol, never>;
  * Removes a counter with scope `cluster`, whose value is then zero.
  */
 export type RemoveCounter = { counter: string, };
+
+/**
+ * Deletes the files of a leftover.
+ */
+export type RemoveLeftover = { id: string, };
 
 /**
  * Removes a schedule; its current run continues.
@@ -7841,14 +7936,18 @@ export type RevokeModelKey = { name: string, };
 export type Role = "observer" | "worker" | "operator" | "admin";
 
 /**
- * Updates an agent to an earlier specification, which becomes its latest version. The data of the
- * agent stays as it is, unless the update to the present version has not ended.
+ * Updates an agent to an earlier specification, which becomes its latest version. By default, the
+ * data of the agent stays as it is, unless the update to the present version has not ended.
  */
 export type RollBackAgent = { name: string, 
 /**
  * Number of the version; default: the one that was in effect before the latest.
  */
-version?: number, };
+version?: number, 
+/**
+ * `true` to restore the data that this version left. Later changes are kept as a conflict.
+ */
+with_data?: boolean, };
 
 /**
  * Rolls all settings back to a version, in one step.
@@ -9775,6 +9874,11 @@ rule: AlertRule,
 subject: Subject, };
 
 /**
+ * Place to which an agent may write, and that no snapshot, export, rollback or move includes.
+ */
+export type UnprotectedPlace = { "kind": "path", "name": string } | { "kind": "volume", "name": string } | { "kind": "excluded", "name": string };
+
+/**
  * Unsubscribes an agent of this node from a topic.
  */
 export type Unsubscribe = { 
@@ -10188,7 +10292,11 @@ folder: string,
 /**
  * Files that are damaged, or on no reachable node.
  */
-left_out: LeftOutPaths, };
+left_out: LeftOutPaths, 
+/**
+ * Places of the agent that an export does not include; empty for a download.
+ */
+unprotected: Array<UnprotectedPlace>, };
 
 /**
  * Write to a variable.
@@ -10259,6 +10367,9 @@ export type Commands = {
   "data.start": { args: StartWithData; reply: null };
   "data.export": { args: ExportData; reply: WrittenSnapshot };
   "data.import": { args: ImportData; reply: Array<ImportedData> };
+  "leftover.list": { args: ListLeftovers; reply: Array<LeftoverView> };
+  "leftover.get": { args: DownloadLeftover; reply: null };
+  "leftover.remove": { args: RemoveLeftover; reply: null };
   "task.submit": { args: SubmitTasks; reply: TasksSubmitted };
   "task.get": { args: GetTask; reply: TaskView };
   "task.list": { args: ListTasks; reply: TaskPage };
@@ -10500,7 +10611,7 @@ export const COMMANDS = [
   {"description":"Describe all agents and schedules as a compose file.","keywords":["save","git","yaml","apply"],"name":"cluster.export","role":"observer","tier":"read","title":"Export agents and schedules"},
   {"description":"Change the specification of an agent; the previous version returns if the new one fails.","keywords":["set","change","upgrade","scale"],"name":"agent.update","role":"operator","tier":"t1","title":"Update an agent"},
   {"description":"List the last ten specifications of an agent, with their differences.","keywords":["revisions","changes","diff"],"name":"agent.history","role":"observer","tier":"read","title":"List the versions of an agent"},
-  {"description":"Return to an earlier version of an agent, with its present data.","keywords":["undo","revert","previous"],"name":"agent.rollback","role":"operator","tier":"t1","title":"Roll an agent back"},
+  {"description":"Return to an earlier version of an agent, with its present data or that from before the update.","keywords":["undo","revert","previous"],"name":"agent.rollback","role":"operator","tier":"t1","title":"Roll an agent back"},
   {"description":"Pull the newest images under the tags of an agent, and update it to them.","keywords":["upgrade","docker","latest","digest"],"name":"agent.pull","role":"operator","tier":"t1","title":"Update the images of an agent"},
   {"description":"Stop an agent and keep its specification.","keywords":["halt","end","pause","suspend"],"name":"agent.stop","role":"operator","tier":"t1","title":"Stop an agent"},
   {"description":"Start a stopped agent again, with the state that it exported.","keywords":["continue","start","wake"],"name":"agent.resume","role":"operator","tier":"t0","title":"Resume an agent"},
@@ -10538,6 +10649,9 @@ export const COMMANDS = [
   {"description":"Start a new agent whose data is a copy of a folder.","keywords":["data","folder","migrate"],"name":"data.start","role":"operator","tier":"t0","title":"Begin with existing files"},
   {"description":"Write the newest snapshot and the specification to a folder outside Covey.","keywords":["backup","disk","nightly"],"name":"data.export","role":"operator","tier":"t0","title":"Export an agent with its data"},
   {"description":"Start the agents of an export with their data.","keywords":["backup","restore","disaster"],"name":"data.import","role":"operator","tier":"t0","title":"Import an export"},
+  {"description":"List the files that agents and jobs wrote, and that no snapshot has.","keywords":["lost","excluded","results"],"name":"leftover.list","role":"operator","tier":"read","title":"List leftover files"},
+  {"description":"Write the files that an agent or a job left to a folder of this computer.","keywords":["recover","lost","results"],"name":"leftover.get","role":"operator","tier":"t0","title":"Download leftover files"},
+  {"description":"Delete the files that an agent or a job left.","keywords":["space","excluded"],"name":"leftover.remove","role":"operator","tier":"t1","title":"Delete leftover files"},
   {"description":"Submit tasks to any agents that offer this kind of work.","keywords":["work","job","queue","run"],"name":"task.submit","role":"worker","tier":"t0","title":"Submit tasks"},
   {"description":"Show the state and the result of a task.","keywords":["work","job","result"],"name":"task.get","role":"observer","tier":"read","title":"Show a task"},
   {"description":"List open and recent tasks, newest first.","keywords":["work","jobs","queue"],"name":"task.list","role":"observer","tier":"read","title":"List tasks"},
