@@ -16,8 +16,18 @@ use serde_json::Value;
 use crate::{compare::ClusterContents, credential, schedule::ImportedSchedule};
 
 /// Fields that hold identifiers. A password such as `postgres` occurs in them by chance.
-const IDENTIFIER_FIELDS: [&str; 9] =
-    ["depends_on", "folder", "image", "kind", "name", "ports", "secrets", "user", "volumes"];
+const IDENTIFIER_FIELDS: [&str; 10] = [
+    "aliases",
+    "depends_on",
+    "folder",
+    "image",
+    "kind",
+    "name",
+    "ports",
+    "secrets",
+    "user",
+    "volumes",
+];
 /// Fields whose keys the user chooses.
 const MAP_FIELDS: [&str; 5] = ["env", "labels", "metadata", "params", "services"];
 
