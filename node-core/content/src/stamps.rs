@@ -52,7 +52,7 @@ impl FolderStamps {
             match stat.kind {
                 StatKind::File | StatKind::Link if is_written => has_written_file = true,
                 StatKind::Folder => {
-                    drop(folder.place(&path).and_then(|place| place.remove_folder()))
+                    drop(folder.place(&path).and_then(|place| place.remove_folder()));
                 }
                 StatKind::File | StatKind::Link | StatKind::Special => {
                     drop(folder.place(&path).and_then(|place| place.remove_file()));

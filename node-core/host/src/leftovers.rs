@@ -244,7 +244,7 @@ fn surplus(entries: &[LeftoverEntry], now: Wall, room: Option<(u64, u64)>) -> Ve
             entry.leftover.expires <= Some(now) && entry.spared_until <= Instant::now();
         match &entry.leftover.origin {
             LeftoverOrigin::Agent(name) if !has_expired => {
-                runs_by_agent.entry(name).or_default().push(entry)
+                runs_by_agent.entry(name).or_default().push(entry);
             }
             LeftoverOrigin::Job(_) if !has_expired && kept.len() < MAX_JOBS => kept.push(entry),
             LeftoverOrigin::Agent(_) | LeftoverOrigin::Job(_) => surplus.push(entry),

@@ -105,10 +105,12 @@ impl ClusterContents {
         let mut found = PlainPasswords::default();
         let mut search = |owner: &Name, fields: Vec<PlainField>| {
             for field in fields {
-                let secrets = self.secrets.iter().filter_map(|(name, value)| {
-                    credential::occurs(value.as_ref()?.reveal(), &field.text).then(|| name.clone())
+                let secrets = self.secrets.iter().filter(|(_, value)| {
+                    value
+                        .as_ref()
+                        .is_some_and(|value| credential::occurs(value.reveal(), &field.text))
                 });
-                let secrets: Vec<SecretName> = secrets.collect();
+                let secrets: Vec<SecretName> = secrets.map(|(name, _)| name.clone()).collect();
                 if !secrets.is_empty() || field.looks_like_password() {
                     found.places.insert(format!("{owner}: {}", field.name()));
                 }

@@ -104,7 +104,7 @@ impl Node {
     #[must_use]
     pub fn spec_history(&self) -> Vec<AgentSpec> {
         let versions = self.specs().flat_map(|spec| versions_of(&self.gossip, &spec.name));
-        versions.map(|version| AgentSpec::clone(&version.spec)).collect()
+        versions.map(|version| AgentSpec::clone(version.spec)).collect()
     }
 
     fn add_copies(&self, node: NodeId, exposure: &mut Exposure) {

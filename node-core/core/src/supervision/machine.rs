@@ -295,14 +295,7 @@ impl Supervision {
             }
             InternalEvent::LivenessChanged(node, liveness) => {
                 self.partition.record_liveness(*node, *liveness, view);
-                for (name, _) in view.gossip.agents_of(*node) {
-                    self.schedule_related_evaluations(name, view.gossip);
-                    self.dirty.insert(name.clone());
-                }
-                self.on_partition_change(now, view);
-                if self.settles_at.is_some() {
-                    self.settle_if_synced(view);
-                }
+                self.on_liveness_change(now, *node, view);
             }
             InternalEvent::Synced(node) if self.settles_at.is_some() => {
                 self.synced.insert(*node);
@@ -331,6 +324,18 @@ impl Supervision {
             InternalEvent::Arrived(name, epoch) => self.on_state_arrived(now, name, *epoch, out),
             InternalEvent::AgentReleased(name) => self.stop(now, name, None, out),
             _ => {}
+        }
+    }
+
+    /// Marks the agents of a member for evaluation after it has come or gone.
+    fn on_liveness_change(&mut self, now: Now, node: NodeId, view: LocalView<'_>) {
+        for (name, _) in view.gossip.agents_of(node) {
+            self.schedule_related_evaluations(name, view.gossip);
+            self.dirty.insert(name.clone());
+        }
+        self.on_partition_change(now, view);
+        if self.settles_at.is_some() {
+            self.settle_if_synced(view);
         }
     }
 

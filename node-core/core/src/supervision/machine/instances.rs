@@ -136,6 +136,12 @@ impl Supervision {
             }
             return;
         }
+        self.apply_restart_rule(now, name, exit, out);
+    }
+
+    /// Restarts, finishes or parks an agent that has exited without a request.
+    fn apply_restart_rule(&mut self, now: Now, name: &Name, exit: AgentExit, out: &mut Outbox) {
+        let Some(hosted) = self.hosted.get_mut(name) else { return };
         let AgentStatus { exit_times, .. } = &mut hosted.status;
         let consequence =
             ExitConsequence::from_exit(exit_times, now.wall, &hosted.spec.restart, &exit);

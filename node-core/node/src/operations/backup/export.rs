@@ -283,7 +283,7 @@ pub(crate) async fn import(
     };
     let rows: Vec<ImportedData> = exports.iter().map(row).collect();
     let names: Vec<Name> = rows.iter().map(|agent| agent.name.clone()).collect();
-    running.run(node, names, start_exports(node.clone(), exports)).await?;
+    running.run(node, names, Box::pin(start_exports(node.clone(), exports))).await?;
     Ok(rows)
 }
 

@@ -179,9 +179,9 @@ impl JobExecution {
         let leftovers = self.host.leftovers().clone();
         let clean_up = move || {
             if has_begun {
-                clear_but_keep_marker(&folder, id, written, &leftovers)
+                clear_but_keep_marker(&folder, id, written, &leftovers);
             } else {
-                remove(&folder)
+                remove(&folder);
             }
         };
         if let Err(error) = spawn_blocking(clean_up).await {

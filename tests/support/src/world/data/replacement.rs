@@ -70,7 +70,7 @@ impl World {
         };
         let me = self.id(machine);
         self.update_catalog(machine, name, |catalog| {
-            catalog.replace(me, &base, replacement, &capture)
+            catalog.replace(me, &base, replacement, &capture);
         });
         Ok(())
     }
