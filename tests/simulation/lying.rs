@@ -197,7 +197,7 @@ fn summary_with_request(origin: NodeId) -> GossipDelta {
     let summary = NodeSummary { requests: vec![request], ..NodeSummary::placeholder(origin) };
     GossipDelta::Shard(ShardDelta {
         origin,
-        incarnation: Incarnation(99),
+        incarnation: Incarnation(World::EPOCH_MS + YEAR_MS),
         kind: RecordKind::Node,
         from: 0,
         to: 1,

@@ -96,7 +96,7 @@ fn flapping_agent_is_parked_after_its_restart_intensity() {
 }
 
 #[test]
-fn permanent_agent_keeps_trying_at_a_long_interval() {
+fn permanent_agent_keeps_trying_about_every_ten_seconds() {
     let mut node = TestNode::start();
     node.command(Command::StartAgent { spec: Box::new(echo("a")), pin: None, replace: false });
     for _ in 0..=RestartRule::default().max_restarts {
@@ -105,9 +105,9 @@ fn permanent_agent_keeps_trying_at_a_long_interval() {
     }
 
     for attempt in 1..=4 {
-        node.run_for_ms(19_000);
+        node.run_for_ms(4_900);
         assert_eq!(node.phase("a"), Some(AgentPhase::Failed));
-        node.run_for_ms(19_000);
+        node.run_for_ms(7_700);
         assert_eq!(node.started.len(), 1 + 5 + attempt);
         node.report_crash("a");
     }
