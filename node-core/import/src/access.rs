@@ -142,7 +142,10 @@ fn describe_plain_values(
 ) -> BTreeSet<String> {
     let mut sentences = BTreeSet::new();
     for field in fields {
-        let secrets = secrets.iter().filter(|secret| occurs(secret.value.reveal(), &field.text));
+        // The name of a database in an `env_file` is a secret too, and occurs elsewhere by chance.
+        let secrets = secrets.iter().filter(|ImportedSecret { name, value }| {
+            is_credential(name.variable(), value.reveal()) && occurs(value.reveal(), &field.text)
+        });
         let names = secrets.map(|secret| secret.name.variable());
         for name in names.chain(origins.references_in(&field.text)) {
             let place = field.name();
