@@ -188,6 +188,7 @@ fn check_only_safe_requests_are_retried(node: &Node) {
         let response = response.unwrap();
         let drop_report = drop_report.unwrap();
         assert!(response.starts_with("HTTP/1.1 502 "), "{method} {body}: {response}");
+        assert!(response.contains("may speak HTTPS"), "{response}");
         assert!(
             drop_report.ends_with(&format!("\r\n\r\n{total}")),
             "{method} {body}: {drop_report}"

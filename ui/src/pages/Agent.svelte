@@ -292,6 +292,7 @@
       {#if !hasReplicas && (hasData || route().query["tab"] === "data")}
         {@render snapshots(hasData ? "decisions" : "kept")}
       {/if}
+      <Leftovers origin={id} />
       <AgentOverview {group} {strategy} {nodeName} />
     {/if}
   {:else if cluster.agentsLoaded && route().query["tab"] === "data"}
@@ -304,7 +305,7 @@
   {:else}
     <p class="quiet" role="status">Loading…</p>
   {/if}
-  {#if !agent || tab === "overview" || tab === "data"}<Leftovers origin={id} />{/if}
+  {#if !agent || tab === "data"}<Leftovers origin={id} />{/if}
 </div>
 
 <style>
