@@ -124,7 +124,7 @@
       <p>
         Will not survive the loss of {nodeName(host)}:
         {#if remedy?.kind === "connect"}
-          there is no other computer
+          no other computer is on
         {:else if remedy?.kind === "allow"}
           {remedy.node.name} does not accept agents from other computers
         {:else if remedy?.kind === "uncordon"}

@@ -23,5 +23,6 @@ test("remedy is the one action that makes another computer eligible", () => {
   expect(remedy([restrictedNode])).toEqual({ kind: "allow", node: restrictedNode });
   expect(remedy([restrictedNode], ["one reason", "another"])).toBeUndefined();
   expect(remedy([restrictedNode], ["one reason"], "pinned")).toEqual({ kind: "edit" });
+  expect(remedy([], [], "pinned")).toBeUndefined();
   expect(remedy([node("laptop", { scheduling })])?.kind).toBe("uncordon");
 });

@@ -17,8 +17,8 @@ export function remedyOf(
   nodes: readonly NodeView[],
 ): Remedy | undefined {
   const otherNodes = nodes.filter(({ id, state }) => id !== agent.node && state === "alive");
+  if (strategy === "pinned") return otherNodes.length > 0 ? { kind: "edit" } : undefined;
   if (otherNodes.length === 0) return { kind: "connect" };
-  if (strategy === "pinned") return { kind: "edit" };
   const rejectsForeignPrograms = (node: NodeView) =>
     agent.runtime.kind !== "builtin" && node.programs === "own" && node.id !== agent.owner;
   const isCordoned = ({ scheduling }: NodeView) =>
