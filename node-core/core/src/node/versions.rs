@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use covey_types::{
     agent::{
-        AgentSpec, Replacement, UnprotectedPlace,
+        AgentSpec, Replacement, SpecError, UnprotectedPlace,
         difference::{self, FieldChange},
     },
     alert::Subject,
@@ -20,7 +20,7 @@ use crate::{
     outbox::CommandError,
     problems::{ProblemKind, ProblemView, Remedy},
     records::SharedKey,
-    supervision::{AgentOrder, KnownVersion, Update, specs, versions_of},
+    supervision::{AgentOrder, KnownVersion, Supervision, Update, specs, versions_of},
 };
 
 /// Version of the specification of an agent.
@@ -101,6 +101,13 @@ impl Node {
     pub fn spec_version(&self, name: &Name, number: u32) -> Option<&Arc<AgentSpec>> {
         let versions = versions_of(&self.gossip, &self.spec(name)?.name);
         versions.into_iter().find(|version| version.number == number).map(|version| version.spec)
+    }
+
+    /// Returns the reason why an update to `spec` would part an agent from its data, and would thus
+    /// be refused.
+    #[must_use]
+    pub fn continuity_error(&self, spec: &AgentSpec) -> Option<SpecError> {
+        Supervision::continuity_error(spec, self.local_view())
     }
 
     /// Returns the specifications that are in effect, ordered by name.

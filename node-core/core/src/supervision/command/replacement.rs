@@ -106,6 +106,13 @@ impl Supervision {
         Ok(())
     }
 
+    /// Returns the reason why an update to `spec` would be refused for the sake of the agent's data;
+    /// `None` also for an unknown agent.
+    pub(crate) fn continuity_error(spec: &AgentSpec, view: LocalView<'_>) -> Option<SpecError> {
+        let previous = resolve_target(&spec.name, view.gossip).ok()?;
+        check_continuity(spec, &previous, view).err()
+    }
+
     /// Adds `digests` to the images of an agent of `actor`, without a new version or a restart.
     ///
     /// Does nothing during an update, whose instances may run other images, or before this node has

@@ -302,8 +302,8 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
         ErrorCode::DataRejected { reason } => (reason.effect(), sentence(reason), reason.remedy()),
         ErrorCode::BadSpec { reason } => (
             "The agent was not started or changed.",
-            format!("Its specification is invalid: {reason}."),
-            "Correct the specification and try again.",
+            format!("Covey refused these settings: {reason}."),
+            "Correct that and try again.",
         ),
         ErrorCode::BadValue { field, value } => (
             "Nothing was changed.",

@@ -39,6 +39,12 @@ pub(crate) async fn compare(
         comparison.obstacles.extend(error.map(|error| format!("{name}: {error}")));
     }
 
+    for agent in plan.agents.iter().filter(|agent| contents.agent(&agent.spec.name).is_some()) {
+        let spec = contents.complete(&agent.spec);
+        let error = handle.read(move |node| node.continuity_error(&spec)).await?;
+        comparison.obstacles.extend(error.map(|error| error.to_string()));
+    }
+
     // Any other computer checks its containers when it starts the agent.
     let here = handle.view_now().await?.status.name.clone();
     for agent in &plan.agents {

@@ -47,6 +47,25 @@ pub(super) async fn import(person: &Person<'_>) {
     let removed = apply(&["agents: {}"], &["adder", "lab-clock", "lab/tick"]).await;
     assert_eq!(removed, ["remove lab/tick", "remove lab-clock"]);
     person.await_no_row("agent.list", "id", "lab-clock").await;
+
+    Box::pin(plan_without_the_data_folder(person)).await;
+}
+
+/// A plan that would part an agent from its data names that before any step is taken.
+async fn plan_without_the_data_folder(person: &Person<'_>) {
+    let plan = async |data: &str| {
+        let agent = format!("{data} stopped: true, runtime: {{ kind: program, command: [sh] }}");
+        let text = format!("name: desk\nx-covey: {{ agents: {{ diary: {{ {agent} }} }} }}");
+        let preview = person.run("import.plan", json!({ "path": "desk.yaml", "text": text })).await;
+        json!({ "plan": preview["plan"] })
+    };
+    person.run("import.start", plan("data: {},").await).await;
+
+    let comparison = person.run("import.compare", plan("").await).await;
+
+    assert!(comparison["obstacles"].to_string().contains("without its data"), "{comparison}");
+    person.run("agent.remove", json!({ "name": "diary" })).await;
+    person.await_no_row("agent.list", "id", "diary").await;
 }
 
 /// Packs a small folder into a specification, and a large folder into the content store.
