@@ -75,6 +75,15 @@ struct LeftoverEntry {
     spared_until: Instant,
 }
 
+/// Folders of the leftovers to delete.
+#[derive(Debug)]
+struct Surplus {
+    /// Beyond the limits of time and number.
+    outdated: Vec<PathBuf>,
+    /// Within those limits, but on a full disk.
+    evicted: Vec<PathBuf>,
+}
+
 impl Leftovers {
     /// Creates the list of the leftovers in the folder `root`.
     #[must_use]
@@ -136,21 +145,25 @@ impl Leftovers {
         Ok(leftover)
     }
 
-    /// Deletes the leftovers that exceed a limit of time, number or size.
-    pub fn trim(&self) {
+    /// Deletes the leftovers that exceed a limit of time, number or size. Returns the number of
+    /// those that had to make room on a full disk.
+    #[must_use]
+    pub fn trim(&self) -> usize {
         let entries = self.entries();
         if entries.is_empty() {
-            return;
+            return 0;
         }
-        let paths = surplus(&entries, (self.wall)(), volume::usable_room(&self.root));
+        let Surplus { outdated, evicted } =
+            surplus(&entries, (self.wall)(), volume::usable_room(&self.root));
         drop(entries);
 
-        for path in paths {
+        for path in outdated.iter().chain(&evicted) {
             tracing::info!(path = %path.display(), "deleting leftover files beyond their limits");
-            if let Err(error) = self.remove(&path) {
+            if let Err(error) = self.remove(path) {
                 tracing::warn!(path = %path.display(), %error, "cannot delete leftover files");
             }
         }
+        evicted.len()
     }
 
     pub(crate) fn list(&self) -> Vec<Leftover> {
@@ -235,7 +248,7 @@ pub(crate) fn start_record_of(folder: &Path) -> PathBuf {
 }
 
 /// Returns the folders to delete. `room` has the free bytes and the capacity of the volume.
-fn surplus(entries: &[LeftoverEntry], now: Wall, room: Option<(u64, u64)>) -> Vec<PathBuf> {
+fn surplus(entries: &[LeftoverEntry], now: Wall, room: Option<(u64, u64)>) -> Surplus {
     let mut surplus = Vec::new();
     let mut kept = Vec::new();
     let mut runs_by_agent = BTreeMap::<&Name, Vec<&LeftoverEntry>>::new();
@@ -266,19 +279,21 @@ fn surplus(entries: &[LeftoverEntry], now: Wall, room: Option<(u64, u64)>) -> Ve
     });
     // The largest go first, so that the fewest are lost.
     kept.sort_by_key(|entry| entry.leftover.size);
+    let mut evicted = Vec::new();
     while let Some(largest) = kept.pop_if(|_| excess > 0) {
         excess = excess.saturating_sub(largest.leftover.size);
-        surplus.push(largest);
+        evicted.push(largest.leftover.path.clone());
     }
-    surplus.into_iter().map(|entry| entry.leftover.path.clone()).collect()
+
+    let outdated = surplus.into_iter().map(|entry| entry.leftover.path.clone()).collect();
+    Surplus { outdated, evicted }
 }
 
-/// Returns the bytes to delete from leftovers of `size` bytes, which may take a tenth of the volume.
+/// Returns the bytes to delete from leftovers of `size` bytes.
 ///
 /// Snapshots need a tenth of the volume to be free, and the node itself a hundredth. Leftovers give
 /// way only if that frees such a reserve.
 fn excess_bytes(size: u64, free: u64, capacity: u64) -> u64 {
     let shortfalls = [capacity / 10, capacity / 100].map(|reserve| reserve.saturating_sub(free));
-    let shortfall = shortfalls.into_iter().find(|shortfall| *shortfall <= size).unwrap_or(0);
-    shortfall.max(size.saturating_sub(capacity / 10))
+    shortfalls.into_iter().find(|shortfall| *shortfall <= size).unwrap_or(0)
 }

@@ -298,6 +298,8 @@ pub enum EventKind {
     DataReplaced { name: Name, by: NodeId, restored: bool },
     /// A restore, a put, an import or an export has failed.
     DataOperationFailed { name: Name, reason: Excerpt },
+    /// The reporting node deleted the leftover files of `count` runs early, because its disk was full.
+    LeftoversEvicted { count: u64 },
     /// Event with a kind or fields that this version does not know, or with repeats. New variants
     /// go before this one.
     #[serde(skip)]

@@ -7,15 +7,16 @@ use std::{
     time::Duration,
 };
 
+use covey_core::Command;
 use covey_host::{Host, Leftover, LeftoverOrigin};
-use covey_types::{ContentId, Name, NodeId, Wall, certificate::Role};
+use covey_types::{ContentId, Name, NodeId, Wall, certificate::Role, event::EventKind};
 use futures::FutureExt as _;
 use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 use ts_rs::TS;
 
 use crate::{
-    base::{Base, ticks::Ticks},
+    base::{Base, requests::DriverRequest, ticks::Ticks},
     rpc::{NodeRpc, PeerQuery},
 };
 
@@ -106,7 +107,16 @@ async fn trim(base: Base) {
     let mut ticks = Ticks::new(TRIM_INTERVAL, &base.inputs);
     while ticks.next().await {
         let leftovers = base.host.leftovers().clone();
-        covey_os::task::propagate_panic(spawn_blocking(move || leftovers.trim()).await);
+        let evicted =
+            covey_os::task::propagate_panic(spawn_blocking(move || leftovers.trim()).await);
+        let Some(count @ 1..) = evicted else { continue };
+
+        let events = vec![EventKind::LeftoversEvicted { count: count as u64 }];
+        let command = Command::NoteSettings { events };
+        let request = |reply| DriverRequest::Command { actor: base.id, command, reply };
+        if base.requests.request(request).await.is_err() {
+            return;
+        }
     }
 }
 

@@ -63,6 +63,7 @@ const APPEARANCES = {
   data_restored: { category: "placement", tone: "warn" },
   data_conflicted: { category: "placement", tone: "warn" },
   data_history_shed: { category: "placement", tone: "warn" },
+  leftovers_evicted: { category: "placement", tone: "warn" },
   data_discarded: { category: "placement", tone: "idle" },
   data_replaced: { category: "placement", tone: "idle" },
   data_operation_failed: { category: "placement", tone: "warn" },

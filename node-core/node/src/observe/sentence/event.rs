@@ -188,6 +188,12 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
                 format!(" ran out of room, and deleted {count} of the old snapshots of ");
             sentence![origin, shed_text, agent(name)]
         }
+        EventKind::LeftoversEvicted { count } => {
+            sentence![
+                origin,
+                format!(" ran out of room, and deleted {count} of its folders of leftover files")
+            ]
+        }
         EventKind::DataDiscarded { name, snapshot } => {
             let discard_text = format!(" discarded the snapshot {} of ", snapshot.short());
             sentence![origin, discard_text, agent(name)]
