@@ -22,9 +22,9 @@ use std::{
 use covey_content::{
     ContentError, ContentStore, EvictionGuard, FileProxy, FrozenFolder, StoredFolder,
 };
-use covey_os::{entropy, folder::create_private, volume};
+use covey_os::{clock, entropy, folder::create_private, volume};
 use covey_types::{
-    ContentId, Name, NodeId, Wall,
+    ContentId, DurationExt as _, Name, NodeId, Wall,
     agent::{
         Capture, Catalog, DataOutcome, DataSnapshot, DataStart, Holder, SnapshotCause,
         SnapshotFiles, Version,
@@ -538,6 +538,7 @@ impl DataFolders {
         Ok(Capture {
             files,
             taken: taken.unwrap_or_else(self.wall),
+            boot_time: Wall(self.now().0.wrapping_sub(clock::uptime().saturating_millis())),
             cause,
             pause,
             has_served,

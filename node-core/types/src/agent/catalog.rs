@@ -4,6 +4,7 @@ mod same_version;
 #[cfg(test)]
 mod tests;
 mod way_back;
+mod writer;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -41,6 +42,9 @@ pub struct Catalog {
     pub exclude: Vec<String>,
     /// Latest change that this node made since its start.
     last_change: Option<Change>,
+    /// [`Capture::boot_time`] of that change.
+    #[serde(default)]
+    boot_time: Wall,
     /// Snapshots that have had a descendant, whose writers later versions may have dropped.
     #[serde(default)]
     ancestors: BTreeSet<SnapshotId>,
@@ -107,6 +111,8 @@ impl FolderState {
 pub struct Capture {
     pub files: SnapshotFiles,
     pub taken: Wall,
+    /// Wall clock minus the uptime of the computer; changes only if the clock is set.
+    pub boot_time: Wall,
     pub cause: SnapshotCause,
     /// Time for which the program was paused.
     pub pause: Option<Duration>,
@@ -129,9 +135,6 @@ impl Catalog {
     /// `+ 2` covers the current period, and one period for snapshots dated by a wrong clock.
     const RETENTION_PERIODS: [(u64, usize); 4] =
         [(10, 6 + 2), (60, 24 + 2), (24 * 60, 7 + 2), (7 * 24 * 60, 4 + 2)];
-    /// Longest time between two snapshots that counts as work, in seconds. Neither an idle week nor
-    /// a jump of the clock thus weighs much in a conflict.
-    const MAX_WORK_STEP_S: u64 = 15 * 60;
 
     /// Returns the snapshots that have no descendant in this catalog.
     pub fn tips(&self) -> impl Iterator<Item = &DataSnapshot> {
@@ -235,6 +238,7 @@ impl Catalog {
 
     /// Adds a snapshot taken by another node. All of its files must be stored on this node.
     pub fn add(&mut self, snapshot: DataSnapshot) {
+        self.branch_if_reverted(&snapshot.version);
         self.label(&snapshot.version, snapshot.before_update);
         if self.snapshot(&snapshot.version).is_none_or(|own| own.amendment < snapshot.amendment) {
             // History that a retiring member passes on is older than the snapshots here.
@@ -480,14 +484,7 @@ impl Catalog {
         holder: &Holder,
         capture: &Capture,
     ) -> Version {
-        // The last writer id is reused only if `base` contains its last change. Otherwise the new
-        // version vector would claim to contain an abandoned snapshot.
-        let last = self.last_change.filter(|last| base.contains(*last));
-        let change = Change {
-            writer: last.map_or(capture.writer, |last| last.writer),
-            count: base.position().saturating_add(self.work_since(parent, capture)),
-        };
-        self.last_change = Some(change);
+        let change = self.next_change(base, parent, capture);
         let mut version = base.with(change);
         version.trim(|writer| self.copies.writers.values().any(|copied| *copied == writer));
 
@@ -534,19 +531,6 @@ impl Catalog {
             snapshot.precedence.established = Some((snapshot.change, snapshot.term));
             folder.confirmation = Confirmation::Established;
         }
-    }
-
-    /// Returns the seconds for which a program has worked between `parent` and `capture`; at
-    /// least one.
-    fn work_since(&self, parent: Option<&DataSnapshot>, capture: &Capture) -> u64 {
-        use SnapshotCause::{Killed, Running, Stopped};
-
-        let is_same_run = |parent: &&DataSnapshot| {
-            Some(parent.change) == self.last_change
-                && matches!(capture.cause, Running | Stopped | Killed)
-        };
-        let elapsed = parent.filter(is_same_run).map(|parent| capture.taken.since(parent.taken));
-        elapsed.unwrap_or_default().as_secs().clamp(1, Self::MAX_WORK_STEP_S)
     }
 
     /// Returns the tips, the snapshot of the folder, and those from before recent updates.

@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use covey_core::Input;
 use covey_types::{
-    ContentId, Epoch, Name, NodeId,
+    ContentId, Epoch, Name, NodeId, Wall,
     agent::{
         AgentState, Capture, Catalog, DataOperation, DataOutcome, DataReport, DataSnapshot,
         DataStart, ExitReason, SnapshotCause, SnapshotFiles,
@@ -242,6 +242,7 @@ impl World {
         let capture = Capture {
             files: trial.before.unwrap_or(empty),
             taken: self.local_time(machine).wall,
+            boot_time: Wall(0),
             cause: SnapshotCause::Restored,
             pause: None,
             has_served: false,
@@ -424,7 +425,16 @@ impl World {
         let taken = self.local_time(machine).wall;
         let writer = self.rng.below(u64::MAX);
         let os = Some(self.system(machine));
-        let capture = Capture { files, taken, cause, pause: None, has_served, writer, os };
+        let capture = Capture {
+            files,
+            taken,
+            boot_time: Wall(0),
+            cause,
+            pause: None,
+            has_served,
+            writer,
+            os,
+        };
         self.update_catalog(machine, name, |catalog| catalog.capture(&capture));
         DataOutcome::Verified
     }

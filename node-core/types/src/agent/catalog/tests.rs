@@ -257,6 +257,7 @@ impl Disk {
         Capture {
             files: SnapshotFiles { content, digest: content, size: 1, count: 1 },
             taken: Wall(at),
+            boot_time: Wall(0),
             cause: SnapshotCause::Running,
             pause: None,
             has_served: self.has_served,

@@ -2,7 +2,7 @@
 
 use covey_core::Command;
 use covey_types::{
-    Name,
+    Name, Wall,
     agent::{Capture, DataSnapshot, Replacement, ReplacementStage, ReplacementStep, SnapshotCause},
 };
 
@@ -62,6 +62,7 @@ impl World {
         let capture = Capture {
             files: *self.data.replacements.get(&replacement.id).ok_or("the files are unknown")?,
             taken: self.local_time(machine).wall,
+            boot_time: Wall(0),
             cause: replacement.cause,
             pause: None,
             has_served: false,

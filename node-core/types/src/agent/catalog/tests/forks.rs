@@ -19,6 +19,36 @@ fn restored_disk_makes_neither_a_descendant_nor_an_ancestor() {
 }
 
 #[test]
+fn reverted_memory_makes_no_descendant_once_the_clock_is_set() {
+    let mut server = Disk::open(1, None);
+    server.write(1, 0);
+    let image = server.catalog.clone();
+    let copied = work(&mut server, 2..6);
+
+    server.catalog = image;
+    server.catalog.capture(&Capture { boot_time: Wall(DAY), ..server.capture(10, DAY) });
+
+    let reverted = server.catalog.folder_snapshot().unwrap();
+    assert!(!reverted.includes(&copied) && copied.prevails_over(reverted));
+}
+
+#[test]
+fn reverted_memory_makes_no_ancestor_of_the_copy_on_the_standby() {
+    let mut server = Disk::open(1, None);
+    server.write(1, 0);
+    let image = server.catalog.clone();
+    let copied = work(&mut server, 2..6);
+    server.catalog = image;
+    let files = server.write(10, MINUTE).files;
+
+    server.catalog.add(copied.clone());
+
+    let tips: Vec<_> = server.catalog.tips().map(|tip| tip.files).collect();
+    assert_eq!(tips, [files, copied.files]);
+    assert!(copied.prevails_over(&server.write(11, 10 * MINUTE)));
+}
+
+#[test]
 fn years_of_restarts_keep_versions_small_and_conflicts_exact() {
     let mut server = Disk::open(1, None);
     let on_laptop = server.write(1, 0);
