@@ -113,6 +113,27 @@ fn edits_that_would_start_an_agent_without_its_data_are_refused() {
 }
 
 #[test]
+fn first_data_folder_is_added_only_where_the_program_ran() {
+    let mut world = cluster(1, 2);
+    start_agent(&mut world, 0, AgentSpec { data: None, ..version("first") });
+    world.run_for(SOON);
+    let host = machine_of(&world, &notes());
+    let pin = Some(world.id(1 - host));
+
+    for command in [
+        Command::StartAgent { spec: Box::new(version("first")), pin, replace: true },
+        update(AgentSpec { replicas: 2, ..version("first") }),
+    ] {
+        let error = world.ask(0, command).unwrap().unwrap_err();
+        assert!(format!("{error:?}").contains("FirstFolder"), "{error:?}");
+    }
+    execute(&mut world, 0, update(version("first")));
+    world.run_for(SOON);
+
+    assert_eq!(status(&world).holder, Some(world.id(host)));
+}
+
+#[test]
 fn stale_command_that_switches_the_data_is_a_conflict() {
     let mut world = cluster_with_one_write(1, 3);
     let stale = (machine_of(&world, &notes()) + 1) % 3;
@@ -183,13 +204,17 @@ fn replaced_holder_alone(seed: u64) -> (World, usize) {
     (world, holder)
 }
 
-fn cluster_with_one_write(seed: u64, size: usize) -> World {
+fn cluster(seed: u64, size: usize) -> World {
     let mut world = World::cluster(setup(seed, size));
     for index in 0..size {
         execute(&mut world, index, Command::SetPrograms { programs: ProgramPolicy::Cluster });
     }
     world.run_for(SOON);
+    world
+}
 
+fn cluster_with_one_write(seed: u64, size: usize) -> World {
+    let mut world = cluster(seed, size);
     start_agent(&mut world, 0, version("first"));
     assert!(all_run(&mut world, &[notes()], SOON), "seed {seed}");
     assert_eq!(world.call(0, &notes()), Some(1), "seed {seed}");

@@ -11,7 +11,7 @@ use std::{
 use covey_types::{
     agent::{
         AgentPhase, AgentSpec, AgentState, Catalog, DataFolder, DataOperation, DataOutcome,
-        DataReport, Holder, HolderState,
+        DataReport, DataStart, Holder, HolderState,
     },
     event::EventKind,
     ids::{Epoch, Name, NodeId},
@@ -34,7 +34,7 @@ use crate::{
     supervision::{
         DataGate, DesiredState, Lineage, LocalView, Supervision, Update, data_record,
         desired_state, is_data_final, needs_restart, open_order, placement::PlacementCandidate,
-        status_of,
+        status_of, versions_of,
     },
 };
 
@@ -191,6 +191,7 @@ impl DataService {
                 start.undoes_trial = true;
             }
         }
+        adopt_written_files(&mut start, &desired, view);
         let is_lost = |holder: &Holder| {
             matches!(holder.state, HolderState::Open | HolderState::Lost(_))
                 && !view.membership.is_present(holder.node)
@@ -540,6 +541,21 @@ impl Evaluation<'_> {
 
     fn phase(&self) -> Option<AgentPhase> {
         status_of(self.view.gossip, self.me, self.name).map(|status| status.phase)
+    }
+}
+
+/// Lets the first data folder of a program begin with the files that it wrote without one.
+fn adopt_written_files(start: &mut DataStart, desired: &DesiredState<'_>, view: LocalView<'_>) {
+    if !start.version().is_empty() {
+        return;
+    }
+
+    let versions = versions_of(view.gossip, &desired.spec.name);
+    if versions.iter().any(|version| version.spec.has_temporary_folder()) {
+        // Older files are those of a removed agent with the same name.
+        start.adopts_since = versions.first().map(|first| first.written.wall);
+        // No earlier version has used the folder, so a failed trial has nothing to undo.
+        start.trial = None;
     }
 }
 

@@ -12,7 +12,8 @@ use crate::{
     outbox::Outbox,
     records::{SharedKey, SharedValue},
     supervision::{
-        DecisionInputs, DesiredState, HostedAgent, LocalView, data_record, decision::Decision,
+        DecisionInputs, DesiredState, HostedAgent, Lineage, LocalView, data_record,
+        decision::Decision,
     },
 };
 
@@ -49,12 +50,29 @@ pub(super) fn fallback_host(gossip: &GossipState, desired: &DesiredState<'_>) ->
     desired.intent.pin.or_else(|| proven_host(gossip, &desired.name).filter(|_| is_free))
 }
 
-fn proven_host(gossip: &GossipState, name: &Name) -> Option<NodeId> {
+/// Returns the node on which an agent last ran well.
+pub(super) fn proven_host(gossip: &GossipState, name: &Name) -> Option<NodeId> {
     let value = gossip.shared().get(&SharedKey::ProvenHost(name.clone()))?;
     if let SharedValue::ProvenHost(node) = value { Some(**node) } else { None }
 }
 
 impl DecisionInputs<'_> {
+    /// Returns the node with the files that an agent wrote before its first data folder, if the agent
+    /// may run there.
+    pub(super) fn first_folder_host(
+        &self,
+        desired: &DesiredState<'_>,
+        lineage: &Lineage<'_>,
+    ) -> Option<NodeId> {
+        let node =
+            proven_host(self.view.gossip, &desired.name).filter(|_| lineage.holder().is_none())?;
+        let ratings = self.rate_nodes(desired);
+        ratings
+            .iter()
+            .any(|rating| rating.node == node && rating.excluded.is_empty())
+            .then_some(node)
+    }
+
     /// Gives up an agent that keeps crashing here, once its fallback host can take it.
     pub(super) fn decide_return(
         &self,

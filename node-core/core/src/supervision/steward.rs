@@ -318,6 +318,10 @@ impl DecisionInputs<'_> {
             let hold = desired.intent.pin.map_or(HoldReason::NoPin, HoldReason::PinAway);
             return TargetChoice::Nowhere(hold);
         }
+        if let Some(node) = lineage.as_ref().and_then(|data| self.first_folder_host(desired, data))
+        {
+            return TargetChoice::Node(node);
+        }
         if needs_steward {
             return self.assigned_or_picked(desired, as_steward);
         }

@@ -133,7 +133,13 @@ impl InstanceFolder {
             let start = start.clone();
             let exclude = self.folder.exclude.clone();
             let owners = self.owners;
-            host.on_disk(move |folders| folders.open(&name, &start, &exclude, owners))
+            let leftovers = host.programs.leftovers.clone();
+            host.on_disk(move |folders| {
+                if let Some(since) = start.adopts_since {
+                    folders.adopt_leftover(&name, &leftovers, since, start.set)?;
+                }
+                folders.open(&name, &start, &exclude, owners)
+            })
         };
         let mut result = open().await;
         if let (Err(error), Some(snapshot)) = (&result, &start.snapshot)

@@ -6,6 +6,7 @@
 //! at any time.
 
 mod access;
+mod adoption;
 mod replacement;
 mod shedding;
 mod unsaved;
@@ -193,7 +194,10 @@ impl DataFolders {
         // First reconciles the catalog with the presence of the folder on the disk.
         self.update(name, |catalog| match (&catalog.folder, has_files) {
             (Some(_), false) => catalog.folder = None,
-            (None, true) => catalog.adopt_folder(self.node, start.set),
+            (None, true) => {
+                catalog.adopt_folder(self.node, start.set);
+                catalog.exclude = exclude.to_vec();
+            }
             (Some(_), true) | (None, false) => {}
         })?;
         if has_files && !self.catalog(name).has_folder_for(start) {
@@ -209,7 +213,12 @@ impl DataFolders {
         };
         let mut outcome = DataOutcome::Verified;
         if old_catalog.has_folder_for(start) {
-            if start.trial.is_some() {
+            if start.adopts_since.is_some() {
+                // Keeps the files as the earlier version left them. After a failure the folder counts
+                // as behind, and the program still has its files.
+                let context = SnapshotContext::without_instance(SnapshotCause::Stopped);
+                let _reported_later = self.snapshot(name, &mut folder, context);
+            } else if start.trial.is_some() {
                 // A failed trial returns to the last snapshot, which may lack changes made by hand.
                 let context = SnapshotContext::without_instance(SnapshotCause::Stopped);
                 self.snapshot(name, &mut folder, context)?;

@@ -5,7 +5,7 @@ use std::{fs, path::PathBuf, sync::Arc};
 use covey_content::ContentStore;
 use covey_host::{Host, HostConfig, HostEvent};
 use covey_types::{
-    Epoch, NodeId,
+    Epoch, NodeId, Wall,
     agent::{
         AgentSpec, AgentState, Catalog, DataFolder, DataOperation, DataOutcome, DataSetId,
         DataStart, ExitReason, Runtime, Stdio,
@@ -116,6 +116,21 @@ async fn files_of_an_agent_without_data_are_set_aside() {
 
     let leftovers = world.host.list_leftovers(|_| true);
     assert_eq!(fs::read_to_string(leftovers[0].path.join("notes")).unwrap(), "new\n");
+}
+
+#[tokio::test]
+async fn first_data_folder_begins_with_the_files_that_the_program_wrote() {
+    let (_store_folder, content) = store(1 << 30);
+    let mut world = computer(1, &content);
+    world.run(&AgentSpec { data: None, ..spec() }).await;
+    eventually("the line is written", || world.log("notes").contains(&"1 notes".to_owned())).await;
+    world.stop("notes", WAIT_TIMEOUT);
+    wait_for_exit(&mut world).await;
+
+    let start = DataStart { adopts_since: Some(Wall(0)), ..empty_start() };
+    run_instance(&mut world, 100, &start, 2).await;
+
+    assert!(world.host.list_leftovers(|_| true).is_empty());
 }
 
 #[tokio::test]

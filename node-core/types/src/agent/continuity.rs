@@ -26,6 +26,12 @@ pub enum ContinuityError {
          places: save the files with `covey data get`, and start a new agent with `--data-from`"
     )]
     Runtime { name: Name },
+    /// The edit adds a data folder away from the files of the program: add it alone.
+    #[error(
+        "{name} would start without the files that it wrote on {computer}: turn on `--keep-data` \
+         while {computer} is on, and change the computer or the replicas afterwards"
+    )]
+    FirstFolder { name: Name, computer: String },
     /// The edit replaces or drops a volume: keep it mounted, at least read-only.
     #[error(
         "{service} would no longer find the files of {volume} at {path}: keep that volume. To give \
@@ -45,6 +51,13 @@ struct VolumeUse<'a> {
 }
 
 impl AgentSpec {
+    /// Returns `true` for a program whose working folder ends with each instance.
+    #[must_use]
+    pub fn has_temporary_folder(&self) -> bool {
+        self.data.is_none()
+            && matches!(&self.runtime, Runtime::Program(program) if program.folder.is_none())
+    }
+
     /// Checks that an agent of this specification continues with the data that it had under
     /// `previous`.
     ///

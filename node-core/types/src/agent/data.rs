@@ -12,6 +12,7 @@ use crate::{
     },
     hlc::Stamp,
     ids::NodeId,
+    time::Wall,
 };
 
 /// Folder that an agent keeps: it stays on its node when the agent restarts, and is on the next node
@@ -96,6 +97,10 @@ pub struct DataStart {
     /// the later changes become a conflict; `None` makes the files a child of `snapshot`.
     #[serde(default)]
     pub fork: Option<u64>,
+    /// Set for the first data folder of a program that has run without one. The folder begins with
+    /// the latest files that the program has left on the node since this time.
+    #[serde(default)]
+    pub adopts_since: Option<Wall>,
 }
 
 impl DataStart {
@@ -112,6 +117,7 @@ impl DataStart {
             undoes_trial: false,
             conflicts: Vec::new(),
             fork: None,
+            adopts_since: None,
         }
     }
 

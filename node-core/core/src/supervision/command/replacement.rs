@@ -15,7 +15,10 @@ use crate::{
     gossip::GossipState,
     outbox::{CommandError, Outbox},
     records::SharedKey,
-    supervision::{Lineage, LocalView, Supervision, Update, owner_of, spec_of, versions},
+    supervision::{
+        Lineage, LocalView, Supervision, Update, name_of, owner_of, proven_host::proven_host,
+        spec_of, versions,
+    },
 };
 
 impl AgentOrder {
@@ -48,6 +51,7 @@ impl Supervision {
         spec.runtime.clear_stale_digests(&previous.spec.runtime);
         spec.runtime.fill_digests(&previous.spec.runtime.digests());
         check_continuity(&spec, previous, view)?;
+        self.check_first_folder(&spec, pin, &previous.spec, view)?;
         let update = Update::of(gossip, &name);
         let is_active = |instance: Name| {
             self.holder(&instance, view).is_some_and(|(_, status)| status.phase.is_active())
@@ -111,6 +115,36 @@ impl Supervision {
     pub(crate) fn continuity_error(spec: &AgentSpec, view: LocalView<'_>) -> Option<SpecError> {
         let previous = resolve_target(&spec.name, view.gossip).ok()?;
         check_continuity(spec, &previous, view).err()
+    }
+
+    /// Refuses a first data folder with which a program would start away from the files it wrote.
+    fn check_first_folder(
+        &self,
+        spec: &AgentSpec,
+        pin: Option<NodeId>,
+        previous: &AgentSpec,
+        view: LocalView<'_>,
+    ) -> Result<(), SpecError> {
+        if spec.data.is_none() || !previous.has_temporary_folder() {
+            return Ok(());
+        }
+
+        for name in previous.instances() {
+            let host = self.holder(&name, view).map(|(node, _)| node);
+            let host = host.or_else(|| proven_host(view.gossip, &name));
+            let Some(host) = host.filter(|node| view.roster.role(*node).is_some()) else {
+                continue;
+            };
+            let stays = view.membership.is_present(host)
+                && pin.is_none_or(|pin| pin == host || !view.membership.is_present(pin))
+                && spec.instances().any(|instance| instance == name);
+            if !stays {
+                let computer =
+                    name_of(view.gossip, host).map_or_else(|| host.short(), str::to_owned);
+                return Err(ContinuityError::FirstFolder { name, computer }.into());
+            }
+        }
+        Ok(())
     }
 
     /// Adds `digests` to the images of an agent of `actor`, without a new version or a restart.

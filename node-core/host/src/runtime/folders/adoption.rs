@@ -1,0 +1,52 @@
+//! First data folder of a program that has run without one.
+
+use std::{fs, io};
+
+use covey_os::folder;
+use covey_types::{Name, Wall, agent::DataSetId};
+
+use super::{DataFolders, STAGED};
+use crate::leftovers::{LeftoverOrigin, Leftovers};
+
+impl DataFolders {
+    /// Makes the latest leftover of an agent its data folder, unless the leftover is older than
+    /// `since`, or the data set has a folder.
+    pub(crate) fn adopt_leftover(
+        &self,
+        name: &Name,
+        leftovers: &Leftovers,
+        since: Wall,
+        set: DataSetId,
+    ) -> io::Result<()> {
+        // A removed agent of this name may have left its folder.
+        if let Some(former) =
+            self.catalog(name).folder.as_ref().filter(|former| former.version.set != set)
+        {
+            self.retire(name, &former.version)?;
+        }
+
+        let agent_entry = self.agent_entry(name);
+        let _folder = agent_entry.folder.lock();
+        let (agent_path, path) = (self.agent_path(name), self.path(name));
+        let origin = LeftoverOrigin::Agent(name.clone());
+        let latest = leftovers.list().into_iter().rfind(|leftover| leftover.origin == origin);
+        let Some(leftover) = latest.filter(|leftover| leftover.at >= since) else { return Ok(()) };
+        if path.try_exists()? {
+            return Ok(());
+        }
+
+        self.update(name, |catalog| catalog.folder = None)?;
+        folder::create_private(&agent_path)?;
+        match fs::rename(&leftover.path, &path) {
+            Err(error) if error.kind() == io::ErrorKind::CrossesDevices => {
+                let _guard = self.guard();
+                let _staging = agent_entry.staging.lock();
+                self.write_staged(name, Some(self.store_leftover(&leftover)?))?;
+                fs::rename(agent_path.join(STAGED), &path)?;
+            }
+            result => result?,
+        }
+        folder::sync(&agent_path)?;
+        leftovers.remove(&leftover.path)
+    }
+}
