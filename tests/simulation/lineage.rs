@@ -7,7 +7,8 @@ use covey_sim::World;
 use covey_types::{
     Name,
     agent::{
-        AgentSpec, Confirmation, PartitionClass, Program, ProgramPolicy, ProjectService, Runtime,
+        AgentSpec, Confirmation, DataSetId, PartitionClass, Program, ProgramPolicy, ProjectService,
+        Runtime,
     },
 };
 
@@ -131,6 +132,21 @@ fn first_data_folder_is_added_only_where_the_program_ran() {
     world.run_for(SOON);
 
     assert_eq!(status(&world).holder, Some(world.id(host)));
+}
+
+#[test]
+fn agent_waits_for_the_record_of_its_first_files() {
+    let mut world = cluster(1, 2);
+    let spec = Box::new(version("first"));
+
+    execute(&mut world, 1, Command::StartAgentWithData { spec, pin: None, set: DataSetId(7) });
+    world.run_for(SOON);
+    world.power_off(1);
+    world.run_for(TAKEOVER_TIME);
+
+    assert!(world.starts.is_empty() && has_problem(&world, 0, ProblemKind::DataWaiting));
+    execute(&mut world, 0, Command::AcceptDataLoss { name: notes() });
+    assert!(all_run(&mut world, &[notes()], SOON));
 }
 
 #[test]

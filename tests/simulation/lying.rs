@@ -249,6 +249,7 @@ fn pinned_program(agent: &Name, target: NodeId) -> [(SharedKey, SharedValue); 2]
         pin: Some(target),
         owner: target,
         data_set: DataSetId::default(),
+        has_first_data: false,
     };
     [
         (SharedKey::Spec(agent.clone()), SharedValue::Spec(Arc::new(program(agent, "intrude")))),

@@ -85,4 +85,7 @@ pub struct Intent {
     pub owner: NodeId,
     /// Data set of the agent; zero for an agent that cannot have a data folder.
     pub data_set: DataSetId,
+    /// `true` if the owner's node recorded the first files of the data set before it created the agent.
+    #[serde(default)]
+    pub has_first_data: bool,
 }

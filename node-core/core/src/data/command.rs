@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use covey_types::{
-    agent::{HolderState, SnapshotId},
+    agent::{Holder, HolderState, SnapshotId},
     event::EventKind,
     ids::{Name, NodeId},
 };
@@ -30,11 +30,14 @@ impl DataService {
         out: &mut Outbox,
     ) -> Result<(), DataError> {
         let lineage = Lineage::of(&name, view);
-        let (DataGate::Awaits(node), Some(holder), Some(version)) =
-            (lineage.gate(), lineage.holder(), lineage.head_version())
+        let (DataGate::Awaits(node), Some(version)) = (lineage.gate(), lineage.head_version())
         else {
             return Err(DataError::NotWaiting { name });
         };
+
+        // No holder is known of first files whose record has never arrived.
+        let origin = Holder { set: version.set, node, term: 0, round: 0, state: HolderState::Open };
+        let holder = lineage.holder().unwrap_or(&origin);
         self.touch(view.now, &name).holder = Some(restate(holder, HolderState::Lost(version)));
         out.event_by(actor, EventKind::DataLossAccepted { name, node });
         Ok(())

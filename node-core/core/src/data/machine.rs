@@ -34,7 +34,7 @@ use crate::{
     supervision::{
         DataGate, DesiredState, Lineage, LocalView, Supervision, Update, data_record,
         desired_state, is_data_final, needs_restart, open_order, placement::PlacementCandidate,
-        status_of, versions_of,
+        status_of, stored_agent, versions_of,
     },
 };
 
@@ -92,6 +92,8 @@ impl DataService {
         for (key, _) in view.gossip.shared().iter() {
             if let SharedKey::Replacement(name) = key {
                 self.touch(view.now, name);
+            } else if let SharedKey::Spec(name) = key {
+                self.expect_first_data(name, view);
             }
         }
         self.agents.iter().for_each(|(name, local)| publish(name, local, out));
@@ -111,6 +113,14 @@ impl DataService {
     pub(super) fn touch(&mut self, now: Now, name: &Name) -> &mut LocalData {
         self.dirty.insert(name.clone());
         self.agents.entry(name.clone()).or_insert_with(|| LocalData::new(now.at, Arc::default()))
+    }
+
+    /// Follows the instances of an agent that began with files, so that a wait for them is reported.
+    fn expect_first_data(&mut self, name: &Name, view: LocalView<'_>) {
+        let agent = stored_agent(view.gossip, name).filter(|(_, intent)| intent.has_first_data);
+        for instance in agent.iter().flat_map(|(spec, _)| spec.instances()) {
+            self.touch(view.now, &instance);
+        }
     }
 
     /// Handles an event of another service.
@@ -138,6 +148,9 @@ impl DataService {
             }
             InternalEvent::SharedChanged(SharedKey::Replacement(name)) => {
                 self.touch(view.now, name);
+            }
+            InternalEvent::SharedChanged(SharedKey::Spec(name) | SharedKey::Intent(name)) => {
+                self.expect_first_data(name, view);
             }
             InternalEvent::AgentAwaitsData(spec, epoch) => {
                 self.provide_data(spec, *epoch, view, out);
@@ -262,6 +275,7 @@ impl DataService {
             } else if record.is_none()
                 && !local.is_fetching()
                 && !local.is_replacing
+                && local.waiting_since.is_none()
                 && open_order(view.gossip, name).is_none()
                 && evaluation.lineage.present().next().is_none()
             {

@@ -98,7 +98,15 @@ fn only_keepers_read_and_write_the_state_of_an_agent() {
     let mut spec = AgentSpec::new(name.clone(), Runtime::Program(Program::default()));
     spec.placement.keepers = Audience::Only([keeper].into());
     let data_set = DataSetId::default();
-    let intent = Intent { run: true, generation: 1, moves: 0, pin: None, owner: ME, data_set };
+    let intent = Intent {
+        run: true,
+        generation: 1,
+        moves: 0,
+        pin: None,
+        owner: ME,
+        data_set,
+        has_first_data: false,
+    };
     gossip.share(NOW, SharedKey::Spec(name.clone()), SharedValue::Spec(Arc::new(spec)), &mut out);
     let intent = SharedValue::Intent(Arc::new(intent));
     gossip.share(NOW, SharedKey::Intent(name.clone()), intent, &mut out);

@@ -501,6 +501,7 @@ impl Node {
             pin,
             owner: self.me,
             data_set: DataSetId::default(),
+            has_first_data: false,
         };
         let name = spec.instances().next().unwrap_or_else(|| spec.name.clone());
         self.placement_view(&DesiredState { name, spec: &Arc::new(spec), intent })

@@ -87,6 +87,7 @@ impl Node {
             pin: None,
             owner,
             data_set: DataSetId::default(),
+            has_first_data: false,
         };
         let eligible_nodes = nodes.iter().filter(|member| {
             job.permits(member.node) && exclusions(&spec, &intent, member).is_empty()

@@ -10,9 +10,10 @@ use crate::{
     gossip::GossipState,
     records::{DataRecord, Discarded, NodeRecord, NodeRecordKey, SharedKey, SharedValue},
     supervision::{
-        LocalView, desired_state,
+        DesiredState, LocalView, desired_state,
         placement::{Exclusion, PlacementCandidate},
         replacement::replacing_node,
+        versions_of,
     },
 };
 
@@ -31,6 +32,8 @@ pub struct Lineage<'a> {
     head: Option<&'a DataSnapshot>,
     /// Node that is ready to replace the files.
     replacing: Option<NodeId>,
+    /// Member with the first files of the data set, while no record shows them.
+    origin: Option<NodeId>,
 }
 
 /// Precondition of the start of an agent with data.
@@ -52,7 +55,7 @@ impl<'a> Lineage<'a> {
     pub fn of(name: &Name, view: LocalView<'a>) -> Self {
         let desired =
             desired_state(view.gossip, name).filter(|desired| desired.spec.data.is_some());
-        let set = desired.map(|desired| desired.intent.data_set);
+        let set = desired.as_ref().map(|desired| desired.intent.data_set);
         let record = |(node, _)| Some((node, data_record(view.gossip, node, name)?));
         let records: Vec<(NodeId, &DataRecord)> = view.roster.iter().filter_map(record).collect();
         let holder = records
@@ -72,6 +75,7 @@ impl<'a> Lineage<'a> {
             tips: Vec::new(),
             head: None,
             replacing: None,
+            origin: desired.filter(|_| holder.is_none()).and_then(|desired| origin(&desired, view)),
         };
         lineage.tips = lineage.maximal_tips();
         let current_tips =
@@ -223,7 +227,7 @@ impl<'a> Lineage<'a> {
             return DataGate::Closing(node);
         }
         let Some(latest_holder @ Holder { node, state, .. }) = self.holder else {
-            return DataGate::Open;
+            return self.origin.map_or(DataGate::Open, DataGate::Awaits);
         };
         let LocalView { roster, membership, .. } = self.view;
         let is_member = roster.role(*node).is_some();
@@ -312,6 +316,21 @@ impl<'a> Lineage<'a> {
             || self.holder.is_some_and(|holder| holder.term > folder.holder.term)
             || is_outranked && record.failure.is_none()
     }
+}
+
+/// Returns the member that gave an agent its first files. Its record may arrive after the agent.
+fn origin(desired: &DesiredState<'_>, view: LocalView<'_>) -> Option<NodeId> {
+    // A node that is alone has all records.
+    if !desired.intent.has_first_data || view.roster.iter().nth(1).is_none() {
+        return None;
+    }
+
+    // Replicas that were added later have no first files.
+    let versions = versions_of(view.gossip, &desired.spec.name);
+    let first = versions.first().filter(|first| {
+        first.number == 1 && first.spec.instances().any(|instance| instance == desired.name)
+    })?;
+    Some(first.written.node)
 }
 
 /// Returns the data of an agent on `node`, as that node publishes it.

@@ -374,5 +374,6 @@ fn intent() -> Intent {
         pin: None,
         owner: NodeId([1; 32]),
         data_set: covey_types::agent::DataSetId::default(),
+        has_first_data: false,
     }
 }
