@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! FOLDER/NAME/latest/agent.json    specification
-//!                    export.json   time and digest of the snapshot, and the owners of its files
+//!                    export.json   time of the snapshot, owners of its files, and digests
 //!                    files/        data folder
 //!                    program/      files of the program, if the specification does not contain them
 //!             previous/            the export before
@@ -55,6 +55,10 @@ struct ExportRecord {
     taken: Wall,
     /// Hash of the names and bytes in `files`.
     digest: ContentId,
+    /// Hash of the names and bytes in `program`; `None` without that folder.
+    program_digest: Option<ContentId>,
+    /// Hash of `agent.json`.
+    spec_digest: ContentId,
     /// Owners in the snapshot, which only `root` can give to `files`. With `None`, an import takes
     /// those on the disk.
     owners: Option<FileOwnership>,
@@ -66,6 +70,8 @@ struct FoundExport {
     folder: PathBuf,
     record: ExportRecord,
     spec: AgentSpec,
+    /// Hash of the file from which `spec` was read.
+    spec_digest: ContentId,
 }
 
 /// Writes the newest snapshot and the specification of an agent below a folder.
@@ -98,15 +104,22 @@ async fn write_export(
     let _guard = content.store().guard();
     let id = snapshot.files.content;
     fetch_intact(content, id, &newest_snapshot).await?;
+
+    let mut program_digest = None;
     if let Some(tree) = program_tree(&spec) {
         content.fetch(tree, &newest_snapshot.view.nodes).await?;
+        program_digest = Some(content.run(move |store| store.summary(tree)).await?.digest);
     }
+    let spec_text =
+        serde_json::to_vec_pretty(&spec).map_err(|error| unusable_folder(&folder, error))?;
     let owners = content.run(move |store| store.ownership(id)).await?;
     let record = ExportRecord {
         name: name.clone(),
         set: snapshot.version.set,
         taken: snapshot.taken,
         digest: snapshot.files.digest,
+        program_digest,
+        spec_digest: digest_of(&spec_text),
         owners: Some(owners),
     };
 
@@ -265,6 +278,7 @@ pub(crate) async fn import(
     if exports.is_empty() {
         return Err(unusable_folder(&folder, "it has no export").into());
     }
+    let exports = current_instances(exports).map_err(|reason| unusable_folder(&folder, reason))?;
     for export in &exports {
         replace::prepare_start(node, &export.spec).await?;
     }
@@ -287,6 +301,26 @@ pub(crate) async fn import(
     Ok(rows)
 }
 
+/// Drops the exports that an earlier agent of the same name has left. The error names a replica
+/// without an export.
+fn current_instances(mut exports: Vec<FoundExport>) -> Result<Vec<FoundExport>, String> {
+    let mut by_time: Vec<&FoundExport> = exports.iter().collect();
+    by_time.sort_by_key(|export| export.record.taken);
+    let sets: BTreeMap<Name, DataSetId> =
+        by_time.iter().map(|export| (export.spec.name.clone(), export.record.set)).collect();
+    exports.retain(|export| sets.get(&export.spec.name) == Some(&export.record.set));
+
+    for name in exports.iter().flat_map(|export| export.spec.instances()) {
+        if exports.iter().all(|export| export.record.name != name) {
+            return Err(format!(
+                "it has no export of the replica {name}, which would start empty; to use the other \
+                 files, start an agent with `--data-from`"
+            ));
+        }
+    }
+    Ok(exports)
+}
+
 /// Reads and checks all exports, and then starts their agents.
 async fn start_exports(
     node: NodeHandle,
@@ -295,11 +329,12 @@ async fn start_exports(
     let content = &node.parts.content;
     let _guard = content.store().guard();
     let mut agents = BTreeMap::<Name, NewAgent>::new();
-    for FoundExport { folder, record, mut spec } in exports {
+    for FoundExport { folder, record, mut spec, spec_digest } in exports {
+        let changed = || BackupError::ChangedExport { folder: folder.display().to_string() };
         let mut files =
             replace::store_folder(&node, &record.name, folder.join(FILES), Vec::new()).await?;
-        if files.digest != record.digest {
-            return Err(BackupError::ChangedExport { folder: folder.display().to_string() }.into());
+        if files.digest != record.digest || spec_digest != record.spec_digest {
+            return Err(changed().into());
         }
         if let Some(owners) = record.owners {
             let id = files.content;
@@ -308,8 +343,12 @@ async fn start_exports(
         }
         if let Runtime::Program(Program { tree: Some(tree), .. }) = &mut spec.runtime {
             let program = folder.join(PROGRAM);
-            let result = content.run(move |store| store.put_tree(&program)).await;
-            *tree = result.map_err(|error| folder_error(&folder, error))?;
+            let result = content.run(move |store| store.summary(store.put_tree(&program)?)).await;
+            let stored = result.map_err(|error| folder_error(&folder, error))?;
+            if Some(stored.digest) != record.program_digest {
+                return Err(changed().into());
+            }
+            *tree = stored.content;
             content.provide(*tree);
         }
         // Pin the agent to this node, because the node to which it was pinned belongs to another
@@ -380,7 +419,12 @@ fn find_latest(folder: &Path) -> io::Result<Option<FoundExport>> {
 fn read(folder: PathBuf) -> io::Result<FoundExport> {
     let record = read_json(&folder.join(RECORD_FILE))?;
     let spec = read_json(&folder.join(SPEC_FILE))?;
-    Ok(FoundExport { folder, record, spec })
+    let spec_digest = digest_of(&fs::read(folder.join(SPEC_FILE))?);
+    Ok(FoundExport { folder, record, spec, spec_digest })
+}
+
+fn digest_of(bytes: &[u8]) -> ContentId {
+    ContentId(blake3::hash(bytes).into())
 }
 
 /// Returns the name of an agent, escaped for use as a single path component.
@@ -475,7 +519,15 @@ mod tests {
         let name = Name::new("wiki").unwrap();
         let spec = json!({ "name": name, "runtime": { "kind": "program", "command": ["true"] } });
         let digest = ContentId([1; 32]);
-        let record = ExportRecord { name, set: DataSetId(1), taken: Wall(1), digest, owners: None };
+        let record = ExportRecord {
+            name,
+            set: DataSetId(1),
+            taken: Wall(1),
+            digest,
+            program_digest: None,
+            spec_digest: digest,
+            owners: None,
+        };
         write_json(&export.join(LATEST).join(SPEC_FILE), &spec).unwrap();
         write_json(&export.join(LATEST).join(RECORD_FILE), &record).unwrap();
         fs::create_dir(disk.path().join(unreadable)).unwrap();

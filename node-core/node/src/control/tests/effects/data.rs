@@ -99,6 +99,7 @@ async fn export_and_import(person: &Person<'_>, scratch: &std::path::Path) {
         .await;
     person.await_value(history, "/snapshots", json!([])).await;
 
+    import_is_refused_in_part(person, &folder).await;
     fs::write(folder.join("notes.1/latest/files/diary"), "Mondax").unwrap();
     let refusal = expect_backup_error(person, "data.import", import.clone()).await;
     assert!(matches!(refusal, BackupError::ChangedExport { .. }), "{refusal}");
@@ -129,6 +130,21 @@ async fn export_and_import(person: &Person<'_>, scratch: &std::path::Path) {
     person.run("data.put", json!({ "name": "notes.2", "folder": empty })).await;
     export("notes.2").await;
     assert_eq!(fs::read_dir(folder.join("notes.2/latest/files")).unwrap().count(), 0);
+}
+
+async fn import_is_refused_in_part(person: &Person<'_>, folder: &std::path::Path) {
+    let import = async |folder: &std::path::Path| {
+        expect_backup_error(person, "data.import", json!({ "folder": folder })).await
+    };
+    let refusal = import(&folder.join("notes.1")).await;
+    assert!(refusal.to_string().contains("replica notes.2"), "{refusal}");
+
+    let path = folder.join("notes.1/latest/agent.json");
+    let spec = fs::read_to_string(&path).unwrap();
+    fs::write(&path, spec.replace("sleep", "sheep")).unwrap();
+    let refusal = import(folder).await;
+    assert!(matches!(refusal, BackupError::ChangedExport { .. }), "{refusal}");
+    fs::write(path, spec).unwrap();
 }
 
 async fn file_names(person: &Person<'_>, agent: &str) -> Vec<Value> {
