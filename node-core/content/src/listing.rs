@@ -106,6 +106,16 @@ impl ContentStore {
         Ok(changes.into_values().collect())
     }
 
+    /// Returns the latest time at which an entry of a tree was modified; `None` if none has a time.
+    ///
+    /// # Errors
+    ///
+    /// See [`diff`](Self::diff).
+    pub fn last_modified(&self, id: ContentId) -> Result<Option<Wall>, ContentError> {
+        let entries = self.entries_at(id, &TreePath::default())?;
+        Ok(entries.values().filter_map(|entry| FileInfo::from_entry(entry).modified).max())
+    }
+
     /// Returns the files, with their digests, in those `leaves` of a tree that are not among `other_leaves`.
     fn unshared_files(
         &self,

@@ -7,14 +7,14 @@
 
 mod access;
 mod adoption;
+mod loading;
 mod replacement;
 mod shedding;
 mod unsaved;
 
 use std::{
     collections::BTreeMap,
-    fs::{self, DirEntry},
-    io,
+    fs, io,
     path::{Path, PathBuf},
     sync::Arc,
     time::Duration,
@@ -108,27 +108,17 @@ impl DataFolders {
     ) -> Self {
         // The path must be absolute, because programs have other working folders.
         let root = std::path::absolute(root).unwrap_or_else(|_| root.to_owned());
-        let load = |entry: DirEntry| {
-            let name = Name::new(&entry.file_name().to_string_lossy().replace('+', "/")).ok()?;
-            let mut catalog = read_catalog(&entry.path())?;
-            catalog.after_restart();
-            if !catalog.snapshots.is_empty() && content.lacks_owner(&owner_of(&name)) {
-                tracing::warn!(agent = %name, "content store has lost all snapshots");
-                catalog.lose_snapshots();
-            }
-            let catalog = RwLock::new(Arc::new(catalog));
-            Some((name, Arc::new(AgentEntry { catalog, ..AgentEntry::default() })))
-        };
-        let agents = fs::read_dir(&root).into_iter().flatten().flatten().filter_map(load).collect();
-        Self {
+        let folders = Self {
             root,
             content,
             node,
             wall,
             proxy,
-            agents: Mutex::new(agents),
+            agents: Mutex::default(),
             shed_counts: Mutex::default(),
-        }
+        };
+        folders.load_catalogs();
+        folders
     }
 
     /// Returns the path of an agent's data folder.
@@ -238,7 +228,7 @@ impl DataFolders {
             self.restore_owners(name, content, owners)?;
             self.stash_unsaved(name, exclude)?;
             // After a crash between the two renames, the catalog names a missing folder.
-            // `read_catalog` repairs that.
+            // `load_catalogs` repairs that.
             self.remove(&path.join(DISCARDED))?;
             rename_away(&path, FILES)?;
             self.update(name, open)?;
@@ -601,18 +591,6 @@ fn is_on_tmpfs(folder: &Path) -> bool {
 #[cfg(not(target_os = "linux"))]
 fn is_on_tmpfs(_: &Path) -> bool {
     false
-}
-
-/// Reads the catalog in the directory of an agent. Without a catalog, a data folder there has an
-/// unknown lineage, and the next instance adopts it.
-fn read_catalog(agent_dir: &Path) -> Option<Catalog> {
-    let text = fs::read(agent_dir.join(CATALOG)).ok()?;
-    let log_damage = |error: &serde_json::Error| {
-        tracing::error!(path = %agent_dir.display(), %error, "catalog of a data folder is damaged");
-    };
-    let mut catalog: Catalog = serde_json::from_slice(&text).inspect_err(log_damage).ok()?;
-    catalog.folder.take_if(|_| matches!(agent_dir.join(FILES).try_exists(), Ok(false)));
-    Some(catalog)
 }
 
 /// Durably renames `folder` to `DISCARDED`, if it exists. That name must be free.

@@ -83,6 +83,30 @@ async fn folder_gets_new_snapshots_after_the_loss_of_the_store() {
 }
 
 #[tokio::test]
+async fn snapshots_outlast_a_damaged_catalog() {
+    let (_store_folder, content) = store(1 << 30);
+    let mut world = computer(1, &content);
+    let mut start = empty_start();
+    for run in 1..=3_u32 {
+        start = run_instance(&mut world, run.into(), &start, run).await;
+    }
+    let history = catalog(&world);
+    let data_dir = world.folder.path().join("data");
+    fs::write(data_dir.join("notes/catalog.json"), "{").unwrap();
+
+    let config = config(world.folder.path().join("restarted/agents"));
+    let config = HostConfig { content: content.clone(), node: NodeId([1; 32]), data_dir, ..config };
+    (world.host, world.events) = Host::start(config);
+    run_instance(&mut world, 4, &empty_start(), 4).await;
+
+    let kept_trees = content.owners().unwrap().remove("data/notes").unwrap();
+    for old in history.snapshots.iter().filter(|old| old.files.count > 0) {
+        assert!(kept_trees.contains(&old.files.content));
+        assert!(catalog(&world).snapshots.iter().any(|new| new.files == old.files));
+    }
+}
+
+#[tokio::test]
 async fn excluded_files_outlast_replacements_of_their_folder() {
     let (_store_folder, content) = store(1 << 30);
     let [mut host_a, mut host_b] = [1, 2].map(|node| computer(node, &content));

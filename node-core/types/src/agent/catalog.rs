@@ -1,5 +1,6 @@
 //! Catalog of one agent's data on one node: snapshots, the folder, and the last known holder.
 
+mod recovery;
 mod same_version;
 #[cfg(test)]
 mod tests;
@@ -533,11 +534,13 @@ impl Catalog {
         }
     }
 
-    /// Returns the tips, the snapshot of the folder, and those from before recent updates.
+    /// Returns the tips, the snapshot of the folder, those from before recent updates, and recovered
+    /// ones, any of which may have been a tip.
     fn required_snapshot_ids(&self) -> BTreeSet<SnapshotId> {
         self.tips()
             .chain(self.folder_snapshot())
             .chain(self.ways_back())
+            .chain(self.snapshots.iter().filter(|own| own.version.set == DataSetId::RECOVERED))
             .map(DataSnapshot::id)
             .collect()
     }

@@ -21,6 +21,11 @@ use crate::{
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct DataSetId(pub u64);
 
+impl DataSetId {
+    /// Data set of the snapshots whose catalog was damaged, and whose lineage is thus unknown.
+    pub const RECOVERED: Self = Self(u64::MAX);
+}
+
 hex_id! {
     /// Identifier of a snapshot of a data folder.
     SnapshotId(8)

@@ -1,7 +1,7 @@
 //! Problems of agents' data, and the data that an operation would lose or strand.
 
 use covey_types::{
-    agent::{Confirmation, DataSnapshot, replica::base_of},
+    agent::{Confirmation, DataSetId, DataSnapshot, replica::base_of},
     alert::Subject,
     ids::{Name, NodeId},
 };
@@ -71,7 +71,10 @@ impl Node {
             spec.data.is_some() && spec.replica_count() > 1 && intent.data_set == unused.version.set
         });
         let has_agent = base.is_some() || stored_agent(&self.gossip, name).is_some();
-        let problem = if has_agent && !is_scaled_down {
+        let problem = if unused.version.set == DataSetId::RECOVERED {
+            let text = format!("The list of snapshots of {name} was damaged; their files are kept");
+            agent_problem(ProblemKind::DataConflict, name, text)
+        } else if has_agent && !is_scaled_down {
             let text = format!("Conflict: {name} continued without data that it had before");
             agent_problem(ProblemKind::DataConflict, name, text)
         } else {

@@ -1,0 +1,62 @@
+//! Catalogs at the start of the node, and the snapshots of a damaged one.
+
+use std::{fs, io, sync::Arc};
+
+use covey_types::{
+    Name,
+    agent::{Capture, Catalog, SnapshotCause},
+};
+
+use super::{CATALOG, DataFolders, SnapshotContext, files_of, owner_of};
+
+impl DataFolders {
+    /// Reads all catalogs. A data folder that none lists has an unknown lineage, and the next
+    /// instance adopts it.
+    pub(super) fn load_catalogs(&self) {
+        for entry in fs::read_dir(&self.root).into_iter().flatten().flatten() {
+            let Ok(name) = Name::new(&entry.file_name().to_string_lossy().replace('+', "/")) else {
+                continue;
+            };
+            let Some(mut catalog) = self.read_catalog(&name) else { continue };
+
+            catalog.folder.take_if(|_| matches!(self.path(&name).try_exists(), Ok(false)));
+            catalog.after_restart();
+            if !catalog.snapshots.is_empty() && self.content.lacks_owner(&owner_of(&name)) {
+                tracing::warn!(agent = %name, "content store has lost all snapshots");
+                catalog.lose_snapshots();
+            }
+            *self.agent_entry(&name).catalog.write() = Arc::new(catalog);
+        }
+    }
+
+    /// Reads the catalog of an agent, or recovers its snapshots; `None` if there are none.
+    fn read_catalog(&self, name: &Name) -> Option<Catalog> {
+        let text = fs::read(self.agent_path(name).join(CATALOG));
+        let error = match text.and_then(|text| Ok(serde_json::from_slice(&text)?)) {
+            Ok(catalog) => return Some(catalog),
+            Err(error) => error,
+        };
+
+        let captures = self.stored_captures(name).unwrap_or_default();
+        // A crash before the first write of a catalog leaves one tree, whose source still exists.
+        if error.kind() == io::ErrorKind::NotFound && captures.len() <= 1 {
+            return None;
+        }
+        tracing::error!(agent = %name, %error, "catalog of a data folder is damaged");
+        Some(Catalog::recovered(self.node, &captures))
+    }
+
+    /// Returns the readable trees with files that the store keeps for an agent, oldest first. Each is
+    /// dated by its newest file.
+    fn stored_captures(&self, name: &Name) -> Option<Vec<Capture>> {
+        let trees = self.content.owners().ok()?.remove(&owner_of(name))?;
+        let capture = |tree| {
+            let files = files_of(self.content.summary(tree).ok()?);
+            let context = SnapshotContext::without_instance(SnapshotCause::Stopped);
+            let capture = self.capture(files, context).ok()?;
+            let taken = self.content.last_modified(tree).ok().flatten().unwrap_or(capture.taken);
+            (files.count > 0).then_some(Capture { taken, ..capture })
+        };
+        Some(trees.into_iter().filter_map(capture).collect())
+    }
+}
