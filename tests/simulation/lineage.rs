@@ -28,7 +28,7 @@ fn holder_that_starts_alone_yields_at_first_for_every_seed() {
         world.boot_all();
         world.run_for(2 * SOON);
 
-        assert_eq!((world.count(&notes()), conflicts(&world)), (Some(1), vec![2]), "seed {seed}");
+        assert_eq!((world.count(&notes()), conflicts(&world)), (Some(3), vec![2]), "seed {seed}");
         assert!(!has_problem(&world, holder, ProblemKind::DataUnconfirmed), "seed {seed}");
         Ok(())
     });
@@ -42,7 +42,7 @@ fn holder_that_ran_alone_for_an_hour_continues() {
     world.boot_all();
     world.run_for(2 * SOON);
 
-    assert_eq!((world.count(&notes()), conflicts(&world)), (Some(2), vec![1]));
+    assert_eq!((world.count(&notes()), conflicts(&world)), (Some(2), vec![3]));
     assert!(!has_problem(&world, holder, ProblemKind::DataUnconfirmed));
 }
 
@@ -206,10 +206,11 @@ fn rollback_with_data_needs_its_computer_alone_for_every_seed() {
 fn replaced_holder_alone(seed: u64) -> (World, usize) {
     let mut world = cluster_with_one_write(seed, 2);
     let holder = machine_of(&world, &notes());
-    world.writing_at_start.insert(notes());
     world.power_off(holder);
-    assert!(world.run_until(TAKEOVER_TIME, |world| world.writes().len() == 2), "seed {seed}");
-    world.writing_at_start.clear();
+    world.run_for(TAKEOVER_TIME);
+    for _ in 0..2 {
+        world.write_unasked(1 - holder, &notes());
+    }
     world.run_for(SOON);
 
     world.power_off(1 - holder);

@@ -50,6 +50,9 @@ pub(crate) struct InstanceFolder {
     is_moving: AtomicBool,
     /// `true` once a client has reached the program through its node.
     has_served: AtomicBool,
+    /// Time of the latest client, or of the snapshot that followed the start; `None` before that
+    /// snapshot.
+    active_at: parking_lot::Mutex<Option<Instant>>,
     log: OnceLock<InstanceLog>,
 }
 
@@ -65,6 +68,7 @@ impl InstanceFolder {
             has_ended: Mutex::default(),
             is_moving: AtomicBool::new(false),
             has_served: AtomicBool::new(false),
+            active_at: parking_lot::Mutex::default(),
             log: OnceLock::new(),
         })
     }
@@ -78,6 +82,9 @@ impl InstanceFolder {
     /// Records that a client has reached the program.
     pub(crate) fn mark_served(&self) {
         self.has_served.store(true, Ordering::Release);
+        if let Some(active_at) = self.active_at.lock().as_mut() {
+            *active_at = Instant::now();
+        }
     }
 
     /// Makes the folder ready for the program. The error is the exit reason of the instance.
@@ -275,7 +282,14 @@ impl InstanceFolder {
         cause: SnapshotCause,
         pause: Option<(Wall, Duration)>,
     ) -> SnapshotContext {
-        SnapshotContext { cause, pause, has_served: self.has_served.load(Ordering::Acquire) }
+        let active_at = *self.active_at.lock();
+        let is_incidental = if cause == SnapshotCause::Running {
+            active_at.is_none()
+        } else {
+            active_at.is_some_and(|time| time.elapsed() > self.folder.max_loss())
+        };
+        let has_served = self.has_served.load(Ordering::Acquire);
+        SnapshotContext { cause, pause, has_served, is_incidental }
     }
 }
 
@@ -374,10 +388,14 @@ pub(crate) async fn follow_folder(
         }
         let mut cost = Duration::ZERO;
         loop {
-            let _elapsed = time::timeout(folder.folder.interval(cost), started.notified()).await;
+            let interval = folder.folder.interval(cost);
+            let follows_start = time::timeout(interval, started.notified()).await.is_ok();
             let start_time = Instant::now();
             folder.snapshot_and_report(host, instance).await;
             cost = start_time.elapsed();
+            if follows_start {
+                *folder.active_at.lock() = Some(Instant::now());
+            }
         }
     };
     tokio::join!(report_start, take_snapshots);

@@ -78,12 +78,14 @@ pub(crate) struct SnapshotContext {
     pub(crate) pause: Option<(Wall, Duration)>,
     /// `true` if a client has reached the instance.
     pub(crate) has_served: bool,
+    /// See [`Capture::is_incidental`].
+    pub(crate) is_incidental: bool,
 }
 
 impl SnapshotContext {
     /// Returns the context of a snapshot that is taken while no instance runs.
     pub(crate) fn without_instance(cause: SnapshotCause) -> Self {
-        Self { cause, pause: None, has_served: false }
+        Self { cause, pause: None, has_served: false, is_incidental: false }
     }
 }
 
@@ -531,7 +533,7 @@ impl DataFolders {
     }
 
     fn capture(&self, files: SnapshotFiles, context: SnapshotContext) -> io::Result<Capture> {
-        let SnapshotContext { cause, pause, has_served } = context;
+        let SnapshotContext { cause, pause, has_served, is_incidental } = context;
         let writer = u64::from_le_bytes(entropy::bytes().map_err(io::Error::other)?);
         let (taken, pause) = pause.unzip();
         Ok(Capture {
@@ -541,6 +543,7 @@ impl DataFolders {
             cause,
             pause,
             has_served,
+            is_incidental,
             writer,
             os: Some(std::env::consts::OS),
         })

@@ -119,6 +119,8 @@ pub struct Capture {
     pub pause: Option<Duration>,
     /// `true` if the instance has served a client.
     pub has_served: bool,
+    /// `true` if the changes are those that a program makes by starting or stopping.
+    pub is_incidental: bool,
     /// Random writer id, used if the snapshot starts a new line of snapshots.
     pub writer: u64,
     /// Operating system of the folder; `None` keeps that of the parent snapshot.
@@ -352,7 +354,8 @@ impl Catalog {
             // snapshot. That does not hold if the latest attempt at a snapshot failed.
             let is_late = folder.is_behind && capture.cause == SnapshotCause::Crashed;
             let cause = if is_late { SnapshotCause::Stopped } else { capture.cause };
-            let capture = Capture { cause, ..*capture };
+            let is_incidental = capture.is_incidental && !folder.is_behind;
+            let capture = Capture { cause, is_incidental, ..*capture };
             folder.version =
                 self.add_child(&folder.version, parent.as_ref(), &folder.holder, &capture);
             self.mark_confirmation(&mut folder);
@@ -486,6 +489,7 @@ impl Catalog {
         capture: &Capture,
     ) -> Version {
         let change = self.next_change(base, parent, capture);
+        let work = (!capture.is_incidental).then_some(change);
         let mut version = base.with(change);
         version.trim(|writer| self.copies.writers.values().any(|copied| *copied == writer));
 
@@ -506,7 +510,7 @@ impl Catalog {
             },
             trial: self.trial,
             os: capture.os.map(str::to_owned).or_else(|| parent?.os.clone()),
-            precedence: SideRecord::inherit(parent, &self.overruled),
+            precedence: SideRecord::inherit(parent, &self.overruled, work),
             before_update: None,
             amendment: Amendment::default(),
         });

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::agent::{Change, DataSnapshot};
+use crate::agent::{Change, DataSnapshot, SnapshotCause};
 
 /// Certainty of a holder that no successor has worked while its node was off.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -41,6 +41,9 @@ pub struct SideRecord {
     pub established: Option<(Change, u64)>,
     /// Last changes of the sides that were conflicts at a start of this side, oldest first.
     pub overruled: Vec<Change>,
+    /// Latest change that was not [incidental](super::Capture::is_incidental).
+    #[serde(default)]
+    pub worked: Option<Change>,
 }
 
 impl SideRecord {
@@ -48,13 +51,18 @@ impl SideRecord {
     const OVERRULED_CAPACITY: usize = 16;
 
     /// Returns the precedence of a child of `parent`, whose start has set `conflicts` aside.
-    pub(super) fn inherit(parent: Option<&DataSnapshot>, conflicts: &[Change]) -> Self {
-        let Self { established, mut overruled, .. } =
+    /// `work` is the change of the child, unless that is incidental.
+    pub(super) fn inherit(
+        parent: Option<&DataSnapshot>,
+        conflicts: &[Change],
+        work: Option<Change>,
+    ) -> Self {
+        let Self { established, mut overruled, worked, .. } =
             parent.map(|parent| parent.precedence.clone()).unwrap_or_default();
         overruled.retain(|change| !conflicts.contains(change));
         overruled.extend(conflicts);
         overruled.drain(..overruled.len().saturating_sub(Self::OVERRULED_CAPACITY));
-        Self { is_provisional: false, established, overruled }
+        Self { is_provisional: false, established, overruled, worked: work.or(worked) }
     }
 }
 
@@ -64,11 +72,12 @@ impl DataSnapshot {
     /// The first of these properties that only one side has decides:
     /// 1. It has changes that the other side lacks.
     /// 2. It has set the other side aside before.
-    /// 3. Its holder is established against a successor.
-    /// 4. It has worked twice as long as the other side, and an hour longer.
-    /// 5. It is not provisional against a successor.
-    /// 6. It has served clients since the fork.
-    /// 7. It has the later term.
+    /// 3. It has worked since the fork, and the other side has only incidental changes.
+    /// 4. Its holder is established against a successor.
+    /// 5. It has worked twice as long as the other side, and an hour longer.
+    /// 6. It is not provisional against a successor.
+    /// 7. It has served clients since the fork.
+    /// 8. It has the later term.
     #[must_use]
     pub fn prevails_over(&self, other: &Self) -> bool {
         self.rank_against(other) > other.rank_against(self)
@@ -81,6 +90,10 @@ impl DataSnapshot {
         self.precedence.overruled.iter().any(|last| last.writer == writer && last.count >= count)
     }
 
+    fn has_worked_beyond(&self, other: &Self) -> bool {
+        self.precedence.worked.is_some_and(|change| !other.version.may_contain(change))
+    }
+
     fn rank_against(&self, other: &Self) -> impl Ord + use<> {
         let is_since_fork = |change| !other.version.may_contain(change);
         // The side that a restored disk has lost may have the same term.
@@ -88,10 +101,13 @@ impl DataSnapshot {
         let work = self.version.work_beyond(&other.version);
         let other_work = other.version.work_beyond(&self.version);
         let SideRecord { is_provisional, established, .. } = self.precedence;
+        // A takeover may lose these, so they do not displace a successor.
+        let is_last_seconds = self.cause == SnapshotCause::Crashed && work == 1;
 
         let properties = [
             is_since_fork(self.change),
             self.overrules(other),
+            self.has_worked_beyond(other) && !is_last_seconds && !other.has_worked_beyond(self),
             established.is_some_and(|(change, term)| is_since_fork(change) && is_succeeded(term)),
             work.saturating_sub(other_work) >= other_work.max(Confirmation::TIMEOUT.as_secs()),
             !(is_provisional && is_succeeded(self.term)),

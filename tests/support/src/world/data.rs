@@ -246,6 +246,7 @@ impl World {
             cause: SnapshotCause::Restored,
             pause: None,
             has_served: false,
+            is_incidental: false,
             writer: self.rng.below(u64::MAX),
             os: None,
         };
@@ -425,6 +426,8 @@ impl World {
         let taken = self.local_time(machine).wall;
         let writer = self.rng.below(u64::MAX);
         let os = Some(self.system(machine));
+        let former = self.catalog(machine, name).folder_snapshot().map(|former| former.files.size);
+        let is_incidental = files.size == former.unwrap_or(0);
         let capture = Capture {
             files,
             taken,
@@ -432,6 +435,7 @@ impl World {
             cause,
             pause: None,
             has_served,
+            is_incidental,
             writer,
             os,
         };

@@ -261,6 +261,7 @@ impl Disk {
             cause: SnapshotCause::Running,
             pause: None,
             has_served: self.has_served,
+            is_incidental: false,
             writer: digest << 8 | u64::from(self.node.0[0]),
             os: Some("linux"),
         }

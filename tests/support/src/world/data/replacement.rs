@@ -66,6 +66,7 @@ impl World {
             cause: replacement.cause,
             pause: None,
             has_served: false,
+            is_incidental: false,
             writer: self.rng.below(u64::MAX),
             os: None,
         };

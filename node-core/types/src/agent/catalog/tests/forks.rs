@@ -79,6 +79,25 @@ fn takeover_of_two_minutes_does_not_undo_weeks() {
 }
 
 #[test]
+fn successor_that_only_started_yields_to_work() {
+    for has_restarted in [false, true] {
+        let mut server = Disk::open(1, None);
+        let mut laptop = Disk::open(2, Some(&server.write(1, 0)));
+        server.catalog.copies.standby = Some(laptop.node);
+        laptop.has_served = true;
+        if has_restarted {
+            server.catalog.after_restart();
+        }
+
+        laptop.catalog.capture(&Capture { is_incidental: true, ..laptop.capture(2, 0) });
+        let on_server = server.write(3, MINUTE);
+
+        assert!(on_server.prevails_over(laptop.catalog.folder_snapshot().unwrap()));
+        assert!(laptop.write(4, MINUTE).prevails_over(&on_server));
+    }
+}
+
+#[test]
 fn one_change_after_an_idle_week_does_not_displace_a_successor() {
     let (mut server, on_laptop) = replaced_server();
 
