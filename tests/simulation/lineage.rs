@@ -178,15 +178,10 @@ fn rollback_with_data_needs_its_computer_alone_for_every_seed() {
         execute(&mut world, user, update(version("second")));
         world.run_for(SOON);
         assert_eq!(world.call(0, &notes()), Some(2), "seed {seed}");
-        let before = world.catalog(holder, &notes()).ways_back().next().cloned().unwrap();
-        let (_, restore) = world.restore_command(&notes(), &before, false);
-        let Command::ReplaceData { name, mut replacement } = restore else { unreachable!() };
-        replacement.fork = Some(before.version.position());
+        let rollback = rollback_with_data(&mut world, holder);
         world.writing_at_start.insert(notes());
 
-        let spec = Box::new(version("first"));
-        let replacements = vec![(name, *replacement)];
-        execute(&mut world, user, Command::RollBackWithData { spec, replacements });
+        execute(&mut world, user, rollback);
         assert!(
             world.run_until(SOON, |world| world.route(holder, &notes()).is_none()),
             "seed {seed}"
@@ -199,6 +194,42 @@ fn rollback_with_data_needs_its_computer_alone_for_every_seed() {
         assert_eq!(**world.node(0).unwrap().spec(&notes()).unwrap(), version("first"));
         Ok(())
     });
+}
+
+#[test]
+fn rollback_with_data_fails_with_the_loss_of_its_computer_for_every_seed() {
+    each_seed("lineage::rollback_with_data_fails", 0..10, |seed| {
+        let mut world = cluster_with_one_write(seed, 3);
+        let holder = machine_of(&world, &notes());
+        let user = (holder + 1) % 3;
+        execute(&mut world, user, update(version("second")));
+        world.run_for(SOON);
+        assert_eq!(world.call(user, &notes()), Some(2), "seed {seed}");
+        world.run_for(SOON);
+        let rollback = rollback_with_data(&mut world, holder);
+
+        world.power_off(holder);
+        execute(&mut world, user, rollback);
+        world.run_for(TAKEOVER_TIME);
+        assert!(has_problem(&world, user, ProblemKind::UpdateFailed), "seed {seed}");
+        world.boot(holder);
+        world.run_for(2 * SOON);
+
+        assert_eq!(**world.node(user).unwrap().spec(&notes()).unwrap(), version("second"));
+        assert_eq!(world.count(&notes()), Some(2), "seed {seed}");
+        Ok(())
+    });
+}
+
+/// Returns the command that restores the first version with its data.
+fn rollback_with_data(world: &mut World, holder: usize) -> Command {
+    let before = world.catalog(holder, &notes()).ways_back().next().cloned().unwrap();
+    let (_, restore) = world.restore_command(&notes(), &before, false);
+    let Command::ReplaceData { name, mut replacement } = restore else { unreachable!() };
+    replacement.fork = Some(before.version.position());
+
+    let spec = Box::new(version("first"));
+    Command::RollBackWithData { spec, replacements: vec![(name, *replacement)] }
 }
 
 /// Returns a world in which a successor has worked without clients and is off, and the machine of

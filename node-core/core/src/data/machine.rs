@@ -187,6 +187,9 @@ impl DataService {
         };
         if let Some(update) = Update::of(view.gossip, &desired.spec.name) {
             update.prepare_data(view.now.wall, name, &mut start);
+            if replacement::cancel_lost_rollback(name, &start, view, out) {
+                return out.internal_event(released);
+            }
             // The folder has changes that are in no snapshot, so a trial could not be undone.
             if start.trial.is_some() && lineage.gate() != DataGate::Open {
                 update

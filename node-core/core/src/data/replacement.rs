@@ -125,7 +125,7 @@ impl DataService {
                 order.executor
             }
             _ if is_applied => return ReplacementProgress::Done,
-            Some((stamp, ReplacementRecord::Done { id })) if *id == wanted => stamp.node,
+            Some((stamp, ReplacementRecord::Done { id, .. })) if *id == wanted => stamp.node,
             Some((_, ReplacementRecord::Failed { id, reason })) if *id == Some(wanted) => {
                 return ReplacementProgress::Failed(reason.as_str().to_owned());
             }
@@ -168,7 +168,10 @@ pub(super) fn advance(
     let restored = order.replacement.cause == SnapshotCause::Restored;
     if stage == Some(ReplacementStage::Applied { id }) {
         out.event_by(signer, EventKind::DataReplaced { name: name.clone(), by: signer, restored });
-        return write(name.clone(), ReplacementRecord::Done { id }, out);
+        let mut snapshots = local.catalog.snapshots.iter();
+        let result = snapshots.rfind(|own| own.node == me && own.cause == SnapshotCause::Restored);
+        let rollback = order.replacement.fork.and(result).map(|snapshot| snapshot.change);
+        return write(name.clone(), ReplacementRecord::Done { id, rollback }, out);
     }
 
     let right = check_right(name, me, signer, view).map_err(|error| error.to_string());
@@ -186,6 +189,33 @@ pub(super) fn advance(
             fail(name.clone(), Some(id), &reason, out);
         }
     }
+}
+
+/// Ends a rollback whose restored files were lost with their node, because its earlier version must
+/// not begin with `start`. Returns `true` in that case.
+pub(super) fn cancel_lost_rollback(
+    name: &Name,
+    start: &DataStart,
+    view: LocalView<'_>,
+    out: &mut Outbox,
+) -> bool {
+    let Some((stamp, record)) = replacement_of(view.gossip, name) else { return false };
+    if start.trial.is_none_or(|update| stamp < update) {
+        return false;
+    }
+
+    let lost_id = match record {
+        ReplacementRecord::Ordered(order) => order.replacement.fork.map(|_| order.replacement.id),
+        ReplacementRecord::Done { id, rollback } => {
+            rollback.filter(|change| !start.version().contains(*change)).map(|_| *id)
+        }
+        ReplacementRecord::Failed { .. } => None,
+    };
+    if lost_id.is_some() {
+        cancel_rollback(name, view, out);
+        fail(name.clone(), lost_id, "its computer was lost during the rollback", out);
+    }
+    lost_id.is_some()
 }
 
 /// Ends the update of a rollback whose files cannot be restored, so that the present version keeps

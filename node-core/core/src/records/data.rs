@@ -1,7 +1,7 @@
 //! Published state of an agent's data on a node, and the decisions of people about data.
 
 use covey_types::{
-    agent::{DataSnapshot, FolderState, Holder, Replacement, ReplacementStage, Version},
+    agent::{Change, DataSnapshot, FolderState, Holder, Replacement, ReplacementStage, Version},
     event::Excerpt,
     ids::NodeId,
 };
@@ -61,7 +61,12 @@ pub enum ReplacementRecord {
     /// The signer wants the files replaced.
     Ordered(Box<ReplacementOrder>),
     /// The signer has recorded the new files as a snapshot.
-    Done { id: u64 },
+    Done {
+        id: u64,
+        /// Change of that snapshot, if the replacement belongs to a rollback.
+        #[serde(default)]
+        rollback: Option<Change>,
+    },
     /// The files are unchanged. `id` is `None` for an operation that wrote no order.
     Failed { id: Option<u64>, reason: Excerpt },
 }

@@ -55,7 +55,7 @@ pub(super) fn replacing_node(
             (order.executor, order.replacement.id)
         }
         // The outcome may arrive before the record with the snapshot.
-        ReplacementRecord::Done { id } => (stamp.node, *id),
+        ReplacementRecord::Done { id, .. } => (stamp.node, *id),
         ReplacementRecord::Ordered(_) | ReplacementRecord::Failed { .. } => return None,
     };
 
