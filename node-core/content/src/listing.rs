@@ -91,9 +91,12 @@ impl ContentStore {
         let _guard = self.guard();
         let old_leaves = self.leaves(&self.root(before)?)?;
         let new_leaves = self.leaves(&self.root(after)?)?;
-        let mut removed = self.unshared_files(before, &old_leaves, &new_leaves)?;
+        let describe = |entry: &Entry| (entry.digest(), FileInfo::from_entry(entry));
+        let mut removed = self.unshared_files(before, &old_leaves, &new_leaves, describe)?;
         let mut changes = BTreeMap::new();
-        for (path, (digest, after)) in self.unshared_files(after, &new_leaves, &old_leaves)? {
+        for (path, (digest, after)) in
+            self.unshared_files(after, &new_leaves, &old_leaves, describe)?
+        {
             let change = match removed.remove(&path) {
                 Some((old_digest, _)) if old_digest == digest => continue,
                 Some((_, before)) => FileChange::Changed { before, after },
@@ -106,6 +109,29 @@ impl ContentStore {
         Ok(changes.into_values().collect())
     }
 
+    /// Returns `true` if a file or folder has other permission bits in `after` than in `before`.
+    ///
+    /// # Errors
+    ///
+    /// See [`diff`](Self::diff).
+    pub fn differs_in_modes(
+        &self,
+        before: ContentId,
+        after: ContentId,
+    ) -> Result<bool, ContentError> {
+        let _guard = self.guard();
+        let old_leaves = self.leaves(&self.root(before)?)?;
+        let new_leaves = self.leaves(&self.root(after)?)?;
+        // Links and the root have no time, and a restore does not keep their modes.
+        let mode = |entry: &Entry| entry.attributes.modified.map(|_| entry.attributes.mode & 0o777);
+        let old_modes = self.unshared_files(before, &old_leaves, &new_leaves, mode)?;
+        let new_modes = self.unshared_files(after, &new_leaves, &old_leaves, mode)?;
+
+        Ok(new_modes.into_iter().any(|(path, new)| {
+            old_modes.get(&path).and_then(|old| old.zip(new)).is_some_and(|(old, new)| old != new)
+        }))
+    }
+
     /// Returns the latest time at which an entry of a tree was modified; `None` if none has a time.
     ///
     /// # Errors
@@ -116,18 +142,19 @@ impl ContentStore {
         Ok(entries.values().filter_map(|entry| FileInfo::from_entry(entry).modified).max())
     }
 
-    /// Returns the files, with their digests, in those `leaves` of a tree that are not among `other_leaves`.
-    fn unshared_files(
+    /// Describes the files in those `leaves` of a tree that are not among `other_leaves`.
+    fn unshared_files<T>(
         &self,
         id: ContentId,
         leaves: &[Child],
         other_leaves: &[Child],
-    ) -> Result<BTreeMap<TreePath, ([u8; 32], FileInfo)>, ContentError> {
+        describe: impl Fn(&Entry) -> T,
+    ) -> Result<BTreeMap<TreePath, T>, ContentError> {
         let shared_ids: BTreeSet<ObjectId> = other_leaves.iter().map(|leaf| leaf.id).collect();
         let mut files = BTreeMap::new();
         for leaf in leaves.iter().filter(|leaf| !shared_ids.contains(&leaf.id)) {
             for entry in self.entries(leaf)?.ok_or(ContentError::Missing(id))? {
-                let file = (entry.digest(), FileInfo::from_entry(&entry));
+                let file = describe(&entry);
                 files.insert(entry.path, file);
             }
         }

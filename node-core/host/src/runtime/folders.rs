@@ -279,7 +279,17 @@ impl DataFolders {
         context: SnapshotContext,
     ) -> io::Result<()> {
         let capture = self.capture(files, context)?;
-        self.update(name, |catalog| catalog.capture(&capture)).map(drop)
+        let former = self.catalog(name).folder_snapshot().map(|snapshot| snapshot.files);
+        // Windows does not keep the modes of a snapshot.
+        let is_chmod = cfg!(unix)
+            && former.is_some_and(|former| {
+                former.digest == files.digest
+                    && former.content != files.content
+                    && self.content.differs_in_modes(former.content, files.content).unwrap_or(false)
+            });
+
+        let record = if is_chmod { Catalog::capture_modes } else { Catalog::capture };
+        self.update(name, |catalog| record(catalog, &capture)).map(drop)
     }
 
     /// Records that the folder may have changes that are in no snapshot, if the disk has room for that.

@@ -51,6 +51,22 @@ async fn folder_is_snapshotted_before_it_is_replaced_or_retired() {
 }
 
 #[tokio::test]
+async fn changed_access_rights_beside_other_changes_are_a_conflict() {
+    let (_store_folder, content) = store(1 << 30);
+    let [mut host_a, mut host_b] = [1, 2].map(|node| computer(node, &content));
+    let first = run_instance(&mut host_a, 1, &empty_start(), 1).await;
+    let second = run_instance(&mut host_b, 2, &first, 2).await;
+    let path = files_folder(&host_a).join("notes");
+    let mut permissions = fs::metadata(&path).unwrap().permissions();
+    permissions.set_readonly(true);
+    fs::set_permissions(path, permissions).unwrap();
+
+    run_instance(&mut host_a, 3, &second, 3).await;
+
+    assert_eq!(catalog(&host_a).tips().count(), 2);
+}
+
+#[tokio::test]
 async fn folder_without_a_snapshot_is_not_replaced() {
     let (_store_folder, content) = store(1 << 20);
     let [mut host_a, mut host_b] = [1, 2].map(|node| computer(node, &content));

@@ -346,8 +346,20 @@ impl Catalog {
 
     /// Records a snapshot of the folder, unless the files equal those of its version.
     pub fn capture(&mut self, capture: &Capture) {
+        let has_same_files = self.is_unchanged(&capture.files);
+        let capture =
+            Capture { is_incidental: capture.is_incidental || has_same_files, ..*capture };
+        self.record(&capture, has_same_files && !self.has_overdue_changes());
+    }
+
+    /// Records a snapshot in which only access rights have changed. It is a new version, so that no
+    /// other side replaces it unnoticed, but yields to any work.
+    pub fn capture_modes(&mut self, capture: &Capture) {
+        self.record(&Capture { is_incidental: true, ..*capture }, false);
+    }
+
+    fn record(&mut self, capture: &Capture, is_unchanged: bool) {
         let parent = self.folder_snapshot().cloned();
-        let is_unchanged = self.is_unchanged(&capture.files) && !self.has_overdue_changes();
         let Some(mut folder) = self.folder.take() else { return };
         if !is_unchanged {
             // `Crashed` promises that at most one interval of changes followed the previous

@@ -234,7 +234,7 @@ pub struct DataSnapshot {
     pub amendment: Amendment,
 }
 
-/// Order among the snapshots of one version, which differ only in the access rights, owners, times
+/// Order among the snapshots of one version, which differ only in the owners, times
 /// and extended attributes of their files. The first snapshot has the default value.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Amendment {
