@@ -146,6 +146,32 @@ async fn excluded_files_outlast_replacements_of_their_folder() {
 }
 
 #[tokio::test]
+async fn edits_of_the_excluded_patterns_lose_no_file() {
+    // Each bit states whether one of three instances excludes the file.
+    for edits in 1..7 {
+        let spec_of = |run: u8| {
+            let all_files = AgentSpec { data: Some(DataFolder::default()), ..spec() };
+            if edits & (1 << run) == 0 { all_files } else { spec() }
+        };
+        let (_store_folder, content) = store(1 << 30);
+        let [mut host_a, mut host_b] = [1, 2].map(|node| computer(node, &content));
+        let start = run_instance(&mut host_a, 1, &empty_start(), 1).await;
+        let film = files_folder(&host_a).join("wedding.film");
+        fs::write(&film, "kept").unwrap();
+
+        let start = run_spec(&mut host_a, spec_of(0), 2, &start, 2).await;
+        let start = run_spec(&mut host_b, spec_of(1), 3, &start, 3).await;
+        run_spec(&mut host_a, spec_of(2), 4, &start, 4).await;
+        host_b.host.operate_on_data(name("notes"), DataOperation::Retire(start.version())).await;
+
+        // A file that only the second host has excluded stays there.
+        let stash = (edits == 0b010).then(|| host_b.host.list_leftovers(|_| true).remove(0));
+        let path = stash.map_or(film, |stash| stash.path.join("wedding.film"));
+        assert_eq!(fs::read_to_string(path).unwrap(), "kept", "{edits:03b}");
+    }
+}
+
+#[tokio::test]
 async fn files_of_an_agent_without_data_are_set_aside() {
     let mut world = World::new();
     world.run(&AgentSpec { data: None, ..spec() }).await;
@@ -223,9 +249,19 @@ fn computer(node: u8, content: &ContentStore) -> World {
 
 /// Runs an instance until it has counted `lines`, and returns the start of its successor.
 async fn run_instance(world: &mut World, epoch: u64, start: &DataStart, lines: u32) -> DataStart {
+    run_spec(world, spec(), epoch, start, lines).await
+}
+
+async fn run_spec(
+    world: &mut World,
+    spec: AgentSpec,
+    epoch: u64,
+    start: &DataStart,
+    lines: u32,
+) -> DataStart {
     let agent = name("notes");
     let epoch = Epoch(epoch);
-    world.host.start_agent(Arc::new(spec()), epoch);
+    world.host.start_agent(Arc::new(spec), epoch);
     world.host.restore_agent(&agent, epoch, Some(AgentState::from(start)));
     let expected_line = format!("{lines} notes");
     eventually("the lines are counted", || world.log("notes").contains(&expected_line)).await;
