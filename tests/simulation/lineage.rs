@@ -150,6 +150,25 @@ fn agent_waits_for_the_record_of_its_first_files() {
 }
 
 #[test]
+fn overwritten_update_is_reported_until_the_next_one() {
+    let mut world = cluster_with_one_write(1, 2);
+    let holder = machine_of(&world, &notes());
+    world.unplug(1 - holder);
+    for (index, command) in [(1 - holder, "second"), (holder, "third"), (holder, "fourth")] {
+        execute(&mut world, index, update(version(command)));
+        world.run_for(SOON);
+    }
+
+    world.plug(1 - holder);
+    world.run_for(TAKEOVER_TIME);
+    assert!((0..2).all(|index| has_problem(&world, index, ProblemKind::UpdateFailed)));
+
+    execute(&mut world, 1 - holder, update(version("second")));
+    world.run_for(SOON);
+    assert!(!has_problem(&world, holder, ProblemKind::UpdateFailed));
+}
+
+#[test]
 fn stale_command_that_switches_the_data_is_a_conflict() {
     let mut world = cluster_with_one_write(1, 3);
     let stale = (machine_of(&world, &notes()) + 1) % 3;

@@ -108,6 +108,6 @@ pub use steward::{NodeRating, PendingAssignments, TargetChoice};
 pub(crate) use tcp_ports::{is_first_on_computer, moves_by_hand_off};
 pub use update::TRIAL_TIME;
 pub(crate) use update::{Update, is_data_final, needs_restart};
-pub(crate) use versions::{KnownVersion, versions_of};
+pub(crate) use versions::{KnownVersion, overwritten_edit, versions_of};
 
 pub use crate::membership::Loss;

@@ -225,6 +225,7 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
             let SharedValue::ModelKey(record) = value else { return Some(Role::Operator) };
             record.required_role(node)
         }
+        SharedKey::Edit(_, editor) => (*editor == node).then_some(Role::Operator)?,
         SharedKey::ModelKeyUsage(subject) => (*subject == node).then_some(Role::Worker)?,
         SharedKey::Spec(_)
         | SharedKey::SpecVersion(..)

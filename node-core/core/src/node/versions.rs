@@ -1,6 +1,6 @@
 //! History of the specification of an agent, and the problem of a failed update.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use covey_types::{
     agent::{
@@ -20,8 +20,13 @@ use crate::{
     outbox::CommandError,
     problems::{ProblemKind, ProblemView, Remedy},
     records::SharedKey,
-    supervision::{AgentOrder, KnownVersion, Supervision, Update, specs, versions_of},
+    supervision::{
+        AgentOrder, KnownVersion, Supervision, Update, name_of, overwritten_edit, specs, versions_of,
+    },
 };
+
+/// Time for which an overwritten edit is reported; covers a holiday of the laptop that made it.
+const OVERWRITE_NOTICE_TIME: Duration = Duration::from_hours(30 * 24);
 
 /// Version of the specification of an agent.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -144,7 +149,7 @@ impl Node {
         Some(fallback.map_or(update.id, |fallback| fallback.written).wall)
     }
 
-    /// Returns a problem for each agent whose latest update has failed.
+    /// Returns a problem for each agent whose latest update has failed, or has overwritten another.
     pub(super) fn update_problems(&self) -> Vec<ProblemView> {
         let problem = |spec: &Arc<AgentSpec>| {
             let update = Update::of(&self.gossip, &spec.name)?;
@@ -158,7 +163,26 @@ impl Node {
             let problem = ProblemView::new(ProblemKind::UpdateFailed, subject, text);
             Some(problem.detail(detail).remedy(Remedy::view_versions(&instance)))
         };
-        self.specs().filter_map(problem).collect()
+        self.specs()
+            .filter_map(|spec| problem(spec).or_else(|| self.overwrite_notice(spec)))
+            .collect()
+    }
+
+    fn overwrite_notice(&self, spec: &AgentSpec) -> Option<ProblemView> {
+        let (lost, kept) = overwritten_edit(&spec.name, self.local_view())
+            .filter(|(_, kept)| self.now.wall.since(kept.wall) < OVERWRITE_NOTICE_TIME)?;
+        let [loser, winner] =
+            [lost, kept].map(|edit| name_of(&self.gossip, edit.node).unwrap_or("another computer"));
+        let instance = spec.instances().next()?;
+
+        let text = format!("A change to {} made on {loser} was overwritten", spec.name);
+        let detail = format!(
+            "It was also changed on {winner}, which had not heard of that change. Check its \
+             settings, and repeat the change if you still want it."
+        );
+        let problem =
+            ProblemView::new(ProblemKind::UpdateFailed, Subject::Agent(instance.clone()), text);
+        Some(problem.quiet().detail(detail).remedy(Remedy::view_versions(&instance)))
     }
 
     /// Returns a clause about the secrets that were changed between the fallback and its update, and

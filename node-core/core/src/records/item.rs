@@ -241,6 +241,8 @@ pub enum SharedKey {
     Portable(NodeId),
     /// Latest replacement of the files of an agent or a replica.
     Replacement(Name),
+    /// Latest edit of an agent's specification by a node.
+    Edit(Name, NodeId),
     /// Key that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -347,6 +349,8 @@ pub enum SharedValue {
     Portable,
     /// Latest replacement of the files of an agent or a replica.
     Replacement(Arc<ReplacementRecord>),
+    /// Stamps of the edits of a specification that the signer knew at its own edit.
+    Edit(Arc<Vec<Stamp>>),
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),

@@ -12,7 +12,7 @@ use crate::{
     gossip::GossipState,
     outbox::Outbox,
     records::{SharedKey, SharedValue, SpecVersion, UpdateRecord},
-    supervision::Update,
+    supervision::{LocalView, Update},
 };
 
 /// Version of a specification, as this node knows it.
@@ -136,6 +136,32 @@ pub(super) fn write_next(
         let record = UpdateRecord { replaces, fallback, unfinished_since };
         out.write_shared(SharedKey::Update(name), SharedValue::Update(Arc::new(record)));
     }
+}
+
+/// Records that `actor` writes the specification of an agent, knowing the present edits.
+pub(super) fn record_edit(name: &Name, actor: NodeId, view: LocalView<'_>, out: &mut Outbox) {
+    let known = Arc::new(edits(name, view));
+    out.write_shared(SharedKey::Edit(name.clone(), actor), SharedValue::Edit(known));
+}
+
+/// Returns the stamps of an edit that the latest specification has overwritten without knowing it,
+/// and of that specification.
+pub(crate) fn overwritten_edit(name: &Name, view: LocalView<'_>) -> Option<(Stamp, Stamp)> {
+    let (written, _) = written_spec(view.gossip, name)?;
+    let key = SharedKey::Edit(name.clone(), written.node);
+    let SharedValue::Edit(known) = view.gossip.shared().get(&key)? else { return None };
+
+    // Edits from before the first version are those of a removed agent.
+    let first = versions_of(view.gossip, name).iter().map(|version| version.written).min()?;
+    let is_overwritten = |edit: &Stamp| {
+        edit.node != written.node && (first..written).contains(edit) && !known.contains(edit)
+    };
+    Some((edits(name, view).into_iter().filter(is_overwritten).max()?, written))
+}
+
+fn edits(name: &Name, view: LocalView<'_>) -> Vec<Stamp> {
+    let stamp = |(node, _)| view.gossip.shared().stamp(&SharedKey::Edit(name.clone(), node));
+    view.roster.iter().filter_map(stamp).collect()
 }
 
 /// Replaces the latest specification of an agent without adding a version.

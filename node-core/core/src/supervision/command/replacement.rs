@@ -99,6 +99,7 @@ impl Supervision {
             delete_existing(dropped.map(SharedKey::ProvenHost), gossip, out);
         }
         if !is_unchanged {
+            versions::record_edit(&name, actor, view, out);
             versions::write_next(spec, actor, is_guarded, gossip, out);
         }
         if changes_intent {
