@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::way_back::BeforeUpdate;
 use crate::{
-    DurationExt as _,
+    ContentId, DurationExt as _,
     agent::{
         Amendment, Change, Confirmation, DataSetId, DataSnapshot, DataStart, DataTrial, Holder,
         HolderState, Replacement, ReplacementStage, SideRecord, SnapshotCause, SnapshotFiles,
@@ -61,6 +61,9 @@ pub struct Catalog {
     /// Latest replacement of the files that this node has begun, and not abandoned.
     #[serde(default)]
     pub replacement: Option<ReplacementStage>,
+    /// Trees from which the latest restores on this node took their files, latest first.
+    #[serde(default)]
+    restore_sources: Vec<(ContentId, Wall)>,
 }
 
 /// Copies of an agent's data on other members, which may be absent by now.
@@ -136,8 +139,8 @@ impl Catalog {
     ///
     /// Periods without a snapshot do not count, so the passing of time alone deletes nothing. The
     /// `+ 2` covers the current period, and one period for snapshots dated by a wrong clock.
-    const RETENTION_PERIODS: [(u64, usize); 4] =
-        [(10, 6 + 2), (60, 24 + 2), (24 * 60, 7 + 2), (7 * 24 * 60, 4 + 2)];
+    const RETENTION_PERIODS: [(u64, usize); 5] =
+        [(1, 5 + 2), (10, 6 + 2), (60, 24 + 2), (24 * 60, 7 + 2), (7 * 24 * 60, 4 + 2)];
 
     /// Returns the snapshots that have no descendant in this catalog.
     pub fn tips(&self) -> impl Iterator<Item = &DataSnapshot> {
@@ -409,6 +412,7 @@ impl Catalog {
         if let Some(side) = replacement.resolves.as_ref().filter(|side| side.set == start.set) {
             base = base.merged(side);
         }
+        self.keep_source(replacement.content, capture.taken);
         self.put_after(me, start, base, capture);
         self.replacement = Some(ReplacementStage::Applied { id: replacement.id });
     }
@@ -565,6 +569,7 @@ impl Catalog {
     fn prune(&mut self) {
         self.drop_outdated_amendments();
         let mut retained_ids = self.required_snapshot_ids();
+        retained_ids.extend(self.ids_around_restores());
         let sets: BTreeSet<DataSetId> =
             self.snapshots.iter().map(|snapshot| snapshot.version.set).collect();
         for set in sets {

@@ -3,7 +3,6 @@
 mod forks;
 
 use super::*;
-use crate::ContentId;
 
 const SET: DataSetId = DataSetId(7);
 const MINUTE: u64 = 60_000;
@@ -183,6 +182,35 @@ fn state_before_a_restore_stays_in_the_history() {
 
     assert!(restored.prevails_over(&before));
     assert!(desktop.catalog.snapshots.contains(&before));
+}
+
+#[test]
+fn series_of_restores_keeps_its_source_and_the_state_before_it() {
+    let mut desktop = Disk::open(1, None);
+    let [source, before] = [1, 2].map(|digest| desktop.write(digest, 0));
+    let replacement = Replacement {
+        id: 1,
+        content: source.files.content,
+        sources: Vec::new(),
+        paths: vec![b"letter".to_vec()],
+        cause: SnapshotCause::Restored,
+        resolves: None,
+        fork: None,
+    };
+
+    let mut present = before.clone();
+    for digest in 100..160 {
+        let capture = Capture { cause: replacement.cause, ..desktop.capture(digest, 0) };
+        desktop.catalog.replace(desktop.node, &start(Some(&present)), &replacement, &capture);
+        let restored = desktop.catalog.snapshots.last().cloned();
+        desktop.start(restored.as_ref());
+        present = desktop.write(digest + 100, 0);
+    }
+
+    let history = &desktop.catalog.snapshots;
+    assert!(history.contains(&source) && history.contains(&before) && history.len() < 80);
+    desktop.write(3, 8 * DAY);
+    assert!(desktop.catalog.snapshots.len() < 20);
 }
 
 #[test]

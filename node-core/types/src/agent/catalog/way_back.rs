@@ -1,14 +1,19 @@
-//! Snapshots from before updates, to which a rollback returns.
+//! Snapshots from before updates and restores, by which a person undoes them.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use serde::{Deserialize, Serialize};
 
 use super::Catalog;
 use crate::{
-    agent::{DataSnapshot, Version},
+    ContentId,
+    agent::{DataSnapshot, ReplacementStage, SnapshotCause, SnapshotId, Version},
     time::Wall,
 };
+
+/// Number of latest restores and puts that can each be undone. It bounds the history of an agent
+/// into which a script puts files every minute.
+const MAX_RESTORES: usize = 32;
 
 /// Label of the snapshot that versions of a specification left to an update. It names several
 /// versions if the data did not change between their updates.
@@ -64,6 +69,41 @@ impl Catalog {
         if let Some((snapshot, label)) = snapshot.zip(label) {
             snapshot.before_update = Some(snapshot.before_update.unwrap_or(label).merged(label));
         }
+    }
+
+    /// Records that files were restored from `tree`, from which a person may want further ones.
+    pub(super) fn keep_source(&mut self, tree: ContentId, at: Wall) {
+        self.restore_sources.retain(|(other, _)| *other != tree);
+        self.restore_sources.insert(0, (tree, at));
+        self.restore_sources.truncate(MAX_RESTORES);
+    }
+
+    /// Returns the snapshots from which the restores and puts of the last week took their files,
+    /// and those that they replaced. Of a long series, the first of each hour stays.
+    pub(super) fn ids_around_restores(&self) -> Vec<SnapshotId> {
+        let Some(latest) = self.snapshots.last() else { return Vec::new() };
+        let is_recent = |at: Wall| latest.taken.since(at) <= BeforeUpdate::RETENTION;
+        let mut ids = Vec::new();
+
+        let sources = self.restore_sources.iter().filter(|(_, at)| is_recent(*at));
+        let prepared = self.replacement.and_then(ReplacementStage::prepared_tree);
+        for tree in sources.map(|(tree, _)| *tree).chain(prepared) {
+            let source = self.snapshots.iter().find(|snapshot| snapshot.files.content == tree);
+            ids.extend(source.map(DataSnapshot::id));
+        }
+
+        let results = self.snapshots.iter().filter(|snapshot| {
+            matches!(snapshot.cause, SnapshotCause::Put | SnapshotCause::Restored)
+                && is_recent(snapshot.taken)
+        });
+        let mut hours = BTreeSet::new();
+        let first_of_each_hour =
+            results.clone().filter(|result| hours.insert(result.taken.0 / 3_600_000));
+        for result in results.rev().take(MAX_RESTORES).chain(first_of_each_hour) {
+            ids.push(result.id());
+            ids.extend(result.parent);
+        }
+        ids
     }
 
     /// The latest snapshot measures the age, so the passing of time alone ends no retention.
