@@ -71,6 +71,24 @@ fn writes_of_an_undone_trial_are_a_conflict_for_every_seed() {
 }
 
 #[test]
+fn restore_of_one_file_is_refused_during_a_trial() {
+    let mut world = cluster_with_one_write(1, 1);
+    let before = world.catalog(0, &notes()).folder_snapshot().cloned().unwrap();
+    let starts = world.starts.len();
+    execute(&mut world, 0, update(version("second")));
+    assert!(world.run_until(SOON, |world| world.starts.len() > starts));
+    assert!(all_run(&mut world, &[notes()], SOON));
+    let (_, mut command) = world.restore_command(&notes(), &before, false);
+    let Command::ReplaceData { replacement, .. } = &mut command else { panic!("{command:?}") };
+    replacement.paths = vec![b"todo".to_vec()];
+
+    execute(&mut world, 0, command);
+    world.run_for(SOON);
+
+    assert!(has_problem(&world, 0, ProblemKind::OperationFailed));
+}
+
+#[test]
 fn snapshot_before_an_update_reaches_a_new_standby_for_every_seed() {
     each_seed("lineage::snapshot_before_an_update", 0..10, |seed| {
         let mut world = cluster_with_one_write(seed, 3);

@@ -244,6 +244,11 @@ fn next_step(
     if has_lapsed(order, lineage) {
         return Err("the agent has continued on another computer meanwhile".to_owned());
     }
+    if keeps_untried_changes(name, &order.replacement, &local.catalog, view) {
+        return Err("an update of the agent is not finished: let the agent run until the update \
+                    has passed or is undone, or restore a whole snapshot from before it"
+            .to_owned());
+    }
     if local.catalog.replacement.is_none_or(|stage| stage.id() != id) {
         if is_late(order, &local.catalog, view.now.wall) {
             return Err("the command was delayed, and the agent has newer changes".to_owned());
@@ -273,6 +278,28 @@ fn next_step(
         DataGate::Awaits(node) => {
             Err(DataError::HolderAbsent { name: name.clone(), node: title(node, view) }.to_string())
         }
+    }
+}
+
+/// Returns `true` if the result would contain changes of a trial that has not passed. The result
+/// belongs to no trial, so the previous version could later start on those changes.
+fn keeps_untried_changes(
+    name: &Name,
+    replacement: &Replacement,
+    catalog: &Catalog,
+    view: LocalView<'_>,
+) -> bool {
+    let desired = desired_state(view.gossip, name);
+    let update = desired.and_then(|desired| Update::of(view.gossip, &desired.spec.name));
+    let Some((update, trial)) = update.zip(catalog.trial) else { return false };
+    let is_open = trial.update == update.id && update.is_on_trial(name);
+
+    if replacement.paths.is_empty() {
+        let mut snapshots = catalog.snapshots.iter();
+        let source = snapshots.find(|snapshot| snapshot.files.content == replacement.content);
+        is_open && source.is_some_and(|source| source.trial == Some(trial))
+    } else {
+        is_open || update.undoes(name, trial.update)
     }
 }
 
