@@ -112,6 +112,7 @@ const CLUSTER_STAGES: &[(&str, &[&str])] = &[
         "servers",
         &[
             "::chat::",
+            "::days::random_faults",
             "::dependencies::",
             "::images::",
             "::lan_software::",
