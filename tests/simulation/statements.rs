@@ -94,6 +94,27 @@ fn no_command_takes_an_agent_from_its_folder_unasked() {
     assert_eq!(stakes(Operation::Retire(home)), 1);
 }
 
+#[test]
+fn owner_leaves_only_with_a_stopped_agent_and_its_newest_data() {
+    let mut world = pair_with(with_data());
+    let stakes = |world: &World| world.node(0).unwrap().data_at_stake(&Operation::Leave);
+    for host in [0, 1] {
+        let to = Some(world.id(host));
+        world.command(0, Command::MoveAgent { name: notes(), to });
+        world.run_for(SOON);
+        assert!(stakes(&world)[0].text.contains("would run in both clusters"));
+    }
+
+    world.slow_copies = Some(SOON * 2);
+    world.call(1, &notes()).unwrap();
+    world.command(0, Command::StopAgent { name: notes() });
+    world.run_for(SOON);
+    assert!(stakes(&world)[0].text.contains("without its newest data"));
+
+    world.run_for(SOON * 4);
+    assert_eq!(stakes(&world), []);
+}
+
 /// Returns two computers, of which the first has started the agent.
 fn pair_with(spec: AgentSpec) -> World {
     let mut world = World::cluster(setup(0, 2));

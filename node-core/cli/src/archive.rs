@@ -26,9 +26,12 @@ fn rows(plan: &JoinPlan) -> [ArchiveTableRow<'_>; 10] {
     const MOVES: &str = "move with this node";
     const STAYS: &str = "stay in the cluster";
     const ARCHIVED: &str = "are archived";
+    const COPIED: &str = "are copied, so both clusters have them";
+
+    let own = |when_joining| if plan.others > 0 { COPIED } else { when_joining };
     [
-        ("Your agents", &plan.agents, "move with this node if it joins as an operator"),
-        ("Your secrets", &plan.secrets, "are shared there if this node joins as an operator"),
+        ("Your agents", &plan.agents, own("move with this node if it joins as an operator")),
+        ("Your secrets", &plan.secrets, own("are shared there if this node joins as an operator")),
         ("Local variables", &plan.locals, MOVES),
         ("Agents of other users", &plan.foreign_agents, STAYS),
         ("Settings", &plan.settings, ARCHIVED),
@@ -42,7 +45,7 @@ fn rows(plan: &JoinPlan) -> [ArchiveTableRow<'_>; 10] {
 
 /// Formats a join plan.
 pub(super) fn plan(plan: &JoinPlan) -> String {
-    let mut lines = vec![format!("Joining leaves the cluster {}:", plan.cluster_name)];
+    let mut lines = vec![format!("When this computer leaves the cluster {}:", plan.cluster_name)];
     for (label, listed, outcome) in rows(plan).into_iter().filter(|(_, listed, _)| listed.count > 0)
     {
         let Listed { count, names } = listed;
@@ -53,11 +56,12 @@ pub(super) fn plan(plan: &JoinPlan) -> String {
     lines.push(format!("  Events of this node ({}) move with it", plan.events));
     if plan.others > 0 {
         lines.push(format!("  Other members ({}) stay in the cluster", plan.others));
-    }
-    lines.push(
+    } else {
+        lines.push(
         "Existing names in the other cluster take precedence; conflicts are recorded as events."
             .to_owned(),
     );
+    }
     lines.join("\n")
 }
 

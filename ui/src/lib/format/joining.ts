@@ -32,11 +32,12 @@ export function planLines(plan: JoinPlan): PlanLine[] {
     const items: Listed = plan[key];
     if (items.count === 0) return [];
     const ellipsis = items.count > items.names.length ? ", …" : "";
+    const isCopied = plan.others > 0 && (key === "agents" || key === "secrets");
     return [
       {
         what: `${what} (${count(items.count)})`,
         names: `${items.names.join(", ")}${ellipsis}`,
-        fate,
+        fate: isCopied ? "are copied, so both clusters have them" : fate,
       },
     ];
   });

@@ -1,7 +1,7 @@
 //! Problems of agents' data, and the data that an operation would lose or strand.
 
 use covey_types::{
-    agent::{Confirmation, DataSetId, DataSnapshot, replica::base_of},
+    agent::{Confirmation, DataSetId, DataSnapshot, HolderState, replica::base_of},
     alert::Subject,
     ids::{Name, NodeId},
 };
@@ -125,13 +125,15 @@ impl Node {
                 let local_files = self.local_files(&nodes, |_, home| home == *node);
                 [self.data_lost_with(*node, &nodes), local_files].concat()
             }
+            Operation::Leave if nodes.len() <= 1 => Vec::new(),
             Operation::Leave => {
                 let mut stakes = self.data_lost_with(self.me, &nodes);
-                // The agents of this node's user move with it to the new cluster, together with
-                // their folders.
-                stakes.retain(|stake| {
-                    nodes.len() > 1 && self.agent_owner(&stake.agent) != Some(self.me)
-                });
+                // The new cluster gets a copy of the agents of this node's user, with the data that
+                // this node has.
+                let is_own = |agent: &Name| self.agent_owner(agent) == Some(self.me);
+                stakes.retain(|stake| !is_own(&stake.agent));
+                let own_agents = self.specs().flat_map(|spec| spec.instances()).filter(is_own);
+                stakes.extend(own_agents.filter_map(|agent| self.stake_of_copied_agent(agent)));
                 stakes
             }
             Operation::Stop => {
@@ -152,6 +154,31 @@ impl Node {
                 stakes
             }
         }
+    }
+
+    /// Returns the harm to an agent that both clusters have once this node has left.
+    fn stake_of_copied_agent(&self, agent: Name) -> Option<DataAtStake> {
+        // A pinned agent can run only in the cluster that has its computer.
+        let desired =
+            desired_state(&self.gossip, &agent).filter(|desired| !desired.spec.is_pinned())?;
+        if desired.intent.run {
+            let text = format!(
+                "{agent} would run in both clusters: stop it first, or retire this computer instead"
+            );
+            return Some(DataAtStake { agent, text, is_lasting: true });
+        }
+
+        let lineage = Lineage::of(&agent, self.local_view());
+        let is_open_elsewhere = lineage
+            .holder()
+            .is_some_and(|holder| holder.node != self.me && holder.state == HolderState::Open);
+        let lacks_head =
+            lineage.head().is_some_and(|head| !lineage.sources(&head.version).contains(&self.me));
+        let text = format!(
+            "This computer would take {agent} along without its newest data: move {agent} here \
+             first, or retire this computer instead"
+        );
+        (is_open_elsewhere || lacks_head).then_some(DataAtStake { agent, text, is_lasting: false })
     }
 
     /// Returns the data of an agent on this node if a member has refused its newest snapshot, and
