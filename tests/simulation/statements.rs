@@ -6,7 +6,7 @@ use covey_core::{Command, problems::Operation};
 use covey_sim::World;
 use covey_types::{
     Name,
-    agent::{AgentSpec, PartitionClass, Runtime},
+    agent::{AgentSpec, Dependency, OnLoss, PartitionClass, Runtime},
 };
 
 use crate::harness::{all_run, machine_of, name, setup, start_agent};
@@ -113,6 +113,21 @@ fn owner_leaves_only_with_a_stopped_agent_and_its_newest_data() {
 
     world.run_for(SOON * 4);
     assert_eq!(stakes(&world), []);
+}
+
+#[test]
+fn wait_for_a_stopped_dependency_is_a_problem() {
+    let mut world = pair_with(with_data());
+    world.command(0, Command::StopAgent { name: notes() });
+    world.run_for(SOON);
+    let depends_on = vec![Dependency { on: notes(), loss: OnLoss::Ignore }];
+
+    start_agent(&mut world, 0, AgentSpec { name: name("wiki"), depends_on, ..with_data() });
+    world.run_for(SOON * 4);
+
+    let problems = world.node(0).unwrap().problems();
+    let problem = problems.iter().find(|problem| problem.text.starts_with("wiki waits for notes"));
+    assert_eq!(problem.unwrap().remedies[0].line, "covey start notes");
 }
 
 /// Returns two computers, of which the first has started the agent.

@@ -33,6 +33,9 @@ pub enum RemedyAction {
     /// Restarts an agent.
     #[serde(rename = "agent.restart")]
     RestartAgent { name: Name },
+    /// Starts a stopped agent.
+    #[serde(rename = "agent.resume")]
+    ResumeAgent { name: Name },
     /// Starts a run of a schedule.
     #[serde(rename = "schedule.run")]
     RunSchedule { name: Name },
@@ -172,6 +175,13 @@ impl Remedy {
     pub fn set_secret(secret: &SecretName) -> Self {
         let place = format!("settings?tab=secrets&secret={secret}");
         Self::open("Set secret", &format!("secret set {secret}"), &place)
+    }
+
+    /// Starts a stopped agent.
+    #[must_use]
+    pub fn resume_agent(agent: &Name) -> Self {
+        let action = RemedyAction::ResumeAgent { name: agent.clone() };
+        Self::button(format!("Start {agent}"), &format!("start {agent}"), action)
     }
 
     /// Restarts an agent.

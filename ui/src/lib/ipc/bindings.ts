@@ -7445,7 +7445,7 @@ snapshot_taken: number | null, };
 /**
  * Place of the panel, or command of the control interface with its arguments.
  */
-export type RemedyAction = { "command": "open", "arguments": { place: string, } } | { "command": "agent.restart", "arguments": { name: string, } } | { "command": "schedule.run", "arguments": { name: string, } } | { "command": "data.accept_loss", "arguments": { name: string, } } | { "command": "task.cancel", "arguments": { tasks: Array<number>, } } | { "command": "coordination.quarantine", "arguments": Record<symbol, never> } | { "command": "agent.move", "arguments": { name: string, to: string, } };
+export type RemedyAction = { "command": "open", "arguments": { place: string, } } | { "command": "agent.restart", "arguments": { name: string, } } | { "command": "agent.resume", "arguments": { name: string, } } | { "command": "schedule.run", "arguments": { name: string, } } | { "command": "data.accept_loss", "arguments": { name: string, } } | { "command": "task.cancel", "arguments": { tasks: Array<number>, } } | { "command": "coordination.quarantine", "arguments": Record<symbol, never> } | { "command": "agent.move", "arguments": { name: string, to: string, } };
 
 /**
  * Stops an agent and deletes its specification.

@@ -53,6 +53,11 @@ impl Node {
         };
         let Some((_, exit)) = inputs.failure(desired) else {
             let reasons = inputs.waiting_reasons(desired, true);
+            if let Some(problem) =
+                reasons.iter().find_map(|reason| self.dependency_problem(name, reason, inputs))
+            {
+                return Some(problem);
+            }
             let detail = inputs.sentence(reasons.iter().find(|reason| is_lasting(reason))?);
             return Some(problem(format!("No computer can run {name}")).detail(detail));
         };
@@ -66,6 +71,33 @@ impl Node {
         let secret = desired.spec.secrets.iter().find(|secret| detail.contains(secret.as_str()));
         let remedy = secret.map(Remedy::set_secret);
         Some(remedy.into_iter().fold(problem.detail(detail), ProblemView::remedy))
+    }
+
+    /// Returns the problem of an agent that waits for one which only a person can start.
+    fn dependency_problem(
+        &self,
+        name: &Name,
+        reason: &HoldReason,
+        inputs: DecisionInputs<'_>,
+    ) -> Option<ProblemView> {
+        let (HoldReason::Dependency(other) | HoldReason::Affinity(other)) = reason else {
+            return None;
+        };
+        let is_at_rest = |instance: Name| {
+            inputs.desired_state(&instance).is_some_and(|desired| !desired.intent.run)
+                || inputs
+                    .holder(&instance)
+                    .is_some_and(|(_, status)| status.phase == AgentPhase::Finished)
+        };
+        if !is_at_rest(other.clone()) && !self.spec(other)?.instances().all(is_at_rest) {
+            return None;
+        }
+
+        let text = format!("{name} waits for {other}, which is not running");
+        let problem =
+            ProblemView::new(ProblemKind::AgentUnplaced, Subject::Agent(name.clone()), text)
+                .detail(format!("Start {other}, or stop {name} too."));
+        Some(problem.remedy(Remedy::resume_agent(other)))
     }
 
     /// States what has become of the agents of a lost node, in whole sentences; empty if this node
