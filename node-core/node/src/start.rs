@@ -40,7 +40,7 @@ use crate::{
     settings::{self, NodeSettings, SettingsFile},
     work::{
         balancer, catalogs, exec, images, jobs, leftovers, maps, messages::Messages, power,
-        preflight, retirement, schedules,
+        preflight, retirement, schedules, snapshots,
     },
 };
 
@@ -211,6 +211,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     balancer::start(&base, messages.clone(), settings);
     let maps = maps::start(&base, jobs.clone(), options.path("maps"));
     catalogs::start(&base);
+    snapshots::start(&base, &rpc);
     leftovers::start(&base, &rpc);
     let execs = exec::start(&base);
     images::start(&base, &rpc);

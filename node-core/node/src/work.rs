@@ -13,3 +13,4 @@ pub(crate) mod power;
 pub(crate) mod preflight;
 pub(crate) mod retirement;
 pub(crate) mod schedules;
+pub(crate) mod snapshots;

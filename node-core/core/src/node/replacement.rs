@@ -2,7 +2,11 @@
 
 use std::time::Duration;
 
-use covey_types::{alert::Subject, ids::Name};
+use covey_types::{
+    agent::Version,
+    alert::Subject,
+    ids::{Name, NodeId},
+};
 
 use crate::{
     data::{DataService, ReplacementProgress},
@@ -42,6 +46,24 @@ impl Node {
         Some(match &record.failure {
             Some(reason) => format!("snapshots fail on {}: {reason}", computer(node)),
             None => format!("{} has taken no recent snapshot", computer(node)),
+        })
+    }
+
+    /// Returns the node that used the folder of an agent last, if it is present.
+    #[must_use]
+    pub fn present_data_holder(&self, name: &Name) -> Option<NodeId> {
+        let holder = Lineage::of(name, self.local_view()).holder()?.node;
+        self.membership.is_present(holder).then_some(holder)
+    }
+
+    /// Returns `true` if `member` has published a snapshot of an agent that includes `version`.
+    #[must_use]
+    pub fn has_heard_of(&self, name: &Name, member: NodeId, version: &Version) -> bool {
+        let lineage = Lineage::of(name, self.local_view());
+        lineage.present().filter(|(node, _)| *node == member).any(|(_, record)| {
+            let folder = record.folder.iter().map(|folder| &folder.version);
+            let mut published = record.tips.iter().map(|tip| &tip.version).chain(folder);
+            published.any(|other| other.descends_from(version))
         })
     }
 

@@ -9,9 +9,13 @@ use covey_types::{
         ReplacementStep,
     },
 };
+use tokio::sync::oneshot;
 
 use super::Host;
-use crate::{node_api::FetchError, runtime::table::InstanceLookup};
+use crate::{
+    node_api::FetchError,
+    runtime::{process::tree, table::InstanceLookup},
+};
 
 impl Host {
     /// Returns the catalogs of all agents with data on this node.
@@ -91,6 +95,43 @@ impl Host {
             tracing::warn!(agent = %name, %error, "data operation failed; retrying");
         }
         host.report_data(&name, DataOutcome::Done).await;
+    }
+
+    /// Snapshots the folder of an agent, if this node has one, whether or not the agent runs. Emits
+    /// [`HostEvent::Data`](crate::HostEvent::Data).
+    ///
+    /// # Errors
+    ///
+    /// The folder may have changes that are in no snapshot.
+    pub async fn snapshot_now(&self, name: &Name) -> io::Result<()> {
+        if self.catalog(name).folder.is_none() {
+            return Ok(());
+        }
+
+        // The task outlives a caller that gives up, so that no program stays paused.
+        let (host, name) = (self.clone(), name.clone());
+        let (sender, result) = oneshot::channel();
+        self.inner.tasks.spawn(async move {
+            drop(sender.send(host.snapshot_folder(&name).await));
+        });
+        result.await.map_err(io::Error::other)?
+    }
+
+    async fn snapshot_folder(&self, name: &Name) -> io::Result<()> {
+        let host = &self.inner;
+        let agent = name.clone();
+        if host.on_disk(move |folders| folders.snapshot_closed(&agent)).await? {
+            host.report_data(name, DataOutcome::Done).await;
+            return Ok(());
+        }
+
+        if !tree::CAN_PAUSE {
+            return Err(io::Error::other("this system takes snapshots only of stopped agents"));
+        }
+        let not_closed = || io::Error::other("the snapshot after its last run is missing");
+        let agent = self.table.latest(name).ok_or_else(not_closed)?;
+        let folder = agent.folder.as_ref().ok_or_else(not_closed)?;
+        folder.snapshot_and_report(host, &agent.instance).await
     }
 
     /// Makes the stored tree `content` the first snapshot of a new data set. Emits

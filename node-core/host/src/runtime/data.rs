@@ -207,17 +207,26 @@ impl InstanceFolder {
         }
     }
 
-    /// Snapshots the folder of the running program, and reports the result.
-    async fn snapshot_and_report(&self, host: &HostInner, instance: &Instance) {
+    /// Snapshots the folder of the running program, and reports the result. The program stays
+    /// paused if the future is dropped.
+    ///
+    /// # Errors
+    ///
+    /// The folder may have changes that are in no snapshot.
+    pub(crate) async fn snapshot_and_report(
+        &self,
+        host: &HostInner,
+        instance: &Instance,
+    ) -> io::Result<()> {
         let name = &instance.name;
         let has_ended = self.has_ended.lock().await;
         if *has_ended {
-            return;
+            return Ok(());
         }
         match self.snapshot(host, instance).await {
-            Ok(false) => {}
+            Ok(false) => Err(io::Error::other("the program is starting or ending")),
             // The program has ended meanwhile, and `close` takes the last snapshot.
-            Err(_) if instance.workload().is_none() => {}
+            Err(error) if instance.workload().is_none() => Err(error),
             result => {
                 if result.is_err() {
                     let name = name.clone();
@@ -227,7 +236,9 @@ impl InstanceFolder {
                     };
                     let _runtime_gone = host.on_disk(mark).await;
                 }
-                self.report(host, name, &result.map(drop)).await;
+                let result = result.map(drop);
+                self.report(host, name, &result).await;
+                result
             }
         }
     }
@@ -391,7 +402,7 @@ pub(crate) async fn follow_folder(
             let interval = folder.folder.interval(cost);
             let follows_start = time::timeout(interval, started.notified()).await.is_ok();
             let start_time = Instant::now();
-            folder.snapshot_and_report(host, instance).await;
+            let _reported = folder.snapshot_and_report(host, instance).await;
             cost = start_time.elapsed();
             if follows_start {
                 *folder.active_at.lock() = Some(Instant::now());

@@ -67,6 +67,24 @@ async fn changed_access_rights_beside_other_changes_are_a_conflict() {
 }
 
 #[tokio::test]
+async fn requested_snapshot_has_the_changes_to_a_closed_or_an_open_folder() {
+    let (_store_folder, content) = store(1 << 30);
+    let mut world = computer(1, &content);
+    let first = run_instance(&mut world, 1, &empty_start(), 1).await;
+    let count_after_adding = async |file: &str| {
+        fs::write(files_folder(&world).join(file), "kept").unwrap();
+        world.host.snapshot_now(&name("notes")).await.unwrap();
+        catalog(&world).folder_snapshot().unwrap().files.count
+    };
+    assert_eq!(count_after_adding("while stopped").await, 2);
+
+    world.host.start_agent(Arc::new(spec()), Epoch(2));
+    world.host.restore_agent(&name("notes"), Epoch(2), Some(AgentState::from(&first)));
+    eventually("the program runs", || world.log("notes").contains(&"2 notes".to_owned())).await;
+    assert_eq!(count_after_adding("while running").await, 3);
+}
+
+#[tokio::test]
 async fn folder_without_a_snapshot_is_not_replaced() {
     let (_store_folder, content) = store(1 << 20);
     let [mut host_a, mut host_b] = [1, 2].map(|node| computer(node, &content));

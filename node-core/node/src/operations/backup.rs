@@ -5,6 +5,7 @@ pub(crate) mod export;
 pub(crate) mod files;
 pub(crate) mod history;
 pub(crate) mod paths;
+pub(crate) mod refresh;
 pub(crate) mod replace;
 mod running;
 mod selector;

@@ -32,6 +32,7 @@ use super::{
     files::{fetch_intact, folder_error},
     history::History,
     paths::{local_folder, unusable_folder},
+    refresh::refresh,
     replace::{self, NewAgent},
     target::{self, LOCK_FILE},
     view::{ImportedData, LeftOutPaths, WrittenSnapshot},
@@ -96,7 +97,13 @@ async fn write_export(
     check_target(&node, &folder).await?;
 
     let agent = name.clone();
-    let lag = node.read(move |node| node.data_lag(&agent)).await?;
+    let failure = match node.read(move |node| node.present_data_holder(&agent)).await? {
+        Some(holder) => refresh(&node, &name, holder).await?,
+        None => None,
+    };
+    let agent = name.clone();
+    let lag = node.read(move |node| node.data_lag(&agent)).await?.or(failure);
+
     let history = History::tips(&node, &name).await?;
     let newest_snapshot = history.select(None)?;
     let content = &node.parts.content;

@@ -1,0 +1,38 @@
+//! Snapshot before an operation that must not miss the latest changes to a folder.
+
+use std::time::Duration;
+
+use covey_types::{Name, NodeId};
+use tokio::time::{Instant, sleep};
+
+use crate::{NodeHandle, base::requests::AskError, work::snapshots::SnapshotQuery};
+
+/// Timeout for the gossip about a new snapshot, which usually takes milliseconds.
+const GOSSIP_TIMEOUT: Duration = Duration::from_secs(10);
+/// Interval between two checks.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// Has `member` snapshot its folder of an agent, and waits until this node knows the snapshot.
+/// Returns the reason if that fails.
+pub(crate) async fn refresh(
+    handle: &NodeHandle,
+    name: &Name,
+    member: NodeId,
+) -> Result<Option<String>, AskError> {
+    let version = match handle.parts.rpc.query(member, &SnapshotQuery(name.clone())).await {
+        Some(Ok(Some(version))) => version,
+        Some(Ok(None)) => return Ok(None),
+        Some(Err(reason)) => return Ok(Some(format!("a new snapshot failed: {reason}"))),
+        None => return Ok(Some("its computer does not respond".to_owned())),
+    };
+
+    let deadline = Instant::now() + GOSSIP_TIMEOUT;
+    while Instant::now() < deadline {
+        let (name, version) = (name.clone(), version.clone());
+        if handle.read(move |node| node.has_heard_of(&name, member, &version)).await? {
+            return Ok(None);
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+    Ok(Some("its computer has not reported the new snapshot".to_owned()))
+}
