@@ -156,6 +156,30 @@ fn computers_hand_their_data_over_before_they_leave_or_are_removed() {
     await_last_write_of(removed_node);
 }
 
+#[test]
+fn retirement_strands_no_file_of_a_stopped_agent() {
+    let Some(cluster) = Cluster::of_admins(2) else { return };
+    let [first, retired] = &*cluster.nodes else { panic!("two nodes") };
+    let scratch = tempfile::tempdir().unwrap();
+    let [folder, saved] = ["folder", "saved"].map(|name| scratch.path().join(name));
+    let script = r#"touch a.film; ln -s "$COVEY_DATA" "$0"; echo ready; exec sleep 600"#;
+    let options = ["start", "diary", "--keep-data", "--exclude", "*.film", "--on", retired.name()];
+    first.cli_ok(&[&options[..], &["--", "sh", "-c", script, folder.to_str().unwrap()]].concat());
+    first.await_log_line("diary", "ready");
+    first.cli_ok(&["stop", "diary"]);
+    std::fs::write(folder.join("by hand"), "kept").unwrap();
+    let retire = ["node", "retire", retired.name()];
+
+    let refusal = first.cli(&retire);
+    assert!(format!("{refusal:?}").contains("excluded files of diary"), "{refusal:?}");
+
+    let leftovers = first.cli_ok(&["data", "leftovers", "ls"]);
+    first.cli_ok(&["data", "leftovers", "rm", leftovers[0]["id"].as_str().unwrap()]);
+    first.cli_ok(&retire);
+    first.cli_ok(&["data", "export", saved.to_str().unwrap(), "diary"]);
+    assert!(saved.join("diary/latest/files/by hand").exists());
+}
+
 /// Private system bus of a node, with a mock logind that lets inhibitor locks delay sleep for half
 /// a minute.
 struct Logind {

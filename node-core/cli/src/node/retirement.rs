@@ -10,8 +10,8 @@ use crate::{
     out::Out,
 };
 
-const VOLUME_WARNING: &str = "volumes and mounted folders of containers are not copied: save them, \
-    and your own files, before you erase the disk";
+const VOLUME_WARNING: &str = "leftover files, and volumes and mounted folders of containers are not \
+    copied: save them, and your own files, before you erase the disk";
 
 /// Retires the member that `text` names; with `plan`, only prints what depends on the member.
 pub(super) async fn run(client: &Client, out: &Out, text: &str, plan: bool) -> CliResult<()> {

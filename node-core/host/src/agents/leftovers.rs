@@ -2,7 +2,7 @@
 
 use std::io;
 
-use covey_types::ContentId;
+use covey_types::{ContentId, Name};
 
 use super::Host;
 use crate::leftovers::{Leftover, LeftoverOrigin, Leftovers};
@@ -26,6 +26,15 @@ impl Host {
             }
         }
         leftovers
+    }
+
+    /// Turns the excluded files of an agent into a leftover, until its next start here. Blocks.
+    ///
+    /// # Errors
+    ///
+    /// The agent runs on this node, or the files cannot be moved.
+    pub fn stash_excluded(&self, name: &Name) -> io::Result<()> {
+        self.inner.programs.folders.stash_excluded(name)
     }
 
     /// Copies a listed leftover to the cache of the content store. Blocks.

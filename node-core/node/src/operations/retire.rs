@@ -98,6 +98,8 @@ pub(crate) async fn preview(
         view.snapshots += sole.count();
         view.data.push(sole.agent);
     }
+    // Without a response, the evacuation fails later.
+    view.obstacles.extend(evacuation::stashes(handle, id).await.unwrap_or_default());
     let group = handle.primitives().wait_for_group().await?;
     view.obstacles.extend(group.read_tasks(|state| bound_schedules(state, member)));
     if other_admin(&views, id).is_none() {

@@ -67,6 +67,10 @@ pub(crate) struct StoreLeftoverQuery(pub(crate) String);
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct RemoveLeftoverQuery(pub(crate) String);
 
+/// Request to turn the excluded files in the folder of this agent into a leftover.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct StashQuery(pub(crate) Name);
+
 impl PeerQuery for LeftoversQuery {
     const NAME: &'static str = "leftovers";
     const ROLE: Role = Role::Operator;
@@ -88,6 +92,13 @@ impl PeerQuery for RemoveLeftoverQuery {
     type Response = Result<(), String>;
 }
 
+impl PeerQuery for StashQuery {
+    const NAME: &'static str = "stash";
+    const ROLE: Role = Role::Operator;
+    const TIMEOUT: Duration = DISK_TIMEOUT;
+    type Response = Result<(), String>;
+}
+
 /// Answers the queries of this module, and enforces the limits of leftovers.
 pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
     let host = base.host.clone();
@@ -99,6 +110,12 @@ pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
     rpc.register(move |_, StoreLeftoverQuery(id)| apply(host.clone(), id, Host::store_leftover));
     let host = base.host.clone();
     rpc.register(move |_, RemoveLeftoverQuery(id)| apply(host.clone(), id, Host::remove_leftover));
+    let host = base.host.clone();
+    rpc.register(move |_, StashQuery(name)| {
+        let host = host.clone();
+        let stash = move || host.stash_excluded(&name).map_err(|error| error.to_string());
+        spawn_blocking(stash).map(Result::ok)
+    });
 
     base.supervise("leftover limits", trim);
 }
@@ -187,6 +204,11 @@ mod tests {
     #[test]
     fn storing_keeps_its_encoding() {
         check_corpus::<super::StoreLeftoverQuery>();
+    }
+
+    #[test]
+    fn stashing_keeps_its_encoding() {
+        check_corpus::<super::StashQuery>();
     }
 
     #[test]

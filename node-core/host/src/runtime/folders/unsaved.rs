@@ -74,6 +74,20 @@ impl DataFolders {
         self.snapshot(name, &mut folder, context).map(|()| true)
     }
 
+    /// Moves the excluded files of a folder to the stash; fails if an instance uses them.
+    pub(crate) fn stash_excluded(&self, name: &Name) -> io::Result<()> {
+        if self.catalog(name).exclude.is_empty() {
+            return Ok(());
+        }
+
+        let agent_entry = self.agent_entry(name);
+        let folder = agent_entry.folder.lock();
+        if folder.has_instance {
+            return Err(io::Error::other("the agent still runs there"));
+        }
+        self.stash_unsaved(name, &[])
+    }
+
     /// Lists the stashes of an agent.
     pub(crate) fn stashes(&self, name: &Name) -> Vec<Leftover> {
         let mut stashes = Vec::new();

@@ -5,11 +5,14 @@ use std::cmp::Reverse;
 use covey_core::{Node, node::NodeState};
 use covey_types::{Name, NodeId, agent::DataSnapshot};
 
-use super::RetireError;
+use super::{RetireError, RetirementObstacle, RetirementObstacleKind};
 use crate::{
     NodeHandle,
-    operations::backup::history::History,
-    work::retirement::{SnapshotCopy, copy_to},
+    operations::backup::{history::History, refresh::refresh},
+    work::{
+        leftovers::{LeftoverView, LeftoversQuery, StashQuery},
+        retirement::{SnapshotCopy, copy_to},
+    },
 };
 
 /// Snapshots of an agent that would be lost with a member.
@@ -66,10 +69,47 @@ pub(crate) async fn sole_snapshots(
     Ok(found)
 }
 
-/// Copies the snapshots that only `member` stores to other members.
+/// Returns an obstacle for each stash of excluded files on `member`; `None` without a response.
+pub(super) async fn stashes(
+    handle: &NodeHandle,
+    member: NodeId,
+) -> Option<Vec<RetirementObstacle>> {
+    let leftovers = handle.parts.rpc.query(member, &LeftoversQuery::default()).await?;
+    let obstacle = |LeftoverView { id, agent, expires, .. }| {
+        let agent = agent.filter(|_| expires.is_none())?;
+        let text = format!(
+            "No other computer has the excluded files of {agent}. Download the leftover files {id} \
+             if you need them, then delete them, on the agent's page or with `covey data leftovers`"
+        );
+        Some(RetirementObstacle::new(RetirementObstacleKind::Data, Some(&agent), text))
+    };
+    Some(leftovers.into_iter().filter_map(obstacle).collect())
+}
+
+/// Puts each file in the data folders of `member` into a snapshot or a stash. Returns a sentence
+/// for each failure and each stash.
+async fn unsaved_files(handle: &NodeHandle, member: NodeId) -> Result<Vec<String>, RetireError> {
+    let mut risks = Vec::new();
+    for agent in handle.read(Node::data_names).await? {
+        if let Some(reason) = refresh(handle, &agent, member).await? {
+            risks.push(format!("The latest changes of {agent} may not be saved: {reason}"));
+        }
+        let response = handle.parts.rpc.query(member, &StashQuery(agent.clone())).await;
+        if let Err(reason) = response.ok_or(RetireError::Silent { member })? {
+            risks.push(format!("The excluded files of {agent} cannot be set aside: {reason}"));
+        }
+    }
+
+    let obstacles = stashes(handle, member).await.ok_or(RetireError::Silent { member })?;
+    risks.extend(obstacles.into_iter().map(|obstacle| obstacle.text));
+    Ok(risks)
+}
+
+/// Copies the snapshots that only `member` stores to other members. Fails if its data folders have
+/// files that no snapshot can take along.
 pub(crate) async fn evacuate(handle: &NodeHandle, member: NodeId) -> Result<(), RetireError> {
     let parts = &handle.parts;
-    let mut risks = Vec::new();
+    let mut risks = unsaved_files(handle, member).await?;
     for SoleSnapshots { agent, snapshots, keepers } in sole_snapshots(handle, member).await? {
         'snapshots: for snapshot in snapshots {
             for keeper in &keepers {
