@@ -88,7 +88,9 @@ mod versions;
 pub use agent_leases::AgentLeases;
 pub use command::AgentOrder;
 pub use decision_inputs::DecisionInputs;
-pub use desired::{DesiredState, desired_state, intent_of, owner_of, spec_of, specs, stored_agent};
+pub use desired::{
+    DesiredState, agent_specs, desired_state, intent_of, owner_of, spec_of, specs, stored_agent,
+};
 pub(crate) use exec::check_exec;
 pub use explain::{Explanation, FailoverTarget};
 pub(crate) use freeze::freeze_of;

@@ -50,6 +50,18 @@ fn shutdown_is_refused_as_soon_as_the_standby_refuses_a_copy() {
     assert_passes(home(2), steps);
 }
 
+#[test]
+fn agent_can_be_created_again_after_a_concurrent_removal_and_edit() {
+    let steps = vec![
+        Step::Event(SERVER, Event::Unplug),
+        notes(Target::Offset(1), Action::Remove),
+        wait(1),
+        notes(SERVER, Action::Update(1)),
+    ];
+
+    assert_passes(home(2), steps);
+}
+
 fn home(computers: usize) -> Home {
     Home { computers, portable: BTreeSet::new(), broken: None, preferred: Some(0) }
 }

@@ -33,7 +33,8 @@ use crate::{
     registry::{NamespaceView, Registry},
     supervision::{
         DecisionInputs, DesiredState, FailoverTarget, Lineage, LocalView, NodeRating,
-        desired_state, freeze_of, intent_of, placement::PlacementCandidate, spec_of, summary_of,
+        desired_state, freeze_of, intent_of, placement::PlacementCandidate, stored_agent,
+        summary_of,
     },
 };
 
@@ -359,7 +360,7 @@ impl Node {
     #[must_use]
     pub fn spec(&self, name: &Name) -> Option<&Arc<AgentSpec>> {
         let of_replica = || desired_state(&self.gossip, name).map(|desired| desired.spec);
-        spec_of(&self.gossip, name).or_else(of_replica)
+        stored_agent(&self.gossip, name).map(|(spec, _)| spec).or_else(of_replica)
     }
 
     /// Returns the longest stop timeout of the agents on this node.

@@ -21,7 +21,8 @@ use crate::{
     problems::{ProblemKind, ProblemView, Remedy},
     records::SharedKey,
     supervision::{
-        AgentOrder, KnownVersion, Supervision, Update, name_of, overwritten_edit, specs, versions_of,
+        AgentOrder, KnownVersion, Supervision, Update, agent_specs, name_of, overwritten_edit,
+        versions_of,
     },
 };
 
@@ -117,7 +118,7 @@ impl Node {
 
     /// Returns the specifications that are in effect, ordered by name.
     pub fn specs(&self) -> impl Iterator<Item = &Arc<AgentSpec>> {
-        specs(&self.gossip)
+        agent_specs(&self.gossip)
     }
 
     /// Executes [`Command::RollBackWithData`](crate::Command::RollBackWithData). Writes nothing

@@ -80,7 +80,8 @@ impl Registry {
         out.write_shared(SharedKey::Cleanup(namespace.to_owned()), value);
         let agents = gossip.shared().iter().filter_map(|(key, _)| {
             let SharedKey::Spec(name) = key else { return None };
-            (name.namespace() == namespace).then(|| name.clone())
+            let has_intent = gossip.shared().get(&SharedKey::Intent(name.clone())).is_some();
+            (has_intent && name.namespace() == namespace).then(|| name.clone())
         });
         Ok(agents.collect())
     }

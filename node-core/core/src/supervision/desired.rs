@@ -118,6 +118,12 @@ pub fn specs(gossip: &GossipState) -> impl Iterator<Item = &Arc<AgentSpec>> {
     })
 }
 
+/// Returns the specifications of the agents that exist, ordered by name. An edit that is concurrent
+/// with a removal leaves a specification without an intent, and that is no agent.
+pub fn agent_specs(gossip: &GossipState) -> impl Iterator<Item = &Arc<AgentSpec>> {
+    specs(gossip).filter(move |spec| intent_of(gossip, &spec.name).is_some())
+}
+
 fn in_effect<'a>(gossip: &'a GossipState, latest: &'a Arc<AgentSpec>) -> &'a Arc<AgentSpec> {
     fallback_in_effect(gossip, &latest.name).map_or(latest, |fallback| fallback.spec)
 }

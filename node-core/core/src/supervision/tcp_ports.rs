@@ -28,8 +28,8 @@ use crate::{
     gossip::GossipState,
     outbox::{Effect, Entrance, Outbox},
     supervision::{
-        HostedAgent, LocalView, ReportingNodes, desired_state, placement::is_permitted, spec_of,
-        specs, status_of, summary_of,
+        HostedAgent, LocalView, ReportingNodes, agent_specs, desired_state,
+        placement::is_permitted, spec_of, status_of, summary_of,
     },
 };
 
@@ -292,7 +292,7 @@ pub(super) fn choose_numbers(
         return Ok(());
     }
     let mut taken_ports: Vec<(u16, &Port, &Name)> = Vec::new();
-    for other_spec in specs(gossip).filter(|other_spec| other_spec.name != spec.name) {
+    for other_spec in agent_specs(gossip).filter(|other_spec| other_spec.name != spec.name) {
         let owner = &other_spec.name;
         taken_ports.extend(loopback_ports(other_spec).map(|(number, port)| (number, port, owner)));
     }

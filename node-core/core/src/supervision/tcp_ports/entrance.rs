@@ -14,7 +14,7 @@ use super::{ListenerConsent, TcpPorts, loopback_ports, would_run_here};
 use crate::{
     gossip::GossipState,
     outbox::{Effect, Entrance, Outbox},
-    supervision::{LocalView, ReportingNodes, Update, desired_state, spec_of, specs},
+    supervision::{LocalView, ReportingNodes, Update, agent_specs, desired_state, stored_agent},
 };
 
 /// This node on its computer.
@@ -64,7 +64,8 @@ impl TcpPorts {
         let mut entrance = Entrance::default();
         // Two partitions may have given a name or a number twice. The first agent then wins on
         // every node.
-        for spec in self.specs.iter().rev().filter_map(|name| spec_of(view.gossip, name)) {
+        for (spec, _) in self.specs.iter().rev().filter_map(|name| stored_agent(view.gossip, name))
+        {
             let hosts = spec.ports.iter().flat_map(|port| &port.hosts);
             entrance.hosts.extend(hosts.map(|host| (host.clone(), spec.name.clone())));
             if spec.ports.iter().any(|port| port.affinity) {
@@ -155,7 +156,7 @@ pub(super) fn check_claims(spec: &AgentSpec, gossip: &GossipState) -> Result<Vec
         published(spec) == Some(number) || loopback_ports(spec).any(|(own, _)| own == number)
     };
     let mut numbers = Vec::from_iter(published(spec));
-    for other in specs(gossip).filter(|other| other.name != spec.name) {
+    for other in agent_specs(gossip).filter(|other| other.name != spec.name) {
         let other: &AgentSpec = other;
         let is_taken = |host: &&String| other.ports.iter().any(|port| port.hosts.contains(*host));
         if let Some(host) = spec.ports.iter().flat_map(|port| &port.hosts).find(is_taken) {
