@@ -41,8 +41,9 @@ impl FolderStamps {
     ///
     /// # Errors
     ///
-    /// The folder cannot be listed, and is unchanged.
+    /// The folder cannot be listed or has a mounted disk, and is unchanged.
     pub fn remove_unchanged(&self, folder: &Path) -> Result<bool, ContentError> {
+        covey_os::mount::check_none_in(folder)?;
         let folder = FolderHandle::open(folder)?;
         let mut has_written_file = false;
         for DiskEntry { path, stat, .. } in walk::walk(&folder, &[])?.into_iter().rev() {

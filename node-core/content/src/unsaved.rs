@@ -113,6 +113,8 @@ fn move_entry(
             from.rename(&to)?;
             disk::set_mode_and_time(&to, stat.mode, None)?;
         }
+        // A disk has been mounted over its place.
+        Err(error) if error.kind() == ErrorKind::CrossesDevices => return Ok(false),
         result => result?,
     }
     Ok(true)

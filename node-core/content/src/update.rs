@@ -79,6 +79,7 @@ impl ContentStore {
     fn update(&self, tree: ContentId, root: &Root, folder: &Path) -> Result<(), ContentError> {
         folder::create_private(folder)?;
         let folder = &FolderHandle::open(&fs::canonicalize(folder)?)?;
+        covey_os::mount::check_none_in(folder.path())?;
         let stat = folder.root().stat()?;
         let record = self.record(stat.id()).filter(|record| record.is_written).unwrap_or_default();
         let disk_entries = walk::walk(folder, &[])?;

@@ -2,6 +2,8 @@
 
 use std::{fs, io, path::Path};
 
+use crate::mount;
+
 /// Creates `dir` if missing, accessible only to this user.
 ///
 /// # Errors
@@ -68,13 +70,21 @@ pub fn sync(dir: &Path) -> io::Result<()> {
 ///
 /// # Errors
 ///
-/// The error of the operating system; a part may be deleted.
+/// The error of the operating system; a part may be deleted. A folder in which a disk is mounted is
+/// refused, and stays as it is.
 pub fn remove(dir: &Path) -> io::Result<()> {
+    // An empty folder needs no search for mounts.
+    if fs::remove_dir(dir).is_ok() {
+        return Ok(());
+    }
+    mount::check_none_in(dir)?;
+
     let result = fs::remove_dir_all(dir).or_else(|error| {
         if error.kind() != io::ErrorKind::PermissionDenied {
             return Err(error);
         }
         make_writable(dir)?;
+        mount::check_none_in(dir)?;
         fs::remove_dir_all(dir)
     });
     match result {

@@ -6,6 +6,7 @@ pub mod clock;
 pub mod descriptors;
 pub mod entropy;
 pub mod folder;
+pub mod mount;
 pub mod sockets;
 pub mod task;
 pub mod timer;

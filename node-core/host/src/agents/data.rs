@@ -157,6 +157,8 @@ impl Host {
         let host = &self.inner;
         let _guard = host.programs.folders.guard();
 
+        let agent = name.clone();
+        host.on_disk(move |folders| folders.check_replaceable(&agent)).await?;
         host.on_disk(move |folders| folders.verify(content)).await?;
         let result = host.programs.agent_api.fetch(content, sources).await;
         if matches!(result, Err(FetchError::Unavailable(_))) {

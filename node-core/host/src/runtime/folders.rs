@@ -224,6 +224,7 @@ impl DataFolders {
                 result?;
             }
         } else {
+            self.check_replaceable(name)?;
             let _staging = agent_entry.staging.lock();
             let content = start.snapshot.as_ref().map(|snapshot| snapshot.files.content);
             self.write_staged(name, content)?;
@@ -324,7 +325,8 @@ impl DataFolders {
             .map(|()| true)
     }
 
-    /// Turns a closed folder into the staged files, provided that it still equals `version`.
+    /// Turns a closed folder into the staged files, provided that it still equals `version`,
+    /// and that no disk is mounted in it.
     pub(crate) fn retire(&self, name: &Name, version: &Version) -> io::Result<()> {
         let agent_entry = self.agent_entry(name);
         let path = self.agent_path(name);
@@ -336,7 +338,7 @@ impl DataFolders {
                 .as_ref()
                 .is_some_and(|record| !record.is_open() && record.version == *version)
         };
-        if folder.has_instance || !can_retire() {
+        if folder.has_instance || !can_retire() || self.check_replaceable(name).is_err() {
             return Ok(());
         }
         self.snapshot(

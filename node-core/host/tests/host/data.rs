@@ -247,6 +247,52 @@ async fn history_is_shed_only_if_the_snapshot_then_fits() {
     ) {}
 }
 
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn folder_with_a_mounted_disk_is_not_replaced_retired_or_removed() {
+    if !enter_mount_namespace("data::folder_with_a_mounted_disk") {
+        return;
+    }
+    let (_store_folder, content) = store(1 << 30);
+    let mut world = computer(1, &content);
+    let first = run_instance(&mut world, 1, &empty_start(), 1).await;
+    let films = files_folder(&world).join("films");
+    fs::create_dir(&films).unwrap();
+    fs::write(films.join("wedding"), "kept").unwrap();
+    let mount = std::process::Command::new("mount").arg("--bind").args([&films, &films]).status();
+    assert!(mount.unwrap().success());
+    let second = run_instance(&mut world, 2, &first, 2).await;
+
+    world.host.operate_on_data(name("notes"), DataOperation::Retire(second.version())).await;
+    let other_data = AgentState::from(&DataStart::empty(DataSetId(2)));
+    world.host.start_agent(Arc::new(spec()), Epoch(3));
+    world.host.restore_agent(&name("notes"), Epoch(3), Some(other_data));
+    let reason = wait_for_exit(&mut world).await.to_string();
+    covey_os::folder::remove(&files_folder(&world)).unwrap_err();
+
+    assert!(reason.contains("a disk is mounted"), "{reason}");
+    assert!(films.join("wedding").exists());
+}
+
+/// Runs `test` again in a private mount namespace, if the system allows one. Returns `true` in there.
+#[cfg(target_os = "linux")]
+fn enter_mount_namespace(test: &str) -> bool {
+    const MARK: &str = "IN_MOUNT_NAMESPACE";
+
+    if std::env::var_os(MARK).is_some() {
+        return true;
+    }
+    let scratch = tempfile::tempdir().unwrap();
+    let succeeds = |program: PathBuf| {
+        let mut command = std::process::Command::new("unshare");
+        command.args(["--map-root-user", "--mount"]).arg(program).arg(test);
+        command.env(MARK, "1").env("TMPDIR", scratch.path());
+        command.status().is_ok_and(|status| status.success())
+    };
+    assert!(!succeeds("true".into()) || succeeds(std::env::current_exe().unwrap()));
+    false
+}
+
 fn store(quota: u64) -> (tempfile::TempDir, ContentStore) {
     let folder = tempfile::tempdir().unwrap();
     let content = ContentStore::open(folder.path().join("content"), quota).unwrap();

@@ -33,7 +33,7 @@ pub(crate) fn quarantine_store(path: &Path) -> io::Result<PathBuf> {
     }
     quarantined_paths.sort();
     for old_path in quarantined_paths.iter().rev().skip(MAX_QUARANTINED) {
-        fs::remove_dir_all(old_path)?;
+        covey_os::folder::remove(old_path)?;
     }
     covey_os::folder::sync(folder)?;
     Ok(quarantine_path)

@@ -394,11 +394,11 @@ fn backup_path(path: &Path, format: u32) -> PathBuf {
 fn back_up(path: &Path, copy: &Path) -> io::Result<()> {
     let partial = copy.with_extension("partial");
     if partial.exists() {
-        fs::remove_dir_all(&partial)?;
+        covey_os::folder::remove(&partial)?;
     }
     copy_folder(path, &partial)?;
     if copy.exists() {
-        fs::remove_dir_all(copy)?;
+        covey_os::folder::remove(copy)?;
     }
     fs::rename(partial, copy)
 }

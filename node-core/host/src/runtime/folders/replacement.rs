@@ -2,6 +2,7 @@
 
 use std::io;
 
+use covey_os::mount;
 use covey_types::{
     ContentId, Name,
     agent::{DataSetId, DataStart, Replacement, SnapshotCause},
@@ -10,6 +11,11 @@ use covey_types::{
 use super::{DataFolders, STAGED, SnapshotContext, files_of};
 
 impl DataFolders {
+    /// Refuses a folder with a mounted disk, which would leave together with the former files.
+    pub(crate) fn check_replaceable(&self, name: &Name) -> io::Result<()> {
+        mount::check_none_in(&self.path(name))
+    }
+
     /// Reads the stored parts of a tree, so that damaged ones count as missing.
     pub(crate) fn verify(&self, content: ContentId) -> io::Result<()> {
         self.content.verify(content).map(drop).map_err(io::Error::other)
@@ -48,6 +54,7 @@ impl DataFolders {
         if folder.has_instance {
             return Err(io::Error::other(format!("{name} has started again")));
         }
+        self.check_replaceable(name)?;
 
         let mut content = replacement.content;
         if !replacement.paths.is_empty() {

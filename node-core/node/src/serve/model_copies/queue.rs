@@ -262,7 +262,7 @@ impl CopyQueue {
         let sweep = move || {
             let folders = fs::read_dir(drafts).into_iter().flatten().flatten();
             for folder in folders.map(|entry| entry.path()).filter(|path| !kept.contains(path)) {
-                if let Err(error) = fs::remove_dir_all(folder) {
+                if let Err(error) = covey_os::folder::remove(&folder) {
                     tracing::warn!(%error, "cannot delete an incomplete model");
                 }
             }

@@ -1,0 +1,92 @@
+//! Disks that are mounted inside a folder. They move with a renamed folder, and are emptied with a
+//! deleted one.
+
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+};
+
+/// Verifies that nothing is mounted at `dir` or below it. A missing folder and a link pass.
+///
+/// # Errors
+///
+/// `ResourceBusy` with the mount point, or the error of the operating system.
+pub fn check_none_in(dir: &Path) -> io::Result<()> {
+    if !fs::symlink_metadata(dir).is_ok_and(|metadata| metadata.is_dir()) {
+        return Ok(());
+    }
+    let Some(point) = find(dir)? else { return Ok(()) };
+
+    let problem = format!("a disk is mounted at {}; unmount it first", point.display());
+    Err(io::Error::new(io::ErrorKind::ResourceBusy, problem))
+}
+
+fn find(dir: &Path) -> io::Result<Option<PathBuf>> {
+    // On Windows a mount point is a link, which no removal follows.
+    if cfg!(windows) {
+        return Ok(None);
+    }
+
+    // Only the table of Linux shows a bind mount, which may have the device of its parent.
+    let dir = dir.canonicalize()?;
+    match fs::read("/proc/self/mounts") {
+        Ok(table) => Ok(find_in_table(&dir, &String::from_utf8_lossy(&table))),
+        #[cfg(unix)]
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(find_by_device(&dir)),
+        Err(error) => Err(error),
+    }
+}
+
+/// Searches a table in the format of fstab(5).
+fn find_in_table(dir: &Path, table: &str) -> Option<PathBuf> {
+    const ESCAPES: [(&str, &str); 4] =
+        [(r"\040", " "), (r"\011", "\t"), (r"\012", "\n"), (r"\134", r"\")];
+
+    let unescape = |field: &str| {
+        ESCAPES.iter().fold(field.to_owned(), |text, (escape, plain)| text.replace(escape, plain))
+    };
+    let dir = dir.to_string_lossy();
+    let fields = table.lines().filter_map(|line| line.split(' ').nth(1));
+    fields.map(unescape).map(PathBuf::from).find(|point| point.starts_with(&*dir))
+}
+
+/// Searches the readable folders for one with another device than the parent of `dir`.
+#[cfg(unix)]
+fn find_by_device(dir: &Path) -> Option<PathBuf> {
+    use std::os::unix::fs::MetadataExt as _;
+
+    let device = fs::metadata(dir.parent()?).ok()?.dev();
+    let mut folders = vec![dir.to_owned()];
+    while let Some(folder) = folders.pop() {
+        if fs::metadata(&folder).is_ok_and(|metadata| metadata.dev() != device) {
+            return Some(folder);
+        }
+        let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+        let inner = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
+        folders.extend(inner.map(|entry| entry.path()));
+    }
+    None
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_mounts_at_or_below_the_folder_count() {
+        let table = "/dev/sda / ext4 rw 0 0\n/dev/sdb /my\\040data/films ext4 rw 0 0\n";
+        let has_mount = |dir: &str| find_in_table(Path::new(dir), table).is_some();
+
+        let dirs = ["/my data", "/my data/films", "/my data/film", "/my data/films/old"];
+
+        assert_eq!(dirs.map(has_mount), [true, true, false, false]);
+    }
+
+    #[test]
+    fn mount_of_the_system_is_found_with_and_without_a_table() {
+        let dir = Path::new(if cfg!(target_os = "linux") { "/proc" } else { "/dev" });
+
+        assert_eq!(check_none_in(dir).unwrap_err().kind(), io::ErrorKind::ResourceBusy);
+        assert_eq!(find_by_device(dir).as_deref(), Some(dir));
+    }
+}
