@@ -249,6 +249,34 @@ async fn history_is_shed_only_if_the_snapshot_then_fits() {
 
 #[cfg(target_os = "linux")]
 #[tokio::test]
+async fn daemon_saves_its_files_at_a_stop_and_after_the_end_of_its_start_script() {
+    let script = r#"setsid -f sh -c 'trap "sleep 0.2; touch dump; exit" TERM; touch ready
+        while :; do sleep 0.1; done'; until [ -e end ]; do sleep 0.1; done"#;
+    let mut spec = spec();
+    let Runtime::Program(program) = &mut spec.runtime else { panic!() };
+    program.command[2] = script.to_owned();
+
+    for is_stopped in [true, false] {
+        let (_store_folder, content) = store(1 << 30);
+        let mut world = computer(1, &content);
+        let folder = files_folder(&world);
+        world.host.start_agent(Arc::new(spec.clone()), Epoch(1));
+        world.host.restore_agent(&spec.name, Epoch(1), Some(AgentState::from(&empty_start())));
+        eventually("the daemon is ready", || folder.join("ready").exists()).await;
+
+        if is_stopped {
+            world.host.stop_agent(&spec.name, Epoch(1), WAIT_TIMEOUT);
+        } else {
+            fs::write(folder.join("end"), "").unwrap();
+        }
+        wait_for_exit(&mut world).await;
+
+        assert!(folder.join("dump").exists(), "stopped: {is_stopped}");
+    }
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
 async fn folder_with_a_mounted_disk_is_not_replaced_retired_or_removed() {
     if !enter_mount_namespace("data::folder_with_a_mounted_disk") {
         return;

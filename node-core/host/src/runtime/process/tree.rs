@@ -120,19 +120,31 @@ pub(crate) async fn kill(group: Pid) {
     let _runtime_ends = task::spawn_blocking(kill).await;
 }
 
-/// Waits until all processes of `group` other than its leader have ended.
-pub(crate) async fn group_ended(group: Pid) {
+/// Waits until all processes of a program have ended, after its leader has.
+///
+/// Those in other groups get `SIGTERM` only once `group` is empty, because a server ends its workers
+/// in its own order.
+pub(crate) async fn end_others(group: Pid) {
     /// Interval of the checks, each of which reads the table of all processes.
     const INTERVAL: Duration = Duration::from_millis(100);
 
     let leader = group.as_raw_pid();
-    let has_members = move || {
-        let family = family(leader).unwrap_or_default();
+    let survivors = move || {
+        let mut family = family(leader).unwrap_or_default();
+        family.retain(|id, _| *id != leader && !is_dead(*id));
         family
-            .into_iter()
-            .any(|(id, process_group)| process_group == leader && id != leader && !is_dead(id))
     };
-    while task::spawn_blocking(has_members).await.unwrap_or(false) {
+
+    let mut is_signalled = false;
+    loop {
+        let rest = task::spawn_blocking(survivors).await.unwrap_or_default();
+        if rest.is_empty() {
+            return;
+        }
+        if !is_signalled && rest.values().all(|process_group| *process_group != leader) {
+            rest.into_keys().for_each(|id| signal(id, Signal::TERM));
+            is_signalled = true;
+        }
         tokio::time::sleep(INTERVAL).await;
     }
 }

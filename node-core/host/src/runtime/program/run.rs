@@ -11,7 +11,9 @@ use std::{
 };
 
 use covey_os::task::Task;
-use covey_types::agent::{ExitReason, LogStream, Program, Runtime, Stdio as ProgramStdio};
+use covey_types::agent::{
+    AgentSpec, ExitReason, LogStream, Program, Runtime, Stdio as ProgramStdio,
+};
 use tokio::{
     process::{Child, ChildStdin, Command},
     sync::{mpsc, oneshot},
@@ -98,6 +100,13 @@ pub(crate) async fn run_to_end(
             let end = ended(&mut running.child, running.end.as_ref());
             let verdict = running.supervisor.follow(context, orders, &mut on_started, end).await;
             let known_reason = match verdict {
+                Verdict::Ended if keeps_files(context.spec) => {
+                    tokio::select! {
+                        _late = time::timeout(context.spec.stop_grace(), running.terminate()) => {}
+                        _reason = wait_for_kill_order(orders) => {}
+                    }
+                    None
+                }
                 Verdict::Ended => None,
                 Verdict::Kill(reason) => Some(reason),
                 Verdict::Stop(grace, reason) => {
@@ -364,17 +373,14 @@ impl RunningProgram {
             ProgramStdio::Mcp => grace.min(MCP_GRACE),
             ProgramStdio::JsonRpc => grace,
         };
+        let deadline = time::Instant::now() + grace;
         if time::timeout(signal_delay, ended(&mut self.child, self.end.as_ref())).await.is_ok() {
-            return true;
+            return !keeps_files(context.spec)
+                || time::timeout_at(deadline, self.terminate()).await.is_ok();
         }
-        tree::signal_group(self.group, GroupSignal::Terminate);
+
         let remaining_grace = grace.saturating_sub(signal_delay);
-        let all_ended = async {
-            ended(&mut self.child, self.end.as_ref()).await;
-            // Wait for the whole group: a wrapper shell exits at once, while the server that it
-            // started may still be saving its data.
-            tree::group_ended(self.group).await;
-        };
+        let all_ended = self.terminate();
         // The program has used up its grace period before `SIGTERM`. It gets `TERM_GRACE` to react
         // to the signal, but counts as late in any case.
         if remaining_grace.is_zero() && context.spec.reads_input() {
@@ -382,6 +388,14 @@ impl RunningProgram {
             return false;
         }
         time::timeout(remaining_grace, all_ended).await.is_ok()
+    }
+
+    /// Sends `SIGTERM`, and waits for all processes: a wrapper shell exits at once, while the server
+    /// that it started may still be saving its data.
+    async fn terminate(&mut self) {
+        tree::signal_group(self.group, GroupSignal::Terminate);
+        ended(&mut self.child, self.end.as_ref()).await;
+        tree::end_others(self.group).await;
     }
 
     /// Kills the remaining processes of the program, collects the last output, and returns the exit
@@ -425,6 +439,11 @@ impl RunningProgram {
             }
         })
     }
+}
+
+/// Returns `true` if processes that outlive the first one of a program may have files to save.
+fn keeps_files(spec: &AgentSpec) -> bool {
+    spec.data.is_some() || !spec.local_places().is_empty()
 }
 
 fn exit_reason(status: ExitStatus) -> ExitReason {

@@ -171,7 +171,7 @@ pub(crate) async fn kill(group: Pid) {
 }
 
 /// Waits until the processes have ended after [`GroupSignal::Terminate`].
-pub(crate) async fn group_ended(group: Pid) {
+pub(crate) async fn end_others(group: Pid) {
     kill(group).await;
 }
 
