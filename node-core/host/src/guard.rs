@@ -22,6 +22,9 @@
 //! - `@NAME SOCKET`: a container has started, and can be killed through this socket of its engine.
 //! - `@NAME`: the container has ended.
 
+#[cfg(target_os = "linux")]
+pub(crate) mod daemons;
+
 use std::{
     fs::File,
     io,
@@ -150,6 +153,11 @@ mod linux {
     /// includes the node's process id.
     pub(crate) fn mark_of(node: u32, program: u32) -> u64 {
         (u64::from(node) << 32) | u64::from(program)
+    }
+
+    /// Returns the process id of the node in a marker; `None` for an ordinary limit.
+    pub(super) fn node_of_mark(mark: u64) -> Option<i32> {
+        i32::try_from(mark >> 32).ok().filter(|node| *node > 0)
     }
 
     #[cfg(test)]
@@ -302,6 +310,7 @@ mod unix {
         /// Capacity of the queue of input lines. The node blocks while the queue is full.
         const QUEUE_CAPACITY: usize = 64;
 
+        let node = parent_id();
         let (sender, lines) = mpsc::sync_channel(QUEUE_CAPACITY);
         // The thread is detached, and ends when the input does.
         drop(thread::spawn(move || {
@@ -321,14 +330,12 @@ mod unix {
                 Err(RecvTimeoutError::Disconnected) => break,
             }
             let now = clock::uptime();
-            for (group, until) in &groups {
-                if until.is_some_and(|until| until <= now) {
-                    kill(*group);
-                }
-            }
+            let expired =
+                groups.iter().filter(|(_, until)| until.is_some_and(|until| until <= now));
+            kill(node, &expired.map(|(group, _)| *group).collect::<Vec<_>>());
             groups.retain(|_, until| until.is_none_or(|until| until > now));
         }
-        groups.into_keys().for_each(kill);
+        kill(node, &groups.into_keys().collect::<Vec<_>>());
         for (name, socket) in containers {
             let _ended_already = kill_container(&name, &socket);
         }
@@ -388,10 +395,14 @@ mod unix {
         engine.read_exact(&mut [0])
     }
 
-    fn kill(group: i32) {
+    /// Kills process groups of the process `node`, and their daemons.
+    #[cfg_attr(not(target_os = "linux"), expect(unused_variables, reason = "only Linux has marks"))]
+    fn kill(node: u32, groups: &[i32]) {
         // The ids 0 and 1 would address the guard's own group, or all processes.
-        if let Some(group) = Pid::from_raw(group).filter(|_| group > 1) {
+        for group in groups.iter().copied().filter(|group| *group > 1).filter_map(Pid::from_raw) {
             let _gone_already = kill_process_group(group, Signal::KILL);
         }
+        #[cfg(target_os = "linux")]
+        super::daemons::kill_daemons(node, groups);
     }
 }

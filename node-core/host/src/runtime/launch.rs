@@ -30,6 +30,8 @@ pub(crate) fn start_programs(
     crate::login_shell::search_path();
     // The port of the last run may belong to another user by now, who must get no token.
     let _missing = fs::remove_file(HostConfig::address_file(&config.home));
+    #[cfg(target_os = "linux")]
+    crate::guard::daemons::kill_orphans_below(&config.data_dir);
     tree::resume_below(&config.data_dir);
     let swept = Arc::new(OnceCell::new());
     tasks.spawn(container::sweep_at_start(Arc::clone(&swept), config.node));

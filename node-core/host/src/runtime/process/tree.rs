@@ -25,7 +25,10 @@ pub(crate) use self::group::{
 };
 pub(crate) use super::signal::GroupSignal;
 #[cfg(target_os = "linux")]
-use crate::guard::mark_of;
+use crate::guard::{
+    daemons::{is_dead, read_mark},
+    mark_of,
+};
 #[cfg(target_os = "macos")]
 pub(crate) use crate::macos::processes::resume_below;
 #[cfg(target_os = "macos")]
@@ -270,15 +273,10 @@ fn processes() -> io::Result<Vec<ProcessEntry>> {
     Ok(list()?.map(entry).collect())
 }
 
-/// Returns the process id of the program whose mark `process` inherited. The guard stores the mark
-/// in the otherwise unused limit on file locks.
+/// Returns the process id of the program whose mark `process` inherited.
 #[cfg(target_os = "linux")]
 fn program_of(process: i32) -> Option<i32> {
-    let limits = std::fs::read_to_string(format!("/proc/{process}/limits")).ok()?;
-    let locks = limits.lines().find_map(|line| line.strip_prefix("Max file locks"))?;
-    let mark: u64 = locks.split_whitespace().next()?.parse().ok()?;
-    let program = mark.checked_sub(mark_of(std::process::id(), 0))?;
-    program.try_into().ok()
+    read_mark(process)?.checked_sub(mark_of(std::process::id(), 0))?.try_into().ok()
 }
 
 /// Returns `true` if no thread of a process runs.
@@ -290,13 +288,6 @@ fn is_stopped(process: i32) -> bool {
         .filter_map(|thread| std::fs::read_to_string(thread.path().join("stat")).ok());
     // Stopped, stopped by a debugger, or dead.
     stats.all(|stat| state_in_stat(&stat).is_none_or(|(state, ..)| "TtZX".contains(state)))
-}
-
-/// Returns `true` for a process that has ended, even if its parent has not reaped it.
-#[cfg(target_os = "linux")]
-fn is_dead(process: i32) -> bool {
-    let stat = std::fs::read_to_string(format!("/proc/{process}/stat")).unwrap_or_default();
-    state_in_stat(&stat).is_none_or(|(state, ..)| "ZX".contains(state))
 }
 
 /// Parses the state, parent id and group id of a process, which are fields 3 to 5 of
