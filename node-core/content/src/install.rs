@@ -1,6 +1,6 @@
 //! Installs the files that were sent with a program into its data folder.
 //!
-//! A manifest in the folder has the hashes of the installed versions of each file, and is part of
+//! A manifest in the folder has the hash of the last sent version of each file, and is part of
 //! every snapshot. A file with any other content is data, and is neither replaced nor deleted.
 //! `dpkg` treats configuration files in the same way.
 
@@ -16,6 +16,7 @@ use std::{
 
 use covey_os::clock;
 use covey_types::{ContentId, content::ObjectId, wire};
+use serde::{Deserialize, Serialize};
 
 use crate::{
     ContentError, ContentStore, FileChange, FileKind,
@@ -28,13 +29,21 @@ use crate::{
 
 /// Name of the manifest in a data folder.
 const MANIFEST: &str = ".covey-files";
-/// Maximum size of a manifest in bytes, enough for 500,000 files. The program can write to it.
+/// Maximum size of a manifest in bytes, enough for 400,000 files. The program can write to it.
 const MAX_MANIFEST_SIZE: u64 = 64 << 20;
 /// Number of hashes that the manifest keeps for a file; an agent has ten versions.
 const MAX_HASHES: usize = 16;
 
-/// Hashes of the sent versions of each path, oldest first.
-type Manifest = BTreeMap<TreePath, Vec<ObjectId>>;
+type Manifest = BTreeMap<TreePath, SentFile>;
+
+/// Hashes of the files that were sent for one path.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct SentFile {
+    /// All versions, oldest first.
+    versions: Vec<ObjectId>,
+    /// Version of the last start, unless it sent none. During an installation, also the former one.
+    current: Vec<ObjectId>,
+}
 
 /// Changes that give a data folder the sent files of a program.
 #[derive(Debug)]
@@ -43,6 +52,8 @@ pub struct Installation {
     folder: FolderHandle,
     old_manifest: Manifest,
     manifest: Manifest,
+    /// Outermost sent entries that snapshots leave out.
+    excluded: Vec<TreePath>,
     /// Unchanged files that are no longer sent, in order.
     obsolete: Vec<TreePath>,
     /// Sent entries to install, in order.
@@ -53,17 +64,19 @@ pub struct Installation {
 
 impl Installation {
     /// Compares the files in `sent` with the data folder `folder`, which is on the same volume.
+    /// `exclude` has the patterns of the files that its snapshots leave out.
     ///
     /// # Errors
     ///
     /// I/O errors. Nothing is changed.
-    pub fn plan(sent: &Path, folder: &Path) -> Result<Self, ContentError> {
+    pub fn plan(sent: &Path, folder: &Path, exclude: &[String]) -> Result<Self, ContentError> {
         let sent = FolderHandle::open(sent)?;
         let folder = FolderHandle::open(folder)?;
         let mut entries = walk::walk(&sent, &[])?;
         entries.retain(|entry| !manifest_path().contains(&entry.path));
         let manifest = read_manifest(&folder)?;
         let mut plan = Self {
+            excluded: walk::unsaved(&sent, exclude)?,
             sent,
             folder,
             old_manifest: manifest.clone(),
@@ -73,6 +86,7 @@ impl Installation {
             skipped: Vec::new(),
         };
 
+        plan.manifest.values_mut().for_each(|file| file.current.clear());
         for path in plan.old_manifest.keys() {
             let index = entries.binary_search_by(|entry| entry.path.cmp(path)).ok();
             let entry = index.and_then(|index| entries.get(index));
@@ -100,7 +114,10 @@ impl Installation {
     /// Returns the first skipped file whose sent version is new, so that both sides have changed.
     #[must_use]
     pub fn conflict(&self) -> Option<PathBuf> {
-        let is_new = |path: &&TreePath| self.manifest.get(*path) != self.old_manifest.get(*path);
+        let is_new = |path: &&TreePath| {
+            let [old, new] = [&self.old_manifest, &self.manifest].map(|files| files.get(*path));
+            old.map(|file| &file.versions) != new.map(|file| &file.versions)
+        };
         self.skipped.iter().find(is_new).map(TreePath::to_path)
     }
 
@@ -116,12 +133,9 @@ impl Installation {
 
         // The manifest and the bytes of a file are durable before the file is in the folder. After
         // a power failure it would otherwise look like data.
-        if self.manifest != self.old_manifest {
-            let draft = tempfile::NamedTempFile::new_in(self.sent.path())?;
-            fs::write(&draft, wire::encode(&self.manifest))?;
-            draft.as_file().sync_all()?;
-            draft.persist(self.folder.path().join(MANIFEST))?;
-            disk::sync_paths(self.folder.path(), &[])?;
+        let interim = self.interim_manifest();
+        if interim != self.old_manifest {
+            self.write_manifest(&interim)?;
         }
         let files = self.additions.iter().filter(|(_, stat)| stat.kind == StatKind::File);
         let paths: Vec<_> = files.map(|(path, _)| self.sent.path().join(path.to_path())).collect();
@@ -144,17 +158,46 @@ impl Installation {
             disk::set_mode_and_time(&self.sent.place(&path.parent())?, 0o700, None)?;
             source.rename(&target)?;
         }
+
+        if interim != self.manifest {
+            let parents = self.additions.iter().map(|(path, _)| path.parent().to_path());
+            let mut parents: Vec<_> = parents.map(|path| self.folder.path().join(path)).collect();
+            parents.dedup();
+            disk::sync_paths(self.folder.path(), &parents)?;
+            self.write_manifest(&self.manifest)?;
+        }
         Ok(())
+    }
+
+    /// Returns the manifest for the time in which a file may have its former or its new version.
+    fn interim_manifest(&self) -> Manifest {
+        let mut manifest = self.manifest.clone();
+        for (path, _) in &self.additions {
+            if let Some((file, old)) = manifest.get_mut(path).zip(self.old_manifest.get(path)) {
+                file.current.retain(|hash| !old.current.contains(hash));
+                file.current.extend(&old.current);
+            }
+        }
+        manifest
+    }
+
+    fn write_manifest(&self, manifest: &Manifest) -> io::Result<()> {
+        let draft = tempfile::NamedTempFile::new_in(self.sent.path())?;
+        fs::write(&draft, wire::encode(manifest))?;
+        draft.as_file().sync_all()?;
+        draft.persist(self.folder.path().join(MANIFEST))?;
+        disk::sync_paths(self.folder.path(), &[])
     }
 
     /// Decides whether a sent entry is installed.
     fn compare(&mut self, DiskEntry { path, stat, .. }: DiskEntry) -> io::Result<()> {
         let hash = hash_of(&self.sent, &path)?;
         if let Some(hash) = hash {
-            let hashes = self.manifest.entry(path.clone()).or_default();
-            if !hashes.contains(&hash) {
-                hashes.drain(..hashes.len().saturating_sub(MAX_HASHES - 1));
-                hashes.push(hash);
+            let SentFile { versions, current } = self.manifest.entry(path.clone()).or_default();
+            current.push(hash);
+            if !versions.contains(&hash) {
+                versions.drain(..versions.len().saturating_sub(MAX_HASHES - 1));
+                versions.push(hash);
             }
         }
 
@@ -189,8 +232,11 @@ impl Installation {
                 return Ok(false);
             }
         }
-        let installed = self.old_manifest.get(path);
-        Ok(installed.zip(hash).is_some_and(|(installed, hash)| installed.contains(&hash)))
+        let Some((file, hash)) = self.old_manifest.get(path).zip(hash) else { return Ok(false) };
+
+        // An excluded file does not travel with the manifest, so it may be of any earlier start.
+        let is_excluded = || self.excluded.iter().any(|excluded| excluded.contains(path));
+        Ok(file.current.contains(&hash) || file.versions.contains(&hash) && is_excluded())
     }
 }
 
@@ -227,8 +273,8 @@ impl ContentStore {
                 continue;
             }
 
-            let Some(hashes) = manifest.get(&path) else { return Ok(false) };
-            if file.kind == FileKind::File && !hashes.contains(&file_hash(open(tree, &path)?)?) {
+            let Some(SentFile { current, .. }) = manifest.get(&path) else { return Ok(false) };
+            if file.kind == FileKind::File && !current.contains(&file_hash(open(tree, &path)?)?) {
                 return Ok(false);
             }
         }

@@ -34,6 +34,40 @@ fn changed_file_is_neither_replaced_nor_deleted() {
 }
 
 #[test]
+fn file_that_is_changed_to_an_earlier_version_is_data_unless_it_is_excluded() {
+    let folder = tempfile::tempdir().unwrap();
+    let names = ["settings", "vendor/lib"];
+    let send = |text| install(folder.path(), &names.map(|name| (name, text)));
+    send("off");
+    send("on");
+    for name in names {
+        fs::write(folder.path().join(name), "off").unwrap();
+    }
+
+    assert_eq!(send("on"), None);
+    assert_eq!(names.map(|name| read(folder.path(), name)), ["off", "on"]);
+
+    install(folder.path(), &[]);
+    fs::write(folder.path().join("settings"), "on").unwrap();
+    install(folder.path(), &[]);
+    assert_eq!(read(folder.path(), "settings"), "on");
+}
+
+#[test]
+fn interrupted_update_is_completed() {
+    let [folder, sent] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    install(folder.path(), &[("app", "1")]);
+    fs::write(sent.path().join("app"), "2").unwrap();
+    let installation = Installation::plan(sent.path(), folder.path(), &[]).unwrap();
+    fs::remove_file(sent.path().join("app")).unwrap();
+    installation.apply().unwrap_err();
+
+    install(folder.path(), &[("app", "2")]);
+
+    assert_eq!(read(folder.path(), "app"), "2");
+}
+
+#[test]
 fn database_with_a_journal_counts_as_changed() {
     let folder = tempfile::tempdir().unwrap();
     install(folder.path(), &[("db", "seed")]);
@@ -69,7 +103,7 @@ fn install(folder: &Path, files: &[(&str, &str)]) -> Option<PathBuf> {
         fs::write(path, text).unwrap();
     }
 
-    let installation = Installation::plan(sent.path(), folder).unwrap();
+    let installation = Installation::plan(sent.path(), folder, &["vendor/**".to_owned()]).unwrap();
     let conflict = installation.conflict();
     installation.apply().unwrap();
     conflict

@@ -29,6 +29,8 @@ pub(super) struct WorkingFolder {
     /// Current folder of the program.
     pub(super) path: PathBuf,
     kind: FolderKind,
+    /// Patterns of the files that snapshots leave out.
+    exclude: Vec<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,7 +60,8 @@ impl WorkingFolder {
         } else {
             (temporary.clone(), FolderKind::Temporary)
         };
-        Self { temporary, sent, path, kind }
+        let exclude = spec.data.as_ref().map(|data| data.exclude.clone()).unwrap_or_default();
+        Self { temporary, sent, path, kind, exclude }
     }
 
     /// Makes the folder ready for a program that was prepared in [`Self::sent`].
@@ -109,7 +112,8 @@ impl WorkingFolder {
         log: &InstanceLog,
     ) -> io::Result<PreparedProgram> {
         let folder = dunce::canonicalize(&self.path)?;
-        let installation = Installation::plan(&self.sent, &folder).map_err(io::Error::other)?;
+        let installation =
+            Installation::plan(&self.sent, &folder, &self.exclude).map_err(io::Error::other)?;
         if let (Some(path), FolderKind::Data { is_on_trial: true }) =
             (installation.conflict(), self.kind)
         {
