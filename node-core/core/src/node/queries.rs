@@ -408,7 +408,7 @@ impl Node {
                 .data
                 .as_ref()
                 .and_then(|_| self.data_view(name, holder.map(|(node, _)| node))),
-            unprotected: spec.unprotected_places(),
+            unprotected: self.unprotected_places(spec, name),
             group: spec.group.clone(),
             depends_on: spec.depends_on.iter().map(|dependency| dependency.on.clone()).collect(),
             updated: self.update_time(&spec.name),

@@ -7,6 +7,7 @@
 
 mod access;
 mod adoption;
+mod links;
 mod loading;
 mod replacement;
 mod shedding;
@@ -21,7 +22,7 @@ use std::{
 };
 
 use covey_content::{
-    ContentError, ContentStore, EvictionGuard, FileProxy, FrozenFolder, StoredFolder,
+    ContentError, ContentStore, EvictionGuard, FileProxy, FrozenFolder, LinkSearch, StoredFolder,
 };
 use covey_os::{clock, entropy, folder::create_private, volume};
 use covey_types::{
@@ -58,6 +59,7 @@ struct AgentEntry {
     staging: Mutex<()>,
     /// Held while the catalog is written.
     writing: Mutex<()>,
+    links: Mutex<LinkSearch>,
     /// Catalog as it is on the disk.
     catalog: RwLock<Arc<Catalog>>,
 }
@@ -444,6 +446,7 @@ impl DataFolders {
             return Ok(old_catalog);
         }
         catalog.revision += 1;
+        self.name_links(name, &old_catalog, &mut catalog);
         let owner = owner_of(name);
         let old_trees = snapshot_trees(&old_catalog);
         let new_trees = snapshot_trees(&catalog);

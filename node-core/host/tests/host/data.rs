@@ -8,7 +8,7 @@ use covey_types::{
     Epoch, NodeId, Wall,
     agent::{
         AgentSpec, AgentState, Catalog, DataFolder, DataOperation, DataOutcome, DataSetId,
-        DataStart, ExitReason, Runtime, Stdio,
+        DataStart, ExitReason, Runtime, Stdio, UnprotectedPlace,
     },
 };
 
@@ -245,6 +245,29 @@ async fn history_is_shed_only_if_the_snapshot_then_fits() {
         world.event().await,
         HostEvent::Data { report, .. } if matches!(report.outcome, DataOutcome::HistoryShed(_))
     ) {}
+}
+
+#[tokio::test]
+async fn snapshot_names_the_links_to_data_outside_of_its_folder() {
+    let (_store_folder, content) = store(1 << 30);
+    let mut world = computer(1, &content);
+    let first = run_instance(&mut world, 1, &empty_start(), 1).await;
+    let folder = files_folder(&world);
+    for (link, target) in [
+        ("absolute", folder.join("notes").to_str().unwrap()),
+        ("db", "../../app.db"),
+        ("log", "/dev/stdout"),
+        ("python", "/usr/bin/python3"),
+        ("relative", "notes"),
+        ("uploads", "/mnt/disk"),
+    ] {
+        std::os::unix::fs::symlink(target, folder.join(link)).unwrap();
+    }
+
+    let second = run_instance(&mut world, 2, &first, 2).await;
+
+    let places = spec().places_outside(second.snapshot.as_ref());
+    assert_eq!(places[1..], ["db", "uploads"].map(|link| UnprotectedPlace::Link(link.to_owned())));
 }
 
 #[cfg(target_os = "linux")]

@@ -529,6 +529,7 @@ impl Catalog {
             precedence: SideRecord::inherit(parent, &self.overruled, work),
             before_update: None,
             amendment: Amendment::default(),
+            outward_links: Vec::new(),
         });
         version
     }

@@ -232,6 +232,9 @@ pub struct DataSnapshot {
     pub before_update: Option<BeforeUpdate>,
     #[serde(default)]
     pub amendment: Amendment,
+    /// Paths of the first few symbolic links that lead out of the folder, for display.
+    #[serde(default)]
+    pub outward_links: Vec<String>,
 }
 
 /// Order among the snapshots of one version, which differ only in the owners, times

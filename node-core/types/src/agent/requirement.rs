@@ -44,7 +44,9 @@ impl AgentSpec {
     pub fn space_requirements(&self) -> Vec<Requirement> {
         let paths = self.local_places().into_iter().filter_map(|place| match place {
             UnprotectedPlace::Path(path) => Some(Requirement::Space(path)),
-            UnprotectedPlace::Volume(_) | UnprotectedPlace::Excluded(_) => None,
+            UnprotectedPlace::Volume(_)
+            | UnprotectedPlace::Excluded(_)
+            | UnprotectedPlace::Link(_) => None,
         });
         let is_project = self.runtime.kind() == RuntimeKind::Project;
         paths.chain(is_project.then_some(Requirement::EngineSpace)).collect()

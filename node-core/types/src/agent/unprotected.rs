@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use crate::agent::{
-    AgentSpec, Mount, PlacementStrategy, Project, Runtime, runtime::is_absolute_path,
+    AgentSpec, DataSnapshot, Mount, PlacementStrategy, Project, Runtime, runtime::is_absolute_path,
 };
 
 /// Place to which an agent may write, and that no snapshot, export, rollback or move includes.
@@ -19,6 +19,8 @@ pub enum UnprotectedPlace {
     Volume(String),
     /// Files of the data folder that match this pattern of `data.exclude`.
     Excluded(String),
+    /// Target of this symbolic link in the data folder, which leads out of that folder.
+    Link(String),
 }
 
 impl UnprotectedPlace {
@@ -36,6 +38,7 @@ impl fmt::Display for UnprotectedPlace {
             Self::Path(path) => write!(f, "{path}"),
             Self::Volume(name) => write!(f, "the volume {name}"),
             Self::Excluded(pattern) => write!(f, "the excluded files {pattern}"),
+            Self::Link(path) => write!(f, "the files behind the link {path}"),
         }
     }
 }
@@ -49,6 +52,17 @@ impl AgentSpec {
         let mut places = self.local_places();
         places.extend(patterns.cloned().map(UnprotectedPlace::Excluded));
         places.sort();
+        places
+    }
+
+    /// Returns the unprotected places of the specification, and those that `snapshot` has links to.
+    #[must_use]
+    pub fn places_outside(&self, snapshot: Option<&DataSnapshot>) -> Vec<UnprotectedPlace> {
+        let mut places = self.unprotected_places();
+        // A link in a container reaches the computer only through a mount, which is listed already.
+        if let (Runtime::Program(_), Some(snapshot)) = (&self.runtime, snapshot) {
+            places.extend(snapshot.outward_links.iter().cloned().map(UnprotectedPlace::Link));
+        }
         places
     }
 
@@ -99,7 +113,8 @@ impl Project {
 }
 
 /// Returns `true` for an absolute path, unless it is a socket or belongs to the running system.
-fn may_hold_data(path: &str) -> bool {
+#[must_use]
+pub fn may_hold_data(path: &str) -> bool {
     const SYSTEM_PATHS: [&str; 9] = [
         "/dev",
         "/etc/localtime",

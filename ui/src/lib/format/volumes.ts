@@ -22,6 +22,7 @@ const PLACE_NOUNS = {
   path: "the folder",
   volume: "the volume",
   excluded: "the excluded files",
+  link: "the files behind the link",
 } as const satisfies Record<UnprotectedPlace["kind"], string>;
 
 const isLocal = ({ kind }: UnprotectedPlace): boolean => kind !== "excluded";
@@ -35,7 +36,8 @@ export function strategyOf(
   placement: Pick<AgentSpec["placement"], "strategy" | "shared_folders">,
   places: readonly UnprotectedPlace[] = [],
 ): PlacementStrategy {
-  return placement.shared_folders !== true && places.some(isLocal) ? "pinned" : placement.strategy;
+  const isBound = places.some(({ kind }) => kind === "path" || kind === "volume");
+  return placement.shared_folders !== true && isBound ? "pinned" : placement.strategy;
 }
 
 /** Names the volumes and mounted folders of an agent; an empty text if it has none. */

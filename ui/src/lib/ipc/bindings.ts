@@ -9876,7 +9876,7 @@ subject: Subject, };
 /**
  * Place to which an agent may write, and that no snapshot, export, rollback or move includes.
  */
-export type UnprotectedPlace = { "kind": "path", "name": string } | { "kind": "volume", "name": string } | { "kind": "excluded", "name": string };
+export type UnprotectedPlace = { "kind": "path", "name": string } | { "kind": "volume", "name": string } | { "kind": "excluded", "name": string } | { "kind": "link", "name": string };
 
 /**
  * Unsubscribes an agent of this node from a topic.

@@ -12,13 +12,37 @@ use super::data::name_of;
 use crate::{
     node::{Node, NodeView, headline::list_or_count},
     problems::{DataAtStake, ProblemKind, ProblemView, Remedy},
-    supervision::{desired_state, unmet_of},
+    supervision::{Lineage, desired_state, unmet_of},
 };
 
 impl Node {
     /// Returns a notice for each agent, also a stopped one, with places that have no snapshots.
     pub(super) fn unprotected_notices(&self) -> impl Iterator<Item = ProblemView> {
-        self.specs().filter_map(|spec| unprotected_notice(spec))
+        self.specs().filter_map(|spec| {
+            spec.instances().find_map(|instance| self.unprotected_notice(spec, &instance))
+        })
+    }
+
+    /// Returns the places of the agent or replica `name` that have no snapshots.
+    pub(in crate::node) fn unprotected_places(
+        &self,
+        spec: &AgentSpec,
+        name: &Name,
+    ) -> Vec<UnprotectedPlace> {
+        let head = spec.data.as_ref().and_then(|_| Lineage::of(name, self.local_view()).head());
+        spec.places_outside(head)
+    }
+
+    fn unprotected_notice(&self, spec: &AgentSpec, instance: &Name) -> Option<ProblemView> {
+        let places = UnprotectedPlace::list(&self.unprotected_places(spec, instance))?;
+
+        let text = format!("{} has no snapshots of {places}", spec.name);
+        let notice =
+            ProblemView::new(ProblemKind::NoSnapshots, Subject::Agent(instance.clone()), text)
+                .detail(
+                    "Covey doesn't copy, export or roll back these files. Back them up yourself.",
+                );
+        Some(notice.remedy(Remedy::view_agent(instance)))
     }
 
     /// Adds one problem for each silent engine with projects, in place of those that it causes.
@@ -97,14 +121,4 @@ impl Node {
         };
         self.specs().flat_map(|spec| spec.instances()).filter_map(at_stake).collect()
     }
-}
-
-fn unprotected_notice(spec: &AgentSpec) -> Option<ProblemView> {
-    let places = UnprotectedPlace::list(&spec.unprotected_places())?;
-    let instance = spec.instances().next()?;
-
-    let text = format!("{} has no snapshots of {places}", spec.name);
-    let notice = ProblemView::new(ProblemKind::NoSnapshots, Subject::Agent(instance.clone()), text)
-        .detail("Covey doesn't copy, export or roll back these files. Back them up yourself.");
-    Some(notice.remedy(Remedy::view_agent(&instance)))
 }

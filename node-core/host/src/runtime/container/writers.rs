@@ -139,7 +139,7 @@ impl ListedContainer {
         mounts.filter(move |mount| match place {
             UnprotectedPlace::Path(path) => overlaps(path, &mount.source),
             UnprotectedPlace::Volume(name) => *name == mount.name,
-            UnprotectedPlace::Excluded(_) => false,
+            UnprotectedPlace::Excluded(_) | UnprotectedPlace::Link(_) => false,
         })
     }
 

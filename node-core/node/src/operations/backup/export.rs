@@ -93,7 +93,6 @@ async fn write_export(
     folder: PathBuf,
 ) -> Result<WrittenSnapshot, DataOperationError> {
     let spec = replace::data_spec(&node, &name).await?;
-    let unprotected = spec.unprotected_places();
     check_target(&node, &folder).await?;
 
     let agent = name.clone();
@@ -110,6 +109,7 @@ async fn write_export(
     let snapshot = &newest_snapshot.snapshot;
     let _guard = content.store().guard();
     let id = snapshot.files.content;
+    let unprotected = spec.places_outside(Some(snapshot));
     fetch_intact(content, id, &newest_snapshot).await?;
 
     let mut program_digest = None;

@@ -22,6 +22,7 @@ impl Catalog {
             precedence: SideRecord::default(),
             before_update: None,
             amendment: Amendment::default(),
+            outward_links: Vec::new(),
         };
         self.insert(snapshot);
     }
