@@ -34,7 +34,7 @@ use super::{
     out::{Out, table},
     spec,
     text::{self, NodeNameTable},
-    wait,
+    unprotected, wait,
 };
 
 /// Margin beyond the start timeout of the agent, for placement and replication of the command.
@@ -273,6 +273,7 @@ async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
     let wait_for_quorum_ms = Some(text::millis(args.wait_for_quorum));
     if let Some(folder) = &args.data.data_from {
         data::start(client, spec, pin, folder).await?;
+        unprotected::print_uncopied(client, out, &agent_name).await?;
     } else {
         let request = StartAgent { spec, pin, replace, wait_for_quorum_ms };
         client.request_within(&request, RESPONSE_TIMEOUT + args.wait_for_quorum).await?;

@@ -44,7 +44,8 @@ pub(super) async fn run(client: &Client, out: &Out, verb: DataVerb) -> CliResult
             let text = |new_snapshot: &SnapshotView| {
                 format!("{name} has {} now; {HISTORY_NOTE}", files_and_size(new_snapshot))
             };
-            show(client, out, &request, text).await
+            show(client, out, &request, text).await?;
+            unprotected::print_uncopied(client, out, &name).await
         }
         DataVerb::Restore { name, snapshot, path } => {
             unprotected::print(client, out, Some(&name)).await?;

@@ -135,7 +135,7 @@
 {:else if dialog?.kind === "put"}
   <FolderDialog
     title="Put a folder into {name}"
-    sentence="Stops {name}, replaces all its files by a copy of this folder, and starts it again if it ran. The present files stay in the history."
+    sentence="Stops {name}, replaces all its files by a copy of this folder, and starts it again if it ran. The present files stay in the history. Excluded files and files behind links aren't copied."
     action="Replace the files"
     {computer}
     line={(folder) => commandLineOf("data.put", name, folder)}
