@@ -3,7 +3,7 @@
 use std::fs;
 
 use covey_cluster::{
-    Cluster, Node, Volume,
+    Cluster, Node, TIMEOUT, Volume,
     api::{DiskState, ErrorCode, EventKind, GroupQuarantined, LabelNode, ProblemKind, RaftRole},
     await_eq, await_ok, await_some,
 };
@@ -53,6 +53,33 @@ fn full_disk_is_reported_and_recovers_when_space_is_freed() {
         "the node was not restarted"
     );
     assert_no_panic(full_node);
+}
+
+/// Another program takes all free space before each start, after a clean stop and after a crash.
+#[test]
+fn lone_node_starts_and_runs_its_agents_on_a_full_disk() {
+    let Some(mut cluster) = Cluster::new(1, 0) else { return };
+    let node = &mut cluster.nodes[0];
+    node.kill();
+    // The copy to the volume would make the file sparse.
+    fs::remove_file(node.data().join("reserve")).unwrap();
+    let volume = Volume::under(node, LARGE_VOLUME_MIB);
+    node.start();
+    let mark = node.data().with_extension("mark");
+    let script =
+        format!("test -e notes || echo a > notes; touch {}; exec sleep 600", mark.display());
+    node.cli_ok(&["start", "notes", "--keep-data", "--", "sh", "-c", &script]);
+    await_some("the agent runs", || fs::remove_file(&mark).ok());
+    node.cli_ok(&["node", "stop"]);
+    node.await_exit(TIMEOUT);
+
+    for _ in 0..2 {
+        volume.fill();
+        node.start();
+
+        await_some("the agent runs again", || fs::remove_file(&mark).ok());
+        node.kill();
+    }
 }
 
 /// A bit is flipped in the Raft store of one of three voters. The store is quarantined

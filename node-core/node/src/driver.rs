@@ -31,6 +31,7 @@ mod names;
 mod parts;
 mod problems;
 mod quarantine;
+mod reserve;
 mod restore;
 mod route_requests;
 mod supervise;

@@ -68,17 +68,7 @@ impl Machine {
 
         self.has_power = true;
         self.update_link();
-        self.start_service();
-    }
-
-    /// Starts the node unless it runs, as the service manager does every few seconds.
-    fn start_service(&mut self) {
-        if !self.has_power || self.sleep.is_some() || self.node.is_running() {
-            return;
-        }
-
-        let has_started = self.node.try_start();
-        assert!(has_started || self.room == Some(0), "only a disk without room prevents a start");
+        self.node.start();
     }
 
     /// Cuts the power: no peer sees a connection close, and the disk keeps only synced writes.
@@ -104,7 +94,6 @@ impl Machine {
     pub(super) fn wake(&mut self) {
         self.sleep.take().unwrap().thaw();
         self.update_link();
-        self.start_service();
     }
 
     pub(super) fn is_awake(&self) -> bool {
@@ -124,7 +113,6 @@ impl Machine {
             Some(mib) => self.volume.fill_up_to(mib),
             None => self.volume.free(),
         }
-        self.start_service();
     }
 
     /// Returns the status; `None` if the node does not answer.

@@ -191,12 +191,6 @@ impl Node {
         assert!(self.await_endpoint_of(Some(self.pid())), "{} has ended", self.name);
     }
 
-    /// Like [`start`](Self::start), but returns `false` if the process ends instead.
-    pub fn try_start(&mut self) -> bool {
-        self.launch();
-        self.await_endpoint_of(Some(self.pid()))
-    }
-
     /// Like [`start`](Self::start), for a program in an emulator that has its own process ids.
     ///
     /// # Panics

@@ -13,7 +13,7 @@ use covey_store::StoreError;
 use super::{
     identity::IdentityError,
     lock::{Holder, Lock, LockFailure},
-    quarantine,
+    quarantine, reserve,
 };
 use crate::StartOptions;
 
@@ -76,10 +76,18 @@ pub(crate) fn open_folder(options: &StartOptions) -> Result<Lock, StartError> {
     if folder::make_private(path).map_err(folder_error(path))? {
         tracing::info!("access of other users to the data folder is removed");
     }
+    if let Err(error) = reserve::release_if_needed(path) {
+        tracing::warn!(%error, "the disk is full, and no reserved space can be freed");
+    }
+
     let lock = Lock::take(path).map_err(|failure| match failure {
         LockFailure::Held(holder) => StartError::Locked { path: path.clone(), holder },
         LockFailure::Io(source) => folder_error(path)(source),
     })?;
     quarantine::archive_lost_identity(options).map_err(folder_error(path))?;
+
+    if let Err(error) = reserve::refill(path) {
+        tracing::warn!(%error, "cannot reserve space for a start on a full disk");
+    }
     Ok(lock)
 }

@@ -1,0 +1,56 @@
+//! Reserve file: space that a node sets aside, so that it can start on a full disk.
+
+use std::{
+    fs::File,
+    io::{self, Write as _},
+    path::Path,
+};
+
+use covey_os::volume;
+
+/// Name of the file in the data folder.
+const FILE: &str = "reserve";
+/// Size of a complete reserve in bytes.
+const FULL_BYTES: u64 = 8 << 20;
+/// Free bytes that suffice for the writes of a start, which take some hundred kilobytes.
+const START_BYTES: u64 = 2 << 20;
+
+/// Frees half of the reserve if the disk is too full for a start. The rest stays for later starts,
+/// because the program that filled the disk may take the freed space too.
+pub(super) fn release_if_needed(folder: &Path) -> io::Result<()> {
+    if volume::room(folder).is_none_or(|(free, _)| free >= START_BYTES) {
+        return Ok(());
+    }
+
+    let file = File::options().write(true).open(folder.join(FILE))?;
+    file.set_len(file.metadata()?.len() / 2)?;
+    // A journaling file system reuses the blocks only after a commit.
+    file.sync_all()
+}
+
+/// Completes the reserve if the disk has ample room.
+pub(super) fn refill(folder: &Path) -> io::Result<()> {
+    if volume::room(folder).is_none_or(|(free, _)| free < 4 * FULL_BYTES) {
+        return Ok(());
+    }
+
+    let file = File::options().write(true).create(true).truncate(false).open(folder.join(FILE))?;
+    if file.metadata()?.len() < FULL_BYTES {
+        allocate(&file)?;
+        file.sync_all()?;
+    }
+    Ok(())
+}
+
+/// Gives a file [`FULL_BYTES`] of the disk.
+fn allocate(mut file: &File) -> io::Result<()> {
+    #[cfg(target_os = "linux")]
+    if rustix::fs::fallocate(file, rustix::fs::FallocateFlags::empty(), 0, FULL_BYTES).is_ok() {
+        return Ok(());
+    }
+
+    // Zeros would take no space on a file system that compresses.
+    let mut noise = vec![0; usize::try_from(FULL_BYTES).map_err(io::Error::other)?];
+    blake3::Hasher::new().finalize_xof().fill(&mut noise);
+    file.write_all(&noise)
+}
