@@ -66,9 +66,9 @@ fn damaged_database_of_a_member_is_filled_by_the_others() {
 }
 
 /// A disk lost the tail of its acknowledged writes, which looks like a crash. Peers reveal the
-/// loss. The node reports it, stops writing, refuses to restart on that database, and is refilled.
+/// loss. The node fetches its events from them, and continues without a person.
 #[test]
-fn truncated_database_log_is_detected_by_peers() {
+fn truncated_database_log_is_refilled_by_peers() {
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
     let [first, second] = cluster.nodes.as_slice() else { panic!("two nodes") };
     let id = first.id();
@@ -95,21 +95,12 @@ fn truncated_database_log_is_detected_by_peers() {
     cluster.nodes[0].start();
 
     let [first, second] = cluster.nodes.as_slice() else { panic!("two nodes") };
-    first.await_problem(ProblemKind::StoreDamaged);
-    let result = first.try_request(&append_event("a.b", None));
-    assert!(result.is_err(), "{result:?}");
+    await_eq("the node has its events again", || order_seq(first, id), Ok(last_order.0));
+    await_ok("it accepts events", || first.try_request(&append_event("a.b", None)));
+    let next = await_ok("the other node has the new event", || latest_seq(second, id, "a.b"));
+    assert!(next > last_order.0);
     assert_eq!(order_seq(second, id), Ok(last_order.0), "acknowledged events keep their positions");
-    cluster.nodes[0].kill();
-    let start = cluster.nodes[0].cli(&["node"]);
-    assert_eq!(start.code, Some(1), "{start:?}");
-    assert!(start.stderr.contains("covey node store quarantine"), "{start:?}");
-    cluster.nodes[0].cli_ok(&["node", "store", "quarantine"]);
-    cluster.nodes[0].start();
-    let first = &cluster.nodes[0];
-    eventually("the node has its events again", TIMEOUT, || match order_seq(first, id) {
-        Ok(seq) if seq == last_order.0 => Ok(()),
-        other => Err(format!("{other:?}")),
-    });
+    first.await_no_problem(ProblemKind::StoreDamaged);
 }
 
 /// A database that is intact or in use is not quarantined.

@@ -9,7 +9,8 @@
 //! - **E1 Contiguous.** Per origin, a node holds exactly the events within its range of sequence
 //!   numbers, except those that the origin lost with its disk; the next event of the origin lists
 //!   the lost numbers.
-//! - **E2 Never again.** A sequence number is assigned once, across restarts.
+//! - **E2 Never again.** A sequence number is assigned once, across restarts. Only a disk that
+//!   went back in time repeats numbers, until it meets a member.
 //! - **E3 Together.** The events of a batch are stored together or not at all, until retention
 //!   drops the oldest events of the batch.
 //! - **E4 Copied.** An event acknowledged as replicated is on two disks; retention drops no event

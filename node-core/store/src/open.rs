@@ -259,12 +259,6 @@ impl Store {
         let _writer_gone = self.jobs.send(WriterJob::Drop(expiry)).await;
     }
 
-    /// Reports that other members hold events of this node up to number `last`, which the database
-    /// has lost. The store accepts no more writes, even after a restart.
-    pub async fn report_missing_events(&self, last: u64) {
-        let _writer_gone = self.jobs.send(WriterJob::LostEvents { last }).await;
-    }
-
     /// Passes a result on, and reports damage to the writer.
     fn report_damage<T>(&self, result: Result<T, EventReadError>) -> Result<T, EventReadError> {
         if let Err(error) = &result
@@ -275,7 +269,7 @@ impl Store {
         result
     }
 
-    fn on_damage(&self, fault: String) {
+    pub(super) fn on_damage(&self, fault: String) {
         // The report may be dropped if the queue is full, because the next reader finds the damage
         // again.
         let _full_or_gone = self.jobs.try_send(WriterJob::Damaged(fault));

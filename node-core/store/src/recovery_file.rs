@@ -297,17 +297,6 @@ impl RecoveryFileWriter {
         self.save(RecoveryFile { durable_seq: self.last_event, ..self.content.clone() }).await
     }
 
-    /// Number of this node's last event in the database.
-    pub(super) fn last_event(&self) -> u64 {
-        self.last_event
-    }
-
-    /// Requires the database to contain the events of this node up to number `last`.
-    pub(super) async fn require_events(&mut self, last: u64) -> io::Result<()> {
-        let reserved_seq = self.content.reserved_seq.max(last);
-        self.save(RecoveryFile { reserved_seq, durable_seq: last, ..self.content.clone() }).await
-    }
-
     /// Returns the size of the next reservation: twice the last size if that was used up within
     /// `RESERVATION_SPAN`, otherwise the minimum.
     fn next_reservation(&mut self) -> u64 {

@@ -68,11 +68,6 @@ pub(super) enum WriterJob {
     Close(oneshot::Sender<()>),
     /// Reports damage that a reader found.
     Damaged(String),
-    /// Reports that other members hold events of this node up to sequence number `last`, which the
-    /// database has lost.
-    LostEvents {
-        last: u64,
-    },
 }
 
 /// Open database, and its recovery file.
@@ -181,7 +176,6 @@ impl StoreWriter {
                     break;
                 }
                 Some(WriterJob::Damaged(fault)) => self.on_damage(fault),
-                Some(WriterJob::LostEvents { last }) => self.on_lost_events(last).await,
                 Some(WriterJob::Append { .. } | WriterJob::Addresses(_)) | None => {}
             }
         }
@@ -257,8 +251,7 @@ impl StoreWriter {
                 | WriterJob::Drop(_)
                 | WriterJob::Flush(_)
                 | WriterJob::Close(_)
-                | WriterJob::Damaged(_)
-                | WriterJob::LostEvents { .. } => return Some(job),
+                | WriterJob::Damaged(_) => return Some(job),
             }
             next = if count < MAX_BATCH_RECORDS { self.jobs.try_recv().ok() } else { None };
         }
@@ -344,19 +337,6 @@ impl StoreWriter {
             self.fault.send_replace(Some(StoreFault::Damaged { reason: fault.clone() }));
             self.damage = Some(fault);
         }
-    }
-
-    /// Stops all writes, because the database has lost events of this node up to `last`. Records
-    /// that number in the recovery file, so that every later start refuses the database.
-    async fn on_lost_events(&mut self, last: u64) {
-        let last_stored = self.file.recovery_file.last_event();
-        if let Err(error) = self.file.recovery_file.require_events(last).await {
-            tracing::warn!(%error, "cannot record that the database lost events");
-        }
-        self.on_damage(format!(
-            "the other members hold events of this node up to number {last}, and it only has those \
-             up to {last_stored}"
-        ));
     }
 
     /// Updates the recovery file. After a failure, the next event triggers the update again.

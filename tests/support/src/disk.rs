@@ -43,23 +43,13 @@ pub struct Disk {
     pub full: bool,
     /// Maximum duration of a write, in microseconds.
     pub sync_micros: u64,
-    /// Lowest number of a new event of this node.
-    pub(crate) events_from: u64,
-    /// State of the database after the disk has returned to an image; `None` if it never has.
-    pub(crate) restored: Option<RestoredDatabase>,
+    /// `true` if the disk has returned to an image.
+    pub(crate) is_restored: bool,
     /// Set by the first rejected write of this process. All later writes are rejected too, because
     /// they would leave a gap in the events.
     broken: bool,
     pending: VecDeque<(Ticket, Vec<StoreRecord>)>,
     busy_until: u64,
-}
-
-/// State of a database that has gone back in time.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum RestoredDatabase {
-    InUse,
-    /// Members have later events of the node, so the database accepts no more writes.
-    Refused,
 }
 
 impl Disk {
@@ -72,21 +62,7 @@ impl Disk {
     /// Returns an empty disk.
     #[must_use]
     pub fn new() -> Self {
-        Self { sync_micros: Self::CALM_SYNC_MICROS, events_from: 1, ..Self::default() }
-    }
-
-    /// Empties a refused database, but for the values that the recovery file keeps.
-    pub(crate) fn quarantine_if_refused(&mut self) {
-        if self.restored != Some(RestoredDatabase::Refused) {
-            return;
-        }
-        let Self { incarnation, profile, events_from, writes, .. } = std::mem::take(self);
-        *self = Self { incarnation, profile, events_from, ..Self::new() };
-        for write in writes.into_values() {
-            if write.key.is_membership() {
-                self.write(StoreRecord::Shared(write));
-            }
-        }
+        Self { sync_micros: Self::CALM_SYNC_MICROS, ..Self::default() }
     }
 
     /// Queues a write and returns the time at which it becomes durable.

@@ -182,11 +182,13 @@ impl EventStore {
     pub fn on_digest(&mut self, now: Now, from: NodeId, peer_digest: &Digest, out: &mut Outbox) {
         for (origin, range) in &peer_digest.events {
             if *origin == self.me {
-                self.detect_lost_events(range.last, out);
+                self.detect_lost_events(now, range.last, out);
             }
             let next = self.next(*origin);
             if next <= range.last && self.accepts(*origin) {
-                if *origin == self.me {
+                // The events of a disk that went back may end within a batch of the member, and
+                // the fetch then never advances.
+                if *origin == self.me && !self.has_gone_back {
                     self.extend_recovery(now);
                 }
                 self.request_events(now, from, *origin, next, out);

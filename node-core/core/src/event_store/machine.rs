@@ -51,9 +51,8 @@ pub struct EventStore {
     /// First event number of this node since the loss of its disk.
     pub(super) first_own_seq: u64,
     pub(super) recovery: Option<EventRecovery>,
-    /// Highest number of this node's events that other members hold and this disk has lost, as far
-    /// as reported.
-    pub(super) highest_lost: u64,
+    /// `true` once a member has reported events of this node that the disk has lost.
+    pub(super) has_gone_back: bool,
     pub(super) copies: EventCopies,
     pub(super) aggregator: Aggregator,
     schedule: Schedule,
@@ -101,7 +100,7 @@ impl EventStore {
             pending_log_events: VecDeque::new(),
             first_own_seq: 1,
             recovery: None,
-            highest_lost: 0,
+            has_gone_back: false,
             copies: EventCopies::new(durable),
             aggregator: Aggregator::default(),
             schedule,
@@ -278,9 +277,9 @@ impl EventStore {
     }
 
     /// Handles a message of a member about events.
-    pub fn on_event_sync(&mut self, from: NodeId, sync: &EventSync, out: &mut Outbox) {
+    pub fn on_event_sync(&mut self, now: Now, from: NodeId, sync: &EventSync, out: &mut Outbox) {
         let EventSync::Ack(last) = sync;
-        self.detect_lost_events(*last, out);
+        self.detect_lost_events(now, *last, out);
         self.copies.on_ack(from, *last, self.copies.durable(self.me));
     }
 

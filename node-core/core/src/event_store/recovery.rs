@@ -1,5 +1,5 @@
-//! Recovery of this node's events after the loss of its disk: events held by other members are
-//! fetched before new ones get a number.
+//! Recovery of this node's events after its disk was lost or went back in time: events held by
+//! other members are fetched before new ones get a number.
 
 use std::time::Duration;
 
@@ -29,17 +29,23 @@ impl EventStore {
     const QUIET_PERIOD: Duration = Duration::from_secs(3);
     /// Maximum number of events that are buffered during the recovery; they take some megabytes.
     const MAX_BUFFERED: usize = 10_000;
+    /// Highest number that is believed of a member, so that the numbers after it cannot overflow.
+    const MAX_REPORTED_SEQ: u64 = 1 << 62;
 
     /// Numbers new events from `from` on; if earlier events may exist that this disk lacks, they
     /// are fetched first.
     #[must_use]
     pub fn with_next_number(mut self, now: Now, from: u64) -> Self {
+        self.begin_recovery(now, from);
+        self
+    }
+
+    fn begin_recovery(&mut self, now: Now, from: u64) {
         self.first_own_seq = from;
         if self.next(self.me) < from {
             let until = now.at + Self::FIRST_RECOVERY_TIMEOUT;
             self.recovery = Some(EventRecovery { until, event_kinds: Vec::new() });
         }
-        self
     }
 
     /// Returns `true` during the recovery, while no event gets a number.
@@ -73,10 +79,11 @@ impl EventStore {
 
     /// Handles a report that another member holds events of this node up to `last`. Events are
     /// published only once they are on disk, so a missing event shows that the disk lost its latest
-    /// data.
-    pub(super) fn detect_lost_events(&mut self, last: u64, out: &mut Outbox) {
-        if self.recovery.is_none() && last >= self.next(self.me) && last > self.highest_lost {
-            self.highest_lost = last;
+    /// data, as in a restore from an image. The missing events are then fetched.
+    pub(super) fn detect_lost_events(&mut self, now: Now, last: u64, out: &mut Outbox) {
+        if self.recovery.is_none() && (self.next(self.me)..Self::MAX_REPORTED_SEQ).contains(&last) {
+            self.has_gone_back = true;
+            self.begin_recovery(now, last + 1);
             out.effect(Effect::OwnEventsLost { last });
         }
     }

@@ -412,7 +412,7 @@ impl Store {
     }
 
     fn receive_ack(&mut self, from: NodeId, last: u64) {
-        self.events.on_event_sync(from, &EventSync::Ack(last), &mut self.out);
+        self.events.on_event_sync(self.now, from, &EventSync::Ack(last), &mut self.out);
     }
 
     /// Completes the pending writes, and returns the events among them.

@@ -374,7 +374,7 @@ impl Node {
                 self.migration.on_move(now, from, message, context, &mut self.out);
             }
             Message::Repair(SyncMessage::Changes(delta)) => self.on_delta(now, from, delta),
-            Message::Events(sync) => self.events.on_event_sync(from, &sync, &mut self.out),
+            Message::Events(sync) => self.events.on_event_sync(now, from, &sync, &mut self.out),
             Message::Repair(SyncMessage::Events(batch)) => {
                 self.events.on_chunk(now, from, batch, &mut self.out);
             }

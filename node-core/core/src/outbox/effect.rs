@@ -70,7 +70,7 @@ pub enum Effect {
     /// Drops expired events, oldest first, from the start of every origin; ends in `EventsDropped`.
     DropEvents(Expiry),
     /// Reports that the disk lost the latest events of this node. Remote members hold its events up
-    /// to `last`, and the store must accept no more.
+    /// to `last`, and the node fetches them.
     OwnEventsLost {
         /// Latest sequence number held by remote members.
         last: u64,

@@ -74,7 +74,9 @@ impl Driver {
                 });
             }
             Effect::DropEvents(expiry) => self.parts.store.drop_events(expiry).await,
-            Effect::OwnEventsLost { last } => self.parts.store.report_missing_events(last).await,
+            Effect::OwnEventsLost { last } => {
+                tracing::warn!(last, "the disk went back in time: fetching own events");
+            }
             Effect::StartAgent { spec, epoch, token } => self.start_agent(spec, epoch, token),
             Effect::ProposeNameLease { ticket, command } => {
                 self.lease_tasks.propose_name_lease(ticket, command, &self.results);

@@ -177,29 +177,6 @@ async fn log_truncated_within_an_incarnation_counts_as_a_stale_database() {
     assert!(matches!(refused_damage(&crash_folder).await, Damage::Older));
 }
 
-/// Events are published only after they are on disk. A database without them has therefore lost its
-/// tail.
-#[tokio::test]
-async fn database_missing_own_events_that_peers_hold_stays_refused() {
-    let folder = Folder::new();
-    fill_database(&folder).await;
-    let (mut store, _) = open(&folder.database()).await;
-
-    store.store.report_missing_events(5).await;
-
-    wait_until_damaged(&store).await;
-    let Some(StoreFault::Damaged { reason }) = store.store.fault() else { panic!("sound") };
-    assert!(reason.contains("number 5") && reason.contains("up to 3"), "{reason}");
-    store.append(1, vec![event(A, 4, 4, started())]).await;
-    assert!(matches!(&store.notifications(1).await[0], StoreEvent::Failed { .. }));
-    store.close().await;
-    wait_until_closed(&folder.database()).await;
-    assert!(matches!(refused_damage(&folder).await, Damage::Older));
-    quarantine_database(&folder.database(), A, NOW).await.unwrap();
-    let (_store, loaded) = open(&folder.database()).await;
-    assert!(loaded.events_from > 5, "{}", loaded.events_from);
-}
-
 /// Flips a bit that leaves the event readable.
 #[tokio::test]
 async fn altered_event_is_detected() {

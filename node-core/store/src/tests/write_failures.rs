@@ -72,7 +72,7 @@ async fn damaged_database_issues_no_incarnation() {
     let folder = Folder::new();
     let (store, _) = open(&folder.database()).await;
 
-    store.store.report_missing_events(5).await;
+    store.store.on_damage("a bad page".to_owned());
 
     assert!(store.next_incarnation().await.is_err());
 }

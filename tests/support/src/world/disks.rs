@@ -1,13 +1,11 @@
 //! Faults of whole disks: the return to an earlier image, and the replacement of a machine.
 
-use std::time::Duration;
-
 use covey_types::Name;
 
 use crate::{
-    disk::{Disk, RestoredDatabase},
+    disk::Disk,
     machine::Machine,
-    world::{Recovery, World, data::StoredAgent},
+    world::{World, data::StoredAgent},
 };
 
 /// Database and data folders of a machine at one instant.
@@ -19,11 +17,6 @@ pub struct DiskImage {
 }
 
 impl World {
-    /// Time until a person quarantines a refused database, as its problem advises.
-    const QUARANTINE_DELAY: Duration = Duration::from_secs(3);
-    /// Event numbers that the store reserves beyond the last one that it knows.
-    const RESERVED_EVENTS: u64 = 1_000_000;
-
     /// Returns an image of a machine's disk, without the writes in flight.
     #[must_use]
     pub fn save_image(&self, machine: usize) -> DiskImage {
@@ -37,7 +30,7 @@ impl World {
     /// Switches the machine of an image off, and returns its disk to the image.
     pub fn restore_image(&mut self, DiskImage { machine, mut disk, agents }: DiskImage) {
         self.power_off(machine);
-        disk.restored.get_or_insert(RestoredDatabase::InUse);
+        disk.is_restored = true;
         *self.disk_mut(machine) = disk;
         self.data.agents.retain(|(index, _), _| *index != machine);
         self.data.agents.extend(agents);
@@ -53,24 +46,5 @@ impl World {
         self.ids.insert(id, machine);
         let slot = self.machine_mut(machine);
         (slot.id, slot.key, slot.disk) = (id, key, disk);
-    }
-
-    /// Rejects all further writes, as the store does when members have the node's events up to
-    /// `last` and it has not. The next start finds the database quarantined.
-    pub(super) fn refuse_database(&mut self, machine: usize, last: u64) {
-        let disk = self.disk_mut(machine);
-        disk.restored = Some(RestoredDatabase::Refused);
-        disk.full = true;
-        disk.events_from = last + Self::RESERVED_EVENTS;
-        self.recover_after(Self::QUARANTINE_DELAY, Recovery::Quarantine(machine));
-    }
-
-    /// Restarts a node that runs with a refused database.
-    pub(super) fn quarantine(&mut self, machine: usize) {
-        let Machine { disk, powered, .. } = self.machine(machine);
-        if *powered && disk.restored == Some(RestoredDatabase::Refused) {
-            self.kill(machine);
-            self.boot(machine);
-        }
     }
 }

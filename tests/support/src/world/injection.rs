@@ -24,8 +24,6 @@ pub(crate) enum Recovery {
     Boot(usize),
     /// Restarts the process and frees the disk.
     Restart(usize),
-    /// Restarts the process with an empty database.
-    Quarantine(usize),
     Thaw(usize),
     /// Wakes a machine from its sleep. The flag is `true` if the monotonic clock stopped during the
     /// sleep.
@@ -74,7 +72,6 @@ impl World {
         let (weight, max_agents) = share.unwrap_or((defaults.weight, defaults.max_agents));
         let wall = self.local_time(index).wall;
         let machine = self.machine_mut(index);
-        machine.disk.quarantine_if_refused();
         machine.disk.incarnation = Incarnation(wall.0.max(machine.disk.incarnation.0 + 1));
         let disk = &machine.disk;
         Restore {
@@ -90,7 +87,7 @@ impl World {
                 writes_since: disk.writes_since,
                 locals: disk.locals.clone().into_iter().collect(),
                 event_extents: disk.event_extents.clone(),
-                events_from: disk.events_from,
+                events_from: 1,
                 events: disk.recent(),
                 addresses: Vec::new(),
             },
@@ -353,7 +350,6 @@ impl World {
                 self.boot(index);
                 self.restarts.remove(&index);
             }
-            Recovery::Quarantine(index) => self.quarantine(index),
             Recovery::Thaw(index) => self.thaw(index),
             Recovery::Wake(index, clock_paused) => self.wake_up(index, clock_paused),
             Recovery::RestoreLink(cut) => self.restore_link(cut),

@@ -308,11 +308,9 @@ impl World {
                 let input = Input::EventsDropped { firsts, more };
                 self.after(delay, SimEvent::Deliver { machine, boot_count, input });
             }
-            Effect::OwnEventsLost { last } if self.machine(machine).disk.restored.is_some() => {
-                self.refuse_database(machine, last);
-            }
             Effect::OwnEventsLost { last } => assert!(
-                self.setup.planted == Some(Planted::EarlyAcknowledgement),
+                self.machine(machine).disk.is_restored
+                    || self.setup.planted == Some(Planted::EarlyAcknowledgement),
                 "E2: others hold events of machine {machine:?} up to {last}, and its disk does not"
             ),
             Effect::ProposeNameLease { ticket, command } => {

@@ -67,7 +67,7 @@ fn numbering_is_unchanged_if_nothing_was_lost() {
 /// An event is published only after it is on disk. If a peer has an event that this disk lacks, the
 /// disk has therefore lost its tail.
 #[test]
-fn disk_that_lost_its_latest_events_is_detected() {
+fn disk_that_lost_its_latest_events_fetches_them_and_continues() {
     let mut store = store_numbering_from(1);
     store.append(started());
     store.sync();
@@ -80,9 +80,15 @@ fn disk_that_lost_its_latest_events_is_detected() {
 
     store.receive_ack(OTHER, 3);
     store.receive_digest(THIRD, 3);
-    store.receive_digest(THIRD, 4);
+    store.append(started());
+    store.receive_batch(THIRD, vec![event(ME, 2, None)]);
 
-    assert_eq!(store.take_reported_losses(), [3, 4], "each detected loss is reported once");
+    assert_eq!(store.take_reported_losses(), [3], "the loss is reported once");
+    assert_eq!(numbers(&store.sync()), [2]);
+    store.wait(Duration::from_secs(3));
+    let new_events = store.sync();
+    assert_eq!(numbers(&new_events), [4, 5]);
+    assert_eq!(new_events[0].payload, EventKind::EventsLost { from: 3, to: 3 });
 }
 
 /// A known loss of a disk is not reported again.
