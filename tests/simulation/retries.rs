@@ -2,7 +2,12 @@
 
 use std::{slice, time::Duration};
 
-use covey_core::{Command, Input, node::AgentHealth, problems::ProblemKind};
+use covey_core::{
+    Command, Input,
+    migration::HandOverReason,
+    node::AgentHealth,
+    problems::{Operation, ProblemKind},
+};
 use covey_sim::{World, workload};
 use covey_types::{
     Name,
@@ -150,6 +155,25 @@ fn stopping_node_waits_for_a_slow_copy() {
 
     assert!(all_run(&mut world, slice::from_ref(&notes), MINUTE));
     assert_eq!(world.count(&notes), Some(2));
+}
+
+#[test]
+fn agent_runs_again_if_its_standby_first_refuses_during_a_stop() {
+    let (mut world, notes, first) = cluster_with_notes(0, 2);
+    let stakes = |world: &World| world.node(first).unwrap().data_at_stake(&Operation::Stop);
+    world.full_disks.insert(1 - first);
+    assert!(world.call(first, &notes).is_some());
+    assert!(stakes(&world).is_empty());
+
+    let before = HandOverReason::Shutdown;
+    let ticket = world.command(first, Command::HandOver { before, limit: MINUTE });
+    world.run_for(SOON * 2);
+    assert!(world.reply(ticket).is_some());
+    assert!(!stakes(&world).is_empty());
+    world.command(first, Command::EndHandOver);
+
+    assert!(all_run(&mut world, slice::from_ref(&notes), SOON));
+    assert_eq!((machine_of(&world, &notes), world.count(&notes)), (first, Some(2)));
 }
 
 /// Returns a cluster with a running agent that has one write, and the machine of that agent.

@@ -16,7 +16,7 @@ use covey_state::cluster_state::ClusterState;
 use covey_types::{ContentId, NodeId, certificate::Role};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use tokio::{io::AsyncWriteExt as _, task::spawn_blocking};
+use tokio::{io::AsyncWriteExt as _, task::spawn_blocking, time::Instant};
 
 use crate::base::{
     Base,
@@ -34,6 +34,8 @@ pub(crate) struct Content {
     net: Net,
     /// Trees that this node keeps and that the last repair could not complete.
     damaged: Arc<Mutex<Vec<DamagedTree>>>,
+    /// Time at which objects were last sent to a member.
+    last_sent: Arc<Mutex<Option<Instant>>>,
 }
 
 /// Purpose of a tunnel between two content stores.
@@ -88,7 +90,7 @@ pub(crate) fn start(base: &Base, content: &Content) {
 impl Content {
     /// Creates the content service from the local store and the network of members.
     pub(crate) fn new(store: ContentStore, net: Net) -> Self {
-        Self { store, net, damaged: Arc::default() }
+        Self { store, net, damaged: Arc::default(), last_sent: Arc::default() }
     }
 
     /// Announces this node as a holder of all trees that it keeps. Other members forget the
@@ -124,6 +126,11 @@ impl Content {
     /// Returns the kept trees that lack an object which no reachable member has.
     pub(crate) fn damaged(&self) -> Vec<DamagedTree> {
         self.damaged.lock().clone()
+    }
+
+    /// Returns the time at which objects were last sent to a member; `None` if none ever were.
+    pub(crate) fn last_sent(&self) -> Option<Instant> {
+        *self.last_sent.lock()
     }
 
     /// Announces this node as a holder of a tree.
@@ -253,6 +260,7 @@ impl Content {
                     response.append(&mut bytes);
                 }
                 tunnel.write_all(&response).await?;
+                *self.last_sent.lock() = Some(Instant::now());
             }
             tunnel.flush().await?;
         }

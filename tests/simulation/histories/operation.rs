@@ -70,8 +70,8 @@ impl Operation {
         while self.outcome.is_none() {
             match self.try_stage(world) {
                 Ok(false) if world.now() < self.since + STEP_TIMEOUT => return,
-                Ok(false) => self.outcome = Some(Outcome::Failed("timed out".to_owned())),
-                Err(error) => self.outcome = Some(Outcome::Failed(error)),
+                Ok(false) => self.fail(world, "timed out".to_owned()),
+                Err(error) => self.fail(world, error),
                 Ok(true) => {
                     self.stages.pop_front();
                     self.since = world.now();
@@ -79,6 +79,14 @@ impl Operation {
                 }
             }
         }
+    }
+
+    fn fail(&mut self, world: &mut World, error: String) {
+        let is_stop = matches!(self.stages.back(), Some(Stage::Send(Command::Leave)));
+        if is_stop && world.node(self.from).is_some() {
+            world.command(self.from, Command::EndHandOver);
+        }
+        self.outcome = Some(Outcome::Failed(error));
     }
 
     /// Returns `true` if the first stage is complete.
@@ -165,6 +173,12 @@ fn stages(
         UserCommand::AcceptLoss => vec![Stage::Send(Command::AcceptDataLoss { name })],
         UserCommand::Shutdown => {
             vec![
+                Stage::AwaitCopies,
+                Stage::Check(problems::Operation::Stop),
+                Stage::Send(Command::HandOver {
+                    before: HandOverReason::Shutdown,
+                    limit: STEP_TIMEOUT,
+                }),
                 Stage::AwaitCopies,
                 Stage::Check(problems::Operation::Stop),
                 Stage::Send(Command::Leave),

@@ -3,7 +3,7 @@
 use std::{path::Path, pin::pin, time::Duration};
 
 use covey_core::Node;
-use covey_node::control::{GetStatus, ListAgents, StopNode, endpoint::Endpoint};
+use covey_node::control::{ListAgents, StopNode, endpoint::Endpoint};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::{
@@ -18,7 +18,7 @@ const STOP_TIMEOUT: Duration = Node::COPY_TIMEOUT.saturating_add(Duration::from_
 /// Interval at which the node is checked for its exit.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Stops the node and waits for its exit. Fails if the node may have given up a copy of data.
+/// Stops the node and waits for its exit. The node refuses if it would strand data.
 pub(crate) async fn stop(client: &Client, out: &Out, data: &Path, force: bool) -> CliResult<()> {
     let mut shutdown = pin!(shut_down(client, data, force));
     if let Ok(result) = timeout(PROGRESS_DELAY, &mut shutdown).await {
@@ -30,9 +30,8 @@ pub(crate) async fn stop(client: &Client, out: &Out, data: &Path, force: bool) -
 }
 
 async fn shut_down(client: &Client, data: &Path, force: bool) -> CliResult<()> {
-    // Failures of these requests are ignored, so that a node in any state can be stopped.
-    let mut agents = client.request(&ListAgents {}).await.unwrap_or_default();
-    let node = client.request(&GetStatus {}).await.ok().map(|status| status.node);
+    // A failure of this request is ignored, so that a node in any state can be stopped.
+    let agents = client.request(&ListAgents {}).await.unwrap_or_default();
     let stop_ms = agents.iter().map(|agent| agent.stop_ms).max().unwrap_or(0);
     client.request_within(&StopNode { force }, client::MAX_TIMEOUT).await?;
 
@@ -43,17 +42,5 @@ async fn shut_down(client: &Client, data: &Path, force: bool) -> CliResult<()> {
         }
         sleep(POLL_INTERVAL).await;
     }
-
-    // A stopping node answers no requests, but it gives up no copy before its timeout.
-    agents.retain(|agent| agent.should_run && agent.node == node && agent.data.is_some());
-    if force || agents.is_empty() || start.elapsed() + PROGRESS_DELAY < Node::COPY_TIMEOUT {
-        return Ok(());
-    }
-    let names: Vec<&str> = agents.iter().map(|agent| agent.id.as_str()).collect();
-    Err(CliError::Failed(format!(
-        "Covey has stopped, but the newest data of {} may not have reached another computer in \
-         time. Nothing is lost. If `covey status` there shows an agent that waits, start Covey \
-         here again to finish the copy.",
-        names.join(", ")
-    )))
+    Ok(())
 }

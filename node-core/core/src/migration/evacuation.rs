@@ -31,7 +31,7 @@ pub(super) enum EvacuationDeadline {
     Drain(Wall),
     /// Graceful leave.
     Leave(Instant),
-    /// Hand-over by a node that keeps running; no agent is stopped at the deadline.
+    /// Hand-over by a node that keeps running; only a shutdown stops agents at the deadline.
     HandOver(HandOverReason, Instant),
 }
 
@@ -40,7 +40,7 @@ impl EvacuationDeadline {
     pub(super) fn cause(self) -> MoveCause {
         match self {
             Self::Drain(_) => MoveCause::Drain,
-            Self::Leave(_) => MoveCause::Shutdown,
+            Self::Leave(_) | Self::HandOver(HandOverReason::Shutdown, _) => MoveCause::Shutdown,
             Self::HandOver(HandOverReason::Sleep, _) => MoveCause::Sleep,
             Self::HandOver(HandOverReason::Departure, _) => MoveCause::LeftCluster,
         }
@@ -56,6 +56,9 @@ pub enum HandOverReason {
     /// The node is about to leave its cluster. The agents that it owns are not handed over, because
     /// they move with it to the new cluster.
     Departure,
+    /// The node is about to stop, unless that would strand data. Only agents with data are handed
+    /// over, except those that travel with the computer.
+    Shutdown,
 }
 
 /// Evacuation of all agents of this node.
@@ -163,7 +166,7 @@ impl Evacuation {
         self.retries.retain(|_, at| *at > now.at);
         self.count_stopped(&local_agents);
         if let EvacuationDeadline::HandOver(reason, _) = self.until {
-            if self.is_published || self.is_late(now) {
+            if self.is_published || self.is_late(now) && reason != HandOverReason::Shutdown {
                 return;
             }
             // A hand-over concerns only the agents that are moving already, and those that must
@@ -174,6 +177,9 @@ impl Evacuation {
                     desired_state(view.gossip, name).is_some_and(|desired| match reason {
                         HandOverReason::Sleep => !travels_from(me, &desired, view),
                         HandOverReason::Departure => desired.intent.owner != me,
+                        HandOverReason::Shutdown => {
+                            desired.spec.data.is_some() && !travels_from(me, &desired, view)
+                        }
                     });
                 is_moving || must_leave && context.successor(name, me).is_some()
             });

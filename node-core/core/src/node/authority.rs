@@ -92,6 +92,7 @@ impl Command {
             | Self::SetPortable { .. }
             | Self::SetHome { .. }
             | Self::HandOver { .. }
+            | Self::EndHandOver
             | Self::Crdt(CrdtCommand::Variable { reach: CrdtScope::Local, .. })
             | Self::NoteSettings { .. }
             | Self::NoteGuard { .. } => RequiredRole::OwnUser,
@@ -146,7 +147,12 @@ impl Node {
             RequiredRole::Role(_) | RequiredRole::OwnUser => {}
         }
         match &self.read_only {
-            Some(reason) if !matches!(command, Command::Leave | Command::HandOver { .. }) => {
+            Some(reason)
+                if !matches!(
+                    command,
+                    Command::Leave | Command::HandOver { .. } | Command::EndHandOver
+                ) =>
+            {
                 Err(CommandError::ReadOnly { reason: reason.clone() })
             }
             Some(_) | None => Ok(()),
@@ -291,6 +297,7 @@ impl Node {
             Command::HandOver { before, limit } => {
                 return Ok(self.begin_hand_over(ticket, before, limit));
             }
+            Command::EndHandOver => self.end_hand_over(),
             Command::BeginGeneration { generation, revision } => {
                 self.begin_generation(now, actor, generation, revision);
             }

@@ -125,6 +125,8 @@ pub enum Command {
     /// Hands over the agents that another node can run, and replies once the members know, or after
     /// `limit`; the remaining agents keep running.
     HandOver { before: HandOverReason, limit: Duration },
+    /// Accepts agents again after a hand-over for a stop that does not take place.
+    EndHandOver,
     /// Cordons a node, or uncordons it, which ends its drain.
     Cordon {
         node: NodeId,

@@ -35,7 +35,7 @@ impl GracefulLeave {
     /// Comparisons per member. Records sent during the first have arrived by the end of the second.
     const COMPARISONS: u8 = 2;
     /// Maximum duration without a copy: five times the timeout of a lost comparison.
-    const TIMEOUT: Duration = Duration::from_secs(5);
+    pub(super) const TIMEOUT: Duration = Duration::from_secs(5);
 
     /// Returns the time at which the leave completes, unless a copy is in progress.
     pub(super) fn until(&self) -> Instant {

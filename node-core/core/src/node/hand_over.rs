@@ -1,5 +1,5 @@
-//! Hand-over of the agents of a node that keeps running: before a sleep, or before it leaves its
-//! cluster.
+//! Hand-over of the agents of a node that keeps running: before a sleep or a stop, or before it
+//! leaves its cluster.
 
 use std::time::Duration;
 
@@ -9,8 +9,8 @@ use covey_types::{
 };
 
 use crate::{
-    migration::{HandOverReason, MigrationContext},
-    node::{Node, machine::local_view},
+    migration::{HandOverReason, Migration, MigrationContext},
+    node::{Node, graceful_leave::GracefulLeave, machine::local_view},
     outbox::CommandOutcome,
 };
 
@@ -44,15 +44,23 @@ impl Node {
         self.finish_hand_over();
         let until = self.now.at + limit;
         self.hand_over = Some(PendingHandOver { ticket, reason, until });
-        self.migration.hand_over(reason, until, &mut self.out);
+        let hand_offs_until = match reason {
+            HandOverReason::Shutdown => self.now.at + Migration::LEAVE_TIMEOUT,
+            HandOverReason::Sleep | HandOverReason::Departure => until,
+        };
+        self.migration.hand_over(reason, hand_offs_until, &mut self.out);
         None
     }
 
     /// Waits for the members to learn of the agents that have left.
     pub(super) fn on_handed_over(&mut self, now: Now) {
-        if let Some(PendingHandOver { until, .. }) = self.hand_over {
-            self.await_sync(now, None, until);
-        }
+        let Some(PendingHandOver { reason, until, .. }) = self.hand_over else { return };
+        let until = match reason {
+            // The caller waits for the copies, since only the shell sees their progress.
+            HandOverReason::Shutdown => now.at + GracefulLeave::TIMEOUT,
+            HandOverReason::Sleep | HandOverReason::Departure => until,
+        };
+        self.await_sync(now, None, until);
     }
 
     /// Ends a hand-over at its deadline.
@@ -62,8 +70,8 @@ impl Node {
         }
     }
 
-    /// Replies to the pending hand-over command. After a hand-over for a sleep, the node accepts no
-    /// agents until it has resumed.
+    /// Replies to the pending hand-over command. After a hand-over for a sleep or a stop, the node
+    /// accepts no agents until [`Self::end_hand_over`].
     pub(super) fn finish_hand_over(&mut self) {
         let Some(PendingHandOver { ticket, reason, .. }) = self.hand_over.take() else { return };
         self.graceful_leave.take_if(|leave| leave.is_for_hand_over());
@@ -83,8 +91,13 @@ impl Node {
     /// Accepts agents again after a sleep, or after a cancelled one.
     pub(super) fn end_sleep(&mut self) {
         if self.hand_over.is_none_or(|pending| pending.reason == HandOverReason::Sleep) {
-            self.finish_hand_over();
-            self.migration.end_hand_over(local_view!(self), &mut self.out);
+            self.end_hand_over();
         }
+    }
+
+    /// Ends any hand-over, and accepts agents again.
+    pub(super) fn end_hand_over(&mut self) {
+        self.finish_hand_over();
+        self.migration.end_hand_over(local_view!(self), &mut self.out);
     }
 }

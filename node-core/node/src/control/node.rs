@@ -9,6 +9,7 @@ use covey_core::{
 };
 use covey_types::{NodeId, agent::ProgramPolicy, certificate::Role};
 use serde::{Deserialize, Serialize};
+use tokio::sync::oneshot;
 use ts_rs::TS;
 
 use super::{ApiResult, Control, ErrorCode, GetSuccession};
@@ -182,8 +183,24 @@ pub(super) async fn home(control: &Control, request: SetHome) -> ApiResult<()> {
 
 pub(super) async fn stop(control: &Control, request: StopNode) -> ApiResult<()> {
     precondition::check(&control.node, Operation::Stop, request.force).await?;
-    control.request_stop();
-    Ok(())
+    if request.force {
+        control.request_stop();
+        return Ok(());
+    }
+
+    // The task outlasts the client, because a node accepts no agents during an open hand-over.
+    let (reply, outcome) = oneshot::channel();
+    let task_control = control.clone();
+    control.node.parts.tasks.spawn(async move {
+        let result = departure::hand_over_before_stop(&task_control.node).await;
+        if result.is_ok() {
+            task_control.request_stop();
+        }
+        let _client_gone = reply.send(result);
+    });
+
+    // The task ends without a reply only if the node has stopped.
+    Ok(outcome.await.unwrap_or(Ok(()))?)
 }
 
 pub(super) async fn wake(control: &Control, request: WakeNode) -> ApiResult<()> {

@@ -1,12 +1,12 @@
-//! Hand-over of the agents of a running node, before it leaves the cluster or is removed from it.
+//! Hand-over of the agents of a running node, before it stops, leaves the cluster or is removed.
 
 use std::time::Duration;
 
-use covey_core::{Command, Node, migration::HandOverReason};
+use covey_core::{Command, Node, migration::HandOverReason, problems::Operation};
 use covey_types::{Name, NodeId, agent::AgentPhase};
 use tokio::time::{Instant, sleep};
 
-use super::RetireError;
+use super::{RetireError, precondition};
 use crate::{
     NodeHandle,
     base::requests::{AskError, DriverRequest},
@@ -24,11 +24,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// move with the node to its new cluster.
 pub(crate) async fn hand_over_foreign_agents(handle: &NodeHandle) -> Result<(), RetireError> {
     let actor = handle.id();
-    let command = Command::HandOver { before: HandOverReason::Departure, limit: HAND_OVER_TIMEOUT };
-    let queue = handle.messages.request_queue();
     let start = Instant::now();
-    let outcome = queue.request(|reply| DriverRequest::Command { actor, command, reply }).await?;
-    outcome.map_err(AskError::from)?;
+    hand_over(handle, HandOverReason::Departure, HAND_OVER_TIMEOUT).await?;
     let remaining_foreign_agents = move |node: &Node| {
         let mut agents = movable_agents(node, actor);
         agents.retain(|name| node.agent_owner(name) != Some(actor));
@@ -38,6 +35,32 @@ pub(crate) async fn hand_over_foreign_agents(handle: &NodeHandle) -> Result<(), 
     if !agents.is_empty() && start.elapsed() >= HAND_OVER_TIMEOUT {
         return Err(RetireError::HandOverIncomplete { agents });
     }
+    Ok(())
+}
+
+/// Hands over the agents with data, and waits until their last snapshots are on other members. After
+/// an error, the agents may run here again; otherwise the caller must stop the node.
+pub(crate) async fn hand_over_before_stop(handle: &NodeHandle) -> Result<(), RetireError> {
+    let limit = HAND_OVER_TIMEOUT + handle.read(Node::longest_stop_grace).await?;
+    // A full disk can fail either command after it has taken effect, so only the check decides.
+    drop(hand_over(handle, HandOverReason::Shutdown, limit).await);
+
+    let result = precondition::check(handle, Operation::Stop, false).await;
+    if result.is_err() {
+        drop(handle.execute(Command::EndHandOver).await);
+    }
+    result
+}
+
+async fn hand_over(
+    handle: &NodeHandle,
+    before: HandOverReason,
+    limit: Duration,
+) -> Result<(), RetireError> {
+    let (actor, command) = (handle.id(), Command::HandOver { before, limit });
+    let queue = handle.messages.request_queue();
+    let outcome = queue.request(|reply| DriverRequest::Command { actor, command, reply }).await?;
+    outcome.map_err(AskError::from)?;
     Ok(())
 }
 

@@ -10,6 +10,8 @@ use crate::NodeHandle;
 
 /// Time to wait for a replication in progress. A snapshot follows a change within ten seconds.
 const COPY_TIMEOUT: Duration = Duration::from_secs(10);
+/// Longest wait for copies that make progress. A client waits an hour, and a stop waits twice.
+const MAX_COPY_TIME: Duration = Duration::from_mins(25);
 /// Interval between two checks.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -44,10 +46,10 @@ pub(crate) async fn check(
 /// Waits until another node has caught up once with each agent whose data this node is sending. The
 /// agents keep running meanwhile.
 async fn await_copies(handle: &NodeHandle) -> Result<(), RetireError> {
-    let deadline = Instant::now() + Node::COPY_TIMEOUT;
+    let start = Instant::now();
     let mut agents = handle.read(Node::awaited_copies).await?;
     while !agents.is_empty() {
-        if Instant::now() >= deadline {
+        if Instant::now() >= copy_deadline(start, handle.parts.content.last_sent()) {
             let risks = agents.iter().map(|agent| {
                 format!("The newest data of {agent} is still being copied to another computer")
             });
@@ -61,6 +63,12 @@ async fn await_copies(handle: &NodeHandle) -> Result<(), RetireError> {
     Ok(())
 }
 
+/// Returns the end of a wait for copies that began at `start`.
+fn copy_deadline(start: Instant, last_progress: Option<Instant>) -> Instant {
+    let idle_since = last_progress.map_or(start, |at| at.max(start));
+    (idle_since + Node::COPY_TIMEOUT).min(start + MAX_COPY_TIME)
+}
+
 /// Checks the result of the hand-over before a departure. With `force`, an incomplete hand-over is
 /// not an error.
 pub(crate) fn check_hand_over(
@@ -70,5 +78,21 @@ pub(crate) fn check_hand_over(
     match result {
         Err(RetireError::HandOverIncomplete { .. }) if force => Ok(()),
         result => result,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn progress_extends_the_wait_for_a_copy_up_to_a_limit() {
+        let now = Instant::now();
+        let minute = |count| now + Duration::from_mins(count);
+
+        let deadlines =
+            [None, Some(0), Some(10), Some(60)].map(|at| copy_deadline(minute(1), at.map(minute)));
+
+        assert_eq!(deadlines, [3, 3, 12, 26].map(minute));
     }
 }
