@@ -9,7 +9,10 @@ use covey_core::{
 use covey_sim::{World, workload};
 use covey_types::{
     Name,
-    agent::{AgentSpec, DataFolder, Handoff, PlacementStrategy, Port, PortReach, Program, Runtime},
+    agent::{
+        AgentSpec, DataFolder, Handoff, PartitionClass, PlacementStrategy, Port, PortReach,
+        Program, Runtime,
+    },
     network::NetworkId,
 };
 
@@ -72,8 +75,22 @@ fn server_without_its_laptops_is_not_cut_off() {
     world.boot(DESKTOP);
 
     assert!(problems.iter().all(|problem| problem.kind != ProblemKind::CutOff));
-    assert!(all_run(&mut world, &[notes], Duration::from_mins(1) + SOON));
+    assert!(all_run(&mut world, &[notes], SOON));
     assert_eq!(world.node(DESKTOP).unwrap().portable_members().count(), 2);
+}
+
+#[test]
+fn server_without_its_laptops_has_a_majority() {
+    let mut world = home_cluster(0);
+    run(&mut world, PI, |_| Command::SetPortable { portable: Some(true) });
+    let spec = AgentSpec { class: PartitionClass::MajorityOnly, ..workload::spec(name("mail")) };
+    let mail = start(&mut world, DESKTOP, spec, None);
+
+    world.power_off(PI);
+    world.power_off(LAPTOP);
+    world.run_for(SOON * 2);
+
+    assert!(all_run(&mut world, &[mail], SOON));
 }
 
 #[test]

@@ -100,7 +100,7 @@ impl DecisionInputs<'_> {
             let side = self.side();
             if !side.is_majority() {
                 holds.push(HoldReason::Minority(side));
-            } else if side.members > 1 {
+            } else if self.has_remaining_peer() {
                 holds.extend(self.margin(desired.spec).map(HoldReason::Margin));
             }
         }

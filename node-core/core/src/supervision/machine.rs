@@ -272,6 +272,9 @@ impl Supervision {
             InternalEvent::SharedChanged(SharedKey::Secret(_) | SharedKey::SecretReaders(..)) => {
                 self.on_readers_change();
             }
+            InternalEvent::SharedChanged(SharedKey::Portable(_)) => {
+                self.on_partition_change(now, view)
+            }
             InternalEvent::MembersChanged => {
                 self.on_partition_change(now, view);
                 self.on_readers_change();

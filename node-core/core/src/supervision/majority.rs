@@ -143,26 +143,35 @@ impl PartitionTracker {
 /// Partition of the cluster, as seen by one of its nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PartitionSide {
-    /// Reachable members, including this node.
+    /// Reachable ones of `members`.
     pub reachable: usize,
-    /// Members that have not left.
+    /// Members that count.
     pub members: usize,
 }
 
 impl PartitionSide {
-    /// Counts the members.
+    /// Counts the members that have not left. Portable computers count only in a cluster without a
+    /// fixed one, so that their absence stops nothing.
     #[must_use]
-    pub fn of(members: impl Iterator<Item = MemberReachability>) -> Self {
-        let remaining_members =
-            members.filter(|reachability| *reachability != MemberReachability::Left);
-        remaining_members.fold(Self { reachable: 0, members: 0 }, |side, reachability| Self {
-            reachable: side.reachable
-                + usize::from(matches!(
-                    reachability,
-                    MemberReachability::Present | MemberReachability::Resuming
-                )),
-            members: side.members + 1,
-        })
+    pub fn of(
+        members: impl Iterator<Item = (NodeId, MemberReachability)>,
+        view: LocalView<'_>,
+    ) -> Self {
+        let has_fixed = view.roster.iter().any(|(node, _)| !view.is_portable(node));
+        let mut side = Self { reachable: 0, members: 0 };
+        for (node, reachability) in members {
+            if reachability == MemberReachability::Left || has_fixed && view.is_portable(node) {
+                continue;
+            }
+            side.members += 1;
+            side.reachable += usize::from(matches!(
+                reachability,
+                MemberReachability::Present | MemberReachability::Resuming
+            ));
+        }
+
+        // After all fixed computers have left, one of them has to return.
+        Self { members: side.members.max(1), ..side }
     }
 
     /// Returns `true` if no other partition can contain as many members.
@@ -176,7 +185,14 @@ impl DecisionInputs<'_> {
     /// Returns the partition of this node.
     #[must_use]
     pub fn side(&self) -> PartitionSide {
-        PartitionSide::of(self.candidates.iter().map(|candidate| candidate.reachability))
+        let members = self.candidates.iter().map(|member| (member.node, member.reachability));
+        PartitionSide::of(members, self.view)
+    }
+
+    /// Returns `true` if another member, portable or not, has not left.
+    pub(super) fn has_remaining_peer(&self) -> bool {
+        let mut peers = self.candidates.iter().filter(|member| member.node != self.me);
+        peers.any(|member| member.reachability != MemberReachability::Left)
     }
 
     /// Returns the time for which an unreachable member may still run an agent that requires a

@@ -10,6 +10,10 @@ use crate::{
     supervision::{DecisionInputs, DesiredState, HoldReason, desired::intent_stamp, summary_of},
 };
 
+/// Time that a fixed computer gives a portable one to connect after its own start. A laptop does
+/// not boot after a power cut: it answers one of the first dial attempts, or it sleeps or is away.
+const PORTABLE_RETURN_TIME: Duration = Duration::from_secs(10);
+
 impl DecisionInputs<'_> {
     /// Returns the evidence about an absent member; `None` while the member is present.
     #[must_use]
@@ -63,7 +67,12 @@ impl DecisionInputs<'_> {
         let Some(since) = membership.reachable_since(now, node) else {
             return Some(HoldReason::NoRouter(node));
         };
-        let left = (since + Membership::RETURN_TIME).since(now.at);
+
+        let is_unseen_laptop = membership.state(node) == PeerState::Unseen
+            && self.view.is_portable(node)
+            && !self.view.is_portable(self.me);
+        let wait = if is_unseen_laptop { PORTABLE_RETURN_TIME } else { Membership::RETURN_TIME };
+        let left = (since + wait).since(now.at);
         (!left.is_zero()).then_some(HoldReason::MayReturn { node, left })
     }
 

@@ -229,8 +229,8 @@ impl Supervision {
 
     pub(super) fn record_majority(&mut self, now: Now, view: LocalView<'_>, is_spec_change: bool) {
         if self.relations.any_requires_majority() {
-            let members = view.roster.iter().map(|(node, _)| reachability(view, node));
-            self.partition.record_majority(now, PartitionSide::of(members), is_spec_change);
+            let members = view.roster.iter().map(|(node, _)| (node, reachability(view, node)));
+            self.partition.record_majority(now, PartitionSide::of(members, view), is_spec_change);
         }
     }
 
