@@ -3,7 +3,7 @@
 use std::io::{self, IsTerminal as _};
 
 use covey_core::secrets::SecretView;
-use covey_node::control::{ListSecrets, RemoveSecret, SetSecret, ShareSecret};
+use covey_node::control::{ListSecrets, RemoveSecret, RevertSecret, SetSecret, ShareSecret};
 use covey_os::clock;
 use covey_types::{
     Wall,
@@ -35,6 +35,10 @@ pub(super) async fn run(client: &Client, out: &Out, verb: SecretVerb) -> CliResu
             out.done(&format!(
                 "changed the readers of {name}; change its value if one was removed"
             ));
+        }
+        SecretVerb::Revert { name } => {
+            client.request(&RevertSecret { name: name.clone() }).await?;
+            out.done(&format!("reverted {name}; agents get the value at their next start"));
         }
         SecretVerb::Ls => {
             let secrets = client.request(&ListSecrets {}).await?;

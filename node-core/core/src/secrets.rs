@@ -18,8 +18,10 @@ mod command;
 mod envelope;
 mod machine;
 mod read;
+mod values;
 
 pub use command::{MAX_SECRETS, remove, seal, set, share};
 pub use envelope::Envelope;
 pub use machine::Secrets;
-pub use read::{MissingSecret, SecretView, exposed, open, views};
+pub use read::{MissingSecret, SecretView, exposed, open, open_values, views};
+pub use values::SecretValues;

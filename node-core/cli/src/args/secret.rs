@@ -34,6 +34,11 @@ pub(crate) enum SecretVerb {
         #[arg(long, conflicts_with = "readers")]
         operators: bool,
     },
+    /// Give a secret the value from before its last change
+    Revert {
+        /// Name of the secret
+        name: SecretName,
+    },
     /// List secrets without their values
     Ls,
     /// Remove a secret

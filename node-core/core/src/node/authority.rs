@@ -304,7 +304,7 @@ impl Node {
             Command::NoteSettings { events } => self.record_settings_changes(actor, events),
             Command::NoteGuard { events } => self.record_guard_events(now, actor, events),
             Command::SetSecret { name, value, audience } => {
-                secrets::set(actor, name, &value, audience, local_view!(self), &mut self.out)?;
+                self.set_secret(actor, name, value, audience)?;
             }
             Command::ShareSecret { name, audience } => {
                 secrets::share(actor, name, audience, local_view!(self), &mut self.out)?;

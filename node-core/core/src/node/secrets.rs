@@ -17,7 +17,7 @@ use crate::{
     outbox::CommandError,
     problems::{ProblemKind, ProblemView, Remedy},
     records::{SharedKey, SharedValue},
-    secrets::{self, Envelope, MissingSecret, SecretView},
+    secrets::{self, Envelope, MissingSecret, SecretValues, SecretView},
     supervision::{AgentOrder, Supervision, needs_restart, stored_agent},
 };
 
@@ -43,11 +43,31 @@ impl Node {
         names: &[SecretName],
     ) -> Result<Vec<(SecretName, SecretValue)>, MissingSecret> {
         let open = |name: &SecretName| {
-            let is_denied = self.local_view().secret_rights().denies_reading(name, self.me);
-            let value = secrets::open(name, &self.key, &self.gossip).filter(|_| !is_denied);
-            value.map(|value| (name.clone(), value)).ok_or_else(|| MissingSecret(name.clone()))
+            let values = self.secret_values(name);
+            values
+                .map(|values| (name.clone(), values.present))
+                .ok_or_else(|| MissingSecret(name.clone()))
         };
         names.iter().map(open).collect()
+    }
+
+    /// Returns the present and the previous value of a secret; `None` if this node cannot read it.
+    #[must_use]
+    pub fn secret_values(&self, name: &SecretName) -> Option<SecretValues> {
+        let is_denied = self.local_view().secret_rights().denies_reading(name, self.me);
+        secrets::open_values(name, &self.key, &self.gossip).filter(|_| !is_denied)
+    }
+
+    /// Executes [`Command::SetSecret`](crate::Command::SetSecret).
+    pub(super) fn set_secret(
+        &mut self,
+        actor: NodeId,
+        name: SecretName,
+        value: SecretValue,
+        audience: Option<Audience>,
+    ) -> Result<(), CommandError> {
+        let values = SecretValues::after(self.secret_values(&name), value);
+        secrets::set(actor, name, values, audience, local_view!(self), &mut self.out)
     }
 
     /// Decrypts an envelope; `None` if it was sealed for another node or another `context`.
@@ -70,7 +90,7 @@ impl Node {
         let keeps_instances = spec.as_ref().is_none_or(|spec| !needs_restart(present, spec));
 
         for (secret, value) in values {
-            secrets::set(actor, secret, &value, None, local_view!(self), &mut self.out)?;
+            self.set_secret(actor, secret, value, None)?;
         }
         if let Some(spec) = spec {
             let order = AgentOrder::update(*spec, &self.gossip)?;
@@ -134,7 +154,8 @@ impl Node {
         let oldest_stamp = Stamp { wall: Wall(0), counter: 0, node: self.me };
         for (name, value, audience) in imported {
             let readers = std::iter::once(self.me);
-            let sealed = secrets::seal(self.me, now.wall, name, value, readers, &mut self.out);
+            let values = SecretValues::after(None, value.clone());
+            let sealed = secrets::seal(self.me, now.wall, name, &values, readers, &mut self.out);
             let audience = SharedValue::SecretReaders(Arc::new(audience.clone()));
             let audience = (SharedKey::SecretReaders(name.clone(), self.me), audience);
             for (key, value) in std::iter::once(audience).chain(sealed) {

@@ -197,7 +197,9 @@ impl Node {
                 names.push(name.as_str());
             }
         }
-        (!names.is_empty()).then(|| format!(", but with the new value of {}", names.join(", ")))
+        let advice = "(to undo that, revert it under Secrets or with `covey secret revert`)";
+        (!names.is_empty())
+            .then(|| format!(", but with the new value of {} {advice}", names.join(", ")))
     }
 }
 

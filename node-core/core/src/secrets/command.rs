@@ -3,16 +3,12 @@
 use std::sync::Arc;
 
 use covey_types::{
-    audience::Audience,
-    certificate::Role,
-    event::EventKind,
-    ids::NodeId,
-    secret::{SecretName, SecretValue},
+    audience::Audience, certificate::Role, event::EventKind, ids::NodeId, secret::SecretName,
     time::Wall,
 };
 
 use super::{
-    cipher,
+    SecretValues, cipher,
     machine::readers,
     read::{reader_lists, secrets, wrapped_keys},
 };
@@ -38,7 +34,7 @@ pub const MAX_SECRETS: usize = 1_000;
 pub fn set(
     actor: NodeId,
     name: SecretName,
-    value: &SecretValue,
+    mut values: SecretValues,
     audience: Option<Audience>,
     view: LocalView<'_>,
     out: &mut Outbox,
@@ -72,8 +68,12 @@ pub fn set(
             out.write_shared(SharedKey::SecretReaders(name.clone(), other), SharedValue::Deleted);
         }
     }
+    // A member that is chosen for the new value alone must not learn the previous one.
+    if readers(owner, &audience, view).any(|reader| rights.denies_reading(&name, reader)) {
+        values.previous = None;
+    }
     let readers = readers(owner, &audience, view);
-    for (key, value) in seal(owner, view.now.wall, &name, value, readers, out) {
+    for (key, value) in seal(owner, view.now.wall, &name, &values, readers, out) {
         out.write_shared(key, value);
     }
     out.event_by(actor, EventKind::SecretSet { name });
@@ -173,7 +173,7 @@ fn write_audience(name: &SecretName, owner: NodeId, audience: Audience, out: &mu
     out.write_shared(key, SharedValue::SecretReaders(Arc::new(audience)));
 }
 
-/// Encrypts `value` under a new key, and wraps that key for each of `readers`. Returns the shared
+/// Encrypts `values` under a new key, and wraps that key for each of `readers`. Returns the shared
 /// values to write.
 ///
 /// `at` is the time of the change.
@@ -181,14 +181,14 @@ pub fn seal(
     owner: NodeId,
     at: Wall,
     name: &SecretName,
-    value: &SecretValue,
+    values: &SecretValues,
     readers: impl Iterator<Item = NodeId>,
     out: &mut Outbox,
 ) -> Vec<(SharedKey, SharedValue)> {
     let key = out.seed();
     let version = u64::from_be_bytes(out.seed().first_chunk().copied().unwrap_or_default());
     let label = cipher::label(name, owner, version);
-    let sealed = cipher::encrypt(key, &label, value.reveal().as_bytes());
+    let sealed = cipher::encrypt(key, &label, &values.encode());
     let secret = Arc::new(SealedSecret { owner, at, version, sealed });
     let entry = (SharedKey::Secret(name.clone()), SharedValue::Secret(Arc::clone(&secret)));
     let reader_keys = readers.filter_map(|reader| wrap(name, &secret, key, reader, out));

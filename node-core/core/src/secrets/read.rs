@@ -11,7 +11,7 @@ use ed25519_dalek::SigningKey;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::cipher;
+use super::{SecretValues, cipher};
 use crate::{
     gossip::GossipState,
     records::{SealedSecret, SharedKey, SharedValue, WrappedKey},
@@ -89,11 +89,20 @@ pub fn exposed(view: LocalView<'_>) -> Vec<SecretName> {
 /// Returns the value of a secret; `None` if the holder of `identity` cannot read it.
 #[must_use]
 pub fn open(name: &SecretName, identity: &SigningKey, gossip: &GossipState) -> Option<SecretValue> {
+    open_values(name, identity, gossip).map(|values| values.present)
+}
+
+/// Returns the values of a secret; `None` if the holder of `identity` cannot read them.
+#[must_use]
+pub fn open_values(
+    name: &SecretName,
+    identity: &SigningKey,
+    gossip: &GossipState,
+) -> Option<SecretValues> {
     let secret = find(name, gossip)?;
     let key = content_key(name, secret, identity, gossip)?;
     let label = cipher::label(name, secret.owner, secret.version);
-    let text = cipher::decrypt(key, &label, &secret.sealed)?;
-    SecretValue::new(String::from_utf8(text).ok()?).ok()
+    SecretValues::decode(cipher::decrypt(key, &label, &secret.sealed)?)
 }
 
 /// Returns the key of a secret's value; `None` if the holder of `identity` has no copy.

@@ -760,6 +760,9 @@ commands! {
     "secret.list" secret::list: ListSecrets => Vec<SecretView>,
         Observer Read "List secrets" "List all secrets without their values."
         ["token", "password", "key", "credentials"];
+    "secret.revert" secret::revert: RevertSecret => (),
+        Operator T1 "Revert a secret" "Give a secret the value from before its last change."
+        ["undo", "previous", "token", "password"];
     "secret.remove" secret::remove: RemoveSecret => (),
         Operator T1 "Remove a secret" "Remove a secret; running agents keep their variable."
         ["delete", "token", "password", "key"];

@@ -43,9 +43,28 @@ pub struct RemoveSecret {
     pub name: SecretName,
 }
 
+/// Gives a secret the value that it had before its last change.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct RevertSecret {
+    pub name: SecretName,
+}
+
 pub(super) async fn set(control: &Control, request: SetSecret) -> ApiResult<()> {
     let SetSecret { name, value, audience } = request;
     control.execute(Command::SetSecret { name, value, audience }).await
+}
+
+pub(super) async fn revert(control: &Control, request: RevertSecret) -> ApiResult<()> {
+    let name = request.name.clone();
+    let previous =
+        control.node.read(move |node| node.secret_values(&request.name)?.previous).await?;
+    let Some(value) = previous else {
+        let reason = format!("{name} has no previous value that this computer can read");
+        return Err(ErrorCode::BadArguments { reason }.into());
+    };
+
+    control.execute(Command::SetSecret { name, value, audience: None }).await
 }
 
 pub(super) async fn share(control: &Control, request: ShareSecret) -> ApiResult<()> {

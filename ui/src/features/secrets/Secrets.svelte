@@ -91,6 +91,13 @@
             Change
           </Button>
           <Confirm
+            action="Revert {name}"
+            sentence="The secret gets the value from before its last change. Agents get it at their next start."
+            reason={changeReason(secret)}
+            line={commandLineOf("secret.revert", name)}
+            onconfirm={() => secrets.revert(name)}>Revert</Confirm
+          >
+          <Confirm
             action="Remove {name}"
             sentence={removal(name, agents)}
             reason={changeReason(secret)}
@@ -149,6 +156,7 @@
 
   .actions {
     display: flex;
+    flex-wrap: wrap;
     gap: var(--space-2);
   }
 

@@ -111,6 +111,7 @@ const LINES = {
   "archive.replay": `covey coordination replay ID`,
   "secret.set": `covey secret set NAME`,
   "secret.share": `covey secret share NAME --for NODE`,
+  "secret.revert": `covey secret revert NAME`,
   "secret.remove": `covey secret rm NAME`,
   "https.create": `covey https on`,
   "https.remove": `covey https off`,

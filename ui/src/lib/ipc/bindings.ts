@@ -7867,6 +7867,11 @@ nonce: string,
 key?: string, };
 
 /**
+ * Gives a secret the value that it had before its last change.
+ */
+export type RevertSecret = { name: string, };
+
+/**
  * Revision of a name's metadata.
  */
 export type Revision = { 
@@ -10547,6 +10552,7 @@ export type Commands = {
   "secret.set": { args: SetSecret; reply: null };
   "secret.share": { args: ShareSecret; reply: null };
   "secret.list": { args: ListSecrets; reply: Array<SecretView> };
+  "secret.revert": { args: RevertSecret; reply: null };
   "secret.remove": { args: RemoveSecret; reply: null };
   "trace.list": { args: ListTraces; reply: TraceList };
   "trace.get": { args: GetTrace; reply: TraceView };
@@ -10829,6 +10835,7 @@ export const COMMANDS = [
   {"description":"Set or change a value that agents get as an environment variable.","keywords":["token","password","key","credentials"],"name":"secret.set","role":"operator","tier":"t0","title":"Set a secret"},
   {"description":"Choose the computers that can read a secret, and run the agents that use it.","keywords":["readers","token","password","access"],"name":"secret.share","role":"operator","tier":"t0","title":"Choose who reads a secret"},
   {"description":"List all secrets without their values.","keywords":["token","password","key","credentials"],"name":"secret.list","role":"observer","tier":"read","title":"List secrets"},
+  {"description":"Give a secret the value from before its last change.","keywords":["undo","previous","token","password"],"name":"secret.revert","role":"operator","tier":"t1","title":"Revert a secret"},
   {"description":"Remove a secret; running agents keep their variable.","keywords":["delete","token","password","key"],"name":"secret.remove","role":"operator","tier":"t1","title":"Remove a secret"},
   {"description":"List the newest traced requests, with their duration and errors.","keywords":["request","latency","span","slow"],"name":"trace.list","role":"observer","tier":"read","title":"List traces"},
   {"description":"Show each step of a request, on all computers, with its time.","keywords":["request","latency","span","slow"],"name":"trace.get","role":"observer","tier":"read","title":"Show a trace"},

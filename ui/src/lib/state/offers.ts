@@ -120,7 +120,7 @@ export const OFFERS: readonly Offer[] = [
     group: "Agents",
     page: "settings",
     query: { tab: "secrets" },
-    commands: ["secret.set", "secret.share", "secret.remove"],
+    commands: ["secret.set", "secret.share", "secret.revert", "secret.remove"],
   },
   {
     group: "Sessions",

@@ -46,6 +46,10 @@ class Secrets {
     return undefined;
   }
 
+  async revert(name: string): Promise<void> {
+    if (await runCommand(`${name} reverted`, "secret.revert", { name })) await this.#reload();
+  }
+
   async remove(name: string): Promise<void> {
     if (await runCommand(`${name} removed`, "secret.remove", { name })) await this.#reload();
   }

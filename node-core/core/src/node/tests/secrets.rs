@@ -110,6 +110,17 @@ fn failed_update_names_the_secrets_that_are_not_set_back() {
     assert!(!is_named(&node));
 }
 
+#[test]
+fn previous_value_outlasts_an_update_and_its_repetition() {
+    let mut node = TestNode::start();
+    update_with_new_token(&mut node, |_| {});
+
+    node.command(Command::SetSecret { name: token(), value: value("new"), audience: None });
+
+    let values = node.node.secret_values(&token()).unwrap();
+    assert_eq!((values.present, values.previous), (value("new"), Some(value("correct horse"))));
+}
+
 /// Starts the agent `a`, and then changes its specification and its secret.
 fn update_with_new_token(node: &mut TestNode, change: impl FnOnce(&mut AgentSpec)) {
     node.command(set_token());

@@ -295,6 +295,12 @@ pub(super) async fn secrets(person: &Person<'_>) {
     person.run("secret.share", json!({ "name": "API_TOKEN", "audience": audience })).await;
     assert_eq!(person.await_row("secret.list", "name", "API_TOKEN").await["audience"], audience);
 
+    person.run("secret.set", json!({ "name": "API_TOKEN", "value": "mistake" })).await;
+    person.run("secret.revert", json!({ "name": "API_TOKEN" })).await;
+    let name = "API_TOKEN".parse().unwrap();
+    let values = person.control.node.read(move |node| node.secret_values(&name)).await;
+    assert_eq!(values.unwrap().unwrap().present.reveal(), value);
+
     person.run("secret.remove", json!({ "name": "API_TOKEN" })).await;
     person.await_no_row("secret.list", "name", "API_TOKEN").await;
 }
