@@ -136,7 +136,8 @@ impl KeyWindow {
     }
 
     /// Returns the responses of a suspended agent whose keys follow `after`, ordered by key, as many
-    /// as fit into a frame. A response that exceeds a frame alone is left out.
+    /// as fit into a frame. A response that exceeds a frame alone becomes [`RpcFault::TooBig`], so
+    /// that its call is not executed again.
     pub(super) async fn export(&self, name: &Name, after: &str) -> Vec<StoredResponse> {
         let mut page = Vec::new();
         let mut len = 0;
@@ -150,9 +151,9 @@ impl KeyWindow {
                 }
                 Some(Err(_)) | None => continue,
             };
-            let response = StoredResponse { key, digest: digest.into(), value, fault };
+            let mut response = StoredResponse { key, digest: digest.into(), value, fault };
             if response.size() > MAX_BODY_LEN {
-                continue;
+                (response.value, response.fault) = (Bytes::new(), Some(RpcFault::TooBig));
             }
             len += response.size();
             if len > MAX_BODY_LEN {
@@ -317,8 +318,8 @@ mod tests {
             window.export(&name, after).await.into_iter().map(|response| response.key).collect()
         };
 
-        assert_eq!(keys(name(), "").await, "a");
-        assert_eq!(keys(name(), "a").await, "cd");
+        assert_eq!(keys(name(), "").await, "ab");
+        assert_eq!(keys(name(), "b").await, "cd");
         assert_eq!(keys(name(), "d").await, "");
         assert_eq!(keys(Name::new("stranger").unwrap(), "").await, "");
     }
