@@ -64,6 +64,8 @@ impl ShellProblems {
             let removal =
                 group.needs_recovery().then(|| survivor::removal_problem(group.cluster()));
             problems.extend(removal.or(survival));
+            let journal = group.damaged_journal();
+            problems.extend(journal.map(|path| survivor::journal_problem(group.cluster(), path)));
             let add_schedule_problems = |state: &ClusterState| {
                 let entries = state.schedules().iter();
                 problems.extend(

@@ -10,7 +10,7 @@ mod journal;
 
 use std::{
     io,
-    path::Path,
+    path::{Path, PathBuf},
     sync::{
         Arc, Weak,
         atomic::{AtomicBool, Ordering},
@@ -42,6 +42,8 @@ use crate::{
 /// Interval between two checks whether the majority is lost, or back: two checks of the failure
 /// detector, whose wake-ups the timer shares.
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
+/// Time for which a damaged journal is reported.
+const DAMAGE_REPORT_TIME: Duration = Duration::from_hours(24);
 /// Pause after a write of the overlay to the disk has failed.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -68,6 +70,8 @@ pub(crate) struct OverlayStore {
     task: Mutex<Option<Task>>,
     /// Set from the evidence of a loss until the return of the other member.
     was_alone: AtomicBool,
+    /// Path and time of the quarantine of a damaged journal.
+    quarantine: Option<(PathBuf, Instant)>,
 }
 
 #[derive(Debug)]
@@ -107,7 +111,11 @@ impl OverlayStore {
             .await
             .map_err(|error| ConsensusError::Disk { path, source: error.into() })?;
         let current = RwLock::new(overlay.map(RunningOverlay::new));
-        Ok(Self { current, journal: Arc::new(journal.into()), ..Self::default() })
+        let quarantine = journal.quarantine_path.clone().map(|path| {
+            tracing::error!(path = %path.display(), "records of jobs are damaged");
+            (path, Instant::now())
+        });
+        Ok(Self { current, quarantine, journal: Arc::new(journal.into()), ..Self::default() })
     }
 
     /// Stops the overlay task and closes the journal, so that no further write reaches the file.
@@ -171,6 +179,13 @@ impl RaftGroup {
     #[must_use]
     pub fn has_overlay(&self) -> bool {
         self.overlay.read(|_| ()).is_some()
+    }
+
+    /// Returns the path to which a damaged journal of the overlay was moved within the last day.
+    #[must_use]
+    pub fn damaged_journal(&self) -> Option<&Path> {
+        let (path, at) = self.overlay.quarantine.as_ref()?;
+        (at.elapsed() < DAMAGE_REPORT_TIME).then_some(path.as_path())
     }
 
     /// Reads tasks and schedules like [`Self::read_local`], with those of the overlay.

@@ -1,6 +1,6 @@
 //! Lack of a majority on the survivor of two computers, which continues alone.
 
-use std::time::Duration;
+use std::{path::Path, time::Duration};
 
 use covey_core::problems::{ProblemKind, ProblemView, Remedy};
 use covey_types::{
@@ -48,6 +48,16 @@ pub(super) fn removal_problem(cluster: ClusterId) -> ProblemView {
     ProblemView::new(ProblemKind::NoQuorum, Subject::Cluster(cluster), text)
         .detail("Settings, locks and exclusive agents wait until you recover without it.")
         .remedy(Remedy::view_recovery())
+}
+
+/// Returns the problem of a damaged journal of the overlay, which is now at `path`.
+pub(super) fn journal_problem(cluster: ClusterId, path: &Path) -> ProblemView {
+    let text = "Records of jobs and schedules were damaged on this computer";
+    ProblemView::new(ProblemKind::OperationFailed, Subject::Cluster(cluster), text).detail(format!(
+        "Check the jobs and schedules from the time without the other computer: they may be \
+         missing, or run again. The damaged file is {}.",
+        path.display()
+    ))
 }
 
 #[cfg(test)]

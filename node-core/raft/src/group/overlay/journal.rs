@@ -25,11 +25,14 @@ pub(super) struct Journal {
     state_len: u64,
     /// Length of all complete records in bytes.
     len: u64,
+    /// Path of the damaged file that [`Self::open`] has set aside.
+    pub(super) quarantine_path: Option<PathBuf>,
 }
 
 impl Journal {
     /// Opens a journal, and returns its overlay, if any. A record that was torn by a power cut was
-    /// never acknowledged, and is dropped. A file with an unreadable state is quarantined.
+    /// never acknowledged, and is dropped. A damaged file is quarantined, and its intact
+    /// beginning is used.
     pub(super) fn open(path: &Path) -> io::Result<(Self, Option<Overlay>)> {
         let bytes = fs::read(path);
         let empty = Self { path: Some(path.to_owned()), ..Self::default() };
@@ -38,11 +41,10 @@ impl Journal {
             bytes => bytes?,
         };
         let mut rest = bytes.as_slice();
+        let quarantine_path = path.with_extension(format!("damaged-{}", clock::wall().0));
         let Some(mut overlay) = take_record::<Overlay>(&mut rest) else {
-            let quarantine_path = path.with_extension(format!("damaged-{}", clock::wall().0));
             fs::rename(path, &quarantine_path)?;
-            tracing::error!(path = %quarantine_path.display(), "records of jobs are damaged");
-            return Ok((empty, None));
+            return Ok((Self { quarantine_path: Some(quarantine_path), ..empty }, None));
         };
         let state_len = (bytes.len() - rest.len()) as u64;
         while let Some(entry) = take_record::<ProposalEntry>(&mut rest) {
@@ -50,7 +52,14 @@ impl Journal {
             // the state.
             drop(overlay.apply(entry));
         }
-        Ok((Self { state_len, len: (bytes.len() - rest.len()) as u64, ..empty }, Some(overlay)))
+
+        let mut journal = Self { state_len, len: (bytes.len() - rest.len()) as u64, ..empty };
+        if has_later_entry(rest) {
+            fs::write(&quarantine_path, &bytes)?;
+            journal.replace(&overlay)?;
+            journal.quarantine_path = Some(quarantine_path);
+        }
+        Ok((journal, Some(overlay)))
     }
 
     /// Appends an entry, and overwrites any partial record that a failed write left behind.
@@ -120,6 +129,15 @@ fn take_record<T: DeserializeOwned>(bytes: &mut &[u8]) -> Option<T> {
     Some(value)
 }
 
+/// Returns `true` if an intact entry follows the first record of `bytes`, which a power cut has
+/// therefore not torn.
+fn has_later_entry(bytes: &[u8]) -> bool {
+    let later = bytes.split_first_chunk().and_then(|(len, rest)| {
+        rest.get(blake3::OUT_LEN..)?.get(usize::try_from(u32::from_le_bytes(*len)).ok()?..)
+    });
+    later.is_some_and(|mut later| take_record::<ProposalEntry>(&mut later).is_some())
+}
+
 #[cfg(test)]
 mod tests {
     use covey_state::{
@@ -160,9 +178,26 @@ mod tests {
         let path = folder.path().join("overlay");
         fs::write(&path, "damaged").unwrap();
 
-        let (_, overlay) = Journal::open(&path).unwrap();
+        let (journal, overlay) = Journal::open(&path).unwrap();
 
         assert!(overlay.is_none() && !path.exists());
-        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
+        assert!(journal.quarantine_path.unwrap().exists());
+    }
+
+    #[test]
+    fn damaged_entry_before_an_intact_one_is_reported_once() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("overlay");
+        let state = encode_record(&Overlay::new(NODE, ClusterState::default())).unwrap();
+        let entry = ProposalEntry::new(NODE, Wall(1), TaskCommand::Submit(Vec::new()));
+        let intact = encode_record(&entry).unwrap();
+        let mut damaged = intact.clone();
+        damaged[10] ^= 1;
+        fs::write(&path, [state, damaged, intact].concat()).unwrap();
+
+        let (journal, overlay) = Journal::open(&path).unwrap();
+
+        assert!(overlay.is_some() && journal.quarantine_path.is_some());
+        assert!(Journal::open(&path).unwrap().0.quarantine_path.is_none());
     }
 }
