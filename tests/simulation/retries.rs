@@ -176,6 +176,24 @@ fn agent_runs_again_if_its_standby_first_refuses_during_a_stop() {
     assert_eq!((machine_of(&world, &notes), world.count(&notes)), (first, Some(2)));
 }
 
+#[test]
+fn interrupted_retirement_leaves_a_problem_whose_remedy_works() {
+    let (mut world, notes, first) = cluster_with_notes(0, 2);
+    let node = world.id(first);
+    world.command(1 - first, Command::Drain { node, deadline: MINUTE });
+    world.run_for(MINUTE);
+    assert_ne!(machine_of(&world, &notes), first);
+
+    world.power_off(1 - first);
+    world.run_for(MINUTE * 2);
+
+    let problems = format!("{:?}", world.node(first).unwrap().problems());
+    assert!(problems.contains("node uncordon"), "{problems}");
+    world.command(first, Command::Cordon { node, on: false });
+    assert!(all_run(&mut world, slice::from_ref(&notes), SOON));
+    assert_eq!(world.count(&notes), Some(1));
+}
+
 /// Returns a cluster with a running agent that has one write, and the machine of that agent.
 fn cluster_with_notes(seed: u64, machines: usize) -> (World, Name, usize) {
     let mut world = World::cluster(setup(seed, machines));

@@ -75,6 +75,13 @@ impl Remedy {
         Self::open(format!("View {name}"), "node ls", &format!("computers/{node}"))
     }
 
+    /// Opens the page of a cordoned node, on which it can be uncordoned.
+    #[must_use]
+    pub fn uncordon(node: NodeId, name: &str) -> Self {
+        let line = format!("node uncordon {}", node.short());
+        Self::open(format!("Allow agents on {name}"), &line, &format!("computers/{node}"))
+    }
+
     /// Quarantines the damaged database of a stopped node.
     #[must_use]
     pub fn quarantine_database() -> Self {

@@ -59,7 +59,9 @@ impl Node {
                 return Some(problem);
             }
             let detail = inputs.sentence(reasons.iter().find(|reason| is_lasting(reason))?);
-            return Some(problem(format!("No computer can run {name}")).detail(detail));
+            let problem = problem(format!("No computer can run {name}")).detail(detail);
+            let remedy = reasons.contains(&HoldReason::Nowhere).then(|| self.uncordon_remedy());
+            return Some(remedy.flatten().into_iter().fold(problem, ProblemView::remedy));
         };
         let problem = problem(format!("{name} cannot start"));
         if let Some(secret) = self.unset_secret(desired) {
@@ -98,6 +100,14 @@ impl Node {
             ProblemView::new(ProblemKind::AgentUnplaced, Subject::Agent(name.clone()), text)
                 .detail(format!("Start {other}, or stop {name} too."));
         Some(problem.remedy(Remedy::resume_agent(other)))
+    }
+
+    /// Returns the remedy for a live member that takes no agents, as after an interrupted retirement.
+    fn uncordon_remedy(&self) -> Option<Remedy> {
+        let is_cordoned =
+            |node: &NodeView| self.membership.is_present(node.id) && node.scheduling.is_some();
+        let node = self.nodes().into_iter().find(is_cordoned)?;
+        Some(Remedy::uncordon(node.id, &node.name))
     }
 
     /// States what has become of the agents of a lost node, in whole sentences; empty if this node
