@@ -66,6 +66,18 @@ impl ContentStore {
         matches!(self.owner_path(owner).try_exists(), Ok(false))
     }
 
+    /// Returns the owners with a readable list of at least one tree. Does not load the index.
+    #[must_use]
+    pub fn owners_on_disk(&self) -> Vec<String> {
+        let read = |path: PathBuf| {
+            let (owner, trees) =
+                wire::decode::<(String, Vec<ContentId>)>(&fs::read(&path).ok()?).ok()?;
+            (path.extension().is_none() && !trees.is_empty()).then_some(owner)
+        };
+        let files = fs::read_dir(self.0.folder.join(OWNERS_FOLDER)).into_iter().flatten().flatten();
+        files.filter_map(|file| read(file.path())).collect()
+    }
+
     /// Ends the effect of [`keep`](Self::keep).
     ///
     /// # Errors

@@ -14,7 +14,7 @@ mod shedding;
 mod unsaved;
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fs, io,
     path::{Path, PathBuf},
     sync::Arc,
@@ -49,6 +49,8 @@ pub(crate) struct DataFolders {
     agents: Mutex<BTreeMap<Name, Arc<AgentEntry>>>,
     /// Numbers of snapshots that were deleted for room, and are not reported yet.
     shed_counts: Mutex<BTreeMap<Name, u64>>,
+    /// Agents with snapshots in the store but no directory, as on a disk that is not mounted.
+    missing: Mutex<BTreeSet<Name>>,
 }
 
 /// Locks and catalog of one agent. The locks are taken in the order of the fields.
@@ -100,6 +102,8 @@ const DISCARDED: &str = "discarded";
 /// Name of the folder in which the files of a program wait for their installation.
 const SENT: &str = "sent";
 const CATALOG: &str = "catalog.json";
+/// Prefix of the owners of snapshots in the content store.
+const OWNER_PREFIX: &str = "data/";
 
 impl DataFolders {
     /// Reads the catalogs below `root`.
@@ -120,6 +124,7 @@ impl DataFolders {
             proxy,
             agents: Mutex::default(),
             shed_counts: Mutex::default(),
+            missing: Mutex::default(),
         };
         folders.load_catalogs();
         folders
@@ -180,6 +185,10 @@ impl DataFolders {
         exclude: &[String],
         owners: FileOwners,
     ) -> io::Result<DataOutcome> {
+        if self.load_if_missing(name)? {
+            return Err(io::Error::other("it has appeared since this start was planned"));
+        }
+
         let agent_entry = self.agent_entry(name);
         let path = self.agent_path(name);
         let mut folder = agent_entry.folder.lock();
@@ -436,6 +445,7 @@ impl DataFolders {
         name: &Name,
         change: impl FnOnce(&mut Catalog),
     ) -> io::Result<Arc<Catalog>> {
+        self.load_if_missing(name)?;
         let agent_entry = self.agent_entry(name);
         let path = self.agent_path(name);
         let _writing = agent_entry.writing.lock();
@@ -455,10 +465,16 @@ impl DataFolders {
             .chain(new_trees.iter().filter(|tree| !old_trees.contains(tree)))
             .copied()
             .collect();
+
+        create_private(&path)?;
+        if old_catalog.revision == 0 {
+            // Kept trees without a catalog count as a loss, so no crash may leave that state.
+            volume::replace(&path.join(CATALOG), &serde_json::to_vec(&*old_catalog)?)?;
+            self.root.ancestors().take(2).try_for_each(covey_os::folder::sync)?;
+        }
         if all_trees != old_trees {
             self.content.keep(&owner, &all_trees).map_err(io::Error::other)?;
         }
-        create_private(&path)?;
         volume::replace(&path.join(CATALOG), &serde_json::to_vec(&catalog)?)?;
         let catalog = Arc::new(catalog);
         *agent_entry.catalog.write() = Arc::clone(&catalog);
@@ -575,7 +591,7 @@ impl DataFolders {
 
 /// Returns the owner of an agent's snapshots in the content store.
 fn owner_of(name: &Name) -> String {
-    format!("data/{name}")
+    format!("{OWNER_PREFIX}{name}")
 }
 
 fn snapshot_trees(catalog: &Catalog) -> Vec<ContentId> {

@@ -141,6 +141,25 @@ async fn snapshots_outlast_a_damaged_catalog() {
 }
 
 #[tokio::test]
+async fn agent_waits_for_the_disk_with_its_data() {
+    let (_store_folder, content) = store(1 << 30);
+    let mut world = computer(1, &content);
+    let first = run_instance(&mut world, 1, &empty_start(), 1).await;
+    let [disk, mount_point] = ["data", "mount"].map(|name| world.folder.path().join(name));
+    let config = config(world.folder.path().join("restarted/agents"));
+    let (node, data_dir) = (NodeId([1; 32]), mount_point.clone());
+    (world.host, world.events) = Host::start(HostConfig { content, node, data_dir, ..config });
+
+    world.host.start_agent(Arc::new(spec()), Epoch(2));
+    world.host.restore_agent(&name("notes"), Epoch(2), Some(AgentState::from(&empty_start())));
+    let reason = wait_for_exit(&mut world).await;
+    assert!(reason.to_string().contains("mount its disk"), "{reason}");
+
+    fs::rename(disk, mount_point).unwrap();
+    run_instance(&mut world, 3, &first, 2).await;
+}
+
+#[tokio::test]
 async fn excluded_files_outlast_replacements_of_their_folder() {
     let (_store_folder, content) = store(1 << 30);
     let [mut host_a, mut host_b] = [1, 2].map(|node| computer(node, &content));

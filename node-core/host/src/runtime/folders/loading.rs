@@ -1,4 +1,4 @@
-//! Catalogs at the start of the node, and the snapshots of a damaged one.
+//! Catalogs at the start of the node, and the snapshots of a damaged or missing one.
 
 use std::{fs, io, sync::Arc};
 
@@ -7,26 +7,57 @@ use covey_types::{
     agent::{Capture, Catalog, SnapshotCause},
 };
 
-use super::{CATALOG, DataFolders, SnapshotContext, files_of, owner_of};
+use super::{CATALOG, DataFolders, OWNER_PREFIX, SnapshotContext, files_of, owner_of};
 
 impl DataFolders {
     /// Reads all catalogs. A data folder that none lists has an unknown lineage, and the next
     /// instance adopts it.
     pub(super) fn load_catalogs(&self) {
         for entry in fs::read_dir(&self.root).into_iter().flatten().flatten() {
-            let Ok(name) = Name::new(&entry.file_name().to_string_lossy().replace('+', "/")) else {
-                continue;
-            };
-            let Some(mut catalog) = self.read_catalog(&name) else { continue };
-
-            catalog.folder.take_if(|_| matches!(self.path(&name).try_exists(), Ok(false)));
-            catalog.after_restart();
-            if !catalog.snapshots.is_empty() && self.content.lacks_owner(&owner_of(&name)) {
-                tracing::warn!(agent = %name, "content store has lost all snapshots");
-                catalog.lose_snapshots();
+            if let Ok(name) = Name::new(&entry.file_name().to_string_lossy().replace('+', "/")) {
+                self.load_catalog(&name);
             }
-            *self.agent_entry(&name).catalog.write() = Arc::new(catalog);
         }
+
+        let owners = self.content.owners_on_disk();
+        let names =
+            owners.iter().filter_map(|owner| Name::new(owner.strip_prefix(OWNER_PREFIX)?).ok());
+        self.missing.lock().extend(names.filter(|name| !self.agents.lock().contains_key(name)));
+    }
+
+    /// Reads the catalog of an agent whose directory was missing, and then returns `true`.
+    ///
+    /// # Errors
+    ///
+    /// The directory is still missing. The agent must not start empty, nor release its snapshots.
+    pub(super) fn load_if_missing(&self, name: &Name) -> io::Result<bool> {
+        let mut missing = self.missing.lock();
+        if !missing.contains(name) {
+            return Ok(false);
+        }
+
+        let path = self.agent_path(name);
+        if !path.is_dir() {
+            return Err(io::Error::other(format!(
+                "{} is missing: mount its disk. If it is lost, create that folder, and restore a \
+                 snapshot",
+                path.display()
+            )));
+        }
+        self.load_catalog(name);
+        Ok(missing.remove(name))
+    }
+
+    fn load_catalog(&self, name: &Name) {
+        let Some(mut catalog) = self.read_catalog(name) else { return };
+
+        catalog.folder.take_if(|_| matches!(self.path(name).try_exists(), Ok(false)));
+        catalog.after_restart();
+        if !catalog.snapshots.is_empty() && self.content.lacks_owner(&owner_of(name)) {
+            tracing::warn!(agent = %name, "content store has lost all snapshots");
+            catalog.lose_snapshots();
+        }
+        *self.agent_entry(name).catalog.write() = Arc::new(catalog);
     }
 
     /// Reads the catalog of an agent, or recovers its snapshots; `None` if there are none.
@@ -38,8 +69,7 @@ impl DataFolders {
         };
 
         let captures = self.stored_captures(name).unwrap_or_default();
-        // A crash before the first write of a catalog leaves one tree, whose source still exists.
-        if error.kind() == io::ErrorKind::NotFound && captures.len() <= 1 {
+        if error.kind() == io::ErrorKind::NotFound && captures.is_empty() {
             return None;
         }
         tracing::error!(agent = %name, %error, "catalog of a data folder is damaged");
