@@ -129,6 +129,12 @@ fn volume_that_only_the_image_declares_survives_a_move_and_a_name() {
     first.cli_ok(&["agent", "move", "web", first.name()]);
     assert_private_file(first, "/data/note");
 
+    let folder = tempfile::tempdir().unwrap();
+    let mount = format!("{}:/data", folder.path().display());
+    let hidden = first.cli(&[&start[..], &["--replace", "--volume", &mount]].concat());
+    assert!(hidden.code == Some(1) && hidden.stderr.contains("`main.data:/data`"), "{hidden:?}");
+    assert_private_file(first, "/data/note");
+
     first.cli_ok(&[&start[..], &["--replace", "--volume", "notes:/data"]].concat());
     assert_private_file(first, "/data/note");
 }

@@ -31,7 +31,7 @@ use tokio::{
 };
 
 pub use self::measure::AgentMeasure;
-pub use self::requirements::{check_requirement, other_writer};
+pub use self::requirements::{abandoned_folder, check_requirement, other_writer};
 use crate::{
     call::{LocalCall, LocalCallError},
     config::HostConfig,

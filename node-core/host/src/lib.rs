@@ -53,7 +53,7 @@ mod sampler;
 mod sandbox;
 pub mod sharded;
 
-pub use agents::{AgentMeasure, Host, check_requirement, other_writer};
+pub use agents::{AgentMeasure, Host, abandoned_folder, check_requirement, other_writer};
 pub use call::{LocalCall, LocalCallError};
 pub use certificate::CertificateError;
 pub use config::HostConfig;

@@ -1,6 +1,6 @@
 //! Checks of the requirements of agents on this computer.
 
-use covey_types::agent::{AgentSpec, Requirement};
+use covey_types::agent::{AgentSpec, Requirement, Runtime};
 
 use crate::requirement_check::RequirementCheck;
 
@@ -13,4 +13,13 @@ pub async fn check_requirement(requirement: &Requirement) -> RequirementCheck {
 /// `None` if there is none, or no engine answers.
 pub async fn other_writer(spec: &AgentSpec) -> Option<String> {
     crate::runtime::container::writers::other_writer(spec).await
+}
+
+/// Describes a mounted folder on this computer whose files a service would no longer find after an
+/// update from `old` to `new`, with the remedy; `None` if there is none.
+pub async fn abandoned_folder(old: &AgentSpec, new: &AgentSpec) -> Option<String> {
+    let (Runtime::Project(old), Runtime::Project(new)) = (&old.runtime, &new.runtime) else {
+        return None;
+    };
+    crate::runtime::container::bind_mounts::abandoned_folder(old, new).await
 }

@@ -3,6 +3,7 @@
 //! A container is created for one instance, and removed at the end of the instance. The guard kills
 //! the containers of a node that died; the next process of the node removes them.
 
+pub(crate) mod bind_mounts;
 mod cpu_limit;
 pub(crate) mod digest;
 mod engine;

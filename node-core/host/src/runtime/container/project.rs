@@ -12,15 +12,16 @@ mod network;
 pub(crate) mod outage;
 mod request;
 mod service;
+mod volume_record;
 mod volumes;
 
-use std::{sync::Arc, time::Duration};
+use std::{io, sync::Arc, time::Duration};
 
 use covey_types::agent::{ExitReason, LogStream, Project};
 use futures::{TryStreamExt as _, future::join_all, stream::FuturesUnordered};
 use tokio::{
     sync::{mpsc, oneshot},
-    task::JoinSet,
+    task::{JoinSet, spawn_blocking},
     time::{Instant, timeout},
 };
 
@@ -75,14 +76,21 @@ async fn run(
         for service in project.services.values() {
             engine.ensure_image(&request::image(service), context.log).await?;
         }
-        let project = image_volumes::add(&engine, context, project).await?;
+        let (project, record) = image_volumes::add(&engine, context, project).await?;
         volumes::check_writers(&engine, context.spec).await?;
-        Ok::<_, ProgramStartError>((engine, secrets, project))
+        Ok::<_, ProgramStartError>((engine, secrets, project, record))
     };
-    let (engine, secrets, project) = tokio::select! {
+    let (engine, secrets, project, record) = tokio::select! {
         result = preparation => result?,
         order = orders.recv() => return Ok(ended_by(order)),
     };
+    if context.spec.data.is_some() {
+        let (folder, project) = (programs.folders.path(&context.spec.name), project.clone());
+        spawn_blocking(move || record.update(&folder, &project))
+            .await
+            .map_err(io::Error::other)??;
+    }
+
     let project = &project;
     let log = context.log.masking(&secrets);
     let context = ProgramParts { log: &log, secrets: &secrets, ..context };

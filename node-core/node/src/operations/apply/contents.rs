@@ -52,6 +52,10 @@ pub(crate) async fn compare(
         let computer = agent.on.as_ref().or_else(|| old?.on.as_ref());
         let is_stopped = agent.is_stopped || old.is_some_and(|old| old.is_stopped);
         let is_here = agent.spec.placement.shared_folders || computer.is_none_or(|on| *on == here);
+        if let Some(old) = old.filter(|_| is_here) {
+            let check = Box::pin(covey_host::abandoned_folder(&old.spec, &agent.spec));
+            comparison.obstacles.extend(check.await);
+        }
         if is_here && !is_stopped {
             comparison.obstacles.extend(Box::pin(covey_host::other_writer(&agent.spec)).await);
         }

@@ -7,7 +7,7 @@ use covey_types::agent::{DataFolder, LogStream, Mount, Project, ProjectService};
 use serde_json::Value;
 use tokio::time::sleep;
 
-use super::request;
+use super::{request, volume_record::VolumeRecord};
 use crate::runtime::{
     container::engine::Engine, lifecycle::ProgramStartError, programs::ProgramParts,
 };
@@ -16,6 +16,7 @@ use crate::runtime::{
 const DATA_FOLDER_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Returns `project` with a named volume at each path that an image declares, and no mount covers.
+/// The record lists those paths.
 ///
 /// # Errors
 ///
@@ -24,10 +25,12 @@ pub(super) async fn add(
     engine: &Engine,
     context: ProgramParts<'_>,
     project: &Project,
-) -> Result<Project, ProgramStartError> {
+) -> Result<(Project, VolumeRecord), ProgramStartError> {
     let has_folder = context.spec.data.is_some();
     let mut complete = project.clone();
+    let mut record = VolumeRecord::default();
     for (name, service) in &mut complete.services {
+        let paths = record.0.entry(name.clone()).or_default();
         let image: Value = engine.get(&format!("/images/{}/json", request::image(service))).await?;
         for path in unmounted_paths(&image, service) {
             if !has_folder {
@@ -35,6 +38,7 @@ pub(super) async fn add(
             }
             if !(project.standalone && path == DataFolder::CONTAINER_PATH) {
                 service.volumes.push(format!("{}:{path}", Mount::anonymous_name(name, &path)));
+                paths.insert(path);
             }
         }
     }
@@ -42,7 +46,7 @@ pub(super) async fn add(
     complete
         .check(context.spec)
         .map_err(|error| ProgramStartError::CannotRun(error.to_string()))?;
-    Ok(complete)
+    Ok((complete, record))
 }
 
 /// Asks for a data folder, and returns the error for an instance that outlasts the wait.

@@ -1,0 +1,109 @@
+//! Edits of bind mounts after which a service would start empty.
+//!
+//! People move folders themselves and then change the path, so only the files show a mistake, such
+//! as a compose file with relative paths that is applied from another folder.
+
+use std::{fs, io::ErrorKind, path::Path};
+
+use covey_types::agent::{Mount, Project, UnprotectedPlace, image::reference};
+use serde_json::Value;
+use tokio::task::spawn_blocking;
+
+use super::engine::Engine;
+
+/// Describes a folder with files that `new` replaces by an empty folder or volume, with the remedy.
+pub(crate) async fn abandoned_folder(old: &Project, new: &Project) -> Option<String> {
+    for (name, service) in &old.services {
+        for text in &service.volumes {
+            let mount = Mount::parse(text);
+            let Some(UnprotectedPlace::Path(folder)) = old.local_place(mount) else { continue };
+            let Some(mounts) = later_mounts(old, new, name) else { continue };
+            if mounts.iter().any(|later| Path::new(&folder).starts_with(later.source)) {
+                continue;
+            }
+
+            let Mount { source, target, .. } = mount;
+            let later = mounts.iter().find(|later| Path::new(later.target) == Path::new(target));
+            let starts_empty = if let Some(later) = later {
+                later.source.starts_with('/') && !is_filled(later.source).await
+            } else {
+                let image = reference(&service.image, service.digest.as_deref());
+                new.services.contains_key(name) && declares_volume(&image, target).await
+            };
+            if starts_empty && is_filled(source).await {
+                return Some(format!(
+                    "the service {name} would find {target} empty, because its files are in \
+                     {source}: keep that mount, or move the files first. To start empty on purpose, \
+                     mount the folder as `{source}:/old:ro`; a later update may remove that"
+                ));
+            }
+        }
+    }
+    None
+}
+
+/// Returns `true` unless `path` is missing or an empty folder. The folder of a database is often
+/// closed to the node. Blocks.
+pub(super) fn has_files(path: &Path) -> bool {
+    match fs::read_dir(path) {
+        Ok(mut entries) => entries.next().is_some(),
+        Err(error) => error.kind() != ErrorKind::NotFound,
+    }
+}
+
+async fn is_filled(path: &str) -> bool {
+    let path = path.to_owned();
+    spawn_blocking(move || has_files(Path::new(&path))).await.unwrap_or(true)
+}
+
+/// Returns the mounts of a service in `new`, or else those of all new services, one of which may
+/// be the same under another name; `None` if there is no such service.
+fn later_mounts<'a>(old: &Project, new: &'a Project, service: &str) -> Option<Vec<Mount<'a>>> {
+    let is_gone = !new.services.contains_key(service);
+    let is_same = |name: &str| name == service || is_gone && !old.services.contains_key(name);
+    let mut services = new.services.iter().filter(|(name, _)| is_same(name)).peekable();
+    services.peek()?;
+    Some(services.flat_map(|(_, later)| &later.volumes).map(|text| Mount::parse(text)).collect())
+}
+
+/// Returns `true` if the engine has an image, and the image declares a volume at `path`.
+async fn declares_volume(image: &str, path: &str) -> bool {
+    let Ok(engine) = Engine::find().await else { return false };
+    let image: Value = engine.get(&format!("/images/{image}/json")).await.unwrap_or_default();
+    let volumes = image.pointer("/Config/Volumes").and_then(Value::as_object);
+    volumes.is_some_and(|volumes| volumes.keys().any(|key| Path::new(key) == Path::new(path)))
+}
+
+#[cfg(test)]
+#[cfg(unix)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn path_of_a_folder_changes_only_with_its_files() {
+        let parent = tempfile::tempdir().unwrap();
+        for path in ["old/rows", "copy/rows", "empty"] {
+            fs::create_dir_all(parent.path().join(path)).unwrap();
+        }
+        let project = |text: &str| -> Project {
+            let (name, mounts) = text.split_once(' ').unwrap();
+            let volumes: Vec<_> =
+                mounts.split(' ').map(|mount| parent.path().join(mount)).collect();
+            serde_json::from_value(json!({ "services": { name: { "volumes": volumes } } })).unwrap()
+        };
+
+        for (old, new, is_accepted) in [
+            ("db old:/db", "db copy:/db", true),
+            ("db old:/db", "db empty:/db old:/old:ro", true),
+            ("db empty:/db", "db missing:/db", true),
+            ("db old:/db", "db empty:/db", false),
+            ("db old:/db", "sql missing:/db", false),
+        ] {
+            let obstacle = abandoned_folder(&project(old), &project(new)).await;
+
+            assert_eq!(obstacle.is_none(), is_accepted, "{old} to {new}");
+        }
+    }
+}

@@ -1,0 +1,132 @@
+//! Record of the volumes that only images declared at the last start.
+//!
+//! No specification shows these volumes, so only the host can refuse an edit that parts a service
+//! from them. The record is in the data folder, and so follows each move and restore.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs, io,
+    path::Path,
+};
+
+use covey_os::volume;
+use covey_types::agent::{Mount, Project};
+use serde::{Deserialize, Serialize};
+
+use crate::runtime::{container::bind_mounts::has_files, lifecycle::ProgramStartError};
+
+/// Name of the record in the data folder.
+const FILE_NAME: &str = ".covey-volumes";
+/// Maximum size of the record in bytes. A standalone container can replace the file.
+const MAX_SIZE: u64 = 1 << 20;
+
+/// Paths of the volumes that only its image declares, for each service of a project.
+#[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct VolumeRecord(pub(super) BTreeMap<String, BTreeSet<String>>);
+
+impl VolumeRecord {
+    /// Makes this the record of the data `folder`. `project` mounts its volumes already. Blocks.
+    ///
+    /// # Errors
+    ///
+    /// A service would not find the files of a volume in the former record, which then stays.
+    pub(super) fn update(&self, folder: &Path, project: &Project) -> Result<(), ProgramStartError> {
+        let file = folder.join(FILE_NAME);
+        let former = Self::read(&file)?;
+        if former == *self || former.volumes().chain(self.volumes()).next().is_none() {
+            return Ok(());
+        }
+
+        let parent = folder.join(Project::VOLUMES_FOLDER);
+        for (service, path) in former.volumes() {
+            let name = Mount::anonymous_name(service, path);
+            if !project.data_volumes().contains(name.as_str())
+                && has_files(&parent.join(&name))
+                && let Some(user) = former.deprived_service(project, &parent, service, path)
+            {
+                return Err(ProgramStartError::CannotRun(format!(
+                    "the service {user} would no longer find the files in {path}: give it the \
+                     volume `{name}:{path}`. To give the files up on purpose, first mount them as \
+                     `{name}:/old:ro`; a later update may remove that"
+                )));
+            }
+        }
+
+        let bytes = serde_json::to_vec(self).map_err(io::Error::other)?;
+        Ok(volume::replace_private(&file, &bytes)?)
+    }
+
+    /// Reads a record. Anything else at its path counts as an empty record.
+    fn read(file: &Path) -> io::Result<Self> {
+        if !fs::symlink_metadata(file).is_ok_and(|it| it.is_file() && it.len() <= MAX_SIZE) {
+            return Ok(Self::default());
+        }
+        Ok(serde_json::from_slice(&fs::read(file)?).unwrap_or_default())
+    }
+
+    /// Iterates over the service and the path of each volume.
+    fn volumes(&self) -> impl Iterator<Item = (&String, &String)> {
+        self.0.iter().flat_map(|(service, paths)| paths.iter().map(move |path| (service, path)))
+    }
+
+    /// Returns the service that continues `service` without its volume at `path`; `None` if the
+    /// service is removed, or a new named volume adopts the files. `parent` contains the volumes.
+    fn deprived_service<'a>(
+        &self,
+        project: &'a Project,
+        parent: &Path,
+        service: &'a str,
+        path: &str,
+    ) -> Option<&'a str> {
+        let source_in = |service: &str| {
+            let texts = project.services.get(service)?.volumes.iter();
+            let mut mounts = texts.map(|text| Mount::parse(text));
+            Some(mounts.find(|mount| Path::new(mount.target) == Path::new(path))?.source)
+        };
+
+        if project.services.contains_key(service) {
+            let is_adopted = source_in(service)
+                .is_some_and(|name| project.is_data_volume(name) && !parent.join(name).exists());
+            return (!is_adopted).then_some(service);
+        }
+        let mut names = project.services.keys().map(String::as_str);
+        names.find(|name| !self.0.contains_key(*name) && source_in(name).is_some())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{from_value, json};
+
+    use super::*;
+
+    #[test]
+    fn service_keeps_the_files_in_the_volume_of_its_image() {
+        for (service, volumes, is_accepted) in [
+            ("db", vec!["new:/data"], true),
+            ("db", vec!["/srv:/data", "db.data:/old:ro"], true),
+            ("sql", vec!["db.data:/data"], true),
+            ("web", vec!["/srv:/data"], true),
+            ("mail", vec![], true),
+            ("sql", vec!["sql.data:/data"], false),
+            ("sql", vec!["new:/data"], false),
+            ("db", vec!["/srv:/data/"], false),
+            ("db", vec!["used:/data"], false),
+            ("db", vec!["db.other:/other"], false),
+        ] {
+            let folder = tempfile::tempdir().unwrap();
+            let former: VolumeRecord =
+                from_value(json!({ "db": ["/data", "/empty"], "web": [] })).unwrap();
+            former.update(folder.path(), &Project::default()).unwrap();
+            for path in ["db.data/rows", "db.empty", "used"] {
+                fs::create_dir_all(folder.path().join("volumes").join(path)).unwrap();
+            }
+            let project = json!({ "services": { service: { "volumes": volumes } } });
+
+            let result =
+                VolumeRecord::default().update(folder.path(), &from_value(project).unwrap());
+
+            assert_eq!(result.is_ok(), is_accepted, "{service} {volumes:?}");
+        }
+    }
+}
