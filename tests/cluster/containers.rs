@@ -58,7 +58,12 @@ fn container_is_reachable_on_every_node_and_ends_with_its_host_node<E: Engine>()
     cluster.await_processes::<0>("notes");
     cluster.nodes[0].start();
     await_page(&cluster.nodes[1]);
-    assert_eq!(engine.container_count(), 1, "containers of earlier instances are removed");
+    eventually("containers of earlier instances are removed", TIMEOUT, || {
+        match engine.container_count() {
+            1 => Ok(()),
+            count => Err(format!("{count} containers")),
+        }
+    });
 }
 
 fn named_volume_keeps_its_files_over_an_update_and_a_move<E: Engine>() {

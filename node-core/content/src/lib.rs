@@ -45,6 +45,7 @@ mod builder;
 mod database;
 mod disk;
 mod error;
+mod extract;
 mod file;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
@@ -78,6 +79,7 @@ mod walk;
 
 pub use covey_types::content::ObjectId;
 pub use error::ContentError;
+pub use extract::extract_files;
 pub use file::FileChunk;
 pub use install::Installation;
 pub use links::LinkSearch;

@@ -1,4 +1,4 @@
-//! Leftovers: files that a program wrote into a working folder that ended with the program.
+//! Leftovers: files that a program wrote into a working folder or container that ended with it.
 //!
 //! A working folder is set aside by one rename, which needs neither time nor room. Its new name
 //! states its origin, so there is no index on the disk.
@@ -129,6 +129,21 @@ impl Leftovers {
 
         let started = fs::metadata(record).and_then(|record| record.modified()).ok();
         let ran_s = started.and_then(|time| time.elapsed().ok()).unwrap_or_default().as_secs();
+        self.add(folder, origin, ran_s)
+    }
+
+    /// Returns the place at which files from containers are collected for [`Self::add`].
+    pub(crate) fn draft_path(&self) -> PathBuf {
+        self.root.join("draft")
+    }
+
+    /// Sets aside all of `folder`, whose program ran for `ran_s` seconds.
+    pub(crate) fn add(
+        &self,
+        folder: &Path,
+        origin: &LeftoverOrigin,
+        ran_s: u64,
+    ) -> io::Result<Option<Leftover>> {
         let unique = u32::from_le_bytes(entropy::bytes().map_err(io::Error::other)?);
         let origin = match origin {
             LeftoverOrigin::Agent(name) => format!("agent-{}", name.as_str().replace('/', "+")),

@@ -23,6 +23,7 @@ pub(crate) mod agent;
 pub(crate) mod builtin;
 pub(crate) mod container;
 pub(crate) mod data;
+mod ended_instances;
 pub(crate) mod exec;
 pub(crate) mod folders;
 pub(crate) mod handoff;

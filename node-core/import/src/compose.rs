@@ -149,7 +149,7 @@ fn project_agent(
         let holds_data =
             |mount: Mount<'_>| !mount.is_read_only && !COMMON_FILES.contains(&mount.source);
         if !value.volumes.iter().any(|text| holds_data(Mount::parse(text))) {
-            let note = "files outside of the image's volumes are deleted at each stop";
+            let note = "files outside of the image's volumes are set aside at each stop";
             notes.add(ImportNoteKind::Changed, Some(service), note.to_owned());
         }
     }

@@ -1,9 +1,10 @@
 //! Containers, run by the engine of the node: Docker or Podman. `project` supervises them.
 //!
-//! A container is created for one instance, and removed at the end of the instance. The guard kills
+//! A container is created for one instance, and `cleanup` removes it afterwards. The guard kills
 //! the containers of a node that died; the next process of the node removes them.
 
 pub(crate) mod bind_mounts;
+pub(crate) mod cleanup;
 mod cpu_limit;
 pub(crate) mod digest;
 mod engine;
@@ -19,22 +20,20 @@ mod source;
 #[cfg(unix)]
 mod tests;
 pub(crate) mod writers;
+mod written_files;
 
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 
 use covey_os::task::Task;
 use covey_types::{
-    NodeId, Wall,
+    Epoch, Name, Wall,
     agent::{AgentLimits, ExitReason, LogStream},
 };
-use tokio::{
-    sync::OnceCell,
-    time::{self, Instant, timeout},
-};
+use tokio::time::{self, Instant, timeout};
 
 use self::engine::{ContainerState, Engine, EngineError};
 pub(crate) use self::source::{ImageSource, locate_image};
-use super::{lifecycle::ProgramStartError, programs::Programs};
+use super::programs::Programs;
 use crate::log::InstanceLog;
 
 /// Number of `SIGKILL` in a container.
@@ -54,29 +53,9 @@ pub(crate) struct InstanceContainer {
     name: String,
 }
 
-/// Removes the containers that earlier processes of this node left behind. After one success,
-/// `swept` makes further calls do nothing.
-async fn sweep(swept: &OnceCell<()>, node: NodeId) -> Result<(), ProgramStartError> {
-    let remove_all = || async move {
-        let engine = Engine::find().await?;
-        for id in engine.containers_of(node).await? {
-            engine.clear(&id).await?;
-        }
-        if let Err(error) = engine.clear_networks(node).await {
-            tracing::warn!(%error, "cannot remove the networks of earlier processes");
-        }
-        Ok::<_, ProgramStartError>(())
-    };
-    swept.get_or_try_init(remove_all).await?;
-    Ok(())
-}
-
-/// Tries to remove leftover containers at the start of the node. If no engine is available, the
-/// next start of a container tries again.
-pub(crate) async fn sweep_at_start(swept: Arc<OnceCell<()>>, node: NodeId) {
-    if let Err(error) = sweep(&swept, node).await {
-        tracing::debug!(?error, "containers of earlier processes are not removed yet");
-    }
+/// Returns the name of the network of an instance, with which the names of its containers begin.
+fn instance_prefix(agent: &Name, epoch: Epoch) -> String {
+    format!("covey-{}-{}", agent.as_str().replace('/', "."), epoch.0)
 }
 
 /// Returns `true` if an engine answers on this computer.
@@ -161,26 +140,17 @@ impl InstanceContainer {
         }
     }
 
-    /// Removes the container, if it was created. A container that cannot be removed stays
-    /// registered with the guard, and is abandoned if the engine is silent until `deadline`.
-    async fn remove(&self, programs: &Programs, deadline: Instant) {
-        while let Err(error) = self.engine.remove(&self.name).await {
-            let is_silent = matches!(error, EngineError::NoResponse(_));
-            if !is_silent || Instant::now() > deadline {
-                if is_silent {
-                    programs.abandoned.lock().push(self.name.clone());
-                }
-                return tracing::warn!(
-                    container = %self.name,
-                    %error,
-                    "cannot remove the container"
-                );
-            }
-            time::sleep(RETRY_INTERVAL).await;
+    /// Kills the container, if it runs. Returns its name if the engine has not confirmed the end by
+    /// `deadline`; the container then stays registered with the guard.
+    async fn end(self, programs: &Programs, deadline: Instant) -> Option<String> {
+        if let Err(error) = self.engine.end(&self.name, deadline).await {
+            tracing::warn!(%error, "the container may still run");
+            return Some(self.name);
         }
         if let Ok(spawner) = programs.spawner() {
-            spawner.guard_container(self.name.clone(), None).await;
+            spawner.guard_container(self.name, None).await;
         }
+        None
     }
 }
 

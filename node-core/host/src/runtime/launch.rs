@@ -4,11 +4,11 @@ use std::{fs, sync::Arc};
 
 use covey_os::task::TaskSet;
 use covey_types::agent::{ExitReason, Runtime};
-use tokio::sync::{OnceCell, mpsc, watch};
+use tokio::sync::{mpsc, watch};
 
 use super::{
     agent::{EndpointServer, RunningAgent},
-    container::{self, project, proxy::ProxyContainer},
+    container::{cleanup, project, proxy::ProxyContainer},
     folders::ProxySource,
     host_state::HostInner,
     lifecycle::TerminateOrder,
@@ -33,13 +33,12 @@ pub(crate) fn start_programs(
     #[cfg(target_os = "linux")]
     crate::guard::daemons::kill_orphans_below(&config.data_dir);
     tree::resume_below(&config.data_dir);
-    let swept = Arc::new(OnceCell::new());
-    tasks.spawn(container::sweep_at_start(Arc::clone(&swept), config.node));
 
-    let proxy = ProxyContainer::new(config.node, config.guard.clone(), Arc::clone(&swept));
+    let ended = Arc::default();
+    let proxy = ProxyContainer::new(config.node, config.guard.clone(), Arc::clone(&ended));
     let proxy = proxy.map(|proxy| -> Box<dyn ProxySource> { Box::new(proxy) });
-    let programs = Programs::start(config, swept, proxy, container_networks, tasks);
-    tasks.spawn(project::outage::clear_in_rounds(Arc::clone(&programs.abandoned)));
+    let programs = Programs::start(config, Arc::clone(&ended), proxy, container_networks, tasks);
+    tasks.spawn(cleanup::run(ended, programs.node, programs.leftovers.clone()));
     files::sweep(&programs.work_dir, &programs.leftovers);
     programs
 }

@@ -16,11 +16,12 @@ use covey_types::{
 };
 use parking_lot::Mutex;
 use tokio::{
-    sync::{OnceCell, mpsc, watch},
+    sync::{mpsc, watch},
     task, time,
 };
 
 use super::{
+    ended_instances::EndedInstances,
     exec::ExecEnvironment,
     folders::{DataFolders, ProxySource},
     instance::Instance,
@@ -56,11 +57,7 @@ pub(crate) struct Programs {
     pub(crate) tokens: ProgramTokens,
     spawner: io::Result<Spawner>,
     groups: Arc<ProcessGroups>,
-    /// Set once the containers of earlier processes of this node are removed.
-    pub(crate) swept: Arc<OnceCell<()>>,
-    /// Names of the containers and networks that a silent engine did not remove, in the order of
-    /// their removal. The containers may still run.
-    pub(crate) abandoned: Arc<Mutex<Vec<String>>>,
+    pub(crate) ended: Arc<EndedInstances>,
     pub(crate) container_networks: watch::Sender<ContainerNetworks>,
     starts: PendingStarts,
     /// Leases of exclusive agents.
@@ -183,7 +180,7 @@ impl Programs {
     /// Creates the state, and starts enforcing memory limits.
     pub(crate) fn start(
         config: HostConfig,
-        swept: Arc<OnceCell<()>>,
+        ended: Arc<EndedInstances>,
         proxy: Option<Box<dyn ProxySource>>,
         container_networks: watch::Sender<ContainerNetworks>,
         tasks: &TaskSet,
@@ -205,8 +202,7 @@ impl Programs {
             job_meter: JobMeter::default(),
             tokens: ProgramTokens::default(),
             groups,
-            swept,
-            abandoned: Arc::default(),
+            ended,
             container_networks,
             starts: PendingStarts::default(),
             leases: Mutex::default(),

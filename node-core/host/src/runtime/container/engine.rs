@@ -166,15 +166,6 @@ impl Engine {
         if result.is_err() && self.has_ended(name).await { Ok(()) } else { result }
     }
 
-    /// Returns the ids of the containers of a node, ended ones included.
-    pub(super) async fn containers_of(&self, node: NodeId) -> Result<Vec<String>, EngineError> {
-        let filter = node_filter(node);
-        let path = format!("/containers/json?all=true&filters={filter}");
-        let containers: Vec<Value> = self.get(&path).await?;
-        let id = |container: &Value| Some(container.get("Id")?.as_str()?.to_owned());
-        Ok(containers.iter().filter_map(id).collect())
-    }
-
     pub(super) async fn state(&self, name: &str) -> Result<ContainerState, EngineError> {
         let description: ContainerDescription =
             self.get(&format!("/containers/{name}/json")).await?;

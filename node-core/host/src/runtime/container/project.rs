@@ -1,6 +1,6 @@
 //! Agents that are projects: one container for each service, usually in a network of their own.
 //!
-//! All containers and the network are created for one instance, and removed at its end. The instance
+//! All containers and the network are created for one instance, and removed after it. The instance
 //! supervises its services: it starts them in order, and restarts one that exits while the others
 //! keep running.
 
@@ -9,7 +9,7 @@ mod group;
 mod health;
 mod image_volumes;
 mod network;
-pub(crate) mod outage;
+mod outage;
 mod request;
 mod service;
 mod volume_record;
@@ -27,10 +27,11 @@ use tokio::{
 
 pub(crate) use self::containers::ProjectContainers;
 use self::{request::ProjectPlan, service::RunningService};
-use super::{ENGINE_RESTART_TIMEOUT, cpu_limit, engine::Engine, sweep};
+use super::{ENGINE_RESTART_TIMEOUT, cleanup, cpu_limit, engine::Engine};
 use crate::{
     log::InstanceLog,
     runtime::{
+        ended_instances::EndedInstance,
         lifecycle::{ProgramStartError, TerminateOrder, ended_by},
         ports::{self, AssignedPort},
         programs::{ProgramParts, Programs},
@@ -68,9 +69,9 @@ async fn run(
     // Names become paths, and the author of the specification may not have checked them.
     project.check(context.spec).map_err(|error| ProgramStartError::CannotRun(error.to_string()))?;
     let preparation = async {
-        sweep(&programs.swept, programs.node).await?;
+        cleanup::sweep(&programs.ended, programs.node).await?;
         let engine = Engine::find().await?;
-        outage::clear(&engine, &programs.abandoned).await?;
+        cleanup::make_way(&engine, &programs.ended, &context.spec.name).await?;
         volumes::check_computer(&engine, project).await?;
         let secrets = programs.secrets(&context.spec.secrets).await?;
         for service in project.services.values() {
@@ -108,12 +109,14 @@ async fn run(
         matches!(reason, Ok(ExitReason::CannotRun { .. })) && !context.spec.keeps_state();
     let deadline =
         Instant::now() + if is_given_up { Duration::ZERO } else { ENGINE_RESTART_TIMEOUT };
-    // Podman removes no container whose network another container uses.
-    for stage in project.stages().into_iter().rev() {
-        let stage: Vec<_> = stage.into_iter().map(|name| containers.container(name)).collect();
-        join_all(stage.iter().map(|container| container.remove(programs, deadline))).await;
-    }
+    let ends =
+        project.services.keys().map(|name| containers.container(name).end(programs, deadline));
+    let ends: Vec<_> = ends.collect();
+    let unconfirmed = join_all(ends).await.into_iter().flatten().collect();
     network::remove(programs, &containers).await;
+
+    let (agent, prefix) = (context.spec.name.clone(), containers.prefix.clone());
+    programs.ended.push(EndedInstance { agent, prefix, unconfirmed });
     reason
 }
 

@@ -19,18 +19,19 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::{
     runtime::Handle,
-    sync::OnceCell,
     time::{Instant, sleep},
 };
 
 use super::{
     RETRY_INTERVAL,
+    cleanup::sweep,
     engine::{Engine, EngineError, NODE_LABEL},
-    sweep,
 };
 use crate::{
     guard::GuardProgram,
-    runtime::{folders::ProxySource, lifecycle::ProgramStartError},
+    runtime::{
+        ended_instances::EndedInstances, folders::ProxySource, lifecycle::ProgramStartError,
+    },
 };
 
 /// Name of an image without files.
@@ -49,24 +50,28 @@ const LISTEN_TIMEOUT: Duration = Duration::from_secs(30);
 pub(crate) struct ProxyContainer {
     node: NodeId,
     guard: GuardProgram,
-    swept: Arc<OnceCell<()>>,
+    ended: Arc<EndedInstances>,
     proxy: Mutex<Option<FileProxy>>,
 }
 
 impl ProxyContainer {
     /// Returns `None` if the node needs no proxy: `root` may access all files, and on systems other
     /// than Linux the engine shows all shared files as those of the user.
-    pub(crate) fn new(node: NodeId, guard: GuardProgram, swept: Arc<OnceCell<()>>) -> Option<Self> {
+    pub(crate) fn new(
+        node: NodeId,
+        guard: GuardProgram,
+        ended: Arc<EndedInstances>,
+    ) -> Option<Self> {
         #[cfg(target_os = "linux")]
         let is_needed = !rustix::process::geteuid().is_root();
         #[cfg(not(target_os = "linux"))]
         let is_needed = false;
-        is_needed.then(|| Self { node, guard, swept, proxy: Mutex::default() })
+        is_needed.then(|| Self { node, guard, ended, proxy: Mutex::default() })
     }
 
     async fn start(&self, root: &Path) -> Result<FileProxy, ProgramStartError> {
-        // The sweep must come first, because it removes all containers of this node.
-        sweep(&self.swept, self.node).await?;
+        // The sweep must come first, because it ends all containers of this node.
+        sweep(&self.ended, self.node).await?;
         let engine = Engine::find().await?;
         engine.ensure_empty_image().await?;
         let name = format!("covey-files-{}", self.node);

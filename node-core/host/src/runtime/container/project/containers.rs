@@ -16,7 +16,7 @@ use tokio::{
 
 use super::{request::container_name, volumes::writes_data};
 use crate::runtime::{
-    container::{InstanceContainer, engine::Engine},
+    container::{InstanceContainer, engine::Engine, instance_prefix},
     instance::Instance,
     programs::ProgramParts,
 };
@@ -61,13 +61,12 @@ struct Pause {
 
 impl ProjectContainers {
     pub(super) fn new(engine: Engine, context: ProgramParts<'_>, project: &Project) -> Self {
-        let agent = context.spec.name.as_str().replace('/', ".");
         let statuses =
             project.services.keys().map(|name| (name.clone(), ServiceStatus::default())).collect();
         let writers = project.services.iter().filter(|(_, service)| writes_data(project, service));
         Self {
             engine,
-            prefix: format!("covey-{agent}-{}", context.instance.epoch.0),
+            prefix: instance_prefix(&context.spec.name, context.instance.epoch),
             gate: Arc::default(),
             statuses: watch::Sender::new(statuses),
             writers: writers.map(|(name, _)| name.clone()).collect(),

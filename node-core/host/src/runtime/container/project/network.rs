@@ -65,16 +65,11 @@ pub(super) async fn create(
     Ok(route.network_mode.is_none().then_some(route.address))
 }
 
-/// Removes the network, if it was created. After a failure, the next process of the node removes it.
+/// Removes the network, if it was created. Podman refuses that until the containers are removed.
 pub(super) async fn remove(programs: &Programs, containers: &ProjectContainers) {
     let name = &containers.prefix;
     programs.container_networks.send_if_modified(|networks| networks.remove(name).is_some());
-    if let Err(error) = containers.engine.remove_network(name).await {
-        tracing::warn!(network = %name, %error, "cannot remove the network");
-        if matches!(error, EngineError::NoResponse(_)) {
-            programs.abandoned.lock().push(name.clone());
-        }
-    }
+    let _tried_again = containers.engine.remove_network(name).await;
 }
 
 impl Engine {
@@ -97,30 +92,26 @@ impl Engine {
         self.call(Method::POST, path, Some(&request)).await.map(drop)
     }
 
-    pub(super) async fn remove_network(&self, name: &str) -> Result<(), EngineError> {
+    pub(in crate::runtime::container) async fn remove_network(
+        &self,
+        name: &str,
+    ) -> Result<(), EngineError> {
         match self.call(Method::DELETE, &format!("/networks/{name}"), None).await {
             Ok(_) | Err(EngineError::Missing(_)) => Ok(()),
             Err(error) => Err(error),
         }
     }
 
-    /// Removes the networks of a node, and the ended containers that still use them: Podman refuses
-    /// to remove a container before those that share its network.
+    /// Removes the networks of a node, except those that Podman keeps for ended containers.
     pub(in crate::runtime::container) async fn clear_networks(
         &self,
         node: NodeId,
     ) -> Result<(), EngineError> {
         let networks: Vec<Value> =
             self.get(&format!("/networks?filters={}", node_filter(node))).await?;
-        if networks.is_empty() {
-            return Ok(());
-        }
-        for id in self.containers_of(node).await? {
-            self.clear(&id).await?;
-        }
         for network in &networks {
             if let Some(name) = network.get("Name").and_then(Value::as_str) {
-                self.remove_network(name).await?;
+                let _in_use = self.remove_network(name).await;
             }
         }
         Ok(())

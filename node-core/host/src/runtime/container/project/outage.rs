@@ -3,18 +3,14 @@
 //! Their containers may still run, and can be neither stopped nor paused. A project that writes files
 //! therefore waits for its engine. Any other one leaves the computer once it has stopped serving.
 
-use std::{future::pending, sync::Arc};
+use std::future::pending;
 
 use covey_types::agent::{AgentSpec, ExitReason};
 use futures::future::join_all;
-use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 
 use crate::runtime::{
-    container::{
-        CHECK_INTERVAL, ENGINE_RESTART_TIMEOUT,
-        engine::{Engine, EngineError},
-    },
+    container::{CHECK_INTERVAL, ENGINE_RESTART_TIMEOUT, engine::Engine},
     ports::AssignedPort,
 };
 
@@ -47,36 +43,4 @@ pub(super) async fn until_given_up(
 async fn is_serving(ports: &[AssignedPort]) -> bool {
     let checks: Vec<_> = ports.iter().map(|port| port.local.check()).collect();
     join_all(checks).await.iter().any(Result::is_ok)
-}
-
-/// Removes the abandoned containers and networks. Must succeed before a project starts, whose former
-/// instance may still write to its files.
-pub(super) async fn clear(
-    engine: &Engine,
-    abandoned: &Mutex<Vec<String>>,
-) -> Result<(), EngineError> {
-    let names = abandoned.lock().clone();
-    for name in names {
-        engine.clear(&name).await?;
-        if let Err(error) = engine.remove_network(&name).await {
-            tracing::warn!(network = %name, %error, "cannot remove the network");
-        }
-        abandoned.lock().retain(|other| *other != name);
-    }
-    Ok(())
-}
-
-/// Removes abandoned containers and networks whenever the engine is back, until the host has ended.
-pub(crate) async fn clear_in_rounds(abandoned: Arc<Mutex<Vec<String>>>) {
-    while Arc::strong_count(&abandoned) > 1 {
-        sleep(CHECK_INTERVAL).await;
-        if abandoned.lock().is_empty() {
-            continue;
-        }
-        if let Ok(engine) = Engine::find().await
-            && let Err(error) = clear(&engine, &abandoned).await
-        {
-            tracing::debug!(%error, "abandoned containers are not removed yet");
-        }
-    }
 }

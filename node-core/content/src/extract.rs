@@ -1,0 +1,96 @@
+//! Extraction of selected files from a tar archive.
+
+use std::{
+    collections::BTreeSet,
+    fs::File,
+    io::{self, ErrorKind, Read},
+    path::{Component, Path, PathBuf},
+};
+
+use covey_os::folder;
+use tar::Archive;
+
+/// Writes the files and links of a tar archive that have one of the relative `paths` to the existing
+/// folder `target`, and syncs them. Returns their size in bytes. Reading ends with the last path.
+///
+/// Paths that are not UTF-8 are always selected, because a list in JSON cannot name them.
+///
+/// # Errors
+///
+/// I/O errors, and [`ErrorKind::StorageFull`] beyond `max_size` bytes. A part may be written.
+pub fn extract_files(
+    source: impl Read,
+    mut paths: BTreeSet<PathBuf>,
+    target: &Path,
+    max_size: u64,
+) -> io::Result<u64> {
+    let mut archive = Archive::new(source);
+    let mut entries = archive.entries()?;
+    let mut folders = BTreeSet::new();
+    let mut size = 0_u64;
+    while !paths.is_empty()
+        && let Some(mut entry) = entries.next().transpose()?
+    {
+        let is_name = |part: &Component<'_>| matches!(part, Component::Normal(_));
+        let path: PathBuf = entry.path()?.components().filter(is_name).collect();
+        let kind = entry.header().entry_type();
+        let is_selected = paths.remove(&path) || path.to_str().is_none();
+        if !is_selected || !(kind.is_file() || kind.is_symlink() || kind.is_hard_link()) {
+            continue;
+        }
+
+        size = size.saturating_add(entry.size());
+        if size > max_size {
+            return Err(ErrorKind::StorageFull.into());
+        }
+        if entry.unpack_in(target)? && kind.is_file() {
+            sync_file(&target.join(&path))?;
+            folders.extend(path.ancestors().skip(1).map(|parent| target.join(parent)));
+        }
+    }
+
+    folders.iter().try_for_each(|parent| folder::sync(parent))?;
+    Ok(size)
+}
+
+/// Makes a file readable for this user, and syncs it.
+fn sync_file(path: &Path) -> io::Result<()> {
+    #[cfg(unix)]
+    {
+        use std::{fs, os::unix::fs::PermissionsExt as _};
+
+        let mode = fs::metadata(path)?.permissions().mode();
+        fs::set_permissions(path, fs::Permissions::from_mode(mode | 0o600))?;
+    }
+    File::options().write(true).open(path)?.sync_all()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use tar::{Builder, Header};
+
+    use super::*;
+
+    #[test]
+    fn only_selected_files_are_written_and_only_within_the_size() {
+        let mut archive = Builder::new(Vec::new());
+        for path in ["app/program", "app/notes"] {
+            let mut header = Header::new_gnu();
+            header.set_size(4);
+            header.set_mode(0o200);
+            archive.append_data(&mut header, path, &b"text"[..]).unwrap();
+        }
+        let archive = archive.into_inner().unwrap();
+        let target = tempfile::tempdir().unwrap();
+        let paths = BTreeSet::from(["app/notes", "app/socket"].map(PathBuf::from));
+        let extract = |max_size| extract_files(&*archive, paths.clone(), target.path(), max_size);
+
+        assert_eq!(extract(3).unwrap_err().kind(), ErrorKind::StorageFull);
+        assert_eq!(extract(4).unwrap(), 4);
+
+        assert_eq!(fs::read(target.path().join("app/notes")).unwrap(), b"text");
+        assert!(!target.path().join("app/program").exists());
+    }
+}

@@ -1,0 +1,61 @@
+//! Queue of the ended instances whose containers still exist.
+
+use std::collections::VecDeque;
+
+use covey_types::Name;
+use parking_lot::Mutex;
+use tokio::sync::{Notify, OnceCell};
+
+/// Ended instances, in the order of their removal. Starts of an agent with many entries are delayed.
+#[derive(Debug, Default)]
+pub(crate) struct EndedInstances {
+    /// Set once the instances of earlier processes of this node are ended and queued.
+    pub(crate) swept: OnceCell<()>,
+    queue: Mutex<VecDeque<EndedInstance>>,
+    pushed: Notify,
+}
+
+/// Ended instance of a project.
+#[derive(Clone, Debug)]
+pub(crate) struct EndedInstance {
+    pub(crate) agent: Name,
+    /// Name of the network, and beginning of the names of the containers.
+    pub(crate) prefix: String,
+    /// Names of the containers that may still run, because their engine was silent.
+    pub(crate) unconfirmed: Vec<String>,
+}
+
+impl EndedInstances {
+    pub(crate) fn push(&self, instance: EndedInstance) {
+        self.queue.lock().push_back(instance);
+        self.pushed.notify_one();
+    }
+
+    /// Waits for an instance, which stays queued until [`Self::finish_first`].
+    pub(crate) async fn first(&self) -> EndedInstance {
+        loop {
+            let first = self.queue.lock().front().cloned();
+            if let Some(instance) = first {
+                return instance;
+            }
+            self.pushed.notified().await;
+        }
+    }
+
+    /// Drops the first instance, or moves it to the end if its removal `is_repeated`.
+    pub(crate) fn finish_first(&self, is_repeated: bool) {
+        let mut queue = self.queue.lock();
+        let first = queue.pop_front();
+        queue.extend(first.filter(|_| is_repeated));
+    }
+
+    /// Returns the number of queued instances of an agent.
+    pub(crate) fn count(&self, agent: &Name) -> usize {
+        self.queue.lock().iter().filter(|instance| instance.agent == *agent).count()
+    }
+
+    /// Returns the names of all containers that may still run.
+    pub(crate) fn unconfirmed(&self) -> Vec<String> {
+        self.queue.lock().iter().flat_map(|instance| &instance.unconfirmed).cloned().collect()
+    }
+}
