@@ -2,7 +2,10 @@
 
 use std::{fs, time::UNIX_EPOCH};
 
-use covey_cluster::{AgentViewExt as _, Cluster, Docker, Node, Registry, api::Witness};
+use covey_cluster::{
+    AgentViewExt as _, Cluster, Docker, Node, Registry,
+    api::{ProblemKind, Witness},
+};
 
 use crate::containers::runs_in_container;
 
@@ -111,6 +114,31 @@ fn stack_does_not_start_beside_a_container_on_its_folder() {
     assert!(start.code == Some(1) && start.stderr.contains("docker stop old"), "{start:?}");
 
     engine.run(&["kill", "old"]);
+    node.await_running_on("web", node);
+}
+
+#[test]
+fn running_stack_reports_another_writer_and_yields_to_its_duplicate() {
+    let Some(home) = Home::new() else { return };
+    let (node, engine) = (&home.cluster.nodes[0], &home.engines[0]);
+    let folder = tempfile::tempdir().unwrap();
+    let mount = format!("{}:/data", folder.path().display());
+    node.cli_ok(&["start", "web", "--image", &home.image, "--volume", &mount]);
+    let run_by_compose = |name: &str, is_one_off: &str| {
+        let labels =
+            format!("-l com.docker.compose.service=main -l com.docker.compose.oneoff={is_one_off}");
+        let line = format!("run --detach --name {name} {labels} -v {mount} {}", home.image);
+        engine.run(&line.split(' ').collect::<Vec<_>>());
+    };
+
+    run_by_compose("command", "True");
+    node.await_problem(ProblemKind::AgentUnhealthy);
+    node.await_running_on("web", node);
+
+    run_by_compose("duplicate", "False");
+    node.await_agent("web", "has yielded", |agent| agent.phase.is_none());
+
+    engine.run(&["kill", "command", "duplicate"]);
     node.await_running_on("web", node);
 }
 

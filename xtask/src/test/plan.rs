@@ -45,6 +45,7 @@ pub(super) const CLUSTER: Plan = Plan {
         "::days::",
         "::disk::read_only_disk_stops",
         "::docker::move_away_from_an_external_volume",
+        "::docker::running_stack_reports",
         "::docker::stack_does_not_start_beside",
         "::docker::stack_without_data_leaves",
         "::exclusive::agent_of_a_killed_node",

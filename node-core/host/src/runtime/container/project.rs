@@ -17,7 +17,7 @@ mod volumes;
 
 use std::{io, sync::Arc, time::Duration};
 
-use covey_types::agent::{ExitReason, LogStream, Project};
+use covey_types::agent::{AgentSpec, ExitReason, LogStream, Project};
 use futures::{TryStreamExt as _, future::join_all, stream::FuturesUnordered};
 use tokio::{
     sync::{mpsc, oneshot},
@@ -196,6 +196,7 @@ impl RunningProject<'_> {
             ports::watch_start(checked_ports, signal_sender).await;
         });
         tasks.spawn(Arc::clone(self.containers).measure(Arc::clone(context.instance)));
+        tasks.spawn(Arc::clone(self.containers).watch_writers(AgentSpec::clone(context.spec)));
 
         let mut services = Vec::new();
         for (name, service) in &self.project.services {

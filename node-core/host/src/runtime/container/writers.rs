@@ -22,6 +22,15 @@ use super::{
 /// Label with which a person lets a container write to the files of agents, such as a file manager.
 const SHARING_LABEL: &str = "covey.shares-files";
 
+/// Container that can write to the files of an agent.
+#[derive(Debug)]
+pub(super) struct OtherWriter {
+    /// Description for people, with the remedy.
+    pub(super) text: String,
+    /// Services of the agent that Compose runs a second time, on the same files.
+    pub(super) duplicates: Vec<String>,
+}
+
 /// Entry of the engine's list of containers that run, restart or are paused.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, rename_all = "PascalCase")]
@@ -46,15 +55,15 @@ struct ListedMount {
 
 /// Like [`Engine::other_writer`], but `None` without an engine that answers.
 pub(crate) async fn other_writer(spec: &AgentSpec) -> Option<String> {
-    Engine::find().await.ok()?.other_writer(spec).await.ok()?
+    Some(Engine::find().await.ok()?.other_writer(spec).await.ok()??.text)
 }
 
 impl Engine {
-    /// Describes a container beside which an agent must not start, with the remedy.
+    /// Finds a container beside which an agent must not start.
     pub(super) async fn other_writer(
         &self,
         spec: &AgentSpec,
-    ) -> Result<Option<String>, EngineError> {
+    ) -> Result<Option<OtherWriter>, EngineError> {
         if !matches!(spec.runtime, Runtime::Project(_)) || spec.local_places().is_empty() {
             return Ok(None);
         }
@@ -64,7 +73,11 @@ impl Engine {
         }
 
         let spec = spec.clone();
-        let find = move || containers.iter().find_map(|container| container.conflict(&spec));
+        let find = move || {
+            let text = containers.iter().find_map(|container| container.conflict(&spec))?;
+            let duplicates = containers.iter().filter_map(|it| it.duplicated_service(&spec));
+            Some(OtherWriter { text, duplicates: duplicates.collect() })
+        };
         spawn_blocking(find).await.map_err(no_response)
     }
 
@@ -120,6 +133,17 @@ impl ListedContainer {
             "the container {name} also writes to {place}, which can damage the files; stop it with \
              `{command}`{alternative}"
         ))
+    }
+
+    /// Returns the service of which `docker compose up` made this container a second copy. A single
+    /// command, as by `docker compose run db psql`, is none.
+    fn duplicated_service(&self, spec: &AgentSpec) -> Option<String> {
+        let Runtime::Project(project) = &spec.runtime else { return None };
+        let name = self.label("com.docker.compose.service")?;
+        let is_duplicate = self.label("com.docker.compose.oneoff") == Some("False")
+            && self.label("covey.agent").is_none()
+            && self.is_copy_of(project, project.services.get(name)?);
+        is_duplicate.then(|| name.to_owned())
     }
 
     /// Returns `true` if the container has the image of a service, and all its local mounts.

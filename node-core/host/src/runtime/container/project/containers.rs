@@ -6,7 +6,9 @@ use std::{
     time::Duration,
 };
 
-use covey_types::agent::{Project, ProjectHealth, ServiceCondition, ServicePhase, ServiceStatus};
+use covey_types::agent::{
+    AgentSpec, Project, ProjectHealth, ServiceCondition, ServicePhase, ServiceStatus,
+};
 use futures::future::join_all;
 use parking_lot::Mutex;
 use tokio::{
@@ -25,6 +27,8 @@ use crate::runtime::{
 const SINGLE_MEASURE_INTERVAL: Duration = Duration::from_secs(1);
 /// Interval of the metrics of several services, each of which costs a request.
 const MEASURE_INTERVAL: Duration = Duration::from_secs(5);
+/// Interval of the search for other containers on the files of a project.
+const WRITER_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Containers of one instance of a project.
 #[derive(Debug)]
@@ -40,6 +44,8 @@ pub(crate) struct ProjectContainers {
     pause: Mutex<Option<Pause>>,
     /// Latest exit of each service that was restarted.
     exits: Mutex<BTreeMap<String, ServiceExit>>,
+    /// Description of a foreign container that writes to the files of the project.
+    other_writer: Mutex<Option<String>>,
 }
 
 /// Exit of a service that starts again.
@@ -72,6 +78,7 @@ impl ProjectContainers {
             writers: writers.map(|(name, _)| name.clone()).collect(),
             pause: Mutex::default(),
             exits: Mutex::default(),
+            other_writer: Mutex::default(),
         }
     }
 
@@ -97,7 +104,8 @@ impl ProjectContainers {
             let fault = lasting_fault(status, exits.get(name), now)?;
             Some(format!("the service {name} {fault}"))
         });
-        match fault {
+        let other_writer = self.other_writer.lock().clone();
+        match other_writer.or(fault) {
             Some(fault) => ProjectHealth::Failing(fault),
             None if statuses.values().all(is_ready) => ProjectHealth::Ready,
             None => ProjectHealth::Starting,
@@ -198,6 +206,23 @@ impl ProjectContainers {
             self.statuses().keys().map(|name| container_name(&self.prefix, name)).collect();
         let requests: Vec<_> = names.iter().map(|name| self.engine.kill(name)).collect();
         let _ended_already = join_all(requests).await;
+    }
+
+    /// Reports other containers that write to the files of the project; never returns.
+    ///
+    /// A service that runs a second time is killed, because a graceful stop would write its
+    /// outdated buffers to the files. Its restart is then refused until the other one has ended.
+    pub(super) async fn watch_writers(self: Arc<Self>, spec: AgentSpec) {
+        loop {
+            sleep(WRITER_CHECK_INTERVAL).await;
+            let Ok(writer) = self.engine.other_writer(&spec).await else { continue };
+            let (text, duplicates) = writer.map(|writer| (writer.text, writer.duplicates)).unzip();
+            *self.other_writer.lock() = text;
+
+            for service in duplicates.unwrap_or_default() {
+                let _tried_again = self.engine.kill(&container_name(&self.prefix, &service)).await;
+            }
+        }
     }
 
     /// Records the memory of each service, and the usage of all as that of the instance.

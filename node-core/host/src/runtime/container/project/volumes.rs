@@ -62,7 +62,7 @@ pub(super) async fn check_writers(
     engine: &Engine,
     spec: &AgentSpec,
 ) -> Result<(), ProgramStartError> {
-    match engine.other_writer(spec).await? {
+    match engine.other_writer(spec).await?.map(|writer| writer.text) {
         None => Ok(()),
         Some(conflict) if spec.is_pinned() => Err(ProgramStartError::CannotRun(conflict)),
         // The agent must not go to another computer, which has the same files but sees no writer.
