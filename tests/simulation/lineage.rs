@@ -24,6 +24,7 @@ fn holder_that_starts_alone_yields_at_first_for_every_seed() {
     each_seed("lineage::holder_that_starts_alone", 0..20, |seed| {
         let (mut world, holder) = replaced_holder_alone(seed);
         assert!(has_problem(&world, holder, ProblemKind::DataUnconfirmed), "seed {seed}");
+        assert!(world.node(holder).unwrap().status().summary.ends_with("may be out of date."));
 
         world.boot_all();
         world.run_for(2 * SOON);

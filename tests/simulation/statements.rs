@@ -2,7 +2,7 @@
 
 use std::{slice, time::Duration};
 
-use covey_core::{Command, problems::Operation};
+use covey_core::{Command, Input, problems::Operation};
 use covey_sim::World;
 use covey_types::{
     Name,
@@ -44,6 +44,29 @@ fn copy_of_a_stopped_agent_on_an_absent_computer_does_not_count() {
     world.run_for(SOON * 2);
 
     assert!(summary(&world, holder).ends_with("isn't reachable."), "{}", summary(&world, holder));
+}
+
+#[test]
+fn damaged_copy_counts_on_no_computer_until_it_is_repaired() {
+    let mut world = pair_with(with_data());
+    let holder = machine_of(&world, &notes());
+    world.call(0, &notes()).unwrap();
+    world.run_for(SOON);
+    let copy = |world: &World| world.agent(holder, &notes()).unwrap().data.unwrap();
+    let content = copy(&world).content;
+
+    for damaged in [vec![content], Vec::new()] {
+        let is_damaged = !damaged.is_empty();
+        world.send_input(1 - holder, Input::DamagedContent(damaged));
+        world.run_for(SOON);
+
+        let ending = if is_damaged { "A snapshot of notes is damaged." } else { ALL_COPIED };
+        assert!((0..2).all(|index| summary(&world, index).ends_with(ending)));
+        assert_eq!(copy(&world).nodes.is_empty(), is_damaged);
+        let node = world.node(holder).unwrap();
+        assert_eq!(node.takeovers().is_empty(), is_damaged);
+        assert_eq!(node.data_only_on(world.id(holder)).is_empty(), !is_damaged);
+    }
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use covey_types::{
+    ContentId,
     agent::{Catalog, DataOperation, DataOutcome, DataReport, Holder, Version},
     time::Instant,
 };
@@ -23,6 +24,8 @@ pub(super) struct LocalData {
     fresh_since: Option<Instant>,
     /// Reason for the failure of the last snapshot.
     failure: Option<String>,
+    /// Damaged trees of the content store.
+    pub(super) damaged: Vec<ContentId>,
     /// Reason why this node refuses to fetch snapshots, and the end of the refusal.
     refusal: Option<(String, Instant)>,
     /// Earliest time of the next fetch; `None` during a fetch.
@@ -133,6 +136,8 @@ impl LocalData {
         let folder = self.catalog.folder.clone();
         let is_watched =
             self.failure.is_none() && folder.as_ref().is_some_and(|folder| folder.is_open());
+        let is_tip =
+            |content: &ContentId| self.catalog.tips().any(|tip| tip.files.content == *content);
         let record = DataRecord {
             holder: self.holder.clone(),
             tips: self.catalog.tips().cloned().collect(),
@@ -149,6 +154,7 @@ impl LocalData {
                 .cloned()
                 .collect(),
             is_unverified: is_watched && self.fresh_since.is_none(),
+            damaged: self.damaged.iter().copied().filter(is_tip).collect(),
             failure: self.failure.clone(),
             refusal: self.refusal.as_ref().map(|(reason, _)| reason.clone()),
             replacement: self.catalog.replacement,

@@ -9,6 +9,7 @@ use std::{
 };
 
 use covey_types::{
+    ContentId,
     agent::{
         AgentPhase, AgentSpec, AgentState, Catalog, DataFolder, DataOperation, DataOutcome,
         DataReport, DataStart, Holder, HolderState,
@@ -107,6 +108,11 @@ impl DataService {
         let local = self.touch(now, name);
         local.on_report(now.at, report);
         publish(name, local, out);
+    }
+
+    /// Records the damaged trees of the content store; the next sweep publishes those of tips.
+    pub fn on_damage(&mut self, damaged: &[ContentId]) {
+        self.agents.values_mut().for_each(|local| damaged.clone_into(&mut local.damaged));
     }
 
     /// Returns the data of an agent, and marks it for evaluation.

@@ -8,6 +8,8 @@ use crate::{
 /// Protection of a data folder. Unlike a [`DataRisk`], it allows no grace period.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Protection {
+    /// A copy of the newest snapshot, or of a conflict, is damaged.
+    Damaged,
     /// No present member has a snapshot.
     NoSnapshot,
     /// Changes exist on only one computer, beyond those that a takeover may lose.
@@ -23,6 +25,10 @@ pub(crate) enum Protection {
 impl Protection {
     /// Returns the protection of a data folder; `None` if it has never had a file.
     pub(crate) fn of(lineage: &Lineage<'_>) -> Option<Self> {
+        if lineage.damaged_member().is_some() {
+            return Some(Self::Damaged);
+        }
+
         let status = DataStatus::from_lineage(lineage);
         let is_at_risk = matches!(
             status.risk,

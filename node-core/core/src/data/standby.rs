@@ -79,7 +79,8 @@ pub(super) fn spare_folder<'c>(
             .holder()
             .is_some_and(|holder| holder.node != me && holder.state == HolderState::Open);
     let is_safe = version.is_empty() || lineage.sources(version).iter().any(|node| *node != me);
-    (lineage.is_discarded(version) || is_replaced && is_safe).then_some(version)
+    let is_intact = lineage.damaged_member().is_none();
+    (lineage.is_discarded(version) || is_replaced && is_safe && is_intact).then_some(version)
 }
 
 /// Returns the snapshots to delete: discarded ones, the empty first one of a removed agent, and old
@@ -97,6 +98,7 @@ pub(super) fn obsolete_snapshots(
     let other_sources =
         |head: &DataSnapshot| lineage.sources(&head.version).into_iter().filter(|node| *node != me);
     let head = lineage.head().filter(|head| other_sources(head).count() >= COPIES);
+    let head = head.filter(|_| lineage.damaged_member().is_none());
     let is_expired = |snapshot: &DataSnapshot| {
         head.zip(former_keeper_at).is_some_and(|(head, now)| {
             let age = now.min(head.taken).0.saturating_sub(snapshot.taken.0);

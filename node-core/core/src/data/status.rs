@@ -55,6 +55,8 @@ pub struct DataWait {
 pub enum DataRisk {
     /// The folder on `node` has changes that are in no snapshot.
     SnapshotsFail { node: NodeId, reason: String },
+    /// The disk of `node` has damaged its copy of the newest snapshot, or of a conflict.
+    Damaged { node: NodeId },
     /// No second member has a current snapshot; `refusal` names a member without room, and its reason.
     NoSecondCopy { node: NodeId, refusal: Option<(NodeId, String)> },
     /// The newest snapshot was taken after `node` killed the program at its stop timeout.
@@ -100,6 +102,9 @@ fn risk(lineage: &Lineage<'_>) -> Option<DataRisk> {
     if let Some((node, reason)) = failure {
         return Some(DataRisk::SnapshotsFail { node, reason });
     }
+    if let Some(node) = lineage.damaged_member() {
+        return Some(DataRisk::Damaged { node });
+    }
     if let Some(node) =
         lineage.present().map(|(node, _)| node).find(|node| is_only_on(lineage, *node))
     {
@@ -115,7 +120,7 @@ fn risk(lineage: &Lineage<'_>) -> Option<DataRisk> {
 /// recent changes that a running instance is allowed to lose.
 pub(super) fn is_only_on(lineage: &Lineage<'_>, node: NodeId) -> bool {
     let is_elsewhere = |version: &Version| {
-        version.is_empty() || lineage.members_with(version).any(|member| member != node)
+        version.is_empty() || lineage.intact_copies(version).any(|member| member != node)
     };
     let Some(record) =
         lineage.present().find(|(member, _)| *member == node).map(|(_, record)| record)

@@ -35,9 +35,10 @@ impl Node {
     ) -> String {
         let folders: Vec<(&str, Protection)> = agents
             .iter()
-            .filter_map(|agent| Some((agent.id.as_str(), self.protection(agent, problems)?)))
+            .filter_map(|agent| Some((agent.id.as_str(), self.protection(agent)?)))
             .collect();
         let mut sentences = exposure_sentences(&folders, nodes.len());
+        sentences.extend(unconfirmed_sentence(problems));
         sentences.extend(unprotected_sentence(agents));
 
         if sentences.is_empty() && !folders.is_empty() {
@@ -48,15 +49,8 @@ impl Node {
     }
 
     /// Returns the protection of an agent's data folder; `None` if there is nothing to protect.
-    fn protection(&self, agent: &AgentView, problems: &[ProblemView]) -> Option<Protection> {
+    fn protection(&self, agent: &AgentView) -> Option<Protection> {
         self.spec(&agent.id)?.data.as_ref()?;
-        let is_damaged = problems.iter().any(|problem| {
-            problem.kind == ProblemKind::SnapshotDamaged
-                && problem.subject.agent() == Some(&agent.id)
-        });
-        if is_damaged {
-            return Some(Protection::OneComputer);
-        }
         Protection::of(&Lineage::of(&agent.id, self.local_view()))
     }
 }
@@ -65,6 +59,7 @@ impl Node {
 fn exposure_sentences(folders: &[(&str, Protection)], computer_count: usize) -> Vec<String> {
     let mut sentences = Vec::new();
     for (protection, subject, predicate) in [
+        (Protection::Damaged, "A snapshot", "is damaged"),
         (Protection::OneComputer, "The newest data", "is on one computer only"),
         (Protection::NoSnapshot, "The data", "has no snapshot yet"),
         (Protection::CopyAbsent, "The second copy", "is on a computer that isn't reachable"),
@@ -82,6 +77,15 @@ fn exposure_sentences(folders: &[(&str, Protection)], computer_count: usize) -> 
         }
     }
     sentences
+}
+
+/// Names the agents of which an absent computer may have later data; `None` if there are none.
+fn unconfirmed_sentence(problems: &[ProblemView]) -> Option<String> {
+    let notices = problems.iter().filter(|problem| problem.kind == ProblemKind::DataUnconfirmed);
+    let names: Vec<&str> =
+        notices.filter_map(|notice| Some(notice.subject.agent()?.as_str())).collect();
+    (!names.is_empty())
+        .then(|| format!("The data of {} may be out of date.", list_or_count(&names, "agents")))
 }
 
 /// Names the places that have no snapshots, and their agents; `None` if there are none.

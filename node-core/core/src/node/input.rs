@@ -8,6 +8,7 @@ use covey_state::{
     settings::Values,
 };
 use covey_types::{
+    ContentId,
     agent::{AgentExit, AgentState, DataReport, ProjectHealth, UnmetRequirements},
     event::EventRecord,
     ids::{Epoch, Name, NodeId, Ticket},
@@ -164,6 +165,8 @@ pub enum Input {
     AlertNotified(AlertNotice),
     /// All problems that the shell detects and the state machine cannot see; reported on change.
     Problems(Vec<ProblemView>),
+    /// All trees of the content store that the disk has damaged; reported once a second.
+    DamagedContent(Vec<ContentId>),
     /// State of the disk; reported on change.
     Disk(DiskState),
     /// Listening addresses of the fabric; repeated on change.

@@ -258,6 +258,7 @@ impl Node {
             Input::Measured(breaches) => self.on_measured(now, breaches),
             Input::AlertNotified(notice) => self.on_alert_notified(&notice),
             Input::Problems(problems) => self.shell_problems = problems,
+            Input::DamagedContent(damaged) => self.data.on_damage(&damaged),
             Input::Disk(disk) => self.on_disk(disk),
             Input::Unmet(unmet) => self.on_unmet(unmet),
             Input::ProjectHealth { name, epoch, health } => {

@@ -420,12 +420,12 @@ impl Node {
         let lineage = Lineage::of(name, self.local_view());
         let head = lineage.head()?;
         let other_records = lineage.present().filter(|(node, _)| Some(*node) != holder);
-        let copies = other_records.flat_map(|(_, record)| &record.tips);
+        let copies = other_records.flat_map(|(_, record)| record.intact_tips());
         let copies = copies.filter(|tip| head.version.descends_from(&tip.version));
         let snapshot =
             copies.min_by_key(|tip| head.version.work_beyond(&tip.version)).unwrap_or(head);
         let nodes = lineage
-            .members_with(&snapshot.version)
+            .intact_copies(&snapshot.version)
             .filter(|member| Some(*member) != holder)
             .collect();
         let SnapshotFiles { content, size, .. } = snapshot.files;

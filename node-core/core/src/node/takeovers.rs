@@ -47,7 +47,7 @@ impl Node {
 
         let oldest = record.current.as_ref().unwrap_or(&head);
         let others = lineage.present().filter(|(node, _)| *node != host);
-        let mut copies = others.flat_map(|(_, other)| &other.tips).map(|tip| &tip.version);
+        let mut copies = others.flat_map(|(_, other)| other.intact_tips()).map(|tip| &tip.version);
         copies.any(|copy| !copy.is_empty() && copy.descends_from(oldest))
     }
 

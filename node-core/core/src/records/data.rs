@@ -1,6 +1,7 @@
 //! Published state of an agent's data on a node, and the decisions of people about data.
 
 use covey_types::{
+    ContentId,
     agent::{Change, DataSnapshot, FolderState, Holder, Replacement, ReplacementStage, Version},
     event::Excerpt,
     ids::NodeId,
@@ -31,6 +32,16 @@ pub struct DataRecord {
     /// `true` if the open folder was not compared with its newest snapshot in the last seconds.
     #[serde(default)]
     pub is_unverified: bool,
+    /// Files of the tips that the disk has damaged, and that no member could repair so far.
+    #[serde(default)]
+    pub damaged: Vec<ContentId>,
+}
+
+impl DataRecord {
+    /// Iterates over the tips that count as a copy.
+    pub(crate) fn intact_tips(&self) -> impl Iterator<Item = &DataSnapshot> {
+        self.tips.iter().filter(|tip| !self.damaged.contains(&tip.files.content))
+    }
 }
 
 /// Side of a conflict, or data of a removed agent, that a person discarded.

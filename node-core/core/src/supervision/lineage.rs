@@ -188,6 +188,24 @@ impl<'a> Lineage<'a> {
         self.records.iter().filter(move |(_, record)| stores_version(record)).map(|(node, _)| *node)
     }
 
+    /// Like [`Self::members_with`], without the members whose copy is damaged.
+    pub(crate) fn intact_copies(&self, version: &Version) -> impl Iterator<Item = NodeId> {
+        self.members_with(version).filter(|node| {
+            let mut tips = self.record(*node).into_iter().flat_map(DataRecord::intact_tips);
+            tips.any(|tip| tip.version.descends_from(version))
+        })
+    }
+
+    /// Returns a present member with a damaged copy of the head or of a conflict.
+    pub(crate) fn damaged_member(&self) -> Option<NodeId> {
+        let is_damaged = |record: &DataRecord| {
+            let mut tips = self.head.into_iter().chain(self.conflicts());
+            !record.damaged.is_empty()
+                && tips.any(|tip| record.damaged.contains(&tip.files.content))
+        };
+        self.present().find(|(_, record)| is_damaged(record)).map(|(node, _)| node)
+    }
+
     /// Returns the present members that store a version or a descendant of it.
     #[must_use]
     pub fn sources(&self, version: &Version) -> Vec<NodeId> {

@@ -444,6 +444,9 @@ impl Driver {
 
     /// Reports the problems of the shell to the node, and faults of the disk to the other members.
     async fn report_problems(&mut self) {
+        let damaged = self.parts.content.damaged().iter().map(|tree| tree.content).collect();
+        self.handle(Input::DamagedContent(damaged)).await;
+
         let old_disk = self.problems.disk_state();
         let Some(problems) = self.problems.poll(self.node.id(), &self.parts) else { return };
         self.handle(Input::Problems(problems)).await;

@@ -25,6 +25,8 @@ impl Node {
             let is_covered =
                 |risk: &&DataRisk| wait.is_some() && matches!(risk, DataRisk::NoSecondCopy { .. });
             let risk = status.risk.as_ref().filter(|risk| !is_covered(risk));
+            // The shell reports all damaged snapshots of this node, also older ones.
+            let risk = risk.filter(|risk| **risk != DataRisk::Damaged { node: self.me });
             let risk = risk.map(|risk| risk_problem(&name, risk, status.confirmation, nodes));
             let unconfirmed = unconfirmed_problem(&name, &status, nodes);
             let conflicts = [
@@ -238,6 +240,9 @@ impl Node {
                 ),
                 true,
             ),
+            Some(DataRisk::Damaged { .. }) => {
+                (format!("{only_copy_text}; a snapshot is damaged"), true)
+            }
             Some(_) | None => (only_copy_text, false),
         };
         Some(DataAtStake { agent: agent.clone(), text, is_lasting })
@@ -283,6 +288,12 @@ fn risk_problem(
                     .detail("No other computer has a current snapshot. Start one that may run it.")
                     .remedy(Remedy::view_placement(name)),
             }
+        }
+        DataRisk::Damaged { node } => {
+            let text = format!("A snapshot of {name} is damaged on {}", name_of(*node, nodes));
+            agent_problem(ProblemKind::SnapshotDamaged, name, text)
+                .detail("Check that disk, and start all computers: one may have the missing parts.")
+                .remedy(Remedy::view_snapshots(name))
         }
         DataRisk::Killed { node } => {
             let text =

@@ -13,7 +13,7 @@ use covey_core::{
 use covey_os::clock;
 use covey_types::{
     Name, NodeId,
-    agent::{Catalog, DataSnapshot, SnapshotCause},
+    agent::{Catalog, Confirmation, DataSnapshot, SnapshotCause},
 };
 use futures::future::join_all;
 
@@ -201,12 +201,7 @@ impl History {
         });
         // Report no risk while the agent waits, because the latest changes are then on the absent
         // holder.
-        let risk = local_data
-            .status
-            .risk
-            .as_ref()
-            .filter(|_| wait.is_none())
-            .map(|risk| risk_sentence(risk, views));
+        let risk = describe_risks(&local_data.status, views).filter(|_| wait.is_none());
         let KnownData { name, has_agent, .. } = local_data;
         let view = DataHistory { name, has_agent, snapshots: rows, silent: Vec::new(), wait, risk };
         Self { view, snapshots }
@@ -320,6 +315,19 @@ fn snapshot_view(stored: &StoredSnapshot, standing: SnapshotStanding) -> Snapsho
     }
 }
 
+/// Returns a sentence for each danger to the data; `None` if there is none.
+fn describe_risks(status: &DataStatus, views: &Views) -> Option<String> {
+    const UNCONFIRMED: &str =
+        "The data may be out of date until the computer with the second copy is back.";
+
+    let mut sentences: Vec<String> =
+        status.risk.iter().map(|risk| risk_sentence(risk, views)).collect();
+    if status.confirmation != Confirmation::Confirmed {
+        sentences.push(UNCONFIRMED.to_owned());
+    }
+    (!sentences.is_empty()).then(|| sentences.join(" "))
+}
+
 fn risk_sentence(risk: &DataRisk, views: &Views) -> String {
     let name = |node: &NodeId| node_name(views, *node);
     match risk {
@@ -336,6 +344,7 @@ fn risk_sentence(risk: &DataRisk, views: &Views) -> String {
                 name(refusing_node)
             )
         }
+        DataRisk::Damaged { node } => format!("The copy on {} is damaged.", name(node)),
         DataRisk::Killed { node } => format!(
             "The program was killed at its stop on {}: files of the newest snapshot may be half written.",
             name(node)
