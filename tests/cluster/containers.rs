@@ -1,6 +1,7 @@
 //! Containers as agents, run by a real engine.
 
 use std::{
+    fs,
     io::{self, Read as _, Write as _},
     net::{Shutdown, TcpStream},
     path::Path,
@@ -54,6 +55,7 @@ fn container_is_reachable_on_every_node_and_ends_with_its_host_node<E: Engine>()
     });
     await_page(&cluster.nodes[1]);
 
+    exec(&cluster.nodes[1], "echo milk > /www/list");
     cluster.nodes[0].kill();
     cluster.await_processes::<0>("notes");
     cluster.nodes[0].start();
@@ -64,6 +66,7 @@ fn container_is_reachable_on_every_node_and_ends_with_its_host_node<E: Engine>()
             count => Err(format!("{count} containers")),
         }
     });
+    assert_eq!(leftover_file(&cluster.nodes[1], "main/www/list"), "milk\n");
 }
 
 fn named_volume_keeps_its_files_over_an_update_and_a_move<E: Engine>() {
@@ -72,7 +75,7 @@ fn named_volume_keeps_its_files_over_an_update_and_a_move<E: Engine>() {
     let [Some(source), Some(target)] = [first, second].map(E::start) else { return };
     start(first, "notes", &format!("--port 80 --volume notes:/www --on {}", first.name()));
     await_page(second);
-    exec(first, "echo milk > /www/list; echo tea > $COVEY_DATA/list");
+    exec(first, "echo milk > /www/list; echo tea > $COVEY_DATA/list; echo jam > /list");
 
     first.cli_ok(&["agent", "set", "notes", "--env", "SHOP=corner"]);
     first.cli_ok(&["agent", "move", "notes", second.name()]);
@@ -88,6 +91,20 @@ fn named_volume_keeps_its_files_over_an_update_and_a_move<E: Engine>() {
             counts => Err(format!("{counts:?}")),
         }
     });
+    assert_eq!(leftover_file(second, "main/list"), "jam\n");
+}
+
+/// Downloads the only leftover of the cluster, and returns the text of one of its files.
+fn leftover_file(node: &Node, path: &str) -> String {
+    let table = node.cli(&["data", "leftovers", "ls"]).stdout;
+    let rows: Vec<&str> = table.lines().filter(|line| line.contains(" notes ")).collect();
+    assert_eq!(rows.len(), 1, "{table}");
+    let id = rows[0].split(' ').next().unwrap();
+
+    let parent = tempfile::tempdir().unwrap();
+    let folder = parent.path().join("files");
+    node.cli_ok(&["data", "leftovers", "get", id, folder.to_str().unwrap()]);
+    fs::read_to_string(folder.join(path)).unwrap()
 }
 
 /// Starts the image of the engine, with `options` that are separated by spaces.
