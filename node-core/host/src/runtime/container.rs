@@ -22,7 +22,13 @@ mod tests;
 pub(crate) mod writers;
 mod written_files;
 
-use std::time::Duration;
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
 
 use covey_os::task::Task;
 use covey_types::{
@@ -51,6 +57,8 @@ const ENGINE_RESTART_TIMEOUT: Duration = Duration::from_secs(30);
 pub(crate) struct InstanceContainer {
     engine: Engine,
     name: String,
+    /// `true` if the engine has been silent since the container was last seen running.
+    was_engine_down: Arc<AtomicBool>,
 }
 
 /// Returns the name of the network of an instance, with which the names of its containers begin.
@@ -113,10 +121,36 @@ impl InstanceContainer {
     /// also polled in case the output stays open.
     async fn wait_for_exit(&self, output: &mut Task) {
         while timeout(CHECK_INTERVAL, &mut *output).await.is_err() {
-            if self.engine.has_ended(&self.name).await {
+            if self.has_ended().await {
                 return;
             }
         }
+    }
+
+    /// Like [`Engine::has_ended`], and records an outage of the engine.
+    async fn has_ended(&self) -> bool {
+        let state = self.engine.state(&self.name).await;
+        if matches!(state, Ok(ContainerState { running: false, .. }) | Err(EngineError::Missing(_)))
+        {
+            return true;
+        }
+        let is_down = matches!(state, Err(EngineError::NoResponse(_)));
+        self.was_engine_down.store(is_down, Ordering::Release);
+        false
+    }
+
+    /// Returns the state of the ended container. A server exits with code 0 when its engine shuts
+    /// down, and must not count as finished then.
+    async fn final_state(&self) -> Result<ContainerState, EngineError> {
+        /// Exit code that engines report after `SIGTERM`.
+        const TERMINATED: i32 = 143;
+
+        let was_engine_down = self.was_engine_down.swap(false, Ordering::AcqRel);
+        let mut state = self.engine.state(&self.name).await?;
+        if was_engine_down && state.exit_code == 0 {
+            state.exit_code = TERMINATED;
+        }
+        Ok(state)
     }
 
     /// Copies the output to the log until the container has ended; with `since`, only the output from
@@ -131,7 +165,7 @@ impl InstanceContainer {
                     "container output ended unexpectedly"
                 );
             }
-            if self.engine.has_ended(&self.name).await {
+            if self.has_ended().await {
                 return;
             }
             // After a reconnect, only new lines are requested.

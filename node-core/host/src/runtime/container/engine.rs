@@ -65,7 +65,7 @@ struct ContainerDescription {
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub(super) struct ContainerState {
-    running: bool,
+    pub(super) running: bool,
     pub(super) exit_code: i32,
     #[serde(default, rename = "OOMKilled")]
     pub(super) oom_killed: bool,

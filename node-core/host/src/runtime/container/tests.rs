@@ -1,5 +1,7 @@
 //! Requests to an engine with scripted responses.
 
+use std::sync::Arc;
+
 use covey_os::task::TaskSet;
 use covey_types::{Name, NodeId, Wall};
 use tempfile::TempDir;
@@ -9,7 +11,7 @@ use tokio::{
     task::JoinHandle,
 };
 
-use super::engine::Engine;
+use super::{InstanceContainer, engine::Engine};
 use crate::log::AgentLogStore;
 
 /// Starts a fake engine that sends `responses` in order, each as a status and a body on its own
@@ -77,6 +79,26 @@ async fn unremovable_container_does_not_block_the_next_start() {
     assert!(engine.clear("a").await.is_ok());
 
     assert_eq!(requests.await.unwrap().len(), 3);
+}
+
+#[tokio::test]
+async fn exit_during_an_outage_of_the_engine_is_not_clean() {
+    let silence = ("200 OK", "");
+    let running = ("200 OK", r#"{"State":{"Running":true,"ExitCode":0}}"#);
+    let ended = ("200 OK", r#"{"State":{"Running":false,"ExitCode":0}}"#);
+
+    for (first, second, code) in [(running, silence, 143), (silence, running, 0)] {
+        let folder = tempfile::tempdir().unwrap();
+        let (engine, _requests) = engine(&folder, [first, second, ended, ended]);
+        let container =
+            InstanceContainer { engine, name: "a".to_owned(), was_engine_down: Arc::default() };
+
+        for expected in [false, false, true] {
+            assert_eq!(container.has_ended().await, expected);
+        }
+
+        assert_eq!(container.final_state().await.unwrap().exit_code, code);
+    }
 }
 
 #[tokio::test]

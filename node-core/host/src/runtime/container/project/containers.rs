@@ -87,6 +87,7 @@ impl ProjectContainers {
         InstanceContainer {
             engine: self.engine.clone(),
             name: container_name(&self.prefix, service),
+            was_engine_down: Arc::default(),
         }
     }
 

@@ -156,7 +156,7 @@ impl<'a> RunningService<'a> {
         }
         let limits = self.project.context.instance.limits;
         let memory_mib = self.service.memory_mib.unwrap_or(limits.memory_mib);
-        let state = container.engine.state(&container.name).await;
+        let state = container.final_state().await;
         Ok(exit_reason(state, AgentLimits { memory_mib, ..limits }, &self.log))
     }
 
