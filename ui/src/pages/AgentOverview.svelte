@@ -47,6 +47,11 @@
   const acceptsCalls = $derived(
     singleName !== undefined && acceptsMessages(agent.runtime) && statusOf(agent) === "running",
   );
+  const problems = $derived(
+    (cluster.status?.problems ?? []).filter(
+      ({ subject }) => "agent" in subject && subject.agent === agent.id,
+    ),
+  );
   let metrics = $state.raw<Metrics>();
   let profile = $state.raw<Profile>();
   const methods = $derived(acceptsCalls && profile?.ok ? profile.value : []);
@@ -114,7 +119,7 @@
 
 {#if singleName !== undefined}
   <div class="cards">
-    {#if agent.data}<AgentData copy={agent.data} now={now()} {nodeName} />{/if}
+    {#if agent.data}<AgentData copy={agent.data} {problems} now={now()} {nodeName} />{/if}
     <AgentLease name={singleName} now={now()} {nodeName} />
     {#if agent.waiting.length === 0}
       <Section title="Placement" card><Explain {agent} {strategy} /></Section>

@@ -3,16 +3,26 @@
   import Button from "$design/Button.svelte";
   import Properties from "$design/Properties.svelte";
   import Section from "$design/Section.svelte";
+  import StatusMark from "$design/StatusMark.svelte";
   import { bytes, formatMicros } from "$lib/format/number";
   import { ago } from "$lib/format/time";
-  import type { DataView } from "$lib/ipc/bindings";
+  import type { DataView, ProblemView } from "$lib/ipc/bindings";
   import { nodeHref, setQuery } from "$lib/state/route.svelte";
 
-  type Props = { copy: DataView; now: number; nodeName: (id: string) => string };
-  const { copy, now, nodeName }: Props = $props();
+  type Props = {
+    copy: DataView;
+    problems: readonly ProblemView[];
+    now: number;
+    nodeName: (id: string) => string;
+  };
+  const { copy, problems, now, nodeName }: Props = $props();
 
   /** Shortest pause that is mentioned. A shorter one does not disturb the users of a program. */
   const NOTICEABLE_PAUSE_US = 1_000_000;
+
+  const doubts = $derived(
+    problems.filter(({ kind }) => kind === "snapshot_damaged" || kind === "data_unconfirmed"),
+  );
 </script>
 
 <Section title="Data" card>
@@ -35,6 +45,10 @@
         no other computer
       {/each}
     </dd>
+    {#each doubts as { text } (text)}
+      <dt><StatusMark tone="warn" label="At risk" /></dt>
+      <dd>{text}.</dd>
+    {/each}
     <dt>Size</dt>
     <dd class="number">{bytes(copy.size)}</dd>
   </Properties>
