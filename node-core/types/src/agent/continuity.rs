@@ -32,6 +32,12 @@ pub enum ContinuityError {
          while {computer} is on, and change the computer or the replicas afterwards"
     )]
     FirstFolder { name: Name, computer: String },
+    /// The edit changes between the data folder and a stated folder: start a new agent from a copy.
+    #[error(
+        "{name} would work in another folder, without the files that it wrote: leave `--folder` as \
+         it is, or start a new agent and bring the files along with `covey data get` or `--data-from`"
+    )]
+    WorkingFolder { name: Name },
     /// The edit replaces or drops a volume: keep it mounted, at least read-only.
     #[error(
         "{service} would no longer find the files of {volume} at {path}: keep that volume. To give \
@@ -70,6 +76,14 @@ impl AgentSpec {
         }
 
         let name = self.name.clone();
+        if let (Runtime::Program(old), Runtime::Program(new)) = (&previous.runtime, &self.runtime)
+            && old.folder.is_some() != new.folder.is_some()
+            && self.data.is_some()
+            && !previous.has_temporary_folder()
+        {
+            return Err(ContinuityError::WorkingFolder { name });
+        }
+
         if previous.data.is_none() {
             Ok(())
         } else if self.data.is_none() {
@@ -139,7 +153,7 @@ fn volume_uses(project: &Project) -> Vec<VolumeUse<'_>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::agent::ProjectService;
+    use crate::agent::{DataFolder, Program, ProjectService};
 
     #[test]
     fn service_keeps_the_volumes_to_which_it_wrote() {
@@ -162,6 +176,19 @@ mod tests {
 
             assert_eq!(result.is_ok(), is_accepted, "{old} to {new}");
         }
+    }
+
+    #[test]
+    fn program_with_data_neither_gains_nor_loses_a_stated_folder() {
+        let spec = |folder: Option<&str>| {
+            let program = Program { folder: folder.map(str::to_owned), ..Program::default() };
+            let spec = AgentSpec::new(Name::new("notes").unwrap(), Runtime::Program(program));
+            AgentSpec { data: Some(DataFolder::default()), ..spec }
+        };
+
+        assert!(spec(Some("/srv")).check_continuity(&spec(None)).is_err());
+        assert!(spec(None).check_continuity(&spec(Some("/srv"))).is_err());
+        assert!(spec(Some("/mnt")).check_continuity(&spec(Some("/srv"))).is_ok());
     }
 
     /// Returns a project of one service, from its name and its volumes.
