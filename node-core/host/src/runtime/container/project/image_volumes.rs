@@ -1,7 +1,7 @@
 //! Volumes that only an image declares. They become named volumes, because the engine would delete
 //! them with their container.
 
-use std::{path::Path, sync::atomic::Ordering, time::Duration};
+use std::{collections::BTreeMap, path::Path, sync::atomic::Ordering, time::Duration};
 
 use covey_types::agent::{DataFolder, LogStream, Mount, Project, ProjectService};
 use serde_json::Value;
@@ -16,7 +16,7 @@ use crate::runtime::{
 const DATA_FOLDER_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Returns `project` with a named volume at each path that an image declares, and no mount covers.
-/// The record lists those paths.
+/// The record lists the mounts at all declared paths.
 ///
 /// # Errors
 ///
@@ -30,7 +30,6 @@ pub(super) async fn add(
     let mut complete = project.clone();
     let mut record = VolumeRecord::default();
     for (name, service) in &mut complete.services {
-        let paths = record.0.entry(name.clone()).or_default();
         let image: Value = engine.get(&format!("/images/{}/json", request::image(service))).await?;
         for path in unmounted_paths(&image, service) {
             if !has_folder {
@@ -38,9 +37,9 @@ pub(super) async fn add(
             }
             if !(project.standalone && path == DataFolder::CONTAINER_PATH) {
                 service.volumes.push(format!("{}:{path}", Mount::anonymous_name(name, &path)));
-                paths.insert(path);
             }
         }
+        record.0.insert(name.clone(), declared_sources(&image, service));
     }
 
     complete
@@ -69,11 +68,27 @@ fn unmounted_paths(image: &Value, service: &ProjectService) -> Vec<String> {
     let in_memory = service.tmpfs.iter().filter_map(|text| text.split(':').next());
     let mounted: Vec<&Path> = volumes.chain(in_memory).map(Path::new).collect();
 
+    let mut paths = declared_paths(image);
+    paths.retain(|path| !mounted.contains(&Path::new(path)));
+    paths
+}
+
+/// Returns the sources of the writable mounts of a service at the volumes of its image, by path.
+fn declared_sources(image: &Value, service: &ProjectService) -> BTreeMap<String, String> {
+    let with_source = |path: String| {
+        let mut mounts = service.volumes.iter().map(|text| Mount::parse(text));
+        let mount = mounts.find(|mount| Path::new(mount.target) == Path::new(&path))?;
+        (!mount.is_read_only).then(|| (path, mount.source.to_owned()))
+    };
+    declared_paths(image).into_iter().filter_map(with_source).collect()
+}
+
+/// Returns the absolute paths of the volumes of an image.
+fn declared_paths(image: &Value) -> Vec<String> {
     let declared =
         image.pointer("/Config/Volumes").and_then(Value::as_object).into_iter().flatten();
     let mut paths: Vec<String> =
         declared.map(|(path, _)| format!("/{}", path.trim_matches('/'))).collect();
-    paths.retain(|path| !mounted.contains(&Path::new(path)));
     paths.sort_unstable();
     paths.dedup();
     paths

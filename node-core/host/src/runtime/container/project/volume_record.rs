@@ -1,13 +1,9 @@
-//! Record of the volumes that only images declared at the last start.
+//! Record of the volumes that the images declared at the last start.
 //!
 //! No specification shows these volumes, so only the host can refuse an edit that parts a service
 //! from them. The record is in the data folder, and so follows each move and restore.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    fs, io,
-    path::Path,
-};
+use std::{collections::BTreeMap, fs, io, path::Path};
 
 use covey_os::volume;
 use covey_types::agent::{Mount, Project};
@@ -20,9 +16,9 @@ const FILE_NAME: &str = ".covey-volumes";
 /// Maximum size of the record in bytes. A standalone container can replace the file.
 const MAX_SIZE: u64 = 1 << 20;
 
-/// Paths of the volumes that only its image declares, for each service of a project.
+/// Sources of the writable mounts at the paths that an image declares, by service and path.
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct VolumeRecord(pub(super) BTreeMap<String, BTreeSet<String>>);
+pub(super) struct VolumeRecord(pub(super) BTreeMap<String, BTreeMap<String, String>>);
 
 impl VolumeRecord {
     /// Makes this the record of the data `folder`. `project` mounts its volumes already. Blocks.
@@ -38,10 +34,11 @@ impl VolumeRecord {
         }
 
         let parent = folder.join(Project::VOLUMES_FOLDER);
-        for (service, path) in former.volumes() {
-            let name = Mount::anonymous_name(service, path);
-            if !project.data_volumes().contains(name.as_str())
-                && has_files(&parent.join(&name))
+        self.check_new_volumes(&former, project)?;
+        for (service, path, name) in former.volumes() {
+            if *name == Mount::anonymous_name(service, path)
+                && !project.data_volumes().contains(name.as_str())
+                && has_files(&parent.join(name))
                 && let Some(user) = former.deprived_service(project, &parent, service, path)
             {
                 return Err(ProgramStartError::CannotRun(format!(
@@ -56,6 +53,42 @@ impl VolumeRecord {
         Ok(volume::replace_private(&file, &bytes)?)
     }
 
+    /// Checks that no service gets an empty anonymous volume in place of one that it had, as after
+    /// a mistyped path, or with an image that keeps its data elsewhere.
+    fn check_new_volumes(&self, former: &Self, project: &Project) -> Result<(), ProgramStartError> {
+        let is_given_up = |source: &str| {
+            let texts = project.services.values().flat_map(|service| &service.volumes);
+            let mounts: Vec<_> =
+                texts.map(|text| Mount::parse(text)).filter(|it| it.source == source).collect();
+            !mounts.is_empty() && mounts.iter().all(|mount| mount.is_read_only)
+        };
+
+        for (service, path, name) in self.volumes() {
+            let displaced = former.volumes().find(|(owner, at, source)| {
+                *owner == service
+                    && !self.has(service, source)
+                    && !is_given_up(source)
+                    && **source != Mount::anonymous_name(service, at)
+            });
+            if *name == Mount::anonymous_name(service, path)
+                && !former.has(service, name)
+                && let Some((_, _, source)) = displaced
+            {
+                return Err(ProgramStartError::CannotRun(format!(
+                    "the service {service} keeps its data in {path}, and would find that empty: give \
+                     it the volume `{source}:{path}`. To start empty on purpose, mount that as \
+                     `{source}:/old:ro`; a later update may remove it"
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns `true` if a service has `source` at a path that its image declares.
+    fn has(&self, service: &str, source: &str) -> bool {
+        self.0.get(service).is_some_and(|sources| sources.values().any(|other| other == source))
+    }
+
     /// Reads a record. Anything else at its path counts as an empty record.
     fn read(file: &Path) -> io::Result<Self> {
         if !fs::symlink_metadata(file).is_ok_and(|it| it.is_file() && it.len() <= MAX_SIZE) {
@@ -64,9 +97,11 @@ impl VolumeRecord {
         Ok(serde_json::from_slice(&fs::read(file)?).unwrap_or_default())
     }
 
-    /// Iterates over the service and the path of each volume.
-    fn volumes(&self) -> impl Iterator<Item = (&String, &String)> {
-        self.0.iter().flat_map(|(service, paths)| paths.iter().map(move |path| (service, path)))
+    /// Iterates over the service, the path and the source of each volume.
+    fn volumes(&self) -> impl Iterator<Item = (&String, &String, &String)> {
+        self.0.iter().flat_map(|(service, paths)| {
+            paths.iter().map(move |(path, source)| (service, path, source))
+        })
     }
 
     /// Returns the service that continues `service` without its volume at `path`; `None` if the
@@ -101,6 +136,24 @@ mod tests {
     use super::*;
 
     #[test]
+    fn anonymous_volume_replaces_no_stated_one() {
+        let record = |sources| from_value::<VolumeRecord>(json!({ "db": sources })).unwrap();
+        for (sources, is_accepted) in [
+            (json!({ "/new": "store" }), true),
+            (json!({ "/data": "store", "/logs": "db.logs" }), true),
+            (json!({ "/data": "db.data" }), false),
+            (json!({ "/new": "db.new" }), false),
+        ] {
+            let later = record(sources);
+
+            let result =
+                later.check_new_volumes(&record(json!({ "/data": "store" })), &Project::default());
+
+            assert_eq!(result.is_ok(), is_accepted, "{later:?}");
+        }
+    }
+
+    #[test]
     fn service_keeps_the_files_in_the_volume_of_its_image() {
         for (service, volumes, is_accepted) in [
             ("db", vec!["new:/data"], true),
@@ -116,9 +169,10 @@ mod tests {
         ] {
             let folder = tempfile::tempdir().unwrap();
             let former: VolumeRecord =
-                from_value(json!({ "db": ["/data", "/empty"], "web": [] })).unwrap();
+                from_value(json!({ "db": { "/data": "db.data", "/b": "db.b" }, "web": {} }))
+                    .unwrap();
             former.update(folder.path(), &Project::default()).unwrap();
-            for path in ["db.data/rows", "db.empty", "used"] {
+            for path in ["db.data/rows", "db.b", "used"] {
                 fs::create_dir_all(folder.path().join("volumes").join(path)).unwrap();
             }
             let project = json!({ "services": { service: { "volumes": volumes } } });
