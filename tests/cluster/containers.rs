@@ -96,10 +96,9 @@ fn named_volume_keeps_its_files_over_an_update_and_a_move<E: Engine>() {
 
 /// Downloads the only leftover of the cluster, and returns the text of one of its files.
 fn leftover_file(node: &Node, path: &str) -> String {
-    let table = node.cli(&["data", "leftovers", "ls"]).stdout;
-    let rows: Vec<&str> = table.lines().filter(|line| line.contains(" notes ")).collect();
-    assert_eq!(rows.len(), 1, "{table}");
-    let id = rows[0].split(' ').next().unwrap();
+    let leftovers = node.cli_ok(&["data", "leftovers", "ls"]);
+    assert_eq!(leftovers.as_array().unwrap().len(), 1, "{leftovers}");
+    let id = leftovers[0]["id"].as_str().unwrap();
 
     let parent = tempfile::tempdir().unwrap();
     let folder = parent.path().join("files");

@@ -136,7 +136,7 @@ fn running_stack_reports_another_writer_and_yields_to_its_duplicate() {
     node.await_running_on("web", node);
 
     run_by_compose("duplicate", "False");
-    node.await_agent("web", "has yielded", |agent| agent.phase.is_none());
+    node.await_agent("web", "has yielded", |agent| agent.node.is_none());
 
     engine.run(&["kill", "command", "duplicate"]);
     node.await_running_on("web", node);

@@ -51,7 +51,8 @@ fn damaged_copy_counts_on_no_computer_until_it_is_repaired() {
     let mut world = pair_with(with_data());
     let holder = machine_of(&world, &notes());
     world.call(0, &notes()).unwrap();
-    world.run_for(SOON);
+    // The write must be older than those that a takeover may lose.
+    world.run_for(Duration::from_mins(6));
     let copy = |world: &World| world.agent(holder, &notes()).unwrap().data.unwrap();
     let content = copy(&world).content;
 
