@@ -43,7 +43,15 @@ pub(super) fn check(round: &Round, lost: &[Write], kept: &[Write]) -> Result<(),
             && absence.time.contains(&first_lost.at)
             && last_kept.at.saturating_sub(absence.time.end) < PROBATION
     };
-    if first_kept.computer != first_lost.computer && round.absences.iter().any(must_yield) {
+    // A former holder that returns while its successor is off does not succeed that one.
+    let has_missed_kept_side = |absence: &Absence| {
+        absence.computer == first_lost.computer
+            && absence.time.contains(&first_kept.at)
+            && absence.time.end <= first_lost.at
+    };
+    let is_successor = first_kept.computer != first_lost.computer
+        && !round.absences.iter().any(has_missed_kept_side);
+    if is_successor && round.absences.iter().any(must_yield) {
         return violation(Rule::RightSideContinues, "a replaced computer prevails");
     }
     Ok(())
