@@ -62,6 +62,11 @@ fn agent_can_be_created_again_after_a_concurrent_removal_and_edit() {
     assert_passes(home(2), steps);
 }
 
+#[test]
+fn holder_yields_to_a_standby_whose_first_copy_it_has_not_seen() {
+    super::run(6_699, &History::generate(6_699)).unwrap_or_else(|report| panic!("{report}"));
+}
+
 fn home(computers: usize) -> Home {
     Home { computers, portable: BTreeSet::new(), broken: None, preferred: Some(0) }
 }

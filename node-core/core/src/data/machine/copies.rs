@@ -25,8 +25,10 @@ impl Evaluation<'_> {
         if catalog.folder.as_ref().is_none_or(|folder| !folder.confirmation.is_pending()) {
             let desired = self.desired.as_ref()?;
             let keepers = keepers(head, desired, &self.lineage, self.candidates, self.view);
+            // A keeper may complete its first copy and take over before this node hears of it.
+            let newcomer = keepers.iter().copied().find(|node| *node != self.me);
             let mut standbys = keepers.into_iter().chain(copies.standby);
-            copies.standby = standbys.find(|node| copies.writers.contains_key(node));
+            copies.standby = standbys.find(|node| copies.writers.contains_key(node)).or(newcomer);
         }
 
         (copies != catalog.copies).then_some(DataOperation::RecordCopies(copies))
