@@ -67,6 +67,11 @@ fn holder_yields_to_a_standby_whose_first_copy_it_has_not_seen() {
     super::run(6_699, &History::generate(6_699)).unwrap_or_else(|report| panic!("{report}"));
 }
 
+#[test]
+fn last_writes_of_a_holder_that_slept_through_an_update_are_a_way_back() {
+    super::run(7_245, &History::generate(7_245)).unwrap_or_else(|report| panic!("{report}"));
+}
+
 fn home(computers: usize) -> Home {
     Home { computers, portable: BTreeSet::new(), broken: None, preferred: Some(0) }
 }

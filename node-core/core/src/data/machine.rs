@@ -193,6 +193,7 @@ impl DataService {
         };
         if let Some(update) = Update::of(view.gossip, &desired.spec.name) {
             update.prepare_data(view.now.wall, name, &mut start);
+            update.label_late_data(view.now.wall, &lineage, &mut start);
             if replacement::cancel_lost_rollback(name, &start, view, out) {
                 return out.internal_event(released);
             }

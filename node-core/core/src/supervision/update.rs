@@ -15,7 +15,7 @@ use crate::{
     outbox::Outbox,
     records::{ReplacementRecord, SharedKey, SharedValue, UpdateFailure, UpdateRecord},
     supervision::{
-        intent_of, replacement_of,
+        Lineage, intent_of, replacement_of,
         tcp_ports::loopback_ports,
         versions::{KnownVersion, stored_versions, written_spec},
     },
@@ -114,6 +114,27 @@ impl<'a> Update<'a> {
         start.before_update = start.trial.filter(|_| !is_replaced).and_then(|_| self.label(now));
     }
 
+    /// Labels the data of a start after the trial, if the fallback wrote it: on a former holder that
+    /// was asleep or cut off during the update.
+    pub(crate) fn label_late_data(&self, now: Wall, lineage: &Lineage<'_>, start: &mut DataStart) {
+        let ways_back = lineage.present().flat_map(|(_, record)| &record.ways_back);
+        let first_term = ways_back
+            .filter(|snapshot| snapshot.version.set == start.set)
+            .filter_map(|snapshot| snapshot.before_update)
+            .filter(|label| label.last == self.record.fallback && label.at >= self.id.wall)
+            .map(|label| label.term)
+            .min();
+
+        let is_late = start.snapshot.as_ref().is_some_and(|snapshot| {
+            Some(snapshot.term) < first_term
+                && snapshot.trial.is_none()
+                && snapshot.before_update.is_none()
+        });
+        if is_late && start.trial.is_none() && self.failure().is_none() {
+            start.before_update = self.label(now);
+        }
+    }
+
     /// Returns the label of the data that the fallback leaves. It also names the versions from which
     /// the fallback was reached without a restart.
     fn label(&self, now: Wall) -> Option<BeforeUpdate> {
@@ -124,7 +145,12 @@ impl<'a> Update<'a> {
                 first = version;
             }
         }
-        Some(BeforeUpdate { first: first.number, last: last.number, at: now.max(self.id.wall) })
+        Some(BeforeUpdate {
+            first: first.number,
+            last: last.number,
+            at: now.max(self.id.wall),
+            term: 0,
+        })
     }
 
     /// Returns `true` if the changes that an instance made during the update `trial` are undone.

@@ -297,9 +297,9 @@ impl Catalog {
     /// the folder has been replaced by the files of `start`.
     pub fn open(&mut self, me: NodeId, start: &DataStart) {
         let holder = self.become_holder(me, start, HolderState::Open);
-        let own_term = (me, holder.term);
+        let term = holder.term;
         let is_own_and_provisional = |snapshot: &DataSnapshot| {
-            snapshot.precedence.is_provisional && (snapshot.node, snapshot.term) == own_term
+            snapshot.precedence.is_provisional && (snapshot.node, snapshot.term) == (me, term)
         };
         let is_reused = self.has_folder_for(start);
         let reusable_folder = self.folder.take().filter(|_| is_reused);
@@ -321,9 +321,9 @@ impl Catalog {
             begun.unwrap_or(DataTrial { update, before: base.map(|base| base.files), position })
         };
         let trial = start.trial.map(begin);
-        if let Some(base) = base.filter(|base| base.trial != trial) {
+        if let Some(base) = base.filter(|base| trial.is_none() || base.trial != trial) {
             let version = base.version.clone();
-            self.label(&version, start.before_update);
+            self.label(&version, start.before_update.map(|label| BeforeUpdate { term, ..label }));
         }
         self.trial = trial;
     }

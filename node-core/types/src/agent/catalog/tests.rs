@@ -238,7 +238,7 @@ fn only_snapshots_behind_the_tip_are_expendable() {
 fn snapshot_before_an_update_is_neither_pruned_nor_shed_for_a_week() {
     let mut desktop = Disk::open(1, None);
     let before = desktop.write(1, 0);
-    let label = BeforeUpdate { first: 1, last: 1, at: Wall(30 * DAY) };
+    let label = BeforeUpdate { first: 1, last: 1, at: Wall(30 * DAY), term: 1 };
     let trial = Some(Stamp { wall: label.at, counter: 0, node: desktop.node });
     let update = DataStart { trial, before_update: Some(label), ..start(Some(&before)) };
     desktop.catalog.open(desktop.node, &update);

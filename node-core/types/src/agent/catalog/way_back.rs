@@ -1,6 +1,10 @@
 //! Snapshots from before updates and restores, by which a person undoes them.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{
+    cmp::{Reverse, max_by_key},
+    collections::BTreeSet,
+    time::Duration,
+};
 
 use serde::{Deserialize, Serialize};
 
@@ -25,6 +29,9 @@ pub struct BeforeUpdate {
     pub last: u32,
     /// Time at which the next version started.
     pub at: Wall,
+    /// Term of the holder that started the next version; set by [`Catalog::open`].
+    #[serde(default)]
+    pub term: u64,
 }
 
 impl BeforeUpdate {
@@ -42,6 +49,7 @@ impl BeforeUpdate {
             first: self.first.min(other.first),
             last: self.last.max(other.last),
             at: self.at.max(other.at),
+            term: max_by_key(self, other, |label| (label.last, Reverse(label.term))).term,
         }
     }
 }

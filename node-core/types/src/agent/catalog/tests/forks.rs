@@ -121,7 +121,7 @@ fn access_rights_from_before_an_update_outlast_their_change() {
     let [mut before, mut after] = [server.capture(1, 0); 2];
     (before.files.content, after.files.content) = (ContentId([2; 32]), ContentId([3; 32]));
     server.catalog.capture(&before);
-    server.catalog.label(&version, Some(BeforeUpdate { first: 1, last: 1, at: Wall(0) }));
+    server.catalog.label(&version, Some(BeforeUpdate { first: 1, last: 1, at: Wall(0), term: 1 }));
 
     server.catalog.capture(&after);
 
