@@ -64,11 +64,8 @@ impl VolumeRecord {
         };
 
         for (service, path, name) in self.volumes() {
-            let displaced = former.volumes().find(|(owner, at, source)| {
-                *owner == service
-                    && !self.has(service, source)
-                    && !is_given_up(source)
-                    && **source != Mount::anonymous_name(service, at)
+            let displaced = former.volumes().find(|(owner, _, source)| {
+                *owner == service && !self.has(service, source) && !is_given_up(source)
             });
             if *name == Mount::anonymous_name(service, path)
                 && !former.has(service, name)
