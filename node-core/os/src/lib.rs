@@ -11,3 +11,4 @@ pub mod sockets;
 pub mod task;
 pub mod timer;
 pub mod volume;
+pub mod writers;

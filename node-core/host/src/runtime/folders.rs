@@ -193,7 +193,7 @@ impl DataFolders {
         let path = self.agent_path(name);
         let mut folder = agent_entry.folder.lock();
         self.expect_owners(name, owners)?;
-        let has_files = path.join(FILES).is_dir();
+        let has_files = self.folder_exists(name)? && path.join(FILES).is_dir();
         // First reconciles the catalog with the presence of the folder on the disk.
         self.update(name, |catalog| match (&catalog.folder, has_files) {
             (Some(_), false) => catalog.folder = None,
@@ -240,6 +240,9 @@ impl DataFolders {
             let content = start.snapshot.as_ref().map(|snapshot| snapshot.files.content);
             self.write_staged(name, content)?;
             self.restore_owners(name, content, owners)?;
+            if has_files {
+                self.check_saved(name, &mut folder)?;
+            }
             self.stash_unsaved(name, exclude)?;
             // After a crash between the two renames, the catalog names a missing folder.
             // `load_catalogs` repairs that.
@@ -255,6 +258,20 @@ impl DataFolders {
         self.unstash(name, start.set)?;
         folder.has_instance = true;
         Ok(outcome)
+    }
+
+    /// Checks that nothing has written to the folder since its last snapshot, or still does. Staging
+    /// can take minutes, in which a person may copy files in.
+    fn check_saved(&self, name: &Name, folder: &mut FolderUse) -> io::Result<()> {
+        self.check_unused(name)?;
+
+        let _guard = self.guard();
+        let files = self.scan_folder(name, folder)?;
+        if self.catalog(name).is_unchanged(&files) {
+            Ok(())
+        } else {
+            Err(io::Error::other("another program is changing its files"))
+        }
     }
 
     /// Stores the files of the folder, without recording a snapshot.
@@ -337,7 +354,7 @@ impl DataFolders {
     }
 
     /// Turns a closed folder into the staged files, provided that it still equals `version`,
-    /// and that no disk is mounted in it.
+    /// and that [`Self::check_unused`] passes.
     pub(crate) fn retire(&self, name: &Name, version: &Version) -> io::Result<()> {
         let agent_entry = self.agent_entry(name);
         let path = self.agent_path(name);
@@ -349,7 +366,7 @@ impl DataFolders {
                 .as_ref()
                 .is_some_and(|record| !record.is_open() && record.version == *version)
         };
-        if folder.has_instance || !can_retire() || self.check_replaceable(name).is_err() {
+        if folder.has_instance || !can_retire() || self.check_unused(name).is_err() {
             return Ok(());
         }
         self.snapshot(
@@ -494,7 +511,7 @@ impl DataFolders {
         folder: &mut FolderUse,
         context: SnapshotContext,
     ) -> io::Result<()> {
-        if !self.path(name).try_exists()? {
+        if !self.folder_exists(name)? {
             return self.update(name, |catalog| catalog.folder = None).map(drop);
         }
         let _guard = self.guard();

@@ -334,14 +334,59 @@ async fn folder_with_a_mounted_disk_is_not_replaced_retired_or_removed() {
     let second = run_instance(&mut world, 2, &first, 2).await;
 
     world.host.operate_on_data(name("notes"), DataOperation::Retire(second.version())).await;
-    let other_data = AgentState::from(&DataStart::empty(DataSetId(2)));
-    world.host.start_agent(Arc::new(spec()), Epoch(3));
-    world.host.restore_agent(&name("notes"), Epoch(3), Some(other_data));
-    let reason = wait_for_exit(&mut world).await.to_string();
+    let reason = failed_start(&mut world, 3, &DataStart::empty(DataSetId(2))).await;
     covey_os::folder::remove(&files_folder(&world)).unwrap_err();
 
     assert!(reason.contains("a disk is mounted"), "{reason}");
     assert!(films.join("wedding").exists());
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn folder_to_which_another_program_writes_is_not_replaced_or_retired() {
+    let (_store_folder, content) = store(1 << 30);
+    let mut world = computer(1, &content);
+    let first = run_instance(&mut world, 1, &empty_start(), 1).await;
+    let film = files_folder(&world).join("film");
+    let mut copy = std::process::Command::new("cat");
+    copy.stdin(std::process::Stdio::piped()).stdout(fs::File::create(&film).unwrap());
+    let mut copy = copy.spawn().unwrap();
+    let second = run_instance(&mut world, 2, &first, 2).await;
+
+    world.host.operate_on_data(name("notes"), DataOperation::Retire(second.version())).await;
+    let reason = failed_start(&mut world, 3, &DataStart::empty(DataSetId(2))).await;
+    copy.wait().unwrap();
+
+    assert!(reason.contains("is writing to film"), "{reason}");
+    assert!(film.exists());
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn link_in_place_of_the_folder_stays_with_and_without_its_disk() {
+    let (_store_folder, content) = store(1 << 30);
+    let mut world = computer(1, &content);
+    let first = run_instance(&mut world, 1, &empty_start(), 1).await;
+    let link = files_folder(&world);
+    let [unmounted, mounted] = ["unmounted", "mounted"].map(|name| link.with_file_name(name));
+    fs::rename(&link, &unmounted).unwrap();
+    std::os::unix::fs::symlink(&mounted, &link).unwrap();
+
+    let without_disk = failed_start(&mut world, 2, &first).await;
+    fs::rename(&unmounted, &mounted).unwrap();
+    let with_other_data = failed_start(&mut world, 3, &DataStart::empty(DataSetId(2))).await;
+
+    assert!(without_disk.contains("mount its disk"), "{without_disk}");
+    assert!(with_other_data.contains("is a link"), "{with_other_data}");
+    assert!(link.is_symlink());
+}
+
+/// Starts an instance, and returns the reason of its exit.
+#[cfg(target_os = "linux")]
+async fn failed_start(world: &mut World, epoch: u64, start: &DataStart) -> String {
+    world.host.start_agent(Arc::new(spec()), Epoch(epoch));
+    world.host.restore_agent(&name("notes"), Epoch(epoch), Some(AgentState::from(start)));
+    wait_for_exit(world).await.to_string()
 }
 
 /// Runs `test` again in a private mount namespace, if the system allows one. Returns `true` in there.

@@ -48,10 +48,27 @@ impl DataFolders {
         Ok(missing.remove(name))
     }
 
+    /// Returns `true` if the data folder of an agent is on the disk.
+    ///
+    /// # Errors
+    ///
+    /// That is unknown, as for a link to a disk that is not mounted.
+    pub(super) fn folder_exists(&self, name: &Name) -> io::Result<bool> {
+        let path = self.path(name);
+        match (path.try_exists()?, path.read_link()) {
+            (false, Ok(target)) => Err(io::Error::other(format!(
+                "{} is missing: mount its disk. If it is lost, delete the link {}",
+                target.display(),
+                path.display()
+            ))),
+            (exists, _) => Ok(exists),
+        }
+    }
+
     fn load_catalog(&self, name: &Name) {
         let Some(mut catalog) = self.read_catalog(name) else { return };
 
-        catalog.folder.take_if(|_| matches!(self.path(name).try_exists(), Ok(false)));
+        catalog.folder.take_if(|_| matches!(self.folder_exists(name), Ok(false)));
         catalog.after_restart();
         if !catalog.snapshots.is_empty() && self.content.lacks_owner(&owner_of(name)) {
             tracing::warn!(agent = %name, "content store has lost all snapshots");

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use covey_os::mount;
+use covey_os::{mount, writers};
 use covey_types::{
     ContentId, Name,
     agent::{DataSetId, DataStart, Replacement, SnapshotCause},
@@ -11,9 +11,23 @@ use covey_types::{
 use super::{DataFolders, STAGED, SnapshotContext, files_of};
 
 impl DataFolders {
-    /// Refuses a folder with a mounted disk, which would leave together with the former files.
+    /// Refuses a folder with a mounted disk, which would leave together with the former files, and
+    /// a link to a folder, which would become a folder on this disk.
     pub(crate) fn check_replaceable(&self, name: &Name) -> io::Result<()> {
-        mount::check_none_in(&self.path(name))
+        let path = self.path(name);
+        if path.is_symlink() {
+            return Err(io::Error::other(format!(
+                "{} is a link: put the folder back, and link its parent folder instead",
+                path.display()
+            )));
+        }
+        mount::check_none_in(&path)
+    }
+
+    /// Like [`Self::check_replaceable`], for a stopped agent: no other program may write there either.
+    pub(super) fn check_unused(&self, name: &Name) -> io::Result<()> {
+        self.check_replaceable(name)?;
+        writers::check_none_in(&self.path(name))
     }
 
     /// Reads the stored parts of a tree, so that damaged ones count as missing.
@@ -54,7 +68,7 @@ impl DataFolders {
         if folder.has_instance {
             return Err(io::Error::other(format!("{name} has started again")));
         }
-        self.check_replaceable(name)?;
+        self.check_unused(name)?;
 
         let mut content = replacement.content;
         if !replacement.paths.is_empty() {
