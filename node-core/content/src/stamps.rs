@@ -1,6 +1,9 @@
 //! Tells the files that a program wrote from those that it was given.
 
-use std::{collections::BTreeMap, path::Path};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::Path,
+};
 
 use serde::{Deserialize, Serialize};
 
@@ -45,9 +48,18 @@ impl FolderStamps {
     pub fn remove_unchanged(&self, folder: &Path) -> Result<bool, ContentError> {
         covey_os::mount::check_none_in(folder)?;
         let folder = FolderHandle::open(folder)?;
+        let entries = walk::walk(&folder, &[])?;
+
+        // A database and its journals count as one file.
+        let group_of = |path: &TreePath| path.database().unwrap_or_else(|| path.clone());
+        let has_changed =
+            |entry: &&DiskEntry| self.0.get(&entry.path) != Some(&FileStamp::of(&entry.stat));
+        let changed_groups: BTreeSet<TreePath> =
+            entries.iter().filter(has_changed).map(|entry| group_of(&entry.path)).collect();
+
         let mut has_written_file = false;
-        for DiskEntry { path, stat, .. } in walk::walk(&folder, &[])?.into_iter().rev() {
-            let is_written = self.0.get(&path) != Some(&FileStamp::of(&stat))
+        for DiskEntry { path, stat, .. } in entries.into_iter().rev() {
+            let is_written = changed_groups.contains(&group_of(&path))
                 && !path.parent().to_path().ends_with(PYTHON_CACHE);
             // An entry that cannot be deleted does no harm.
             match stat.kind {
@@ -68,5 +80,27 @@ impl FileStamp {
     fn of(stat: &Stat) -> Self {
         let changed = stat.inode.map(|inode| inode.changed);
         Self { size: stat.size, modified: stat.modified, changed }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    #[test]
+    fn unchanged_database_stays_with_its_written_journal() {
+        let folder = tempfile::tempdir().unwrap();
+        let [program, database, journal] =
+            ["app.py", "notes.db", "notes.db-wal"].map(|name| folder.path().join(name));
+        fs::write(&program, "sent").unwrap();
+        fs::write(&database, "sent").unwrap();
+        let stamps = FolderStamps::read(folder.path()).unwrap();
+        fs::write(&journal, "rows").unwrap();
+
+        stamps.remove_unchanged(folder.path()).unwrap();
+
+        assert_eq!([program, database, journal].map(|path| path.exists()), [false, true, true]);
     }
 }

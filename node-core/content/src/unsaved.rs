@@ -173,6 +173,20 @@ mod tests {
     use super::*;
 
     #[test]
+    fn journal_is_excluded_only_together_with_its_database() {
+        let [from, to] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let names = ["app.db", "app.db-wal", "cache.db", "cache.db-wal"];
+        for name in names {
+            fs::write(from.path().join(name), "rows").unwrap();
+        }
+        let selection = FileSelection::Unsaved(vec!["*-wal".to_owned(), "cache.db".to_owned()]);
+
+        move_files(from.path(), to.path(), &selection).unwrap();
+
+        assert_eq!(names.map(|name| to.path().join(name).exists()), [false, false, true, true]);
+    }
+
+    #[test]
     fn no_file_is_replaced_and_no_journal_joins_another_database() {
         let [from, to] = [(); 2].map(|()| tempfile::tempdir().unwrap());
         let names = ["app.db-wal", "index", "own.db", "own.db-wal"];

@@ -88,7 +88,7 @@ impl Walk<'_> {
             files => files.map_err(|error| ContentError::from(error).at(&on_disk()))?,
         };
         for (path, stat) in files {
-            if self.is_excluded(&path) {
+            if self.is_excluded(&path) && !self.is_needed_journal(&path, &stat) {
                 self.excluded.push(path);
                 continue;
             }
@@ -102,6 +102,15 @@ impl Walk<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Returns `true` for the journal of a database that is not excluded. A journal looks temporary,
+    /// but has committed rows.
+    fn is_needed_journal(&self, path: &TreePath, stat: &Stat) -> bool {
+        let Some(database) = path.database() else { return false };
+        stat.kind == StatKind::File
+            && !self.is_excluded(&database)
+            && matches!(self.root.find(&database), Ok(Some(stat)) if stat.kind == StatKind::File)
     }
 
     fn is_excluded(&self, path: &TreePath) -> bool {
