@@ -168,7 +168,11 @@ async fn download(client: &Client, out: &Out, request: &DownloadData) -> CliResu
         let subject = request.path.clone().unwrap_or_else(|| files_and_size(&result.snapshot));
         let intact = if result.left_out.total == 0 { "" } else { "the intact part of " };
         let source = snapshot_label(&result.snapshot);
-        format!("wrote {intact}{subject} from {source} to {}", result.folder)
+        format!(
+            "wrote {intact}{subject} from {source} to {}{}",
+            result.folder,
+            without(&result.unprotected)
+        )
     });
     if result.left_out.total == 0 {
         return Ok(());

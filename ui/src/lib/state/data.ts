@@ -56,7 +56,7 @@ export async function download(name: string, snapshot: string, path: string, fol
     const omittedText = `${pluralize(total, "damaged file")}: ${paths.slice(0, 5).join(", ")}`;
     return `Saved in ${result.value.folder}, except for ${omittedText}.`;
   }
-  return reportResult(result, ({ folder }) => `Saved in ${folder}`);
+  return reportResult(result, (saved) => `Saved in ${saved.folder}${without(saved.unprotected)}`);
 }
 
 export const putFolder = async (name: string, folder: string) =>

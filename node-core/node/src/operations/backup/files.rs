@@ -91,8 +91,12 @@ pub(crate) async fn download(
     let target = folder.clone();
     let check_result = content.run(move |_| Ok(check_empty(&target)?)).await;
     check_result.map_err(|error| unusable_folder(&folder, error))?;
+
     let history = History::collect(node, &name).await?;
     let selection = history.select(snapshot.as_deref())?;
+    let spec = node.read(move |node| node.spec(&name).cloned()).await?.filter(|_| path.is_none());
+    let unprotected = spec.map(|spec| spec.places_outside(Some(&selection.snapshot)));
+
     let _guard = content.store().guard();
     let id = match path {
         Some(path) => tree_with_only_path(content, &history, &selection, path).await?.0,
@@ -111,7 +115,7 @@ pub(crate) async fn download(
         snapshot: selection.view,
         folder: folder.display().to_string(),
         left_out: LeftOutPaths { paths, total: skipped_paths.len() as u64 },
-        unprotected: Vec::new(),
+        unprotected: unprotected.unwrap_or_default(),
     })
 }
 

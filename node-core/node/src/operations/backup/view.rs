@@ -153,7 +153,7 @@ pub struct WrittenSnapshot {
     pub folder: String,
     /// Files that are damaged, or on no reachable node.
     pub left_out: LeftOutPaths,
-    /// Places of the agent that an export does not include; empty for a download.
+    /// Places of the agent that the snapshot does not include; empty for a single path.
     pub unprotected: Vec<UnprotectedPlace>,
 }
 
