@@ -10299,7 +10299,7 @@ folder: string,
  */
 left_out: LeftOutPaths, 
 /**
- * Places of the agent that an export does not include; empty for a download.
+ * Places of the agent that the snapshot does not include; empty for a single path.
  */
 unprotected: Array<UnprotectedPlace>, };
 
