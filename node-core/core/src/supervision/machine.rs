@@ -273,7 +273,7 @@ impl Supervision {
                 self.on_readers_change();
             }
             InternalEvent::SharedChanged(SharedKey::Portable(_)) => {
-                self.on_partition_change(now, view)
+                self.on_partition_change(now, view);
             }
             InternalEvent::MembersChanged => {
                 self.on_partition_change(now, view);
