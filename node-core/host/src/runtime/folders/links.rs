@@ -30,10 +30,10 @@ impl DataFolders {
             }
             match search.outward_links(&self.content, snapshot.files.content, &self.path(name)) {
                 Ok(links) => {
-                    snapshot.outward_links = links.iter().take(MAX_LINKS).map(label).collect()
+                    snapshot.outward_links = links.iter().take(MAX_LINKS).map(label).collect();
                 }
                 Err(error) => {
-                    tracing::warn!(agent = %name, %error, "cannot list the links of a snapshot")
+                    tracing::warn!(agent = %name, %error, "cannot list the links of a snapshot");
                 }
             }
         }
