@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::way_back::BeforeUpdate;
 use crate::{
-    ContentId, DurationExt as _,
+    DurationExt as _,
     agent::{
         Amendment, Change, Confirmation, DataSetId, DataSnapshot, DataStart, DataTrial, Holder,
         HolderState, Replacement, ReplacementStage, SideRecord, SnapshotCause, SnapshotFiles,
@@ -61,9 +61,9 @@ pub struct Catalog {
     /// Latest replacement of the files that this node has begun, and not abandoned.
     #[serde(default)]
     pub replacement: Option<ReplacementStage>,
-    /// Trees from which the latest restores on this node took their files, latest first.
+    /// Snapshots from which a person could choose at a recent restore, with the time of that restore.
     #[serde(default)]
-    restore_sources: Vec<(ContentId, Wall)>,
+    restore_sources: Vec<(SnapshotId, Wall)>,
 }
 
 /// Copies of an agent's data on other members, which may be absent by now.
@@ -412,7 +412,9 @@ impl Catalog {
         if let Some(side) = replacement.resolves.as_ref().filter(|side| side.set == start.set) {
             base = base.merged(side);
         }
-        self.keep_source(replacement.content, capture.taken);
+        if replacement.cause == SnapshotCause::Restored {
+            self.keep_sources(capture.taken);
+        }
         self.put_after(me, start, base, capture);
         self.replacement = Some(ReplacementStage::Applied { id: replacement.id });
     }

@@ -3,6 +3,7 @@
 mod forks;
 
 use super::*;
+use crate::ContentId;
 
 const SET: DataSetId = DataSetId(7);
 const MINUTE: u64 = 60_000;
@@ -190,7 +191,8 @@ fn series_of_restores_keeps_its_source_and_the_state_before_it() {
     let [source, before] = [1, 2].map(|digest| desktop.write(digest, 0));
     let replacement = Replacement {
         id: 1,
-        content: source.files.content,
+        // The tree of a single file is that of no snapshot.
+        content: ContentId([9; 32]),
         sources: Vec::new(),
         paths: vec![b"letter".to_vec()],
         cause: SnapshotCause::Restored,
@@ -199,7 +201,7 @@ fn series_of_restores_keeps_its_source_and_the_state_before_it() {
     };
 
     let mut present = before.clone();
-    for digest in 100..160 {
+    for digest in 100..200 {
         let capture = Capture { cause: replacement.cause, ..desktop.capture(digest, 0) };
         desktop.catalog.replace(desktop.node, &start(Some(&present)), &replacement, &capture);
         let restored = desktop.catalog.snapshots.last().cloned();
@@ -208,7 +210,7 @@ fn series_of_restores_keeps_its_source_and_the_state_before_it() {
     }
 
     let history = &desktop.catalog.snapshots;
-    assert!(history.contains(&source) && history.contains(&before) && history.len() < 80);
+    assert!(history.contains(&source) && history.contains(&before) && history.len() < 170);
     desktop.write(3, 8 * DAY);
     assert!(desktop.catalog.snapshots.len() < 20);
 }

@@ -10,7 +10,6 @@ use serde::{Deserialize, Serialize};
 
 use super::Catalog;
 use crate::{
-    ContentId,
     agent::{DataSnapshot, ReplacementStage, SnapshotCause, SnapshotId, Version},
     time::Wall,
 };
@@ -18,6 +17,8 @@ use crate::{
 /// Number of latest restores and puts that can each be undone. It bounds the history of an agent
 /// into which a script puts files every minute.
 const MAX_RESTORES: usize = 32;
+/// Number of snapshots that stay for further restores: about twice a full history.
+const MAX_SOURCES: usize = 100;
 
 /// Label of the snapshot that versions of a specification left to an update. It names several
 /// versions if the data did not change between their updates.
@@ -79,25 +80,30 @@ impl Catalog {
         }
     }
 
-    /// Records that files were restored from `tree`, from which a person may want further ones.
-    pub(super) fn keep_source(&mut self, tree: ContentId, at: Wall) {
-        self.restore_sources.retain(|(other, _)| *other != tree);
-        self.restore_sources.insert(0, (tree, at));
-        self.restore_sources.truncate(MAX_RESTORES);
+    /// Keeps the present history for a week, because a person who has restored one file often wants
+    /// further ones, from the same snapshot or from those around it.
+    pub(super) fn keep_sources(&mut self, now: Wall) {
+        self.restore_sources.retain(|(_, at)| now.since(*at) <= BeforeUpdate::RETENTION);
+        for id in self.snapshots.iter().map(DataSnapshot::id) {
+            if self.restore_sources.iter().all(|(kept, _)| *kept != id) {
+                self.restore_sources.push((id, now));
+            }
+        }
+        self.restore_sources.truncate(MAX_SOURCES);
     }
 
-    /// Returns the snapshots from which the restores and puts of the last week took their files,
-    /// and those that they replaced. Of a long series, the first of each hour stays.
+    /// Returns the snapshots from which the restores of the last week could take their files, and
+    /// those that restores and puts replaced. Of a long series, the first of each hour stays.
     pub(super) fn ids_around_restores(&self) -> Vec<SnapshotId> {
         let Some(latest) = self.snapshots.last() else { return Vec::new() };
         let is_recent = |at: Wall| latest.taken.since(at) <= BeforeUpdate::RETENTION;
         let mut ids = Vec::new();
 
         let sources = self.restore_sources.iter().filter(|(_, at)| is_recent(*at));
-        let prepared = self.replacement.and_then(ReplacementStage::prepared_tree);
-        for tree in sources.map(|(tree, _)| *tree).chain(prepared) {
-            let source = self.snapshots.iter().find(|snapshot| snapshot.files.content == tree);
-            ids.extend(source.map(DataSnapshot::id));
+        ids.extend(sources.map(|(id, _)| *id));
+        // The stop for a restore adds a snapshot, which must not displace the source.
+        if self.replacement.and_then(ReplacementStage::prepared_tree).is_some() {
+            ids.extend(self.snapshots.iter().take(MAX_SOURCES).map(DataSnapshot::id));
         }
 
         let results = self.snapshots.iter().filter(|snapshot| {
