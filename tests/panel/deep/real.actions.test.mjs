@@ -314,8 +314,8 @@ test("frozen placement is shown in the top bar, which ends it", async () => {
   });
 });
 
-test("bot starts with a variable and a secret, and restarts with a changed secret", async () => {
-  await real({}, async ({ page, go }) => {
+test("bot starts with a variable and a secret, which is changed and reverted", async () => {
+  await real({}, async ({ page, node, go }) => {
     const dialog = page.getByRole("dialog");
     const waitForLog = async (text) => {
       await go("#/agents/bot?tab=logs");
@@ -344,6 +344,14 @@ test("bot starts with a variable and a secret, and restarts with a changed secre
     await dialog.getByRole("button", { name: "Save" }).click();
     await dialog.getByRole("button", { name: "Restart bot" }).click();
     await waitForLog("Bern 16");
+
+    await go("#/settings?tab=secrets");
+    await row.getByRole("button", { name: "Revert" }).click();
+    await page.getByRole("button", { name: "Revert BOT_TOKEN" }).click();
+    await page.getByText("BOT_TOKEN reverted").first().waitFor();
+    await node.covey("restart", "bot");
+    await go("#/agents/bot?tab=logs");
+    await expect(page.getByText("Bern 11")).toHaveCount(2);
   });
 });
 

@@ -12,7 +12,7 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{ApiResult, Control, ErrorCode, ListSecrets};
+use super::{ApiError, ApiResult, Control, ErrorCode, ListSecrets};
 
 /// Sets or changes a secret; agents get the new value at their next start.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -61,7 +61,11 @@ pub(super) async fn revert(control: &Control, request: RevertSecret) -> ApiResul
         control.node.read(move |node| node.secret_values(&request.name)?.previous).await?;
     let Some(value) = previous else {
         let reason = format!("{name} has no previous value that this computer can read");
-        return Err(ErrorCode::BadArguments { reason }.into());
+        return Err(ApiError {
+            why: format!("{reason}.").into(),
+            next: "Set the value that you want instead.".into(),
+            ..ErrorCode::BadArguments { reason }.into()
+        });
     };
 
     control.execute(Command::SetSecret { name, value, audience: None }).await
