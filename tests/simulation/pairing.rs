@@ -111,6 +111,27 @@ fn repeated_leave_is_answered_only_after_the_departure() {
 }
 
 #[test]
+fn interrupted_departure_takes_agents_along_unless_it_is_a_retirement() {
+    for (command, takes_agents) in [(Command::LeaveCluster, true), (Command::Retire, false)] {
+        let mut world = World::cluster(setup(1, 3));
+        let agent = name("counter");
+        start_agent(&mut world, 1, workload::spec(agent.clone()));
+        world.run_for(Duration::from_secs(5));
+
+        world.command(1, command);
+        world.run_for(Duration::from_millis(300));
+        world.power_off(1);
+        world.boot(1);
+        world.run_for(Duration::from_secs(10));
+
+        let [member, leaver] = [0, 1].map(|index| world.node(index).unwrap());
+        assert_ne!(leaver.cluster(), member.cluster());
+        assert!(member.spec(&agent).is_some());
+        assert_eq!(leaver.spec(&agent).is_some(), takes_agents);
+    }
+}
+
+#[test]
 fn later_member_learns_the_agents_of_a_member_that_left() {
     let mut world = World::cluster(setup(1, 3));
     let agent = name("counter");

@@ -103,6 +103,9 @@ pub struct Departure {
     pub valid_links: BTreeSet<LinkId>,
     /// Shared values written by the node that stay valid.
     pub valid_writes: BTreeSet<WriteId>,
+    /// `true` if the node takes no agents and no secrets along.
+    #[serde(default)]
+    pub is_retirement: bool,
 }
 
 /// Revocations and departures by node.
@@ -609,6 +612,7 @@ mod tests {
             certificate: founder.clone(),
             valid_links: earlier.signed_by(node(2)).collect(),
             valid_writes: BTreeSet::new(),
+            is_retirement: false,
         };
         let mut revocations = Revocations::default();
         revocations.insert_departure(node(2), Arc::new(departure));
@@ -637,6 +641,7 @@ mod tests {
             certificate: founder.clone(),
             valid_links: forged.signed_by(node(2)).collect(),
             valid_writes: [[2; 16]].into(),
+            is_retirement: false,
         };
         revocations.insert_departure(node(2), Arc::new(departure));
 

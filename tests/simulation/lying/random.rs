@@ -112,6 +112,7 @@ impl Liar {
             certificate: self.certificate.clone(),
             valid_links: issue(STRANGER, Role::Admin).signed_by(me).collect(),
             valid_writes: BTreeSet::new(),
+            is_retirement: false,
         }));
         let [(spec_key, spec), (intent_key, intent)] = pinned_program(&name("intruder"), victim);
         let tally_key = SharedKey::Tally(name("hits"), WriterId::starting_at(Stamp::oldest(admin)));

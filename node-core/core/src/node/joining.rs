@@ -74,16 +74,21 @@ impl Node {
         if self.roster.iter().all(|(node, _)| node == self.me) {
             return Some(CommandOutcome::Done);
         }
-        self.write_departure(now);
+        self.write_departure(now, own_agents);
         self.departure = Some((vec![ticket], now.at + Self::DEPARTURE_DELAY, own_agents));
         None
     }
 
     /// Completes a departure that the end of the last process interrupted.
     pub(super) fn resume_departure(&mut self, now: Now) {
-        if self.gossip.shared().get(&self.departure_key()).is_some() {
-            let at = now.at + Self::DEPARTURE_DELAY;
-            self.departure = Some((Vec::new(), at, OwnAgents::Transferred));
+        if let Some(SharedValue::Left(departure)) = self.gossip.shared().get(&self.departure_key())
+        {
+            let own_agents = if departure.is_retirement {
+                OwnAgents::LeftBehind
+            } else {
+                OwnAgents::Transferred
+            };
+            self.departure = Some((Vec::new(), now.at + Self::DEPARTURE_DELAY, own_agents));
         }
     }
 

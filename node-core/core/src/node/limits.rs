@@ -14,7 +14,7 @@ use covey_types::{
 
 use crate::{
     membership::Roster,
-    node::Node,
+    node::{Node, joining::OwnAgents},
     outbox::InternalEvent,
     records::{SharedKey, SharedValue, write_id},
     supervision::spec_of,
@@ -47,11 +47,12 @@ impl Node {
     }
 
     /// Writes the departure of this node: all that its key signs from now on is void.
-    pub(super) fn write_departure(&mut self, now: Now) {
+    pub(super) fn write_departure(&mut self, now: Now, own_agents: OwnAgents) {
         let departure = Departure {
             certificate: self.profile.certificate.clone(),
             valid_links: self.links_signed_by(self.me),
             valid_writes: self.writes_of(self.me),
+            is_retirement: own_agents == OwnAgents::LeftBehind,
         };
         let key = self.departure_key();
         self.gossip.share(now, key, SharedValue::Left(Arc::new(departure)), &mut self.out);
