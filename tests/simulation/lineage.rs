@@ -259,6 +259,38 @@ fn rollback_with_data_fails_with_the_loss_of_its_computer_for_every_seed() {
     });
 }
 
+#[test]
+fn version_fits_the_side_that_continues_after_a_rollback_for_every_seed() {
+    each_seed("lineage::version_fits_the_side", 0..12, |seed| {
+        let mut world = cluster_with_one_write(seed, 3);
+        let holder = machine_of(&world, &notes());
+        let other = (holder + 1) % 3;
+        execute(&mut world, holder, update(version("second")));
+        world.run_for(SOON);
+        assert_eq!(world.call(other, &notes()), Some(2), "seed {seed}");
+        world.run_for(SOON);
+        let rollback = rollback_with_data(&mut world, holder);
+        let successor_works = seed.is_multiple_of(2);
+
+        world.unplug(holder);
+        execute(&mut world, holder, rollback);
+        world.run_for(TAKEOVER_TIME);
+        if successor_works {
+            assert_eq!(world.call(other, &notes()), Some(3), "seed {seed}");
+        }
+        world.run_for(SOON);
+        world.plug(holder);
+        world.run_for(TAKEOVER_TIME);
+
+        let (command, count) = if successor_works { ("second", 3) } else { ("first", 1) };
+        let spec = world.node(other).unwrap().spec(&notes()).unwrap();
+        assert_eq!(**spec, version(command), "seed {seed}");
+        assert_eq!(world.count(&notes()), Some(count), "seed {seed}");
+        assert_eq!(has_problem(&world, other, ProblemKind::UpdateFailed), successor_works);
+        Ok(())
+    });
+}
+
 /// Returns the command that restores the first version with its data.
 fn rollback_with_data(world: &mut World, holder: usize) -> Command {
     let before = world.catalog(holder, &notes()).ways_back().next().cloned().unwrap();

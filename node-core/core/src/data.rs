@@ -30,6 +30,7 @@ mod local;
 mod machine;
 mod protection;
 mod replacement;
+mod rollback;
 mod standby;
 mod status;
 mod takeover;

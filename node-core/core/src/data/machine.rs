@@ -24,7 +24,7 @@ use crate::{
     data::{
         DataRisk, DataStatus, DataWait,
         local::LocalData,
-        replacement,
+        replacement, rollback,
         standby::{keepers, obsolete_snapshots, spare_folder},
         status::is_only_on,
         takeover::{LossEvidence, refutation, restate, takeover_wait, verdict},
@@ -194,7 +194,7 @@ impl DataService {
         if let Some(update) = Update::of(view.gossip, &desired.spec.name) {
             update.prepare_data(view.now.wall, name, &mut start);
             update.label_late_data(view.now.wall, &lineage, &mut start);
-            if replacement::cancel_lost_rollback(name, &start, view, out) {
+            if rollback::cancel_if_lost(name, &start, &lineage, view, out) {
                 return out.internal_event(released);
             }
             // The folder has changes that are in no snapshot, so a trial could not be undone.

@@ -16,7 +16,7 @@ use covey_types::{
 };
 
 use crate::{
-    data::{DataError, DataService, local::LocalData},
+    data::{DataError, DataService, local::LocalData, rollback},
     migration::may_have_state,
     outbox::{Effect, Outbox},
     records::{ReplacementOrder, ReplacementRecord, SharedKey, SharedValue},
@@ -184,47 +184,10 @@ pub(super) fn advance(
         }
         Err(reason) => {
             if order.replacement.fork.is_some() {
-                cancel_rollback(name, view, out);
+                rollback::cancel(name, view, out);
             }
             fail(name.clone(), Some(id), &reason, out);
         }
-    }
-}
-
-/// Ends a rollback whose restored files were lost with their node, because its earlier version must
-/// not begin with `start`. Returns `true` in that case.
-pub(super) fn cancel_lost_rollback(
-    name: &Name,
-    start: &DataStart,
-    view: LocalView<'_>,
-    out: &mut Outbox,
-) -> bool {
-    let Some((stamp, record)) = replacement_of(view.gossip, name) else { return false };
-    if start.trial.is_none_or(|update| stamp < update) {
-        return false;
-    }
-
-    let lost_id = match record {
-        ReplacementRecord::Ordered(order) => order.replacement.fork.map(|_| order.replacement.id),
-        ReplacementRecord::Done { id, rollback } => {
-            rollback.filter(|change| !start.version().contains(*change)).map(|_| *id)
-        }
-        ReplacementRecord::Failed { .. } => None,
-    };
-    if lost_id.is_some() {
-        cancel_rollback(name, view, out);
-        fail(name.clone(), lost_id, "its computer was lost during the rollback", out);
-    }
-    lost_id.is_some()
-}
-
-/// Ends the update of a rollback whose files cannot be restored, so that the present version keeps
-/// running on the present files.
-fn cancel_rollback(name: &Name, view: LocalView<'_>, out: &mut Outbox) {
-    let desired = desired_state(view.gossip, name);
-    let update = desired.and_then(|desired| Update::of(view.gossip, &desired.spec.name));
-    if let Some(update) = update.filter(|update| update.is_on_trial(name)) {
-        update.verdict(name, "not started, because its data could not be restored").publish(out);
     }
 }
 
@@ -243,6 +206,9 @@ fn next_step(
     }
     if has_lapsed(order, lineage) {
         return Err("the agent has continued on another computer meanwhile".to_owned());
+    }
+    if order.replacement.fork.is_some() && rollback::has_failed(name, view) {
+        return Err("the rollback has failed meanwhile".to_owned());
     }
     if keeps_untried_changes(name, &order.replacement, &local.catalog, view) {
         return Err("an update of the agent is not finished: let the agent run until the update \

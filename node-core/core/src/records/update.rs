@@ -39,4 +39,7 @@ pub struct UpdateFailure {
     /// Agent or replica that failed.
     pub instance: Name,
     pub reason: Excerpt,
+    /// `true` if the instance has passed its trial on data with which it does not continue.
+    #[serde(default)]
+    pub overrides_pass: bool,
 }

@@ -55,11 +55,13 @@ impl<'a> Update<'a> {
     /// Returns the failure of the update.
     ///
     /// The failure of an instance that has also passed does not count. It comes from a node that was
-    /// cut off during the trial, and must not undo what the agent has done elsewhere since.
+    /// cut off during the trial, and must not undo what the agent has done elsewhere since. The
+    /// exception is [`UpdateFailure::overrides_pass`].
     pub(crate) fn failure(&self) -> Option<&'a UpdateFailure> {
         let value = self.gossip.shared().get(&SharedKey::UpdateFailure(self.spec.name.clone()))?;
         let SharedValue::UpdateFailure(failure) = value else { return None };
-        let counts = failure.of == self.id && !self.has_passed(&failure.instance);
+        let counts = failure.of == self.id
+            && (failure.overrides_pass || !self.has_passed(&failure.instance));
         (counts && self.fallback().is_some()).then_some(&**failure)
     }
 
@@ -166,8 +168,12 @@ impl<'a> Update<'a> {
 
     /// Returns the verdict that an instance has failed its trial.
     pub(crate) fn verdict(&self, instance: &Name, reason: &str) -> FailedTrial {
-        let failure =
-            UpdateFailure { of: self.id, instance: instance.clone(), reason: Excerpt::new(reason) };
+        let failure = UpdateFailure {
+            of: self.id,
+            instance: instance.clone(),
+            reason: Excerpt::new(reason),
+            overrides_pass: false,
+        };
         FailedTrial { agent: self.spec.name.clone(), failure }
     }
 }
@@ -180,6 +186,12 @@ pub(crate) struct FailedTrial {
 }
 
 impl FailedTrial {
+    /// Makes the failure count although the instance has passed its trial.
+    pub(crate) fn overriding_pass(mut self) -> Self {
+        self.failure.overrides_pass = true;
+        self
+    }
+
     /// Ends the update on all nodes.
     pub(crate) fn publish(self, out: &mut Outbox) {
         let Self { agent, failure } = self;

@@ -150,7 +150,8 @@ impl Version {
     }
 
     /// Returns `true` if this version contains a change, or may have dropped its writer.
-    pub(super) fn may_contain(&self, change: Change) -> bool {
+    #[must_use]
+    pub fn may_contain(&self, change: Change) -> bool {
         change.count <= self.counts.get(&change.writer).copied().unwrap_or(self.horizon)
     }
 

@@ -1,0 +1,91 @@
+//! Rollback with data: an update whose earlier version may run only on the restored files.
+
+use covey_types::{agent::DataStart, ids::Name};
+
+use crate::{
+    outbox::Outbox,
+    records::{ReplacementRecord, SharedKey},
+    supervision::{Lineage, LocalView, Update, desired_state, replacement_of},
+};
+
+/// Ends a rollback whose files cannot be restored, so that the present version keeps running on the
+/// present files.
+pub(super) fn cancel(name: &Name, view: LocalView<'_>, out: &mut Outbox) {
+    if let Some(update) = preceding_update(name, view).filter(|update| update.is_on_trial(name)) {
+        update.verdict(name, "not started, because its data could not be restored").publish(out);
+    }
+}
+
+/// Ends a rollback whose restored files `start` lacks. Returns `true` in that case.
+///
+/// The record of the replacement stays. Its executor may be only cut off, and its outcome is needed
+/// when the two sides meet.
+pub(super) fn cancel_if_lost(
+    name: &Name,
+    start: &DataStart,
+    lineage: &Lineage<'_>,
+    view: LocalView<'_>,
+    out: &mut Outbox,
+) -> bool {
+    let Some(update) = preceding_update(name, view) else { return false };
+
+    if update.is_on_trial(name) && lacks_restored_files(name, start, view) {
+        cancel(name, view, out);
+        return true;
+    }
+
+    let may_fall_back = update.failure().is_none() && update.fallback().is_some();
+    if may_fall_back && update.has_passed(name) && has_lost_conflict(name, start, lineage, view) {
+        let reason = "the data of another computer continues, which was not rolled back";
+        update.verdict(name, reason).overriding_pass().publish(out);
+        return true;
+    }
+    false
+}
+
+/// Returns `true` if the update has failed since the order of the replacement.
+pub(super) fn has_failed(name: &Name, view: LocalView<'_>) -> bool {
+    let stamp = |key| view.gossip.shared().stamp(&key);
+    preceding_update(name, view).is_some_and(|update| {
+        let failed_at = stamp(SharedKey::UpdateFailure(update.spec.name.clone()));
+        update.failure().is_some() && failed_at > stamp(SharedKey::Replacement(name.clone()))
+    })
+}
+
+/// Returns the update of an instance, if it precedes the record of its replacement.
+fn preceding_update<'a>(name: &Name, view: LocalView<'a>) -> Option<Update<'a>> {
+    let (stamp, _) = replacement_of(view.gossip, name)?;
+    let desired = desired_state(view.gossip, name)?;
+    Update::of(view.gossip, &desired.spec.name).filter(|update| update.id < stamp)
+}
+
+/// Returns `true` if the replacement belongs to a rollback, and `start` does not have its result.
+fn lacks_restored_files(name: &Name, start: &DataStart, view: LocalView<'_>) -> bool {
+    replacement_of(view.gossip, name).is_some_and(|(_, record)| match record {
+        ReplacementRecord::Ordered(order) => order.replacement.fork.is_some(),
+        ReplacementRecord::Done { rollback, .. } => {
+            rollback.is_some_and(|change| !start.version().contains(change))
+        }
+        ReplacementRecord::Failed { .. } => false,
+    })
+}
+
+/// Returns `true` if the trial has passed on restored files that are a conflict beside `start`.
+fn has_lost_conflict(
+    name: &Name,
+    start: &DataStart,
+    lineage: &Lineage<'_>,
+    view: LocalView<'_>,
+) -> bool {
+    let Some((done, ReplacementRecord::Done { rollback: Some(change), .. })) =
+        replacement_of(view.gossip, name)
+    else {
+        return false;
+    };
+
+    // The pass of another node may be that of a later update, which the executor did not know.
+    let pass = view.gossip.shared().stamp(&SharedKey::UpdatePass(name.clone()));
+    pass.is_some_and(|pass| pass.node == done.node)
+        && start.snapshot.as_ref().is_some_and(|head| !head.version.may_contain(*change))
+        && lineage.conflicts().any(|side| side.version.contains(*change))
+}
