@@ -121,3 +121,17 @@ impl From<RetireError> for ApiError {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn refusal_after_a_hand_over_admits_its_effects() {
+        let error = RetireError::DataAtRisk { risks: vec!["The disk is full".to_owned()] };
+
+        let text = ApiError::from(error.after_hand_over()).to_string();
+
+        assert!(text.contains("moved or restarted") && !text.contains("Nothing"), "{text}");
+    }
+}

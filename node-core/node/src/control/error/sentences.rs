@@ -282,7 +282,7 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
             "Check the address, that Covey runs there, and that a firewall lets it through.",
         ),
         ErrorCode::DataAtRisk { risks } => (
-            "Nothing was done: data would be lost or stranded.",
+            "The command was refused: data would be lost or stranded.",
             format!("{}.", risks.join(". ")),
             "Fix the cause first, or accept the risk.",
         ),

@@ -49,7 +49,7 @@ pub(crate) async fn hand_over_before_stop(handle: &NodeHandle) -> Result<(), Ret
     if result.is_err() {
         drop(handle.execute(Command::EndHandOver).await);
     }
-    result
+    result.map_err(RetireError::after_hand_over)
 }
 
 async fn hand_over(

@@ -28,3 +28,13 @@ pub(crate) enum RetireError {
     #[error(transparent)]
     Propose(#[from] ProposeError),
 }
+
+impl RetireError {
+    /// Adds to a refusal that it came after a hand-over.
+    pub(crate) fn after_hand_over(mut self) -> Self {
+        if let Self::DataAtRisk { risks } = &mut self {
+            risks.push("Agents of this computer may already have moved or restarted".to_owned());
+        }
+        self
+    }
+}
