@@ -10,7 +10,7 @@ use std::{
 
 use covey_cluster::{
     Cluster, Lan, Node, TIMEOUT, TestAgent,
-    api::{AgentPhase, NodeState, ProblemKind},
+    api::{AgentPhase, DataHistory, NodeState, ProblemKind},
     await_ok, field, lan_port, pair, site, start_all, until,
 };
 
@@ -154,6 +154,35 @@ fn computers_hand_their_data_over_before_they_leave_or_are_removed() {
 
     assert_eq!(first.agent("diary").node, Some(first.id()));
     await_last_write_of(removed_node);
+}
+
+#[test]
+fn leaving_computer_passes_its_older_snapshots_on() {
+    let Some(mut cluster) = Cluster::of_admins(2) else { return };
+    let [first, leaver] = &mut *cluster.nodes else { panic!("two nodes") };
+    let scratch = tempfile::tempdir().unwrap();
+    let folder = scratch.path().join("folder");
+    let script = r#"ln -sn "$COVEY_DATA" "$0"; echo ready; exec sleep 600"#;
+    let options = ["start", "diary", "--keep-data", "--on", leaver.name()];
+    first.cli_ok(&[&options[..], &["--", "sh", "-c", script, folder.to_str().unwrap()]].concat());
+    first.await_log_line("diary", "ready");
+    let has_snapshot = |node: &Node, text: &str| {
+        let history: DataHistory = node.cli_as(&["data", "ls", "diary"]);
+        history.snapshots.iter().any(|snapshot| snapshot.size == text.len() as u64)
+    };
+
+    first.kill();
+    for text in ["older", "the newest"] {
+        std::fs::write(folder.join("entry"), text).unwrap();
+        until("the entry has a snapshot", || has_snapshot(leaver, text));
+    }
+    first.start();
+    cluster.await_all();
+    let [first, leaver] = &*cluster.nodes else { panic!("two nodes") };
+
+    leaver.cli_ok(&["node", "leave"]);
+
+    assert!(has_snapshot(first, "older"));
 }
 
 #[test]

@@ -41,7 +41,7 @@ pub struct ApiError {
 ///
 /// The command changed nothing, with these exceptions: after `no_answer`, `interrupted` and
 /// `stopping` the outcome is unknown; after `answer_too_large` and `unconfirmed` the command took
-/// effect.
+/// effect; after `data_at_risk` and `hand_over_incomplete` agents may have moved.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(tag = "code", rename_all = "snake_case")]
 pub enum ErrorCode {

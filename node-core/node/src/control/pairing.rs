@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_core::{Command, CommandOutcome, message::Refusal, problems::Operation};
+use covey_core::{Command, CommandOutcome, message::Refusal};
 use covey_os::clock;
 use covey_types::{ClusterId, DurationExt as _, NodeId, Wall, certificate::Role};
 use serde::{Deserialize, Serialize};
@@ -12,7 +12,7 @@ use super::{ApiResult, ConfirmCode, Control, ErrorCode, Withdraw, core::unexpect
 use crate::{
     Views,
     base::invite::{InviteLink, LinkError, to_short_address},
-    operations::retire::{departure, precondition},
+    operations::retire::departure,
 };
 
 /// Leaves the cluster permanently: this node then forms a new cluster alone.
@@ -142,13 +142,7 @@ pub(super) async fn confirm(control: &Control, _: ConfirmCode) -> ApiResult<()> 
 }
 
 pub(super) async fn leave(control: &Control, request: LeaveCluster) -> ApiResult<()> {
-    precondition::check(&control.node, Operation::Leave, request.force).await?;
-    precondition::check_hand_over(
-        departure::hand_over_foreign_agents(&control.node).await,
-        request.force,
-    )?;
-    // An agent that has stopped for the hand-over leaves a last snapshot behind.
-    precondition::check(&control.node, Operation::Leave, request.force).await?;
+    departure::prepare_leave(&control.node, request.force).await?;
     departure::transfer_vote(&control.node).await;
     control.execute(Command::LeaveCluster).await
 }

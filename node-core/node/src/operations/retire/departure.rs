@@ -6,7 +6,7 @@ use covey_core::{Command, Node, migration::HandOverReason, problems::Operation};
 use covey_types::{Name, NodeId, agent::AgentPhase};
 use tokio::time::{Instant, sleep};
 
-use super::{RetireError, precondition};
+use super::{RetireError, evacuation, precondition};
 use crate::{
     NodeHandle,
     base::requests::{AskError, DriverRequest},
@@ -20,9 +20,25 @@ const VOTE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Interval between two checks of a drain.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
+/// Passes the agents of other users and the snapshots on, before this node leaves its cluster. With
+/// `force`, what cannot be passed on is no error.
+pub(crate) async fn prepare_leave(handle: &NodeHandle, force: bool) -> Result<(), RetireError> {
+    precondition::check(handle, Operation::Leave, force).await?;
+
+    // The history goes first: it may take long, and agents can return here after a hand-over.
+    let history = evacuation::pass_on_history(handle).await;
+    if !force {
+        history?;
+    }
+
+    precondition::check_hand_over(hand_over_foreign_agents(handle).await, force)?;
+    // An agent that has stopped for the hand-over leaves a last snapshot behind.
+    precondition::check(handle, Operation::Leave, force).await.map_err(RetireError::after_hand_over)
+}
+
 /// Hands over the agents on this node that belong to other users. The agents of this node's user
 /// move with the node to its new cluster.
-pub(crate) async fn hand_over_foreign_agents(handle: &NodeHandle) -> Result<(), RetireError> {
+async fn hand_over_foreign_agents(handle: &NodeHandle) -> Result<(), RetireError> {
     let actor = handle.id();
     let start = Instant::now();
     hand_over(handle, HandOverReason::Departure, HAND_OVER_TIMEOUT).await?;

@@ -3,11 +3,12 @@
 use std::cmp::Reverse;
 
 use covey_core::{Node, node::NodeState};
-use covey_types::{Name, NodeId, agent::DataSnapshot};
+use covey_types::{Name, NodeId, agent::DataSnapshot, certificate::Role};
 
 use super::{RetireError, RetirementObstacle, RetirementObstacleKind};
 use crate::{
     NodeHandle,
+    base::tunnel::TunnelRequest as _,
     operations::backup::{history::History, refresh::refresh},
     work::{
         leftovers::{LeftoverView, LeftoversQuery, StashQuery},
@@ -108,26 +109,65 @@ async fn unsaved_files(handle: &NodeHandle, member: NodeId) -> Result<Vec<String
 /// Copies the snapshots that only `member` stores to other members. Fails if its data folders have
 /// files that no snapshot can take along.
 pub(crate) async fn evacuate(handle: &NodeHandle, member: NodeId) -> Result<(), RetireError> {
-    let parts = &handle.parts;
     let mut risks = unsaved_files(handle, member).await?;
-    for SoleSnapshots { agent, snapshots, keepers } in sole_snapshots(handle, member).await? {
-        'snapshots: for snapshot in snapshots {
-            for keeper in &keepers {
-                let (agent, snapshot) = (agent.clone(), snapshot.clone());
-                let copy = SnapshotCopy { agent, snapshot, source: member };
-                if copy_to(&parts.net, &parts.host, *keeper, copy).await {
-                    continue 'snapshots;
-                }
-            }
-            // A running agent adds snapshots meanwhile, which can thin this one out.
-            let history = history_with(handle, &agent, member).await?;
-            if retained_only_on(&history, member).contains(&snapshot) {
-                risks.push(format!("No other computer could store all snapshots of {agent}"));
-                break;
-            }
+    for sole in sole_snapshots(handle, member).await? {
+        if !copy_all(handle, &sole, member).await? {
+            risks.push(format!("No other computer could store all snapshots of {}", sole.agent));
         }
     }
     if risks.is_empty() { Ok(()) } else { Err(RetireError::DataAtRisk { risks }) }
+}
+
+/// Copies the snapshots that only this node stores to other members, before it leaves the cluster.
+/// Fails if an agent that stays behind would lose some.
+pub(super) async fn pass_on_history(handle: &NodeHandle) -> Result<(), RetireError> {
+    let me = handle.id();
+    let role = handle.read(move |node| node.role_of(me)).await?;
+    if role < Some(Role::Worker) || handle.view_now().await?.nodes.len() <= 1 {
+        return Ok(());
+    }
+
+    let mut risks = Vec::new();
+    for sole in sole_snapshots(handle, me).await? {
+        let agent = sole.agent.clone();
+        let owner = handle.read(move |node| node.agent_owner(&agent)).await?;
+        let is_copied = copy_all(handle, &sole, me).await?;
+        if !is_copied && owner.is_some_and(|owner| owner != me) {
+            let remedy = if role < Some(SnapshotCopy::ROLE) {
+                "have an admin retire this computer instead"
+            } else {
+                "switch on another computer that has room for them"
+            };
+            let agent = sole.agent;
+            risks.push(format!("Some snapshots of {agent} may be only on this computer: {remedy}"));
+        }
+    }
+    if risks.is_empty() { Ok(()) } else { Err(RetireError::DataAtRisk { risks }) }
+}
+
+/// Copies snapshots from `member` to their keepers. Returns `false` if one stays on `member` alone.
+async fn copy_all(
+    handle: &NodeHandle,
+    sole: &SoleSnapshots,
+    member: NodeId,
+) -> Result<bool, RetireError> {
+    let parts = &handle.parts;
+    'snapshots: for snapshot in &sole.snapshots {
+        for keeper in &sole.keepers {
+            let (agent, snapshot) = (sole.agent.clone(), snapshot.clone());
+            let copy = SnapshotCopy { agent, snapshot, source: member };
+            if copy_to(&parts.net, &parts.host, *keeper, copy).await {
+                continue 'snapshots;
+            }
+        }
+
+        // A running agent adds snapshots meanwhile, which can thin this one out.
+        let history = history_with(handle, &sole.agent, member).await?;
+        if retained_only_on(&history, member).contains(snapshot) {
+            return Ok(false);
+        }
+    }
+    Ok(true)
 }
 
 /// Returns the history of an agent; an error if it lacks the snapshots of `member`.
