@@ -162,6 +162,8 @@ fn agent_waits_for_the_record_of_its_first_files() {
     world.run_for(SOON);
     world.power_off(1);
     world.run_for(TAKEOVER_TIME);
+    execute(&mut world, 0, update(version("second")));
+    world.run_for(TAKEOVER_TIME);
 
     assert!(world.starts.is_empty() && has_problem(&world, 0, ProblemKind::DataWaiting));
     execute(&mut world, 0, Command::AcceptDataLoss { name: notes() });

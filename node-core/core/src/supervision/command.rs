@@ -116,7 +116,8 @@ impl Supervision {
         if may_have_data && data_set == DataSetId::default() {
             data_set = DataSetId(1 + out.random_below(u64::MAX));
         }
-        let has_first_data = first_data.is_some();
+        let has_first_data = first_data.is_some()
+            || previous.as_ref().is_some_and(|previous| previous.intent.has_first_data);
         let intent =
             Intent { run, generation, moves: 0, pin, owner: actor, data_set, has_first_data };
         if let Some(previous) = previous {
