@@ -73,6 +73,21 @@ fn working_folder_outlasts_restart_update_move_and_failover() {
     await_notes("11222");
 }
 
+#[test]
+fn removal_returns_once_the_last_snapshot_is_stored() {
+    let Some(cluster) = Cluster::new(1, 0) else { return };
+    let node = &cluster.nodes[0];
+    let script = "trap 'sleep 1; echo saved >notes; exit' TERM; echo ready; sleep 900 & wait";
+    node.cli_ok(&["start", "notes", "--keep-data", "--", "sh", "-c", script]);
+    let read_log = || node.cli(&["logs", "notes"]).stdout;
+    await_state("the program is ready", read_log, |log| log.contains("ready"));
+
+    node.cli_ok(&["rm", "notes"]);
+
+    let history: DataHistory = node.cli_as(&["data", "ls", "notes"]);
+    assert!(history.snapshots.iter().any(|snapshot| snapshot.size > 0), "{history:?}");
+}
+
 /// Repeatedly kills the node of a program with a database, and sometimes moves the program.
 pub(crate) fn follow_data(database: &str, rounds: u32) {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };

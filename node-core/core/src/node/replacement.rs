@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use covey_types::{
-    agent::Version,
+    agent::{FolderState, Version},
     alert::Subject,
     ids::{Name, NodeId},
 };
@@ -54,6 +54,14 @@ impl Node {
     pub fn present_data_holder(&self, name: &Name) -> Option<NodeId> {
         let holder = Lineage::of(name, self.local_view()).holder()?.node;
         self.membership.is_present(holder).then_some(holder)
+    }
+
+    /// Returns `true` if a present member has yet to take the last snapshot of an instance. The
+    /// agent may be removed already.
+    #[must_use]
+    pub fn has_open_folder(&self, name: &Name) -> bool {
+        let lineage = Lineage::of(name, self.local_view());
+        lineage.present().filter_map(|(_, record)| record.folder.as_ref()).any(FolderState::is_open)
     }
 
     /// Returns `true` if `member` has published a snapshot of an agent that includes `version`.

@@ -14,7 +14,7 @@ use covey_types::{
     certificate::Role,
 };
 use serde::{Deserialize, Serialize};
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until};
 use ts_rs::TS;
 
 use super::{
@@ -195,15 +195,41 @@ pub(super) async fn resume(control: &Control, request: ResumeAgent) -> ApiResult
 /// Removes an agent after its credits are transferred to its owner. A later agent of the same name
 /// thus starts without credits.
 pub(super) async fn remove(control: &Control, request: RemoveAgent) -> ApiResult<()> {
+    /// Shorter than the time for which a client waits for the response.
+    const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(12);
+
+    let deadline = Instant::now() + SNAPSHOT_TIMEOUT;
     precondition::check(&control.node, Operation::Remove(request.name.clone()), request.force)
         .await?;
     let views = control.view_now().await?;
     let is_agent_or_replica =
         |agent: &&AgentView| *agent.replica_of.as_ref().unwrap_or(&agent.id) == request.name;
-    for agent in views.agents.iter().filter(is_agent_or_replica) {
+    let instances: Vec<_> = views.agents.iter().filter(is_agent_or_replica).collect();
+
+    for agent in &instances {
         close_account(control, &agent.id, agent.owner).await?;
     }
-    control.execute(Command::RemoveAgent { name: request.name }).await
+    control.execute(Command::RemoveAgent { name: request.name }).await?;
+
+    // A removed agent is in no list, so nobody could see that it is still saving its files.
+    for agent in instances {
+        await_last_snapshot(control, &agent.id, deadline).await?;
+    }
+    Ok(())
+}
+
+/// Waits until the data folder of an instance is closed, at most until `deadline`.
+async fn await_last_snapshot(control: &Control, name: &Name, deadline: Instant) -> ApiResult<()> {
+    const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+
+    while Instant::now() < deadline {
+        let name = name.clone();
+        if !control.node.read(move |node| node.has_open_folder(&name)).await? {
+            break;
+        }
+        sleep(CHECK_INTERVAL).await;
+    }
+    Ok(())
 }
 
 pub(super) async fn relocate(control: &Control, request: MoveAgent) -> ApiResult<()> {
