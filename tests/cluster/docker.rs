@@ -143,6 +143,23 @@ fn running_stack_reports_another_writer_and_yields_to_its_duplicate() {
 }
 
 #[test]
+fn running_stack_reports_a_paused_service_until_its_restart() {
+    let Some(home) = Home::new() else { return };
+    let (node, engine) = (&home.cluster.nodes[0], &home.engines[0]);
+    let start = ["start", "web", "--image", &home.image, "--stop-timeout", "1s"];
+    node.cli_ok(&[&start[..], &["--on", node.name()]].concat());
+
+    let container = engine.run(&["ps", "--quiet"]);
+    engine.run(&["pause", container.trim()]);
+    let problem = node.await_problem(ProblemKind::AgentUnhealthy);
+    assert!(problem.text.contains("is paused"), "{problem:?}");
+
+    node.cli_ok(&["restart", "web"]);
+    node.await_no_problem(ProblemKind::AgentUnhealthy);
+    node.await_running_on("web", node);
+}
+
+#[test]
 fn volume_that_only_the_image_declares_survives_a_move_and_a_name() {
     let Some(home) = Home::new() else { return };
     let [first, second] = &home.cluster.nodes[..] else { panic!("two nodes") };

@@ -66,6 +66,8 @@ struct ContainerDescription {
 #[serde(rename_all = "PascalCase")]
 pub(super) struct ContainerState {
     pub(super) running: bool,
+    #[serde(default)]
+    pub(super) paused: bool,
     pub(super) exit_code: i32,
     #[serde(default, rename = "OOMKilled")]
     pub(super) oom_killed: bool,

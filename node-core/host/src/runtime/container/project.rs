@@ -197,6 +197,7 @@ impl RunningProject<'_> {
         });
         tasks.spawn(Arc::clone(self.containers).measure(Arc::clone(context.instance)));
         tasks.spawn(Arc::clone(self.containers).watch_writers(AgentSpec::clone(context.spec)));
+        tasks.spawn(Arc::clone(self.containers).watch_pauses());
 
         let mut services = Vec::new();
         for (name, service) in &self.project.services {

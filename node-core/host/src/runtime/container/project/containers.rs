@@ -29,6 +29,8 @@ const SINGLE_MEASURE_INTERVAL: Duration = Duration::from_secs(1);
 const MEASURE_INTERVAL: Duration = Duration::from_secs(5);
 /// Interval of the search for other containers on the files of a project.
 const WRITER_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+/// Interval of the search for paused services, each of which costs a request.
+const PAUSE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Containers of one instance of a project.
 #[derive(Debug)]
@@ -46,6 +48,8 @@ pub(crate) struct ProjectContainers {
     exits: Mutex<BTreeMap<String, ServiceExit>>,
     /// Description of a foreign container that writes to the files of the project.
     other_writer: Mutex<Option<String>>,
+    /// Services that are paused, and not for a snapshot.
+    paused_services: Mutex<BTreeSet<String>>,
 }
 
 /// Exit of a service that starts again.
@@ -79,6 +83,7 @@ impl ProjectContainers {
             pause: Mutex::default(),
             exits: Mutex::default(),
             other_writer: Mutex::default(),
+            paused_services: Mutex::default(),
         }
     }
 
@@ -106,7 +111,11 @@ impl ProjectContainers {
             Some(format!("the service {name} {fault}"))
         });
         let other_writer = self.other_writer.lock().clone();
-        match other_writer.or(fault) {
+        let pause = self.paused_services.lock().first().map(|name| {
+            format!("the service {name} is paused; unpause its container, or restart the agent")
+        });
+
+        match other_writer.or(pause).or(fault) {
             Some(fault) => ProjectHealth::Failing(fault),
             None if statuses.values().all(is_ready) => ProjectHealth::Ready,
             None => ProjectHealth::Starting,
@@ -223,6 +232,24 @@ impl ProjectContainers {
             for service in duplicates.unwrap_or_default() {
                 let _tried_again = self.engine.kill(&container_name(&self.prefix, &service)).await;
             }
+        }
+    }
+
+    /// Reports services that a person has paused, or that did not resume after a snapshot; never
+    /// returns.
+    pub(super) async fn watch_pauses(self: Arc<Self>) {
+        loop {
+            sleep(PAUSE_CHECK_INTERVAL).await;
+
+            let mut paused_services = BTreeSet::new();
+            for name in self.statuses().into_keys() {
+                let _no_snapshot = self.gate.read().await;
+                let state = self.engine.state(&container_name(&self.prefix, &name)).await;
+                if state.is_ok_and(|state| state.paused) {
+                    paused_services.insert(name);
+                }
+            }
+            *self.paused_services.lock() = paused_services;
         }
     }
 
