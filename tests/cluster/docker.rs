@@ -152,7 +152,7 @@ fn running_stack_reports_a_paused_service_until_its_restart() {
     let container = engine.run(&["ps", "--quiet"]);
     engine.run(&["pause", container.trim()]);
     let problem = node.await_problem(ProblemKind::AgentUnhealthy);
-    assert!(problem.text.contains("is paused"), "{problem:?}");
+    assert!(problem.detail.contains("is paused"), "{problem:?}");
 
     node.cli_ok(&["restart", "web"]);
     node.await_no_problem(ProblemKind::AgentUnhealthy);
