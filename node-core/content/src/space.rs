@@ -30,9 +30,9 @@ impl VolumeSpace {
         Self { free, capacity }
     }
 
-    /// Returns the bytes that must stay free: a tenth of the capacity, and at least `MIN_RESERVE`.
+    /// Returns the bytes that must stay free, at least `MIN_RESERVE`.
     fn reserve(self) -> u64 {
-        (self.capacity / 10).max(MIN_RESERVE)
+        volume::reserve(self.capacity).max(MIN_RESERVE)
     }
 
     /// Returns how many bytes must be freed to write `size` bytes without touching the reserve.
@@ -224,5 +224,18 @@ impl ContentStore {
             self.delete(index, &id)?;
         }
         Ok(size - index.size())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn large_disk_with_a_twentieth_free_has_room() {
+        let shortfall = |capacity: u64| VolumeSpace { free: capacity / 20, capacity }.shortfall(1);
+
+        assert_eq!(shortfall(4 << 40), 0);
+        assert!(shortfall(32 << 30) > 0);
     }
 }

@@ -306,9 +306,10 @@ fn surplus(entries: &[LeftoverEntry], now: Wall, room: Option<(u64, u64)>) -> Su
 
 /// Returns the bytes to delete from leftovers of `size` bytes.
 ///
-/// Snapshots need a tenth of the volume to be free, and the node itself a hundredth. Leftovers give
-/// way only if that frees such a reserve.
+/// Snapshots need the reserve of the volume to be free, and the node itself a tenth of that.
+/// Leftovers give way only if that frees enough for either.
 fn excess_bytes(size: u64, free: u64, capacity: u64) -> u64 {
-    let shortfalls = [capacity / 10, capacity / 100].map(|reserve| reserve.saturating_sub(free));
+    let reserve = volume::reserve(capacity);
+    let shortfalls = [reserve, reserve / 10].map(|needed| needed.saturating_sub(free));
     shortfalls.into_iter().find(|shortfall| *shortfall <= size).unwrap_or(0)
 }

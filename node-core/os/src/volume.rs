@@ -154,6 +154,13 @@ pub fn usable_room(folder: &Path) -> Option<(u64, u64)> {
     room(folder).filter(|(_, total)| *total > 0)
 }
 
+/// Returns the free bytes below which a volume of `capacity` bytes counts as almost full: a tenth,
+/// and at most 10 GiB.
+#[must_use]
+pub fn reserve(capacity: u64) -> u64 {
+    (capacity / 10).min(10 << 30)
+}
+
 fn free_space(folder: &Path) -> Option<u64> {
     room(folder).map(|(free, _)| free)
 }

@@ -110,11 +110,12 @@ fn default_quota_is_half_of_the_disk() {
 }
 
 #[test]
-fn last_tenth_of_the_disk_stays_free() {
+fn reserve_of_the_disk_stays_free() {
     let (folder, store) = store(u64::MAX);
     let (free, capacity) = covey_os::volume::usable_room(folder.path()).unwrap();
+    let size = free - covey_os::volume::reserve(capacity) / 2;
 
-    let result = store.make_room(&mut store.index().unwrap(), free - capacity / 20);
+    let result = store.make_room(&mut store.index().unwrap(), size);
 
     assert!(matches!(result, Err(ContentError::Reserve { .. })), "{result:?}");
 }

@@ -421,7 +421,7 @@ impl DataFolders {
     }
 
     /// Keeps the files of a snapshot ready, so that a start writes only later changes. Does nothing
-    /// while the folder is in use, or if the files would take the last tenth of the disk.
+    /// while the folder is in use, or if the files would take the reserve of the disk.
     pub(crate) fn stage(&self, name: &Name, files: SnapshotFiles) -> io::Result<()> {
         let agent_entry = self.agent_entry(name);
         let staged_path = self.agent_path(name).join(STAGED);
@@ -432,7 +432,9 @@ impl DataFolders {
         let needed_bytes = if staged_path.is_dir() { 0 } else { files.size };
         let has_room = |needed_bytes: u64| {
             let room = volume::usable_room(&self.root);
-            room.is_none_or(|(free, total)| free.saturating_sub(needed_bytes) > total / 10)
+            room.is_none_or(|(free, total)| {
+                free.saturating_sub(needed_bytes) > volume::reserve(total)
+            })
         };
         let result = if has_room(needed_bytes) {
             self.write_staged(name, Some(files.content))

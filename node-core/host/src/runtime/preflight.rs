@@ -78,14 +78,9 @@ async fn check_space(path: String) -> Option<String> {
         // The node may not enter a folder of another user, whose parent is usually on the same disk.
         let nearest = Path::new(&path).ancestors().find(|path| path.try_exists().is_ok())?;
         let (free, capacity) = volume::usable_room(nearest)?;
-        is_almost_full(free, capacity).then_some(path)
+        (free < volume::reserve(capacity)).then_some(path)
     };
     spawn_blocking(check).await.ok()?
-}
-
-/// Returns `true` below a tenth of the capacity, unless a large disk still has 10 GiB.
-fn is_almost_full(free_bytes: u64, capacity_bytes: u64) -> bool {
-    free_bytes < (capacity_bytes / 10).min(10 << 30)
 }
 
 async fn check_image(image: &str) -> RequirementCheck {

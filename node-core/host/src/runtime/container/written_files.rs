@@ -134,10 +134,10 @@ fn select(changes: &[PathChange], mounts: &[&str]) -> BTreeSet<PathBuf> {
         .collect()
 }
 
-/// Returns the bytes that `target` may take: a tenth of its disk stays free for snapshots.
+/// Returns the bytes that `target` may take: the reserve of its disk stays free for snapshots.
 fn max_size(target: &Path) -> u64 {
     let (free, capacity) = volume::usable_room(target).unwrap_or((u64::MAX, 0));
-    free.saturating_sub(capacity / 10).max(SMALL_COPY_SIZE)
+    free.saturating_sub(volume::reserve(capacity)).max(SMALL_COPY_SIZE)
 }
 
 #[cfg(test)]
