@@ -5,8 +5,8 @@ use std::{io, sync::Arc};
 use covey_types::{
     ContentId, Epoch, Name,
     agent::{
-        Catalog, DataOperation, DataOutcome, DataSetId, DataStart, Replacement, ReplacementStage,
-        ReplacementStep,
+        Catalog, DataOperation, DataOutcome, DataSetId, DataStart, FolderState, Replacement,
+        ReplacementStage, ReplacementStep,
     },
 };
 use tokio::sync::oneshot;
@@ -115,6 +115,28 @@ impl Host {
             drop(sender.send(host.snapshot_folder(&name).await));
         });
         result.await.map_err(io::Error::other)?
+    }
+
+    /// Snapshots the folders of stopped agents that a person has changed. Emits
+    /// [`HostEvent::Data`](crate::HostEvent::Data) for each of them.
+    pub async fn snapshot_changed_folders(&self) {
+        for (name, catalog) in self.catalogs() {
+            if catalog.folder.as_ref().is_none_or(FolderState::is_open) {
+                continue;
+            }
+
+            let agent = name.clone();
+            let snapshot = self.inner.on_disk(move |folders| {
+                let _guard = folders.guard();
+                Ok(folders.needs_closed_snapshot(&agent) && folders.snapshot_closed(&agent)?)
+            });
+            let outcome = match snapshot.await {
+                Ok(false) => continue,
+                Ok(true) => DataOutcome::Verified,
+                Err(error) => DataOutcome::SnapshotFailed(error.to_string()),
+            };
+            self.inner.report_data(&name, outcome).await;
+        }
     }
 
     async fn snapshot_folder(&self, name: &Name) -> io::Result<()> {

@@ -7,6 +7,7 @@
 
 mod access;
 mod adoption;
+mod closed;
 mod links;
 mod loading;
 mod replacement;

@@ -85,6 +85,21 @@ async fn requested_snapshot_has_the_changes_to_a_closed_or_an_open_folder() {
 }
 
 #[tokio::test]
+async fn closed_folder_gets_a_snapshot_only_after_a_change() {
+    let (_store_folder, content) = store(1 << 30);
+    let mut world = computer(1, &content);
+    run_instance(&mut world, 1, &empty_start(), 1).await;
+    let revision = catalog(&world).revision;
+
+    world.host.snapshot_changed_folders().await;
+    assert_eq!(catalog(&world).revision, revision);
+
+    fs::write(files_folder(&world).join("by hand"), "kept").unwrap();
+    world.host.snapshot_changed_folders().await;
+    assert_eq!(catalog(&world).folder_snapshot().unwrap().files.count, 2);
+}
+
+#[tokio::test]
 async fn folder_without_a_snapshot_is_not_replaced() {
     let (_store_folder, content) = store(1 << 20);
     let [mut host_a, mut host_b] = [1, 2].map(|node| computer(node, &content));

@@ -1,14 +1,22 @@
-//! Snapshots that this node takes at the request of a member.
+//! Snapshots that this node takes at the request of a member, or of the folders of stopped agents.
 
 use std::time::Duration;
 
 use covey_types::{Name, agent::Version, certificate::Role};
 use serde::{Deserialize, Serialize};
+use tokio::time::{Instant, timeout};
 
 use crate::{
     base::Base,
     rpc::{NodeRpc, PeerQuery},
 };
+
+/// Shortest pause between two scans of the folders of stopped agents.
+const MIN_SCAN_PAUSE: Duration = Duration::from_mins(1);
+/// Longest such pause.
+const MAX_SCAN_PAUSE: Duration = Duration::from_hours(1);
+/// Ratio of a pause to the duration of the scan before it.
+const PAUSE_FACTOR: u32 = 100;
 
 /// Request to snapshot the folder of an agent. The response is the version of the folder, if the
 /// member has one.
@@ -23,7 +31,7 @@ impl PeerQuery for SnapshotQuery {
     type Response = Result<Option<Version>, String>;
 }
 
-/// Answers the queries of this module.
+/// Answers the queries of this module, and starts the scans.
 pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
     let host = base.host.clone();
     rpc.register(move |_, SnapshotQuery(name)| {
@@ -34,6 +42,17 @@ pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
             Some(result.map(|()| version))
         }
     });
+
+    base.supervise("folders of stopped agents", scan_closed_folders);
+}
+
+async fn scan_closed_folders(base: Base) {
+    let mut pause = MIN_SCAN_PAUSE;
+    while timeout(pause, base.inputs.closed()).await.is_err() {
+        let start = Instant::now();
+        base.host.snapshot_changed_folders().await;
+        pause = (start.elapsed() * PAUSE_FACTOR).clamp(MIN_SCAN_PAUSE, MAX_SCAN_PAUSE);
+    }
 }
 
 #[cfg(test)]

@@ -11,12 +11,9 @@ use std::{
 
 use covey_content::{FileSelection, move_files};
 use covey_os::{entropy, folder};
-use covey_types::{
-    ContentId, DurationExt as _, Name, Wall,
-    agent::{DataSetId, SnapshotCause},
-};
+use covey_types::{ContentId, DurationExt as _, Name, Wall, agent::DataSetId};
 
-use super::{DataFolders, SnapshotContext};
+use super::DataFolders;
 use crate::leftovers::{Leftover, LeftoverOrigin};
 
 /// Prefix of the names of stashes, in the directory of their agent.
@@ -57,21 +54,6 @@ impl DataFolders {
         } else {
             self.detach_stash(name, &stash)
         }
-    }
-
-    /// Snapshots the changes that a person has made to a closed folder. Returns `false` if the
-    /// folder is open.
-    pub(crate) fn snapshot_closed(&self, name: &Name) -> io::Result<bool> {
-        let agent_entry = self.agent_entry(name);
-        let mut folder = agent_entry.folder.lock();
-        let catalog = self.catalog(name);
-        let Some(state) = &catalog.folder else { return Ok(true) };
-        if folder.has_instance || state.is_open() {
-            return Ok(false);
-        }
-
-        let context = SnapshotContext::without_instance(SnapshotCause::Stopped);
-        self.snapshot(name, &mut folder, context).map(|()| true)
     }
 
     /// Moves the excluded files of a folder to the stash; fails if an instance uses them.
