@@ -45,6 +45,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: DataVerb) -> CliResult
                 format!("{name} has {} now; {HISTORY_NOTE}", files_and_size(new_snapshot))
             };
             show(client, out, &request, text).await?;
+            note_stopped_agent(client, out, &name).await?;
             unprotected::print_uncopied(client, out, &name).await
         }
         DataVerb::Restore { name, snapshot, path } => {
@@ -54,7 +55,8 @@ pub(super) async fn run(client: &Client, out: &Out, verb: DataVerb) -> CliResult
             let text = |source: &SnapshotView| {
                 format!("restored {subject} from {}; {HISTORY_NOTE}", snapshot_label(source))
             };
-            show(client, out, &RestoreData { name, snapshot, path }, text).await
+            show(client, out, &RestoreData { name: name.clone(), snapshot, path }, text).await?;
+            note_stopped_agent(client, out, &name).await
         }
         DataVerb::Diff { name, from, to } => {
             let request = DiffData { name, from, to, limit: Some(MAX_LISTED_FILES) };
@@ -73,6 +75,15 @@ pub(super) async fn run(client: &Client, out: &Out, verb: DataVerb) -> CliResult
 
 /// End of the confirmation of a command that replaces files.
 const HISTORY_NOTE: &str = "the former files stay in the history";
+
+/// Tells people that the new files of a stopped agent are not in its folder yet.
+async fn note_stopped_agent(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
+    let agents = client.request(&ListAgents {}).await?;
+    if !out.json && agents.iter().any(|agent| agent.id == *name && !agent.should_run) {
+        out.line(&format!("{name} is stopped; the files appear in its folder at its next start"));
+    }
+    Ok(())
+}
 
 /// Describes the data of an agent to people. Prints nothing for an agent without a data folder.
 pub(super) async fn describe(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
