@@ -40,6 +40,8 @@ pub struct Leftovers {
     wall: fn() -> Wall,
     /// Oldest first; read from the disk at the first use.
     entries: Arc<OnceLock<Mutex<Vec<LeftoverEntry>>>>,
+    /// Unreported reasons why files are still in the ended containers of agents.
+    failures: Arc<Mutex<BTreeMap<Name, String>>>,
 }
 
 /// Program that wrote the files of a [`Leftover`].
@@ -89,7 +91,7 @@ impl Leftovers {
     #[must_use]
     pub fn new(root: PathBuf, wall: fn() -> Wall) -> Self {
         let root = std::path::absolute(&root).unwrap_or(root);
-        Self { root, wall, entries: Arc::default() }
+        Self { root, wall, entries: Arc::default(), failures: Arc::default() }
     }
 
     /// Records the files with which a program starts, in a file beside its working `folder`.
@@ -179,6 +181,17 @@ impl Leftovers {
             }
         }
         evicted.len()
+    }
+
+    /// Returns the agents whose ended containers were kept since the last call, each with the reason
+    /// why their files could not be copied.
+    #[must_use]
+    pub fn take_failures(&self) -> BTreeMap<Name, String> {
+        std::mem::take(&mut *self.failures.lock())
+    }
+
+    pub(crate) fn record_failure(&self, agent: &Name, error: &io::Error) {
+        self.failures.lock().insert(agent.clone(), error.to_string());
     }
 
     pub(crate) fn list(&self) -> Vec<Leftover> {

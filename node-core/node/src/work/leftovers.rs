@@ -9,7 +9,11 @@ use std::{
 
 use covey_core::Command;
 use covey_host::{Host, Leftover, LeftoverOrigin};
-use covey_types::{ContentId, Name, NodeId, Wall, certificate::Role, event::EventKind};
+use covey_types::{
+    ContentId, Name, NodeId, Wall,
+    certificate::Role,
+    event::{EventKind, Excerpt},
+};
 use futures::FutureExt as _;
 use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
@@ -126,15 +130,29 @@ async fn trim(base: Base) {
         let leftovers = base.host.leftovers().clone();
         let evicted =
             covey_os::task::propagate_panic(spawn_blocking(move || leftovers.trim()).await);
-        let Some(count @ 1..) = evicted else { continue };
 
-        let events = vec![EventKind::LeftoversEvicted { count: count as u64 }];
+        let failures = base.host.leftovers().take_failures().into_iter();
+        let mut events: Vec<_> = failures.map(|(name, cause)| copy_failure(name, &cause)).collect();
+        if let Some(count @ 1..) = evicted {
+            events.push(EventKind::LeftoversEvicted { count: count as u64 });
+        }
+        if events.is_empty() {
+            continue;
+        }
+
         let command = Command::NoteSettings { events };
         let request = |reply| DriverRequest::Command { actor: base.id, command, reply };
         if base.requests.request(request).await.is_err() {
             return;
         }
     }
+}
+
+fn copy_failure(name: Name, cause: &str) -> EventKind {
+    let reason = format!(
+        "its leftover files are only in its stopped containers; get them with `docker cp` ({cause})"
+    );
+    EventKind::DataOperationFailed { name, reason: Excerpt::new(&reason) }
 }
 
 fn list(host: &Host, query: &LeftoversQuery) -> Vec<LeftoverView> {

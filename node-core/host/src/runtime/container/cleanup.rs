@@ -136,7 +136,7 @@ async fn remove(
     remove_draft(leftovers).await?;
     let result = set_aside(engine, &instance.agent, &containers, leftovers).await;
     remove_draft(leftovers).await?;
-    result?;
+    result.inspect_err(|error| leftovers.record_failure(&instance.agent, error))?;
 
     // Podman removes no container before those that share its network.
     for container in &containers {

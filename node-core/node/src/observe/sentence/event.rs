@@ -204,7 +204,7 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
         }
         EventKind::DataOperationFailed { name, reason } => {
             sentence![
-                "A command on the data of ",
+                "An operation on the data of ",
                 agent(name),
                 format!(" failed: {}", reason.as_str())
             ]
