@@ -160,6 +160,26 @@ fn running_stack_reports_a_paused_service_until_its_restart() {
 }
 
 #[test]
+fn edit_to_an_empty_bind_mount_is_refused_on_any_computer() {
+    let Some(home) = Home::new() else { return };
+    let [first, second] = &home.cluster.nodes[..] else { panic!("two nodes") };
+    let [old, new] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    fs::write(old.path().join("notes"), "milk").unwrap();
+    let start_with = |folder: &tempfile::TempDir| {
+        let mount = format!("{}:/data", folder.path().display());
+        let start = ["start", "web", "--replace", "--image", &home.image, "--volume", &mount];
+        second.cli(&[&start[..], &["--on", first.name(), "--stop-timeout", "1s"]].concat())
+    };
+    assert_eq!(start_with(&old).code, Some(0));
+
+    let refusal = start_with(&new);
+    assert!(refusal.stderr.contains("would find /data empty"), "{refusal:?}");
+
+    fs::rename(old.path().join("notes"), new.path().join("notes")).unwrap();
+    assert_eq!(start_with(&new).code, Some(0));
+}
+
+#[test]
 fn volume_that_only_the_image_declares_survives_a_move_and_a_name() {
     let Some(home) = Home::new() else { return };
     let [first, second] = &home.cluster.nodes[..] else { panic!("two nodes") };

@@ -35,7 +35,8 @@ use crate::{
     settings::file::StoredSettings,
     work::{
         exec::ExecRequest, images::DigestQuery, jobs::output::JobOutputRequest, maps::MapCommand,
-        preflight::PreflightQuery, retirement::SnapshotCopy, schedules::Calendar,
+        mounts::MountsQuery, preflight::PreflightQuery, retirement::SnapshotCopy,
+        schedules::Calendar,
     },
 };
 
@@ -61,6 +62,7 @@ pub const PARSERS: &[Parser] = &[
     query::<LinksQuery>(),
     query::<MethodsQuery>(),
     query::<MetricQuery>(),
+    query::<MountsQuery>(),
     query::<NodeLogQuery>(),
     query::<PreflightQuery>(),
     query::<RemovalQuery>(),

@@ -8,4 +8,5 @@
 
 pub(crate) mod apply;
 pub(crate) mod backup;
+pub(crate) mod mounts;
 pub(crate) mod retire;

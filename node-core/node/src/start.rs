@@ -39,7 +39,7 @@ use crate::{
     serve::{gateway, https, mcp, model_copies, models, scrape, wake::WakeOnLan},
     settings::{self, NodeSettings, SettingsFile},
     work::{
-        balancer, catalogs, exec, images, jobs, leftovers, maps, messages::Messages, power,
+        balancer, catalogs, exec, images, jobs, leftovers, maps, messages::Messages, mounts, power,
         preflight, retirement, schedules, snapshots,
     },
 };
@@ -212,6 +212,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     let maps = maps::start(&base, jobs.clone(), options.path("maps"));
     catalogs::start(&base);
     snapshots::start(&base, &rpc);
+    mounts::start(&base, &rpc);
     leftovers::start(&base, &rpc);
     let execs = exec::start(&base);
     images::start(&base, &rpc);

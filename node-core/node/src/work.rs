@@ -9,6 +9,7 @@ pub(crate) mod jobs;
 pub(crate) mod leftovers;
 pub mod maps;
 pub mod messages;
+pub(crate) mod mounts;
 pub(crate) mod power;
 pub(crate) mod preflight;
 pub(crate) mod retirement;

@@ -15,8 +15,8 @@ use crate::{
     problems::{ProblemKind, ProblemView, Remedy},
     records::{NodeRecord, NodeRecordKey},
     supervision::{
-        DecisionInputs, DesiredState, HoldReason, desired_state, placement, specs, summary_of,
-        unmet_of,
+        DecisionInputs, DesiredState, HoldReason, desired_state, placement, specs, stored_agent,
+        summary_of, unmet_of,
     },
 };
 
@@ -54,6 +54,21 @@ impl Node {
         let desired = instance.and_then(|instance| desired_state(&self.gossip, &instance));
         let desired = desired.filter(|desired| self.may_check(desired));
         desired.map(|desired| desired.spec.requirements()).unwrap_or_default()
+    }
+
+    /// Returns the node that an agent prefers, which has the folders that the agent mounts.
+    #[must_use]
+    pub fn preferred_node(&self, name: &Name) -> Option<NodeId> {
+        stored_agent(&self.gossip, name)?.1.pin
+    }
+
+    /// Returns the specification of an agent, if this node would run it after an edit by `editor`.
+    #[must_use]
+    pub fn spec_to_check(&self, name: &Name, editor: NodeId) -> Option<AgentSpec> {
+        let instance = self.spec(name)?.instances().next()?;
+        let mut desired = desired_state(&self.gossip, &instance)?;
+        desired.intent.owner = editor;
+        self.may_check(&desired).then(|| AgentSpec::clone(desired.spec))
     }
 
     /// Returns `true` if this node would run the program of an agent. A check tells the cluster

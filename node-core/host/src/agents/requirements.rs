@@ -1,6 +1,6 @@
 //! Checks of the requirements of agents on this computer.
 
-use covey_types::agent::{AgentSpec, Requirement, Runtime};
+use covey_types::agent::{AgentSpec, Project, Requirement, Runtime};
 
 use crate::requirement_check::RequirementCheck;
 
@@ -17,8 +17,8 @@ pub async fn other_writer(spec: &AgentSpec) -> Option<String> {
 
 /// Describes a mounted folder on this computer whose files a service would no longer find after an
 /// update from `old` to `new`, with the remedy; `None` if there is none.
-pub async fn abandoned_folder(old: &AgentSpec, new: &AgentSpec) -> Option<String> {
-    let (Runtime::Project(old), Runtime::Project(new)) = (&old.runtime, &new.runtime) else {
+pub async fn abandoned_folder(old: &AgentSpec, new: &Project) -> Option<String> {
+    let Runtime::Project(old) = &old.runtime else {
         return None;
     };
     crate::runtime::container::bind_mounts::abandoned_folder(old, new).await

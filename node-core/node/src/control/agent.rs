@@ -22,6 +22,7 @@ use super::{
     core::{up_to, wait_time},
     market::close_account,
     requests::requests_with,
+    update::check_mounts,
 };
 use crate::{
     observe::inspect::{
@@ -150,7 +151,12 @@ pub(super) async fn start(control: &Control, request: StartAgent) -> ApiResult<(
     let wait_ms = wait_for_quorum_ms.unwrap_or(0);
     let wait = wait_time("wait_for_quorum_ms", wait_ms, StartAgent::MAX_WAIT)?;
     let deadline = Instant::now() + wait;
+
+    if replace {
+        check_mounts(control, &spec).await?;
+    }
     control.node.parts.content.sync_program(&spec).await?;
+
     let class = spec.class;
     let command = Command::StartAgent { spec: Box::new(spec), pin, replace };
     loop {

@@ -16,7 +16,7 @@ use ts_rs::TS;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, requests::requests_with};
 use crate::{
-    operations::backup::replace,
+    operations::{backup::replace, mounts::abandoned_folder},
     rpc::PeerQuery as _,
     work::images::{DigestQuery, running_instance},
 };
@@ -74,10 +74,19 @@ pub(super) async fn update(control: &Control, request: UpdateAgent) -> ApiResult
     let UpdateAgent { spec } = request;
     let name = spec.name.clone();
     let before = spec_in_effect(control, &name).await?;
+    check_mounts(control, &spec).await?;
     control.node.parts.content.sync_program(&spec).await?;
     control.execute(Command::UpdateAgent { spec: Box::new(spec) }).await?;
     let after = spec_in_effect(control, &name).await?;
     Ok(difference::between(&before, &after))
+}
+
+/// Fails if a service would find a bind mount empty after an update to `spec`.
+pub(super) async fn check_mounts(control: &Control, spec: &AgentSpec) -> ApiResult<()> {
+    match Box::pin(abandoned_folder(&control.node, spec)).await {
+        Some(reason) => Err(ErrorCode::BadSpec { reason }.into()),
+        None => Ok(()),
+    }
 }
 
 pub(super) async fn roll_back(
@@ -98,6 +107,7 @@ pub(super) async fn roll_back(
     }
 
     let changes = difference::between(&*spec_in_effect(control, &name).await?, &spec);
+    check_mounts(control, &spec).await?;
     replace::roll_back(&control.node, spec, number).await?;
     Ok(changes)
 }

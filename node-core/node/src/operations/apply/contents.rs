@@ -16,7 +16,7 @@ use covey_state::{
 use covey_types::{Name, NodeId, agent::AgentSpec, job::JobSpec, secret::SecretName};
 
 use super::PlanError;
-use crate::{NodeHandle, Views, work::schedules::Calendar};
+use crate::{NodeHandle, Views, operations::mounts::abandoned_folder, work::schedules::Calendar};
 
 /// Returns the contents of the cluster, and their comparison with `plan`.
 pub(crate) async fn compare(
@@ -43,6 +43,7 @@ pub(crate) async fn compare(
         let spec = contents.complete(&agent.spec);
         let error = handle.read(move |node| node.continuity_error(&spec)).await?;
         comparison.obstacles.extend(error.map(|error| error.to_string()));
+        comparison.obstacles.extend(Box::pin(abandoned_folder(handle, &agent.spec)).await);
     }
 
     // Any other computer checks its containers when it starts the agent.
@@ -52,10 +53,6 @@ pub(crate) async fn compare(
         let computer = agent.on.as_ref().or_else(|| old?.on.as_ref());
         let is_stopped = agent.is_stopped || old.is_some_and(|old| old.is_stopped);
         let is_here = agent.spec.placement.shared_folders || computer.is_none_or(|on| *on == here);
-        if let Some(old) = old.filter(|_| is_here) {
-            let check = Box::pin(covey_host::abandoned_folder(&old.spec, &agent.spec));
-            comparison.obstacles.extend(check.await);
-        }
         if is_here && !is_stopped {
             comparison.obstacles.extend(Box::pin(covey_host::other_writer(&agent.spec)).await);
         }
