@@ -180,6 +180,21 @@ fn edit_to_an_empty_bind_mount_is_refused_on_any_computer() {
 }
 
 #[test]
+fn commands_between_snapshots_leave_the_container_running() {
+    let Some(home) = Home::new() else { return };
+    let node = &home.cluster.nodes[0];
+    let start = ["start", "web", "--image", &home.image, "--volume", "notes:/data"];
+    node.cli_ok(&[&start[..], &["--copy-every", "1s", "--on", node.name()]].concat());
+
+    for _ in 0..100 {
+        node.cli_ok(&["exec", "web", "--", "sh", "-c", "echo line >>/data/notes"]);
+    }
+
+    let notes = node.cli(&["exec", "web", "--", "cat", "/data/notes"]).stdout;
+    assert_eq!(notes.lines().count(), 100);
+}
+
+#[test]
 fn volume_that_only_the_image_declares_survives_a_move_and_a_name() {
     let Some(home) = Home::new() else { return };
     let [first, second] = &home.cluster.nodes[..] else { panic!("two nodes") };

@@ -44,6 +44,7 @@ pub(super) const CLUSTER: Plan = Plan {
         "::consensus::two_nodes_survive_the_loss_of_the_learner",
         "::days::",
         "::disk::read_only_disk_stops",
+        "::docker::commands_between_snapshots",
         "::docker::move_away_from_an_external_volume",
         "::docker::running_stack_reports",
         "::docker::stack_does_not_start_beside",

@@ -10,6 +10,7 @@ pub(crate) mod digest;
 mod engine;
 mod exec;
 mod image;
+mod launches;
 mod output;
 pub(crate) mod project;
 pub(crate) mod proxy;

@@ -11,7 +11,7 @@ use hyper::Method;
 use serde_json::{Value, json};
 use tokio::{
     io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader},
-    sync::mpsc,
+    sync::{RwLock, mpsc},
     time::{self, Instant},
 };
 
@@ -44,8 +44,11 @@ const STDERR: u8 = 2;
 
 impl InstanceContainer {
     /// Runs a command until its end, or until `output` is closed. Returns the last output.
+    ///
+    /// The command starts under a read lock of `gate`, which keeps pauses away.
     pub(crate) async fn exec(
         &self,
+        gate: &RwLock<()>,
         command: &ExecCommand,
         mut input: mpsc::Receiver<ExecInput>,
         output: &mpsc::Sender<ExecOutput>,
@@ -63,9 +66,13 @@ impl InstanceContainer {
             "AttachStdout": true,
             "AttachStderr": true,
         });
+
+        let not_paused = gate.read().await;
         let id = self.create_exec(&request).await?;
         let attachment = time::timeout(TIMEOUT, self.attach(&id, command.terminal)).await;
         let (reader, mut writer) = attachment.map_err(no_response)??;
+        drop(not_paused);
+
         let write = async {
             // Podman 4 ignores the size at the start.
             if let Some(size) = command.terminal {

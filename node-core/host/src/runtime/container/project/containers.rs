@@ -13,7 +13,7 @@ use futures::future::join_all;
 use parking_lot::Mutex;
 use tokio::{
     sync::{OwnedRwLockWriteGuard, RwLock, watch},
-    time::{Instant, sleep},
+    time::{Instant, sleep, timeout},
 };
 
 use super::{request::container_name, volumes::writes_data};
@@ -31,6 +31,8 @@ const MEASURE_INTERVAL: Duration = Duration::from_secs(5);
 const WRITER_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// Interval of the search for paused services, each of which costs a request.
 const PAUSE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
+/// Time without a response from which a container counts as hanging.
+const STATE_TIMEOUT: Duration = Duration::from_secs(45);
 
 /// Containers of one instance of a project.
 #[derive(Debug)]
@@ -48,8 +50,10 @@ pub(crate) struct ProjectContainers {
     exits: Mutex<BTreeMap<String, ServiceExit>>,
     /// Description of a foreign container that writes to the files of the project.
     other_writer: Mutex<Option<String>>,
-    /// Services that are paused, and not for a snapshot.
-    paused_services: Mutex<BTreeSet<String>>,
+    /// Description of a service that is paused, and not for a snapshot.
+    paused_service: Mutex<Option<String>>,
+    /// Ids of the commands in each service that are known not to be in their launch.
+    settled_commands: Mutex<BTreeMap<String, BTreeSet<String>>>,
 }
 
 /// Exit of a service that starts again.
@@ -83,7 +87,8 @@ impl ProjectContainers {
             pause: Mutex::default(),
             exits: Mutex::default(),
             other_writer: Mutex::default(),
-            paused_services: Mutex::default(),
+            paused_service: Mutex::default(),
+            settled_commands: Mutex::default(),
         }
     }
 
@@ -111,9 +116,7 @@ impl ProjectContainers {
             Some(format!("the service {name} {fault}"))
         });
         let other_writer = self.other_writer.lock().clone();
-        let pause = self.paused_services.lock().first().map(|name| {
-            format!("the service {name} is paused; unpause its container, or restart the agent")
-        });
+        let pause = self.paused_service.lock().clone();
 
         match other_writer.or(pause).or(fault) {
             Some(fault) => ProjectHealth::Failing(fault),
@@ -161,7 +164,14 @@ impl ProjectContainers {
     /// Pauses a service; returns `None` if it does not run.
     async fn pause_service(&self, name: &str) -> Result<Option<InstanceContainer>, String> {
         let container = self.container(name);
-        match container.pause().await {
+        let mut settled = self.settled_commands.lock().remove(name).unwrap_or_default();
+        let result = match self.engine.await_launches(&container.name, &mut settled).await {
+            Ok(()) => container.pause().await,
+            Err(error) => Err(error.to_string()),
+        };
+        self.settled_commands.lock().insert(name.to_owned(), settled);
+
+        match result {
             Ok(()) => Ok(Some(container)),
             Err(_) if self.engine.has_ended(&container.name).await => Ok(None),
             Err(error) => Err(format!("the service {name} cannot be paused: {error}")),
@@ -240,17 +250,27 @@ impl ProjectContainers {
     pub(super) async fn watch_pauses(self: Arc<Self>) {
         loop {
             sleep(PAUSE_CHECK_INTERVAL).await;
-
-            let mut paused_services = BTreeSet::new();
-            for name in self.statuses().into_keys() {
-                let _no_snapshot = self.gate.read().await;
-                let state = self.engine.state(&container_name(&self.prefix, &name)).await;
-                if state.is_ok_and(|state| state.paused) {
-                    paused_services.insert(name);
-                }
-            }
-            *self.paused_services.lock() = paused_services;
+            let paused_service = self.find_paused_service().await;
+            *self.paused_service.lock() = paused_service;
         }
+    }
+
+    async fn find_paused_service(&self) -> Option<String> {
+        for name in self.statuses().into_keys() {
+            let _no_snapshot = self.gate.read().await;
+            let container = container_name(&self.prefix, &name);
+            let fault = match timeout(STATE_TIMEOUT, self.engine.state(&container)).await {
+                Ok(Ok(state)) if state.paused => {
+                    "is paused; unpause its container, or restart the agent"
+                }
+                Ok(_) => continue,
+                Err(_elapsed) => {
+                    "hangs in its container engine; if that lasts, restart the computer"
+                }
+            };
+            return Some(format!("the service {name} {fault}"));
+        }
+        None
     }
 
     /// Records the memory of each service, and the usage of all as that of the instance.

@@ -1,6 +1,6 @@
 //! Containers as the workload of an instance.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use covey_types::{
     agent::{ProjectHealth, ServiceStatus},
@@ -35,7 +35,8 @@ impl ContainerGroup for ProjectContainers {
         };
 
         let container = self.container(service);
-        Ok(Box::pin(async move { container.exec(&command, input, &output).await }))
+        let gate = Arc::clone(&self.gate);
+        Ok(Box::pin(async move { container.exec(&gate, &command, input, &output).await }))
     }
 
     fn health(&self) -> ProjectHealth {

@@ -1,0 +1,76 @@
+//! Commands that an engine is launching in a container, as for `docker exec`.
+//!
+//! A pause must not fall into a launch. Docker 20.10 then waits for the frozen command, and can no
+//! longer resume the container.
+
+use std::{collections::BTreeSet, time::Duration};
+
+use serde::Deserialize;
+use tokio::time::{Instant, sleep};
+
+use super::{
+    RETRY_INTERVAL,
+    engine::{Engine, EngineError},
+};
+
+/// Longest wait for a moment without a launch.
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// Interval between two checks of a launch.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// Part of the description of a container.
+#[derive(Debug, Deserialize)]
+struct ExecList {
+    #[serde(rename = "ExecIDs")]
+    ids: Option<BTreeSet<String>>,
+}
+
+/// Part of the description of a command.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "PascalCase")]
+struct ExecState {
+    running: bool,
+    /// Zero until the launch is complete.
+    pid: i64,
+}
+
+impl Engine {
+    /// Waits until no command is being launched in a container. `settled` has the ids of the
+    /// commands that earlier calls have waited for.
+    ///
+    /// Another client can begin a launch at any time, so the pause must follow at once.
+    pub(super) async fn await_launches(
+        &self,
+        container: &str,
+        settled: &mut BTreeSet<String>,
+    ) -> Result<(), EngineError> {
+        let deadline = Instant::now() + TIMEOUT;
+        loop {
+            let list: ExecList = self.get(&format!("/containers/{container}/json")).await?;
+            let ids = list.ids.unwrap_or_default();
+            if ids.is_subset(settled) {
+                return Ok(());
+            }
+
+            // A client creates a command, and starts it by a second request, or never.
+            let start_by = Instant::now() + RETRY_INTERVAL;
+            for id in ids.difference(settled) {
+                while Instant::now() < deadline && self.is_launching(id, start_by).await? {
+                    sleep(POLL_INTERVAL).await;
+                }
+            }
+            if Instant::now() >= deadline {
+                return Err(EngineError::Reported("commands keep starting in it".to_owned()));
+            }
+            *settled = ids;
+        }
+    }
+
+    async fn is_launching(&self, id: &str, start_by: Instant) -> Result<bool, EngineError> {
+        match self.get::<ExecState>(&format!("/exec/{id}/json")).await {
+            Ok(state) => Ok(state.pid == 0 && (state.running || Instant::now() < start_by)),
+            Err(EngineError::Missing(_) | EngineError::Reported(_)) => Ok(false),
+            Err(error @ EngineError::NoResponse(_)) => Err(error),
+        }
+    }
+}
