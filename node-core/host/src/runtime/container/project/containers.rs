@@ -317,7 +317,12 @@ fn lasting_fault(
     if status.phase == ServicePhase::Unhealthy {
         return Some("fails its health check".to_owned());
     }
-    let exit = exit.filter(|_| status.phase != ServicePhase::Finished)?;
+    if status.phase == ServicePhase::Finished {
+        let text = "has ended; restart the agent, or give the service `restart: always`";
+        return status.fault.as_ref().map(|_| text.to_owned());
+    }
+
+    let exit = exit?;
     if exit.loops_until.is_some_and(|until| now < until) {
         return Some(format!("keeps crashing: {}", exit.cause));
     }

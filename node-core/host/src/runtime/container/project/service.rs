@@ -4,7 +4,8 @@ use std::{future::pending, time::Duration};
 
 use covey_os::{clock, task::Task};
 use covey_types::agent::{
-    AgentLimits, ExitReason, LogStream, ProjectService, RestartPolicy, ServicePhase,
+    AgentLimits, ExitReason, LogStream, Project, ProjectService, RestartPolicy, ServiceCondition,
+    ServicePhase,
 };
 use futures::future::select_all;
 use tokio::time::{Instant, sleep};
@@ -84,7 +85,8 @@ impl<'a> RunningService<'a> {
             let reason = result.map_err(|error| start_error(self.name, error))?;
             self.log.write(LogStream::Host, reason.to_string());
             if reason.is_clean() && self.service.restart != RestartPolicy::Permanent {
-                self.set(ServicePhase::Finished, None);
+                let is_missed = is_server(self.project.project, self.name, start.elapsed());
+                self.set(ServicePhase::Finished, is_missed.then(|| reason.to_string()));
                 return Ok(());
             }
             self.set(ServicePhase::BackingOff, Some(reason.to_string()));
@@ -178,6 +180,25 @@ impl<'a> RunningService<'a> {
     }
 }
 
+/// Returns `true` if a service that has ended after `run_time` is needed by the remaining services
+/// or by clients, unlike a step of their set-up.
+fn is_server(project: &Project, name: &str, run_time: Duration) -> bool {
+    /// Compose files often depend on the mere start of a step, which only its time tells apart.
+    const MAX_STEP_TIME: Duration = Duration::from_mins(10);
+
+    let prerequisites = project.services.values().flat_map(ProjectService::prerequisites);
+    let conditions: Vec<_> =
+        prerequisites.filter(|(other, _)| *other == name).map(|(_, condition)| condition).collect();
+    if project.services.len() == 1 || conditions.contains(&ServiceCondition::Completed) {
+        return false;
+    }
+
+    let has_ports =
+        |service: &ProjectService| !service.ports.is_empty() || !service.udp_ports.is_empty();
+    project.services.get(name).is_some_and(has_ports)
+        || !conditions.is_empty() && run_time > MAX_STEP_TIME
+}
+
 /// Observer of the readiness and health of a running container.
 #[derive(Debug)]
 struct ServiceWatcher<'a> {
@@ -255,5 +276,37 @@ pub(super) fn start_error(service: &str, error: ProgramStartError) -> ProgramSta
             std::io::Error::other(format!("the service {service}: {error}")).into()
         }
         ProgramStartError::Missing(_) => error,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use covey_types::agent::PublishedPort;
+
+    use super::*;
+
+    #[test]
+    fn server_has_a_port_or_has_long_served_another_service() {
+        let web = ProjectService {
+            ports: vec![PublishedPort { name: "http".to_owned(), target: Some(80) }],
+            depends_on: [
+                ("db".to_owned(), ServiceCondition::Started),
+                ("migration".to_owned(), ServiceCondition::Completed),
+            ]
+            .into(),
+            ..ProjectService::default()
+        };
+        let mut project =
+            Project { services: [("web".to_owned(), web)].into(), ..Project::default() };
+        for name in ["db", "migration", "backup"] {
+            project.services.insert(name.to_owned(), ProjectService::default());
+        }
+        let servers_after = |minutes| {
+            ["web", "db", "migration", "backup"]
+                .map(|name| is_server(&project, name, Duration::from_mins(minutes)))
+        };
+
+        assert_eq!(servers_after(1), [true, false, false, false]);
+        assert_eq!(servers_after(60), [true, true, false, false]);
     }
 }
