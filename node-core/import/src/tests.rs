@@ -238,6 +238,16 @@ fn misspelled_field_of_the_extension_is_refused() {
 }
 
 #[test]
+fn part_of_a_volume_is_refused() {
+    let mount = "{ source: data, target: /data, volume: { subpath: db } }";
+    let text = format!("services: {{ db: {{ image: x, volumes: [{mount}] }} }}");
+
+    let message = compose(&text, &ImportOptions::default()).unwrap_err().message;
+
+    assert!(message.contains("`subpath` is not supported"), "{message}");
+}
+
+#[test]
 fn misspelled_volume_is_refused() {
     let text = "services: { db: { image: x, volumes: ['dta:/data'] } }\nvolumes: { data: {} }";
 

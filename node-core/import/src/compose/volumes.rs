@@ -23,6 +23,11 @@ impl ServiceReader<'_> {
         entry: &Yaml,
     ) -> Result<(), String> {
         let (source, target, options) = split_volume(entry)?;
+        // With the whole volume, the service could delete the files of other services.
+        if options.contains(&"subpath") {
+            return Err(format!("`subpath` is not supported: give {target} a volume of its own"));
+        }
+
         let source = match entry.text_of("type") {
             Some("tmpfs") => {
                 let size = entry.get("tmpfs").and_then(|tmpfs| tmpfs.get("size"));
