@@ -44,10 +44,16 @@ pub enum ContinuityError {
          it up on purpose, first mount it as `{volume}:/old:ro`; a later update may remove that"
     )]
     Volume { service: String, volume: String, path: String },
+    /// The edit moves a mount without telling the service: keep both paths for one update.
+    #[error(
+        "{service} would no longer find the files of {volume} at {path}: check the new path. To move \
+         the mount on purpose, keep `{volume}:{path}` beside it; a later update may remove that"
+    )]
+    Path { service: String, volume: String, path: String },
 }
 
 /// Volume or folder in a container.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct VolumeUse<'a> {
     service: &'a str,
     source: &'a str,
@@ -102,7 +108,8 @@ impl AgentSpec {
 /// volumes of a removed service stay in the data folder.
 fn check_volumes(old: &Project, new: &Project) -> Result<(), ContinuityError> {
     let new_uses = volume_uses(new);
-    for before in volume_uses(old).into_iter().filter(|before| before.is_writable) {
+    let old_uses = volume_uses(old);
+    for before in old_uses.iter().filter(|before| before.is_writable) {
         let has_service = new.services.contains_key(before.service);
         let is_same_service = |after: &&VolumeUse<'_>| {
             after.service == before.service
@@ -121,15 +128,26 @@ fn check_volumes(old: &Project, new: &Project) -> Result<(), ContinuityError> {
             after.path == before.path && (before.is_in_data_folder || after.is_in_data_folder)
         });
         let is_dropped = has_service && before.is_in_data_folder && kept.is_empty();
+        let is_moved = !kept.is_empty() && kept.iter().all(|after| !old_uses.contains(after));
+
+        let [service, volume, path] =
+            [before.service, before.source, before.path].map(str::to_owned);
         if is_replaced || is_dropped {
-            return Err(ContinuityError::Volume {
-                service: before.service.to_owned(),
-                volume: before.source.to_owned(),
-                path: before.path.to_owned(),
-            });
+            return Err(ContinuityError::Volume { service, volume, path });
+        }
+        if is_moved && uses_same_paths(old, new, before.service) {
+            return Err(ContinuityError::Path { service, volume, path });
         }
     }
     Ok(())
+}
+
+/// Returns `true` if nothing in an edit can tell a service to look for its files elsewhere.
+fn uses_same_paths(old: &Project, new: &Project, service: &str) -> bool {
+    old.services.get(service).zip(new.services.get(service)).is_some_and(|(old, new)| {
+        (&old.image, &old.entrypoint, &old.command, &old.env, &old.folder)
+            == (&new.image, &new.entrypoint, &new.command, &new.env, &new.folder)
+    })
 }
 
 fn volume_uses(project: &Project) -> Vec<VolumeUse<'_>> {
@@ -159,13 +177,16 @@ mod tests {
     fn service_keeps_the_volumes_to_which_it_wrote() {
         for (old, new, is_accepted) in [
             ("db a:/db", "db a:/db b:/logs", true),
-            ("db a:/db", "db a:/var/db", true),
+            ("db a:/db", "db a:/db a:/var/db", true),
+            ("db a:/db a:/var/db", "db a:/var/db", true),
             ("db a:/db", "sql a:/db", true),
             ("db a:/db", "web", true),
             ("db a:/db", "db a:/old:ro b:/db", true),
             ("db a:/old:ro b:/db", "db b:/db", true),
             ("db /srv:/db", "db /mnt:/db", true),
             ("db a:/db", "db", false),
+            ("db a:/db", "db a:/bd", false),
+            ("db /srv:/db", "db /srv:/bd", false),
             ("db a:/db", "db b:/db", false),
             ("db a:/db", "sql b:/db/", false),
             ("db a:/db", "db /srv:/db", false),
@@ -176,6 +197,14 @@ mod tests {
 
             assert_eq!(result.is_ok(), is_accepted, "{old} to {new}");
         }
+    }
+
+    #[test]
+    fn mount_may_move_with_a_new_image() {
+        let mut new = project("db a:/var/db");
+        new.services.get_mut("db").unwrap().image.push_str("db:2");
+
+        assert_eq!(check_volumes(&project("db a:/db"), &new), Ok(()));
     }
 
     #[test]
