@@ -1,6 +1,6 @@
 //! Owners of the files of a tree, for a copy in a folder that cannot keep them.
 
-use std::{io, iter};
+use std::{collections::BTreeMap, io, iter};
 
 use covey_types::ContentId;
 use serde::{Deserialize, Serialize};
@@ -9,7 +9,7 @@ use crate::{
     ContentError, ContentStore, StoredFolder,
     builder::TreeBuilder,
     index::Class,
-    page::{Attributes, FileOwner},
+    page::{Attributes, EntryKind, FileOwner},
     path::TreePath,
     tree::OnDamage,
 };
@@ -78,6 +78,55 @@ impl ContentStore {
         }
         let root = self.root(id)?;
         let folder = root.folder.map(|folder| Attributes { owner: ownership.folder, ..folder });
+        Ok(tree.finish(root.agent, folder)?.0)
+    }
+
+    /// Returns the data folder `id` with the owners of the tree `former`, which it replaces.
+    ///
+    /// Only files of `user`, who has downloaded them, and files without an owner change. Each gets
+    /// the owner of the same path, or else of the nearest folder, unless that is a folder of root.
+    /// The tree is freed like that of [`Self::put_with_ownership`].
+    ///
+    /// # Errors
+    ///
+    /// [`ContentError::Missing`] if a page is not here, and I/O errors.
+    pub fn inherit_owners(
+        &self,
+        id: ContentId,
+        former: ContentId,
+        user: Option<u32>,
+    ) -> Result<StoredFolder, ContentError> {
+        // An engine creates empty volumes as root, whichever user the service has.
+        let unless_root = |owner: Option<FileOwner>| owner.filter(|owner| owner.user != 0);
+
+        let _guard = self.guard();
+        let top = TreePath::default();
+        let top_owner = self.root(former)?.folder.and_then(|folder| unless_root(folder.owner));
+        let mut owners = BTreeMap::from([(top.clone(), top_owner)]);
+        self.visit(former, &top, OnDamage::Fail, |entry| {
+            let owner = entry.attributes.owner;
+            let is_folder = entry.kind == EntryKind::Folder;
+            owners.insert(entry.path, if is_folder { unless_root(owner) } else { owner });
+            Ok(())
+        })?;
+
+        let inherit = |path: &TreePath, own: Option<FileOwner>| {
+            if own.is_some_and(|own| Some(own.user) != user) {
+                return own;
+            }
+            let mut ancestors =
+                iter::successors(Some(path.clone()), |path| (*path != top).then(|| path.parent()));
+            ancestors.find_map(|path| owners.get(&path).copied()).flatten().or(own)
+        };
+        let mut tree = TreeBuilder::new(self, Class::Data);
+        self.visit(id, &top, OnDamage::Fail, |mut entry| {
+            entry.attributes.owner = inherit(&entry.path, entry.attributes.owner);
+            tree.push(entry, None)
+        })?;
+
+        let root = self.root(id)?;
+        let folder =
+            root.folder.map(|folder| Attributes { owner: inherit(&top, folder.owner), ..folder });
         Ok(tree.finish(root.agent, folder)?.0)
     }
 }

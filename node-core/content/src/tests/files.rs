@@ -444,6 +444,24 @@ fn copy_of_a_tree_gets_its_owners_back() {
 }
 
 #[test]
+fn downloaded_files_inherit_the_owners_of_those_that_they_replace() {
+    let (_folder, store) = store(AMPLE_QUOTA);
+    let tree_of = |users: &[u32]| {
+        let mut tree = TreeBuilder::new(&store, Class::Data);
+        for (path, &user) in ["cache", "db", "db/new", "db/other"].into_iter().zip(users) {
+            let mut entry = Entry::folder(TreePath::from_path(&PathBuf::from(path)).unwrap());
+            entry.attributes.owner = Some(FileOwner { user, group: user });
+            tree.push(entry, None).unwrap();
+        }
+        tree.finish(Some(agent()), None).unwrap().0.content
+    };
+
+    let tree = store.inherit_owners(tree_of(&[7, 7, 7, 33]), tree_of(&[0, 999]), Some(7)).unwrap();
+
+    assert_eq!(tree.content, tree_of(&[7, 999, 999, 33]));
+}
+
+#[test]
 fn existing_name_that_is_not_listed_is_a_collision() {
     let folder = tempdir().unwrap();
     write(&folder, "photos/cat", "");

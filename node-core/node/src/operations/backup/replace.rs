@@ -10,13 +10,13 @@ use covey_core::{Command, CommandError, data::ReplacementProgress};
 use covey_os::entropy;
 use covey_types::{
     ContentId, Name, NodeId,
-    agent::{AgentSpec, DataSetId, Replacement, SnapshotCause},
+    agent::{AgentSpec, DataSetId, Replacement, Runtime, SnapshotCause},
 };
 use tokio::time::sleep;
 
 use super::{
     BackupError, DataOperationError, DataOperations,
-    files::{check_separable, folder_error, tree_with_only_path},
+    files::{check_separable, fetch_pages, folder_error, tree_with_only_path},
     history::History,
     paths::{local_folder, parse_snapshot_path},
     view::SnapshotView,
@@ -57,8 +57,26 @@ async fn put_folder(
 ) -> Result<OrderResult, DataOperationError> {
     let spec = data_spec(&node, &name).await?;
     let _guard = node.parts.content.store().guard();
-    let content = store_folder(&node, &name, folder, exclude_patterns(&spec)).await?.content;
+    let mut content = store_folder(&node, &name, folder, exclude_patterns(&spec)).await?.content;
+    if matches!(spec.runtime, Runtime::Project(_)) {
+        content = inherit_owners(&node, &name, content).await?;
+    }
     replace(&node, name, whole_tree(&node, content, SnapshotCause::Put)?).await
+}
+
+/// Gives a stored folder the owners of the present files of an agent, which a download has lost.
+async fn inherit_owners(
+    node: &NodeHandle,
+    name: &Name,
+    tree: ContentId,
+) -> Result<ContentId, DataOperationError> {
+    // A missing or damaged snapshot may be the very reason for the new files.
+    let content = &node.parts.content;
+    let Ok(newest) = History::tips(node, name).await?.select(None) else { return Ok(tree) };
+    let Ok(former) = fetch_pages(content, &newest).await else { return Ok(tree) };
+
+    let user = covey_os::folder::own_user();
+    Ok(content.run(move |store| store.inherit_owners(tree, former, user)).await?.content)
 }
 
 /// Puts the files of a snapshot back, or only `path`, and returns that snapshot. Restoring all files
