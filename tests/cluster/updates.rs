@@ -52,6 +52,21 @@ fn rollback_with_data_undoes_a_migration_and_keeps_it_as_a_conflict() {
     );
 }
 
+#[test]
+fn files_of_an_unfinished_update_are_not_exported() {
+    let Some(cluster) = Cluster::new(1, 0) else { return };
+    let node = &cluster.nodes[0];
+    let folder = tempfile::tempdir().unwrap();
+    cluster.serve(release("app").keep_data());
+    let start = ["start", "app", "--replace", "--keep-data", "--port", "0", "--wait", "0s", "--"];
+    node.cli_ok(&[&start[..], &["sh", "-c", "touch half; exec sleep 600"]].concat());
+
+    let export = || node.cli(&["data", "export", folder.path().to_str().unwrap()]);
+    eventually("the export is refused", TIMEOUT, || export().stderr.contains("finished update"));
+
+    assert!(!folder.path().join("app/latest/files/half").exists());
+}
+
 /// The shortened run has only the broken update of one replica, which needs no full trial.
 #[test]
 fn no_request_fails_during_updates_and_rollbacks() {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use covey_types::{
-    agent::{FolderState, Version},
+    agent::{DataTrial, FolderState, Version},
     alert::Subject,
     ids::{Name, NodeId},
 };
@@ -13,7 +13,7 @@ use crate::{
     node::Node,
     problems::{ProblemKind, ProblemView, Remedy},
     records::{ReplacementRecord, SharedKey},
-    supervision::{DataGate, Lineage, has_lapsed, name_of, replacement_of},
+    supervision::{DataGate, Lineage, has_lapsed, is_data_final, name_of, replacement_of},
 };
 
 /// Time after which a failure is only a notice, since its user may no longer want the operation.
@@ -47,6 +47,12 @@ impl Node {
             Some(reason) => format!("snapshots fail on {}: {reason}", computer(node)),
             None => format!("{} has taken no recent snapshot", computer(node)),
         })
+    }
+
+    /// Returns `true` if what an instance wrote during a trial may still be undone.
+    #[must_use]
+    pub fn may_undo(&self, name: &Name, trial: &DataTrial) -> bool {
+        !is_data_final(&self.gossip, name, trial.update)
     }
 
     /// Returns the node that used the folder of an agent last, if it is present.

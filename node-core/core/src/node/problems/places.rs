@@ -24,11 +24,8 @@ impl Node {
     }
 
     /// Returns the places of the agent or replica `name` that have no snapshots.
-    pub(in crate::node) fn unprotected_places(
-        &self,
-        spec: &AgentSpec,
-        name: &Name,
-    ) -> Vec<UnprotectedPlace> {
+    #[must_use]
+    pub fn unprotected_places(&self, spec: &AgentSpec, name: &Name) -> Vec<UnprotectedPlace> {
         let head = spec.data.as_ref().and_then(|_| Lineage::of(name, self.local_view()).head());
         spec.places_outside(head)
     }

@@ -23,7 +23,10 @@ use covey_core::Node;
 use covey_os::folder;
 use covey_types::{
     ContentId, Name, Wall,
-    agent::{AgentSpec, DataSetId, PlacementStrategy, Program, Runtime},
+    agent::{
+        AgentSpec, DataSetId, DataSnapshot, PlacementStrategy, Program, Runtime, SpecError,
+        UnprotectedPlace, Version,
+    },
 };
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
@@ -52,7 +55,7 @@ const PROGRAM: &str = "program";
 struct ExportRecord {
     /// Name of the agent, or of its replica.
     name: Name,
-    set: DataSetId,
+    version: Version,
     taken: Wall,
     /// Hash of the names and bytes in `files`.
     digest: ContentId,
@@ -109,7 +112,7 @@ async fn write_export(
     let snapshot = &newest_snapshot.snapshot;
     let _guard = content.store().guard();
     let id = snapshot.files.content;
-    let unprotected = spec.places_outside(Some(snapshot));
+    let unprotected = check_snapshot(&node, &name, &spec, snapshot).await?;
     fetch_intact(content, id, &newest_snapshot).await?;
 
     let mut program_digest = None;
@@ -122,7 +125,7 @@ async fn write_export(
     let owners = content.run(move |store| store.ownership(id)).await?;
     let record = ExportRecord {
         name: name.clone(),
-        set: snapshot.version.set,
+        version: snapshot.version.clone(),
         taken: snapshot.taken,
         digest: snapshot.files.digest,
         program_digest,
@@ -153,6 +156,24 @@ async fn write_export(
     })
 }
 
+/// Refuses a snapshot of an update that may still be undone. Returns the places that it leaves out.
+async fn check_snapshot(
+    node: &NodeHandle,
+    name: &Name,
+    spec: &AgentSpec,
+    snapshot: &DataSnapshot,
+) -> Result<Vec<UnprotectedPlace>, DataOperationError> {
+    let (name, spec, trial) = (name.clone(), spec.clone(), snapshot.trial);
+    let check = move |node: &Node| {
+        if trial.is_some_and(|trial| node.may_undo(&name, &trial)) {
+            let needs = "a finished update: wait for it, and start the agent if it is stopped";
+            return Err(SpecError::Needs { field: "an export", needs });
+        }
+        Ok(node.unprotected_places(&spec, &name))
+    };
+    Ok(node.read(check).await??)
+}
+
 /// Refuses the folder of an agent if the earlier exports beside it have vanished.
 async fn check_target(node: &NodeHandle, folder: &Path) -> Result<(), DataOperationError> {
     let (list, path) = (node.parts.export_targets.clone(), folder.to_owned());
@@ -173,19 +194,8 @@ fn write(
     check_mounted(folder)?;
     let _lock = lock(folder)?;
     let [latest, previous, partial] = [LATEST, PREVIOUS, PARTIAL].map(|name| folder.join(name));
-    // Preserve the last export of an earlier agent with the same name, because it may be the only
-    // copy of that agent's data.
-    if let Some(last_export) =
-        find_latest(folder)?.filter(|last_export| last_export.record.set != record.set)
-    {
-        let name = format!(
-            "earlier-agent-{:016x}-{}",
-            last_export.record.set.0,
-            last_export.record.taken.0 / 1_000
-        );
-        fs::rename(&last_export.folder, folder.join(name))?;
-        folder::remove(&previous)?;
-    }
+    preserve_latest(folder, record)?;
+
     if latest.exists() && previous.exists() {
         folder::remove(&partial)?;
         fs::rename(&previous, &partial)?;
@@ -203,6 +213,32 @@ fn write(
     fs::rename(&latest, &previous).or_else(ignore_missing)?;
     fs::rename(&partial, &latest)?;
     Ok(sync_folder(folder)?)
+}
+
+/// Sets the latest export aside unless `next` continues it, because it may be the only copy of its
+/// data. Fails if `next` is an older state of that data, which an import would then prefer.
+fn preserve_latest(folder: &Path, next: &ExportRecord) -> io::Result<()> {
+    let Some(latest) = find_latest(folder)? else { return Ok(()) };
+    let ExportRecord { version, taken, digest, .. } = &latest.record;
+    let set_aside = |kind: &str| {
+        let name = format!("{kind}-{:016x}-{}", version.set.0, taken.0 / 1_000);
+        fs::rename(&latest.folder, folder.join(name))
+    };
+
+    if version.set != next.version.set {
+        set_aside("earlier-agent")?;
+        folder::remove(&folder.join(PREVIOUS))
+    } else if next.version.descends_from(version) || next.digest == *digest {
+        Ok(())
+    } else if version.descends_from(&next.version) {
+        Err(io::Error::other(format!(
+            "its export is newer than any reachable snapshot; if the computer with those changes \
+             is lost, give {} to the agent with `covey data put`",
+            latest.folder.join(FILES).display()
+        )))
+    } else {
+        set_aside("other-history")
+    }
 }
 
 /// Makes `target` equal to a tree.
@@ -313,9 +349,11 @@ pub(crate) async fn import(
 fn current_instances(mut exports: Vec<FoundExport>) -> Result<Vec<FoundExport>, String> {
     let mut by_time: Vec<&FoundExport> = exports.iter().collect();
     by_time.sort_by_key(|export| export.record.taken);
-    let sets: BTreeMap<Name, DataSetId> =
-        by_time.iter().map(|export| (export.spec.name.clone(), export.record.set)).collect();
-    exports.retain(|export| sets.get(&export.spec.name) == Some(&export.record.set));
+    let sets: BTreeMap<Name, DataSetId> = by_time
+        .iter()
+        .map(|export| (export.spec.name.clone(), export.record.version.set))
+        .collect();
+    exports.retain(|export| sets.get(&export.spec.name) == Some(&export.record.version.set));
 
     for name in exports.iter().flat_map(|export| export.spec.instances()) {
         if exports.iter().all(|export| export.record.name != name) {
@@ -470,6 +508,7 @@ fn ignore_missing(error: io::Error) -> io::Result<()> {
 mod tests {
     use std::os::unix::fs::symlink;
 
+    use covey_types::agent::Change;
     use serde_json::json;
     use tempfile::TempDir;
 
@@ -484,6 +523,27 @@ mod tests {
         assert_eq!(missing("/disks/my backup/notes", r"c /disks/my\040backup ext4"), None);
         assert_eq!(missing("/disks/my backups/notes", ""), None);
         assert_eq!(missing("/disks/old/notes", ""), None);
+    }
+
+    #[test]
+    fn export_gives_way_only_to_its_descendant() {
+        let disk = disk_with_unreadable_folder("other");
+        let folder = disk.path().join("wiki");
+        let base = read(folder.join(LATEST)).unwrap().record;
+        let changed = |parent: &ExportRecord, writer: u8| ExportRecord {
+            version: parent.version.with(Change { writer: writer.into(), count: writer.into() }),
+            digest: ContentId([writer; 32]),
+            ..parent.clone()
+        };
+        let latest = changed(&base, 2);
+        write_json(&folder.join(LATEST).join(RECORD_FILE), &latest).unwrap();
+
+        preserve_latest(&folder, &base).unwrap_err();
+        preserve_latest(&folder, &changed(&latest, 3)).unwrap();
+        assert!(folder.join(LATEST).exists());
+
+        preserve_latest(&folder, &changed(&base, 4)).unwrap();
+        assert!(folder.join("other-history-0000000000000001-0").exists());
     }
 
     #[test]
@@ -528,7 +588,7 @@ mod tests {
         let digest = ContentId([1; 32]);
         let record = ExportRecord {
             name,
-            set: DataSetId(1),
+            version: Version::empty(DataSetId(1)),
             taken: Wall(1),
             digest,
             program_digest: None,
