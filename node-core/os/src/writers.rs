@@ -22,6 +22,23 @@ pub fn check_none_in(dir: &Path) -> io::Result<()> {
     find(&dir).map_or(Ok(()), |problem| Err(io::Error::new(io::ErrorKind::ResourceBusy, problem)))
 }
 
+/// Returns `true` if a process would still reach `dir` after a rename: it has its current folder
+/// there, or may have it mounted. Blocks.
+///
+/// Current folders are as visible as the files of [`check_none_in`].
+#[must_use]
+pub fn is_entered(dir: &Path) -> bool {
+    let Ok(dir) = dir.canonicalize() else { return false };
+    // The source of a mount is listed relative to its file system, see `proc_pid_mountinfo(5)`.
+    let tail = dir.ancestors().nth(2).and_then(|base| dir.strip_prefix(base).ok()).unwrap_or(&dir);
+
+    fs::read_dir("/proc").into_iter().flatten().flatten().any(|process| {
+        let mounts = fs::read_to_string(process.path().join("mountinfo")).unwrap_or_default();
+        mounts.contains(&*tail.to_string_lossy())
+            || process.path().join("cwd").read_link().is_ok_and(|cwd| cwd.starts_with(&dir))
+    })
+}
+
 /// Describes a writer. The mode of a link in `fd` is that of the open file, see `proc_pid_fd(5)`.
 fn find(dir: &Path) -> Option<String> {
     for entry in fs::read_dir("/proc").ok()?.flatten() {

@@ -24,7 +24,7 @@ use std::{
 };
 
 use covey_content::{ContentError, ContentStore, EvictionGuard, LinkSearch, StoredFolder};
-use covey_os::{folder::create_private, volume};
+use covey_os::{folder::create_private, volume, writers};
 use covey_types::{
     ContentId, Name, NodeId, Wall,
     agent::{Catalog, DataOutcome, DataSnapshot, DataStart, SnapshotCause, SnapshotFiles, Version},
@@ -300,6 +300,11 @@ impl DataFolders {
             fs::rename(path.join(FILES), path.join(STAGED))?;
             covey_os::folder::sync(&path)?;
             self.update(name, |catalog| catalog.folder = None)?;
+
+            // A shell follows the rename. Its writes have to fail, because staging would erase them.
+            if writers::is_entered(&path.join(STAGED)) {
+                self.remove(&path.join(STAGED))?;
+            }
         }
         Ok(())
     }

@@ -378,6 +378,21 @@ async fn folder_to_which_another_program_writes_is_not_replaced_or_retired() {
 
 #[cfg(target_os = "linux")]
 #[tokio::test]
+async fn shell_cannot_save_to_a_retired_folder() {
+    let (_store_folder, content) = store(1 << 30);
+    let mut world = computer(1, &content);
+    let first = run_instance(&mut world, 1, &empty_start(), 1).await;
+    let mut shell = std::process::Command::new("sh");
+    shell.args(["-c", "cat; touch letter"]).current_dir(files_folder(&world));
+    let mut shell = shell.stdin(std::process::Stdio::piped()).spawn().unwrap();
+
+    world.host.operate_on_data(name("notes"), DataOperation::Retire(first.version())).await;
+
+    assert!(!shell.wait().unwrap().success());
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
 async fn link_in_place_of_the_folder_stays_with_and_without_its_disk() {
     let (_store_folder, content) = store(1 << 30);
     let mut world = computer(1, &content);
