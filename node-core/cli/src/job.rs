@@ -125,6 +125,7 @@ async fn finish(
         fetch_result.err().map(|error| failure(&error)).or_else(|| describe_missing_files(view));
     if let Some(text) = &file_error {
         out.note(text);
+        mention_files(out, view);
     }
     if matches!(result.exit, JobExit::Timeout(_) | JobExit::OverMemory(_)) {
         out.note(&format!("covey: job {} {}", view.job, describe_exit(result.exit)));
@@ -222,6 +223,7 @@ pub(super) async fn manage(client: &Client, out: &Out, verb: JobVerb) -> CliResu
         }
         JobVerb::Map { verb } => map::manage(client, out, verb).await?,
         JobVerb::Wait { job } => wait(client, out, job).await?,
+        JobVerb::Fetch { job } => fetch_again(client, out, job).await?,
         JobVerb::Cancel { jobs } => {
             let response = client.request(&CancelTasks { tasks: jobs }).await?;
             out.result(&response, || format!("cancelled {} jobs", response.tasks.len()));
@@ -235,11 +237,38 @@ async fn wait(client: &Client, out: &Out, job: u64) -> CliResult<()> {
     loop {
         let view = client.request(&GetJob { job }).await?;
         if !matches!(view.state, TaskPhase::Queued | TaskPhase::Running) {
+            mention_files(out, &view);
             return finish(client, out, &view, Ok(())).await;
         }
         let request = WaitForTasks { tasks: vec![job], wait_ms: text::millis(task::MAX_WAIT) };
         client.request_within(&request, task::MAX_WAIT + RESPONSE_TIMEOUT).await?;
     }
+}
+
+/// Downloads the files of a job whose submitter has not received them.
+async fn fetch_again(client: &Client, out: &Out, job: u64) -> CliResult<()> {
+    let view = client.request(&GetJob { job }).await?;
+    if !has_files(&view) {
+        let state = state_label(&view);
+        return Err(CliError::Failed(format!("job {job} is {state}, and has no files to fetch")));
+    }
+
+    let patterns = view.spec.fetch.iter().map(|pattern| FetchPattern::new(pattern, Path::new(".")));
+    let patterns = patterns.collect::<Result<Vec<_>, _>>()?;
+    download::fetch(client, &Downloads::without_replacing(), &view, &patterns).await?;
+    out.result(&view, || format!("fetched the files of job {job}"));
+    Ok(())
+}
+
+/// Names the command that downloads the files of a job, if it has any.
+fn mention_files(out: &Out, view: &JobView) {
+    if has_files(view) {
+        out.note(&format!("`covey job fetch {}` brings its files to the current folder", view.job));
+    }
+}
+
+fn has_files(view: &JobView) -> bool {
+    view.result.as_ref().is_some_and(|result| result.fetched.is_some())
 }
 
 fn job_table(jobs: &[JobView], names: &NodeNameTable) -> String {

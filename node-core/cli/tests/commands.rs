@@ -499,6 +499,17 @@ fn job_fails_if_its_files_collide_or_are_missing() {
 }
 
 #[test]
+fn files_of_a_job_can_be_fetched_again_and_replace_nothing() {
+    let node = Node::start("UTC");
+    let script = "
+        covey run --fetch film -- sh -c 'echo result > film'
+        rm film && covey job fetch 1 && echo edit >> film
+        covey job fetch 1 || cat film";
+
+    assert_eq!(node.shell(script), "fetched the files of job 1\nresult\nedit\n");
+}
+
+#[test]
 fn job_gets_the_environment_of_a_terminal() {
     let node = Node::start("UTC");
     let script = r#"

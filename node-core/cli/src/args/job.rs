@@ -137,6 +137,11 @@ pub(crate) enum JobVerb {
         /// Number of the job
         job: u64,
     },
+    /// Bring the `--fetch` files of an ended job to the current folder, replacing no file
+    Fetch {
+        /// Number of the job
+        job: u64,
+    },
     /// End jobs on their computers
     Cancel {
         /// Numbers of the jobs
