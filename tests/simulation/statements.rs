@@ -47,6 +47,21 @@ fn copy_of_a_stopped_agent_on_an_absent_computer_does_not_count() {
 }
 
 #[test]
+fn only_copy_of_a_removed_agent_is_named_as_an_exception() {
+    let mut world = pair_with(with_data());
+    let holder = machine_of(&world, &notes());
+    world.call(holder, &notes()).unwrap();
+    world.command(holder, Command::RemoveAgent { name: notes() });
+
+    start_agent(&mut world, 0, AgentSpec { name: name("wiki"), ..with_data() });
+    world.run_for(SOON);
+    world.call(0, &name("wiki")).unwrap();
+    world.run_for(SOON * 2);
+
+    assert!(summary(&world, 0).ends_with("of notes (removed)."), "{}", summary(&world, 0));
+}
+
+#[test]
 fn damaged_copy_counts_on_no_computer_until_it_is_repaired() {
     let mut world = pair_with(with_data());
     let holder = machine_of(&world, &notes());

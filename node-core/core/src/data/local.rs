@@ -155,6 +155,7 @@ impl LocalData {
                 .collect(),
             is_unverified: is_watched && self.fresh_since.is_none(),
             damaged: self.damaged.iter().copied().filter(is_tip).collect(),
+            stashed: self.catalog.stashed.iter().cloned().collect(),
             failure: self.failure.clone(),
             refusal: self.refusal.as_ref().map(|(reason, _)| reason.clone()),
             replacement: self.catalog.replacement,

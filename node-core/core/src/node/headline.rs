@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use covey_types::Name;
+
 use crate::{
     data::Protection,
     node::{AgentHealth, AgentView, Node, NodeState, NodeView},
@@ -42,10 +44,27 @@ impl Node {
         sentences.extend(unprotected_sentence(agents));
 
         if sentences.is_empty() && !folders.is_empty() {
-            sentences.push("All data has a snapshot on a second computer.".to_owned());
+            sentences.push(self.all_copied_sentence());
         }
         sentences.insert(0, computers_sentence(nodes));
         sentences.join(" ")
+    }
+
+    /// Words that all agents are protected. The data of a removed agent is no longer copied.
+    fn all_copied_sentence(&self) -> String {
+        const ALL_COPIED: &str = "All data has a snapshot on a second computer";
+
+        let exposed = self.data.names().filter(|name| {
+            let lineage = Lineage::of(name, self.local_view());
+            lineage.earlier().any(|tip| lineage.intact_copies(&tip.version).count() < 2)
+        });
+        let names: Vec<&str> = exposed.map(Name::as_str).collect();
+        if names.is_empty() {
+            format!("{ALL_COPIED}.")
+        } else {
+            let names = list_or_count(&names, "agents");
+            format!("{ALL_COPIED}, except the last changes of {names} (removed).")
+        }
     }
 
     /// Returns the protection of an agent's data folder; `None` if there is nothing to protect.

@@ -35,6 +35,9 @@ pub struct DataRecord {
     /// Files of the tips that the disk has damaged, and that no member could repair so far.
     #[serde(default)]
     pub damaged: Vec<ContentId>,
+    /// Patterns of the excluded files that the node has set aside.
+    #[serde(default)]
+    pub stashed: Vec<String>,
 }
 
 impl DataRecord {

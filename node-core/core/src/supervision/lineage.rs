@@ -173,6 +173,11 @@ impl<'a> Lineage<'a> {
         self.records.iter().copied().filter(|(node, _)| self.view.membership.is_present(*node))
     }
 
+    /// Returns the patterns of the excluded files that members have set aside, also absent ones.
+    pub(crate) fn stashed(&self) -> impl Iterator<Item = &'a String> {
+        self.records.iter().flat_map(|&(_, record)| &record.stashed)
+    }
+
     /// Returns the last known record of a member.
     #[must_use]
     pub fn record(&self, node: NodeId) -> Option<&'a DataRecord> {

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use covey_types::{ContentId, Name};
+use covey_types::{ContentId, Name, agent::DataOutcome};
 
 use super::Host;
 use crate::leftovers::{Leftover, LeftoverOrigin, Leftovers};
@@ -52,9 +52,15 @@ impl Host {
     ///
     /// I/O errors; a part may be deleted.
     pub fn remove_leftover(&self, leftover: &Leftover) -> io::Result<()> {
-        match leftover.stash_owner() {
-            Some(name) => self.inner.programs.folders.remove_stash(name, &leftover.path),
-            None => self.leftovers().remove(&leftover.path),
-        }
+        let Some(name) = leftover.stash_owner().cloned() else {
+            return self.leftovers().remove(&leftover.path);
+        };
+        self.inner.programs.folders.remove_stash(&name, &leftover.path)?;
+
+        let host = self.clone();
+        self.inner
+            .tasks
+            .spawn(async move { host.inner.report_data(&name, DataOutcome::Done).await });
+        Ok(())
     }
 }

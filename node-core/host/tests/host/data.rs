@@ -192,8 +192,10 @@ async fn excluded_files_outlast_replacements_of_their_folder() {
     }
     assert!(catalog(&host_a).folder.is_none());
     assert_eq!(host_a.host.list_leftovers(|_| true)[0].names, ["wedding.film"]);
+    assert_eq!(catalog(&host_a).stashed.len(), 1);
     run_instance(&mut host_a, 5, &fourth, 5).await;
 
+    assert!(catalog(&host_a).stashed.is_empty());
     assert_eq!(fs::read_to_string(film).unwrap(), "kept");
 }
 

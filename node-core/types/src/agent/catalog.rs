@@ -41,6 +41,9 @@ pub struct Catalog {
     pub holder: Option<Holder>,
     /// Patterns of the files in the folder that snapshots leave out.
     pub exclude: Vec<String>,
+    /// Patterns of the excluded files that were set aside on this node, and still are.
+    #[serde(default)]
+    pub stashed: BTreeSet<String>,
     /// Latest change that this node made since its start.
     last_change: Option<Change>,
     /// [`Capture::boot_time`] of that change.

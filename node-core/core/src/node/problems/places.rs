@@ -26,8 +26,15 @@ impl Node {
     /// Returns the places of the agent or replica `name` that have no snapshots.
     #[must_use]
     pub fn unprotected_places(&self, spec: &AgentSpec, name: &Name) -> Vec<UnprotectedPlace> {
-        let head = spec.data.as_ref().and_then(|_| Lineage::of(name, self.local_view()).head());
-        spec.places_outside(head)
+        if spec.data.is_none() {
+            return spec.unprotected_places();
+        }
+
+        // Files that stayed behind on another computer outlast the pattern that excluded them.
+        let lineage = Lineage::of(name, self.local_view());
+        let mut places = BTreeSet::from_iter(spec.places_outside(lineage.head()));
+        places.extend(lineage.stashed().cloned().map(UnprotectedPlace::Excluded));
+        places.into_iter().collect()
     }
 
     fn unprotected_notice(&self, spec: &AgentSpec, instance: &Name) -> Option<ProblemView> {

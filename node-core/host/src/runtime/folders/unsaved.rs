@@ -26,7 +26,8 @@ impl DataFolders {
         let catalog = self.catalog(name);
         let Some(state) = &catalog.folder else { return Ok(()) };
         let stash = self.stash_path(name, state.version.set);
-        let selection = FileSelection::Unsaved([&catalog.exclude[..], next_exclude].concat());
+        let patterns = [&catalog.exclude[..], next_exclude].concat();
+        let selection = FileSelection::Unsaved(patterns.clone());
 
         // The second round begins with an empty stash, in which no place is taken.
         for _round in 0..2 {
@@ -35,7 +36,7 @@ impl DataFolders {
             let result = self.move_files(name, &self.path(name), &stash, &selection);
             let _has_files = fs::remove_dir(&stash);
             if result? {
-                return Ok(());
+                return self.record_stashes(name, &patterns);
             }
             self.detach_stash(name, &stash)?;
         }
@@ -50,10 +51,11 @@ impl DataFolders {
         }
 
         if self.move_files(name, &stash, &self.path(name), &FileSelection::All)? {
-            self.remove(&stash)
+            self.remove(&stash)?;
         } else {
-            self.detach_stash(name, &stash)
+            self.detach_stash(name, &stash)?;
         }
+        self.record_stashes(name, &[])
     }
 
     /// Moves the excluded files of a folder to the stash; fails if an instance uses them.
@@ -99,7 +101,18 @@ impl DataFolders {
     pub(crate) fn remove_stash(&self, name: &Name, stash: &Path) -> io::Result<()> {
         let agent_entry = self.agent_entry(name);
         let _folder = agent_entry.folder.lock();
-        self.remove(stash)
+        self.remove(stash)?;
+        self.record_stashes(name, &[])
+    }
+
+    /// Adds the `patterns` of stashed files to the catalog, or drops all if no such file is left.
+    fn record_stashes(&self, name: &Name, patterns: &[String]) -> io::Result<()> {
+        if self.stashes(name).is_empty() {
+            self.update(name, |catalog| catalog.stashed.clear())?;
+        } else {
+            self.update(name, |catalog| catalog.stashed.extend(patterns.iter().cloned()))?;
+        }
+        Ok(())
     }
 
     /// Renames a stash, so that it belongs to no data set.
