@@ -43,6 +43,9 @@ struct SentFile {
     versions: Vec<ObjectId>,
     /// Version of the last start, unless it sent none. During an installation, also the former one.
     current: Vec<ObjectId>,
+    /// `true` if the folder had this content before it was sent, as after a download of data. Such
+    /// a file is never deleted, and only a version that was never sent replaces it.
+    is_data: bool,
 }
 
 /// Changes that give a data folder the sent files of a program.
@@ -87,7 +90,7 @@ impl Installation {
         };
 
         plan.manifest.values_mut().for_each(|file| file.current.clear());
-        for path in plan.old_manifest.keys() {
+        for (path, _) in plan.old_manifest.iter().filter(|(_, file)| !file.is_data) {
             let index = entries.binary_search_by(|entry| entry.path.cmp(path)).ok();
             let entry = index.and_then(|index| entries.get(index));
             if entry.is_none_or(|entry| entry.stat.kind == StatKind::Folder)
@@ -193,7 +196,7 @@ impl Installation {
     fn compare(&mut self, DiskEntry { path, stat, .. }: DiskEntry) -> io::Result<()> {
         let hash = hash_of(&self.sent, &path)?;
         if let Some(hash) = hash {
-            let SentFile { versions, current } = self.manifest.entry(path.clone()).or_default();
+            let SentFile { versions, current, .. } = self.manifest.entry(path.clone()).or_default();
             current.push(hash);
             if !versions.contains(&hash) {
                 versions.drain(..versions.len().saturating_sub(MAX_HASHES - 1));
@@ -205,23 +208,37 @@ impl Installation {
         let Some(present) = self.folder.find(&path)?.filter(|_| !is_obsolete) else {
             // A journal that the program has deleted would corrupt the later state of its database.
             if !path.database().is_some_and(|database| self.skipped.contains(&database)) {
+                self.mark_as_data(&path, false);
                 self.additions.push((path, stat));
             }
             return Ok(());
         };
 
         let present_hash = hash_of(&self.folder, &path)?;
+        let old_file = self.old_manifest.get(&path).zip(hash);
+        let was_sent = old_file.is_some_and(|(file, hash)| file.versions.contains(&hash));
+        let would_revert_data = was_sent && old_file.is_some_and(|(file, _)| file.is_data);
         if present.kind == stat.kind && present_hash == hash {
+            if !was_sent {
+                self.mark_as_data(&path, true);
+            }
             let becomes_executable = stat.mode & !present.mode & 0o100 != 0;
             if stat.kind == StatKind::File && becomes_executable {
                 self.additions.push((path, stat));
             }
-        } else if self.is_replaceable(&path, present_hash)? {
+        } else if !would_revert_data && self.is_replaceable(&path, present_hash)? {
+            self.mark_as_data(&path, false);
             self.additions.push((path, stat));
         } else {
             self.skipped.push(path);
         }
         Ok(())
+    }
+
+    fn mark_as_data(&mut self, path: &TreePath, is_data: bool) {
+        if let Some(file) = self.manifest.get_mut(path) {
+            file.is_data = is_data;
+        }
     }
 
     /// Returns `true` if the file of the folder with this hash is as it was installed. A database

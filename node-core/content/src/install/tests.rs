@@ -54,6 +54,20 @@ fn file_that_is_changed_to_an_earlier_version_is_data_unless_it_is_excluded() {
 }
 
 #[test]
+fn data_that_is_sent_back_outlasts_a_rollback_and_its_omission() {
+    for (next, expected) in [(None, "rows"), (Some("seed"), "rows"), (Some("edit"), "edit")] {
+        let folder = tempfile::tempdir().unwrap();
+        install(folder.path(), &[("db", "seed")]);
+        fs::write(folder.path().join("db"), "rows").unwrap();
+        install(folder.path(), &[("db", "rows")]);
+
+        install(folder.path(), next.map(|text| ("db", text)).as_slice());
+
+        assert_eq!(read(folder.path(), "db"), expected);
+    }
+}
+
+#[test]
 fn interrupted_update_is_completed() {
     let [folder, sent] = [(); 2].map(|()| tempfile::tempdir().unwrap());
     install(folder.path(), &[("app", "1")]);
