@@ -13,6 +13,7 @@ use tar::Archive;
 /// Writes the files and links of a tar archive that have one of the relative `paths` to the existing
 /// folder `target`, and syncs them. Returns their size in bytes. Reading ends with the last path.
 ///
+/// Listed folders are created if any file is, because a database needs even its empty ones.
 /// Paths that are not UTF-8 are always selected, because a list in JSON cannot name them.
 ///
 /// # Errors
@@ -27,6 +28,7 @@ pub fn extract_files(
     let mut archive = Archive::new(source);
     let mut entries = archive.entries()?;
     let mut folders = BTreeSet::new();
+    let mut empty_folders = Vec::new();
     let mut size = 0_u64;
     while !paths.is_empty()
         && let Some(mut entry) = entries.next().transpose()?
@@ -35,6 +37,10 @@ pub fn extract_files(
         let path: PathBuf = entry.path()?.components().filter(is_name).collect();
         let kind = entry.header().entry_type();
         let is_selected = paths.remove(&path) || path.to_str().is_none();
+        if is_selected && kind.is_dir() {
+            empty_folders.push(path);
+            continue;
+        }
         if !is_selected || !(kind.is_file() || kind.is_symlink() || kind.is_hard_link()) {
             continue;
         }
@@ -49,6 +55,15 @@ pub fn extract_files(
         }
     }
 
+    if folders.is_empty() {
+        return Ok(size);
+    }
+    for path in empty_folders {
+        if !path.ancestors().any(|parent| target.join(parent).is_symlink()) {
+            folder::create_private(&target.join(&path))?;
+            folders.extend(path.ancestors().skip(1).map(|parent| target.join(parent)));
+        }
+    }
     folders.iter().try_for_each(|parent| folder::sync(parent))?;
     Ok(size)
 }
@@ -82,15 +97,17 @@ mod tests {
             header.set_mode(0o200);
             archive.append_data(&mut header, path, &b"text"[..]).unwrap();
         }
+        archive.append_dir("app/empty", ".").unwrap();
         let archive = archive.into_inner().unwrap();
         let target = tempfile::tempdir().unwrap();
-        let paths = BTreeSet::from(["app/notes", "app/socket"].map(PathBuf::from));
+        let paths = BTreeSet::from(["app/empty", "app/notes", "app/socket"].map(PathBuf::from));
         let extract = |max_size| extract_files(&*archive, paths.clone(), target.path(), max_size);
 
         assert_eq!(extract(3).unwrap_err().kind(), ErrorKind::StorageFull);
         assert_eq!(extract(4).unwrap(), 4);
 
         assert_eq!(fs::read(target.path().join("app/notes")).unwrap(), b"text");
+        assert!(target.path().join("app/empty").is_dir());
         assert!(!target.path().join("app/program").exists());
     }
 }

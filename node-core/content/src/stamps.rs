@@ -40,7 +40,8 @@ impl FolderStamps {
     }
 
     /// Deletes the files that have not changed since they were listed, and entries without data:
-    /// empty folders, sockets, pipes and caches of Python. Returns `true` if a written file remains.
+    /// sockets, pipes and caches of Python. New folders stay, because a database needs even its empty
+    /// ones. Returns `true` if a written file remains.
     ///
     /// # Errors
     ///
@@ -64,6 +65,8 @@ impl FolderStamps {
             // An entry that cannot be deleted does no harm.
             match stat.kind {
                 StatKind::File | StatKind::Link if is_written => has_written_file = true,
+                StatKind::Folder
+                    if !self.0.contains_key(&path) && !path.to_path().ends_with(PYTHON_CACHE) => {}
                 StatKind::Folder => {
                     drop(folder.place(&path).and_then(|place| place.remove_folder()));
                 }
@@ -88,6 +91,17 @@ mod tests {
     use std::fs;
 
     use super::*;
+
+    #[test]
+    fn new_empty_folder_stays_but_is_no_written_file() {
+        let folder = tempfile::tempdir().unwrap();
+        let stamps = FolderStamps::read(folder.path()).unwrap();
+        fs::create_dir(folder.path().join("pg_notify")).unwrap();
+
+        assert!(!stamps.remove_unchanged(folder.path()).unwrap());
+
+        assert!(folder.path().join("pg_notify").exists());
+    }
 
     #[test]
     fn unchanged_database_stays_with_its_written_journal() {
