@@ -33,6 +33,9 @@ fn broken_update_ends_with_the_old_version_on_the_old_data() {
     let history: Vec<SpecVersionView> = node.cli_as(&["agent", "history", "app"]);
     assert!(matches!(history[0].state, SpecVersionState::Failed { .. }), "{history:?}");
     assert_eq!(history[1].state, SpecVersionState::Current);
+
+    let rollback = node.cli(&["agent", "rollback", "app", "--with-data"]);
+    assert!(rollback.stderr.contains("the number of the version"), "{rollback:?}");
 }
 
 #[test]

@@ -2,7 +2,10 @@
 
 use std::{sync::Arc, time::Duration};
 
-use covey_core::{Command, node::SpecVersionView};
+use covey_core::{
+    Command,
+    node::{SpecVersionState, SpecVersionView},
+};
 use covey_types::{
     Name,
     agent::{
@@ -96,7 +99,7 @@ pub(super) async fn roll_back(
     let RollBackAgent { name, version, with_data } = request;
     let number = match version {
         Some(number) => number,
-        None => previous_version(control, &name).await?,
+        None => previous_version(control, &name, with_data == Some(true)).await?,
     };
     let agent = name.clone();
     let spec = control.node.read(move |node| node.spec_version(&agent, number).cloned()).await?;
@@ -115,14 +118,20 @@ pub(super) async fn roll_back(
 /// Returns the number of the version before the latest one.
 ///
 /// A rollback makes the program one of this node's user. That user must therefore name a version of
-/// a third user explicitly.
-async fn previous_version(control: &Control, name: &Name) -> ApiResult<u32> {
+/// a third user explicitly. The same goes for a rollback `with_data` after a failed update, which
+/// would only take the latest work from the version in effect.
+async fn previous_version(control: &Control, name: &Name, with_data: bool) -> ApiResult<u32> {
     let versions = history(control, GetAgentHistory { name: name.clone() }).await?;
     let previous = versions.first().and_then(|latest| {
         Some((latest, versions.iter().find(|version| Some(version.number) == latest.previous)?))
     });
     let (latest, previous) =
         previous.ok_or_else(|| needs("a rollback", "an earlier version of the agent"))?;
+    if with_data && matches!(latest.state, SpecVersionState::Failed { .. }) {
+        let needed = "the number of the version, because the last update has failed and is undone; \
+                      `covey agent history` lists the numbers";
+        return Err(needs("a rollback with data", needed));
+    }
     if ![latest.author, control.node.id()].contains(&previous.author) {
         let needed =
             "the number of the version, because the previous one comes from a third computer";
