@@ -81,7 +81,7 @@ impl ContentStore {
         Ok(tree.finish(root.agent, folder)?.0)
     }
 
-    /// Returns the data folder `id` with the owners of the tree `former`, which it replaces.
+    /// Returns the data folder `id` with the owners of the trees `former`, the newest first.
     ///
     /// Only files of `user`, who has downloaded them, and files without an owner change. Each gets
     /// the owner of the same path, or else of the nearest folder, unless that is a folder of root.
@@ -93,7 +93,7 @@ impl ContentStore {
     pub fn inherit_owners(
         &self,
         id: ContentId,
-        former: ContentId,
+        former: &[ContentId],
         user: Option<u32>,
     ) -> Result<StoredFolder, ContentError> {
         // An engine creates empty volumes as root, whichever user the service has.
@@ -101,14 +101,17 @@ impl ContentStore {
 
         let _guard = self.guard();
         let top = TreePath::default();
-        let top_owner = self.root(former)?.folder.and_then(|folder| unless_root(folder.owner));
-        let mut owners = BTreeMap::from([(top.clone(), top_owner)]);
-        self.visit(former, &top, OnDamage::Fail, |entry| {
-            let owner = entry.attributes.owner;
-            let is_folder = entry.kind == EntryKind::Folder;
-            owners.insert(entry.path, if is_folder { unless_root(owner) } else { owner });
-            Ok(())
-        })?;
+        let mut owners = BTreeMap::new();
+        for &former in former.iter().rev() {
+            let top_owner = self.root(former)?.folder.and_then(|folder| unless_root(folder.owner));
+            owners.insert(top.clone(), top_owner);
+            self.visit(former, &top, OnDamage::Fail, |entry| {
+                let owner = entry.attributes.owner;
+                let is_folder = entry.kind == EntryKind::Folder;
+                owners.insert(entry.path, if is_folder { unless_root(owner) } else { owner });
+                Ok(())
+            })?;
+        }
 
         let inherit = |path: &TreePath, own: Option<FileOwner>| {
             if own.is_some_and(|own| Some(own.user) != user) {

@@ -456,7 +456,8 @@ fn downloaded_files_inherit_the_owners_of_those_that_they_replace() {
         tree.finish(Some(agent()), None).unwrap().0.content
     };
 
-    let tree = store.inherit_owners(tree_of(&[7, 7, 7, 33]), tree_of(&[0, 999]), Some(7)).unwrap();
+    let history = [tree_of(&[0]), tree_of(&[5, 999])];
+    let tree = store.inherit_owners(tree_of(&[7, 7, 7, 33]), &history, Some(7)).unwrap();
 
     assert_eq!(tree.content, tree_of(&[7, 999, 999, 33]));
 }

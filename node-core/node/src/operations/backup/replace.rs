@@ -64,7 +64,7 @@ async fn put_folder(
     replace(&node, name, whole_tree(&node, content, SnapshotCause::Put)?).await
 }
 
-/// Gives a stored folder the owners of the present files of an agent, which a download has lost.
+/// Gives a stored folder the owners in the snapshots of an agent, which a download has lost.
 async fn inherit_owners(
     node: &NodeHandle,
     name: &Name,
@@ -72,11 +72,14 @@ async fn inherit_owners(
 ) -> Result<ContentId, DataOperationError> {
     // A missing or damaged snapshot may be the very reason for the new files.
     let content = &node.parts.content;
-    let Ok(newest) = History::tips(node, name).await?.select(None) else { return Ok(tree) };
-    let Ok(former) = fetch_pages(content, &newest).await else { return Ok(tree) };
+    let snapshots: Vec<_> = History::collect(node, name).await?.all().collect();
+    let mut former = Vec::new();
+    for snapshot in &snapshots {
+        former.extend(fetch_pages(content, snapshot).await.ok());
+    }
 
     let user = covey_os::folder::own_user();
-    Ok(content.run(move |store| store.inherit_owners(tree, former, user)).await?.content)
+    Ok(content.run(move |store| store.inherit_owners(tree, &former, user)).await?.content)
 }
 
 /// Puts the files of a snapshot back, or only `path`, and returns that snapshot. Restoring all files
