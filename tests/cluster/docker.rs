@@ -187,7 +187,8 @@ fn commands_between_snapshots_leave_the_container_running() {
     node.cli_ok(&[&start[..], &["--copy-every", "1s", "--on", node.name()]].concat());
 
     for _ in 0..100 {
-        node.cli_ok(&["exec", "web", "--", "sh", "-c", "echo line >>/data/notes"]);
+        let output = node.cli(&["exec", "web", "--", "sh", "-c", "echo line >>/data/notes"]);
+        assert_eq!(output.code, Some(0), "{output:?}");
     }
 
     let notes = node.cli(&["exec", "web", "--", "cat", "/data/notes"]).stdout;

@@ -78,6 +78,14 @@ pub(super) async fn prepare(
     project: &Project,
 ) -> Result<PathBuf, ProgramStartError> {
     let parent = programs.folders.path(agent).join(Project::VOLUMES_FOLDER);
+    if programs.folders.catalog(agent).trial.is_some() {
+        let (parent, project) = (parent.clone(), project.clone());
+        let search = task::spawn_blocking(move || hidden_files(&parent, &project));
+        if let Some(reason) = search.await.map_err(io::Error::other)? {
+            return Err(ProgramStartError::CannotRun(reason));
+        }
+    }
+
     for name in project.data_volumes() {
         if !is_folder(&parent).await? {
             fs::create_dir(&parent).await?;
@@ -107,6 +115,36 @@ pub(super) async fn prepare(
         folder::sync(&parent)?;
     }
     Ok(parent)
+}
+
+/// Describes a volume that `parent` lacks so far, and whose mount would cover files of another one.
+fn hidden_files(parent: &Path, project: &Project) -> Option<String> {
+    let may_have_files = |folder: PathBuf| match folder.read_dir() {
+        Ok(mut entries) => entries.next().is_some(),
+        Err(error) => error.kind() == ErrorKind::PermissionDenied,
+    };
+
+    project.services.iter().find_map(|(name, service)| {
+        let mounts = service.volumes.iter().map(|text| Mount::parse(text));
+        let (old, new): (Vec<_>, Vec<_>) = mounts
+            .filter(|mount| project.is_data_volume(mount.source))
+            .partition(|mount| parent.join(mount.source).exists());
+        let covers_files = |inner: &Mount<'_>| {
+            old.iter().any(|outer| {
+                let path = Path::new(inner.target).strip_prefix(outer.target);
+                path.is_ok_and(|path| may_have_files(parent.join(outer.source).join(path)))
+            })
+        };
+        let is_renamed =
+            |mount: &Mount<'_>| parent.join(Mount::anonymous_name(name, mount.target)).exists();
+
+        let Mount { source, target, .. } =
+            new.into_iter().find(|mount| !is_renamed(mount) && covers_files(mount))?;
+        Some(format!(
+            "the new volume {source} would hide any files that {name} has at {target}: first mount \
+             it at another path, copy the files, and then add this mount"
+        ))
+    })
 }
 
 /// Gives the new volume `name` the files of the anonymous volume that was at its path before. Returns
@@ -215,6 +253,19 @@ mod tests {
 
         assert!(is_folder(&parent.path().join("db")).await.is_err());
         assert!(!is_folder(&parent.path().join("new")).await.unwrap());
+    }
+
+    #[test]
+    fn new_volume_must_not_cover_files_of_another_one() {
+        let parent = tempfile::tempdir().unwrap();
+        let services = json!({ "a": { "image": "app", "volumes": ["site:/www", "up:/www/up"] } });
+        let project: Project = serde_json::from_value(json!({ "services": services })).unwrap();
+
+        for (folder, is_refused) in [("site/up", false), ("site/up/photos", true), ("up", false)] {
+            std::fs::create_dir_all(parent.path().join(folder)).unwrap();
+
+            assert_eq!(hidden_files(parent.path(), &project).is_some(), is_refused, "{folder}");
+        }
     }
 
     #[test]
