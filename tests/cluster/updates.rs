@@ -65,7 +65,9 @@ fn files_of_an_unfinished_update_are_not_exported() {
     node.cli_ok(&[&start[..], &["sh", "-c", "touch half; exec sleep 600"]].concat());
 
     let export = || node.cli(&["data", "export", folder.path().to_str().unwrap()]);
-    eventually("the export is refused", TIMEOUT, || export().stderr.contains("finished update"));
+    await_state("the export is refused", export, |output| {
+        output.stderr.contains("finished update")
+    });
 
     assert!(!folder.path().join("app/latest/files/half").exists());
 }
