@@ -28,6 +28,11 @@ impl Omissions {
             let data = histories.iter().find(|data| data.name == agent.id && data.has_agent);
             omissions.add(&agent.id, data, &agent.unprotected);
         }
+
+        for DataHistory { name, .. } in histories.iter().filter(|data| !data.has_agent) {
+            let note = format!("not exported: the data of {name}, a removed agent or replica");
+            omissions.notes.push(note);
+        }
         Ok(omissions)
     }
 

@@ -1313,7 +1313,7 @@ latest: string | null, } | { "kind": "part_of_database", path: string,
 /**
  * Folder of the database; empty for the data folder itself.
  */
-folder: string, } | { "kind": "no_data_folder", name: string, } | { "kind": "not_discardable", id: string, } | { "kind": "not_waiting", name: string, } | { "kind": "in_progress", name: string, } | { "kind": "not_replaced", name: string, reason: string, } | { "kind": "unconfirmed", name: string, reason: string, } | { "kind": "stale_export", name: string, reason: string, } | { "kind": "folder", folder: string, reason: string, } | { "kind": "vanished_export", folder: string, } | { "kind": "changed_export", folder: string, };
+folder: string, } | { "kind": "no_data_folder", name: string, } | { "kind": "not_discardable", id: string, } | { "kind": "not_waiting", name: string, } | { "kind": "in_progress", name: string, } | { "kind": "not_replaced", name: string, reason: string, } | { "kind": "unconfirmed", name: string, reason: string, } | { "kind": "stale_export", name: string, reason: string, } | { "kind": "unfinished_update", name: string, } | { "kind": "folder", folder: string, reason: string, } | { "kind": "vanished_export", folder: string, } | { "kind": "changed_export", folder: string, };
 
 /**
  * Distribution of tasks.

@@ -27,7 +27,7 @@ impl BackupError {
                 "Take an id from the list of its snapshots."
             }
             Self::NoWayBack { .. } => {
-                "Roll back without data, and restore a snapshot of your choice."
+                "Roll back without data, and restore a snapshot or a conflict of your choice."
             }
             Self::NoLeftover { .. } => "Take an id from the list of leftover files.",
             Self::Leftover { .. } => "Try again, or open that folder on its computer.",
@@ -49,6 +49,9 @@ impl BackupError {
             }
             Self::StaleExport { .. } => {
                 "Resolve the problem that the status shows for the agent, and try again."
+            }
+            Self::UnfinishedUpdate { .. } => {
+                "Wait for the update, and start the agent if it is stopped."
             }
             Self::Folder { .. } => "Check the folder, or choose another.",
             Self::VanishedExport { .. } => {

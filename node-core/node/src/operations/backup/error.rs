@@ -21,7 +21,9 @@ pub enum BackupError {
     #[error("no reachable computer has such a snapshot of {name}")]
     NoSnapshot { name: Name },
     /// No reachable member has the snapshot that a version left: restore another one.
-    #[error("no reachable computer has the data of {name} as version {version} left it")]
+    #[error(
+        "no reachable snapshot of {name} is marked as before the update from version {version}"
+    )]
     NoWayBack { name: Name, version: u32 },
     /// No reachable member has a leftover with this id.
     #[error("no reachable computer has the leftover files {id}")]
@@ -67,6 +69,9 @@ pub enum BackupError {
     /// The newest snapshot was exported, but the agent may have later changes.
     #[error("it may lack the latest changes of {name}: {reason}")]
     StaleExport { name: Name, reason: String },
+    /// The newest snapshot has changes that a failed update would undo.
+    #[error("the files of {name} were changed by an unfinished update")]
+    UnfinishedUpdate { name: Name },
     /// The folder of this computer is not suitable.
     #[error("the folder {folder} cannot be used: {reason}")]
     Folder { folder: String, reason: String },

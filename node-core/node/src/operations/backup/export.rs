@@ -20,12 +20,12 @@ use std::{
 
 use covey_content::{ContentError, ContentStore, FileOwnership};
 use covey_core::Node;
-use covey_os::folder;
+use covey_os::{clock, folder};
 use covey_types::{
     ContentId, Name, Wall,
     agent::{
-        AgentSpec, DataSetId, DataSnapshot, PlacementStrategy, Program, Runtime, SpecError,
-        UnprotectedPlace, Version,
+        AgentSpec, DataSetId, DataSnapshot, PlacementStrategy, Program, Runtime, UnprotectedPlace,
+        Version,
     },
 };
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
@@ -166,8 +166,7 @@ async fn check_snapshot(
     let (name, spec, trial) = (name.clone(), spec.clone(), snapshot.trial);
     let check = move |node: &Node| {
         if trial.is_some_and(|trial| node.may_undo(&name, &trial)) {
-            let needs = "a finished update: wait for it, and start the agent if it is stopped";
-            return Err(SpecError::Needs { field: "an export", needs });
+            return Err(BackupError::UnfinishedUpdate { name });
         }
         Ok(node.unprotected_places(&spec, &name))
     };
@@ -194,9 +193,11 @@ fn write(
     check_mounted(folder)?;
     let _lock = lock(folder)?;
     let [latest, previous, partial] = [LATEST, PREVIOUS, PARTIAL].map(|name| folder.join(name));
-    preserve_latest(folder, record)?;
+    let last = last_export(folder);
+    let kept_name = last.as_deref().map(|last| lasting_name(last, record)).transpose()?.flatten();
 
-    if latest.exists() && previous.exists() {
+    // Beside a damaged export, the previous one is the only one that can be imported.
+    if latest.exists() && previous.exists() && read(latest.clone()).is_ok() {
         folder::remove(&partial)?;
         fs::rename(&previous, &partial)?;
         sync_folder(folder)?;
@@ -210,34 +211,38 @@ fn write(
     write_json(&partial.join(SPEC_FILE), spec)?;
     write_json(&partial.join(RECORD_FILE), record)?;
     sync_folder(&partial)?;
+
+    if let Some((last, name)) = last.zip(kept_name) {
+        fs::rename(last, folder.join(name))?;
+    }
     fs::rename(&latest, &previous).or_else(ignore_missing)?;
     fs::rename(&partial, &latest)?;
     Ok(sync_folder(folder)?)
 }
 
-/// Sets the latest export aside unless `next` continues it, because it may be the only copy of its
-/// data. Fails if `next` is an older state of that data, which an import would then prefer.
-fn preserve_latest(folder: &Path, next: &ExportRecord) -> io::Result<()> {
-    let Some(latest) = find_latest(folder)? else { return Ok(()) };
-    let ExportRecord { version, taken, digest, .. } = &latest.record;
-    let set_aside = |kind: &str| {
-        let name = format!("{kind}-{:016x}-{}", version.set.0, taken.0 / 1_000);
-        fs::rename(&latest.folder, folder.join(name))
+/// Returns the name under which the export in `last` is kept for good, because it may be the only
+/// copy of its data; `None` if `next` continues it.
+///
+/// Fails if `next` is an older state of that data, which an import would then prefer.
+fn lasting_name(last: &Path, next: &ExportRecord) -> io::Result<Option<String>> {
+    let Ok(FoundExport { record, .. }) = read(last.to_owned()) else {
+        return Ok(Some(format!("damaged-{}", clock::wall().0 / 1_000)));
     };
+    let ExportRecord { version, taken, digest, .. } = record;
+    let name = |kind: &str| Some(format!("{kind}-{:016x}-{}", version.set.0, taken.0 / 1_000));
 
     if version.set != next.version.set {
-        set_aside("earlier-agent")?;
-        folder::remove(&folder.join(PREVIOUS))
-    } else if next.version.descends_from(version) || next.digest == *digest {
-        Ok(())
+        Ok(name("earlier-agent"))
+    } else if next.version.descends_from(&version) || next.digest == digest {
+        Ok(None)
     } else if version.descends_from(&next.version) {
         Err(io::Error::other(format!(
             "its export is newer than any reachable snapshot; if the computer with those changes \
-             is lost, give {} to the agent with `covey data put`",
-            latest.folder.join(FILES).display()
+             is lost, accept the loss, and give {} to the agent with `covey data put`",
+            last.join(FILES).display()
         )))
     } else {
-        set_aside("other-history")
+        Ok(name("other-history"))
     }
 }
 
@@ -338,8 +343,14 @@ pub(crate) async fn import(
             unprotected,
         }
     };
-    let rows: Vec<ImportedData> = exports.iter().map(row).collect();
-    let names: Vec<Name> = rows.iter().map(|agent| agent.name.clone()).collect();
+
+    // An agent gets the specification of its first replica. Further ones only get their data back.
+    let is_started = |export: &&FoundExport| {
+        let first = exports.iter().find(|first| first.spec.name == export.spec.name);
+        first.is_some_and(|first| first.spec.instances().any(|name| name == export.record.name))
+    };
+    let rows: Vec<ImportedData> = exports.iter().filter(is_started).map(row).collect();
+    let names: Vec<Name> = exports.iter().map(|export| export.record.name.clone()).collect();
     running.run(node, names, Box::pin(start_exports(node.clone(), exports))).await?;
     Ok(rows)
 }
@@ -416,14 +427,15 @@ fn find_all(folder: &Path, names: Option<&[Name]>) -> io::Result<Vec<FoundExport
         return Ok(vec![read(folder.to_owned())?]);
     }
     if folder.join(LOCK_FILE).exists() {
-        return Ok(find_latest(folder)?.into_iter().collect());
+        return Ok(vec![read_last(folder)?]);
     }
     let mut exports = Vec::new();
     let mut errors = Vec::new();
     for entry in fs::read_dir(folder)? {
         let path = entry?.path();
         match path.join(LOCK_FILE).try_exists() {
-            Ok(true) => exports.extend(find_latest(&path)?),
+            Ok(true) if may_hold_export(&path, names) => exports.push(read_last(&path)?),
+            Ok(true) => exports.extend(read_last(&path).ok()),
             Err(error) if path.is_dir() && may_hold_export(&path, names) => {
                 return Err(io::Error::other(format!(
                     "{}: {error}; make this folder readable, or import the other agents one by one",
@@ -455,10 +467,18 @@ fn may_hold_export(folder: &Path, names: Option<&[Name]>) -> bool {
 
 /// Returns the latest complete export of one agent. This is `previous` if an export was interrupted
 /// between its two renames.
-fn find_latest(folder: &Path) -> io::Result<Option<FoundExport>> {
-    let export_folder =
-        [LATEST, PREVIOUS].map(|name| folder.join(name)).into_iter().find(|path| path.exists());
-    export_folder.map(read).transpose()
+fn last_export(folder: &Path) -> Option<PathBuf> {
+    [LATEST, PREVIOUS].map(|name| folder.join(name)).into_iter().find(|path| path.exists())
+}
+
+fn read_last(folder: &Path) -> io::Result<FoundExport> {
+    read(last_export(folder).ok_or_else(|| {
+        io::Error::other(format!(
+            "the export to {} was not finished; import an earlier one from there, if it has any, \
+             and the other agents by name",
+            folder.display()
+        ))
+    })?)
 }
 
 fn read(folder: PathBuf) -> io::Result<FoundExport> {
@@ -538,12 +558,33 @@ mod tests {
         let latest = changed(&base, 2);
         write_json(&folder.join(LATEST).join(RECORD_FILE), &latest).unwrap();
 
-        preserve_latest(&folder, &base).unwrap_err();
-        preserve_latest(&folder, &changed(&latest, 3)).unwrap();
-        assert!(folder.join(LATEST).exists());
+        let name_before = |next| lasting_name(&folder.join(LATEST), &next);
 
-        preserve_latest(&folder, &changed(&base, 4)).unwrap();
-        assert!(folder.join("other-history-0000000000000001-0").exists());
+        assert_eq!(name_before(changed(&latest, 3)).unwrap(), None);
+        assert!(name_before(changed(&base, 4)).unwrap().unwrap().starts_with("other-history"));
+        name_before(base).unwrap_err();
+    }
+
+    #[test]
+    fn failed_export_of_another_agent_leaves_the_latest_one_in_place() {
+        let disk = disk_with_unreadable_folder("other");
+        let folder = disk.path().join("wiki");
+        let store = ContentStore::open(disk.path().join("store"), 1 << 20).unwrap();
+        let FoundExport { record, spec, .. } = read_last(&folder).unwrap();
+        let next = ExportRecord { version: Version::empty(DataSetId(2)), ..record };
+
+        write(&store, &folder, ContentId([9; 32]), &spec, &next).unwrap_err();
+
+        assert_eq!(read_last(&folder).unwrap().record.version.set, DataSetId(1));
+    }
+
+    #[test]
+    fn unfinished_export_fails_only_the_import_of_its_agent() {
+        let disk = disk_with_unreadable_folder("lost+found");
+        drop(lock(&disk.path().join("notes")).unwrap());
+
+        find_all(disk.path(), None).unwrap_err();
+        assert_eq!(find_all(disk.path(), Some(&[Name::new("wiki").unwrap()])).unwrap().len(), 1);
     }
 
     #[test]
