@@ -114,12 +114,16 @@ impl Installation {
         self.skipped.iter().map(TreePath::to_path)
     }
 
-    /// Returns the first skipped file whose sent version is new, so that both sides have changed.
+    /// Returns the first skipped file whose sent version is new, so that both sides have changed, or
+    /// would replace data that the last start sent unchanged.
     #[must_use]
     pub fn conflict(&self) -> Option<PathBuf> {
         let is_new = |path: &&TreePath| {
             let [old, new] = [&self.old_manifest, &self.manifest].map(|files| files.get(*path));
             old.map(|file| &file.versions) != new.map(|file| &file.versions)
+                || old.zip(new).is_some_and(|(old, new)| {
+                    old.is_data && !old.current.is_empty() && old.current != new.current
+                })
         };
         self.skipped.iter().find(is_new).map(TreePath::to_path)
     }

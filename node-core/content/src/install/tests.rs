@@ -61,8 +61,9 @@ fn data_that_is_sent_back_outlasts_a_rollback_and_its_omission() {
         fs::write(folder.path().join("db"), "rows").unwrap();
         install(folder.path(), &[("db", "rows")]);
 
-        install(folder.path(), next.map(|text| ("db", text)).as_slice());
+        let conflict = install(folder.path(), next.map(|text| ("db", text)).as_slice());
 
+        assert_eq!(conflict.is_some(), next == Some("seed"));
         assert_eq!(read(folder.path(), "db"), expected);
     }
 }
