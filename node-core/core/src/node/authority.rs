@@ -178,13 +178,27 @@ impl Node {
             Command::StartAgent { spec, pin, replace } => {
                 self.start_agent(
                     actor,
-                    AgentOrder { spec: *spec, pin, replace, run: true, first_data: None },
+                    AgentOrder {
+                        spec: *spec,
+                        pin,
+                        replace,
+                        run: true,
+                        first_data: None,
+                        restores_data: false,
+                    },
                 )?;
             }
             Command::CreateAgent { spec, pin } => {
                 self.start_agent(
                     actor,
-                    AgentOrder { spec: *spec, pin, replace: false, run: false, first_data: None },
+                    AgentOrder {
+                        spec: *spec,
+                        pin,
+                        replace: false,
+                        run: false,
+                        first_data: None,
+                        restores_data: false,
+                    },
                 )?;
             }
             Command::UpdateAgent { spec } => {
@@ -218,7 +232,14 @@ impl Node {
             Command::StartAgentWithData { spec, pin, set } => {
                 let names: Vec<Name> = spec.instances().collect();
                 let first_data = Some(set);
-                let order = AgentOrder { spec: *spec, pin, replace: false, run: true, first_data };
+                let order = AgentOrder {
+                    spec: *spec,
+                    pin,
+                    replace: false,
+                    run: true,
+                    first_data,
+                    restores_data: false,
+                };
                 self.start_agent(actor, order)?;
                 for name in names {
                     DataService::dismiss_failure(name.clone(), local_view!(self), &mut self.out);

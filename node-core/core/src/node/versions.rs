@@ -136,7 +136,8 @@ impl Node {
             orders.push((name, order));
         }
 
-        self.start_agent(actor, AgentOrder::update(spec, &self.gossip)?)?;
+        let update = AgentOrder::update(spec, &self.gossip)?;
+        self.start_agent(actor, AgentOrder { restores_data: true, ..update })?;
         for (name, order) in orders {
             DataService::submit_replacement(name, order, &mut self.out);
         }

@@ -34,6 +34,7 @@ use crate::{
 
 /// Specification that a user submits.
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent options of a command")]
 pub struct AgentOrder {
     pub spec: AgentSpec,
     /// Preferred node.
@@ -44,6 +45,8 @@ pub struct AgentOrder {
     pub run: bool,
     /// Data set that has the first files of a new agent already.
     pub first_data: Option<DataSetId>,
+    /// `true` if the data that this specification had is restored with it.
+    pub restores_data: bool,
 }
 
 /// Agent, replicated agent or replica behind a requested name.
@@ -69,7 +72,7 @@ impl Supervision {
     pub fn start_agent(
         &self,
         actor: NodeId,
-        AgentOrder { mut spec, pin, replace, run, first_data }: AgentOrder,
+        AgentOrder { mut spec, pin, replace, run, first_data, restores_data }: AgentOrder,
         view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
@@ -121,6 +124,9 @@ impl Supervision {
         let intent =
             Intent { run, generation, moves: 0, pin, owner: actor, data_set, has_first_data };
         if let Some(previous) = previous {
+            spec.runtime.clear_stale_digests(&previous.spec.runtime);
+            spec.runtime.fill_digests(&previous.spec.runtime.digests());
+            replacement::check_continuity(&spec, &previous, restores_data, view)?;
             return self.replace_agent(spec, intent, &previous, view, out);
         }
         self.check_pin(&spec, &name, &intent, view)?;

@@ -30,7 +30,7 @@ impl AgentOrder {
     /// Returns [`CommandError::NoAgent`] if the agent is unknown.
     pub(crate) fn update(spec: AgentSpec, gossip: &GossipState) -> Result<Self, CommandError> {
         let Intent { pin, run, .. } = resolve_target(&spec.name, gossip)?.intent;
-        Ok(Self { spec, pin, replace: true, run, first_data: None })
+        Ok(Self { spec, pin, replace: true, run, first_data: None, restores_data: false })
     }
 }
 
@@ -40,7 +40,7 @@ impl Supervision {
     /// An agent that runs keeps its intent if possible, so that only the update changes instances.
     pub(super) fn replace_agent(
         &self,
-        mut spec: AgentSpec,
+        spec: AgentSpec,
         restart: Intent,
         previous: &NamedTarget,
         view: LocalView<'_>,
@@ -48,9 +48,6 @@ impl Supervision {
     ) -> Result<(), CommandError> {
         let Intent { owner: actor, pin, .. } = restart;
         let (gossip, name) = (view.gossip, spec.name.clone());
-        spec.runtime.clear_stale_digests(&previous.spec.runtime);
-        spec.runtime.fill_digests(&previous.spec.runtime.digests());
-        check_continuity(&spec, previous, view)?;
         self.check_first_folder(&spec, pin, &previous.spec, view)?;
         let update = Update::of(gossip, &name);
         let is_active = |instance: Name| {
@@ -115,7 +112,7 @@ impl Supervision {
     /// `None` also for an unknown agent.
     pub(crate) fn continuity_error(spec: &AgentSpec, view: LocalView<'_>) -> Option<SpecError> {
         let previous = resolve_target(&spec.name, view.gossip).ok()?;
-        check_continuity(spec, &previous, view).err()
+        check_continuity(spec, &previous, false, view).err()
     }
 
     /// Refuses a first data folder with which a program would start away from the files it wrote.
@@ -174,9 +171,10 @@ impl Supervision {
 
 /// Refuses an edit after which an agent would not find its data, unless the edit leads back to data
 /// that the agent had.
-fn check_continuity(
+pub(super) fn check_continuity(
     spec: &AgentSpec,
     previous: &NamedTarget,
+    restores_data: bool,
     view: LocalView<'_>,
 ) -> Result<(), SpecError> {
     // The changes of an unfinished update are undone, so the data is that of its fallback.
@@ -195,6 +193,11 @@ fn check_continuity(
     });
     match spec.check_continuity(&previous.spec) {
         Err(ContinuityError::Replicas { .. }) if has_stranded_data => Ok(()),
+        Err(ContinuityError::Volume { .. } | ContinuityError::Path { .. })
+            if restores_data && spec.data.is_some() =>
+        {
+            Ok(())
+        }
         result => Ok(result?),
     }
 }
