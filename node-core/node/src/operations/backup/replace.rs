@@ -3,14 +3,20 @@
 //! Each operation stores the files first, and then changes the cluster by a single command. The
 //! loss of this node therefore leaves no agent stopped, or without its files.
 
-use std::{collections::BTreeMap, fs, io, path::PathBuf, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeMap,
+    fs, io,
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
 
 use covey_content::StoredFolder;
 use covey_core::{Command, CommandError, data::ReplacementProgress};
 use covey_os::entropy;
 use covey_types::{
     ContentId, Name, NodeId,
-    agent::{AgentSpec, DataSetId, Replacement, Runtime, SnapshotCause},
+    agent::{AgentSpec, DataSetId, Project, Replacement, Runtime, SnapshotCause},
 };
 use tokio::time::sleep;
 
@@ -18,7 +24,7 @@ use super::{
     BackupError, DataOperationError, DataOperations,
     files::{check_separable, fetch_pages, folder_error, tree_with_only_path},
     history::History,
-    paths::{local_folder, parse_snapshot_path},
+    paths::{local_folder, parse_snapshot_path, unusable_folder},
     view::SnapshotView,
 };
 use crate::{NodeHandle, base::requests::AskError};
@@ -57,11 +63,26 @@ async fn put_folder(
 ) -> Result<OrderResult, DataOperationError> {
     let spec = data_spec(&node, &name).await?;
     let _guard = node.parts.content.store().guard();
+    check_layout(&spec, &folder).await?;
     let mut content = store_folder(&node, &name, folder, exclude_patterns(&spec)).await?.content;
     if matches!(spec.runtime, Runtime::Project(_)) {
         content = inherit_owners(&node, &name, content).await?;
     }
     replace(&node, name, whole_tree(&node, content, SnapshotCause::Put)?).await
+}
+
+/// Refuses files that would leave all volumes of a project empty, such as those of one volume.
+async fn check_layout(spec: &AgentSpec, folder: &Path) -> Result<(), BackupError> {
+    let Runtime::Project(project) = &spec.runtime else { return Ok(()) };
+    let Some(volume) = project.data_volumes().pop_first() else { return Ok(()) };
+
+    let parent = Project::VOLUMES_FOLDER;
+    if matches!(tokio::fs::try_exists(folder.join(parent)).await, Ok(false)) {
+        let reason =
+            format!("the files of a volume have to be in a subfolder such as {parent}/{volume}");
+        return Err(unusable_folder(folder, reason));
+    }
+    Ok(())
 }
 
 /// Gives a stored folder the owners in the snapshots of an agent, which a download has lost.
@@ -232,6 +253,7 @@ pub(crate) async fn start(
     let names: Vec<Name> = spec.instances().collect();
     let work = |node: NodeHandle| async move {
         let _guard = node.parts.content.store().guard();
+        check_layout(&spec, &folder).await?;
         let content =
             store_folder(&node, &spec.name, folder, exclude_patterns(&spec)).await?.content;
         let folders = spec.instances().map(|name| (name, content)).collect();
