@@ -180,6 +180,28 @@ fn edit_to_an_empty_bind_mount_is_refused_on_any_computer() {
 }
 
 #[test]
+fn new_mounts_hide_no_files_and_can_be_rolled_back() {
+    let Some(home) = Home::new() else { return };
+    let [first, second] = &home.cluster.nodes[..] else { panic!("two nodes") };
+    let start = ["start", "web", "--image", &home.image, "--volume", "notes:/data"];
+    let start = [&start[..], &["--stop-timeout", "1s", "--on", second.name()]].concat();
+    let add = |mount: &str| first.cli(&[&start[..], &["--replace", "--volume", mount]].concat());
+    let folder = tempfile::tempdir().unwrap();
+    let empty = folder.path().to_str().unwrap();
+    first.cli_ok(&start);
+    first.cli(&["exec", "web", "--", "sh", "-c", "mkdir -p /up/photos /data/up/photos"]);
+
+    for output in [add("up:/up"), add(&format!("{empty}:/data/up"))] {
+        assert!(output.stderr.contains("would hide"), "{output:?}");
+    }
+    let put = first.cli(&["data", "put", "web", empty]);
+    assert!(put.stderr.contains("volumes/notes"), "{put:?}");
+
+    assert_eq!(add("cache:/cache").code, Some(0));
+    first.cli_ok(&["agent", "rollback", "web", "--with-data"]);
+}
+
+#[test]
 fn commands_between_snapshots_leave_the_container_running() {
     let Some(home) = Home::new() else { return };
     let node = &home.cluster.nodes[0];

@@ -46,6 +46,7 @@ pub(super) const CLUSTER: Plan = Plan {
         "::disk::read_only_disk_stops",
         "::docker::commands_between_snapshots",
         "::docker::move_away_from_an_external_volume",
+        "::docker::new_mounts_hide",
         "::docker::running_stack_reports",
         "::docker::stack_does_not_start_beside",
         "::docker::stack_without_data_leaves",

@@ -2,7 +2,7 @@
 
 use covey_types::agent::{AgentSpec, Project, Requirement, Runtime};
 
-use crate::requirement_check::RequirementCheck;
+use crate::{requirement_check::RequirementCheck, runtime::container::bind_mounts};
 
 /// Checks a requirement on this computer. Starts no program, and pulls no image.
 pub async fn check_requirement(requirement: &Requirement) -> RequirementCheck {
@@ -15,11 +15,15 @@ pub async fn other_writer(spec: &AgentSpec) -> Option<String> {
     crate::runtime::container::writers::other_writer(spec).await
 }
 
-/// Describes a mounted folder on this computer whose files a service would no longer find after an
+/// Describes files on this computer that a service would no longer find after an
 /// update from `old` to `new`, with the remedy; `None` if there is none.
 pub async fn abandoned_folder(old: &AgentSpec, new: &Project) -> Option<String> {
+    let instances: Vec<_> = old.instances().collect();
     let Runtime::Project(old) = &old.runtime else {
         return None;
     };
-    crate::runtime::container::bind_mounts::abandoned_folder(old, new).await
+    match bind_mounts::abandoned_folder(old, new).await {
+        None => bind_mounts::covered_files(&instances, old, new).await,
+        obstacle => obstacle,
+    }
 }

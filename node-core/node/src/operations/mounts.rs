@@ -1,9 +1,12 @@
-//! Refusal of edits after which a service would find a bind mount empty.
+//! Refusal of edits after which a service would find a mount empty.
 
 use covey_core::Node;
 use covey_types::agent::AgentSpec;
 
-use crate::{NodeHandle, work::mounts::MountsQuery};
+use crate::{
+    NodeHandle,
+    work::{images::running_instance, mounts::MountsQuery},
+};
 
 /// Describes a mounted folder whose files a service would no longer find after an edit to `spec`,
 /// with the remedy.
@@ -12,8 +15,11 @@ use crate::{NodeHandle, work::mounts::MountsQuery};
 pub(crate) async fn abandoned_folder(handle: &NodeHandle, spec: &AgentSpec) -> Option<String> {
     let query = MountsQuery::new(spec)?;
     let name = spec.name.clone();
-    let read =
-        move |node: &Node| Some((MountsQuery::new(node.spec(&name)?)?, node.preferred_node(&name)));
+    let read = move |node: &Node| {
+        let present = node.spec(&name)?;
+        let host = running_instance(node, present).map(|(_, host)| host);
+        Some((MountsQuery::new(present)?, host.or_else(|| node.preferred_node(&name))))
+    };
     let (present, home) = handle.read(read).await.ok()??;
     if present == query {
         return None;

@@ -1,15 +1,40 @@
-//! Edits of bind mounts after which a service would start empty.
+//! Edits of mounts after which a service would start empty.
 //!
 //! People move folders themselves and then change the path, so only the files show a mistake, such
 //! as a compose file with relative paths that is applied from another folder.
 
-use std::{fs, io::ErrorKind, path::Path};
+use std::{
+    collections::BTreeMap,
+    fs,
+    io::ErrorKind,
+    path::{Path, PathBuf},
+};
 
-use covey_types::agent::{Mount, Project, UnprotectedPlace, image::reference};
+use covey_types::{
+    Name,
+    agent::{Mount, Project, UnprotectedPlace, image::reference},
+};
+use serde::Deserialize;
 use serde_json::Value;
 use tokio::task::spawn_blocking;
 
 use super::engine::Engine;
+
+/// Entry of the engine's list of running containers.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct RunningContainer {
+    id: String,
+    labels: Option<BTreeMap<String, String>>,
+    mounts: Option<Vec<MountPoint>>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "PascalCase")]
+struct MountPoint {
+    source: PathBuf,
+    destination: PathBuf,
+}
 
 /// Describes a folder with files that `new` replaces by an empty folder or volume, with the remedy.
 pub(crate) async fn abandoned_folder(old: &Project, new: &Project) -> Option<String> {
@@ -40,6 +65,73 @@ pub(crate) async fn abandoned_folder(old: &Project, new: &Project) -> Option<Str
         }
     }
     None
+}
+
+/// Describes files of the running `instances` that a new volume or an empty folder of `new` would
+/// cover, with the remedy.
+pub(crate) async fn covered_files(
+    instances: &[Name],
+    old: &Project,
+    new: &Project,
+) -> Option<String> {
+    let engine = Engine::find().await.ok()?;
+    let containers: Vec<RunningContainer> = engine.get("/containers/json").await.ok()?;
+    let is_known = |source: &str| {
+        let mut mounts = old.services.values().flat_map(|service| &service.volumes);
+        mounts.any(|text| Mount::parse(text).source == source)
+    };
+
+    for container in &containers {
+        let Some(name) = container.service_of(instances) else { continue };
+        let Some(service) = new.services.get(name) else { continue };
+        for text in &service.volumes {
+            let Mount { source, target, is_read_only, .. } = Mount::parse(text);
+            let is_empty =
+                new.is_data_volume(source) || source.starts_with('/') && !is_filled(source).await;
+            if is_empty
+                && !is_read_only
+                && !is_known(source)
+                && let Some(remedy) =
+                    container.remedy_for_files_at(&engine, Path::new(target)).await
+            {
+                return Some(format!(
+                    "the mount of {source} would hide what the service {name} has at {target}: {remedy}"
+                ));
+            }
+        }
+    }
+    None
+}
+
+impl RunningContainer {
+    /// Returns the name of the service, if the container belongs to one of `instances`.
+    fn service_of(&self, instances: &[Name]) -> Option<&String> {
+        let labels = self.labels.as_ref()?;
+        let agent = labels.get("covey.agent")?;
+        labels.get("covey.service").filter(|_| instances.iter().any(|name| name.as_str() == agent))
+    }
+
+    /// Tells how to keep the written files below `target`; `None` if there are none, or if they are
+    /// a whole mount, whose replacement is checked elsewhere.
+    async fn remedy_for_files_at(&self, engine: &Engine, target: &Path) -> Option<&'static str> {
+        let mounts = self.mounts.as_deref().unwrap_or_default();
+        let outer = mounts
+            .iter()
+            .filter(|mount| target.starts_with(&mount.destination))
+            .max_by_key(|mount| &mount.destination);
+        if let Some(MountPoint { source, destination }) = outer {
+            let folder = source.join(target.strip_prefix(destination).ok()?);
+            let is_covered =
+                destination != target && source.is_absolute() && is_filled(folder.to_str()?).await;
+            return is_covered.then_some("first mount it at another path, and copy the files");
+        }
+
+        let written = engine.written_paths(&self.id).await.ok()?;
+        let folder = target.strip_prefix("/").ok()?;
+        written.iter().any(|path| path != folder && path.starts_with(folder)).then_some(
+            "stop the agent, download its leftover files, repeat this change, and copy them in",
+        )
+    }
 }
 
 /// Returns `true` unless `path` is missing or an empty folder. The folder of a database is often

@@ -76,7 +76,8 @@ impl Engine {
         timeout(COPY_TIMEOUT, copy).await?
     }
 
-    async fn written_paths(&self, id: &str) -> Result<BTreeSet<PathBuf>, EngineError> {
+    /// Returns the paths that a container has written outside of its mounts, without the leading `/`.
+    pub(super) async fn written_paths(&self, id: &str) -> Result<BTreeSet<PathBuf>, EngineError> {
         let description: Value = self.get(&format!("/containers/{id}/json")).await?;
         let response =
             self.request(Method::GET, &format!("/containers/{id}/changes"), None).await?;
