@@ -197,6 +197,8 @@ fn retirement_strands_no_file_of_a_stopped_agent() {
     first.await_log_line("diary", "ready");
     first.cli_ok(&["stop", "diary"]);
     std::fs::write(folder.join("by hand"), "kept").unwrap();
+    let job = format!("covey run --on {} --fetch film -- touch film && rm film", retired.name());
+    assert!(retired.shell(scratch.path(), &job).0);
     let retire = ["node", "retire", retired.name()];
 
     let refusal = first.cli(&retire);
@@ -207,6 +209,7 @@ fn retirement_strands_no_file_of_a_stopped_agent() {
     first.cli_ok(&retire);
     first.cli_ok(&["data", "export", saved.to_str().unwrap(), "diary"]);
     assert!(saved.join("diary/latest/files/by hand").exists());
+    assert!(first.shell(scratch.path(), "covey job fetch 1 && test -e film").0);
 }
 
 /// Private system bus of a node, with a mock logind that lets inhibitor locks delay sleep for half

@@ -1,9 +1,9 @@
 //! Snapshots that a single member stores, and their copy to the other members.
 
-use std::cmp::Reverse;
+use std::{cmp::Reverse, collections::BTreeMap};
 
 use covey_core::{Node, node::NodeState};
-use covey_types::{Name, NodeId, agent::DataSnapshot, certificate::Role};
+use covey_types::{ContentId, Name, NodeId, agent::DataSnapshot, certificate::Role};
 
 use super::{RetireError, RetirementObstacle, RetirementObstacleKind};
 use crate::{
@@ -110,12 +110,48 @@ async fn unsaved_files(handle: &NodeHandle, member: NodeId) -> Result<Vec<String
 /// files that no snapshot can take along.
 pub(crate) async fn evacuate(handle: &NodeHandle, member: NodeId) -> Result<(), RetireError> {
     let mut risks = unsaved_files(handle, member).await?;
+    copy_job_results(handle, member).await;
     for sole in sole_snapshots(handle, member).await? {
         if !copy_all(handle, &sole, member).await? {
             risks.push(format!("No other computer could store all snapshots of {}", sole.agent));
         }
     }
     if risks.is_empty() { Ok(()) } else { Err(RetireError::DataAtRisk { risks }) }
+}
+
+/// Copies the files of jobs from `member` to this node, unless their submitters have them.
+///
+/// A failure ends the copy, but not the retirement: results are kept only while there is room.
+async fn copy_job_results(handle: &NodeHandle, member: NodeId) {
+    /// Number of trees in one request.
+    const BATCH_SIZE: usize = 64;
+
+    let mut by_submitter = BTreeMap::<NodeId, Vec<ContentId>>::new();
+    for job in handle.task_client().jobs(None, usize::MAX).unwrap_or_default() {
+        let result = job.result.filter(|result| result.node == member);
+        by_submitter.entry(job.by).or_default().extend(result.and_then(|result| result.fetched));
+    }
+
+    let content = &handle.parts.content;
+    let mut undelivered = Vec::new();
+    for (submitter, ids) in by_submitter {
+        for batch in ids.chunks(BATCH_SIZE) {
+            let mut stored = content.find(member, batch.to_vec()).await;
+            if submitter != member && !stored.is_empty() {
+                let delivered = content.find(submitter, stored.clone()).await;
+                stored.retain(|id| !delivered.contains(id));
+            }
+            undelivered.extend(stored);
+        }
+    }
+
+    for id in undelivered {
+        if let Err(error) = content.fetch(id, &[member]).await {
+            tracing::warn!(%error, "results of jobs stay on the retired member");
+            return;
+        }
+        content.provide(id);
+    }
 }
 
 /// Copies the snapshots that only this node stores to other members, before it leaves the cluster.
