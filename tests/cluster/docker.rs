@@ -189,7 +189,9 @@ fn new_mounts_hide_no_files_and_can_be_rolled_back() {
     let folder = tempfile::tempdir().unwrap();
     let empty = folder.path().to_str().unwrap();
     first.cli_ok(&start);
-    first.cli(&["exec", "web", "--", "sh", "-c", "mkdir -p /up/photos /data/up/photos"]);
+    let write =
+        first.cli(&["exec", "web", "--", "sh", "-c", "mkdir -p /up/photos /data/up/photos"]);
+    assert_eq!(write.code, Some(0), "{write:?}");
 
     for output in [add("up:/up"), add(&format!("{empty}:/data/up"))] {
         assert!(output.stderr.contains("would hide"), "{output:?}");
