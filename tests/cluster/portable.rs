@@ -201,6 +201,13 @@ fn retirement_strands_no_file_of_a_stopped_agent() {
     assert!(retired.shell(scratch.path(), &job).0);
     let retire = ["node", "retire", retired.name()];
 
+    let place = ["--folder", scratch.path().to_str().unwrap(), "--on", retired.name()];
+    first.cli_ok(&[&["start", "player"], &place[..], &["--", "sleep", "600"]].concat());
+    first.cli_ok(&["stop", "player"]);
+    let refusal = first.cli(&retire);
+    assert!(refusal.stderr.contains("stopped agent player"), "{refusal:?}");
+    first.cli_ok(&["rm", "player"]);
+
     let refusal = first.cli(&retire);
     assert!(format!("{refusal:?}").contains("excluded files of diary"), "{refusal:?}");
 

@@ -89,6 +89,7 @@ pub(crate) async fn preview(
         let kind = RetirementObstacleKind::Agent;
         view.obstacles.push(RetirementObstacle::new(kind, Some(&name), text));
     }
+    view.obstacles.extend(bound_work(handle, member, &views).await?);
     for sole in evacuation::sole_snapshots(handle, id).await? {
         if !sole.has_keeper() {
             let text = format!("No other computer may store the snapshots of {}", sole.agent);
@@ -181,6 +182,39 @@ fn other_admin(views: &Views, member: NodeId) -> Option<NodeId> {
     let is_live_admin =
         |node: &&NodeView| node.role == Role::Admin && node.state == NodeState::Alive;
     views.nodes.iter().filter(is_live_admin).map(|node| node.id).find(|id| *id != member)
+}
+
+/// Returns the stopped agents that run only on a member, and the results that it cannot pass on.
+async fn bound_work(
+    handle: &NodeHandle,
+    member: &NodeView,
+    views: &Views,
+) -> Result<Vec<RetirementObstacle>, RetireError> {
+    let computer = &member.name;
+    let mut obstacles = Vec::new();
+    for agent in &views.agents {
+        let name = agent.id.clone();
+        let is_bound = move |node: &Node| node.spec(&name).is_some_and(|spec| spec.is_pinned());
+        if !agent.should_run && agent.pin == Some(member.id) && handle.read(is_bound).await? {
+            let text = format!(
+                "The stopped agent {} runs only on {computer}: move or remove it",
+                agent.id
+            );
+            obstacles.push(RetirementObstacle::new(
+                RetirementObstacleKind::Agent,
+                Some(&agent.id),
+                text,
+            ));
+        }
+    }
+
+    if member.this && !evacuation::undelivered_results(handle, member.id).await.is_empty() {
+        let text = format!(
+            "Results of jobs may be only on {computer}: retire it from another computer, which copies them"
+        );
+        obstacles.push(RetirementObstacle::new(RetirementObstacleKind::Data, None, text));
+    }
+    Ok(obstacles)
 }
 
 /// Returns the schedules that run only on a member, or that send files from its disk.

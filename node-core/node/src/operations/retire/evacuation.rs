@@ -110,7 +110,7 @@ async fn unsaved_files(handle: &NodeHandle, member: NodeId) -> Result<Vec<String
 /// files that no snapshot can take along.
 pub(crate) async fn evacuate(handle: &NodeHandle, member: NodeId) -> Result<(), RetireError> {
     let mut risks = unsaved_files(handle, member).await?;
-    copy_job_results(handle, member).await;
+    risks.extend(copy_job_results(handle, member).await);
     for sole in sole_snapshots(handle, member).await? {
         if !copy_all(handle, &sole, member).await? {
             risks.push(format!("No other computer could store all snapshots of {}", sole.agent));
@@ -119,10 +119,22 @@ pub(crate) async fn evacuate(handle: &NodeHandle, member: NodeId) -> Result<(), 
     if risks.is_empty() { Ok(()) } else { Err(RetireError::DataAtRisk { risks }) }
 }
 
-/// Copies the files of jobs from `member` to this node, unless their submitters have them.
+/// Copies the undelivered files of jobs from `member` to this node. Returns a sentence on failure.
+async fn copy_job_results(handle: &NodeHandle, member: NodeId) -> Option<String> {
+    let content = &handle.parts.content;
+    for id in undelivered_results(handle, member).await {
+        if let Err(error) = content.fetch(id, &[member]).await {
+            return Some(format!("The results of its jobs cannot be copied here: {error}"));
+        }
+        content.provide(id);
+    }
+    None
+}
+
+/// Returns the files of jobs that `member` has, and that their submitters lack or take along.
 ///
-/// A failure ends the copy, but not the retirement: results are kept only while there is room.
-async fn copy_job_results(handle: &NodeHandle, member: NodeId) {
+/// If this node is that member, its own jobs don't count: their files went to its own folders.
+pub(super) async fn undelivered_results(handle: &NodeHandle, member: NodeId) -> Vec<ContentId> {
     /// Number of trees in one request.
     const BATCH_SIZE: usize = 64;
 
@@ -130,6 +142,9 @@ async fn copy_job_results(handle: &NodeHandle, member: NodeId) {
     for job in handle.task_client().jobs(None, usize::MAX).unwrap_or_default() {
         let result = job.result.filter(|result| result.node == member);
         by_submitter.entry(job.by).or_default().extend(result.and_then(|result| result.fetched));
+    }
+    if member == handle.id() {
+        by_submitter.remove(&member);
     }
 
     let content = &handle.parts.content;
@@ -144,14 +159,7 @@ async fn copy_job_results(handle: &NodeHandle, member: NodeId) {
             undelivered.extend(stored);
         }
     }
-
-    for id in undelivered {
-        if let Err(error) = content.fetch(id, &[member]).await {
-            tracing::warn!(%error, "results of jobs stay on the retired member");
-            return;
-        }
-        content.provide(id);
-    }
+    undelivered
 }
 
 /// Copies the snapshots that only this node stores to other members, before it leaves the cluster.
