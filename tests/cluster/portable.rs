@@ -186,6 +186,27 @@ fn leaving_computer_passes_its_older_snapshots_on() {
 }
 
 #[test]
+fn leaving_computer_passes_on_a_change_by_hand_and_lists_excluded_files() {
+    let Some(cluster) = Cluster::of_admins(2) else { return };
+    let [first, leaver] = &*cluster.nodes else { panic!("two nodes") };
+    let scratch = tempfile::tempdir().unwrap();
+    let folder = scratch.path().join("folder");
+    let script = r#"touch a.film; ln -s "$COVEY_DATA" "$0"; echo ready; exec sleep 600"#;
+    let options = ["start", "diary", "--keep-data", "--exclude", "*.film", "--on", leaver.name()];
+    first.cli_ok(&[&options[..], &["--", "sh", "-c", script, folder.to_str().unwrap()]].concat());
+    first.await_log_line("diary", "ready");
+    first.cli_ok(&["stop", "diary"]);
+    std::fs::write(folder.join("by hand"), "kept").unwrap();
+
+    until("the computer has left", || leaver.cli(&["node", "leave"]).code == Some(0));
+
+    assert!(first.cli(&["data", "ls", "diary", "newest"]).stdout.contains("by hand"));
+    until("the film is listed", || {
+        leaver.cli(&["data", "leftovers", "ls"]).stdout.contains("a.film")
+    });
+}
+
+#[test]
 fn retirement_strands_no_file_of_a_stopped_agent() {
     let Some(cluster) = Cluster::of_admins(2) else { return };
     let [first, retired] = &*cluster.nodes else { panic!("two nodes") };

@@ -58,6 +58,7 @@ pub(super) const CLUSTER: Plan = Plan {
         "::name_leases::frozen_holder",
         "::on_docker::named_volume",
         "::opinions::",
+        "::portable::leaving_computer_passes_on_a_change",
         "::rebuild::truncated_database_log",
         "::reservations::",
         "::router::agents_leave_a_lost_computer",

@@ -4,7 +4,10 @@ use std::time::Duration;
 
 use covey_core::{Command, Node, migration::HandOverReason, problems::Operation};
 use covey_types::{Name, NodeId, agent::AgentPhase};
-use tokio::time::{Instant, sleep};
+use tokio::{
+    task::spawn_blocking,
+    time::{Instant, sleep},
+};
 
 use super::{RetireError, evacuation, precondition};
 use crate::{
@@ -26,6 +29,7 @@ pub(crate) async fn prepare_leave(handle: &NodeHandle, force: bool) -> Result<()
     precondition::check(handle, Operation::Leave, force).await?;
 
     // The history goes first: it may take long, and agents can return here after a hand-over.
+    handle.parts.host.snapshot_changed_folders().await;
     let history = evacuation::pass_on_history(handle).await;
     if !force {
         history?;
@@ -33,7 +37,31 @@ pub(crate) async fn prepare_leave(handle: &NodeHandle, force: bool) -> Result<()
 
     precondition::check_hand_over(hand_over_foreign_agents(handle).await, force)?;
     // An agent that has stopped for the hand-over leaves a last snapshot behind.
-    precondition::check(handle, Operation::Leave, force).await.map_err(RetireError::after_hand_over)
+    precondition::check(handle, Operation::Leave, force)
+        .await
+        .map_err(RetireError::after_hand_over)?;
+    stash_foreign_files(handle).await
+}
+
+/// Turns the excluded files of agents that stay behind into leftovers, so that a person finds them.
+async fn stash_foreign_files(handle: &NodeHandle) -> Result<(), RetireError> {
+    let (me, host) = (handle.id(), handle.parts.host.clone());
+    let foreign_agents = move |node: &Node| {
+        let mut names = node.data_names();
+        names.retain(|name| node.agent_owner(name) != Some(me));
+        names
+    };
+    let agents = handle.read(foreign_agents).await?;
+
+    let stash = move || {
+        for agent in agents {
+            if let Err(error) = host.stash_excluded(&agent) {
+                tracing::warn!(%agent, %error, "excluded files stay in their data folder");
+            }
+        }
+    };
+    drop(spawn_blocking(stash).await);
+    Ok(())
 }
 
 /// Hands over the agents on this node that belong to other users. The agents of this node's user
