@@ -213,6 +213,14 @@ fn failure_reason(update: Update<'_>) -> Option<String> {
         reason = format!(
             "{reason}; any data that it saved is kept as a conflict (`covey data ls {name}`)"
         );
+
+        let is_migrated = |other: &Name| other != name && update.has_passed(other);
+        if let Some(other) = update.spec.instances().find(is_migrated) {
+            reason = format!(
+                "{reason}; replicas that had passed, such as {other}, keep the new version's \
+                 changes unless you roll back with data"
+            );
+        }
     }
 
     Some(match UnprotectedPlace::list(&update.spec.unprotected_places()) {

@@ -299,7 +299,10 @@ fn snapshot_view(stored: &StoredSnapshot, standing: SnapshotStanding) -> Snapsho
     let cause = match snapshot.before_update {
         Some(label) => format!("before the update from version {}", label.last),
         None if snapshot.trial.is_some() => "during an update".to_owned(),
-        None if snapshot.amendment.count > 0 => "permissions or times changed".to_owned(),
+        // Beside a conflict, this note would pass for all that a person has to decide about.
+        None if snapshot.amendment.count > 0 && !standing.is_undecided() => {
+            "permissions or times changed".to_owned()
+        }
         None => cause.to_owned(),
     };
     SnapshotView {
