@@ -189,9 +189,7 @@ fn new_mounts_hide_no_files_and_can_be_rolled_back() {
     let folder = tempfile::tempdir().unwrap();
     let empty = folder.path().to_str().unwrap();
     first.cli_ok(&start);
-    let write =
-        first.cli(&["exec", "web", "--", "sh", "-c", "mkdir -p /up/photos /data/up/photos"]);
-    assert_eq!(write.code, Some(0), "{write:?}");
+    assert!(first.shell(folder.path(), "covey exec web -- mkdir -p /up/photos /data/up/photos").0);
 
     for output in [add("up:/up"), add(&format!("{empty}:/data/up"))] {
         assert!(output.stderr.contains("would hide"), "{output:?}");
@@ -210,12 +208,11 @@ fn commands_between_snapshots_leave_the_container_running() {
     let start = ["start", "web", "--image", &home.image, "--volume", "notes:/data"];
     node.cli_ok(&[&start[..], &["--copy-every", "1s", "--on", node.name()]].concat());
 
-    for _ in 0..100 {
-        let output = node.cli(&["exec", "web", "--", "sh", "-c", "echo line >>/data/notes"]);
-        assert_eq!(output.code, Some(0), "{output:?}");
-    }
+    let script =
+        "for n in $(seq 100); do covey exec web -- sh -c 'echo line >>/data/notes' || exit; done
+        covey exec web -- cat /data/notes";
+    let (_, notes) = node.shell(&std::env::temp_dir(), script);
 
-    let notes = node.cli(&["exec", "web", "--", "cat", "/data/notes"]).stdout;
     assert_eq!(notes.lines().count(), 100);
 }
 
