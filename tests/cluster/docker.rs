@@ -189,7 +189,11 @@ fn new_mounts_hide_no_files_and_can_be_rolled_back() {
     let folder = tempfile::tempdir().unwrap();
     let empty = folder.path().to_str().unwrap();
     first.cli_ok(&start);
-    assert!(first.shell(folder.path(), "covey exec web -- mkdir -p /up/photos /data/up/photos").0);
+    assert!(
+        first
+            .shell(folder.path(), "covey exec web -- /busybox mkdir -p /up/photos /data/up/photos")
+            .0
+    );
 
     for output in [add("up:/up"), add(&format!("{empty}:/data/up"))] {
         assert!(output.stderr.contains("would hide"), "{output:?}");
@@ -208,9 +212,10 @@ fn commands_between_snapshots_leave_the_container_running() {
     let start = ["start", "web", "--image", &home.image, "--volume", "notes:/data"];
     node.cli_ok(&[&start[..], &["--copy-every", "1s", "--on", node.name()]].concat());
 
-    let script =
-        "for n in $(seq 100); do covey exec web -- sh -c 'echo line >>/data/notes' || exit; done
-        covey exec web -- cat /data/notes";
+    let script = "for n in $(seq 100); do
+            covey exec web -- /busybox sh -c 'echo line >>/data/notes' || exit
+        done
+        covey exec web -- /busybox cat /data/notes";
     let (_, notes) = node.shell(&std::env::temp_dir(), script);
 
     assert_eq!(notes.lines().count(), 100);
