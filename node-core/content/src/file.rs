@@ -152,19 +152,20 @@ impl ContentStore {
                 Ok(file.write_all(&bytes.0)?)
             }
             FileContent::Parts(list) => {
-                self.write_chunks(&self.chunks(list)?, file, path)?;
+                self.write_chunks(&self.chunks(list)?, file, Some(path))?;
                 Ok(file.set_len(list.size())?)
             }
         }
     }
 
-    /// Writes chunks to their places in `file`, which has the path `path`. Blocks of zeros become holes: a
+    /// Writes chunks to their places in `file`. Blocks of zeros become holes: a
     /// sparse file, such as the disk of a virtual machine, may be larger than the disk of this node.
+    /// With the `path` of the file, the reserve of its disk stays free.
     pub(crate) fn write_chunks(
         &self,
         chunks: &[PlacedChunk],
         mut file: &File,
-        path: &Path,
+        path: Option<&Path>,
     ) -> Result<(), ContentError> {
         let old_length = file.metadata()?.len();
         let mut previous_chunk = None;
@@ -180,7 +181,7 @@ impl ContentStore {
                 // Zeros beyond the old end of the file are skipped, which leaves a hole. Earlier
                 // zeros are written only if no hole can be punched.
                 if !is_zero || offset < old_length && !disk::punch_hole(file, offset, length) {
-                    if offset + length > old_length {
+                    if let Some(path) = path.filter(|_| offset + length > old_length) {
                         self.make_room_at(path, length)?;
                     }
                     file.seek(SeekFrom::Start(offset))?;

@@ -22,8 +22,9 @@ impl ContentStore {
     ///
     /// # Errors
     ///
-    /// [`ContentError::NoFile`] if `source` lacks the first path, [`ContentError::Path`] if `base` has a file in
-    /// place of a folder above the path, [`ContentError::Missing`] if a page is not here, and I/O errors.
+    /// [`ContentError::NoFile`] if `source` lacks the first path and there is no `base`,
+    /// [`ContentError::Path`] if `base` has a file in place of a folder above the path,
+    /// [`ContentError::Missing`] if a page is not here, and I/O errors.
     pub fn graft(
         &self,
         base: Option<ContentId>,
@@ -36,7 +37,7 @@ impl ContentStore {
         let mut entries = BTreeMap::new();
         for (index, scope) in scopes.iter().enumerate() {
             match self.entries_at(source, scope) {
-                Err(ContentError::NoFile { .. }) if index > 0 => {}
+                Err(ContentError::NoFile { .. }) if index > 0 || base.is_some() => {}
                 result => entries.extend(result?),
             }
         }

@@ -32,6 +32,8 @@
 //! - **O4 Inside.** Restoring a tree writes no file outside of its folder, and follows no link. A
 //!   scan reads no file outside of its folder. Both hold while a program changes the folder.
 //! - **O5 Durable.** A tree gets an owner only after all of its objects are synced.
+//! - **O6 In place.** An update of a place follows no link, not even in the path of the place, and
+//!   enters no other file system. It deletes and overwrites only files of the scan before it.
 //!
 //! Objects without an owner are not synced. A power failure may damage the newest ones, which O1
 //! then detects.
@@ -50,11 +52,13 @@ mod file;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 mod graft;
+mod in_place;
 mod index;
 mod install;
 mod links;
 mod listing;
 mod open_entry;
+mod outside;
 mod owners;
 mod ownership;
 mod page;
@@ -81,13 +85,15 @@ pub use covey_types::content::ObjectId;
 pub use error::ContentError;
 pub use extract::extract_files;
 pub use file::FileChunk;
+pub use in_place::{PlaceUpdate, TreeOrigin};
 pub use install::Installation;
 pub use links::LinkSearch;
 pub use listing::{FileChange, FileInfo, FileKind};
+pub use outside::{OutsideFiles, OutsidePlace, PathKind, PathProbe};
 pub use ownership::FileOwnership;
 pub use program::append_files;
 pub use proxy::FileProxy;
-pub use scan::FrozenFolder;
+pub use scan::{CopyProgress, FrozenFolder, ScanSource};
 pub use stamps::FolderStamps;
 pub use store::{ContentStore, EvictionGuard};
 pub use tree::{LeftOut, StoredFolder};

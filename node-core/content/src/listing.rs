@@ -47,6 +47,15 @@ pub enum FileChange {
     },
 }
 
+impl FileChange {
+    /// Returns the file after the change, or the removed one.
+    #[must_use]
+    pub fn file(&self) -> &FileInfo {
+        let (Self::Added(file) | Self::Removed(file) | Self::Changed { after: file, .. }) = self;
+        file
+    }
+}
+
 impl FileInfo {
     fn from_entry(entry: &Entry) -> Self {
         let kind = match entry.kind {
@@ -75,6 +84,29 @@ impl ContentStore {
             Ok(())
         })?;
         Ok(files)
+    }
+
+    /// Returns the name of each entry of `folder`, with the size of all files at or below it.
+    ///
+    /// # Errors
+    ///
+    /// Same as [`Self::list`].
+    pub fn child_sizes(
+        &self,
+        id: ContentId,
+        folder: &Path,
+    ) -> Result<BTreeMap<PathBuf, u64>, ContentError> {
+        let _guard = self.guard();
+        let mut sizes = BTreeMap::<PathBuf, u64>::new();
+        self.visit(id, &TreePath::from_path(folder)?, OnDamage::Fail, |entry| {
+            let FileInfo { path, size, .. } = FileInfo::from_entry(&entry);
+            if let Some(name) = path.strip_prefix(folder).ok().and_then(|rest| rest.iter().next()) {
+                let total = sizes.entry(name.into()).or_default();
+                *total = total.saturating_add(size);
+            }
+            Ok(())
+        })?;
+        Ok(sizes)
     }
 
     /// Returns the changes from the tree `before` to the tree `after`, in the order of their paths. As in
@@ -130,6 +162,30 @@ impl ContentStore {
         Ok(new_modes.into_iter().any(|(path, new)| {
             old_modes.get(&path).and_then(|old| old.zip(new)).is_some_and(|(old, new)| old != new)
         }))
+    }
+
+    /// Returns those of `paths` at or below which two trees differ, if only in an attribute.
+    ///
+    /// # Errors
+    ///
+    /// See [`diff`](Self::diff).
+    pub fn changed_paths(
+        &self,
+        before: ContentId,
+        after: ContentId,
+        paths: &BTreeSet<String>,
+    ) -> Result<BTreeSet<String>, ContentError> {
+        let _guard = self.guard();
+        let old_leaves = self.leaves(&self.root(before)?)?;
+        let new_leaves = self.leaves(&self.root(after)?)?;
+        let old = self.unshared_files(before, &old_leaves, &new_leaves, Entry::clone)?;
+        let new = self.unshared_files(after, &new_leaves, &old_leaves, Entry::clone)?;
+
+        let is_changed = |path: &&String| {
+            let scope = TreePath::from_path(Path::new(path)).unwrap_or_default();
+            old.keys().chain(new.keys()).any(|it| scope.contains(it) && old.get(it) != new.get(it))
+        };
+        Ok(paths.iter().filter(is_changed).cloned().collect())
     }
 
     /// Returns the latest time at which an entry of a tree was modified; `None` if none has a time.

@@ -6,7 +6,7 @@ use std::{
 };
 
 use crate::{
-    disk::{self, FolderHandle, StatKind},
+    disk::{self, FolderHandle, Place, StatKind},
     path::{Bytes, TreePath},
 };
 
@@ -29,7 +29,11 @@ pub(crate) enum Source {
 impl OpenEntry {
     /// Opens the file of this kind at `path`; fails with `NotFound` if it has vanished.
     pub(crate) fn open(folder: &FolderHandle, path: &TreePath, kind: StatKind) -> io::Result<Self> {
-        let place = folder.place(path)?;
+        Self::at(&folder.place(path)?, kind)
+    }
+
+    /// Does the same as [`Self::open`], for a name in an open folder.
+    pub(crate) fn at(place: &Place, kind: StatKind) -> io::Result<Self> {
         if kind == StatKind::Link {
             // A link that was replaced by another kind of file counts as vanished.
             let target = place.read_link().map_err(|error| {
@@ -43,8 +47,7 @@ impl OpenEntry {
             return Ok(Self { extended: Vec::new(), source: Source::Link(target) });
         }
         let is_folder = kind == StatKind::Folder;
-        let source =
-            if is_folder { Source::Folder } else { Source::File(disk::open_file(&place)?) };
+        let source = if is_folder { Source::Folder } else { Source::File(disk::open_file(place)?) };
         Ok(Self { extended: disk::extended_attributes(&place.pinned_path())?, source })
     }
 }

@@ -132,6 +132,11 @@ pub(crate) enum ReferenceKind {
     Inner,
 }
 
+impl Attributes {
+    /// Setuid and setgid bits of a mode.
+    pub(crate) const SET_ID_BITS: u32 = 0o6000;
+}
+
 impl Page {
     /// Returns the bytes of the object.
     pub(crate) fn encode(&self) -> Vec<u8> {

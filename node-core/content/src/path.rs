@@ -57,6 +57,19 @@ impl TreePath {
         Self(Bytes([self.as_bytes(), separator, name.as_encoded_bytes()].concat()))
     }
 
+    /// Returns the path of `rest`, which is not the root, below this folder.
+    pub(crate) fn concat(&self, rest: &Self) -> Self {
+        let separator: &[u8] = if self.is_root() { &[] } else { &[SEPARATOR] };
+        Self(Bytes([self.as_bytes(), separator, rest.as_bytes()].concat()))
+    }
+
+    /// Returns the path relative to `folder`; `None` if it is not within that folder.
+    pub(crate) fn strip_prefix(&self, folder: &Self) -> Option<Self> {
+        let rest = self.as_bytes().strip_prefix(folder.as_bytes())?;
+        let rest = rest.strip_prefix(&[SEPARATOR]).unwrap_or(rest);
+        folder.contains(self).then(|| Self::from_bytes(rest))
+    }
+
     /// Returns the path of the folder with this file; the root for the root itself.
     pub(crate) fn parent(&self) -> Self {
         Self(Bytes(self.split().0.to_vec()))

@@ -4,7 +4,7 @@
 //! The proxy is a process with the rights of `root` over one folder and all below it. It lists
 //! folders, passes open files, moves files, and changes owners. Owners are the ids in its user
 //! namespace, which is that of the containers, so they mean the same under an engine with and
-//! without root.
+//! without root. It reaches [other files](crate::OutsideFiles) only through a folder that the node sends.
 
 #[cfg_attr(target_os = "linux", path = "proxy/channel.rs")]
 #[cfg_attr(not(target_os = "linux"), path = "proxy/no_channel.rs")]
@@ -29,6 +29,7 @@ use crate::{
     ContentError, ContentStore, FileSelection,
     disk::{FileId, FolderHandle, Stat, StatKind},
     open_entry::{OpenEntry, Source},
+    outside::{OutsideRequest, PathProbe},
     page::FileOwner,
     path::{Bytes, TreePath},
     tree::OnDamage,
@@ -58,10 +59,12 @@ enum Request {
     SetOwners(Vec<(TreePath, FileOwner)>),
     Reclaim,
     Move { to: Bytes, selection: FileSelection },
+    Outside(OutsideRequest),
 }
 
+/// Result of a request.
 #[derive(Debug, Serialize, Deserialize)]
-enum Response {
+pub(crate) enum Response {
     /// Files, each with the first path of its hard links.
     Listed {
         folder: Option<FileId>,
@@ -78,6 +81,7 @@ enum Response {
     Moved {
         is_complete: bool,
     },
+    Probed(PathProbe),
 }
 
 impl FileProxy {
@@ -146,6 +150,10 @@ impl FileProxy {
         Ok(matches!(response, Response::Moved { is_complete: true }))
     }
 
+    pub(crate) fn root_session(&self) -> io::Result<ProxySession> {
+        self.session(&self.root)
+    }
+
     pub(crate) fn session(&self, folder: &Path) -> io::Result<ProxySession> {
         let folder = Bytes(fs::canonicalize(folder)?.into_os_string().into_encoded_bytes());
         Ok(ProxySession { channel: Channel::connect(&self.root).map_err(proxy_error)?, folder })
@@ -173,8 +181,53 @@ impl ProxySession {
     /// Opens a file, as [`OpenEntry::open`] does.
     pub(crate) fn open(&self, path: &TreePath, kind: StatKind) -> io::Result<OpenEntry> {
         let (response, file) = self.call(&Request::Open { path: path.clone(), kind })?;
-        let Response::Opened { extended, target } = response else {
-            let has_vanished = matches!(response, Response::Vanished);
+        response.into_entry(kind, file)
+    }
+
+    /// Performs a request below the open `root` of the computer.
+    pub(crate) fn call_outside(
+        &self,
+        root: &File,
+        request: OutsideRequest,
+    ) -> io::Result<(Response, Option<File>)> {
+        self.exchange(&Request::Outside(request), Some(root))
+    }
+
+    fn call(&self, request: &Request) -> io::Result<(Response, Option<File>)> {
+        self.exchange(request, None)
+    }
+
+    fn exchange(
+        &self,
+        request: &Request,
+        root: Option<&File>,
+    ) -> io::Result<(Response, Option<File>)> {
+        let bytes = wire::to_bytes(&(&self.folder, request)).map_err(proxy_error)?;
+        self.channel.send(&bytes, root).map_err(proxy_error)?;
+        let (bytes, file) = self.channel.receive().map_err(proxy_error)?;
+        let response: Response = wire::from_bytes(&bytes).map_err(proxy_error)?;
+        if let Response::Failed(error) = response {
+            return Err(io::Error::other(error));
+        }
+        Ok((response, file))
+    }
+}
+
+impl Response {
+    /// Describes an open entry.
+    pub(crate) fn opened(OpenEntry { extended, source }: OpenEntry) -> (Self, Option<File>) {
+        let (target, file) = match source {
+            Source::Link(target) => (Some(target), None),
+            Source::File(file) => (None, Some(file)),
+            Source::Folder | Source::Bytes(_) => (None, None),
+        };
+        (Self::Opened { extended, target }, file)
+    }
+
+    /// Reverses [`Self::opened`]; fails with `NotFound` if the entry has vanished.
+    pub(crate) fn into_entry(self, kind: StatKind, file: Option<File>) -> io::Result<OpenEntry> {
+        let Self::Opened { extended, target } = self else {
+            let has_vanished = matches!(self, Self::Vanished);
             return Err(if has_vanished { ErrorKind::NotFound.into() } else { no_file() });
         };
         let source = match (kind, file, target) {
@@ -184,17 +237,6 @@ impl ProxySession {
             (StatKind::File | StatKind::Link | StatKind::Special, ..) => return Err(no_file()),
         };
         Ok(OpenEntry { extended, source })
-    }
-
-    fn call(&self, request: &Request) -> io::Result<(Response, Option<File>)> {
-        let bytes = wire::to_bytes(&(&self.folder, request)).map_err(proxy_error)?;
-        self.channel.send(&bytes, None).map_err(proxy_error)?;
-        let (bytes, file) = self.channel.receive().map_err(proxy_error)?;
-        let response: Response = wire::from_bytes(&bytes).map_err(proxy_error)?;
-        if let Response::Failed(error) = response {
-            return Err(io::Error::other(error));
-        }
-        Ok((response, file))
     }
 }
 

@@ -3,6 +3,8 @@
 
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use crate::{
     disk::FileId,
     page::{Child, Entry, EntryKind},
@@ -10,7 +12,7 @@ use crate::{
     walk::{DiskEntry, Stamp},
 };
 
-/// State of a folder after its last scan or update. Exists only in memory.
+/// State of a folder after its last scan or update.
 #[derive(Debug, Default)]
 pub(crate) struct FolderRecord {
     /// Device and inode of the folder, which stay the same when it is renamed.
@@ -22,7 +24,7 @@ pub(crate) struct FolderRecord {
 }
 
 /// Leaf with the stamps of its files.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct RecordedLeaf {
     pub(crate) child: Child,
     pub(crate) totals: Totals,
@@ -33,6 +35,7 @@ pub(crate) struct RecordedLeaf {
     /// Copy of the entries, if the leaf has large files. The stored leaf may be deleted, for
     /// example if it differs from a kept leaf only in times. Without the copy, its files would then
     /// be read again.
+    #[serde(skip)]
     pub(crate) entries: Option<Arc<[Entry]>>,
 }
 
@@ -61,7 +64,7 @@ impl FolderRecord {
 }
 
 /// Sums over entries.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Totals {
     /// Sum of the digests of the entries, in two halves. Unlike a hash, a sum does not depend on
     /// the boundaries between leaves, which a change of attributes may move.

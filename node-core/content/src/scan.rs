@@ -1,6 +1,8 @@
 //! Reads folders and files into the store.
 
 mod estimate;
+mod source;
+mod stamp_file;
 
 use std::{
     cmp::Reverse,
@@ -9,12 +11,17 @@ use std::{
     io::{self, ErrorKind, Read as _},
     mem,
     path::Path,
-    sync::Arc,
+    sync::{Arc, atomic::Ordering},
 };
 
 use covey_os::clock;
 use covey_types::{ContentId, Name, Wall};
 
+pub use self::source::{CopyProgress, ScanSource};
+use self::{
+    source::{CountedReader, ScannedPlaces},
+    stamp_file::StampFile,
+};
 use crate::{
     ContentError, ContentStore, EvictionGuard, FileProxy, StoredFolder,
     builder::TreeBuilder,
@@ -55,6 +62,9 @@ pub(crate) struct Scan {
     folder: FolderHandle,
     /// Proxy that lists and opens the files in place of `folder`.
     proxy: Option<ProxySession>,
+    places: Option<ScannedPlaces>,
+    stamp_file: Option<StampFile>,
+    progress: Arc<CopyProgress>,
     identity: Option<FileId>,
     /// Agent and folder attributes, if this is a data folder.
     data: Option<(Name, Attributes)>,
@@ -93,7 +103,9 @@ impl ContentStore {
         path: &Path,
     ) -> Result<ContentId, ContentError> {
         let _guard = self.guard();
-        Ok(Scan::through(proxy, self, path, None, &[], None)?.finish()?.content)
+        Ok(Scan::of(self, ScanSource { proxy, ..ScanSource::new(path) }, None, None)?
+            .finish()?
+            .content)
     }
 
     /// Stores the data folder of an agent as [`put_tree`](Self::put_tree) stores other folders. The tree
@@ -115,27 +127,25 @@ impl ContentStore {
         exclude: &[String],
         last: Option<ContentId>,
     ) -> Result<StoredFolder, ContentError> {
-        self.put_data_through(None, agent, folder, exclude, last)
+        self.scan_data(agent, ScanSource { exclude, ..ScanSource::new(folder) }, last)
     }
 
-    /// Does the same as [`put_data`](Self::put_data), with the rights of `proxy` if there is one.
+    /// Does the same as [`put_data`](Self::put_data), for any source.
     ///
     /// # Errors
     ///
     /// See [`ContentError`].
-    pub fn put_data_through(
+    pub fn scan_data(
         &self,
-        proxy: Option<&FileProxy>,
         agent: &Name,
-        folder: &Path,
-        exclude: &[String],
+        source: ScanSource<'_>,
         last: Option<ContentId>,
     ) -> Result<StoredFolder, ContentError> {
         let _guard = self.guard();
-        Scan::through(proxy, self, folder, Some(agent), exclude, last)?.finish()
+        Scan::of(self, source, Some(agent), last)?.finish()
     }
 
-    /// Does the part of [`put_data_through`](Self::put_data_through) that needs the program to be
+    /// Does the part of [`scan_data`](Self::scan_data) that needs the program to be
     /// paused. Where the file system has reflinks, large files are cloned, and
     /// [`FrozenFolder::store`] reads the clones.
     ///
@@ -144,14 +154,12 @@ impl ContentStore {
     /// See [`ContentError`].
     pub fn freeze_data(
         &self,
-        proxy: Option<&FileProxy>,
         agent: &Name,
-        folder: &Path,
-        exclude: &[String],
+        source: ScanSource<'_>,
         last: Option<ContentId>,
     ) -> Result<FrozenFolder, ContentError> {
         let _guard = self.guard();
-        let mut scan = Scan::through(proxy, self, folder, Some(agent), exclude, last)?;
+        let mut scan = Scan::of(self, source, Some(agent), last)?;
         // With a start time of zero, no file gets a new stamp. A new stamp needs a sync, which
         // would prolong the pause of the program.
         scan.started = Wall(0);
@@ -207,17 +215,16 @@ impl Scan {
         exclude: &[String],
         last: Option<ContentId>,
     ) -> Result<Self, ContentError> {
-        Self::through(None, store, path, agent, exclude, last)
+        Self::of(store, ScanSource { exclude, ..ScanSource::new(path) }, agent, last)
     }
 
-    fn through(
-        proxy: Option<&FileProxy>,
+    fn of(
         store: &ContentStore,
-        path: &Path,
+        source: ScanSource<'_>,
         agent: Option<&Name>,
-        exclude: &[String],
         last: Option<ContentId>,
     ) -> Result<Self, ContentError> {
+        let ScanSource { folder: path, exclude, proxy, .. } = source;
         let started = clock::wall();
         let with_path = |error: io::Error| ContentError::from(error).at(path);
         let mut folder = fs::canonicalize(path).map_err(with_path)?;
@@ -239,18 +246,29 @@ impl Scan {
             (None, Some(proxy)) => proxy.walk(&folder, exclude)?,
             (None, None) => walk::walk(&folder, exclude)?,
         };
+        let places = ScannedPlaces::merge(source, &mut disk_entries)?;
         disk_entries.retain(|file| file.stat.kind != StatKind::Special);
         let identity = folder.root().stat().map_err(with_path)?.id();
-        let previous_record = match (last, store.record(identity)) {
-            (Some(_), Some(record)) => record,
-            (Some(last), None) => Arc::new(store.record_of_tree(last)?),
-            (None, _) => Arc::default(),
+
+        let stamp_file = source.stamp_file.map(StampFile::new).transpose()?;
+        let record = match &stamp_file {
+            Some(file) => file.record(store),
+            None => last.and(store.record(identity)),
         };
+        let previous_record = match (record, last) {
+            (Some(record), _) => record,
+            (None, Some(last)) => Arc::new(store.record_of_tree(last)?),
+            (None, None) => Arc::default(),
+        };
+
         let data = agent.map(|agent| (agent.clone(), attributes));
         Ok(Self {
             store: store.clone(),
             folder,
             proxy,
+            places,
+            stamp_file,
+            progress: source.progress.cloned().unwrap_or_default(),
             identity,
             data,
             disk_entries,
@@ -273,7 +291,12 @@ impl Scan {
         let mut reader = RecordReader::new(&store, &previous_record);
         let mut linked_contents = BTreeMap::new();
         let mut rest = disk_entries.as_slice();
+        let total_bytes = disk_entries.iter().map(DiskEntry::file_size).sum();
+        let (mut done_bytes, mut stamped_bytes) = (0, 0);
+        self.progress.total_bytes.store(total_bytes, Ordering::Relaxed);
+
         while let [file, tail @ ..] = rest {
+            self.progress.done_bytes.store(done_bytes, Ordering::Relaxed);
             // Reuses a whole leaf of the previous tree if its files are unchanged and its objects
             // are still stored.
             if tree.is_between_leaves()
@@ -282,6 +305,7 @@ impl Scan {
                 && store.has_all(vec![leaf.child.reference()], class)?
             {
                 rest = rest.get(leaf.stamps.len()..).unwrap_or_default();
+                done_bytes += leaf.totals.size;
                 tree.push_leaf(leaf.clone());
                 continue;
             }
@@ -296,7 +320,12 @@ impl Scan {
             };
             let stamp = file.stamp.filter(|_| is_current || file.is_older_than(self.started));
             entry.map_or(Ok(()), |entry| tree.push(entry, stamp))?;
+
+            done_bytes += file.file_size();
+            stamped_bytes += if stamp.is_some() && !is_current { file.file_size() } else { 0 };
         }
+        self.progress.done_bytes.store(total_bytes, Ordering::Relaxed);
+
         // Fails if the folder was renamed or replaced during the scan, because its files would then
         // seem to have vanished.
         if self.captured_files.is_none() && Stat::at(self.folder.path())?.id() != self.identity {
@@ -306,7 +335,9 @@ impl Scan {
         }
         let (agent, attributes) = self.data.unzip();
         let (stored, leaves) = tree.finish(agent, attributes)?;
-        if class == Class::Data {
+        if let Some(file) = &self.stamp_file {
+            file.remember(&store, leaves, stamped_bytes);
+        } else if class == Class::Data {
             store.remember(FolderRecord { folder: self.identity, is_written: false, leaves });
         }
         Ok(stored)
@@ -322,6 +353,7 @@ impl Scan {
         };
         let files = self.disk_entries.iter().filter(gets_stamp);
         if files.clone().nth(disk::MAX_SINGLE_SYNCS).is_some() {
+            self.places.iter().try_for_each(ScannedPlaces::sync)?;
             return disk::sync_volume(self.folder.path());
         }
         for file in files {
@@ -378,7 +410,9 @@ impl Scan {
             {
                 to_file_kind(store.put_version(&source, parts, class))?
             }
-            (Source::File(source), None, _) => to_file_kind(store.put_file(source, class))?,
+            (Source::File(source), None, _) => {
+                to_file_kind(store.put_file(CountedReader(source, &self.progress), class))?
+            }
             (Source::Bytes(source), None, _) => to_file_kind(store.put_file(&*source, class))?,
         };
         if let (Some(id), EntryKind::File { content: content @ FileContent::Parts(_), .. }) =
@@ -395,9 +429,11 @@ impl Scan {
     fn open(&self, file: &DiskEntry) -> Result<Option<OpenEntry>, ContentError> {
         let path = self.folder.path().join(file.path.to_path());
         let kind = file.stat.kind;
-        let result = match &self.proxy {
-            Some(proxy) => proxy.open(&file.path, kind),
-            None => OpenEntry::open(&self.folder, &file.path, kind),
+        let in_place = self.places.as_ref().and_then(|places| places.open(file));
+        let result = match (in_place, &self.proxy) {
+            (Some(result), _) => result,
+            (None, Some(proxy)) => proxy.open(&file.path, kind),
+            (None, None) => OpenEntry::open(&self.folder, &file.path, kind),
         };
         match result {
             Err(error) if walk::has_vanished(&error) => {

@@ -98,6 +98,20 @@ impl ContentStore {
         Ok(())
     }
 
+    /// Returns the further bytes that fit into the quota and on the volume, in place of the cache.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors.
+    pub fn room(&self) -> Result<u64, ContentError> {
+        let space = VolumeSpace::measure(&self.0.folder);
+        let index = self.index()?;
+        let cache = index.unkept_size();
+
+        let in_quota = self.quota_in(space).saturating_add(cache).saturating_sub(index.size());
+        Ok(in_quota.min(space.free.saturating_add(cache).saturating_sub(space.reserve())))
+    }
+
     /// Returns the bytes that must be freed before `size` further bytes fit into the quota and on
     /// the volume.
     ///

@@ -158,7 +158,7 @@ impl ContentStore {
         // of the folder.
         let file = (!stat.has_hard_links()).then(|| place.open_for_writing());
         let Some(Ok(file)) = file else { return Ok(false) };
-        self.write_chunks(&chunks, &file, &place.path)?;
+        self.write_chunks(&chunks, &file, Some(&place.path))?;
         file.set_len(list.size())?;
         Ok(true)
     }

@@ -7,9 +7,10 @@ use std::{
 
 use covey_types::Wall;
 use glob::{MatchOptions, Pattern};
+use serde::{Deserialize, Serialize};
 
 use crate::{
-    ContentError,
+    ContentError, OutsidePlace,
     disk::{self, FileId, FolderHandle, Stat, StatKind},
     path::TreePath,
 };
@@ -37,12 +38,17 @@ pub(crate) struct DiskEntry {
 }
 
 /// Hash of the path and the metadata of a file. A changed stamp shows that the file has changed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct Stamp([u8; 16]);
+
+/// Glob patterns of the paths that a tree leaves out.
+pub(crate) struct Exclusions(Vec<Pattern>);
 
 struct Walk<'a> {
     root: &'a FolderHandle,
-    exclude: Vec<Pattern>,
+    /// Place whose folder is `root`; the paths of the entries then begin with its key.
+    place: Option<&'a OutsidePlace>,
+    exclude: Exclusions,
     entries: Vec<DiskEntry>,
     /// Outermost paths that match a pattern.
     excluded: Vec<TreePath>,
@@ -70,6 +76,11 @@ impl DiskEntry {
         Self { path, stat, same_as, stamp }
     }
 
+    /// Returns the size of a regular file in bytes; 0 for other entries.
+    pub(crate) fn file_size(&self) -> u64 {
+        if self.stat.kind == StatKind::File { self.stat.size } else { 0 }
+    }
+
     /// Returns `true` if the last change of the file lies so far before `started` that any later
     /// change gives it another stamp.
     pub(crate) fn is_older_than(&self, started: Wall) -> bool {
@@ -92,10 +103,18 @@ impl Walk<'_> {
                 self.excluded.push(path);
                 continue;
             }
+            let subfolder = (stat.kind == StatKind::Folder).then(|| path.clone());
+            let path = self.in_tree(path);
+            let is_foreign = |place: &OutsidePlace| {
+                place.mount_at(&path).is_some() || place.is_on_other_device(&stat)
+            };
+            if self.place.is_some_and(is_foreign) {
+                continue;
+            }
+
             let link_id = stat.id().filter(|_| stat.has_hard_links());
             let first = link_id.map(|id| self.linked.entry(id).or_insert_with(|| path.clone()));
             let same_as = first.filter(|first| **first != path).cloned();
-            let subfolder = (stat.kind == StatKind::Folder).then(|| path.clone());
             self.entries.push(DiskEntry::new(path, stat, same_as));
             if let Some(subfolder) = subfolder {
                 self.descend(&subfolder)?;
@@ -114,12 +133,37 @@ impl Walk<'_> {
     }
 
     fn is_excluded(&self, path: &TreePath) -> bool {
-        if self.exclude.is_empty() {
-            return false;
+        !self.exclude.0.is_empty() && self.exclude.covers(&self.in_tree(path.clone()))
+    }
+
+    fn in_tree(&self, path: TreePath) -> TreePath {
+        match self.place {
+            Some(place) => place.key.concat(&path),
+            None => path,
         }
+    }
+}
+
+impl Exclusions {
+    pub(crate) fn parse(patterns: &[String]) -> Result<Self, ContentError> {
+        let parse = |text: &String| {
+            let invalid = |error: glob::PatternError| ContentError::Pattern {
+                pattern: text.clone(),
+                reason: error.msg,
+            };
+            Pattern::new(text).map_err(invalid)
+        };
+        patterns.iter().map(parse).collect::<Result<_, _>>().map(Self)
+    }
+
+    /// Returns `true` if a pattern matches `path`, or a folder above it.
+    pub(crate) fn covers(&self, path: &TreePath) -> bool {
         let path = path.to_path();
-        let text = path.to_string_lossy();
-        self.exclude.iter().any(|pattern| pattern.matches_with(&text, GLOB_OPTIONS))
+        let mut texts = path.ancestors().map(|path| path.to_string_lossy());
+        texts.any(|text| {
+            !text.is_empty()
+                && self.0.iter().any(|pattern| pattern.matches_with(&text, GLOB_OPTIONS))
+        })
     }
 }
 
@@ -129,7 +173,7 @@ pub(crate) fn walk(
     root: &FolderHandle,
     exclude: &[String],
 ) -> Result<Vec<DiskEntry>, ContentError> {
-    Ok(complete_walk(root, exclude)?.entries)
+    Ok(complete_walk(root, None, exclude)?.entries)
 }
 
 /// Lists the outermost entries that a snapshot leaves out: excluded ones, pipes and devices.
@@ -139,24 +183,37 @@ pub(crate) fn unsaved(
     root: &FolderHandle,
     exclude: &[String],
 ) -> Result<Vec<TreePath>, ContentError> {
-    let Walk { entries, excluded: mut paths, .. } = complete_walk(root, exclude)?;
+    let Walk { entries, excluded: mut paths, .. } = complete_walk(root, None, exclude)?;
     let special_files = entries.into_iter().filter(|entry| entry.stat.kind == StatKind::Special);
     paths.extend(special_files.map(|entry| entry.path));
     paths.retain(|path| !root.place(path).is_ok_and(|place| disk::is_socket(&place)));
     Ok(paths)
 }
 
-fn complete_walk<'a>(root: &'a FolderHandle, exclude: &[String]) -> Result<Walk<'a>, ContentError> {
-    let parse = |text: &String| {
-        let invalid = |error: glob::PatternError| ContentError::Pattern {
-            pattern: text.clone(),
-            reason: error.msg,
-        };
-        Pattern::new(text).map_err(invalid)
+/// Does the same as [`walk`] for the folder of a place, without entering other file systems.
+#[cfg(unix)]
+pub(crate) fn walk_place(
+    root: &FolderHandle,
+    place: &OutsidePlace,
+    exclude: &[String],
+) -> Result<Vec<DiskEntry>, ContentError> {
+    Ok(complete_walk(root, Some(place), exclude)?.entries)
+}
+
+fn complete_walk<'a>(
+    root: &'a FolderHandle,
+    place: Option<&'a OutsidePlace>,
+    exclude: &[String],
+) -> Result<Walk<'a>, ContentError> {
+    let exclude = Exclusions::parse(exclude)?;
+    let mut walk = Walk {
+        root,
+        place,
+        exclude,
+        entries: Vec::new(),
+        excluded: Vec::new(),
+        linked: BTreeMap::new(),
     };
-    let exclude: Vec<Pattern> = exclude.iter().map(parse).collect::<Result<_, _>>()?;
-    let mut walk =
-        Walk { root, exclude, entries: Vec::new(), excluded: Vec::new(), linked: BTreeMap::new() };
     walk.descend(&TreePath::default())?;
     Ok(walk)
 }

@@ -42,6 +42,12 @@ impl FolderHandle {
         Ok(Self { dir, path: path.to_owned() })
     }
 
+    /// Wraps the open folder at `path`.
+    #[cfg(unix)]
+    pub(crate) fn from_file(folder: File, path: &Path) -> Self {
+        Self { dir: Arc::new(Dir::from_std_file(folder)), path: path.to_owned() }
+    }
+
     /// Returns the path at which the folder was opened.
     pub(crate) fn path(&self) -> &Path {
         &self.path

@@ -16,7 +16,8 @@ use super::{
 use crate::{
     ContentError,
     disk::{self, FolderHandle, Place, Stat, StatKind},
-    open_entry::{OpenEntry, Source},
+    open_entry::OpenEntry,
+    outside,
     page::FileOwner,
     path::{Bytes, system_name},
     unsaved::move_files,
@@ -50,10 +51,10 @@ impl FileProxy {
 /// Answers the requests of one connection until it closes; `owner` is the user of the node.
 fn answer_all(channel: &Channel, root: &Path, owner: FileOwner) -> io::Result<()> {
     loop {
-        let (bytes, _) = channel.receive()?;
+        let (bytes, sent_root) = channel.receive()?;
         let (folder, request): (Bytes, Request) =
             wire::from_bytes(&bytes).map_err(io::Error::other)?;
-        let (response, file) = answer(root, &system_name(&folder.0), request, owner)
+        let (response, file) = answer(root, &system_name(&folder.0), request, sent_root, owner)
             .unwrap_or_else(|error| (Response::Failed(error.to_string()), None));
         channel.send(&wire::to_bytes(&response).map_err(io::Error::other)?, file.as_ref())?;
     }
@@ -63,11 +64,16 @@ fn answer(
     root: &Path,
     folder: &Path,
     request: Request,
+    sent_root: Option<File>,
     node_owner: FileOwner,
 ) -> Result<(Response, Option<File>), ContentError> {
     check_inside(root, folder)?;
     let handle = FolderHandle::open(folder)?;
     match request {
+        Request::Outside(request) => {
+            let sent_root = sent_root.ok_or_else(|| io::Error::from(ErrorKind::InvalidInput))?;
+            return Ok(outside::perform(&sent_root, request)?);
+        }
         Request::Walk { exclude } => {
             let entries = walk::walk(&handle, &exclude)?.into_iter();
             let files = entries.map(|entry| (entry.path, entry.stat, entry.same_as)).collect();
@@ -75,7 +81,7 @@ fn answer(
         }
         Request::Open { path, kind } => {
             return match OpenEntry::open(&handle, &path, kind) {
-                Ok(entry) => Ok(opened(entry)),
+                Ok(entry) => Ok(Response::opened(entry)),
                 Err(error) if walk::has_vanished(&error) => Ok((Response::Vanished, None)),
                 Err(error) => Err(error.into()),
             };
@@ -108,15 +114,6 @@ fn check_inside(root: &Path, folder: &Path) -> Result<(), ContentError> {
         return Ok(());
     }
     Err(ContentError::Path { path: folder.display().to_string() })
-}
-
-fn opened(OpenEntry { extended, source }: OpenEntry) -> (Response, Option<File>) {
-    let (target, file) = match source {
-        Source::Link(target) => (Some(target), None),
-        Source::File(file) => (None, Some(file)),
-        Source::Folder | Source::Bytes(_) => (None, None),
-    };
-    (Response::Opened { extended, target }, file)
 }
 
 /// Changes the owner of a file, and keeps its setuid and setgid bits, which the change clears.

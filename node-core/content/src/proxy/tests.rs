@@ -10,7 +10,7 @@ use std::{
 use covey_types::Name;
 use tempfile::TempDir;
 
-use crate::{ContentStore, FileProxy};
+use crate::{ContentStore, FileProxy, ScanSource};
 
 #[test]
 fn snapshot_through_the_proxy_equals_a_direct_one() {
@@ -22,7 +22,9 @@ fn snapshot_through_the_proxy_equals_a_direct_one() {
     fs::write(data.join("volumes/db/skip"), "").unwrap();
     let exclude = ["**/skip".to_owned()];
 
-    let through = store.put_data_through(Some(&proxy(&root)), &agent(), &data, &exclude, None);
+    let proxy = proxy(&root);
+    let through =
+        store.scan_data(&agent(), ScanSource { exclude: &exclude, ..source(&proxy, &data) }, None);
 
     assert_eq!(through.unwrap(), store.put_data(&agent(), &data, &exclude, None).unwrap());
 }
@@ -36,7 +38,7 @@ fn owners_of_a_snapshot_are_restored_after_a_reclaim() {
     let recorded_owner = owner(&file);
     let proxy = proxy(&root);
     let _guard = store.guard();
-    let snapshot = store.put_data_through(Some(&proxy), &agent(), &data, &[], None).unwrap();
+    let snapshot = store.scan_data(&agent(), source(&proxy, &data), None).unwrap();
 
     proxy.reclaim(&data).unwrap();
     assert_eq!(owner(&file), owner(&root));
@@ -50,7 +52,7 @@ fn folder_outside_of_the_root_is_refused() {
     let (_temporary, root, store) = folders();
     let outside = tempfile::tempdir().unwrap();
 
-    let result = store.put_data_through(Some(&proxy(&root)), &agent(), outside.path(), &[], None);
+    let result = store.scan_data(&agent(), source(&proxy(&root), outside.path()), None);
 
     assert!(result.is_err());
 }
@@ -75,6 +77,10 @@ fn proxy(root: &Path) -> FileProxy {
         assert!(!server.is_finished(), "the proxy has ended");
         thread::yield_now();
     }
+}
+
+fn source<'a>(proxy: &'a FileProxy, folder: &'a Path) -> ScanSource<'a> {
+    ScanSource { proxy: Some(proxy), ..ScanSource::new(folder) }
 }
 
 fn agent() -> Name {

@@ -1,13 +1,13 @@
 //! Measures the room that a scan needs, without storing anything.
 
-use std::{collections::BTreeSet, io, path::Path};
+use std::{collections::BTreeSet, io};
 
 use covey_types::ContentId;
 use fastcdc::v2020::StreamCDC;
 
 use super::Scan;
 use crate::{
-    ContentError, ContentStore, FileProxy,
+    ContentError, ContentStore, ScanSource,
     disk::StatKind,
     file::{CHUNK_SIZE, MAX_INLINE},
     index::Class,
@@ -17,7 +17,7 @@ use crate::{
 };
 
 impl ContentStore {
-    /// Returns the bytes of files that [`put_data_through`](Self::put_data_through) would add to
+    /// Returns the bytes of files that [`scan_data`](Self::scan_data) would add to
     /// the store. Stops reading once they exceed `limit`.
     ///
     /// # Errors
@@ -25,13 +25,11 @@ impl ContentStore {
     /// See [`ContentError`].
     pub fn unstored_size(
         &self,
-        proxy: Option<&FileProxy>,
-        folder: &Path,
-        exclude: &[String],
+        source: ScanSource<'_>,
         last: Option<ContentId>,
         limit: u64,
     ) -> Result<u64, ContentError> {
-        let scan = Scan::through(proxy, self, folder, None, exclude, last)?;
+        let scan = Scan::of(self, source, None, last)?;
         let mut reader = RecordReader::new(self, &scan.previous_record);
         let (min, average, max) = CHUNK_SIZE;
         let mut new_chunks = BTreeSet::new();

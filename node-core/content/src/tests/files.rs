@@ -342,8 +342,9 @@ fn frozen_folder_is_snapshotted_at_one_instant() {
     let database = File::open(source.path().join("database")).unwrap();
     let expected = snapshot(&store, source.path());
 
-    let frozen =
-        store.freeze_data(None, &agent(), source.path(), &[], Some(expected.content)).unwrap();
+    let frozen = store
+        .freeze_data(&agent(), ScanSource::new(source.path()), Some(expected.content))
+        .unwrap();
     write(&source, "database", "overwritten");
     write(&source, "log", "second");
 

@@ -1,0 +1,161 @@
+//! Compares and combines parts of trees, with one leaf of each in memory.
+
+use std::{
+    collections::{BTreeSet, VecDeque},
+    path::Path,
+};
+
+use covey_types::ContentId;
+
+use crate::{
+    ContentError, ContentStore, StoredFolder,
+    builder::TreeBuilder,
+    index::Class,
+    page::{Child, Entry},
+    path::TreePath,
+};
+
+/// Reader of the entries of some leaves. It refuses invalid and repeated paths.
+pub(super) struct EntryCursor<'a> {
+    store: &'a ContentStore,
+    tree: ContentId,
+    leaves: VecDeque<Child>,
+    entries: VecDeque<Entry>,
+    /// Path of the entry that was loaded last.
+    last: TreePath,
+}
+
+impl<'a> EntryCursor<'a> {
+    /// Selects the leaves that may have entries at or below `scope`.
+    pub(super) fn around(
+        store: &'a ContentStore,
+        tree: ContentId,
+        scope: &TreePath,
+    ) -> Result<Self, ContentError> {
+        Self::new(store, tree, |first, next| {
+            (first <= scope || scope.contains(first)) && next.is_none_or(|next| next > scope)
+        })
+    }
+
+    /// Selects leaves by their first path, and that of the next leaf.
+    fn new(
+        store: &'a ContentStore,
+        tree: ContentId,
+        select: impl Fn(&TreePath, Option<&TreePath>) -> bool,
+    ) -> Result<Self, ContentError> {
+        let mut all = store.leaves(&store.root(tree)?)?.into_iter().peekable();
+        let mut leaves = VecDeque::new();
+        while let Some(leaf) = all.next() {
+            if select(&leaf.first, all.peek().map(|next| &next.first)) {
+                leaves.push_back(leaf);
+            }
+        }
+        Ok(Self { store, tree, leaves, entries: VecDeque::new(), last: TreePath::default() })
+    }
+
+    /// Skips the entries before `path`, and takes the one at that path.
+    pub(super) fn take(&mut self, path: &TreePath) -> Result<Option<Entry>, ContentError> {
+        while self.peek()?.is_some_and(|next| next <= path) {
+            if let Some(entry) = self.entries.pop_front().filter(|entry| entry.path == *path) {
+                return Ok(Some(entry));
+            }
+        }
+        Ok(None)
+    }
+
+    fn peek(&mut self) -> Result<Option<&TreePath>, ContentError> {
+        while self.entries.is_empty()
+            && let Some(leaf) = self.leaves.pop_front()
+        {
+            for entry in self.store.entries(&leaf)?.ok_or(ContentError::Missing(self.tree))? {
+                if entry.path <= self.last || !entry.path.is_valid() {
+                    return Err(entry.path.to_error());
+                }
+                self.last.clone_from(&entry.path);
+                self.entries.push_back(entry);
+            }
+        }
+        Ok(self.entries.front().map(|entry| &entry.path))
+    }
+
+    /// Returns the next path of either cursor.
+    fn next_path(&mut self, other: &mut Self) -> Result<Option<TreePath>, ContentError> {
+        Ok(self.peek()?.into_iter().chain(other.peek()?).min().cloned())
+    }
+}
+
+impl ContentStore {
+    /// Returns `true` if a tree has an entry at `path`.
+    ///
+    /// # Errors
+    ///
+    /// [`ContentError::Missing`] if a page is not here, and I/O errors.
+    pub fn has_path(&self, tree: ContentId, path: &Path) -> Result<bool, ContentError> {
+        Ok(self.entry_at(tree, &TreePath::from_path(path)?)?.is_some())
+    }
+
+    /// Returns the tree `base`, with `paths` as they are in `source`, or else without them. The
+    /// result is freed unless it is [kept](Self::keep) under a [guard](Self::guard) from before.
+    ///
+    /// # Errors
+    ///
+    /// [`ContentError::Missing`] if a page is not here, and I/O errors.
+    pub fn replace_paths(
+        &self,
+        base: ContentId,
+        paths: &[&str],
+        source: Option<ContentId>,
+    ) -> Result<StoredFolder, ContentError> {
+        let _guard = self.guard();
+        let scopes = paths.iter().map(|path| TreePath::from_path(path.as_ref()));
+        let scopes: Vec<TreePath> = scopes.collect::<Result<_, _>>()?;
+        let scope_of = |path: &TreePath| scopes.iter().position(|scope| scope.contains(path));
+
+        let mut outer = EntryCursor::new(self, base, |first, next| {
+            scope_of(first).is_none() || scope_of(first) != next.and_then(scope_of)
+        })?;
+        let mut inner = EntryCursor::new(self, source.unwrap_or(base), |_, _| source.is_some())?;
+
+        let mut tree = TreeBuilder::new(self, Class::Data);
+        while let Some(path) = outer.next_path(&mut inner)? {
+            let (kept, replacing) = (outer.take(&path)?, inner.take(&path)?);
+            let entry = if scope_of(&path).is_some() { replacing } else { kept };
+            entry.map_or(Ok(()), |entry| tree.push(entry, None))?;
+        }
+
+        let root = self.root(base)?;
+        Ok(tree.finish(root.agent, root.folder)?.0)
+    }
+
+    pub(super) fn entry_at(
+        &self,
+        tree: ContentId,
+        path: &TreePath,
+    ) -> Result<Option<Entry>, ContentError> {
+        EntryCursor::around(self, tree, path)?.take(path)
+    }
+
+    /// Passes each path at or below `scope` in which two trees differ to `visitor`, with the entries
+    /// of both. Leaves that the trees share are not read.
+    pub(super) fn visit_differences(
+        &self,
+        [old, new]: [ContentId; 2],
+        scope: &TreePath,
+        mut visitor: impl FnMut(&TreePath, Option<&Entry>, Option<&Entry>) -> Result<(), ContentError>,
+    ) -> Result<(), ContentError> {
+        let mut old = EntryCursor::around(self, old, scope)?;
+        let mut new = EntryCursor::around(self, new, scope)?;
+        let [old_ids, new_ids] = [&old, &new]
+            .map(|cursor| cursor.leaves.iter().map(|leaf| leaf.id).collect::<BTreeSet<_>>());
+        old.leaves.retain(|leaf| !new_ids.contains(&leaf.id));
+        new.leaves.retain(|leaf| !old_ids.contains(&leaf.id));
+
+        while let Some(path) = old.next_path(&mut new)? {
+            let (before, after) = (old.take(&path)?, new.take(&path)?);
+            if before != after && scope.contains(&path) {
+                visitor(&path, before.as_ref(), after.as_ref())?;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,221 @@
+//! Changes single entries of a place. Contents and attributes change through open files, so a link
+//! that takes the place of an entry leads nowhere.
+
+use std::{
+    fs::{File, Permissions},
+    io::{self, ErrorKind},
+    os::unix::fs::{PermissionsExt as _, fchown},
+    path::Path,
+    sync::Arc,
+    time::{Duration, UNIX_EPOCH},
+};
+
+use rustix::fs::{Mode, OFlags, XattrFlags};
+
+use super::{
+    EntryChange, SavedState,
+    access::{OpenPlace, descend, entry_below, open_name, stat_of, unless_vanished},
+};
+use crate::{
+    disk::{self, Place, Stat, StatKind},
+    page::Attributes,
+    path::{Bytes, TreePath},
+};
+
+/// Number of names that are tried for an entry that is in the way.
+const MAX_ASIDE_NAMES: u32 = 100;
+
+/// Applies a change, and returns the file that it opens.
+pub(super) fn apply(
+    open: &OpenPlace<'_>,
+    path: &TreePath,
+    change: EntryChange,
+) -> io::Result<Option<File>> {
+    let keeps_inode = matches!(change, EntryChange::Patch(_) | EntryChange::SetAttributes(_));
+    if !open.place.may_write(path) {
+        return Err(io::Error::other("Covey may not write there"));
+    }
+    if *path == open.place.key && !keeps_inode {
+        return Err(io::Error::other("it is write-protected, or has a second hard link"));
+    }
+
+    let entry = open.entry(path)?;
+    match change {
+        EntryChange::Patch(saved) => return open_to_patch(&entry, saved),
+        EntryChange::CreateFile => return make_way(&entry).and_then(|()| create(&entry)).map(Some),
+        EntryChange::Remove(saved) => remove(&entry, saved)?,
+        EntryChange::CreateFolder => {
+            if !entry.stat().is_ok_and(|stat| stat.kind == StatKind::Folder) {
+                make_way(&entry)?;
+                rustix::fs::mkdirat(&*entry.parent, &entry.name, Mode::RWXU)?;
+            }
+        }
+        EntryChange::CreateLink(target) => {
+            make_way(&entry)?;
+            disk::link(&target, &entry)?;
+        }
+        EntryChange::CreateHardLink(source) => {
+            let source = open.entry(&source)?;
+            if source.stat()?.kind != StatKind::File {
+                return Err(io::Error::other("the source of its hard link is no file"));
+            }
+            make_way(&entry)?;
+            entry.create_hard_link(&source)?;
+        }
+        EntryChange::SetAttributes(attributes) => set_attributes(&entry, &attributes)?,
+    }
+    Ok(None)
+}
+
+/// Opens a regular file for writing. A new one is private to the owner of its folder.
+pub(super) fn open_or_create(entry: &Place) -> io::Result<File> {
+    if let Some(stat) = unless_vanished(entry.stat())? {
+        if stat.kind != StatKind::File {
+            return Err(io::Error::other("it is a link, or no regular file"));
+        }
+        return open_name(&*entry.parent, &entry.name, OFlags::WRONLY);
+    }
+
+    let file = create(entry)?;
+    let owner = Stat::from_metadata(&entry.parent.dir_metadata()?).inode.map(|inode| inode.owner);
+    if_supported(fchown(&file, owner.map(|it| it.user), owner.map(|it| it.group)))?;
+    Ok(file)
+}
+
+/// Creates a folder and its parents durably, as an engine does for a bind mount.
+pub(super) fn create_folders(root: &File, path: &Path) -> io::Result<()> {
+    if let Some(parent) = path.parent()
+        && unless_vanished(descend(root, path))?.is_none()
+    {
+        create_folders(root, parent)?;
+        entry_below(root, path)?.create_folder()?;
+        descend(root, parent)?.sync_all()?;
+    }
+    Ok(())
+}
+
+fn create(entry: &Place) -> io::Result<File> {
+    open_name(&*entry.parent, &entry.name, OFlags::WRONLY | OFlags::CREATE | OFlags::EXCL)
+}
+
+fn remove(entry: &Place, saved: SavedState) -> io::Result<()> {
+    let Some(stat) = unless_vanished(entry.stat())? else { return Ok(()) };
+    check_saved(&stat, saved)?;
+
+    let result =
+        if saved == SavedState::Folder { entry.remove_folder() } else { entry.remove_file() };
+    match result {
+        Err(error) if error.kind() == ErrorKind::DirectoryNotEmpty => Ok(()),
+        result => result,
+    }
+}
+
+fn open_to_patch(entry: &Place, saved: SavedState) -> io::Result<Option<File>> {
+    use ErrorKind::{ExecutableFileBusy, PermissionDenied};
+
+    check_saved(&entry.stat()?, saved)?;
+    let file = match open_name(&*entry.parent, &entry.name, OFlags::WRONLY) {
+        Err(error) if matches!(error.kind(), PermissionDenied | ExecutableFileBusy) => {
+            return Ok(None);
+        }
+        result => result?,
+    };
+    let stat = stat_of(&file)?;
+    check_saved(&stat, saved)?;
+
+    // Another hard link may lie outside of the place.
+    if stat.has_hard_links() {
+        return Ok(None);
+    }
+    if stat.mode & Attributes::SET_ID_BITS != 0 {
+        file.set_permissions(Permissions::from_mode(stat.mode & !Attributes::SET_ID_BITS))?;
+    }
+    Ok(Some(file))
+}
+
+fn check_saved(stat: &Stat, saved: SavedState) -> io::Result<()> {
+    let state = match stat.kind {
+        StatKind::Folder => Some(SavedState::Folder),
+        StatKind::Link => Some(SavedState::Link),
+        StatKind::File => Some(SavedState::File { size: stat.size, modified: Some(stat.modified) }),
+        StatKind::Special => None,
+    };
+    if state == Some(saved) {
+        Ok(())
+    } else {
+        Err(io::Error::other("another program is changing it"))
+    }
+}
+
+/// Renames an entry that is in the way of a new one. No snapshot has it, or it would be gone by now.
+fn make_way(entry: &Place) -> io::Result<()> {
+    if unless_vanished(entry.stat())?.is_none() {
+        return Ok(());
+    }
+
+    for number in 1..=MAX_ASIDE_NAMES {
+        let name = entry.name.with_added_extension(format!("before-restore-{number}"));
+        let aside = Place { parent: Arc::clone(&entry.parent), name, path: entry.path.clone() };
+        if unless_vanished(aside.stat())?.is_none() {
+            return entry.rename(&aside);
+        }
+    }
+    Err(ErrorKind::AlreadyExists.into())
+}
+
+fn set_attributes(entry: &Place, attributes: &Attributes) -> io::Result<()> {
+    if entry.stat()?.kind == StatKind::Link {
+        let result = attributes.owner.map_or(Ok(()), |owner| disk::change_owner(entry, owner));
+        return if_supported(result);
+    }
+
+    let file = open_name(&*entry.parent, &entry.name, OFlags::RDONLY)?;
+    let stat = stat_of(&file)?;
+    if stat.kind == StatKind::Special || stat.has_hard_links() {
+        return Err(io::Error::other("another program is changing it"));
+    }
+
+    let present_owner = stat.inode.map(|inode| inode.owner);
+    if let Some(owner) = attributes.owner.filter(|owner| Some(*owner) != present_owner) {
+        if_supported(fchown(&file, Some(owner.user), Some(owner.group)))?;
+    }
+    set_extended(&file, &disk::extended_attributes(&entry.pinned_path())?, &attributes.extended)?;
+    if_supported(file.set_permissions(Permissions::from_mode(attributes.mode & 0o7777)))?;
+
+    let time = attributes.modified.and_then(|time| u64::try_from(time).ok());
+    time.map_or(Ok(()), |time| {
+        if_supported(file.set_modified(UNIX_EPOCH + Duration::from_nanos(time)))
+    })
+}
+
+/// Sets the extended attributes, except those that confer privileges, such as file capabilities.
+fn set_extended(
+    file: &File,
+    present: &[(Bytes, Bytes)],
+    desired: &[(Bytes, Bytes)],
+) -> io::Result<()> {
+    let is_plain = |(name, _): &&(Bytes, Bytes)| {
+        !name.0.starts_with(b"security.") && !name.0.starts_with(b"trusted.")
+    };
+
+    for (name, _) in present.iter().filter(is_plain).filter(|pair| !desired.contains(pair)) {
+        if_supported(rustix::fs::fremovexattr(file, &*name.0).map_err(io::Error::from))?;
+    }
+    for (name, value) in desired.iter().filter(is_plain).filter(|pair| !present.contains(pair)) {
+        let result = rustix::fs::fsetxattr(file, &*name.0, &value.0, XattrFlags::empty());
+        if_supported(result.map_err(io::Error::from))?;
+    }
+    Ok(())
+}
+
+/// Ignores the refusal of an attribute that a file system such as exFAT, or a user namespace, lacks.
+fn if_supported(result: io::Result<()>) -> io::Result<()> {
+    use ErrorKind::{InvalidInput, PermissionDenied, Unsupported};
+
+    match result {
+        Err(error) if matches!(error.kind(), InvalidInput | PermissionDenied | Unsupported) => {
+            Ok(())
+        }
+        result => result,
+    }
+}
