@@ -3,13 +3,16 @@
 //!
 //! Each agent has a directory with its data folder, its catalog, and the staged files of a
 //! snapshot. The data folder is replaced by renaming the staged files. Staged files may be deleted
-//! at any time.
+//! at any time. Parts of a data folder may lie elsewhere on the computer: see `places`.
 
 mod access;
 mod adoption;
+mod attachment;
 mod closed;
+mod edits;
 mod links;
 mod loading;
+mod places;
 mod replacement;
 mod shedding;
 mod snapshots;
@@ -27,11 +30,13 @@ use covey_content::{ContentError, ContentStore, EvictionGuard, LinkSearch, Store
 use covey_os::{folder::create_private, volume, writers};
 use covey_types::{
     ContentId, Name, NodeId, Wall,
-    agent::{Catalog, DataOutcome, DataSnapshot, DataStart, SnapshotCause, SnapshotFiles, Version},
+    agent::{Catalog, DataOutcome, DataSnapshot, DataStart, Project, SnapshotCause, SnapshotFiles, Version},
 };
 use parking_lot::{Mutex, RwLock};
 
-pub(crate) use self::access::{FileOwners, ProxySource};
+pub use self::places::PlaceGrant;
+use self::places::{FolderRequest, crash_point};
+pub(crate) use self::{access::{FileOwners, ProxySource}, places::{ContainerCheck, data_sources}};
 
 /// Data folders of this node; all methods block, except those that only read a catalog.
 #[derive(Debug)]
@@ -43,6 +48,7 @@ pub(crate) struct DataFolders {
     wall: fn() -> Wall,
     /// Proxy for files of other users; `None` if the node may access them itself.
     proxy: Option<Box<dyn ProxySource>>,
+    container_check: ContainerCheck,
     agents: Mutex<BTreeMap<Name, Arc<AgentEntry>>>,
     /// Numbers of snapshots that were deleted for room, and are not reported yet.
     shed_counts: Mutex<BTreeMap<Name, u64>>,
@@ -56,7 +62,7 @@ struct AgentEntry {
     folder: Mutex<FolderUse>,
     /// Held while the staged files change.
     staging: Mutex<()>,
-    /// Held while the catalog is written.
+    /// Held while the catalog or the record of places is written.
     writing: Mutex<()>,
     links: Mutex<LinkSearch>,
     /// Catalog as it is on the disk.
@@ -110,6 +116,7 @@ impl DataFolders {
         root: &Path,
         content: ContentStore,
         proxy: Option<Box<dyn ProxySource>>,
+        container_check: ContainerCheck,
     ) -> Self {
         // The path must be absolute, because programs have other working folders.
         let root = std::path::absolute(root).unwrap_or_else(|_| root.to_owned());
@@ -119,6 +126,7 @@ impl DataFolders {
             node,
             wall,
             proxy,
+            container_check,
             agents: Mutex::default(),
             shed_counts: Mutex::default(),
             missing: Mutex::default(),
@@ -180,16 +188,28 @@ impl DataFolders {
         name: &Name,
         start: &DataStart,
         exclude: &[String],
-        owners: FileOwners,
+        project: Option<&Project>,
     ) -> io::Result<DataOutcome> {
         if self.load_if_missing(name)? {
             return Err(io::Error::other("it has appeared since this start was planned"));
         }
 
         let agent_entry = self.agent_entry(name);
-        let path = self.agent_path(name);
         let mut folder = agent_entry.folder.lock();
+        let owners = if project.is_some() { FileOwners::Containers } else { FileOwners::Node };
+        let request = FolderRequest { start, exclude, owners };
         self.expect_owners(name, owners)?;
+
+        self.select_places(name, &mut folder, request, project.unwrap_or(&Project::default()))?;
+        let outcome = self.open_folder(name, &mut folder, request)?;
+        folder.has_instance = true;
+        Ok(outcome)
+    }
+
+    /// Does the same as [`Self::open`] with the present places, and without an instance.
+    fn open_folder(&self, name: &Name, folder: &mut FolderUse, request: FolderRequest<'_>) -> io::Result<DataOutcome> {
+        let FolderRequest { start, exclude, .. } = request;
+        let path = self.agent_path(name);
         let has_files = self.folder_exists(name)? && path.join(FILES).is_dir();
         // First reconciles the catalog with the presence of the folder on the disk.
         self.update(name, |catalog| match (&catalog.folder, has_files) {
@@ -203,7 +223,7 @@ impl DataFolders {
         if has_files && !self.catalog(name).has_folder_for(start) {
             // Changes that this snapshot finds may turn the folder into a descendant of `start`.
             let context = SnapshotContext::without_instance(SnapshotCause::Stopped);
-            self.snapshot(name, &mut folder, context)?;
+            self.snapshot(name, folder, context)?;
         }
 
         let old_catalog = self.catalog(name);
@@ -217,11 +237,11 @@ impl DataFolders {
                 // Keeps the files as the earlier version left them. After a failure the folder counts
                 // as behind, and the program still has its files.
                 let context = SnapshotContext::without_instance(SnapshotCause::Stopped);
-                let _reported_later = self.snapshot(name, &mut folder, context);
+                let _reported_later = self.snapshot(name, folder, context);
             } else if start.trial.is_some() {
                 // A failed trial returns to the last snapshot, which may lack changes made by hand.
                 let context = SnapshotContext::without_instance(SnapshotCause::Stopped);
-                self.snapshot(name, &mut folder, context)?;
+                self.snapshot(name, folder, context)?;
             }
             let result = self.update(name, open);
             if old_catalog.folder.as_ref().is_some_and(|folder| folder.is_open()) {
@@ -232,29 +252,45 @@ impl DataFolders {
                 result?;
             }
         } else {
-            self.check_replaceable(name)?;
-            let _staging = agent_entry.staging.lock();
-            let content = start.snapshot.as_ref().map(|snapshot| snapshot.files.content);
-            self.write_staged(name, content)?;
-            self.restore_owners(name, content, owners)?;
-            if has_files {
-                self.check_saved(name, &mut folder)?;
-            }
-            self.stash_unsaved(name, exclude)?;
-            // After a crash between the two renames, the catalog names a missing folder.
-            // `load_catalogs` repairs that.
-            self.remove(&path.join(DISCARDED))?;
-            rename_away(&path, FILES)?;
-            self.update(name, open)?;
-            fs::rename(path.join(STAGED), path.join(FILES))?;
-            covey_os::folder::sync(&path)?;
-            folder.scanned = content;
-            self.remove(&path.join(DISCARDED))?;
-            self.reset_owners(name, owners)?;
+            self.replace_folder(name, folder, request, open)?;
         }
         self.unstash(name, start.set)?;
-        folder.has_instance = true;
         Ok(outcome)
+    }
+
+    /// Replaces the files of a folder that was just snapshotted, and records that by `commit`.
+    fn replace_folder(&self, name: &Name, folder: &mut FolderUse, request: FolderRequest<'_>, commit: impl FnOnce(&mut Catalog)) -> io::Result<()> {
+        let FolderRequest { start, exclude, owners } = request;
+        let (agent_entry, path) = (self.agent_entry(name), self.agent_path(name));
+        self.check_unedited(name)?;
+        self.check_replaceable(name)?;
+
+        let _guard = self.guard();
+        let staging = agent_entry.staging.lock();
+        let content = start.snapshot.as_ref().map(|snapshot| snapshot.files.content);
+        self.write_staged(name, content)?;
+        self.restore_owners(name, content, owners)?;
+        if path.join(FILES).is_dir() {
+            self.check_saved(name, folder)?;
+        }
+        if let Some(snapshot) = &start.snapshot {
+            self.write_places(name, folder, snapshot, exclude)?;
+        }
+
+        // After a crash between the two renames, the catalog names a missing folder.
+        // `load_catalogs` or `repair_places` repairs that.
+        self.stash_unsaved(name, exclude)?;
+        self.remove(&path.join(DISCARDED))?;
+        rename_away(&path, FILES)?;
+        self.update(name, commit)?;
+        fs::rename(path.join(STAGED), path.join(FILES))?;
+        covey_os::folder::sync(&path)?;
+        folder.scanned = content;
+        drop(staging);
+
+        self.repair_places(name)?;
+        self.remove(&path.join(DISCARDED))?;
+        self.reset_owners(name, owners)
     }
 
     /// Checks that nothing has written to the folder since its last snapshot, or still does. Staging
@@ -272,7 +308,7 @@ impl DataFolders {
     }
 
     /// Turns a closed folder into the staged files, provided that it still equals `version`,
-    /// and that [`Self::check_unused`] passes.
+    /// and that [`Self::check_unused`] passes. A folder with places loses their grants instead.
     pub(crate) fn retire(&self, name: &Name, version: &Version) -> io::Result<()> {
         let agent_entry = self.agent_entry(name);
         let path = self.agent_path(name);
@@ -282,11 +318,15 @@ impl DataFolders {
             catalog
                 .folder
                 .as_ref()
-                .is_some_and(|record| !record.is_open() && record.version == *version)
+                .is_some_and(|record| (!record.is_open() || self.has_grants(name)) && record.version == *version)
         };
         if folder.has_instance || !can_retire() || self.check_unused(name).is_err() {
             return Ok(());
         }
+        if self.has_grants(name) {
+            return self.end_grants(name, &mut folder);
+        }
+
         self.snapshot(
             name,
             &mut folder,
@@ -352,7 +392,7 @@ impl DataFolders {
         if self.catalog(name).folder.as_ref().is_some_and(|folder| folder.is_open()) {
             return Ok(());
         }
-        let needed_bytes = if staged_path.is_dir() { 0 } else { files.size };
+        let needed_bytes = if staged_path.is_dir() || self.has_grants(name) { 0 } else { files.size };
         let has_room = |needed_bytes: u64| {
             let room = volume::usable_room(&self.root);
             room.is_none_or(|(free, total)| {
@@ -398,6 +438,7 @@ impl DataFolders {
             return Ok(old_catalog);
         }
         catalog.revision += 1;
+        catalog.has_originals = self.has_grants(name);
         self.name_links(name, &old_catalog, &mut catalog);
         let owner = owner_of(name);
         let old_trees = snapshot_trees(&old_catalog);
@@ -417,7 +458,9 @@ impl DataFolders {
         if all_trees != old_trees {
             self.content.keep(&owner, &all_trees).map_err(io::Error::other)?;
         }
+        crash_point();
         volume::replace(&path.join(CATALOG), &serde_json::to_vec(&catalog)?)?;
+        crash_point();
         let catalog = Arc::new(catalog);
         *agent_entry.catalog.write() = Arc::clone(&catalog);
         if all_trees.iter().any(|content| !new_trees.contains(content))
@@ -428,7 +471,7 @@ impl DataFolders {
         Ok(catalog)
     }
 
-    /// Makes the staged files equal to `content`, or empty.
+    /// Makes the staged files equal to `content` without its places, or empty.
     fn write_staged(&self, name: &Name, content: Option<ContentId>) -> io::Result<()> {
         let staged_path = self.agent_path(name).join(STAGED);
         if content.is_none() {
@@ -436,6 +479,9 @@ impl DataFolders {
         }
         create_private(&staged_path)?;
         let Some(content) = content else { return Ok(()) };
+
+        let _guard = self.guard();
+        let content = self.own_part(name, content)?;
         self.reclaiming(&staged_path, || match self.content.update_folder(content, &staged_path) {
             Err(error @ ContentError::Missing(_)) => {
                 Err(io::Error::new(io::ErrorKind::InvalidData, error))

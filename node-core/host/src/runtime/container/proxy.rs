@@ -1,8 +1,8 @@
 //! Container that runs the [`FileProxy`] of a node without root.
 //!
 //! The engine lends the rights that the node lacks. The container has an empty image, and runs the
-//! guard of the node with the libraries of the computer. It sees the data folders and no network, and
-//! ends with the node.
+//! guard of the node with the libraries of the computer. It sees the data folders, the folders that
+//! the node sends, and no network. It ends with the node.
 
 use std::{
     fs, io,
@@ -35,7 +35,7 @@ use crate::{
 };
 
 /// Name of an image without files.
-const EMPTY_IMAGE: &str = "localhost/covey-empty";
+pub(super) const EMPTY_IMAGE: &str = "localhost/covey-empty";
 /// Tar archive without files: two blocks of zeros.
 const EMPTY_ARCHIVE: &[u8] = &[0; 1_024];
 /// Places of the dynamic linker and of libraries, also under Nix and Guix.
@@ -108,9 +108,10 @@ impl ProxyContainer {
                 "Binds": binds,
                 "NetworkMode": "none",
                 "CapDrop": ["ALL"],
-                "CapAdd": ["CHOWN", "DAC_OVERRIDE", "FOWNER", "FSETID"],
-                // SELinux would keep the container from the files of the computer.
-                "SecurityOpt": ["label=disable"],
+                // The last one shows which files the processes of other users have open.
+                "CapAdd": ["CHOWN", "DAC_OVERRIDE", "FOWNER", "FSETID", "SYS_PTRACE"],
+                // SELinux and AppArmor would keep the container from the files of the computer.
+                "SecurityOpt": ["label=disable", "apparmor=unconfined"],
             },
         })
     }
@@ -135,10 +136,11 @@ impl ProxySource for ProxyContainer {
 }
 
 impl Engine {
-    async fn ensure_empty_image(&self) -> Result<(), EngineError> {
+    pub(super) async fn ensure_empty_image(&self) -> Result<(), EngineError> {
         match self.call(Method::GET, &format!("/images/{EMPTY_IMAGE}/json"), None).await {
             Err(EngineError::Missing(_)) => {
-                self.upload(&format!("/images/create?fromSrc=-&repo={EMPTY_IMAGE}"), EMPTY_ARCHIVE)
+                let path = format!("/images/create?fromSrc=-&repo={EMPTY_IMAGE}");
+                self.upload(Method::POST, &path, bytes::Bytes::from_static(EMPTY_ARCHIVE))
                     .await
             }
             result => result.map(drop),

@@ -69,6 +69,11 @@ impl DataFolders {
         }
     }
 
+    /// Returns the proxy, if the node needs one for files of other users.
+    pub(super) fn running_proxy(&self) -> io::Result<Option<FileProxy>> {
+        self.proxy.as_ref().map(|proxy| proxy.running(&self.root)).transpose()
+    }
+
     /// Records durably that containers are about to write to the folder. Fails if the node could not
     /// take snapshots of their files.
     pub(super) fn expect_owners(&self, name: &Name, owners: FileOwners) -> io::Result<()> {
@@ -95,6 +100,8 @@ impl DataFolders {
         let staged = self.agent_path(name).join(STAGED);
         match (owners, content) {
             (FileOwners::Containers, Some(content)) => {
+                let _guard = self.guard();
+                let content = self.own_part(name, content)?;
                 proxy.restore_owners(&self.content, content, &staged).map_err(io::Error::other)
             }
             (FileOwners::Containers, None) => Ok(()),

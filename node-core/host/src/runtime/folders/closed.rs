@@ -34,12 +34,13 @@ impl DataFolders {
 
         // An absent disk or container engine is no sign of a change.
         let path = self.path(name);
-        if folder.has_instance || !path.is_dir() || self.proxy_for(name).is_err() {
+        let is_absent = || self.proxy_for(name).is_err() || self.places(name).is_err() || !(path.is_dir() || self.has_grants(name));
+        if folder.has_instance || is_absent() {
             return false;
         }
 
         let files = self.scan_folder(name, &mut folder);
         let is_saved = !state.is_behind && files.is_ok_and(|files| catalog.is_unchanged(&files));
-        !is_saved && writers::check_none_in(&path).is_ok()
+        !is_saved && writers::check_none_in(&path).is_ok() && self.check_places_unused(name).is_ok()
     }
 }

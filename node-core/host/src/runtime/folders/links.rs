@@ -12,7 +12,8 @@ const MAX_LINKS: usize = 5;
 const MAX_PATH_LEN: usize = 80;
 
 impl DataFolders {
-    /// Names the links in the snapshots that this node has taken since `old_catalog`.
+    /// Names the links in the snapshots that this node has taken since `old_catalog`. Disks that are
+    /// mounted within places count as links.
     pub(super) fn name_links(&self, name: &Name, old_catalog: &Catalog, catalog: &mut Catalog) {
         let agent_entry = self.agent_entry(name);
         let mut search = agent_entry.links.lock();
@@ -29,7 +30,8 @@ impl DataFolders {
                 continue;
             }
             match search.outward_links(&self.content, snapshot.files.content, &self.path(name)) {
-                Ok(links) => {
+                Ok(mut links) => {
+                    links.extend(self.inner_mounts(name));
                     snapshot.outward_links = links.iter().take(MAX_LINKS).map(label).collect();
                 }
                 Err(error) => {

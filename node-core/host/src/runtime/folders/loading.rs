@@ -68,7 +68,9 @@ impl DataFolders {
     fn load_catalog(&self, name: &Name) {
         let Some(mut catalog) = self.read_catalog(name) else { return };
 
-        catalog.folder.take_if(|_| matches!(self.folder_exists(name), Ok(false)));
+        // Places keep their version, and `repair_places` restores the rest of their folder.
+        let is_gone = matches!(self.folder_exists(name), Ok(false)) && !self.has_grants(name);
+        catalog.folder.take_if(|_| is_gone);
         catalog.after_restart();
         if !catalog.snapshots.is_empty() && self.content.lacks_owner(&owner_of(name)) {
             tracing::warn!(agent = %name, "content store has lost all snapshots");

@@ -64,7 +64,7 @@ impl DataFolders {
     ) -> io::Result<()> {
         let agent_entry = self.agent_entry(name);
         let _guard = self.guard();
-        let folder = agent_entry.folder.lock();
+        let mut folder = agent_entry.folder.lock();
         if folder.has_instance {
             return Err(io::Error::other(format!("{name} has started again")));
         }
@@ -78,6 +78,12 @@ impl DataFolders {
         }
         let files = files_of(self.content.put_as_data(name, content).map_err(io::Error::other)?);
 
+        let is_in_place = self.has_grants(name)
+            && self.catalog(name).folder.as_ref().is_some_and(|own| own.version.set == base.set);
+        if is_in_place {
+            self.check_writable(name, &mut folder, replacement, files.content)?;
+        }
+
         // Files that do not fit on the disk must fail the replacement, and not every later start.
         if self.path(name).is_dir() {
             let _staging = agent_entry.staging.lock();
@@ -88,7 +94,17 @@ impl DataFolders {
         }
 
         let capture = self.capture(files, SnapshotContext::without_instance(replacement.cause))?;
-        self.update(name, |catalog| catalog.replace(self.node, base, replacement, &capture))
-            .map(drop)
+        let catalog = self.update(name, |catalog| catalog.replace(self.node, base, replacement, &capture))?;
+
+        // People look into their own folders, also while the stack is stopped.
+        let start = DataStart {
+            snapshot: catalog.snapshots.last().cloned(),
+            conflicts: base.conflicts.clone(),
+            ..DataStart::empty(base.set)
+        };
+        if is_in_place && let Err(error) = self.write_closed(name, &mut folder, &start) {
+            tracing::warn!(agent = %name, %error, "restored files are written at the next start");
+        }
+        Ok(())
     }
 }

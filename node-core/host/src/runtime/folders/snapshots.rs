@@ -2,14 +2,14 @@
 
 use std::{io, path::Path};
 
-use covey_content::{ContentError, ContentStore, FileProxy, FrozenFolder};
+use covey_content::{ContentError, ContentStore, FrozenFolder, OutsidePlace, ScanSource};
 use covey_os::{clock, entropy};
 use covey_types::{
     ContentId, DurationExt as _, Name, Wall,
     agent::{Capture, Catalog, Holder, SnapshotCause, SnapshotFiles},
 };
 
-use super::{DataFolders, FolderUse, SnapshotContext, files_of};
+use super::{DataFolders, FolderUse, SnapshotContext, files_of, places::STAMPS};
 
 impl DataFolders {
     /// Stores the files of the folder, without recording a snapshot.
@@ -21,7 +21,7 @@ impl DataFolders {
     pub(crate) fn freeze(&self, name: &Name) -> io::Result<FrozenFolder> {
         let agent_entry = self.agent_entry(name);
         let folder = agent_entry.folder.lock();
-        self.read_folder(name, &folder, ContentStore::freeze_data)
+        self.read_folder(name, folder.scanned, ContentStore::freeze_data)
     }
 
     /// Completes a scan after [`freeze`](Self::freeze). If the store is full by now, the next scan makes
@@ -46,6 +46,10 @@ impl DataFolders {
         context: SnapshotContext,
     ) -> io::Result<()> {
         let capture = self.capture(files, context)?;
+        if self.record_edits(name, &capture)? {
+            return Ok(());
+        }
+
         let former = self.catalog(name).folder_snapshot().map(|snapshot| snapshot.files);
         // Windows does not keep the modes of a snapshot.
         let is_chmod = cfg!(unix)
@@ -99,7 +103,7 @@ impl DataFolders {
         folder: &mut FolderUse,
         context: SnapshotContext,
     ) -> io::Result<()> {
-        if !self.folder_exists(name)? {
+        if !self.folder_exists(name)? && !self.has_grants(name) {
             return self.update(name, |catalog| catalog.folder = None).map(drop);
         }
         let _guard = self.guard();
@@ -114,9 +118,15 @@ impl DataFolders {
         name: &Name,
         folder: &mut FolderUse,
     ) -> io::Result<SnapshotFiles> {
-        let summary = self.read_folder(name, folder, ContentStore::put_data_through)?;
+        self.repair_places(name)?;
+        let summary = self.read_folder(name, folder.scanned, ContentStore::scan_data)?;
         folder.scanned = Some(summary.content);
         Ok(files_of(summary))
+    }
+
+    /// Stores the files of a folder whose places are partly written. The result must be no snapshot.
+    pub(super) fn scan_unrepaired(&self, name: &Name, last: ContentId) -> io::Result<ContentId> {
+        Ok(self.read_folder(name, Some(last), ContentStore::scan_data)?.content)
     }
 
     /// Reads the folder into the store with `read`. While the store is full, deletes old snapshots
@@ -124,27 +134,26 @@ impl DataFolders {
     fn read_folder<T>(
         &self,
         name: &Name,
-        folder: &FolderUse,
-        read: impl Fn(
-            &ContentStore,
-            Option<&FileProxy>,
-            &Name,
-            &Path,
-            &[String],
-            Option<ContentId>,
-        ) -> Result<T, ContentError>,
+        scanned: Option<ContentId>,
+        read: impl Fn(&ContentStore, &Name, ScanSource<'_>, Option<ContentId>) -> Result<T, ContentError>,
     ) -> io::Result<T> {
-        let path = self.path(name);
-        let catalog = self.catalog(name);
-        let last =
-            folder.scanned.or(catalog.folder_snapshot().map(|snapshot| snapshot.files.content));
-        let last = last.filter(|_| !is_on_tmpfs(&path));
-        let proxy = self.proxy_for(name)?;
-        let measure = |limit| {
-            self.content.unstored_size(proxy.as_ref(), &path, &catalog.exclude, last, limit)
+        let (path, catalog) = (self.path(name), self.catalog(name));
+        let (proxy, places) = (self.proxy_for(name)?, self.places(name)?);
+        let has_stamps = !is_on_tmpfs(&path) && !places.iter().map(OutsidePlace::path).any(is_on_tmpfs);
+        let last = scanned.or(catalog.folder_snapshot().map(|snapshot| snapshot.files.content));
+        let last = last.filter(|_| has_stamps);
+
+        let stamp_file = self.agent_path(name).join(STAMPS);
+        let source = ScanSource {
+            exclude: &catalog.exclude,
+            proxy: proxy.as_ref(),
+            places: &places,
+            stamp_file: (has_stamps && !places.is_empty()).then_some(&*stamp_file),
+            ..ScanSource::new(&path)
         };
+        let measure = |limit| self.content.unstored_size(source, last, limit);
         loop {
-            match read(&self.content, proxy.as_ref(), name, &path, &catalog.exclude, last) {
+            match read(&self.content, name, source, last) {
                 Err(error)
                     if error.is_full()
                         && self.shed_history(measure).map_err(io::Error::other)? => {}

@@ -21,12 +21,13 @@ const MAX_SIZE: u64 = 1 << 20;
 pub(super) struct VolumeRecord(pub(super) BTreeMap<String, BTreeMap<String, String>>);
 
 impl VolumeRecord {
-    /// Makes this the record of the data `folder`. `project` mounts its volumes already. Blocks.
+    /// Makes this the record of the data `folder`. `project` mounts its volumes already, and
+    /// the paths `granted` lie in place. Blocks.
     ///
     /// # Errors
     ///
     /// A service would not find the files of a volume in the former record, which then stays.
-    pub(super) fn update(&self, folder: &Path, project: &Project) -> Result<(), ProgramStartError> {
+    pub(super) fn update(&self, folder: &Path, granted: &[String], project: &Project) -> Result<(), ProgramStartError> {
         let file = folder.join(FILE_NAME);
         let former = Self::read(&file)?;
         if former == *self || former.volumes().chain(self.volumes()).next().is_none() {
@@ -36,10 +37,12 @@ impl VolumeRecord {
         let parent = folder.join(Project::VOLUMES_FOLDER);
         self.check_new_volumes(&former, project)?;
         for (service, path, name) in former.volumes() {
+            let is_granted = granted.contains(&format!("{}/{name}", Project::VOLUMES_FOLDER));
+            let own_parent = (!is_granted).then_some(&*parent);
             if *name == Mount::anonymous_name(service, path)
                 && !project.data_volumes().contains(name.as_str())
-                && has_files(&parent.join(name))
-                && let Some(user) = former.deprived_service(project, &parent, service, path)
+                && (is_granted || has_files(&parent.join(name)))
+                && let Some(user) = former.deprived_service(project, own_parent, service, path)
             {
                 return Err(ProgramStartError::CannotRun(format!(
                     "the service {user} would no longer find the files in {path}: give it the \
@@ -102,11 +105,12 @@ impl VolumeRecord {
     }
 
     /// Returns the service that continues `service` without its volume at `path`; `None` if the
-    /// service is removed, or a new named volume adopts the files. `parent` contains the volumes.
+    /// service is removed, or a new named volume adopts the files. `parent` contains the volume;
+    /// it is `None` for a volume of the engine, which cannot be renamed.
     fn deprived_service<'a>(
         &self,
         project: &'a Project,
-        parent: &Path,
+        parent: Option<&Path>,
         service: &'a str,
         path: &str,
     ) -> Option<&'a str> {
@@ -118,7 +122,7 @@ impl VolumeRecord {
 
         if project.services.contains_key(service) {
             let is_adopted = source_in(service)
-                .is_some_and(|name| project.is_data_volume(name) && !parent.join(name).exists());
+                .is_some_and(|name| project.is_data_volume(name) && parent.is_some_and(|parent| !parent.join(name).exists()));
             return (!is_adopted).then_some(service);
         }
         let mut names = project.services.keys().map(String::as_str);
@@ -168,14 +172,14 @@ mod tests {
             let former: VolumeRecord =
                 from_value(json!({ "db": { "/data": "db.data", "/b": "db.b" }, "web": {} }))
                     .unwrap();
-            former.update(folder.path(), &Project::default()).unwrap();
+            former.update(folder.path(), &[], &Project::default()).unwrap();
             for path in ["db.data/rows", "db.b", "used"] {
                 fs::create_dir_all(folder.path().join("volumes").join(path)).unwrap();
             }
             let project = json!({ "services": { service: { "volumes": volumes } } });
 
             let result =
-                VolumeRecord::default().update(folder.path(), &from_value(project).unwrap());
+                VolumeRecord::default().update(folder.path(), &[], &from_value(project).unwrap());
 
             assert_eq!(result.is_ok(), is_accepted, "{service} {volumes:?}");
         }

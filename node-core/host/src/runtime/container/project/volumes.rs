@@ -8,16 +8,17 @@ use std::{
 
 use covey_os::folder;
 use covey_types::{
-    Name,
+    Name, NodeId,
     agent::{AgentSpec, Mount, Project, ProjectService},
 };
 use hyper::Method;
 use serde_json::json;
 use tokio::{fs, task};
 
-use super::request;
+use super::mount_sources::MountSources;
 use crate::runtime::{
-    container::engine::{Engine, EngineError, NODE_LABEL},
+    container::writers::WriterScope,
+    container::{engine::{Engine, EngineError, NODE_LABEL}, mount_survey},
     lifecycle::ProgramStartError,
     programs::Programs,
 };
@@ -29,15 +30,25 @@ const DRAFT: &str = ".new";
 pub(super) fn writes_data(project: &Project, service: &ProjectService) -> bool {
     let mut mounts = service.volumes.iter().map(|volume| Mount::parse(volume));
     project.standalone
-        || mounts.any(|mount| project.is_data_volume(mount.source) && !mount.is_read_only)
+        || mounts.any(|mount| project.data_path(mount.source).is_some() && !mount.is_read_only)
 }
 
-/// Checks that this computer has the paths and external volumes of a project. The engine would
-/// create empty ones.
+/// Checks that the computer `node` has the disks, shares, paths and engine volumes of a project that
+/// are not data. The engine would create empty ones.
 pub(super) async fn check_computer(
     engine: &Engine,
     project: &Project,
+    node: NodeId,
 ) -> Result<(), ProgramStartError> {
+    for requirement in project.mount_requirements() {
+        if requirement.applies_to(node)
+            && let Some(cause) = mount_survey::check(&requirement).await
+        {
+            return Err(ProgramStartError::CannotRun(cause));
+        }
+    }
+    engine.create_share_volumes(project).await?;
+
     let missing =
         |what: &str| ProgramStartError::CannotRun(format!("there is no {what} on this computer"));
     let paths: Vec<&str> = project.node_paths().collect();
@@ -47,7 +58,12 @@ pub(super) async fn check_computer(
             return Err(missing(path));
         }
     }
-    for name in &project.external_volumes {
+
+    for source in project.mount_sources() {
+        if source.starts_with('/') || project.is_data_volume(source) {
+            continue;
+        }
+        let name = project.engine_source(source);
         match engine.call(Method::GET, &format!("/volumes/{name}"), None).await {
             Ok(_) => {}
             Err(EngineError::Missing(_)) => return Err(missing(&format!("volume {name}"))),
@@ -61,8 +77,9 @@ pub(super) async fn check_computer(
 pub(super) async fn check_writers(
     engine: &Engine,
     spec: &AgentSpec,
+    node: NodeId,
 ) -> Result<(), ProgramStartError> {
-    match engine.other_writer(spec).await?.map(|writer| writer.text) {
+    match engine.other_writer(spec, WriterScope::of(spec, node)).await?.map(|writer| writer.text) {
         None => Ok(()),
         Some(conflict) if spec.is_pinned() => Err(ProgramStartError::CannotRun(conflict)),
         // The agent must not go to another computer, which has the same files but sees no writer.
@@ -70,13 +87,14 @@ pub(super) async fn check_writers(
     }
 }
 
-/// Creates the volumes that the data folder lacks, and returns the folder that contains them.
+/// Creates the volumes that the data folder lacks, and returns the sources of all data mounts.
 pub(super) async fn prepare(
     programs: &Programs,
     engine: &Engine,
     agent: &Name,
     project: &Project,
-) -> Result<PathBuf, ProgramStartError> {
+) -> Result<MountSources, ProgramStartError> {
+    let sources = find_sources(programs, agent, project).await?;
     let parent = programs.folders.path(agent).join(Project::VOLUMES_FOLDER);
     if programs.folders.catalog(agent).trial.is_some() {
         let (parent, project) = (parent.clone(), project.clone());
@@ -87,6 +105,9 @@ pub(super) async fn prepare(
     }
 
     for name in project.data_volumes() {
+        if sources.is_in_place(name) {
+            continue;
+        }
         if !is_folder(&parent).await? {
             fs::create_dir(&parent).await?;
         }
@@ -114,7 +135,15 @@ pub(super) async fn prepare(
         fs::rename(&draft, &path).await?;
         folder::sync(&parent)?;
     }
-    Ok(parent)
+    Ok(sources)
+}
+
+/// Checks and returns the sources of the data mounts; see [`MountSources::find`].
+pub(super) async fn find_sources(programs: &Programs, agent: &Name, project: &Project) -> Result<MountSources, ProgramStartError> {
+    let (folders, agent, project) = (Arc::clone(&programs.folders), agent.clone(), project.clone());
+    let search = task::spawn_blocking(move || MountSources::find(&folders, &agent, &project));
+    let result = search.await.map_err(io::Error::other)?;
+    result.map_err(|error| ProgramStartError::CannotRun(error.to_string()))
 }
 
 /// Describes a volume that `parent` lacks so far, and whose mount would cover files of another one.
@@ -191,7 +220,9 @@ fn first_use<'a>(project: &'a Project, volume: &str) -> Option<(&'a ProjectServi
     let services =
         project.stages().concat().into_iter().filter_map(|name| project.services.get(name));
     let mounts = services
-        .flat_map(|service| service.volumes.iter().map(move |text| (service, Mount::parse(text))));
+        .flat_map(|service| service.volumes.iter().map(move |text| (service, text)))
+        .filter(|(_, text)| Mount::options(text).all(|option| option != "nocopy"))
+        .map(|(service, text)| (service, Mount::parse(text)));
     let uses = mounts.filter(|(_, mount)| mount.source == volume);
     let (service, mount) = uses.min_by_key(|(_, mount)| mount.is_read_only)?;
     Some((service, mount.target))
@@ -215,7 +246,7 @@ impl Engine {
         let volume = json!({ "Name": name, "Driver": "local", "DriverOpts": options });
         self.call(Method::POST, "/volumes/create", Some(&volume)).await?;
         let container = json!({
-            "Image": request::image(service),
+            "Image": service.image_reference(),
             "Entrypoint": [NO_PROGRAM],
             "User": service.user,
             "Labels": { NODE_LABEL: programs.node },

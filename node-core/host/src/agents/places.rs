@@ -1,0 +1,144 @@
+//! Data that stays where it is on this computer, and access to files that the node's user cannot read.
+//!
+//! These methods have the rights of the container engine. The caller checks who asks.
+
+use std::{collections::BTreeMap, io, path::Path, sync::Arc};
+
+use covey_content::{CopyProgress, PathProbe};
+use covey_types::{
+    Name,
+    agent::{DataOperation, DataOutcome, Project},
+};
+
+use super::Host;
+use crate::runtime::{container::places::volume_folders, folders::PlaceGrant};
+
+impl Host {
+    /// Lets the stack `name` keep the data mounts of `project` where they are: its bind mounts, and
+    /// the volumes that the engine has already. Creates missing folders, as Compose does.
+    ///
+    /// The grants are durable, and add to earlier ones. The next start with these mounts takes them
+    /// in, and snapshots their files before any container runs.
+    ///
+    /// # Errors
+    ///
+    /// A mount cannot be data, or an earlier place or its disk is missing. Nothing is granted.
+    pub async fn grant(&self, name: &Name, project: &Project) -> io::Result<()> {
+        let volumes = volume_folders(project).await?;
+        let (name, project) = (name.clone(), project.clone());
+        self.inner.on_disk(move |folders| folders.grant(&name, &project, &volumes)).await
+    }
+
+    /// Prepares an update to `project` after a person has moved or deleted a folder that only the
+    /// former version mounts. No update begins while snapshots fail for lack of that folder.
+    ///
+    /// # Errors
+    ///
+    /// The engine or the disk of the node failed.
+    pub async fn drop_missing_places(&self, name: &Name, project: &Project) -> io::Result<()> {
+        let (agent, project) = (name.clone(), project.clone());
+        let has_dropped = self.inner.on_disk(move |folders| folders.drop_missing_places(&agent, &project)).await?;
+        let Some(folder) = self.catalog(name).folder.clone().filter(|_| has_dropped) else { return Ok(()) };
+
+        if self.table.latest(name).is_some() {
+            let _reported = self.snapshot_now(name).await;
+        } else {
+            self.operate_on_data(name.clone(), DataOperation::Close(folder.holder)).await;
+        }
+        Ok(())
+    }
+
+    /// Withdraws the grants that no start has taken in. Deletes none of their files.
+    ///
+    /// # Errors
+    ///
+    /// The disk of the node failed.
+    pub async fn revoke(&self, name: &Name) -> io::Result<()> {
+        let name = name.clone();
+        self.inner.on_disk(move |folders| folders.revoke(&name)).await
+    }
+
+    /// Returns the grants that the data folder of an agent uses.
+    #[must_use]
+    pub fn grants(&self, name: &Name) -> Vec<PlaceGrant> {
+        self.inner.programs.folders.grants(name).unwrap_or_default()
+    }
+
+    /// Returns the [grants](Self::grants) of all agents that have any.
+    #[must_use]
+    pub fn all_grants(&self) -> BTreeMap<Name, Vec<PlaceGrant>> {
+        let all = self.catalogs().into_iter().map(|(name, _)| (name.clone(), self.grants(&name)));
+        all.filter(|(_, grants)| !grants.is_empty()).collect()
+    }
+
+    /// Stores the files of new grants while they are in use, to shorten the first snapshot.
+    ///
+    /// # Errors
+    ///
+    /// The files cannot be read or do not fit, or the copy was cancelled.
+    pub async fn precopy(&self, name: &Name, progress: Arc<CopyProgress>) -> io::Result<()> {
+        let name = name.clone();
+        self.inner.on_disk(move |folders| folders.precopy(&name, &progress)).await
+    }
+
+    /// Writes the newest data of a stopped stack to its places, and to newly granted empty ones.
+    /// Emits [`HostEvent::Data`](crate::HostEvent::Data).
+    ///
+    /// # Errors
+    ///
+    /// The places may lack data of the stack. No file is lost.
+    pub async fn write_back(&self, name: &Name) -> io::Result<()> {
+        let host = &self.inner;
+        let start = host.programs.agent_api.newest_data(name.clone()).await;
+        let start = start.or_else(|| self.catalog(name).successor_start());
+        let Some(start) = start else {
+            let is_unknown = host.programs.folders.has_grants(name);
+            return if is_unknown {
+                Err(io::Error::other("its last snapshot is missing"))
+            } else {
+                Ok(())
+            };
+        };
+        if let Some(snapshot) = &start.snapshot {
+            let result = host.store_snapshot(name, snapshot, &start.sources).await;
+            result.map_err(|error| io::Error::other(error.to_string()))?;
+        }
+
+        let agent = name.clone();
+        let result = host.on_disk(move |folders| folders.write_back(&agent, &start)).await;
+        host.report_data(name, DataOutcome::Done).await;
+        result
+    }
+
+    /// Describes an absolute path, and counts up to `max_files` entries below it.
+    ///
+    /// # Errors
+    ///
+    /// Neither the node nor its engine can read the path. A missing path is no error.
+    pub async fn probe_path(&self, path: &Path, max_files: u64) -> io::Result<PathProbe> {
+        let path = path.to_owned();
+        self.inner
+            .on_disk(move |folders| folders.reach(|files| files.probe(&path, max_files)))
+            .await
+    }
+
+    /// Reads a file of up to 1 MiB.
+    ///
+    /// # Errors
+    ///
+    /// `NotFound` unless a regular file is at the path, and other I/O errors.
+    pub async fn read_path(&self, path: &Path) -> io::Result<Vec<u8>> {
+        let path = path.to_owned();
+        self.inner.on_disk(move |folders| folders.reach(|files| files.read(&path))).await
+    }
+
+    /// Overwrites a file, which keeps its inode and its owner, or creates one.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors, also for a symbolic link. The file may be partly written.
+    pub async fn write_path(&self, path: &Path, bytes: Vec<u8>) -> io::Result<()> {
+        let path = path.to_owned();
+        self.inner.on_disk(move |folders| folders.reach(|files| files.write(&path, &bytes))).await
+    }
+}

@@ -1,0 +1,73 @@
+//! Knowledge of the engine that the places of data folders need.
+
+use std::{collections::BTreeMap, io, path::PathBuf};
+
+use covey_types::agent::{ExitReason, Project};
+use serde::Deserialize;
+use tokio::runtime::Handle;
+
+use super::{
+    engine::{Engine, EngineError},
+    writers::writer_of,
+};
+use crate::runtime::folders::data_sources;
+
+/// Description of a volume.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct VolumeLocation {
+    driver: String,
+    mountpoint: PathBuf,
+    options: Option<BTreeMap<String, String>>,
+}
+
+/// Returns the folders of those data volumes of a project that the engine has, by source.
+pub(crate) async fn volume_folders(project: &Project) -> io::Result<BTreeMap<String, PathBuf>> {
+    let mut sources: Vec<&str> = data_sources(project).values().map(|it| it.source).collect();
+    sources.retain(|source| has_engine_name(project, source));
+
+    let mut folders = BTreeMap::new();
+    for source in sources {
+        let engine = match Engine::find().await {
+            Ok(engine) => engine,
+            Err(error) => return Err(io::Error::other(ExitReason::from(error).to_string())),
+        };
+
+        let name = project.engine_source(source);
+        match engine.get::<VolumeLocation>(&format!("/volumes/{name}")).await {
+            Ok(volume) => drop(folders.insert(source.to_owned(), volume.folder(name)?)),
+            Err(EngineError::Missing(_)) => {}
+            Err(error) => return Err(io::Error::other(error)),
+        }
+    }
+    Ok(folders)
+}
+
+/// Fails if a running container can write to one of `paths`. Must be called on a blocking thread of
+/// the runtime.
+pub(crate) fn check_no_container(paths: &[PathBuf]) -> io::Result<()> {
+    let runtime = Handle::try_current().map_err(io::Error::other)?;
+    let writer = runtime.block_on(writer_of(paths)).map_err(io::Error::other)?;
+    writer.map_or(Ok(()), |text| Err(io::Error::other(text)))
+}
+
+fn has_engine_name(project: &Project, source: &str) -> bool {
+    !source.starts_with('/')
+        && (project.external_volumes.contains(source) || project.mounts.contains_key(source))
+}
+
+impl VolumeLocation {
+    fn folder(self, name: &str) -> io::Result<PathBuf> {
+        let options = self.options.unwrap_or_default();
+        let is_bind =
+            options.get("o").is_some_and(|list| list.split(',').any(|it| it.ends_with("bind")));
+
+        match (self.driver.as_str(), options.get("device")) {
+            ("local", None) => Ok(self.mountpoint),
+            ("local", Some(device)) if is_bind => Ok(device.into()),
+            _ => Err(io::Error::other(format!(
+                "the volume {name} cannot be data, because it is no folder of this computer"
+            ))),
+        }
+    }
+}

@@ -1,0 +1,136 @@
+//! Sources from which this computer mounts the data of a project: its places, or the data folder.
+
+use std::{
+    collections::BTreeMap,
+    fs, io,
+    path::{Path, PathBuf},
+};
+
+use covey_content::PathKind;
+use covey_types::{
+    Name,
+    agent::{Mount, Project},
+};
+
+use crate::runtime::folders::DataFolders;
+
+/// Checked sources of the data mounts of a project.
+#[derive(Debug)]
+pub(super) struct MountSources {
+    /// Data folder.
+    pub(super) folder: PathBuf,
+    /// Path or engine volume of each source that lies in place.
+    in_place: BTreeMap<String, String>,
+}
+
+impl MountSources {
+    /// Returns the sources of a project whose data is all in `folder`.
+    pub(super) fn in_folder(folder: PathBuf) -> Self {
+        Self { folder, in_place: BTreeMap::new() }
+    }
+
+    /// Finds the sources. Blocks.
+    ///
+    /// # Errors
+    ///
+    /// A source is missing, and the engine would create an empty one. Or it leads through a link, by
+    /// which a snapshot could mount any folder of the computer.
+    pub(super) fn find(folders: &DataFolders, agent: &Name, project: &Project) -> io::Result<Self> {
+        let mut sources = Self::in_folder(folders.path(agent));
+        let grants = folders.grants(agent)?;
+        folders.places(agent)?;
+
+        for source in project.mount_sources() {
+            let (root, rest) = project.data_root_of(source);
+            let Some(key) = project.data_path(root) else { continue };
+
+            if let Some(grant) = grants.iter().find(|grant| grant.data_path == key) {
+                let path = format!("{}{rest}", grant.path.display());
+                kind_without_links(folders, path.as_ref(), source)?;
+                sources.in_place.insert(source.to_owned(), grant.volume.clone().unwrap_or(path));
+            } else if root.starts_with('/') || project.external_volumes.contains(root) {
+                let path = fs::canonicalize(&sources.folder)?.join(key);
+                kind_without_links(folders, format!("{}{rest}", path.display()).as_ref(), source)?;
+                if kind_without_links(folders, &path, source)? == PathKind::Missing {
+                    return Err(io::Error::other(format!(
+                        "no snapshot has {root} yet. Apply the compose file on the computer that has it"
+                    )));
+                }
+            }
+        }
+        Ok(sources)
+    }
+
+    /// Returns `true` if the files of a source are not in the node's own folder.
+    pub(super) fn is_in_place(&self, source: &str) -> bool {
+        self.in_place.contains_key(source)
+    }
+
+    /// Converts a mount of a service to an entry of the engine's `Binds`.
+    pub(super) fn bind(&self, project: &Project, text: &str) -> String {
+        let Mount { source, target, is_read_only } = Mount::parse(text);
+        let rest = text.strip_prefix(source).unwrap_or_default();
+
+        match (self.in_place.get(source), project.data_path(source)) {
+            (Some(place), _) => format!("{place}{rest}"),
+            (None, None) => format!("{}{rest}", project.engine_source(source)),
+            // The option `z` lets all services access the folder under SELinux.
+            (None, Some(path)) => {
+                let access = if is_read_only { "ro" } else { "rw" };
+                format!("{}:{target}:{access},z", self.folder.join(path).display())
+            }
+        }
+    }
+}
+
+fn kind_without_links(folders: &DataFolders, path: &Path, source: &str) -> io::Result<PathKind> {
+    let probe = folders.reach(|files| files.probe(path, 0))?;
+    if probe.path == path {
+        return Ok(probe.kind);
+    }
+    Err(io::Error::other(format!(
+        "its data has a link in place of {source}, which Covey doesn't follow. Restore an earlier \
+         snapshot"
+    )))
+}
+
+#[cfg(test)]
+#[cfg(unix)]
+mod tests {
+    use std::os::unix::fs::symlink;
+
+    use covey_content::ContentStore;
+    use covey_os::clock;
+    use covey_types::NodeId;
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn standby_mounts_no_link_and_no_missing_folder() {
+        let services = json!({ "a": { "volumes": ["/srv/app:/app", "/srv/app/sub/db:/db"] } });
+        let mounts = json!({ "/srv/app": {}, "/srv/app/sub/db": {} });
+        let project = json!({ "services": services, "mounts": mounts });
+        let project: Project = serde_json::from_value(project).unwrap();
+        let name = Name::new("wiki").unwrap();
+
+        let home = tempfile::tempdir().unwrap();
+        let store = ContentStore::open(home.path().join("store"), 0).unwrap();
+        let root = home.path().join("data");
+        let folders =
+            DataFolders::new(NodeId([1; 32]), clock::wall, &root, store, None, |_| Ok(()));
+        let find = || MountSources::find(&folders, &name, &project).map_err(|it| it.to_string());
+
+        let inner = folders.path(&name).join(project.data_path("/srv/app/sub/db").unwrap());
+        fs::create_dir_all(&inner).unwrap();
+        find().unwrap();
+
+        for path in inner.ancestors().take(4) {
+            fs::remove_dir(path).unwrap();
+            symlink("/etc", path).unwrap();
+            assert!(find().unwrap_err().contains("a link"), "{path:?}");
+            fs::remove_file(path).unwrap();
+        }
+        assert!(find().unwrap_err().contains("no snapshot"));
+    }
+}

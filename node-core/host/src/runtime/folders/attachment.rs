@@ -1,0 +1,51 @@
+//! Open folders that pass from one instance of a stack to the next, while its containers run.
+
+use std::{collections::BTreeSet, io};
+
+use covey_types::{
+    ContentId, Name,
+    agent::{DataStart, FolderState},
+};
+
+use super::DataFolders;
+
+impl DataFolders {
+    /// Takes over an open folder, and touches none of its files. A trial of `start` does not begin.
+    ///
+    /// # Errors
+    ///
+    /// The agent has to continue from other files.
+    pub(crate) fn attach(&self, name: &Name, start: &DataStart) -> io::Result<()> {
+        let agent_entry = self.agent_entry(name);
+        let mut folder = agent_entry.folder.lock();
+        let is_open = self.catalog(name).folder.as_ref().is_some_and(FolderState::is_open);
+        if !is_open || start.undoes_trial || !self.has_folder_for(name, start) {
+            return Err(io::Error::other("its containers have to stop first"));
+        }
+
+        // A full disk does no harm, because the stored catalog marks the folder as open.
+        let _unchanged = self.update(name, |catalog| {
+            let trial = catalog.trial;
+            catalog.open(self.node, &DataStart { before_update: None, ..start.clone() });
+            catalog.trial = trial;
+        });
+        folder.has_instance = true;
+        Ok(())
+    }
+
+    /// Leaves the folder open after the end of its instance.
+    pub(crate) fn detach(&self, name: &Name) {
+        self.agent_entry(name).folder.lock().has_instance = false;
+    }
+
+    /// Returns those of `paths` at which two trees differ; all of them if that is unknown.
+    pub(crate) fn changed_paths(
+        &self,
+        before: Option<ContentId>,
+        after: ContentId,
+        paths: BTreeSet<String>,
+    ) -> BTreeSet<String> {
+        let changed = before.and_then(|id| self.content.changed_paths(id, after, &paths).ok());
+        changed.unwrap_or(paths)
+    }
+}
