@@ -102,9 +102,11 @@ impl ClusterContents {
         );
         let with_files = jobs().filter(|(_, job)| job.files().next().is_some());
         let with_files = with_tree.map(|spec| &spec.name).chain(with_files.map(|(name, _)| name));
-        let lists: [(&str, BTreeSet<&str>); 3] = [
+        let with_text = specs().filter(|spec| spec.document().is_some());
+        let lists: [(&str, BTreeSet<&str>); 4] = [
             ("values of the secrets", secrets.map(SecretName::as_str).collect()),
             ("data of", with_data.collect()),
+            ("compose text of", with_text.map(|spec| spec.name.as_str()).collect()),
             ("stored files of", with_files.map(Name::as_str).collect()),
         ];
         let lists = lists.into_iter().filter(|(_, names)| !names.is_empty());

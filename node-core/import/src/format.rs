@@ -1,6 +1,6 @@
 //! Formats of files, and the choice of their reader.
 
-use std::{ffi::OsStr, fmt::Display, path::Path};
+use std::{ffi::OsStr, path::Path};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -9,9 +9,10 @@ use ts_rs::TS;
 use crate::{
     assistant, compose,
     extension::Extension,
+    files::{DiskAccess, FileReader, FileRole},
     plan::ImportPlan,
     procfile,
-    source::{ImportError, ImportOptions, ImportSource, read_text, read_text_if_present},
+    source::{ImportError, ImportOptions, ImportSource},
     yaml::Yaml,
 };
 
@@ -65,13 +66,36 @@ impl FileFormat {
 ///
 /// A file is unreadable or invalid; the message names its path.
 pub fn plan_file(file: &Path, options: &ImportOptions) -> Result<ImportPlan, ImportError> {
-    let with_file_name = |error: &dyn Display| format!("{}: {error}", file.display());
-    let text = read_text(file)?;
-    let path = dunce::canonicalize(file).map_err(|error| with_file_name(&error))?;
-    let folder = path.parent().unwrap_or(Path::new("/")).to_owned();
-    let dot_env = read_text_if_present(&folder.join(".env"))?;
-    plan(&ImportSource { name: file_name(&path), text, folder: Some(folder), dot_env, options })
-        .map_err(|error| ImportError { message: with_file_name(&error.message), ..error })
+    let files = FileReader::new(&options.files, options.disk);
+    read_and_plan(file, options, &files)
+        .map_err(|error| ImportError { unreadable: files.unreadable(), ..error })
+}
+
+fn read_and_plan(
+    file: &Path,
+    options: &ImportOptions,
+    files: &FileReader<'_>,
+) -> Result<ImportPlan, ImportError> {
+    let is_on_disk = options.disk == DiskAccess::Read && !options.files.contains_key(file);
+    let real_path = is_on_disk.then(|| dunce::canonicalize(file).ok()).flatten();
+    let path = real_path.unwrap_or_else(|| file.to_owned());
+    let text = files.read(&path, FileRole::Compose)?;
+    let folder = options.folder.as_deref().or(path.parent()).unwrap_or(Path::new("/")).to_owned();
+
+    let mut env_texts = Vec::new();
+    for env_file in &options.env_files {
+        env_texts.push(files.read(env_file, FileRole::Variables)?);
+    }
+    if options.env_files.is_empty() {
+        env_texts.extend(files.read_if_present(&folder.join(".env"), FileRole::Variables)?);
+    }
+
+    let (name, dot_env) = (file_name(&path), env_texts.join("\n"));
+    let source = ImportSource { name, path, text, folder: Some(folder), dot_env, options, files };
+    plan(&source).map_err(|error| ImportError {
+        message: format!("{}: {}", file.display(), error.message),
+        ..error
+    })
 }
 
 /// Returns the plan for the text of a file whose folder is unknown.
@@ -84,8 +108,9 @@ pub fn plan_text(
     text: String,
     options: &ImportOptions,
 ) -> Result<ImportPlan, ImportError> {
-    let name = file_name(name);
-    plan(&ImportSource { name, text, folder: None, dot_env: String::new(), options })
+    let (path, name) = (name.to_owned(), file_name(name));
+    let files = &FileReader::new(&options.files, options.disk);
+    plan(&ImportSource { name, path, text, folder: None, dot_env: String::new(), options, files })
 }
 
 fn file_name(path: &Path) -> String {

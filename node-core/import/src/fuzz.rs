@@ -25,7 +25,8 @@ fn files(ending: &str) -> Vec<Vec<u8>> {
 fn plan(name: &str, bytes: &[u8]) {
     let text = String::from_utf8_lossy(bytes).into_owned();
     consume(FileFormat::of(Path::new(name), &text));
-    consume(plan_text(Path::new(name), text, &ImportOptions::default()));
+    let options = ImportOptions { name: Some("fuzz".to_owned()), ..ImportOptions::default() };
+    consume(plan_text(Path::new(name), text, &options));
 }
 
 fn check_variables(bytes: &[u8]) {

@@ -16,13 +16,16 @@ use serde_json::Value;
 use crate::{compare::ClusterContents, credential, schedule::ImportedSchedule};
 
 /// Fields that hold identifiers. A password such as `postgres` occurs in them by chance.
-const IDENTIFIER_FIELDS: [&str; 10] = [
-    "aliases",
+const IDENTIFIER_FIELDS: [&str; 13] = [
+    "adopted",
+    "compose_name",
+    "container_name",
     "depends_on",
     "folder",
     "image",
     "kind",
     "name",
+    "networks",
     "ports",
     "secrets",
     "user",
@@ -52,6 +55,7 @@ impl PlainField {
     /// Lists the texts of an agent, including the files in its specification.
     pub(crate) fn of_agent(spec: &AgentSpec) -> Vec<Self> {
         let mut spec = spec.clone();
+        spec.set_document(None);
         let mut fields = Vec::new();
         if let Runtime::Program(program) = &mut spec.runtime {
             fields.extend(program.files.drain(..).map(|file| Self {

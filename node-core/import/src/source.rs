@@ -2,7 +2,6 @@
 
 use std::{
     collections::BTreeMap,
-    fs, io,
     path::{Path, PathBuf},
 };
 
@@ -10,9 +9,7 @@ use covey_types::Name;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-/// Maximum size of a file that is read, in bytes. Large compose files have 50 kB; an export contains
-/// the files of programs, and has to fit into one request.
-const MAX_FILE_LEN: u64 = 2 << 20;
+use crate::files::{DiskAccess, FileReader};
 
 /// Choices of the user for an import.
 #[derive(Clone, Debug, Default)]
@@ -27,6 +24,15 @@ pub struct ImportOptions {
     pub plain: Vec<String>,
     /// Compose files to merge into the first, in place of its override file.
     pub overrides: Vec<PathBuf>,
+    /// Name of the project in Compose, as with its option `--project-name`.
+    pub name: Option<String>,
+    /// Folder in which relative paths begin; default: that of the file.
+    pub folder: Option<PathBuf>,
+    /// Files that are read in place of `.env`.
+    pub env_files: Vec<PathBuf>,
+    /// Texts in place of the files on the disk, by absolute path; `None`: there is no such file.
+    pub files: BTreeMap<PathBuf, Option<String>>,
+    pub disk: DiskAccess,
 }
 
 /// Reason why a file has no plan. The remedy is to correct the file, or to set `variables`.
@@ -36,6 +42,8 @@ pub struct ImportError {
     pub message: String,
     /// Variables that the file references without a value, which may be the cause.
     pub variables: Vec<String>,
+    /// File that is missing or unreadable, and whose text can be supplied.
+    pub unreadable: Option<PathBuf>,
 }
 
 /// File to import, with its context.
@@ -43,12 +51,23 @@ pub struct ImportError {
 pub(crate) struct ImportSource<'a> {
     /// Name of the file, without its folder.
     pub(crate) name: String,
+    /// Path of the file; only its name if the folder is unknown.
+    pub(crate) path: PathBuf,
     pub(crate) text: String,
     /// Absolute path of the folder with the file; `None` if only the text is known.
     pub(crate) folder: Option<PathBuf>,
     /// Contents of the file `.env` in this folder; empty without the file.
     pub(crate) dot_env: String,
     pub(crate) options: &'a ImportOptions,
+    pub(crate) files: &'a FileReader<'a>,
+}
+
+impl ImportOptions {
+    /// Returns the prefix of a stack's containers, networks and volumes. A project with a stated
+    /// `name` keeps those of Compose, so that two computers can each adopt one of that name.
+    pub(crate) fn engine_prefix(&self) -> Option<&Name> {
+        self.prefix.as_ref().filter(|_| self.name.is_none())
+    }
 }
 
 impl ImportSource<'_> {
@@ -62,28 +81,11 @@ impl ImportSource<'_> {
 
 impl From<String> for ImportError {
     fn from(message: String) -> Self {
-        Self { message, variables: Vec::new() }
+        Self { message, variables: Vec::new(), unreadable: None }
     }
 }
 
 /// Returns the error for a text that needs `subject` from the folder of its file.
 pub(crate) fn needs_folder(subject: &str) -> String {
     format!("needs {subject} beside the file: choose the file in its folder")
-}
-
-/// Reads a small regular file: reading a pipe or a device might never end.
-pub(crate) fn read_text(path: &Path) -> Result<String, String> {
-    let text = fs::metadata(path).and_then(|metadata| {
-        if metadata.is_file() && metadata.len() <= MAX_FILE_LEN {
-            fs::read_to_string(path)
-        } else {
-            Err(io::Error::other("expected a file of at most 2 MiB"))
-        }
-    });
-    text.map_err(|error| format!("cannot read {}: {error}", path.display()))
-}
-
-/// Reads a file like [`read_text`]; the text is empty if there is no such file.
-pub(crate) fn read_text_if_present(path: &Path) -> Result<String, String> {
-    if path.is_file() { read_text(path) } else { Ok(String::new()) }
 }

@@ -1,15 +1,20 @@
 //! Variables: files such as `.env`, and references such as `${PORT:-8000}`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    cell::RefCell,
+    collections::{BTreeMap, BTreeSet},
+};
 
 /// Values for the references in a file.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Variables {
     values: BTreeMap<String, String>,
     /// Names that were referenced but have no value.
     unset: BTreeSet<String>,
     /// Names and values that references have used.
     used: BTreeSet<(String, String)>,
+    /// Names whose values were looked up, by a reference or otherwise.
+    read: RefCell<BTreeSet<String>>,
 }
 
 impl Variables {
@@ -20,15 +25,25 @@ impl Variables {
     /// Combines the variables of the environment with those of the file `.env`; the environment
     /// takes precedence.
     pub(crate) fn new(environment: BTreeMap<String, String>, file: &str) -> Result<Self, String> {
-        let mut variables =
-            Self { values: environment, unset: BTreeSet::new(), used: BTreeSet::new() };
+        let mut variables = Self { values: environment, ..Self::default() };
         variables.read_lines(file, &BTreeMap::new())?;
         Ok(variables)
     }
 
     /// Returns the value of a variable.
     pub(crate) fn get(&self, name: &str) -> Option<&str> {
+        self.read.borrow_mut().insert(name.to_owned());
         self.values.get(name).map(String::as_str)
+    }
+
+    /// Returns all values by name.
+    pub(crate) fn into_values(self) -> BTreeMap<String, String> {
+        self.values
+    }
+
+    /// Returns `true` if the value of a variable was looked up.
+    pub(crate) fn was_read(&self, name: &str) -> bool {
+        self.read.borrow().contains(name)
     }
 
     /// Returns the names that were referenced without a value.
@@ -107,7 +122,7 @@ impl Variables {
         if name.is_empty() {
             return Err(format!("`${{{reference}}}` names no variable; write `$$` for a `$`"));
         }
-        let value = self.values.get(name).cloned();
+        let value = self.get(name).map(str::to_owned);
         self.used.extend(value.clone().map(|value| (name.to_owned(), value)));
         let (value, operation) = match operation.strip_prefix(':') {
             Some(operation) => (value.filter(|value| !value.is_empty()), operation),
@@ -212,7 +227,7 @@ fn closing_brace(text: &str) -> Option<usize> {
 /// Unescapes `text` up to its closing `quote`, and returns it with the rest. Within single quotes,
 /// only the quote has an escape. `\$` becomes `$$`, so that `expand` does not treat it as a
 /// reference.
-fn unescape(text: &str, quote: char) -> Option<(String, &str)> {
+pub(crate) fn unescape(text: &str, quote: char) -> Option<(String, &str)> {
     let mut value = String::new();
     let mut chars = text.chars();
     loop {

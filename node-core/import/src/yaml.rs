@@ -78,7 +78,8 @@ impl Yaml {
         text: &str,
         expand: impl FnMut(&str) -> Result<String, String>,
     ) -> Result<Self, String> {
-        let parser = Parser::new_from_str(text.trim_start_matches('\u{feff}'));
+        let text = indent_closing_brackets(text.trim_start_matches('\u{feff}'));
+        let parser = Parser::new_from_str(&text);
         let anchors = BTreeMap::new();
         let mut reader = YamlReader { parser, dialect, anchors, repeated_bytes: 0, expand };
         let mut root = None;
@@ -151,6 +152,27 @@ impl Yaml {
             }
         }
     }
+}
+
+/// Indents each line at which the parser refuses a closing bracket. YAML demands more indentation
+/// than that of the key, but Compose does not, and people align the two.
+fn indent_closing_brackets(text: &str) -> String {
+    /// Each repair parses the text again.
+    const MAX_REPAIRS: usize = 64;
+    const INDENT: usize = 32;
+
+    let is_closing = |line: &str| line.trim_start().starts_with([']', '}']);
+    let mut text = text.to_owned();
+    for _ in 0..text.lines().filter(|line| is_closing(line)).count().min(MAX_REPAIRS) {
+        let Some(error) = Parser::new_from_str(&text).find_map(Result::err) else { break };
+        let earlier = text.split_inclusive('\n').take(error.marker().line().saturating_sub(1));
+        let start = earlier.map(str::len).sum();
+        if !is_closing(text.split_at(start).1) {
+            break;
+        }
+        text.insert_str(start, &" ".repeat(INDENT));
+    }
+    text
 }
 
 /// Returns the text that Compose makes of a number or a switch without quotes: `022` is `18`, `1.50`

@@ -4,7 +4,8 @@ use std::path::{Path, PathBuf};
 
 use super::merge::{merge, without_tags};
 use crate::{
-    source::{ImportSource, needs_folder, read_text, read_text_if_present},
+    files::{FileReader, FileRole},
+    source::{ImportSource, needs_folder},
     variables::Variables,
     yaml::{Dialect, Yaml},
 };
@@ -37,9 +38,9 @@ pub(super) fn load(
     variables: &mut Variables,
 ) -> Result<Document, String> {
     let folder = source.folder.as_deref();
-    let overrides = override_files(source, variables);
+    let overrides = override_files(source, variables)?;
     let mut files = 0;
-    let mut loader = Loader { variables, files: &mut files };
+    let mut loader = Loader { variables, reader: source.files, files: &mut files };
     let mut root = loader.layer(&source.text, folder, 0)?;
     for path in &overrides {
         root = merge(&without_tags(&root), &loader.layer_file(path, folder, 0)?);
@@ -49,24 +50,29 @@ pub(super) fn load(
 
 /// Returns the files that are merged into that of `source`: those that the user names, or else those
 /// that `docker compose up` would use in its folder.
-fn override_files(source: &ImportSource<'_>, variables: &Variables) -> Vec<PathBuf> {
+fn override_files(source: &ImportSource<'_>, variables: &Variables) -> Result<Vec<PathBuf>, String> {
     let named = &source.options.overrides;
     let Some(folder) = source.folder.as_ref().filter(|_| named.is_empty()) else {
-        return named.clone();
+        return Ok(named.clone());
     };
     if let Some(list) = variables.get("COMPOSE_FILE") {
         let mut paths = list.split(':').map(|name| folder.join(name));
         if paths.next() == Some(folder.join(&source.name)) {
-            return paths.collect();
+            return Ok(paths.collect());
         }
     }
     let is_default = DEFAULT_FILES.contains(&source.name.as_str());
-    let mut candidates = OVERRIDE_FILES.iter().map(|name| folder.join(name));
-    candidates.find(|path| is_default && path.exists()).into_iter().collect()
+    for path in OVERRIDE_FILES.iter().filter(|_| is_default).map(|name| folder.join(name)) {
+        if source.files.read_if_present(&path, FileRole::Compose)?.is_some() {
+            return Ok(vec![path]);
+        }
+    }
+    Ok(Vec::new())
 }
 
 struct Loader<'l> {
     variables: &'l mut Variables,
+    reader: &'l FileReader<'l>,
     /// Number of files read so far.
     files: &'l mut usize,
 }
@@ -81,7 +87,7 @@ impl Loader<'_> {
         if *self.files > MAX_FILES {
             return Err(format!("more than {MAX_FILES} files are included or extended"));
         }
-        read_text(path)
+        self.reader.read(path, FileRole::Compose)
     }
 
     fn layer_file(
@@ -164,14 +170,16 @@ impl Loader<'_> {
         let own_folder = own_folder.or_else(|| paths.first()?.parent().map(Path::to_owned));
         let own_folder = own_folder.ok_or("include: expected the path of a file")?;
         let env_files = paths_in(entry.items_of("env_file"));
+        let (reader, kind) = (self.reader, FileRole::Variables);
         let dot_env = if env_files.is_empty() {
-            read_text_if_present(&own_folder.join(".env"))?
+            reader.read_if_present(&own_folder.join(".env"), kind)?.unwrap_or_default()
         } else {
-            env_files.iter().map(|path| read_text(path)).collect::<Result<Vec<_>, _>>()?.join("\n")
+            let texts = env_files.iter().map(|path| reader.read(path, kind));
+            texts.collect::<Result<Vec<_>, _>>()?.join("\n")
         };
         let files = &mut *self.files;
         let root = self.variables.with_file(&dot_env, |variables| {
-            let mut loader = Loader { variables, files };
+            let mut loader = Loader { variables, reader, files };
             let mut root = Yaml::Null;
             for path in &paths {
                 let layer = loader.layer_file(path, Some(&own_folder), depth)?;

@@ -29,18 +29,41 @@ impl fmt::Display for FieldChange {
     }
 }
 
+/// Field that stands for the compose text of a project, with its revision as the value.
+pub const TEXT_FIELD: &str = "compose text";
 /// Keys that identify an entry of a list: of a port, a file and a dependency.
 const ENTRY_KEYS: [&str; 3] = ["name", "path", "on"];
 
 /// Returns the fields that differ, sorted by path; empty if the specifications are equal.
 #[must_use]
 pub fn between(before: &AgentSpec, after: &AgentSpec) -> Vec<FieldChange> {
-    // Cannot fail: all fields can be serialized as JSON.
-    let [before, after] =
-        [before, after].map(|spec| serde_json::to_value(spec).unwrap_or_default());
     let mut changes = Vec::new();
+    if before.document() != after.document() {
+        let [old, new] = [before, after].map(|spec| {
+            let document = spec.document()?;
+            let state = if document.is_edited { " (not in the file)" } else { "" };
+            Some(format!("{}{state}", document.revision()?))
+        });
+        changes.push(change(TEXT_FIELD, old, new));
+    }
+
+    let [before, after] = [before, after].map(|spec| {
+        let mut spec = spec.clone();
+        spec.set_document(None);
+        // Cannot fail: all fields can be serialized as JSON.
+        serde_json::to_value(spec).unwrap_or_default()
+    });
     compare("", &before, &after, &mut changes);
+
+    // Covey derives these fields, and an id says nothing beside its digest.
+    let digests = changes.iter().filter_map(|change| change.field.strip_suffix(".digest"));
+    let ids: Vec<String> = digests.map(|service| format!("{service}.image_id")).collect();
+    changes.retain(|change| !ids.contains(&change.field) && !is_skipped_image(&change.field));
     changes
+}
+
+fn is_skipped_image(field: &str) -> bool {
+    field.ends_with(".skipped_image") && !field.contains(".env.") && !field.contains(".labels.")
 }
 
 fn compare(field: &str, before: &Value, after: &Value, changes: &mut Vec<FieldChange>) {
