@@ -2,15 +2,19 @@
 
 use covey_core::node::{AgentTraffic, AgentView};
 use covey_node::control::to_json;
+use covey_types::agent::Runtime;
 
 /// Returns the name of the agent's kind.
 pub(super) fn kind(agent: &AgentView) -> String {
+    if matches!(&agent.runtime, Runtime::Project(project) if !project.standalone) {
+        return "stack".to_owned();
+    }
     to_json(&agent.kind).as_str().unwrap_or_default().to_owned()
 }
 
-/// Returns the measured figures with their units, the most specific first.
+/// Returns the measured figures with their units, the most specific first; none if they are partial.
 pub(super) fn figures(agent: &AgentView) -> Vec<String> {
-    format_figures(agent.traffic.unwrap_or_default())
+    format_figures(agent.traffic.filter(|traffic| !traffic.is_partial).unwrap_or_default())
 }
 
 fn format_figures(traffic: AgentTraffic) -> Vec<String> {
@@ -31,7 +35,9 @@ fn format_figures(traffic: AgentTraffic) -> Vec<String> {
 
 /// Returns a sentence with all figures; `None` for an agent that is not a service.
 pub(super) fn line(agent: &AgentView) -> Option<String> {
-    agent.traffic.map(|_| format!("Traffic of {}: {}.", agent.id, figures(agent).join(", ")))
+    let traffic = agent.traffic?;
+    let scope = if traffic.is_partial { ", without direct clients of its ports" } else { "" };
+    Some(format!("Traffic of {}{scope}: {}.", agent.id, format_figures(traffic).join(", ")))
 }
 
 /// Returns a sentence with the sums over the replicas of a service; `None` for a single agent.
@@ -50,6 +56,7 @@ fn add(first: AgentTraffic, second: AgentTraffic) -> AgentTraffic {
         tokens_per_s: sum(first.tokens_per_s, second.tokens_per_s),
         // Replicas have the same tools.
         tools: first.tools.max(second.tools),
+        is_partial: first.is_partial || second.is_partial,
     }
 }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use covey_types::{
-    agent::AgentSpec,
+    agent::{AgentSpec, ProjectDocument},
     alert::Subject,
     audience::Audience,
     hlc::Stamp,
@@ -27,10 +27,20 @@ impl Node {
         self.out.set_entropy(entropy);
     }
 
-    /// Returns all secrets without their values, ordered by name.
+    /// Returns the secrets that people manage, without their values, ordered by name.
     #[must_use]
     pub fn secrets(&self) -> Vec<SecretView> {
-        secrets::views(self.local_view())
+        let mut views = secrets::views(self.local_view());
+        views.retain(|secret| !ProjectDocument::is_part(&secret.name));
+        views
+    }
+
+    /// Returns the secrets that hold compose text, without their values.
+    #[must_use]
+    pub fn text_parts(&self) -> Vec<SecretView> {
+        let mut views = secrets::views(self.local_view());
+        views.retain(|secret| ProjectDocument::is_part(&secret.name));
+        views
     }
 
     /// Returns the values of secrets, for an agent that starts on this node.
@@ -121,7 +131,8 @@ impl Node {
 
     /// Returns the problem of the secrets that a former reader could read.
     pub(super) fn secret_problem(&self) -> Option<ProblemView> {
-        let names = secrets::exposed(self.local_view());
+        let mut names = secrets::exposed(self.local_view());
+        names.retain(|name| !ProjectDocument::is_part(name));
         let (first, others) = names.split_first()?;
         let text = match others.len() {
             0 => format!("The secret {first} should be changed"),
@@ -135,7 +146,8 @@ impl Node {
 
     /// Returns the secrets of this node's user, which are transferred to another cluster.
     pub(super) fn own_secrets(&self) -> Vec<(SecretName, SecretValue, Audience)> {
-        let own_secrets = self.secrets().into_iter().filter(|secret| secret.owner == self.me);
+        let all_secrets = secrets::views(self.local_view());
+        let own_secrets = all_secrets.into_iter().filter(|secret| secret.owner == self.me);
         own_secrets
             .filter_map(|SecretView { name, audience, .. }| {
                 let value = secrets::open(&name, &self.key, &self.gossip)?;

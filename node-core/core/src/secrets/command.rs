@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use covey_types::{
-    audience::Audience, certificate::Role, event::EventKind, ids::NodeId, secret::SecretName,
+    agent::ProjectDocument, audience::Audience, certificate::Role, event::EventKind, ids::NodeId, secret::SecretName,
     time::Wall,
 };
 
@@ -19,6 +19,7 @@ use crate::{
 };
 
 /// Maximum number of secrets: each has a key per reader, so a hundred readers store 100,000 keys.
+/// Parts of compose texts count separately, up to the same number.
 pub const MAX_SECRETS: usize = 1_000;
 
 /// Sets or changes a secret. Without `audience`, a new secret gets the default audience, and an
@@ -41,11 +42,13 @@ pub fn set(
 ) -> Result<(), CommandError> {
     let rights = view.secret_rights();
     let common_readers = readers_if_disputed(actor, &name, view);
+    let is_same_kind =
+        |other: &SecretName| ProjectDocument::is_part(other) == ProjectDocument::is_part(&name);
     let owner = if rights.secret(&name).is_some() {
         let owner = checked_owner(actor, &name, view)?;
         let stays = view.roster.role(owner) >= Some(Role::Operator) && common_readers.is_none();
         if stays { owner } else { actor }
-    } else if secrets(view.gossip).count() < MAX_SECRETS {
+    } else if secrets(view.gossip).filter(|(other, _)| is_same_kind(other)).count() < MAX_SECRETS {
         actor
     } else {
         return Err(CommandError::TooManySecrets { max: MAX_SECRETS });
@@ -76,7 +79,9 @@ pub fn set(
     for (key, value) in seal(owner, view.now.wall, &name, &values, readers, out) {
         out.write_shared(key, value);
     }
-    out.event_by(actor, EventKind::SecretSet { name });
+    if !ProjectDocument::is_part(&name) {
+        out.event_by(actor, EventKind::SecretSet { name });
+    }
     Ok(())
 }
 
@@ -96,7 +101,9 @@ pub fn share(
 ) -> Result<(), CommandError> {
     let owner = checked_owner(actor, &name, view)?;
     write_audience(&name, owner, checked_audience(audience, view)?, out);
-    out.event_by(actor, EventKind::SecretShared { name });
+    if !ProjectDocument::is_part(&name) {
+        out.event_by(actor, EventKind::SecretShared { name });
+    }
     Ok(())
 }
 
@@ -119,7 +126,9 @@ pub fn remove(
     for key in keys.chain(secret) {
         out.write_shared(key, SharedValue::Deleted);
     }
-    out.event_by(actor, EventKind::SecretRemoved { name });
+    if !ProjectDocument::is_part(&name) {
+        out.event_by(actor, EventKind::SecretRemoved { name });
+    }
     Ok(())
 }
 

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, ListSecrets};
+use crate::operations::stack_text;
 
 /// Sets or changes a secret; agents get the new value at their next start.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -52,7 +53,12 @@ pub struct RevertSecret {
 
 pub(super) async fn set(control: &Control, request: SetSecret) -> ApiResult<()> {
     let SetSecret { name, value, audience } = request;
-    control.execute(Command::SetSecret { name, value, audience }).await
+    let sets_readers = audience.is_some();
+    control.execute(Command::SetSecret { name: name.clone(), value, audience }).await?;
+    if sets_readers {
+        stack_text::update_readers(&control.node, &name).await?;
+    }
+    Ok(())
 }
 
 pub(super) async fn revert(control: &Control, request: RevertSecret) -> ApiResult<()> {
@@ -73,7 +79,8 @@ pub(super) async fn revert(control: &Control, request: RevertSecret) -> ApiResul
 
 pub(super) async fn share(control: &Control, request: ShareSecret) -> ApiResult<()> {
     let ShareSecret { name, audience } = request;
-    control.execute(Command::ShareSecret { name, audience }).await
+    control.execute(Command::ShareSecret { name: name.clone(), audience }).await?;
+    Ok(stack_text::update_readers(&control.node, &name).await?)
 }
 
 pub(super) async fn list(control: &Control, _: ListSecrets) -> ApiResult<Vec<SecretView>> {

@@ -1,0 +1,231 @@
+//! Implements the commands that print, edit and compare the compose text of a stack.
+
+use std::{
+    env, fs,
+    io::{self, IsTerminal as _},
+    path::Path,
+    process::Command,
+};
+
+use covey_import::{ImportAction, StackFile, StackVariable};
+use covey_node::control::{
+    ApplyStack, CompareStackFile, CompareStackVersions, DraftBase, GetStackText, PlanStack,
+    SaveStackFile, StackDraft, StackText,
+};
+use covey_types::Name;
+
+use super::text;
+use crate::{
+    CliError, CliResult,
+    args::{FileTransfer, StackTextVerb, TextSelector},
+    client::{Client, MAX_TIMEOUT},
+    out::{Out, table},
+};
+
+/// Editor for a user who has chosen none.
+const DEFAULT_EDITOR: &str = if cfg!(windows) { "notepad" } else { "vi" };
+
+/// Change to a stack or to its file, which needs the user's consent.
+struct StackChange<'a> {
+    client: &'a Client,
+    out: &'a Out,
+    name: Name,
+    /// `true` if the user has consented beforehand.
+    yes: bool,
+}
+
+/// Executes a command about the text of a stack.
+pub(crate) async fn run(client: &Client, out: &Out, verb: StackTextVerb) -> CliResult<()> {
+    let change = |name, yes| StackChange { client, out, name, yes };
+    match verb {
+        StackTextVerb::Cat { text, number } => print(client, out, text, number).await,
+        StackTextVerb::Edit { text, reset, yes } => {
+            let draft = StackDraft { reset: Some(reset), ..StackDraft::default() };
+            change(text.stack, yes).edit(text.file.as_deref(), draft).await
+        }
+        StackTextVerb::Env { text, set, unset, yes } => {
+            change(text.stack, yes).variables(text.file.as_deref(), &set, &unset).await
+        }
+        StackTextVerb::Diff { stack: name, number } => {
+            let diffs = match number {
+                Some(from) => client.request(&CompareStackVersions { name, from, to: None }).await?,
+                None => client.request(&CompareStackFile { name }).await?,
+            };
+            let lines = text::diff_lines(&diffs).join("\n");
+            out.result(&diffs, || if lines.is_empty() { "no differences".to_owned() } else { lines });
+            Ok(())
+        }
+        StackTextVerb::Load(FileTransfer { stack, yes }) => {
+            let draft = StackDraft { base: DraftBase::File, ..StackDraft::default() };
+            change(stack, yes).apply(draft).await
+        }
+        StackTextVerb::Save(FileTransfer { stack, yes }) => change(stack, yes).save().await,
+    }
+}
+
+async fn print(
+    client: &Client,
+    out: &Out,
+    selector: TextSelector,
+    version: Option<u32>,
+) -> CliResult<()> {
+    let stored = client.request(&GetStackText { name: selector.stack, version }).await?;
+    let file = select(&stored, selector.file.as_deref())?;
+    if out.json {
+        out.result(&stored, String::new);
+        return Ok(());
+    }
+
+    out.text(file.text.strip_suffix('\n').unwrap_or(&file.text));
+    for other in stored.files.iter().filter(|other| other.name != file.name) {
+        out.note(&format!("the stack has another file: `--file {}`", other.name));
+    }
+    for change in &stored.outside_changes {
+        out.note(&format!("changed outside this text: {change}"));
+    }
+    Ok(())
+}
+
+impl StackChange<'_> {
+    async fn read(&self) -> CliResult<StackText> {
+        self.client.request(&GetStackText { name: self.name.clone(), version: None }).await
+    }
+
+    /// Opens a file of the stack in the user's editor, and applies the result.
+    async fn edit(&self, file: Option<&str>, draft: StackDraft) -> CliResult<()> {
+        let failed = |error: io::Error| CliError::Failed(format!("cannot edit the text: {error}"));
+        let stored = self.read().await?;
+        let file = select(&stored, file)?;
+        let copy = tempfile::Builder::new().prefix("covey-").suffix(".yaml").tempfile();
+        let path = copy.map_err(failed)?.into_temp_path();
+        fs::write(&path, &file.text).map_err(failed)?;
+
+        loop {
+            let text = run_editor(&path).map_err(failed)?;
+            let base = DraftBase::Stored { revision: stored.revision.clone() };
+            let files = Some(vec![StackFile { name: file.name.clone(), text }]);
+            let Err(error) = self.apply(StackDraft { base, files, ..draft.clone() }).await else {
+                return Ok(());
+            };
+
+            let may_ask = !self.yes && !self.out.json && io::stdin().is_terminal();
+            if !(may_ask && self.out.confirm(&format!("{error}\nEdit the text again?"))) {
+                let kept = path.keep().map_err(|error| failed(error.error))?;
+                self.out.note(&format!("your text is in {}", kept.display()));
+                return Err(error);
+            }
+        }
+    }
+
+    /// Sets and removes variables; without any, lists them.
+    async fn variables(&self, file: Option<&str>, set: &[String], unset: &[String]) -> CliResult<()> {
+        let StackText { revision, variables: mut stored, .. } = self.read().await?;
+        stored.retain(|variable| file.is_none_or(|file| variable.file == file));
+        if set.is_empty() && unset.is_empty() {
+            let rows = stored.iter().cloned().map(|StackVariable { file, name, value }| {
+                vec![file, name, value.unwrap_or_else(|| "(hidden)".to_owned())]
+            });
+            let rows: Vec<_> = rows.collect();
+            self.out.result(&stored, || table(&["FILE", "NAME", "VALUE"], &rows));
+            return Ok(());
+        }
+
+        let variable = |name: &str, value| {
+            let known = stored.iter().find(|variable| variable.name == name);
+            let file = known.map(|variable| variable.file.as_str()).or(file).unwrap_or_default();
+            StackVariable { file: file.to_owned(), name: name.to_owned(), value }
+        };
+        let mut variables: Vec<_> = unset.iter().map(|name| variable(name, None)).collect();
+        for entry in set {
+            let stated = entry.split_once('=').map(|(name, value)| (name, value.to_owned()));
+            let Some((name, value)) = stated.or_else(|| Some((entry, env::var(entry).ok()?))) else {
+                return Err(CliError::Usage(format!("{entry} is not set; write {entry}=VALUE")));
+            };
+            variables.push(variable(name, Some(value)));
+        }
+
+        let base = DraftBase::Stored { revision };
+        self.apply(StackDraft { base, variables: Some(variables), ..StackDraft::default() }).await
+    }
+
+    /// Shows the plan of a draft, and applies it after consent.
+    async fn apply(&self, draft: StackDraft) -> CliResult<()> {
+        let request = PlanStack { name: self.name.clone(), draft };
+        let preview = self.client.request_within(&request, MAX_TIMEOUT).await?;
+        let (Some(mut plan), Some(comparison)) = (preview.plan, preview.comparison) else {
+            return Err(CliError::Failed(preview.error.map(|it| it.message).unwrap_or_default()));
+        };
+        if comparison.steps.iter().all(|step| step.action == ImportAction::Keep) {
+            self.out.done("nothing to change");
+            return Ok(());
+        }
+        if !comparison.obstacles.is_empty() {
+            return Err(CliError::Failed(comparison.obstacles.join("; ")));
+        }
+
+        // These commands have no option for the class of a mount.
+        plan.agents.iter_mut().flat_map(|it| &mut it.mounts).for_each(|it| it.choices.clear());
+        if !self.confirm(&text::describe_comparison(&plan, &comparison, false), "Apply this plan?")? {
+            return Ok(());
+        }
+
+        let PlanStack { name, draft } = request;
+        let request = ApplyStack { name, draft, replace: None, remove: None };
+        let outcomes = self.client.request_within(&request, MAX_TIMEOUT).await?;
+        self.out.result(&outcomes, || text::describe_outcomes(&outcomes));
+        let failure = outcomes.into_iter().find_map(|outcome| outcome.error);
+        failure.map_or(Ok(()), |error| Err(CliError::Failed(error)))
+    }
+
+    async fn save(&self) -> CliResult<()> {
+        let seen = self.client.request(&CompareStackFile { name: self.name.clone() }).await?;
+        let description = format!(
+            "The files in {} get these changes:\n{}",
+            self.read().await?.folder,
+            text::diff_lines(&seen).join("\n")
+        );
+
+        if seen.is_empty() || self.confirm(&description, "Overwrite these files?")? {
+            self.client.request(&SaveStackFile { name: self.name.clone(), seen }).await?;
+            self.out.done(&format!("the text of {} is saved", self.name));
+        }
+        Ok(())
+    }
+
+    /// Shows a change, and returns `true` if the user consents to it.
+    fn confirm(&self, description: &str, question: &str) -> CliResult<bool> {
+        if !self.out.json {
+            self.out.line(description);
+        }
+        if !self.yes && (self.out.json || !io::stdin().is_terminal()) {
+            return Err(CliError::Usage("add `--yes` to make this change".to_owned()));
+        }
+
+        let consents = self.yes || self.out.confirm(question);
+        if !consents {
+            self.out.note("nothing was changed");
+        }
+        Ok(consents)
+    }
+}
+
+/// Returns the compose file of this name, or else the first one.
+fn select<'a>(stored: &'a StackText, name: Option<&str>) -> CliResult<&'a StackFile> {
+    stored.files.iter().find(|file| name.is_none_or(|name| file.name == name)).ok_or_else(|| {
+        let names: Vec<&str> = stored.files.iter().map(|file| file.name.as_str()).collect();
+        CliError::Usage(format!("the compose files of this stack are {}", names.join(", ")))
+    })
+}
+
+/// Lets the user edit a file, and returns its new text.
+fn run_editor(path: &Path) -> io::Result<String> {
+    let line = env::var("VISUAL").or_else(|_| env::var("EDITOR")).unwrap_or_default();
+    let mut words = shlex::split(&line).unwrap_or_default().into_iter();
+    let program = words.next().unwrap_or_else(|| DEFAULT_EDITOR.to_owned());
+
+    match Command::new(&program).args(words).arg(path).status() {
+        Ok(status) if status.success() => fs::read_to_string(path),
+        Ok(status) => Err(io::Error::other(format!("{program} stopped with {status}"))),
+        Err(error) => Err(io::Error::other(format!("{program}: {error}; set EDITOR"))),
+    }
+}

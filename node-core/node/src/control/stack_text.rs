@@ -1,0 +1,177 @@
+//! Commands about the compose text of a stack. None returns the hidden value of a variable.
+
+use covey_import::{FileDiff, StackFile, StackVariable};
+use covey_types::{Name, NodeId, agent::difference::FieldChange};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use super::{
+    ApiError, ApiResult, Control, ErrorCode, ImportOutcome, ImportPreview, StartImport, import,
+};
+pub use crate::operations::stack_text::{DraftBase, StackDraft};
+use crate::operations::stack_text::{self, StackTextError, StoredStack};
+
+/// Reads the compose text of a stack.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct GetStackText {
+    pub name: Name,
+    /// Number of a kept version; default: the one in effect.
+    pub version: Option<u32>,
+}
+
+/// Compose text of a stack.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct StackText {
+    /// Id of this text, which an edit names as its base.
+    pub revision: String,
+    /// Compose files, the first one first.
+    pub files: Vec<StackFile>,
+    pub variables: Vec<StackVariable>,
+    /// Path of the file that the text came from; `None` if it was pasted.
+    pub file: Option<String>,
+    /// Folder in which relative paths begin.
+    pub folder: String,
+    /// Node with that file and that folder.
+    pub node: Option<NodeId>,
+    /// Changes by other commands to the version in effect, which the text does not show.
+    pub outside_changes: Vec<FieldChange>,
+}
+
+/// Compares the compose texts of two kept versions of a stack.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct CompareStackVersions {
+    pub name: Name,
+    pub from: u32,
+    /// Default: the version in effect.
+    pub to: Option<u32>,
+}
+
+/// Lists the changes from the files of a stack on this computer to its compose text.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct CompareStackFile {
+    pub name: Name,
+}
+
+/// Overwrites the files that a stack came from with its compose text.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct SaveStackFile {
+    pub name: Name,
+    /// Differences that the user has agreed to overwrite, from `stack.compare_file`.
+    pub seen: Vec<FileDiff>,
+}
+
+/// Plans a pasted or edited stack, and changes nothing. The plan of an edit lists only the mounts,
+/// access and notes that are new.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct PlanStack {
+    pub name: Name,
+    pub draft: StackDraft,
+}
+
+/// Starts or updates a stack from a pasted or edited text, also if the client disconnects.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct ApplyStack {
+    pub name: Name,
+    pub draft: StackDraft,
+    /// Lets a pasted text replace an agent of the same name; default `false`.
+    pub replace: Option<bool>,
+    /// Agents and schedules to remove, of those that the text no longer has; default: none.
+    pub remove: Option<Vec<Name>>,
+}
+
+pub(super) async fn text(control: &Control, request: GetStackText) -> ApiResult<StackText> {
+    let StoredStack { spec, document, sources } =
+        StoredStack::read(&control.node, &request.name, request.version).await?;
+    let outside_changes = match request.version {
+        None => stack_text::outside_changes(&control.node, &spec).await?,
+        Some(_) => Vec::new(),
+    };
+
+    Ok(StackText {
+        revision: document.revision().unwrap_or_default().to_owned(),
+        files: sources.compose_files(),
+        variables: sources.variables(&spec),
+        file: document.file,
+        folder: sources.folder.display().to_string(),
+        node: document.node,
+        outside_changes,
+    })
+}
+
+pub(super) async fn compare_versions(
+    control: &Control,
+    request: CompareStackVersions,
+) -> ApiResult<Vec<FileDiff>> {
+    let old = StoredStack::read(&control.node, &request.name, Some(request.from)).await?;
+    let new = StoredStack::read(&control.node, &request.name, request.to).await?;
+    Ok(old.sources.diff(&new.sources, &[old.spec, new.spec]))
+}
+
+pub(super) async fn compare_file(
+    control: &Control,
+    request: CompareStackFile,
+) -> ApiResult<Vec<FileDiff>> {
+    Ok(Box::pin(stack_text::compare_file(&control.node, &request.name)).await?)
+}
+
+pub(super) async fn save_file(control: &Control, request: SaveStackFile) -> ApiResult<()> {
+    Ok(Box::pin(stack_text::save_file(&control.node, &request.name, &request.seen)).await?)
+}
+
+pub(super) async fn plan(control: &Control, request: PlanStack) -> ApiResult<ImportPreview> {
+    let PlanStack { name, draft } = request;
+    let is_edit = draft.base != DraftBase::Empty;
+    let plan = Box::pin(stack_text::plan(&control.node, &name, draft)).await?;
+    let mut preview = Box::pin(import::preview(control, plan)).await?;
+
+    preview.plan = preview.plan.map(|plan| plan.without_secrets());
+    if is_edit && let Some(plan) = &mut preview.plan {
+        let stored = StoredStack::read(&control.node, &name, None).await?;
+        plan.omit_known(&stored.spec, &stored.sources);
+    }
+    Ok(preview)
+}
+
+pub(super) async fn apply(control: &Control, request: ApplyStack) -> ApiResult<Vec<ImportOutcome>> {
+    let ApplyStack { name, draft, replace, remove } = request;
+    let is_pasted = draft.base == DraftBase::Empty;
+    let plan = Box::pin(stack_text::plan(&control.node, &name, draft)).await?;
+    let plan = plan.map_err(|error| ErrorCode::BadSpec { reason: error.message })?;
+
+    // If a bind mount created the folder, it would belong to root.
+    if is_pasted && let Some(sources) = plan.agents.iter().find_map(|it| it.sources.as_ref()) {
+        let path = sources.folder.clone();
+        let result = tokio::fs::create_dir_all(&path).await;
+        result.map_err(|error| StackTextError::File { path, error })?;
+    }
+    Box::pin(import::start(control, StartImport { plan, replace, remove })).await
+}
+
+impl From<StackTextError> for ApiError {
+    fn from(error: StackTextError) -> Self {
+        let reason = error.to_string();
+        let next = match error {
+            StackTextError::Plan(error) => return error.into(),
+            StackTextError::NoText(_) => "Check the name and the version.",
+            StackTextError::Unreadable(_) => "Use another computer, or add its compose file again.",
+            StackTextError::Outdated(_) => "Open it again, and repeat your change.",
+            StackTextError::NoFile(_) => "If it has a file, use the computer with that file.",
+            StackTextError::NoHome => "Save the text as a file, and add that file.",
+            StackTextError::File { .. } => "Check its folder and its disk, and try again.",
+            StackTextError::Secret(_) | StackTextError::Entropy(_) | StackTextError::Task(_) => {
+                return ErrorCode::Unavailable { reason }.into();
+            }
+        };
+        let why = format!("Covey cannot do that: {reason}.").into();
+        Self { why, next: next.into(), ..ErrorCode::BadArguments { reason }.into() }
+    }
+}

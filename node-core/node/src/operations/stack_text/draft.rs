@@ -1,0 +1,189 @@
+//! Plans for pasted and edited compose texts.
+
+use std::{collections::BTreeMap, env, path::Path};
+
+use covey_import::{ClusterContents, DiskAccess, ImportError, ImportPlan, ImportedAgent, StackFile, StackSources, StackVariable};
+use covey_types::{
+    Name,
+    agent::{MountClass, ProjectDocument},
+};
+use serde::{Deserialize, Serialize};
+use tokio::task::spawn_blocking;
+use ts_rs::TS;
+
+use super::{StackTextError, StoredStack, file};
+use crate::{NodeHandle, operations::apply::contents};
+
+/// Folder in the home of the node's user that has a folder for each pasted stack.
+const PASTED_STACKS: &str = "covey-stacks";
+
+/// Changes to the compose text of a stack. All that they leave out keeps its stored value.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct StackDraft {
+    pub base: DraftBase,
+    /// New texts of files. The first compose file of a pasted stack is `compose.yaml`.
+    pub files: Option<Vec<StackFile>>,
+    /// Variables to set or remove. An empty `file` stands for the stack's `.env`.
+    pub variables: Option<Vec<StackVariable>>,
+    /// Further profiles of services to include.
+    pub profiles: Option<Vec<String>>,
+    /// Further names of variables that do not become secrets.
+    pub plain: Option<Vec<String>>,
+    /// Classes that the user has chosen for mounts, by source.
+    pub mounts: Option<BTreeMap<String, MountClass>>,
+    /// `true` undoes the changes that were made outside the text; default `false`.
+    pub reset: Option<bool>,
+}
+
+/// Text with which a draft begins.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case", tag = "kind")]
+pub enum DraftBase {
+    /// No text: the draft is that of a pasted stack.
+    #[default]
+    Empty,
+    /// Stored text, which must still have this revision.
+    Stored { revision: String },
+    /// Files that the stack came from, as they are on the disk.
+    File,
+}
+
+/// Returns the plan for a draft of the stack `name`, or the mistake in its text.
+pub(crate) async fn plan(
+    node: &NodeHandle,
+    name: &Name,
+    draft: StackDraft,
+) -> Result<Result<ImportPlan, ImportError>, StackTextError> {
+    let (mut sources, mut document, disk) = base(node, name, &draft.base).await?;
+    let unedited = sources.files_to_write();
+    edit(&mut sources, &draft);
+    document.is_edited |= document.file.is_some() && sources.files_to_write() != unedited;
+
+    let mut plan = match read(node, sources, disk, &draft.base).await? {
+        Ok(plan) => plan,
+        Err(error) => return Ok(Err(error)),
+    };
+    let mut contents = contents::read_for(node, &plan).await?;
+    if draft.base == DraftBase::Empty || draft.reset == Some(true) {
+        contents.texts.clear();
+    }
+
+    let Some(stack) = plan.agents.iter_mut().find(|agent| agent.sources.is_some()) else {
+        return Ok(Err("the text has no service to run".to_owned().into()));
+    };
+    if stack.spec.name != *name {
+        let message = format!(
+            "the stack is called {name}, but its text calls it {}; change or remove `name`",
+            stack.spec.name
+        );
+        return Ok(Err(message.into()));
+    }
+    if let Some(path) = new_own_path(stack, &contents).filter(|_| disk == DiskAccess::None) {
+        let message = format!(
+            "only the computer with the folder of {name} can create and protect {path}; add this \
+             mount there, or use a named volume"
+        );
+        return Ok(Err(message.into()));
+    }
+
+    stack.spec.set_document(Some(document));
+    stack.mount_choices.extend(draft.mounts.unwrap_or_default());
+    contents.keep_outside_changes(stack);
+    Ok(Ok(plan))
+}
+
+/// Returns a path in the folder of a stack that is outside of all its present mounts.
+fn new_own_path<'a>(stack: &'a ImportedAgent, contents: &ClusterContents) -> Option<&'a str> {
+    let folder = &stack.sources.as_ref()?.folder;
+    let known = contents.agent(&stack.spec.name)?.spec.compose_project()?.mount_sources();
+    stack.spec.compose_project()?.mount_sources().into_iter().find(|source| {
+        let path = Path::new(source);
+        path.starts_with(folder) && !known.iter().any(|outer| path.starts_with(outer))
+    })
+}
+
+/// Returns the text that a draft changes, its origin, and whether its folder is on this computer.
+async fn base(
+    node: &NodeHandle,
+    name: &Name,
+    base: &DraftBase,
+) -> Result<(StackSources, ProjectDocument, DiskAccess), StackTextError> {
+    let stored = StoredStack::read(node, name, None).await;
+    match base {
+        DraftBase::Empty => {
+            let home = env::home_dir().ok_or(StackTextError::NoHome)?;
+            let folder = home.join(PASTED_STACKS).join(name.as_str());
+            let mut environment = stored.map(|stored| stored.sources.values()).unwrap_or_default();
+            environment.remove("PWD");
+            environment.insert("HOME".to_owned(), home.display().to_string());
+
+            let file = folder.join("compose.yaml");
+            let sources = StackSources { file, folder, environment, ..StackSources::default() };
+            Ok((sources, ProjectDocument::default(), DiskAccess::Read))
+        }
+        DraftBase::Stored { revision } => {
+            let stored = stored?;
+            if stored.document.revision() != Some(revision.as_str()) {
+                return Err(StackTextError::Outdated(name.clone()));
+            }
+
+            let is_local = stored.is_local(node).await?;
+            let disk = if is_local { DiskAccess::Read } else { DiskAccess::None };
+            Ok((stored.sources, stored.document, disk))
+        }
+        DraftBase::File => {
+            let stored = stored?;
+            let sources = stored.on_disk(node).await?;
+            Ok((sources, ProjectDocument { is_edited: false, ..stored.document }, DiskAccess::Read))
+        }
+    }
+}
+
+fn edit(sources: &mut StackSources, draft: &StackDraft) {
+    for StackFile { name, text } in draft.files.iter().flatten() {
+        sources.set_file(Path::new(name), text.clone());
+    }
+    for StackVariable { file, name, value } in draft.variables.iter().flatten() {
+        let file = if file.is_empty() { sources.dot_env() } else { file.into() };
+        sources.set_variable(&file, name, value.as_deref());
+    }
+    sources.profiles.extend(draft.profiles.iter().flatten().cloned());
+    sources.plain.extend(draft.plain.iter().flatten().cloned());
+
+    // Stored values fill only the gaps of a pasted `.env`.
+    if draft.base == DraftBase::Empty {
+        let stored_values = std::mem::take(&mut sources.environment);
+        sources.add_defaults(stored_values);
+    }
+}
+
+/// Reads the plan of a text. The files on the disk may name further ones in their closed folder.
+async fn read(
+    node: &NodeHandle,
+    sources: StackSources,
+    disk: DiskAccess,
+    base: &DraftBase,
+) -> Result<Result<ImportPlan, ImportError>, StackTextError> {
+    let mut options = sources.options(disk);
+    loop {
+        let (path, attempt) = (sources.file.clone(), options.clone());
+        let mut error = match spawn_blocking(move || covey_import::plan_file(&path, &attempt)).await? {
+            Ok(plan) => return Ok(Ok(plan)),
+            Err(error) => error,
+        };
+
+        if let Some(path) = &error.unreadable
+            && *base == DraftBase::File
+            && !options.files.contains_key(path)
+        {
+            options.files.insert(path.clone(), file::read(node, path).await?);
+            continue;
+        }
+
+        error.message = error.message.replace(&sources.folder.join("").display().to_string(), "");
+        error.unreadable = error.unreadable.map(|path| sources.label(&path).into());
+        return Ok(Err(error));
+    }
+}

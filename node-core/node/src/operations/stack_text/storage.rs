@@ -1,0 +1,208 @@
+//! Storage of compose texts as secrets. A text is written before the version that refers to it.
+
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
+
+use covey_core::{Command, Node};
+use covey_import::{ClusterContents, ImportedAgent, StackSources};
+use covey_os::{clock, entropy};
+use covey_types::{
+    Name,
+    agent::{AgentSpec, ProjectDocument, difference::FieldChange},
+    audience::Audience,
+    certificate::Role,
+    ids::hex,
+    secret::{SecretName, SecretValue},
+};
+
+use super::StackTextError;
+use crate::{
+    NodeHandle,
+    base::requests::AskError,
+    operations::apply::{PlanError, contents},
+};
+
+/// Least age of a text that is removed because no version uses it. The operation that wrote a
+/// younger one may still write its version.
+const UNUSED_TIME: Duration = Duration::from_hours(1);
+
+/// Version of a stack, with its text.
+#[derive(Debug)]
+pub(crate) struct StoredStack {
+    pub(crate) spec: Arc<AgentSpec>,
+    pub(crate) document: ProjectDocument,
+    pub(crate) sources: StackSources,
+}
+
+impl StoredStack {
+    /// Reads a kept version of a stack; for `None`, the one in effect.
+    pub(crate) async fn read(
+        node: &NodeHandle,
+        name: &Name,
+        version: Option<u32>,
+    ) -> Result<Self, StackTextError> {
+        let agent = name.clone();
+        let find = move |node: &Node| match version {
+            Some(number) => node.spec_version(&agent, number).cloned(),
+            None => node.spec(&agent).cloned(),
+        };
+        let no_text = || StackTextError::NoText(name.clone());
+        let spec = node.read(find).await?.ok_or_else(no_text)?;
+        let document = spec.document().cloned().ok_or_else(no_text)?;
+
+        let sources = load(node, &spec).await?;
+        let sources = sources.ok_or_else(|| StackTextError::Unreadable(name.clone()))?;
+        Ok(Self { spec, document, sources })
+    }
+}
+
+/// Returns the text of a stack; `None` if it has none, or if this node cannot read it.
+pub(crate) async fn load(
+    node: &NodeHandle,
+    spec: &AgentSpec,
+) -> Result<Option<StackSources>, AskError> {
+    let Some(document) = spec.document().cloned() else { return Ok(None) };
+    let parts = node.read(move |node| node.open_secrets(&document.parts)).await?;
+
+    let text: String = parts.iter().flatten().map(|(_, part)| part.reveal()).collect();
+    Ok(serde_json::from_str(&text).ok())
+}
+
+/// Stores the text of a planned stack, and makes its specification refer to that text.
+pub(crate) async fn store(
+    node: &NodeHandle,
+    agent: &mut ImportedAgent,
+    contents: &ClusterContents,
+) -> Result<(), StackTextError> {
+    let (Some(sources), Some(document)) = (&agent.sources, agent.spec.document()) else {
+        return Ok(());
+    };
+    let mut document = document.clone();
+    document.node = document.node.or(Some(node.id()));
+
+    let old = contents.agent(&agent.spec.name).map(|old| &old.spec);
+    let sets_secrets = agent.secrets.iter().any(|it| !contents.has_secret(&it.name, &it.value));
+    document.secret_changes =
+        old.map_or(0, |old| old.secret_changes().wrapping_add(sets_secrets.into()));
+
+    let is_stored = contents.texts.get(&agent.spec.name) == Some(sources);
+    document.parts = match old.and_then(AgentSpec::document).filter(|_| is_stored) {
+        Some(present) => present.parts.clone(),
+        None => write_parts(node, &agent.spec, &sources.encode()).await?,
+    };
+    agent.spec.set_document(Some(document));
+    Ok(())
+}
+
+async fn write_parts(
+    node: &NodeHandle,
+    spec: &AgentSpec,
+    mut text: &str,
+) -> Result<Vec<SecretName>, StackTextError> {
+    remove_unused(node).await?;
+    let audience = audience_of(node, spec).await?;
+    let revision = hex(&entropy::bytes::<6>()?);
+
+    let mut parts = Vec::new();
+    while !text.is_empty() {
+        let (part, rest) = text.split_at(text.floor_char_boundary(SecretValue::MAX_LEN));
+        let variable = format!("{}{revision}_{}", ProjectDocument::PART_PREFIX, parts.len());
+        let name = SecretName::new(&format!("{}/{variable}", spec.name))?;
+        let value = SecretValue::new(part.to_owned())?;
+
+        parts.push(name.clone());
+        node.execute(Command::SetSecret { name, value, audience: Some(audience.clone()) }).await?;
+        text = rest;
+    }
+    Ok(parts)
+}
+
+/// Returns the operators that may read all secrets of a stack, whose values its text contains.
+async fn audience_of(node: &NodeHandle, spec: &AgentSpec) -> Result<Audience, AskError> {
+    let mut restricted = node.read(Node::secrets).await?;
+    restricted.retain(|it| spec.secrets.contains(&it.name) && it.audience != Audience::Operators);
+    if restricted.is_empty() {
+        return Ok(Audience::Operators);
+    }
+
+    let views = node.view_now().await?;
+    let operators = views.nodes.iter().filter(|member| member.role >= Role::Operator);
+    let readers = operators.filter(|member| {
+        restricted.iter().all(|it| it.audience.includes(it.owner, member.id, Some(member.role)))
+    });
+    Ok(Audience::Only(readers.map(|member| member.id).collect()))
+}
+
+/// Adjusts the readers of each text that has a value of `secret`, whose readers have changed.
+pub(crate) async fn update_readers(node: &NodeHandle, secret: &SecretName) -> Result<(), AskError> {
+    let mut specs = node.read(kept_specs).await?;
+    specs.retain(|spec| spec.secrets.contains(secret));
+    for spec in specs {
+        let Some(document) = spec.document() else { continue };
+        let audience = audience_of(node, &spec).await?;
+        for part in node.read(Node::text_parts).await? {
+            if document.parts.contains(&part.name) && part.audience != audience {
+                let audience = audience.clone();
+                node.execute(Command::ShareSecret { name: part.name, audience }).await?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Removes the texts of this node that no kept version uses. The version for the text of another
+/// node may not have arrived yet.
+async fn remove_unused(node: &NodeHandle) -> Result<(), AskError> {
+    let (specs, parts) = node.read(|node| (kept_specs(node), node.text_parts())).await?;
+    let mut used = BTreeSet::new();
+    for spec in &specs {
+        used.extend(spec.document().into_iter().flat_map(|document| &document.parts));
+    }
+
+    for part in parts {
+        let is_old = clock::wall().since(part.at) > UNUSED_TIME;
+        if part.owner == node.id() && is_old && !used.contains(&part.name) {
+            node.execute(Command::RemoveSecret { name: part.name }).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns all kept versions of all agents.
+fn kept_specs(node: &Node) -> Vec<Arc<AgentSpec>> {
+    node.specs().flat_map(|spec| node.kept_specs(&spec.name)).collect()
+}
+
+/// Returns the fields and secrets in which a stack differs from its text.
+pub(crate) async fn outside_changes(
+    node: &NodeHandle,
+    spec: &AgentSpec,
+) -> Result<Vec<FieldChange>, PlanError> {
+    let mut contents = contents::read(node, spec.secrets.clone()).await?;
+    contents.texts.extend(load(node, spec).await?.map(|text| (spec.name.clone(), text)));
+    Ok(contents.outside_changes(spec))
+}
+
+/// Returns the secrets to which the text of `target` gives other values than the present text. A
+/// secret that a person has set since keeps its value.
+pub(crate) async fn secrets_for_rollback(
+    node: &NodeHandle,
+    target: &AgentSpec,
+) -> Result<Vec<(SecretName, SecretValue)>, AskError> {
+    let present = StoredStack::read(node, &target.name, None).await.ok();
+    let texts = [present.map(|present| present.sources), load(node, target).await?];
+    let [Some(present), Some(wanted)] = texts.map(|text| Some(text?.stack()?.secrets)) else {
+        return Ok(Vec::new());
+    };
+
+    let mut secrets = Vec::new();
+    for secret in wanted {
+        let name = secret.name.clone();
+        let stored = node.read(move |node| Some(node.secret_values(&name)?.present)).await?;
+        let stated = present.iter().find(|stated| stated.name == secret.name);
+        let follows_text = stated.is_none_or(|stated| stored.as_ref() == Some(&stated.value));
+        if follows_text && stored.as_ref() != Some(&secret.value) {
+            secrets.push((secret.name, secret.value));
+        }
+    }
+    Ok(secrets)
+}
