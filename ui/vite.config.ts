@@ -48,8 +48,20 @@ const restrictedXterm: Plugin = {
   },
 };
 
+/** Makes CodeMirror adopt its styles: the content security policy forbids its style element. */
+const restrictedCodeMirror: Plugin = {
+  name: "restricted-codemirror",
+  apply: "build",
+  transform(code, id) {
+    if (!id.endsWith("/style-mod.js")) return null;
+    const condition = "!root.head && ";
+    if (!code.includes(condition)) throw new Error(`style-mod lacks ${condition}`);
+    return code.replace(condition, "");
+  },
+};
+
 export default defineConfig({
-  plugins: [svelte(), withoutToStringExport, restrictedXterm],
+  plugins: [svelte(), withoutToStringExport, restrictedXterm, restrictedCodeMirror],
   resolve: {
     alias: {
       $lib: source("lib"),

@@ -76,11 +76,12 @@ test("dropped compose file shows its plan, and a Procfile starts from its plan",
     const dialog = page.getByRole("dialog");
     const compose = await readFile(`${EXAMPLES}compose.yaml`, "utf8");
     await dropText(page, "compose.yaml", compose.replace(":-changeme", ":?"));
+    await dialog.getByRole("button", { name: "Show plan" }).click();
     await dialog.getByLabel("DB_PASSWORD").fill("changed");
-    await dialog.getByText("Covey starts 1 agent.").waitFor();
+    await dialog.getByText("Covey starts the stack library.").waitFor();
     const project = dialog.getByRole("listitem", { name: "library" });
     await project.getByText("localhost:8080").waitFor();
-    await project.getByText("in the volume data").waitFor();
+    await project.getByRole("list", { name: "Mounts" }).waitFor();
     await expectAccessible(page);
 
     await node.call("agent.start", {

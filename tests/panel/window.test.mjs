@@ -45,7 +45,7 @@ describe("the window", () => {
     const shows = (text) =>
       until(text, async () => (await app.text()).includes(text));
     await app.run(dropScript(resolve("examples/import/compose.yaml")));
-    await shows("in the volume data");
+    await shows("Covey starts the stack library.");
     await app.run(dropScript(resolve("examples/import/Procfile")));
     await shows("python3 -m http.server");
     await app.clickButton("Start 2 agents");

@@ -5,6 +5,7 @@
   import DropHint from "$features/add/DropHint.svelte";
   import CreateAgent from "$features/agents/CreateAgent.svelte";
   import Import from "$features/import/Import.svelte";
+  import AddStack from "$features/stacks/AddStack.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { onDrop } from "$lib/state/files.svelte";
   import { go } from "$lib/state/route.svelte";
@@ -24,6 +25,8 @@
   {#key step}
     {#if step.kind === "choice"}
       <Choices onclose={closeSheet} />
+    {:else if step.kind === "stack"}
+      <AddStack first={step.text ?? ""} onback={back} onclose={closeSheet} />
     {:else if step.kind === "import"}
       <Import first={step.file} onback={back} onclose={closeSheet} />
     {:else}

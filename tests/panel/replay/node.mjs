@@ -88,6 +88,8 @@ export class ReplayNode {
         : this.replyTo(command, args);
     if (reply !== undefined) return { reply };
     if (command === "leftover.list") return { reply: [] };
+    if (command === "stack.list") return { reply: { stacks: [], error: null } };
+    if (command === "stack.progress") return { reply: [] };
     this.unanswered.add(command);
     const what = `No reply to ${command} was recorded.`;
     return { error: { code: "unknown_command", what, why: "", next: "" } };

@@ -229,7 +229,7 @@ export async function findSeriousFaults(page) {
     // A colour in the middle of a transition has any contrast, so motion is off meanwhile.
     const sheet = new CSSStyleSheet();
     sheet.replaceSync("* { transition: none !important; }");
-    document.adoptedStyleSheets = [sheet];
+    document.adoptedStyleSheets.push(sheet);
     for (const animation of document.getAnimations())
       if (animation.effect.getComputedTiming().endTime !== Infinity)
         animation.finish();
@@ -238,7 +238,9 @@ export async function findSeriousFaults(page) {
         resultTypes: ["violations"],
       });
     } finally {
-      document.adoptedStyleSheets = [];
+      document.adoptedStyleSheets = document.adoptedStyleSheets.filter(
+        (other) => other !== sheet,
+      );
     }
   });
   return violations

@@ -12,6 +12,7 @@ import { go, waitUntilSettled } from "./harness.mjs";
 import { findCard, findChip } from "./home.mjs";
 import { sendTraffic, startHousehold, startJobs } from "./household.mjs";
 import { join, TIMEOUT_MS, waitForLeader } from "./seed.mjs";
+import { pictureStackForm } from "./stack_picture.mjs";
 
 const DOCS = new URL("../../../docs/", import.meta.url).pathname;
 const VIEWPORT = { width: 1280, height: 800 };
@@ -38,6 +39,7 @@ try {
   for (const { name } of [attic, laptop])
     await page.getByRole("button", { name: `Ask to join ${name}` }).waitFor();
   await page.screenshot({ path: `${DOCS}first-run.png` });
+  await pictureStackForm(page, `${DOCS}stack-form.png`);
 
   await waitForLeader(studio);
   for (const node of [attic, laptop]) await join(studio, node, "admin");

@@ -39,10 +39,12 @@ async function start(page, { name, template, protocol, fields }) {
 }
 
 /** Drops a compose file, and starts its one service. */
-async function importCompose(page, { compose }) {
+async function importCompose(page, { name, compose }) {
   await dropText(page, "compose.yaml", compose);
-  await page.getByRole("button", { name: "Start 1 agent" }).click();
-  await page.getByText("1 agent started.").waitFor();
+  await page.getByRole("textbox", { name: "Name", exact: true }).fill(name);
+  await page.getByRole("button", { name: "Show plan" }).click();
+  await page.getByRole("button", { name: `Start ${name}` }).click();
+  await page.getByText(`${name} has started.`).waitFor();
   await page.getByRole("button", { name: "Done" }).click();
 }
 

@@ -21,7 +21,7 @@
 
   /** Fields whose content would be lost on close. */
   const TEXT_FIELD_SELECTOR =
-    "form :is(input:not([type=radio], [type=checkbox], [type=search]), textarea)";
+    "form :is(input:not([type=radio], [type=checkbox], [type=search]), textarea, [data-editor])";
 
   $effect(() => {
     const opener = document.activeElement;

@@ -24,6 +24,9 @@
   import ConnectAssistant from "$features/assistants/ConnectAssistant.svelte";
   import Leftovers from "$features/data/Leftovers.svelte";
   import Snapshots from "$features/data/Snapshots.svelte";
+  import ComposeText from "$features/stacks/ComposeText.svelte";
+  import FileDifference from "$features/stacks/FileDifference.svelte";
+  import ReleaseDialog from "$features/stacks/ReleaseDialog.svelte";
   import { acceptsMessages, servesMcp, statusOf } from "$lib/format/agent";
   import { strategyOf } from "$lib/format/volumes";
   import { operatorReason } from "$lib/state/actions";
@@ -49,6 +52,8 @@
   let specResult = $state.raw<Awaited<ReturnType<typeof commands.readAgentSpec>>>();
   let isOverdue = $state(false);
   let isTerminalOpen = $state(false);
+  /** Stack whose release is open. The dialog outlasts the stack. */
+  let released = $state<string>();
 
   const group = $derived.by((): AgentGroup | undefined => {
     const agent = cluster.agent(id);
@@ -72,8 +77,10 @@
       !["builtin", "endpoint"].includes(agent.runtime.kind) &&
       !isOnOtherDevice(),
   );
+  const compose = $derived(agent?.runtime.kind === "project" ? agent.runtime.document : undefined);
   const tabs = $derived([
     { value: "overview", label: "Overview" },
+    ...(compose ? [{ value: "compose", label: "Compose" }] : []),
     { value: "logs", label: "Logs" },
     ...(hasMessages || hasTools ? [{ value: "try", label: hasTools ? "Tools" : "Try it" }] : []),
     ...(hasTerminal ? [{ value: "terminal", label: "Terminal" }] : []),
@@ -92,7 +99,7 @@
   /** Changes with each new instance and each new version, which reloads the specification. */
   const instanceKey = $derived(agent && `${specName} ${agent.since ?? ""} ${agent.updated ?? ""}`);
   const spec = $derived(specResult?.ok ? specResult.value : undefined);
-  const strategy = $derived(spec && strategyOf(spec.placement, agent?.unprotected));
+  const strategy = $derived(spec && strategyOf(spec.placement, agent?.unprotected, spec.runtime));
   const specReason = $derived(
     specResult === undefined
       ? "Loading the specification…"
@@ -126,7 +133,8 @@
   });
 
   function edit() {
-    if (isCopy) go({ page: "agents", id: specName, query: { tab: "settings" } });
+    if (compose) setQuery({ tab: "compose" });
+    else if (isCopy) go({ page: "agents", id: specName, query: { tab: "settings" } });
     else if (spec) openModel({ spec, pin: group ? commonPin(group.agents) : null, edits: true });
   }
 
@@ -189,8 +197,20 @@
           reason={operatorReason()}
           actions={handlers}
         />
+        {#if compose}<Button
+            small
+            {reason}
+            title="Hand the stack back to Docker Compose"
+            onclick={() => (released = id)}>Release…</Button
+          >{/if}
         {#if !isCopy}
-          <MoreMenu name={id} {reason} onduplicate={openDuplicate} onremove={handlers.remove} />
+          <MoreMenu
+            name={id}
+            {reason}
+            isStack={compose !== undefined}
+            onduplicate={openDuplicate}
+            onremove={handlers.remove}
+          />
         {/if}
       {/snippet}
     </AgentHead>
@@ -247,6 +267,8 @@
           {#key logName}<Logs name={logName} {hasMessages} {nodeName} />{/key}
         </Section>
       </div>
+    {:else if tab === "compose"}
+      {#key specName}<ComposeText name={specName} />{/key}
     {:else if tab === "try" && hasTools}
       <Section title="Tools" card>
         <Tools name={specName} running={statusOf(agent) === "running"} {nodeName} />
@@ -273,7 +295,6 @@
     {:else if tab === "versions"}
       <Versions
         name={specName}
-        hasImages={agent.runtime.kind === "project"}
         hasData={Boolean(spec?.data)}
         now={now()}
         {nodeName}
@@ -292,6 +313,9 @@
       {#if !hasReplicas && (hasData || route().query["tab"] === "data")}
         {@render snapshots(hasData ? "decisions" : "kept")}
       {/if}
+      {#if compose?.file && compose.node === cluster.self?.id && operatorReason() === null}
+        <FileDifference name={specName} revision={compose.parts.join()} />
+      {/if}
       <Leftovers origin={id} />
       <AgentOverview {group} {strategy} {nodeName} />
     {/if}
@@ -305,6 +329,7 @@
   {:else}
     <p class="quiet" role="status">Loading…</p>
   {/if}
+  {#if released}<ReleaseDialog name={released} onclose={() => (released = undefined)} />{/if}
   {#if !agent || tab === "data"}<Leftovers origin={id} />{/if}
 </div>
 

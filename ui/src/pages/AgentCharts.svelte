@@ -72,7 +72,9 @@
     </Help>
   {/snippet}
   {#if read && charts.length > 0}
-    {#if kind === "web" || kind === "model"}<StatusCodes series={read.series} />{/if}
+    {#if (kind === "web" || kind === "model") && !group.agents[0].traffic?.is_partial}<StatusCodes
+        series={read.series}
+      />{/if}
     <div class="charts">
       {#each charts as series (series.metric)}
         <Chart {series} from={read.from} stepS={read.step_s} />

@@ -15,13 +15,18 @@
   import LatestLines from "$features/agents/LatestLines.svelte";
   import Methods from "$features/agents/Methods.svelte";
   import { type AgentGroup, isReplicaSet } from "$features/agents/rows";
-  import Services from "$features/agents/Services.svelte";
+  import StackServices from "$features/stacks/StackServices.svelte";
   import ToolList from "$features/agents/ToolList.svelte";
+  import Problems from "$features/problems/Problems.svelte";
+  import Images from "$features/stacks/Images.svelte";
+  import Mounts from "$features/stacks/Mounts.svelte";
+  import Networks from "$features/stacks/Networks.svelte";
   import Placement from "$features/timeline/Placement.svelte";
   import { acceptsMessages, statusOf } from "$lib/format/agent";
+  import { operatorReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
-  import { readAgentMethods, readAgentMetrics } from "$lib/state/commands";
+  import { applyRemedy, readAgentMethods, readAgentMetrics } from "$lib/state/commands";
   import { timeRangeOf } from "$lib/state/range";
   import { repeat } from "$lib/state/repeat";
   import { inspect, setQuery } from "$lib/state/route.svelte";
@@ -52,6 +57,9 @@
       ({ subject }) => "agent" in subject && subject.agent === agent.id,
     ),
   );
+  const folderProblems = $derived(
+    problems.filter(({ kind }) => kind === "originals_outdated" || kind === "originals_edited"),
+  );
   let metrics = $state.raw<Metrics>();
   let profile = $state.raw<Profile>();
   const methods = $derived(acceptsCalls && profile?.ok ? profile.value : []);
@@ -77,6 +85,16 @@
 </script>
 
 <Figures {group} />
+{#if folderProblems.length > 0}
+  <Section title="Original folders" card>
+    <Problems
+      problems={folderProblems}
+      now={now()}
+      reason={operatorReason()}
+      onremedy={applyRemedy}
+    />
+  </Section>
+{/if}
 {#if singleName === undefined}
   <Section title="Copies" card>
     <div class="copies" style:--local-rows={group.agents.length + 1}>
@@ -101,7 +119,16 @@
   {/if}
 {/if}
 {#if singleName !== undefined && agent.runtime.kind === "project" && !agent.runtime.standalone}
-  {#key singleName}<Services name={singleName} project={agent.runtime} />{/key}
+  {#key singleName}<StackServices name={singleName} project={agent.runtime} />{/key}
+{/if}
+{#if singleName !== undefined && agent.runtime.kind === "project"}
+  {#key singleName}<Mounts name={singleName} />{/key}
+{/if}
+{#if agent.runtime.kind === "project"}
+  <div class="cards">
+    {#key group.id}<Images name={group.id} />{/key}
+    <Networks project={agent.runtime} />
+  </div>
 {/if}
 {#if agent.kind === "mcp"}
   <Section title="Tools" card>

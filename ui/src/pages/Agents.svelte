@@ -15,7 +15,7 @@
   import { isRelated } from "$features/agents/tree";
   import Tree from "$features/agents/Tree.svelte";
   import KeptData from "$features/data/KeptData.svelte";
-  import { KINDS, runtimeLabel, statusOf, STATUSES } from "$lib/format/agent";
+  import { kindOf, KINDS, runtimeLabel, STATUSES, statusOf } from "$lib/format/agent";
   import { count, pluralize } from "$lib/format/number";
   import { keysFor, operatorReason, perform } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
@@ -58,7 +58,7 @@
       ? groups.filter(({ agents }) =>
           agents.some(
             (agent) =>
-              (kind === "" || agent.kind === kind) &&
+              (kind === "" || kindOf(agent) === kind) &&
               (statusFilter === "" || statusOf(agent) === statusFilter) &&
               (node === "" || agent.node === node) &&
               (text === "" ||

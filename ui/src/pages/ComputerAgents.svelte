@@ -3,7 +3,7 @@
   import Section from "$design/Section.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import KindIcon from "$features/agents/KindIcon.svelte";
-  import { keyFigure, statusOf, STATUSES } from "$lib/format/agent";
+  import { keyFigure, kindOf, STATUSES, statusOf } from "$lib/format/agent";
   import { count } from "$lib/format/number";
   import { coarseSpan } from "$lib/format/time";
   import { now } from "$lib/state/clock.svelte";
@@ -31,7 +31,7 @@
   <ul>
     {#each hosted.slice(0, MAX_SHOWN) as agent (agent.id)}
       <li>
-        <KindIcon kind={agent.kind} size={16} />
+        <KindIcon kind={kindOf(agent)} size={16} />
         <a class="clip" href={agentHref(agent.id)}>{agent.id}</a>
         <span class="quiet clip">{agent.health_note ?? keyFigure(agent, now())}</span>
         {#if agent.health === "unhealthy"}
@@ -47,9 +47,9 @@
 {#if standby.length > 0}
   <Section title="Ready to take over" card>
     <ul>
-      {#each standby.slice(0, MAX_SHOWN) as { id, kind, node: host, takeover } (id)}
+      {#each standby.slice(0, MAX_SHOWN) as { id, kind, runtime, node: host, takeover } (id)}
         <li class="standby">
-          <KindIcon {kind} size={16} />
+          <KindIcon kind={kindOf({ kind, runtime })} size={16} />
           <a class="clip" href={agentHref(id)}>{id}</a>
           <span class="quiet clip">
             {#if takeover?.snapshot_at !== undefined}

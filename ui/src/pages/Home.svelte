@@ -20,6 +20,7 @@
   import UnderWay from "$features/home/UnderWay.svelte";
   import Problems from "$features/problems/Problems.svelte";
   import RunMarks from "$features/schedules/RunMarks.svelte";
+  import FoundStacks from "$features/stacks/FoundStacks.svelte";
   import { foldNotable } from "$lib/format/fold";
   import { operatorReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
@@ -97,6 +98,7 @@
   <Story events={moveEvents}>
     {#snippet sentence(event)}<Sentence parts={event.sentence} {nodeName} />{/snippet}
   </Story>
+  <FoundStacks />
 
   <Picture
     {moveEvents}

@@ -7,6 +7,7 @@
   import FileDown from "@lucide/svelte/icons/file-down";
   import Files from "@lucide/svelte/icons/files";
   import Globe from "@lucide/svelte/icons/globe";
+  import Layers from "@lucide/svelte/icons/layers";
   import Play from "@lucide/svelte/icons/play";
   import SquareTerminal from "@lucide/svelte/icons/square-terminal";
   import Workflow from "@lucide/svelte/icons/workflow";
@@ -37,6 +38,9 @@
     {
       title: "Keep it running",
       choices: [
+        choice("Compose stack", Layers, "Paste a compose file, or choose one.", () =>
+          openAdd({ kind: "stack" }),
+        ),
         choice(
           "Web service",
           Globe,

@@ -4,7 +4,7 @@ import { entryFile } from "$lib/format/program";
 import { operatorReason } from "$lib/state/actions";
 import { notifyError } from "$lib/state/commands";
 import type { Dropped } from "$lib/state/files.svelte";
-import { identifyFile, importFileOf, UNREADABLE_DROP } from "$lib/state/import";
+import { identifyFile, importFileOf, isStackText, UNREADABLE_DROP } from "$lib/state/import";
 import { notify } from "$lib/state/notices.svelte";
 import { Place } from "$lib/state/place";
 import { go } from "$lib/state/route.svelte";
@@ -39,6 +39,8 @@ export async function openDropped(items: readonly Dropped[]): Promise<void> {
     closeSheet();
     go({ page: "jobs", query: { do: "workflow", ...("path" in item ? item : {}) } });
     if ("file" in item) notify("ok", `A browser passes on no path: choose ${file.path} here.`);
+  } else if (items.length === 1 && format === "compose" && file.text && isStackText(file.text)) {
+    openAdd({ kind: "stack", text: file.text });
   } else if (items.length === 1 && format !== null) {
     openAdd({ kind: "import", file });
   } else if (items.length === 1 && serviceFile !== undefined) {

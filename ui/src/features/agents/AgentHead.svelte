@@ -6,7 +6,7 @@
   import Copy from "$design/Copy.svelte";
   import QrCode from "$design/QrCode.svelte";
   import StatusMark from "$design/StatusMark.svelte";
-  import { addressOf, KINDS, lanAddressOf, STATUSES, webPageOf } from "$lib/format/agent";
+  import { addressOf, kindOf, KINDS, lanAddressOf, STATUSES, webPageOf } from "$lib/format/agent";
   import { formatDateTime, span } from "$lib/format/time";
   import { agentHref, nodeHref } from "$lib/state/route.svelte";
 
@@ -66,7 +66,8 @@
         <span class="quiet" title={formatDateTime(agent.since)}>for {span(now - agent.since)}</span>
       {/if}
     {/if}
-    <span class="kind quiet"><KindIcon kind={agent.kind} size={14} />{KINDS[agent.kind]}</span>
+    <span class="kind quiet"><KindIcon kind={kindOf(agent)} size={14} />{KINDS[kindOf(agent)]}</span
+    >
     {#if agent.replica_of !== null && !isReplicaSet(group)}
       <span class="quiet">copy of <a href={agentHref(agent.replica_of)}>{agent.replica_of}</a></span
       >

@@ -4,7 +4,7 @@
   import type { Column } from "$design/grid";
   import StatusMark from "$design/StatusMark.svelte";
   import type { AgentView } from "$lib/ipc/bindings";
-  import { addressOf, KINDS, runtimeLabel, STATUSES } from "$lib/format/agent";
+  import { addressOf, kindOf, KINDS, runtimeLabel, STATUSES } from "$lib/format/agent";
   import { byName } from "$lib/format/id";
   import { formatMetric } from "$lib/format/metric";
   import { count, pluralize } from "$lib/format/number";
@@ -56,7 +56,7 @@
   const sinceOf = (group: AgentGroup): AgentView["since"] =>
     isReplicaSet(group) ? null : group.agents[0].since;
 
-  const kindLabel = ({ agents: [first] }: AgentGroup): string => KINDS[first.kind];
+  const kindLabel = ({ agents: [first] }: AgentGroup): string => KINDS[kindOf(first)];
   const usageColumn = (key: "cpu" | "memory", unit: "percent" | "bytes") =>
     ({
       key,
@@ -196,7 +196,9 @@
         />
       </label>
     {:else if key === "kind"}
-      <span class="kind"><KindIcon kind={group.agents[0].kind} size={14} />{kindLabel(group)}</span>
+      <span class="kind"
+        ><KindIcon kind={kindOf(group.agents[0])} size={14} />{kindLabel(group)}</span
+      >
     {:else if key === "state"}
       <StatusMark {...STATUSES[worstStatus(group)]} />
     {:else}

@@ -9,7 +9,10 @@
   type Props = { group: AgentGroup };
   const { group }: Props = $props();
 
-  const traffic = $derived(totalTraffic(group.agents));
+  /** Without the direct clients of a stack, its counts would look like an idle service. */
+  const traffic = $derived(
+    totalTraffic(group.agents.filter((agent) => !agent.traffic?.is_partial)),
+  );
   const usage = $derived(usageOf(group.agents));
   /** Node of a single agent; undefined makes all nodes report. */
   const host = $derived(

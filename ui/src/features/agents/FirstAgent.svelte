@@ -2,7 +2,7 @@
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Empty from "$design/Empty.svelte";
-  import type { FirstTemplate } from "$lib/state/ui.svelte";
+  import { type FirstTemplate, openAdd } from "$lib/state/ui.svelte";
 
   import { startSample } from "./sample";
 
@@ -17,8 +17,9 @@
 
 <Empty
   title="What should run here?"
-  text="An agent is a program that Covey keeps alive: after a crash, and on another computer if its own is lost."
+  text="An agent is a compose stack or a program that Covey keeps alive: after a crash, and on another computer if its own is lost."
 >
+  <Button look="primary" {reason} onclick={() => openAdd({ kind: "stack" })}>Compose stack</Button>
   {#each choices as { template, label } (template)}
     <Button {reason} onclick={() => onchoose(template)}>{label}</Button>
   {/each}

@@ -5,15 +5,17 @@
   import Brain from "@lucide/svelte/icons/brain";
   import Cable from "@lucide/svelte/icons/cable";
   import Globe from "@lucide/svelte/icons/globe";
+  import Layers from "@lucide/svelte/icons/layers";
   import SquareTerminal from "@lucide/svelte/icons/square-terminal";
   import Wrench from "@lucide/svelte/icons/wrench";
 
-  import type { AgentKind } from "$lib/ipc/bindings";
+  import type { ShownKind } from "$lib/format/agent";
 
-  type Props = { kind: AgentKind; size?: number };
+  type Props = { kind: ShownKind; size?: number };
   const { kind, size = 16 }: Props = $props();
 
   const ICONS = {
+    stack: Layers,
     web: Globe,
     tcp: Cable,
     model: Brain,
@@ -21,7 +23,7 @@
     container: Box,
     program: SquareTerminal,
     builtin: Bot,
-  } satisfies Record<AgentKind, unknown>;
+  } satisfies Record<ShownKind, unknown>;
   const Icon = $derived(ICONS[kind]);
 </script>
 

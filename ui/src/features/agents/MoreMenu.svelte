@@ -10,10 +10,11 @@
     name: string;
     /** Reason why this node may not change agents. */
     reason: string | null;
+    isStack: boolean;
     onduplicate: () => unknown;
     onremove: () => unknown;
   };
-  const { name, reason, onduplicate, onremove }: Props = $props();
+  const { name, reason, isStack, onduplicate, onremove }: Props = $props();
 
   let removing = $state(false);
 </script>
@@ -31,13 +32,15 @@
   {/snippet}
   {#snippet body({ close })}
     <div>
-      <Button
-        {reason}
-        onclick={() => {
-          close();
-          onduplicate();
-        }}>Duplicate</Button
-      >
+      {#if !isStack}
+        <Button
+          {reason}
+          onclick={() => {
+            close();
+            onduplicate();
+          }}>Duplicate</Button
+        >
+      {/if}
       <Button
         look="danger"
         {reason}
@@ -56,7 +59,9 @@
     {name}
     effects={[
       `Stops ${name}.`,
-      "Deletes its specification, files and state on every computer.",
+      isStack
+        ? "Your folders and adopted volumes stay, but may be out of date. To continue under Docker Compose, release it instead."
+        : "Deletes its specification, files and state on every computer.",
       "Its events are kept.",
     ]}
     onconfirm={onremove}

@@ -14,6 +14,9 @@
   <dd>
     <code>{[service.image, ...service.command].join(" ")}</code>
     {#each service.volumes as volume (volume)}<code>{volume}</code>{/each}
+    {#each Object.entries(service.env) as [variable, value] (variable)}
+      <code class="quiet">{variable}={value}</code>
+    {/each}
     {#if dependencies.length > 0}
       <span class="quiet">Starts after {dependencies.join(", ")}</span>
     {/if}

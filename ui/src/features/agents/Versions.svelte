@@ -3,29 +3,28 @@
   import Confirm from "$design/Confirm.svelte";
   import Section from "$design/Section.svelte";
   import StatusMark from "$design/StatusMark.svelte";
+  import VersionDiff from "$features/stacks/VersionDiff.svelte";
   import { commandLineOf } from "$lib/format/shell";
   import { ago } from "$lib/format/time";
   import { repeat } from "$lib/state/repeat";
-  import { pullImages, readVersions, rollBack, rollBackWithData } from "$lib/state/versions";
+  import { readVersions, rollBack, rollBackWithData } from "$lib/state/versions";
 
   import { dataRollbackSentence, describeVersion, rollbackSentence } from "./versions";
 
   type Props = {
     name: string;
-    hasImages: boolean;
     hasData: boolean;
     now: number;
     nodeName: (id: string) => string;
     /** Reason why this user cannot change the agent. */
     reason: string | null | undefined;
   };
-  const { name, hasImages, hasData, now, nodeName, reason }: Props = $props();
+  const { name, hasData, now, nodeName, reason }: Props = $props();
 
   /** Interval of the reads, which shows each copy pass its trial of five seconds. */
   const POLL_INTERVAL_MS = 1_000;
 
   let result = $state.raw<Awaited<ReturnType<typeof readVersions>>>();
-  let isPulling = $state(false);
 
   const versions = $derived(result?.ok ? result.value : []);
   const latest = $derived(versions[0]);
@@ -38,26 +37,9 @@
       (response) => (result = response),
     );
   });
-
-  async function pull() {
-    isPulling = true;
-    await pullImages(name);
-    isPulling = false;
-  }
 </script>
 
 <Section title="Versions" card>
-  {#snippet tools()}
-    {#if hasImages}
-      <Confirm
-        action="Update"
-        sentence="Downloads the newest images of {name}. If they differ, {name} is updated to them."
-        reason={isPulling ? "The images are being downloaded." : reason}
-        line={commandLineOf("agent.pull", name)}
-        onconfirm={pull}>{isPulling ? "Downloading…" : "Update images…"}</Confirm
-      >
-    {/if}
-  {/snippet}
   {#if result === undefined}
     <p class="quiet" role="status">Loading…</p>
   {:else if !result.ok}
@@ -93,13 +75,20 @@
           {/if}
         </div>
         {#if note}<p>{note}</p>{/if}
-        <ul>
-          {#each changes as { field, before, after } (field)}
-            <li>
-              <code>{field}</code> <span class="quiet">{before ?? "–"}</span> → {after ?? "–"}
-            </li>
-          {/each}
-        </ul>
+        {#snippet fields()}
+          <ul>
+            {#each changes as { field, before, after } (field)}
+              <li>
+                <code>{field}</code> <span class="quiet">{before ?? "–"}</span> → {after ?? "–"}
+              </li>
+            {/each}
+          </ul>
+        {/snippet}
+        {#if version.previous !== null && changes.some(({ field }) => field === "compose text")}
+          <VersionDiff {name} from={version.previous} to={number} fallback={fields} />
+        {:else}
+          {@render fields()}
+        {/if}
       </li>
     {/each}
   </ol>

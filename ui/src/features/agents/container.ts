@@ -21,12 +21,10 @@ const DEFAULT_SERVICE: ProjectService = {
   tmpfs: [],
   read_only: false,
   network: "bridge",
-  aliases: [],
   hostname: null,
   extra_hosts: [],
   dns: [],
   ports: [],
-  udp_ports: [],
   depends_on: {},
   health: {
     test: ["NONE"],

@@ -1,18 +1,7 @@
 // Agents as table rows. The replicas of a service share one row.
 
 import type { AgentTraffic, AgentView } from "$lib/ipc/bindings";
-import {
-  addressOf,
-  type AgentAddress,
-  exitCause,
-  keyFigure,
-  KINDS,
-  runtimeLabel,
-  statusOf,
-  STATUSES,
-  type AgentStatus,
-  type Tone,
-} from "$lib/format/agent";
+import { addressOf, type AgentAddress, type AgentStatus, exitCause, keyFigure, kindOf, KINDS, runtimeLabel, STATUSES, statusOf, type Tone } from "$lib/format/agent";
 import { byName } from "$lib/format/id";
 import { count, pluralize } from "$lib/format/number";
 import { groupBy } from "$lib/format/text";
@@ -75,7 +64,7 @@ function rowOf(group: AgentGroup): AgentRow {
   return {
     name: id,
     ...STATUSES[statusOf(worst)],
-    kind: KINDS[worst.kind],
+    kind: KINDS[kindOf(worst)],
     address: firstRunning && addressOf(firstRunning),
     details: isReplicaSet(group) ? formatRunning(agents) : detailsOf(worst),
     nodes: nodesOf(agents),

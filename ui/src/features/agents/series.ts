@@ -29,6 +29,8 @@ export const STATUS_CLASSES = [
 
 /** Returns the metrics that the page of an agent draws, in their order. */
 export function chartsOf({ kind, runtime }: Pick<AgentView, "kind" | "runtime">): Metric[] {
+  // The gateway sees only some of the clients of a stack.
+  if (runtime.kind === "project" && runtime.compose_name) return ["agent_cpu", "agent_memory"];
   const messageCharts = acceptsMessages(runtime) ? MESSAGE_CHARTS : [];
   return [...new Set<Metric>([...CHARTS[kind], ...messageCharts, "agent_cpu", "agent_memory"])];
 }

@@ -2,7 +2,7 @@
 <script lang="ts">
   import GripVertical from "@lucide/svelte/icons/grip-vertical";
 
-  import { keyFigure, webPageOf } from "$lib/format/agent";
+  import { keyFigure, kindOf, webPageOf } from "$lib/format/agent";
   import type { AgentView } from "$lib/ipc/bindings";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
@@ -40,7 +40,7 @@
   data-movable={isMovable ? "" : undefined}
   onpointerdown={isMovable ? (press) => scene.grab(press, agent) : undefined}
 >
-  <span class="kind">{@render scene.icon(agent.kind)}</span>
+  <span class="kind">{@render scene.icon(kindOf(agent))}</span>
   {#if isMovable}
     <button
       type="button"

@@ -1,5 +1,6 @@
 <!-- @component Outlines of the agents that recently left a computer. -->
 <script lang="ts">
+  import { kindOf } from "$lib/format/agent";
   import { pluralize } from "$lib/format/number";
   import { cluster } from "$lib/state/cluster.svelte";
 
@@ -20,13 +21,14 @@
   <p class="quiet" aria-hidden="true">Moved away</p>
   <ul aria-label="Moved away">
     {#each moves.slice(0, limit) as move (move.name)}
+      {@const agent = cluster.agent(move.name)}
       <Chip
         name={move.name}
         figure={describeMove(move)}
         look="dashed"
         data-row="ghost {move.name}"
         title="Runs on {cluster.nodeName(move.to)} now"
-        >{@render scene.icon(cluster.agent(move.name)?.kind ?? "program")}</Chip
+        >{@render scene.icon(agent ? kindOf(agent) : "program")}</Chip
       >
     {/each}
     {#if moves.length > limit}

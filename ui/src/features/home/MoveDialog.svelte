@@ -33,7 +33,12 @@
   $effect(() => {
     void Promise.all([explainAgent(name), readAgentSpec(name)]).then(([placement, spec]) => {
       if (placement.ok) candidates = placement.value.candidates;
-      if (spec.ok) strategy = strategyOf(spec.value.placement, cluster.agent(name)?.unprotected);
+      if (spec.ok)
+        strategy = strategyOf(
+          spec.value.placement,
+          cluster.agent(name)?.unprotected,
+          spec.value.runtime,
+        );
     });
   });
 

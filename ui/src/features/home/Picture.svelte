@@ -2,7 +2,7 @@
 <script lang="ts">
   import type { Snippet } from "svelte";
 
-  import type { AgentView, EventView, NodeView } from "$lib/ipc/bindings";
+  import type { EventView, NodeView } from "$lib/ipc/bindings";
   import { operatorReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
@@ -29,7 +29,7 @@
   type Props = {
     /** Events of recent moves, newest first. */
     moveEvents: readonly EventView[];
-    icon: Snippet<[AgentView["kind"]]>;
+    icon: Scene["icon"];
     /** Replaces the list of agents in the card of this computer. */
     invitation: Snippet | undefined;
     /** Card after the computers. */

@@ -2,6 +2,7 @@
 
 import type { Snippet } from "svelte";
 
+import type { ShownKind } from "$lib/format/agent";
 import type { AgentView } from "$lib/ipc/bindings";
 
 import type { Move } from "./moves";
@@ -17,7 +18,7 @@ export type Scene = {
   readonly dropTarget: string | undefined;
   /** True if the user may move agents, and a second computer exists. */
   readonly canMove: boolean;
-  readonly icon: Snippet<[AgentView["kind"]]>;
+  readonly icon: Snippet<[ShownKind]>;
   point: (node: string | undefined) => void;
   grab: (press: PointerEvent, agent: AgentView) => void;
   askToMove: (name: string) => void;

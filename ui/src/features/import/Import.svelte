@@ -6,7 +6,8 @@
   import Field from "$design/Field.svelte";
   import Modal from "$design/Modal.svelte";
   import PathField from "$features/files/PathField.svelte";
-  import { exportCluster, type ImportFile } from "$lib/state/import";
+  import { exportCluster, type ImportFile, isStackText } from "$lib/state/import";
+  import { openAdd } from "$lib/state/ui.svelte";
 
   import { pastedName } from "./plan";
   import Plan from "./Plan.svelte";
@@ -35,7 +36,8 @@
     event.preventDefault();
     tried = true;
     if (fault !== undefined) return;
-    file = path.trim() === "" ? { path: pastedName(text), text } : { path: path.trim() };
+    if (isStackText(text)) openAdd({ kind: "stack", text });
+    else file = path.trim() === "" ? { path: pastedName(text), text } : { path: path.trim() };
   }
 </script>
 

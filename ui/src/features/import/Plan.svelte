@@ -10,18 +10,21 @@
   import { secrets } from "$lib/state/secrets.svelte";
 
   import { ImportDraft } from "./draft.svelte";
-  import { isFirstStart, sentencesOf, summaryOf } from "./plan";
+  import { isFirstStart, sentencesOf, stackWordsOf, summaryOf } from "./plan";
   import PlanAccess from "./PlanAccess.svelte";
+  import PlanEdits from "./PlanEdits.svelte";
   import PlanFields from "./PlanFields.svelte";
   import PlannedAgent from "./PlannedAgent.svelte";
   import PlanSteps from "./PlanSteps.svelte";
 
   type Props = {
     file: ImportFile;
-    onback: () => void;
+    onback?: () => void;
+    /** Called once all steps have succeeded. */
+    onapplied?: () => unknown;
     onclose: () => void;
   };
-  const { file, onback, onclose }: Props = $props();
+  const { file, onback, onapplied, onclose }: Props = $props();
 
   const NOTES = [
     { kind: "to_do", title: "Before you start", open: true },
@@ -35,23 +38,30 @@
   const agents = $derived(draft.plan?.agents ?? []);
   const hasStarted = $derived(draft.before !== undefined);
   const steps = $derived(draft.comparison?.steps ?? []);
+  const namesWithData = $derived(steps.filter((step) => step.has_data).map((step) => step.name));
   const conflicts = $derived(draft.namesOf("replace"));
   const reason = $derived.by(() => {
     if (!draft.isCurrent) return "The plan is being read.";
     if (draft.changes.length === 0) return "There is nothing to change.";
     if (conflicts.length > 0 && !draft.replace) return "Some names are taken.";
-    const secret = draft.missingSecrets.find(({ name }) => !draft.secretValues[name]);
-    if (secret) return `Enter the secret ${secret.name}.`;
+    const secret = draft.missingSecrets.find((name) => !draft.secretValues[name]);
+    if (secret) return `Enter the secret ${secret}.`;
     return draft.comparison?.obstacles[0] ?? draft.prefixFault ?? operatorReason();
   });
+  const title = $derived.by(() => {
+    const name = file.edit?.name ?? file.stack;
+    return name === undefined ? `Import ${fileName(file.path)}` : `Plan for ${name}`;
+  });
+  const stackWords = $derived(stackWordsOf(draft.plan, draft.changes, draft.outcomes));
   const summary = $derived(
     hasStarted && draft.outcomes === undefined
       ? "Working. This continues if you close the dialog."
-      : summaryOf(steps, draft.changes, draft.outcomes),
+      : (stackWords?.summary ?? summaryOf(steps, draft.changes, draft.outcomes)),
   );
   const label = $derived.by(() => {
     const count = draft.changes.length;
     if (count === 0) return "Apply";
+    if (stackWords) return stackWords.label;
     return isFirstStart(draft.changes)
       ? `Start ${pluralize(count, "agent")}`
       : `Apply ${pluralize(count, "change")}`;
@@ -60,17 +70,28 @@
   $effect(() => draft.refresh());
   $effect(() => secrets.start());
 
-  function submit(event: SubmitEvent) {
+  async function submit(event: SubmitEvent) {
     event.preventDefault();
-    if (reason === null) void draft.start();
+    if (reason !== null) return;
+
+    await draft.start();
+    if (draft.outcomes?.every(({ error }) => error === null)) onapplied?.();
   }
 </script>
 
-<Modal title="Import {fileName(file.path)}" wide {onclose}>
+<Modal {title} wide {onclose}>
   <form id="import-plan" novalidate onsubmit={submit}>
     {#if draft.error}<p class="bad" role="alert">{draft.error}</p>{/if}
+    {#if draft.plan}<p role="status"><strong>{summary}</strong></p>{/if}
+    {#if !hasStarted}
+      {#each draft.comparison?.obstacles ?? [] as obstacle, index (index)}<p
+          class="bad"
+          role="alert"
+        >
+          {obstacle.replaceAll("`", "")}
+        </p>{/each}
+      <PlanFields bind:draft {conflicts} />{/if}
     {#if draft.plan}
-      <p role="status"><strong>{summary}</strong></p>
       <ol>
         {#each agents as agent, index (index)}<PlannedAgent {agent} {draft} {onclose} />{/each}
       </ol>
@@ -79,7 +100,7 @@
       <p class="quiet">Reading the file…</p>
     {/if}
     {#if !hasStarted}
-      <PlanFields bind:draft {conflicts} />
+      {#each namesWithData as name (name)}<PlanEdits {name} />{/each}
       <PlanAccess bind:draft />
       {#each NOTES as { kind, title, open } (kind)}
         {@const sentences = draft.plan ? sentencesOf(draft.plan, kind) : []}
@@ -106,7 +127,7 @@
         {draft.outcomes ? "Done" : "Continue in the background"}
       </Button>
     {:else}
-      <span class="back"><Button look="ghost" onclick={onback}>Back</Button></span>
+      {#if onback}<span class="back"><Button look="ghost" onclick={onback}>Back</Button></span>{/if}
       <Button onclick={onclose}>Cancel</Button>
       <Button look="primary" type="submit" form="import-plan" {reason}>
         {label}

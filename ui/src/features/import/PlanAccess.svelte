@@ -19,7 +19,7 @@
     <ul>
       {#each rows as { agent, entry }, index (index)}
         <li>
-          {agent}: {accessText(entry)}
+          {draft.plan?.agents.length === 1 ? "" : `${agent}: `}{accessText(entry)}
           {#if entry.kind === "variable" && (entry.is_secret || draft.plain[entry.name])}
             {@const name = entry.name}
             <label>
@@ -42,6 +42,10 @@
     color: var(--color-text-soft);
     font-size: var(--text-small);
     list-style: disc;
+  }
+
+  input {
+    vertical-align: middle;
   }
 
   label {

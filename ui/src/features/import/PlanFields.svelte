@@ -3,6 +3,7 @@
   import Button from "$design/Button.svelte";
   import CheckField from "$design/CheckField.svelte";
   import Columns from "$design/Columns.svelte";
+  import Field from "$design/Field.svelte";
   import SecretField from "$design/SecretField.svelte";
   import TextField from "$design/TextField.svelte";
   import { joinList } from "$lib/format/text";
@@ -27,14 +28,19 @@
         ? `${taken} ${conflicts.length === 1 ? "exists" : "exist"} already`
         : "Names"}
     </h3>
+    {#each draft.comparison?.steps ?? [] as { question }, index (index)}
+      {#if question}<p>{question.charAt(0).toUpperCase()}{question.slice(1)}.</p>{/if}
+    {/each}
     <Columns>
-      <TextField
-        label="Prefix for the new names"
-        hint="Any short word. With new, {conflicts[0] ?? 'web'} becomes new-{conflicts[0] ??
-          'web'}."
-        fault={draft.prefixFault}
-        bind:value={draft.prefix}
-      />
+      {#if draft.isNamed}<p>To keep it, go back and choose another name.</p>{:else}
+        <TextField
+          label="Prefix for the new names"
+          hint="Any short word. With new, {conflicts[0] ?? 'web'} becomes new-{conflicts[0] ??
+            'web'}."
+          fault={draft.prefixFault}
+          bind:value={draft.prefix}
+        />
+      {/if}
       {#if conflicts.length > 0}
         <CheckField
           label="Replace {taken}"
@@ -52,6 +58,18 @@
     {/if}
   </section>
 {/if}
+{#each Object.keys(draft.files) as path (path)}
+  <Field label="Contents of {path}" hint="Covey cannot read this file. Paste its text here.">
+    {#snippet children({ id, describedby })}
+      <textarea
+        {id}
+        rows="6"
+        bind:value={draft.files[path]}
+        aria-describedby={describedby}
+        spellcheck="false"></textarea>
+    {/snippet}
+  </Field>
+{/each}
 {#if variables.length + draft.missingSecrets.length > 0}
   <section aria-label="Values">
     <h3>The file needs these values</h3>
@@ -59,15 +77,15 @@
       {#each variables as name (name)}
         <TextField
           label={name}
-          hint="The list below says if it is kept secret."
+          hint="If you leave it blank, its value is empty."
           code
           bind:value={() => draft.variables[name] ?? "", (value) => (draft.variables[name] = value)}
         />
       {/each}
-      {#each draft.missingSecrets as { name, file } (name)}
+      {#each draft.missingSecrets as name (name)}
         <SecretField
           label={name}
-          hint="A secret, stored encrypted.{file === null ? '' : ` Compose reads it from ${file}.`}"
+          hint="A secret, stored encrypted."
           bind:value={
             () => draft.secretValues[name] ?? "", (value) => (draft.secretValues[name] = value)
           }

@@ -1,4 +1,4 @@
-<!-- @component Schedules of an import, all that its file no longer has, and its obstacles. -->
+<!-- @component Schedules of an import, and all that its file no longer has. -->
 <script lang="ts">
   import CheckField from "$design/CheckField.svelte";
   import { joinList } from "$lib/format/text";
@@ -43,9 +43,6 @@
       bind:checked={draft.prune}
     />
   {/if}
-  {#each draft.comparison?.obstacles ?? [] as obstacle, index (index)}
-    <p class="bad" role="alert">{obstacle}</p>
-  {/each}
 {/if}
 
 <style>

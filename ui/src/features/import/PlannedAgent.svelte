@@ -1,7 +1,11 @@
 <!-- @component Agent of an import: its workload, addresses and data, and after the start its state. -->
 <script lang="ts">
+  import Diff from "$design/Diff.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import type { Tone } from "$design/tone";
+  import HandOver from "$features/stacks/HandOver.svelte";
+  import PlannedAdoption from "$features/stacks/PlannedAdoption.svelte";
+  import PlannedMounts from "$features/stacks/PlannedMounts.svelte";
   import { exitCause, STATUSES, statusOf } from "$lib/format/agent";
   import type { ImportedAgent } from "$lib/ipc/bindings";
   import { cluster, replicasOf } from "$lib/state/cluster.svelte";
@@ -10,7 +14,7 @@
 
   import type { ImportDraft } from "./draft.svelte";
   import FieldChanges from "./FieldChanges.svelte";
-  import { addressesOf, dataOf, workloadOf } from "./plan";
+  import { addressesOf, workloadOf } from "./plan";
 
   type Props = { agent: ImportedAgent; draft: ImportDraft; onclose: () => void };
   const { agent, draft, onclose }: Props = $props();
@@ -49,6 +53,7 @@
       return { tone: "idle", label: isNew ? "Not started" : "Not changed" };
     if (outcome && !isNew) return { tone: "ok", label: "Changed" };
     if (outcome && agent.is_stopped) return { tone: "idle", label: "Stopped" };
+    if (agent.adoption && !outcome) return { tone: "active", label: "Adopting" };
     if (view === undefined) return { tone: "idle", label: "Waiting" };
     const status = statusOf(view);
     const { tone, label } = STATUSES[status];
@@ -84,6 +89,8 @@
     <code class="quiet">{workloadOf(spec)}</code>
     {#if progress}<StatusMark tone={progress.tone} label={progress.label} />{/if}
   </header>
+  <Diff files={step?.diffs ?? []} />
+  {#if step?.diffs.length && step.changes.length > 0}<p>This also changes:</p>{/if}
   <FieldChanges changes={step?.changes ?? []} />
   {#if agent.on !== null}<p>Runs on {agent.on}.</p>{/if}
   {#if spec.replicas > 1}<p>Runs as {spec.replicas} copies.</p>{/if}
@@ -96,13 +103,19 @@
     {/if}
   {/each}
   {#if progress === undefined}
-    {#each dataOf(spec, draft.folders) as sentence, index (index)}<p>{sentence}</p>{/each}
+    {#if agent.adoption}<PlannedAdoption adoption={agent.adoption} />{/if}
+    <PlannedMounts
+      mounts={agent.mounts}
+      chosen={draft.mounts}
+      onchoose={(source, choice) => draft.chooseMount(source, choice)}
+    />
     {#if isNew && obstacle !== undefined}<p class="bad">
         No computer can run it yet: {obstacle}
       </p>{/if}
   {:else if progress.detail}
     <p class={{ bad: progress.tone === "bad" }}>{progress.detail}</p>
   {/if}
+  {#if progress && agent.sources && !draft.outcomes}<HandOver name={spec.name} />{/if}
 </li>
 
 <style>

@@ -1,11 +1,18 @@
 // State of an import: the entries of the user, the plan for them, and the start.
 
 import { nameFault } from "$lib/format/id";
-import type { ImportComparison, ImportOutcome, ImportPlan, ImportStep } from "$lib/ipc/bindings";
+import type {
+  MountClass,
+  ImportComparison,
+  ImportOutcome,
+  ImportPlan,
+  ImportStep,
+} from "$lib/ipc/bindings";
 import { cluster } from "$lib/state/cluster.svelte";
 import { type ImportFile, planImport, startImport } from "$lib/state/import";
 import { notify } from "$lib/state/notices.svelte";
 import { secrets } from "$lib/state/secrets.svelte";
+import { applyStack, planStack } from "$lib/state/stackText";
 
 import { needsOf } from "./plan";
 
@@ -15,10 +22,14 @@ const DEBOUNCE_MS = 300;
 export class ImportDraft {
   /** Entries by name. A field stays although its value removes its note from the plan. */
   variables = $state<Record<string, string>>({});
+  /** Contents of the files that the node cannot read, by path. */
+  files = $state<Record<string, string>>({});
   profiles = $state<Record<string, boolean>>({});
   secretValues = $state<Record<string, string>>({});
   /** True for the variables that do not become secrets. */
   plain = $state<Record<string, boolean>>({});
+  /** Classes that the user has chosen for mounts, by source. */
+  mounts = $state.raw<Record<string, MountClass>>({});
   prefix = $state("");
   replace = $state(false);
   /** True removes the agents and schedules that the file no longer has. */
@@ -38,14 +49,8 @@ export class ImportDraft {
   #plannedRequest = $state<string>();
 
   prefixFault = $derived(this.prefix.trim() === "" ? undefined : nameFault(this.prefix.trim()));
-  folders = $derived(needsOf(this.plan, "folder").map(({ path }) => path));
   missingSecrets = $derived(
-    (this.comparison?.missing_secrets ?? [])
-      .filter((name) => !secrets.find(name))
-      .map((name) => ({
-        name,
-        file: needsOf(this.plan, "secret").find((need) => need.name === name)?.file ?? null,
-      })),
+    (this.comparison?.missing_secrets ?? []).filter((name) => !secrets.find(name)),
   );
   /** Steps that the start takes. */
   changes = $derived(
@@ -56,6 +61,10 @@ export class ImportDraft {
 
   constructor(file: ImportFile) {
     this.#file = file;
+  }
+
+  chooseMount(source: string, choice: MountClass): void {
+    this.mounts = { ...this.mounts, [source]: choice };
   }
 
   /** Returns the names in the steps with this action. */
@@ -77,9 +86,31 @@ export class ImportDraft {
       ...this.#file,
       variables: Object.fromEntries(variables),
       profiles: Object.keys(this.profiles).filter((name) => this.profiles[name]),
+      files: Object.fromEntries(Object.entries(this.files).filter(([, text]) => text !== "")),
+      mounts: this.mounts,
       plain: Object.keys(this.plain).filter((name) => this.plain[name]),
       ...(prefix === "" || this.prefixFault !== undefined ? {} : { prefix }),
     };
+  }
+
+  /** Request for a pasted or edited stack, with the current entries; undefined for a file. */
+  get #stackRequest() {
+    const { edit, files, variables, profiles, plain, mounts } = this.#request;
+    if (edit === undefined) return undefined;
+
+    const { name, draft } = edit;
+    const texts = Object.entries(files).map(([name, text]) => ({ name, text }));
+    const values = Object.entries(variables).map(([name, value]) => ({ file: "", name, value }));
+    const entries = {
+      files: [...(draft.files ?? []), ...texts],
+      variables: [...(draft.variables ?? []), ...values],
+    };
+    return { name, draft: { ...draft, ...entries, profiles, plain, mounts } };
+  }
+
+  /** True if the user has named the stack, which then takes no prefix. */
+  get isNamed(): boolean {
+    return this.#file.edit !== undefined;
   }
 
   /** True if the plan holds for the current entries. */
@@ -91,15 +122,21 @@ export class ImportDraft {
   refresh(): () => void {
     if (this.isCurrent) return () => undefined;
     const request = this.#request;
+    const stack = this.#stackRequest;
     let isWanted = true;
     const read = async () => {
-      const result = await planImport(request);
+      const result = await (stack ? planStack(stack) : planImport(request));
       if (!isWanted) return;
       const { plan, comparison, error } = result.ok
         ? result.value
-        : { plan: null, comparison: null, error: { message: result.text, variables: [] } };
+        : {
+            plan: null,
+            comparison: null,
+            error: { message: result.text, variables: [], unreadable: null },
+          };
       const unset = error?.variables ?? needsOf(plan, "variable").map(({ name }) => name);
       for (const name of unset) this.variables[name] ??= "";
+      if (error?.unreadable) this.files[error.unreadable] ??= "";
       for (const { name } of needsOf(plan, "profile")) this.profiles[name] ??= false;
       for (const name of comparison?.missing_secrets ?? []) this.secretValues[name] ??= "";
       this.plan = plan;
@@ -124,15 +161,18 @@ export class ImportDraft {
     if (plan === null || this.before !== undefined) return;
     this.before = new Map(cluster.agents.map(({ id, since }) => [id, since]));
     this.error = await secrets.set(
-      this.missingSecrets.map(({ name }) => ({ name, value: this.secretValues[name] ?? "" })),
+      this.missingSecrets.map((name) => ({ name, value: this.secretValues[name] ?? "" })),
     );
     if (this.error === undefined) {
-      const result = await startImport({ plan, replace, remove });
+      const stack = this.#stackRequest;
+      const result = await (stack
+        ? applyStack({ ...stack, replace, remove })
+        : startImport({ plan, replace, remove }));
       if (result.ok) this.outcomes = result.value;
       else this.error = result.text;
     }
     if (this.error !== undefined) this.before = undefined;
     const failure = this.outcomes?.find(({ error }) => error !== null);
-    if (failure) notify("bad", `The import stopped at ${failure.name}. ${failure.error ?? ""}`);
+    if (failure) notify("bad", `Covey stopped at ${failure.name}. ${failure.error ?? ""}`);
   }
 }

@@ -40,16 +40,14 @@ export function sentencesOf(plan: ImportPlan, kind: ImportNote["kind"]): string[
 function noteText({ need, text }: ImportNote): string | undefined {
   switch (need?.kind) {
     case undefined:
+    case "folder":
       return text.replaceAll("`", "");
     case "profile":
       return `belongs to the profile ${need.name}`;
     case "image":
       return `Covey builds no images: ${need.name} has to be on a computer already`;
-    case "compose_down":
-      return "stop it in Docker Compose first, if it runs there: both would write the same files";
     case "variable":
     case "secret":
-    case "folder":
       return undefined;
   }
 }
@@ -77,24 +75,6 @@ export function addressesOf({ name, ports }: AgentSpec): AgentAddress[] {
     .filter(({ protocol, number }) => protocol !== "tcp" || number !== null)
     .flatMap((port) => addressOf({ id: name, replica_of: null, ports: [port] }) ?? []);
   return [...new Map(addresses.map((address) => [address.host, address])).values()];
-}
-
-/** Describes where containers keep their data. `newFolders` are created at the start. */
-export function dataOf({ runtime }: AgentSpec, newFolders: readonly string[]): string[] {
-  if (runtime.kind !== "project") return [];
-  const containers = Object.values(runtime.services);
-  const volumes = [...new Set(containers.flatMap(({ volumes }) => volumes))];
-  if (volumes.length === 0) return ["Keeps only the volumes that its images declare."];
-  const follows = (source: string) =>
-    !source.startsWith("/") && !runtime.external_volumes.includes(source);
-  return volumes.map((volume) => {
-    const [source = "", target = "", options = ""] = volume.split(":");
-    const folder = newFolders.includes(source) ? `the new, empty folder ${source}` : source;
-    const place = source.startsWith("/") ? folder : `the volume ${source}`;
-    return options.split(",").includes("ro")
-      ? `Reads ${target} from ${place}.`
-      : `Keeps ${target} in ${place}, ${follows(source) ? "which moves with it" : "on this computer only"}.`;
-  });
 }
 
 /** Describes one access of an agent. */
@@ -147,6 +127,35 @@ export function summaryOf(
   const done = outcomes.filter(({ error }) => error === null).length;
   const part = done === changes.length ? total : `${done} of ${total}`;
   return `${part} ${isFirst ? "started" : "applied"}.`;
+}
+
+/** Words for a step of a stack: its button, its plan, and its outcome. */
+const STACK_WORDS: Partial<Record<ImportStep["action"], readonly [string, string, string]>> = {
+  add: ["Start", "starts", "has started"],
+  change: ["Update", "updates", "is updated"],
+  replace: ["Replace", "replaces", "is replaced"],
+};
+const ADOPTION_WORDS = ["Adopt", "adopts", "is adopted"] as const;
+
+/** Returns the button and the summary for a plan that changes one stack, and nothing else. */
+export function stackWordsOf(
+  plan: ImportPlan | null,
+  [step, ...others]: readonly ImportStep[],
+  outcomes: readonly ImportOutcome[] | undefined,
+): { label: string; summary: string } | undefined {
+  const agent = plan?.agents.find(({ spec }) => spec.name === step?.name);
+  const runtime = agent?.spec.runtime;
+  const isStack = runtime?.kind === "project" && !runtime.standalone;
+  const words = agent?.adoption ? ADOPTION_WORDS : step && STACK_WORDS[step.action];
+  if (!step || !words || !isStack || others.length > 0) return undefined;
+
+  const [button, planned, done] = words;
+  const label = `${button} ${step.name}`;
+  if (outcomes === undefined) return { label, summary: `Covey ${planned} the stack ${step.name}.` };
+
+  const hasFailed = outcomes.some(({ error }) => error !== null);
+  const failure = `Covey could not ${button.toLowerCase()} ${step.name}.`;
+  return { label, summary: hasFailed ? failure : `${step.name} ${done}.` };
 }
 
 /** Texts of each action, before and after it was taken. */

@@ -55,6 +55,7 @@ export function runtimeLabel(runtime: Runtime): string {
 }
 
 export const KINDS = {
+  stack: "Stack",
   web: "Web service",
   tcp: "TCP service",
   model: "Model server",
@@ -62,7 +63,14 @@ export const KINDS = {
   container: "Container",
   program: "Program",
   builtin: "Built-in",
-} as const satisfies Record<AgentKind, string>;
+} as const satisfies Record<ShownKind, string>;
+
+/** Kind of an agent as people see it. */
+export type ShownKind = AgentKind | "stack";
+
+/** Returns the kind that is shown: a stack is a stack, whatever its ports serve. */
+export const kindOf = ({ kind, runtime }: Pick<AgentView, "kind" | "runtime">): ShownKind =>
+  runtime.kind === "project" && !runtime.standalone ? "stack" : kind;
 
 const DAY_MS = 86_400_000;
 
@@ -84,6 +92,7 @@ function trafficFigure(kind: AgentKind, traffic: AgentTraffic): string | undefin
   const { requests_per_min: requests, connections = 0, tokens_per_s: tokens, tools } = traffic;
   if (tokens !== undefined) return `${pluralize(tokens, "token")}/s`;
   if (tools !== undefined) return pluralize(tools, "tool");
+  if (traffic.is_partial) return undefined;
   if (requests) return `${pluralize(requests, "request")}/min`;
   if (connections > 0) return kind === "model" ? "answering" : pluralize(connections, "connection");
   // A TCP service without counted connections may have clients on its own computer.

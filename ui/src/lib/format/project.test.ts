@@ -17,7 +17,6 @@ const service = (values: object) =>
     privileges,
     network: "project",
     volumes: [],
-    udp_ports: [],
     ...values,
   }) as unknown as ProjectService;
 

@@ -11,6 +11,7 @@ export const SERVICE_PHASES = {
   unhealthy: { label: "Unhealthy", tone: "bad" },
   backing_off: { label: "Restarting", tone: "warn" },
   finished: { label: "Finished", tone: "idle" },
+  stopped: { label: "Stopped", tone: "idle" },
 } as const satisfies Record<ServicePhase, { label: string; tone: Tone }>;
 
 /** Returns the services with their names. */
@@ -28,13 +29,15 @@ export const logPrefix = (service: string): string => `[${service}]`;
 export function localVolumes(project: Project): string[] {
   const volumes = servicesOf(project).flatMap(([, service]) => service.volumes);
   const sources = new Set(volumes.map((volume) => volume.split(":")[0] ?? ""));
-  return [...sources].filter(
-    (source) => source.startsWith("/") || project.external_volumes.includes(source),
-  );
+  return [...sources].filter((source) => {
+    const record = project.mounts?.[source];
+    if (record) return record.class === "stays_here";
+    return source.startsWith("/") || project.external_volumes.includes(source);
+  });
 }
 
 /** Names what a service gets of its computer; empty for an isolated one. */
-export function accessOf({ privileges, network, volumes, udp_ports }: ProjectService): string[] {
+export function accessOf({ privileges, network, volumes }: ProjectService): string[] {
   const folders = volumes.filter((volume) => volume.startsWith("/"));
   return [
     ...(privileges.privileged ? ["all rights"] : []),
@@ -45,6 +48,5 @@ export function accessOf({ privileges, network, volumes, udp_ports }: ProjectSer
     ...privileges.cap_add,
     ...privileges.security_opt.filter((option) => !option.startsWith("no-new-privileges")),
     ...folders.map((folder) => folder.split(":")[0] ?? folder),
-    ...udp_ports.map(({ number }) => `UDP port ${number}`),
   ];
 }

@@ -35,8 +35,12 @@ export const describePlaces = (places: readonly UnprotectedPlace[]): string =>
 export function strategyOf(
   placement: Pick<AgentSpec["placement"], "strategy" | "shared_folders">,
   places: readonly UnprotectedPlace[] = [],
+  runtime?: AgentSpec["runtime"],
 ): PlacementStrategy {
-  const isBound = places.some(({ kind }) => kind === "path" || kind === "volume");
+  const isBound =
+    runtime?.kind === "project" && runtime.mounts
+      ? localVolumes(runtime).length > 0
+      : places.some(({ kind }) => kind === "path" || kind === "volume");
   return placement.shared_folders !== true && isBound ? "pinned" : placement.strategy;
 }
 

@@ -114,6 +114,15 @@ wait_ms?: number,
 key?: string, };
 
 /**
+ * Starts, stops or restarts one service of a running stack.
+ */
+export type ActOnService = { 
+/**
+ * Name of the stack.
+ */
+name: string, service: string, action: ServiceAction, };
+
+/**
  * Creates a key for `/mcp`.
  */
 export type AddAssistantKey = { 
@@ -203,6 +212,44 @@ fence?: Fence,
  * Idempotency key: a repeated request returns the first response. Requires scope `cluster`.
  */
 key?: string, };
+
+/**
+ * Container that ran a service under Compose, and whose identity the service keeps.
+ */
+export type AdoptedContainer = { 
+/**
+ * Name in the engine. Compose 1 and podman-compose join its parts by `_`.
+ */
+name: string, 
+/**
+ * Labels by which Compose recognizes the container as up to date.
+ */
+labels: { [key in string]: string }, };
+
+/**
+ * Project of the container engine that a planned stack takes over.
+ */
+export type Adoption = { 
+/**
+ * Ids of the project's containers; empty if only its volumes exist.
+ */
+containers: Array<string>, 
+/**
+ * `true` if a container runs.
+ */
+is_running: boolean, 
+/**
+ * Sentences on what the adoption changes. They contain no values of variables.
+ */
+differences: Array<string>, 
+/**
+ * Files outside of all mounts, by service. They stay in the old containers.
+ */
+written_files: { [key in string]: WrittenFiles }, 
+/**
+ * Sentences on all that prevents the adoption, each with its remedy.
+ */
+obstacles: Array<string>, };
 
 /**
  * Exit of an agent instance.
@@ -420,7 +467,11 @@ tokens_per_s?: number,
 /**
  * Tools of an MCP server; `None` until the server has listed them.
  */
-tools?: number, };
+tools?: number, 
+/**
+ * `true` if clients also reach the service without a gateway, and are not counted then.
+ */
+is_partial?: boolean, };
 
 /**
  * Agent.
@@ -834,6 +885,19 @@ events: Array<NewEvent>,
  * Durability required before the acknowledgement; default `local`, this node's disk.
  */
 class?: EventClass, };
+
+/**
+ * Starts or updates a stack from a pasted or edited text, also if the client disconnects.
+ */
+export type ApplyStack = { name: string, draft: StackDraft, 
+/**
+ * Lets a pasted text replace an agent of the same name; default `false`.
+ */
+replace?: boolean, 
+/**
+ * Agents and schedules to remove, of those that the text no longer has; default: none.
+ */
+remove?: Array<string>, };
 
 /**
  * State of a node before it joined another cluster.
@@ -1313,7 +1377,7 @@ latest: string | null, } | { "kind": "part_of_database", path: string,
 /**
  * Folder of the database; empty for the data folder itself.
  */
-folder: string, } | { "kind": "no_data_folder", name: string, } | { "kind": "not_discardable", id: string, } | { "kind": "not_waiting", name: string, } | { "kind": "in_progress", name: string, } | { "kind": "not_replaced", name: string, reason: string, } | { "kind": "unconfirmed", name: string, reason: string, } | { "kind": "stale_export", name: string, reason: string, } | { "kind": "unfinished_update", name: string, } | { "kind": "folder", folder: string, reason: string, } | { "kind": "vanished_export", folder: string, } | { "kind": "changed_export", folder: string, };
+folder: string, } | { "kind": "no_data_folder", name: string, } | { "kind": "not_discardable", id: string, } | { "kind": "no_edits", name: string, } | { "kind": "edits_clash", name: string, reason: string, } | { "kind": "not_waiting", name: string, } | { "kind": "in_progress", name: string, } | { "kind": "not_replaced", name: string, reason: string, } | { "kind": "unconfirmed", name: string, reason: string, } | { "kind": "stale_export", name: string, reason: string, } | { "kind": "unfinished_update", name: string, } | { "kind": "folder", folder: string, reason: string, } | { "kind": "vanished_export", folder: string, } | { "kind": "changed_export", folder: string, };
 
 /**
  * Distribution of tasks.
@@ -1441,6 +1505,11 @@ export type BidState = "leads" | "outbid" | "won" | "sealed" | "revealed" | "bel
  * Accepted bid.
  */
 export type BidTaken = { outcome: OfferTaken, };
+
+/**
+ * Transport protocol of a published port.
+ */
+export type BindingProtocol = "tcp" | "udp" | "sctp";
 
 /**
  * Breaks a generation of a barrier for all waiting parties.
@@ -1752,6 +1821,15 @@ export type ChatWithModel = { model: string,
 messages: Array<ChatMessage>, };
 
 /**
+ * Looks for newer images of an agent now, without a pull.
+ */
+export type CheckAgentImages = { 
+/**
+ * Name of the agent, or of one of its replicas.
+ */
+name: string, };
+
+/**
  * Verifies every stored event and reports corrupt ones.
  */
 export type CheckEvents = Record<symbol, never>;
@@ -1794,6 +1872,11 @@ epoch: string,
  * Revision of the metadata.
  */
 revision: number, metadata: { [key in string]: string | string[] }, };
+
+/**
+ * Gives the mounts of a plan their classes, and changes nothing.
+ */
+export type ClassifyImport = { plan: ImportPlan, };
 
 /**
  * Removes every name and agent of a namespace, on every node.
@@ -1877,6 +1960,20 @@ key?: string, };
  * Compares a plan with the cluster, and changes nothing.
  */
 export type CompareImport = { plan: ImportPlan, };
+
+/**
+ * Lists the changes from the compose text of a stack to its files on this computer.
+ */
+export type CompareStackFile = { name: string, };
+
+/**
+ * Compares the compose texts of two kept versions of a stack.
+ */
+export type CompareStackVersions = { name: string, from: number, 
+/**
+ * Default: the version in effect.
+ */
+to?: number, };
 
 /**
  * Load of one member.
@@ -2204,6 +2301,7 @@ copy_every_s: number,
 exclude: Array<string>, 
 /**
  * Delay from the last message of the agent's node until another node takes over, in seconds.
+ * For a stack, it is raised to 15 if lower: its containers have to stop first.
  */
 takeover_after_s: number, 
 /**
@@ -2392,6 +2490,16 @@ to?: string,
 limit?: number, };
 
 /**
+ * Line of a difference.
+ */
+export type DiffLine = { kind: DiffLineKind, text: string, };
+
+/**
+ * Side of a difference that has a line.
+ */
+export type DiffLineKind = "same" | "removed" | "added";
+
+/**
  * Compares two versions of the settings.
  */
 export type DiffSettings = { 
@@ -2468,6 +2576,11 @@ export type DownloadLeftover = { id: string,
 folder: string, };
 
 /**
+ * Text with which a draft begins.
+ */
+export type DraftBase = { "kind": "empty" } | { "kind": "stored", revision: string, } | { "kind": "file" };
+
+/**
  * Drains a node: hands its agents over to other nodes.
  */
 export type DrainNode = { node: string, 
@@ -2506,6 +2619,24 @@ failed: Array<MigrationFailure>, };
  * Error of a command. Every node computes the same error, and the state is unchanged.
  */
 export type EconomicsError = { "ledger": LedgerError } | { "auction": AuctionError } | { "reservation": ReservationError };
+
+/**
+ * Files that were edited in the original folders of a stack, and that the stack does not use yet.
+ */
+export type EditedFiles = { 
+/**
+ * First paths, as on the computer with the folders.
+ */
+paths: Array<string>, 
+/**
+ * Number of all paths.
+ */
+total: number, step: EditsStep, };
+
+/**
+ * Step after which a stack uses its [`EditedFiles`].
+ */
+export type EditsStep = { "kind": "restart" } | { "kind": "send" } | { "kind": "choose", reason: string, };
 
 /**
  * Result of the verification.
@@ -3044,6 +3175,19 @@ changes: Array<PathChange>,
 total: number, };
 
 /**
+ * Changed lines of a file.
+ */
+export type FileDiff = { 
+/**
+ * Path, relative to the folder of the stack if it is inside.
+ */
+name: string, 
+/**
+ * Groups of neighbouring changes, each with the lines around it.
+ */
+hunks: Array<Array<DiffLine>>, };
+
+/**
  * Format of a file that describes agents or work.
  */
 export type FileFormat = "compose" | "procfile" | "assistant" | "workflow";
@@ -3131,6 +3275,40 @@ limit?: number,
 wait_ms?: number, };
 
 /**
+ * Project of which the engine of a computer has containers or volumes, and that Covey does not run.
+ */
+export type FoundStack = { 
+/**
+ * Name of the project in Compose.
+ */
+name: string, node: string, 
+/**
+ * Path of the compose file; `None` if no container names it.
+ */
+file: string | null, 
+/**
+ * Number of containers; 0 if only volumes are left.
+ */
+containers: number, 
+/**
+ * Number of containers that run.
+ */
+running: number, };
+
+/**
+ * Projects of Compose that Covey does not run.
+ */
+export type FoundStacks = { 
+/**
+ * Projects by computer and name, those of this computer first.
+ */
+stacks: Array<FoundStack>, 
+/**
+ * Reason why the engine of this computer was not read.
+ */
+error: string | null, };
+
+/**
  * Message of a subscription.
  */
 export type Frame = { "kind": "snapshot" } & FrameRows | { "kind": "patch" } & FrameRows | { "kind": "error", 
@@ -3211,6 +3389,15 @@ rejected_by_bulkhead: number, };
  * Lists the kept versions of an agent's specification, the latest first.
  */
 export type GetAgentHistory = { 
+/**
+ * Name of the agent, or of one of its replicas.
+ */
+name: string, };
+
+/**
+ * Lists the images of an agent, with their updates.
+ */
+export type GetAgentImages = { 
 /**
  * Name of the agent, or of one of its replicas.
  */
@@ -3470,6 +3657,20 @@ export type GetSession = { session: number, };
  * Reads the whole subject of a session.
  */
 export type GetSessionSubject = { session: number, };
+
+/**
+ * Reads the progress of the adoptions and releases on this computer.
+ */
+export type GetStackProgress = Record<symbol, never>;
+
+/**
+ * Reads the compose text of a stack.
+ */
+export type GetStackText = { name: string, 
+/**
+ * Number of a kept version; default: the one in effect.
+ */
+version?: number, };
 
 /**
  * Reads the balance of an account and the postings that explain it.
@@ -3795,6 +3996,40 @@ path: string,
 text?: string, };
 
 /**
+ * Relation of an image to the newest one under its tag.
+ */
+export type ImageState = "unchecked" | "fixed" | "newest" | "available" | "skipped" | "updating";
+
+/**
+ * Images of an agent, and their updates.
+ */
+export type ImagesView = { services: Array<ServiceImageView>, mode: UpdateMode, 
+/**
+ * Time of the latest look for newer images; `None` if the present images had none.
+ */
+checked: number | null, 
+/**
+ * Reason why that look left a service unchecked.
+ */
+error: string | null, 
+/**
+ * Computer that would install an automatic update now.
+ */
+updater: string | null, 
+/**
+ * Places that no rollback restores.
+ */
+unprotected: Array<UnprotectedPlace>, 
+/**
+ * Those of them that need the consent of a person before an automatic update.
+ */
+obstacles: Array<UnprotectedPlace>, 
+/**
+ * Way back from the latest change of images, for a week.
+ */
+undo: UndoView | null, };
+
+/**
  * Agents of one node that a rebalance cannot move, for one reason.
  */
 export type ImmovableAgents = { node: string, agents: number, reason: string, };
@@ -3854,12 +4089,16 @@ export type ImportError = { message: string,
 /**
  * Variables that the file references without a value, which may be the cause.
  */
-variables: Array<string>, };
+variables: Array<string>, 
+/**
+ * File that is missing or unreadable, and whose text can be supplied.
+ */
+unreadable: string | null, };
 
 /**
  * Remedy of a note as data, for which the panel offers a control.
  */
-export type ImportNeed = { "kind": "variable", name: string, } | { "kind": "secret", name: string, file: string | null, } | { "kind": "folder", path: string, } | { "kind": "profile", name: string, } | { "kind": "image", name: string, } | { "kind": "compose_down" };
+export type ImportNeed = { "kind": "variable", name: string, } | { "kind": "secret", name: string, } | { "kind": "folder", path: string, } | { "kind": "profile", name: string, } | { "kind": "image", name: string, };
 
 /**
  * Difference between a file and its agents.
@@ -3921,13 +4160,21 @@ export type ImportScope = { "kind": "listed" } | { "kind": "file", origin: strin
  */
 export type ImportStep = { name: string, subject: ImportSubject, action: ImportAction, 
 /**
- * Fields that differ. A secret appears without its values.
+ * Fields that differ, except those that `diffs` explains. A secret appears without its values.
  */
 changes: Array<FieldChange>, 
 /**
  * `true` if the existing agent has a data folder.
  */
-has_data: boolean, };
+has_data: boolean, 
+/**
+ * Differences of the compose text of a stack.
+ */
+diffs: Array<FileDiff>, 
+/**
+ * Reason why the text of a stack replaces the present one only with consent.
+ */
+question: string | null, };
 
 /**
  * Subject of a step.
@@ -3969,7 +4216,23 @@ access: Array<ImportAccess>,
 /**
  * Secrets that the import sets before the first agent starts.
  */
-secrets: Array<ImportedSecret>, };
+secrets: Array<ImportedSecret>, 
+/**
+ * Classes that a person has chosen for mounts, by source.
+ */
+mount_choices: { [key in string]: MountClass }, 
+/**
+ * Mounts of a stack; empty until a node has classified them.
+ */
+mounts: Array<PlannedMount>, 
+/**
+ * Compose text of a stack, which the import stores.
+ */
+sources?: StackSources, 
+/**
+ * Project of Compose that the stack takes over.
+ */
+adoption?: Adoption, };
 
 /**
  * Agent that starts from an export.
@@ -4038,6 +4301,23 @@ timeout_ms: number, attempts: number,
  * JSON Schema for the response.
  */
 check: unknown, };
+
+/**
+ * File whose contents the compose text states, and that is copied into the container of a service.
+ */
+export type InlineFile = { 
+/**
+ * Absolute path in the container.
+ */
+path: string, 
+/**
+ * Secret of the service with the contents, which is then no variable; `None` for an empty file.
+ */
+secret: string | null, 
+/**
+ * Permission bits.
+ */
+mode: number, uid: number, gid: number, };
 
 /**
  * Outcome of writing to a command.
@@ -4686,6 +4966,15 @@ limit?: number, };
 export type ListDevices = Record<symbol, never>;
 
 /**
+ * Lists the files that were edited in the original folders of a stack, and that it lacks.
+ */
+export type ListEdits = { 
+/**
+ * Name of the agent.
+ */
+name: string, };
+
+/**
  * Lists a folder of this computer.
  */
 export type ListFolder = { 
@@ -4693,6 +4982,11 @@ export type ListFolder = {
  * Whole path; `~` is the home folder.
  */
 folder: string, };
+
+/**
+ * Lists the projects of Compose on the reachable computers.
+ */
+export type ListFoundStacks = Record<symbol, never>;
 
 /**
  * Lists the groups that have members.
@@ -4778,6 +5072,11 @@ export type ListModelKeys = Record<symbol, never>;
  * Lists the models of the cluster, and the model servers that this computer could share.
  */
 export type ListModels = Record<symbol, never>;
+
+/**
+ * Lists the mounts of a stack with their protection; none for other agents.
+ */
+export type ListMounts = { name: string, };
 
 /**
  * Lists all namespaces.
@@ -4984,6 +5283,19 @@ leases: Array<LeaseView>,
 queue: Array<LeaseHolder>, };
 
 /**
+ * Stores the login for a registry as a secret, unless the registry refuses it.
+ */
+export type LogInToRegistry = { 
+/**
+ * Host of the registry, such as `ghcr.io`.
+ */
+registry: string, user: string, 
+/**
+ * Password or access token.
+ */
+password: string, };
+
+/**
  * Log line of an agent, written by the agent or by its host.
  */
 export type LogLine = { 
@@ -5026,6 +5338,15 @@ export type LogPosition = { at: number, node: string | null, seq: number, };
  * Source of a log line.
  */
 export type LogStream = "stderr" | "log" | "host" | "stdout";
+
+/**
+ * Outcome of [`LogInToRegistry`].
+ */
+export type LoginStored = { 
+/**
+ * Reason why the login could not be tried; `None` if the registry has accepted it.
+ */
+untested: string | null, };
 
 /**
  * Looks up the owner of a name.
@@ -5534,6 +5855,78 @@ agent: string, model: string,
 program: string, };
 
 /**
+ * Treatment of the source of a mount.
+ */
+export type MountClass = "data" | "network_share" | "stays_here" | "system";
+
+/**
+ * Reason for the class of a mount, as of the day on which it got that class.
+ */
+export type MountReason = "unexamined" | "chosen" | "own" | "share" | "too_large" | "too_many_files" | { "used_by": Array<string> } | "home_folder" | "whole_disk" | { "other_disk": string } | "covey_folder" | { "driver": string } | "system";
+
+/**
+ * Stored class of a mount, with the location of its files on the home computer.
+ */
+export type MountRecord = { class: MountClass, reason: MountReason, 
+/**
+ * Name that Compose gives a volume in the engine, if that differs from the source.
+ */
+volume?: string, 
+/**
+ * `driver_opts` with which a computer creates the volume of a network share.
+ */
+driver_options?: { [key in string]: string }, 
+/**
+ * Path without symbolic links, if that differs from the source.
+ */
+real_path?: string, 
+/**
+ * Mount point of the file system with the files, unless that is `/`.
+ */
+disk?: string, 
+/**
+ * Address of the files on a network share, such as `nas:/export/films`.
+ */
+share?: string, };
+
+/**
+ * Mount of a stack, with its protection.
+ */
+export type MountView = { 
+/**
+ * Name of a volume, or absolute path on the home computer.
+ */
+source: string, class: MountClass, 
+/**
+ * Reason for the class, as a phrase.
+ */
+reason: string, 
+/**
+ * Classes that a person can ask for, including the present one.
+ */
+choices: Array<MountClass>, 
+/**
+ * Path in snapshots and exports; `None` unless the class is data.
+ */
+data_path: string | null, 
+/**
+ * Size in the newest snapshot, in bytes; `None` without one, and within another mount.
+ */
+bytes: number | null, 
+/**
+ * Time of the newest snapshot, if that contains the mount.
+ */
+snapshot: number | null, 
+/**
+ * `true` if two reachable computers have that snapshot, or one of a moment before.
+ */
+has_second_copy: boolean, 
+/**
+ * Time of the newest snapshot with the mount that a reachable computer has exported.
+ */
+backup: number | null, };
+
+/**
  * Moves an agent to another node.
  */
 export type MoveAgent = { name: string, 
@@ -5761,6 +6154,40 @@ seen: number,
  * `true` if a user there offers this node the membership.
  */
 offers: boolean, };
+
+/**
+ * Interface of a service in one network.
+ */
+export type NetworkEndpoint = { 
+/**
+ * Names in addition to those of the service and of its container.
+ */
+aliases: Array<string>, ipv4_address: string | null, ipv6_address: string | null, link_local_ips: Array<string>, mac_address: string | null, driver_opts: { [key in string]: string }, 
+/**
+ * Rank in the order in which the service joins its networks; the highest comes first.
+ */
+priority: number, 
+/**
+ * Rank in the choice of the default route; the highest wins.
+ */
+gw_priority: number, };
+
+/**
+ * Address range of a network, as under `ipam.config` in a compose file.
+ */
+export type NetworkSubnet = { 
+/**
+ * Range such as `172.28.0.0/16`.
+ */
+subnet: string, 
+/**
+ * Part of the range from which containers get their addresses.
+ */
+ip_range: string | null, gateway: string | null, 
+/**
+ * Addresses that no container gets, by any name.
+ */
+aux_addresses: { [key in string]: string }, };
 
 /**
  * Local network of a computer.
@@ -6420,7 +6847,7 @@ shared_folders?: boolean, };
 /**
  * Reason to start an agent on a node.
  */
-export type PlacementReason = "unplaced" | "node_down" | "restart" | "requested" | "relation" | "update" | "spare";
+export type PlacementReason = "unplaced" | "node_down" | "restart" | "requested" | "relation" | "update" | "spare" | "attached";
 
 /**
  * Strategy that selects a node among those permitted. All but the first two depend on existing
@@ -6454,6 +6881,14 @@ path: string,
  */
 text?: string, 
 /**
+ * Project of Compose to adopt. Its containers name the file if `path` is empty.
+ */
+stack?: string, 
+/**
+ * Texts of the files that this computer cannot read, by absolute path.
+ */
+files?: { [key in string]: string }, 
+/**
  * Values for the references in the file. Of the node's environment, only `HOME` is used.
  */
 variables?: { [key in string]: string }, 
@@ -6468,12 +6903,21 @@ profiles?: Array<string>,
 /**
  * Names of the variables that do not become secrets.
  */
-plain?: Array<string>, };
+plain?: Array<string>, 
+/**
+ * Classes of mounts, by source.
+ */
+mounts?: { [key in string]: MountClass }, };
 
 /**
  * Phase of a rebalance plan.
  */
 export type PlanPhase = "running" | "paused" | "aborted";
+
+/**
+ * Plans a pasted or edited stack, and changes nothing.
+ */
+export type PlanStack = { name: string, draft: StackDraft, };
 
 /**
  * Rebalance plan and its progress.
@@ -6487,6 +6931,40 @@ interval_ms: number,
  * Due time of the first move.
  */
 started: number, moves: Array<PlannedMoveView>, };
+
+/**
+ * Mount of a planned stack.
+ */
+export type PlannedMount = { 
+/**
+ * Name of a volume, or absolute path.
+ */
+source: string, class: MountClass, 
+/**
+ * Reason for the class, as a phrase.
+ */
+reason: string, 
+/**
+ * Size of the files in bytes; `None` if the plan has not measured it.
+ */
+bytes: number | null, 
+/**
+ * Number of files; `None` like `bytes`.
+ */
+files: number | null, 
+/**
+ * Bytes that the files and one snapshot take on each computer; `None` without a snapshot of
+ * its own, or without a size.
+ */
+needed_bytes: number | null, 
+/**
+ * Classes that a person can ask for, including the present one.
+ */
+choices: Array<MountClass>, 
+/**
+ * Sentence on why the plan cannot be applied.
+ */
+obstacle: string | null, };
 
 /**
  * Planned move of an agent.
@@ -6543,6 +7021,27 @@ affinity?: boolean,
  * at `localhost`, and with the reach `lan` at its address in the local network.
  */
 published?: number | null, };
+
+/**
+ * Port, or range of ports, that the engine publishes: an entry of `ports` in a compose file.
+ */
+export type PortBinding = { 
+/**
+ * Address of the computer; `None`: all addresses.
+ */
+address: string | null, 
+/**
+ * First number on the computer; `None`: the engine chooses free ones.
+ */
+number: number | null, 
+/**
+ * First number at which the service listens.
+ */
+target: number, 
+/**
+ * Number of consecutive ports after the first one.
+ */
+further: number, protocol: BindingProtocol, };
 
 /**
  * Protocol of a port.
@@ -6639,6 +7138,11 @@ export type PreviewMap = { command: string, inputs: Array<string>, pattern?: str
 export type PreviewRebalance = Record<symbol, never>;
 
 /**
+ * Lists the effects of the release of a stack, and changes nothing.
+ */
+export type PreviewRelease = { name: string, };
+
+/**
  * Computes the next planned times of a cron line.
  */
 export type PreviewSchedule = { cron: string, 
@@ -6671,7 +7175,7 @@ spread_percent: number, };
 /**
  * Kind of a problem.
  */
-export type ProblemKind = "duplicate_identity" | "disk_full" | "disk_read_only" | "disk_failing" | "store_damaged" | "group_damaged" | "group_unusable" | "group_filling" | "no_quorum" | "no_leader" | "cut_off" | "node_down" | "node_disk" | "clock_ahead" | "agent_failed" | "agent_restarting" | "agent_unhealthy" | "agent_unplaced" | "schedule_failed" | "schedule_hung" | "schedule_missed" | "threshold" | "one_admin" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "killed_at_stop" | "unknown_network" | "snapshot_damaged" | "internal_error" | "port_blocked" | "secret_exposed" | "admin_claimed" | "update_failed" | "tls_key_exposed" | "https_failing" | "no_failover" | "model_copy_failed" | "models_not_saved" | "data_unconfirmed" | "operation_failed" | "no_snapshots" | "engine_silent" | "agent_disk_full";
+export type ProblemKind = "duplicate_identity" | "disk_full" | "disk_read_only" | "disk_failing" | "store_damaged" | "group_damaged" | "group_unusable" | "group_filling" | "no_quorum" | "no_leader" | "cut_off" | "node_down" | "node_disk" | "clock_ahead" | "agent_failed" | "agent_restarting" | "agent_unhealthy" | "agent_unplaced" | "schedule_failed" | "schedule_hung" | "schedule_missed" | "threshold" | "one_admin" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "killed_at_stop" | "unknown_network" | "snapshot_damaged" | "internal_error" | "port_blocked" | "secret_exposed" | "admin_claimed" | "update_failed" | "tls_key_exposed" | "https_failing" | "no_failover" | "model_copy_failed" | "models_not_saved" | "data_unconfirmed" | "operation_failed" | "no_snapshots" | "engine_silent" | "agent_disk_full" | "foreign_container" | "originals_outdated" | "originals_edited" | "update_available" | "updates_paused";
 
 /**
  * Severity of a problem, the most severe first.
@@ -6749,11 +7253,11 @@ confinement?: Confinement, };
 export type ProgramPolicy = "own" | "cluster" | "confined";
 
 /**
- * Containers that start, stop and move together. Their names and ports are private to the project.
+ * Containers that start, stop and move together.
  *
  * The rest of the specification applies as follows; [`Project::into_spec`] fills it in:
- * - `ports` are the published ports. Each leads to one service: [`ProjectService::ports`]. The
- *   engine publishes it on loopback, at its `number` or else at a free one.
+ * - `ports` are those of the gateway. Each leads to one service, [`ProjectService::ports`], through
+ *   one of its `bindings`, or else through loopback, at its `number` or at a free one.
  * - `secrets` are those of all services; a service gets only its own.
  * - `data` holds the named volumes.
  * - `limits.memory_mib` and `limits.cpu_percent` apply to each service without a limit of its own.
@@ -6768,8 +7272,7 @@ export type Project = {
  */
 services: { [key in string]: ProjectService }, 
 /**
- * Names of volumes that exist in the engine already, and stay on their computer. All other
- * named volumes are in the data folder.
+ * Names of volumes that the project does not own: they exist in the engine already.
  */
 external_volumes: Array<string>, 
 /**
@@ -6777,7 +7280,81 @@ external_volumes: Array<string>,
  * place of `${PORT}`, must answer at all its ports, and has the stop timeout of the agent. In
  * other projects all values are final, as Compose expects.
  */
-standalone?: boolean, };
+standalone?: boolean, 
+/**
+ * Name of the project in Compose, from which containers and networks get the names and labels
+ * that Compose gives them; `None`: their names are private to the node.
+ */
+compose_name?: string, 
+/**
+ * Networks by key, except those that have only default values.
+ */
+networks?: { [key in string]: ProjectNetwork }, 
+/**
+ * Stored classes of the mounts, by source; see [`Project::mount_class`].
+ */
+mounts?: { [key in string]: MountRecord }, 
+/**
+ * Computer to which the paths and engine volumes of the mounts refer.
+ */
+home?: string, 
+/**
+ * Compose text from which the project was made. A change of it alone restarts nothing.
+ */
+document?: ProjectDocument, 
+/**
+ * Reaction to newer images; `None`: that of the previous version, or else a notice.
+ */
+updates?: UpdatePolicy, };
+
+/**
+ * Origin of the compose text of a project, and the secrets that hold the text.
+ *
+ * Every member reads specifications, and any line of a compose file may have a password. The text
+ * and its variables are therefore stored as secrets, which never change once they are written.
+ */
+export type ProjectDocument = { 
+/**
+ * Absolute path of the compose file; `None` for a pasted text.
+ */
+file: string | null, 
+/**
+ * Node that has the file, or at which the text was pasted; `None` in the plan of a file.
+ */
+node: string | null, 
+/**
+ * Secrets with the parts of the text, in order. A plan has those of the text that it edits.
+ */
+parts: Array<string>, 
+/**
+ * `true` if the text has edits that were not saved to the file.
+ */
+is_edited: boolean, };
+
+/**
+ * Network of a project, as under `networks` at the top of a compose file.
+ */
+export type ProjectNetwork = { 
+/**
+ * Name in the engine; `None`: `PROJECT_KEY`, or the key of an external network.
+ */
+name: string | null, 
+/**
+ * `true` if the network exists already, and the project neither creates nor changes it.
+ */
+external: boolean, 
+/**
+ * `true` if no traffic leaves the network.
+ */
+internal: boolean, attachable: boolean, enable_ipv6: boolean, 
+/**
+ * Driver, such as `macvlan`; `None`: `bridge`.
+ */
+driver: string | null, driver_opts: { [key in string]: string }, 
+/**
+ * Address ranges; empty: the engine chooses one.
+ */
+subnets: Array<NetworkSubnet>, labels: { [key in string]: string }, };
 
 /**
  * Service of a project: one container. An empty value leaves the default of the image or engine.
@@ -6791,6 +7368,19 @@ image: string,
  * Digest that fixes the image on all computers, as `sha256:` and 64 hexadecimal digits.
  */
 digest: string | null, 
+/**
+ * Id of that image in an engine. It also fixes an image that no registry has.
+ */
+image_id?: string, 
+/**
+ * Digest or id of a newer image that has failed or was undone; no automatic update installs it.
+ */
+skipped_image?: string, 
+/**
+ * `true` if a start fails rather than pull the image by its name, which in a registry may belong
+ * to a stranger.
+ */
+never_pull?: boolean, 
 /**
  * Program and first arguments that replace the entry point of the image.
  */
@@ -6830,9 +7420,13 @@ tmpfs: Array<string>,
  */
 read_only: boolean, network: ServiceNetwork, 
 /**
- * Names of the service in the network of the project, in addition to its own.
+ * Interfaces in the networks of the project, by key; empty: one in the network `default`.
  */
-aliases: Array<string>, 
+networks?: { [key in string]: NetworkEndpoint }, 
+/**
+ * Name of the container, in a project with a `compose_name`.
+ */
+container_name?: string, adopted?: AdoptedContainer, 
 /**
  * Host name that the container sees as its own.
  */
@@ -6848,7 +7442,11 @@ dns: Array<string>,
 /**
  * Ports of the agent that lead to this service.
  */
-ports: Array<PublishedPort>, udp_ports: Array<UdpPort>, 
+ports: Array<PublishedPort>, 
+/**
+ * Ports that the engine publishes on the computer that runs the project.
+ */
+bindings?: Array<PortBinding>, 
 /**
  * Services that must meet a condition before this one starts, and that stop after it.
  */
@@ -6889,7 +7487,12 @@ ulimits: { [key in string]: ServiceUlimit },
 /**
  * Labels of the container; names that begin with `covey.` are reserved.
  */
-labels: { [key in string]: string }, privileges: ServicePrivileges, };
+labels: { [key in string]: string }, privileges: ServicePrivileges, files?: Array<InlineFile>, 
+/**
+ * Further settings, by their field in the API of Docker, such as `PidsLimit`. In their values,
+ * `service:NAME` stands for the container of a service.
+ */
+options?: Record<string, unknown>, };
 
 /**
  * Proposes an answer to a question; the first committed answer is final.
@@ -6996,13 +7599,13 @@ name: string,
 target: number | null, };
 
 /**
- * Pulls the images of a running agent on its node, and updates the agent if they have changed.
+ * Pulls the images of an agent on its node, and updates the agent if they have changed.
  */
-export type PullAgentImages = { 
+export type PullAgentImages = { name: string, 
 /**
- * Name of the agent, or of one of its replicas.
+ * Services to update; default: all.
  */
-name: string, };
+services?: Array<string>, };
 
 /**
  * Replaces the files of an agent by a copy of a folder.
@@ -7404,6 +8007,36 @@ lock: LockKey, token: number,
 key?: string, };
 
 /**
+ * End of a release.
+ */
+export type ReleaseOutcome = { 
+/**
+ * Sentences on the failure, and on the state of the stack; `None` after a success.
+ */
+error: string | null, };
+
+/**
+ * Effects of a release.
+ */
+export type ReleasePreview = { 
+/**
+ * Line for a shell that starts the stack under Compose afterwards.
+ */
+command: string, 
+/**
+ * Changes from the files on the disk to the text that last ran.
+ */
+diffs: Array<FileDiff>, 
+/**
+ * Sentences on further effects.
+ */
+notes: Array<string>, 
+/**
+ * Sentences on all that prevents the release.
+ */
+obstacles: Array<string>, };
+
+/**
  * Reason for the end of a lease.
  */
 export type ReleaseReason = "released" | "expired" | "revoked";
@@ -7416,6 +8049,15 @@ export type ReleaseReservation = {
  * Number of the reservation.
  */
 reservation: number, };
+
+/**
+ * Stops a stack, and hands it to Compose, also if the client disconnects.
+ */
+export type ReleaseStack = { name: string, 
+/**
+ * `true` writes the compose text and the variables that last ran to their files.
+ */
+write_files: boolean, };
 
 /**
  * Step against a problem.
@@ -7445,7 +8087,7 @@ snapshot_taken: number | null, };
 /**
  * Place of the panel, or command of the control interface with its arguments.
  */
-export type RemedyAction = { "command": "open", "arguments": { place: string, } } | { "command": "agent.restart", "arguments": { name: string, } } | { "command": "agent.resume", "arguments": { name: string, } } | { "command": "schedule.run", "arguments": { name: string, } } | { "command": "data.accept_loss", "arguments": { name: string, } } | { "command": "task.cancel", "arguments": { tasks: Array<number>, } } | { "command": "coordination.quarantine", "arguments": Record<symbol, never> } | { "command": "agent.move", "arguments": { name: string, to: string, } };
+export type RemedyAction = { "command": "open", "arguments": { place: string, } } | { "command": "agent.restart", "arguments": { name: string, } } | { "command": "agent.resume", "arguments": { name: string, } } | { "command": "schedule.run", "arguments": { name: string, } } | { "command": "data.accept_loss", "arguments": { name: string, } } | { "command": "data.send", "arguments": { name: string, } } | { "command": "data.discard", "arguments": { name: string, id: string, } } | { "command": "task.cancel", "arguments": { tasks: Array<number>, } } | { "command": "coordination.quarantine", "arguments": Record<symbol, never> } | { "command": "agent.move", "arguments": { name: string, to: string, } };
 
 /**
  * Stops an agent and deletes its specification.
@@ -8036,6 +8678,15 @@ export type RuntimeKind = "builtin" | "program" | "endpoint" | "project";
 export type Sale = { winner: Account, bid: Credits, price: Credits, };
 
 /**
+ * Overwrites the files that a stack came from with its compose text.
+ */
+export type SaveStackFile = { name: string, 
+/**
+ * Differences that the user has agreed to overwrite, from `stack.compare_file`.
+ */
+seen: Array<FileDiff>, };
+
+/**
  * Added schedule.
  */
 export type ScheduleAdded = { 
@@ -8174,6 +8825,15 @@ exposed_to: Array<string>,
 agents: Array<string>, };
 
 /**
+ * Restarts a stack with the files that were edited in its original folders.
+ */
+export type SendEdits = { 
+/**
+ * Name of the agent.
+ */
+name: string, };
+
+/**
  * Sentence for people, without a full stop.
  */
 export type Sentence = Array<SentencePart>;
@@ -8204,6 +8864,11 @@ max: Array<number | null>, };
  * Rank of a server among the servers of a model, the first choice first.
  */
 export type ServerPriority = "preferred" | "normal" | "fallback" | "separate";
+
+/**
+ * Action on one service of a stack, which leaves the other services running.
+ */
+export type ServiceAction = "start" | "stop" | "restart";
 
 /**
  * Health check of a service: a command in its container that exits with 0. Absent values are those
@@ -8242,14 +8907,23 @@ export type ServiceCondition = "started" | "healthy" | "completed";
 export type ServiceGpus = "all" | { "count": number } | { "ids": Array<string> };
 
 /**
+ * Image of one service.
+ */
+export type ServiceImageView = { service: string, 
+/**
+ * Name of the image, such as `postgres:16`.
+ */
+image: string, state: ImageState, };
+
+/**
  * Network of a service.
  */
-export type ServiceNetwork = "project" | "bridge" | "host" | "none" | { "service": string };
+export type ServiceNetwork = "project" | "bridge" | "host" | "none" | { "service": string } | { "container": string };
 
 /**
  * Phase of a service.
  */
-export type ServicePhase = "waiting" | "starting" | "running" | "unhealthy" | "backing_off" | "finished";
+export type ServicePhase = "waiting" | "starting" | "running" | "unhealthy" | "backing_off" | "finished" | "stopped";
 
 /**
  * Access of a service to its computer, beyond that of an ordinary container.
@@ -8507,6 +9181,11 @@ text?: TextResult,
 subject_bytes?: number, };
 
 /**
+ * Chooses the reaction to newer images of an agent. Restarts nothing.
+ */
+export type SetAgentUpdates = { name: string, policy: UpdatePolicy, };
+
+/**
  * Sets the credits that an account is issued at regular intervals. A new allowance is paid at
  * once.
  */
@@ -8550,6 +9229,15 @@ export type SetModelBudget = { name: string,
  * Limit of the key; `None` for no limit.
  */
 budget: TokenBudget | null, };
+
+/**
+ * Changes the class of a mount, as an update of its stack.
+ */
+export type SetMountClass = { name: string, 
+/**
+ * Name of a volume, or absolute path.
+ */
+source: string, class: MountClass, };
 
 /**
  * Replaces the metadata of a name of this node.
@@ -8902,9 +9590,18 @@ node: string,
 nodes: Array<string>, };
 
 /**
- * Kind of discovery source.
+ * File that an import has looked for.
  */
-export type SourceKind = "mdns" | "same_machine" | "address_book" | "address" | "dns" | "routing" | "join_key";
+export type SourceFile = { kind: SourceKind, 
+/**
+ * `None` for an optional file that does not exist.
+ */
+text: string | null, };
+
+/**
+ * Purpose of a file, which decides how much of it people see.
+ */
+export type SourceKind = "compose" | "variables" | "secret";
 
 /**
  * State of a discovery source, or of a single place that it searches.
@@ -8978,6 +9675,127 @@ author: string, at: number,
  * Differences from the previous version; empty if that is no longer kept.
  */
 changes: Array<FieldChange>, state: SpecVersionState, };
+
+/**
+ * Changes to the compose text of a stack. All that they leave out keeps its stored value.
+ */
+export type StackDraft = { base: DraftBase, 
+/**
+ * New texts of files. The first compose file of a pasted stack is `compose.yaml`.
+ */
+files?: Array<StackFile>, 
+/**
+ * Variables to set or remove. An empty `file` stands for the stack's `.env`.
+ */
+variables?: Array<StackVariable>, 
+/**
+ * Further profiles of services to include.
+ */
+profiles?: Array<string>, 
+/**
+ * Further names of variables that do not become secrets.
+ */
+plain?: Array<string>, 
+/**
+ * Classes that the user has chosen for mounts, by source.
+ */
+mounts?: { [key in string]: MountClass }, 
+/**
+ * `true` undoes the changes that were made outside the text; default `false`.
+ */
+reset?: boolean, };
+
+/**
+ * Compose file of a stack.
+ */
+export type StackFile = { 
+/**
+ * Path, relative to the folder of the stack if it is inside.
+ */
+name: string, text: string, };
+
+/**
+ * Progress of an adoption or a release.
+ */
+export type StackProgress = { name: string, step: StackStep, 
+/**
+ * Description of the step for people.
+ */
+text: string, 
+/**
+ * Bytes that are copied, and all bytes; `None` unless a copy of a known size is under way.
+ */
+bytes: [number, number] | null, };
+
+/**
+ * Inputs of the plan of a stack. They contain passwords, so debug output omits them.
+ *
+ * The fields without a description are those of [`ImportOptions`].
+ */
+export type StackSources = { 
+/**
+ * Absolute path of the first compose file.
+ */
+file: string, 
+/**
+ * Folder in which relative paths begin.
+ */
+folder: string, 
+/**
+ * Files that the plan has looked for, by absolute path.
+ */
+files: { [key in string]: SourceFile }, 
+/**
+ * Variables from outside the files that the plan has used.
+ */
+environment: { [key in string]: string }, name: string | null, prefix: string | null, profiles: Array<string>, plain: Array<string>, overrides: Array<string>, env_files: Array<string>, };
+
+/**
+ * Step of an adoption or a release.
+ */
+export type StackStep = "copying" | "returning" | "stopping" | "starting" | "parking" | "handing_over" | "undoing";
+
+/**
+ * Compose text of a stack.
+ */
+export type StackText = { 
+/**
+ * Id of this text, which an edit names as its base.
+ */
+revision: string, 
+/**
+ * Compose files, the first one first.
+ */
+files: Array<StackFile>, variables: Array<StackVariable>, 
+/**
+ * Path of the file that the text came from; `None` if it was pasted.
+ */
+file: string | null, 
+/**
+ * Folder in which relative paths begin.
+ */
+folder: string, 
+/**
+ * Node with that file and that folder.
+ */
+node: string | null, 
+/**
+ * Changes by other commands to the version in effect, which the text does not show.
+ */
+outside_changes: Array<FieldChange>, };
+
+/**
+ * Variable in an environment file of a stack.
+ */
+export type StackVariable = { 
+/**
+ * Path of the file, relative to the folder of the stack if it is inside.
+ */
+file: string, name: string, 
+/**
+ * In a list, `None` for a hidden value. In an edit, `None` removes the variable.
+ */
+value: string | null, };
 
 /**
  * Starts an agent.
@@ -9844,21 +10662,29 @@ amount: Credits,
 key?: string, };
 
 /**
- * UDP port, which the engine publishes only on the computer that runs the project.
+ * Rollback that undoes an update of images.
  */
-export type UdpPort = { 
+export type UndoView = { 
 /**
- * Number on the computer.
+ * Number of the version to return to.
  */
-number: number, 
+version: number, 
 /**
- * Number at which the service listens.
+ * Services whose images the update changed.
  */
-target: number, 
+services: Array<string>, 
 /**
- * `lan`: all addresses of the computer; `cluster`: its loopback.
+ * Time of the update. A rollback with data sets aside all later writes.
  */
-reach: PortReach, };
+at: number, 
+/**
+ * `true` if the agent has data, which returns too.
+ */
+with_data: boolean, 
+/**
+ * `true` if the agent was also changed in other ways, which are undone too.
+ */
+undoes_edits: boolean, };
 
 /**
  * Key unknown to this version of Covey: set by a newer node, and without effect here.
@@ -9909,6 +10735,21 @@ agent?: string, };
  * Updates an agent to a specification, and keeps its pin. A stopped agent stays stopped.
  */
 export type UpdateAgent = { spec: SpecDraft, };
+
+/**
+ * Reaction to a new image under the tag of a service.
+ */
+export type UpdateMode = "off" | "notify" | "automatic";
+
+/**
+ * Choice of a person about the new images of a project.
+ */
+export type UpdatePolicy = { mode: UpdateMode, 
+/**
+ * Paths, volumes and excluded files that an automatic update may change, although no rollback
+ * restores them.
+ */
+without_rollback: Array<string>, };
 
 /**
  * Rule for the values of a variable, all of which are text.
@@ -10287,6 +11128,19 @@ export type WriteExec = { id: string,
 input?: ExecInput, };
 
 /**
+ * Files in the writable layer of a container.
+ */
+export type WrittenFiles = { 
+/**
+ * First paths, those in `/tmp` last.
+ */
+paths: Array<string>, 
+/**
+ * Number of all paths.
+ */
+total: number, };
+
+/**
  * Files of a snapshot that were written to a folder.
  */
 export type WrittenSnapshot = { snapshot: SnapshotView, 
@@ -10329,13 +11183,28 @@ export type Commands = {
   "agent.pack": { args: PackAgentFiles; reply: PackedFiles };
   "import.identify": { args: IdentifyFile; reply: FileIdentity };
   "import.plan": { args: PlanImport; reply: ImportPreview };
+  "import.classify": { args: ClassifyImport; reply: ImportPlan };
   "import.compare": { args: CompareImport; reply: ImportComparison };
   "import.start": { args: StartImport; reply: Array<ImportOutcome> };
+  "stack.text": { args: GetStackText; reply: StackText };
+  "stack.plan": { args: PlanStack; reply: ImportPreview };
+  "stack.apply": { args: ApplyStack; reply: Array<ImportOutcome> };
+  "stack.compare_versions": { args: CompareStackVersions; reply: Array<FileDiff> };
+  "stack.compare_file": { args: CompareStackFile; reply: Array<FileDiff> };
+  "stack.save_file": { args: SaveStackFile; reply: null };
+  "stack.list": { args: ListFoundStacks; reply: FoundStacks };
+  "stack.progress": { args: GetStackProgress; reply: Array<StackProgress> };
+  "stack.preview_release": { args: PreviewRelease; reply: ReleasePreview };
+  "stack.release": { args: ReleaseStack; reply: ReleaseOutcome };
   "cluster.export": { args: ExportCluster; reply: ClusterFile };
   "agent.update": { args: UpdateAgent; reply: Array<FieldChange> };
   "agent.history": { args: GetAgentHistory; reply: Array<SpecVersionView> };
   "agent.rollback": { args: RollBackAgent; reply: Array<FieldChange> };
   "agent.pull": { args: PullAgentImages; reply: Array<FieldChange> };
+  "agent.images": { args: GetAgentImages; reply: ImagesView };
+  "agent.check_images": { args: CheckAgentImages; reply: null };
+  "agent.set_updates": { args: SetAgentUpdates; reply: null };
+  "registry.login": { args: LogInToRegistry; reply: LoginStored };
   "agent.stop": { args: StopAgent; reply: null };
   "agent.resume": { args: ResumeAgent; reply: null };
   "agent.restart": { args: RestartAgent; reply: null };
@@ -10352,6 +11221,7 @@ export type Commands = {
   "agent.lease": { args: GetAgentLease; reply: AgentLeaseView | null };
   "agent.methods": { args: GetAgentMethods; reply: Array<MethodProfile> };
   "agent.services": { args: GetAgentServices; reply: Array<ServiceView> };
+  "stack.service": { args: ActOnService; reply: null };
   "agent.tools": { args: ListTools; reply: Array<ToolView> };
   "agent.state": { args: GetAgentState; reply: AgentStateText };
   "agent.list": { args: ListAgents; reply: Array<AgentView> };
@@ -10367,9 +11237,13 @@ export type Commands = {
   "data.get": { args: DownloadData; reply: WrittenSnapshot };
   "data.put": { args: PutData; reply: SnapshotView };
   "data.restore": { args: RestoreData; reply: SnapshotView };
+  "data.edits": { args: ListEdits; reply: EditedFiles | null };
+  "data.send": { args: SendEdits; reply: EditedFiles };
   "data.discard": { args: DiscardData; reply: null };
   "data.accept_loss": { args: AcceptDataLoss; reply: DataWaitView };
   "data.start": { args: StartWithData; reply: null };
+  "data.mounts": { args: ListMounts; reply: Array<MountView> };
+  "data.set_mount": { args: SetMountClass; reply: null };
   "data.export": { args: ExportData; reply: WrittenSnapshot };
   "data.import": { args: ImportData; reply: Array<ImportedData> };
   "leftover.list": { args: ListLeftovers; reply: Array<LeftoverView> };
@@ -10612,13 +11486,28 @@ export const COMMANDS = [
   {"description":"Combine files and folders of this computer for the specification of a program.","keywords":["upload","folder","files"],"name":"agent.pack","role":"operator","tier":"t0","title":"Pack the files of an agent"},
   {"description":"Recognize a compose file, a Procfile, an MCP configuration, a workflow or a folder.","keywords":["drop","format"],"name":"import.identify","role":"operator","tier":"read","title":"Show the kind of a file"},
   {"description":"List the agents of a compose file, a Procfile or an MCP configuration, and all that differs.","keywords":["docker","compose","procfile","mcp"],"name":"import.plan","role":"operator","tier":"read","title":"Preview an import"},
+  {"description":"Measure the folders and volumes of a plan, and decide which get snapshots.","keywords":["bind","volume","size"],"name":"import.classify","role":"operator","tier":"read","title":"Classify the mounts of a plan"},
   {"description":"List the agents and schedules that a plan would add, change and remove.","keywords":["diff","dry run","apply"],"name":"import.compare","role":"operator","tier":"read","title":"Compare a file with the cluster"},
   {"description":"Add and change the agents and schedules of a compose file, a Procfile or an MCP configuration.","keywords":["apply","docker","compose","procfile","mcp","yaml"],"name":"import.start","role":"operator","tier":"t1","title":"Import a file"},
+  {"description":"Read the compose files of a stack, and the names of its variables.","keywords":["yaml","env","docker"],"name":"stack.text","role":"operator","tier":"read","title":"Show the compose text of a stack"},
+  {"description":"List what a pasted or edited compose text would change.","keywords":["yaml","diff","dry run"],"name":"stack.plan","role":"operator","tier":"read","title":"Preview a compose text"},
+  {"description":"Start a stack from pasted compose text, or update one from its edited text.","keywords":["docker","yaml","paste","edit"],"name":"stack.apply","role":"operator","tier":"t1","title":"Add a compose stack"},
+  {"description":"List the lines that differ between the compose texts of two versions.","keywords":["yaml","diff","history"],"name":"stack.compare_versions","role":"operator","tier":"read","title":"Compare versions of a stack"},
+  {"description":"List the lines in which the files on this computer differ from the text that runs.","keywords":["yaml","diff","compose"],"name":"stack.compare_file","role":"operator","tier":"read","title":"Compare a stack with its file"},
+  {"description":"Overwrite the compose and environment files of a stack with the text that runs.","keywords":["yaml","write","compose"],"name":"stack.save_file","role":"operator","tier":"t1","title":"Save a stack to its file"},
+  {"description":"List the stacks that Docker Compose runs on each computer, and that Covey can adopt.","keywords":["adopt","docker","compose"],"name":"stack.list","role":"operator","tier":"read","title":"List the stacks of Compose"},
+  {"description":"Show the step of each adoption and release on this computer.","keywords":["adopt","copy"],"name":"stack.progress","role":"observer","tier":"read","title":"Show adoptions and releases"},
+  {"description":"List the files that the release of a stack would change, and all that prevents it.","keywords":["docker","compose"],"name":"stack.preview_release","role":"operator","tier":"read","title":"Preview a release"},
+  {"description":"Stop a stack, and leave its data and images ready for Docker Compose.","keywords":["docker","compose","leave","unadopt"],"name":"stack.release","role":"operator","tier":"t1","title":"Release a stack"},
   {"description":"Describe all agents and schedules as a compose file.","keywords":["save","git","yaml","apply"],"name":"cluster.export","role":"observer","tier":"read","title":"Export agents and schedules"},
   {"description":"Change the specification of an agent; the previous version returns if the new one fails.","keywords":["set","change","upgrade","scale"],"name":"agent.update","role":"operator","tier":"t1","title":"Update an agent"},
   {"description":"List the last ten specifications of an agent, with their differences.","keywords":["revisions","changes","diff"],"name":"agent.history","role":"observer","tier":"read","title":"List the versions of an agent"},
   {"description":"Return to an earlier version of an agent, with its present data or that from before the update.","keywords":["undo","revert","previous"],"name":"agent.rollback","role":"operator","tier":"t1","title":"Roll an agent back"},
   {"description":"Pull the newest images under the tags of an agent, and update it to them.","keywords":["upgrade","docker","latest","digest"],"name":"agent.pull","role":"operator","tier":"t1","title":"Update the images of an agent"},
+  {"description":"List the images of an agent, and their updates.","keywords":["docker","outdated","tags"],"name":"agent.images","role":"observer","tier":"read","title":"List the images of an agent"},
+  {"description":"Ask the registries for newer images of an agent, without downloading them.","keywords":["docker","outdated","upgrade"],"name":"agent.check_images","role":"operator","tier":"t0","title":"Look for newer images"},
+  {"description":"Ignore the newer images of an agent, show them, or install them at night.","keywords":["automatic","watchtower","upgrade"],"name":"agent.set_updates","role":"operator","tier":"t0","title":"Choose how images are updated"},
+  {"description":"Store a login with which your computers pull private images.","keywords":["docker","private","ghcr"],"name":"registry.login","role":"operator","tier":"t0","title":"Add a registry login"},
   {"description":"Stop an agent and keep its specification.","keywords":["halt","end","pause","suspend"],"name":"agent.stop","role":"operator","tier":"t1","title":"Stop an agent"},
   {"description":"Start a stopped agent again, with the state that it exported.","keywords":["continue","start","wake"],"name":"agent.resume","role":"operator","tier":"t0","title":"Resume an agent"},
   {"description":"Restart an agent, or start one that stopped or failed.","keywords":["again","reset","resume"],"name":"agent.restart","role":"operator","tier":"t1","title":"Restart an agent"},
@@ -10634,7 +11523,8 @@ export const COMMANDS = [
   {"description":"Return the specification of an agent, with its files.","keywords":["definition","configuration","export"],"name":"agent.spec","role":"observer","tier":"read","title":"Show an agent's specification"},
   {"description":"Show the fencing token and the lease of an exclusive agent.","keywords":["exclusive","token","lease","fencing"],"name":"agent.lease","role":"observer","tier":"read","title":"Show an agent's lease"},
   {"description":"Show the calls, errors and response times of each method of an agent.","keywords":["profile","latency","messages","slow"],"name":"agent.methods","role":"observer","tier":"read","title":"Show an agent's methods"},
-  {"description":"Show the state, restarts and memory of each service of a project.","keywords":["compose","containers","stack","health"],"name":"agent.services","role":"observer","tier":"read","title":"Show a project's services"},
+  {"description":"Show the state, restarts and memory of each service of a stack.","keywords":["compose","containers","stack","health"],"name":"agent.services","role":"observer","tier":"read","title":"Show a stack's services"},
+  {"description":"Start, stop or restart one service of a stack, while the others keep running.","keywords":["compose","container"],"name":"stack.service","role":"operator","tier":"t1","title":"Restart one service"},
   {"description":"List or search the tools of MCP servers, with their arguments.","keywords":["mcp","assistant","schema","methods"],"name":"agent.tools","role":"observer","tier":"read","title":"List the tools of MCP servers"},
   {"description":"Show the state that an agent exports, without secrets.","keywords":["inspect","memory","snapshot"],"name":"agent.state","role":"operator","tier":"read","title":"Show an agent's state"},
   {"description":"List all agents of the cluster.","keywords":["ls","show"],"name":"agent.list","role":"observer","tier":"read","title":"List agents"},
@@ -10650,9 +11540,13 @@ export const COMMANDS = [
   {"description":"Write the intact files of a snapshot to a folder of this computer.","keywords":["backup","data","save","copy"],"name":"data.get","role":"operator","tier":"t0","title":"Download a snapshot"},
   {"description":"Replace the files of an agent by a copy of a folder; the present files stay in the history.","keywords":["upload","data","replace"],"name":"data.put","role":"operator","tier":"t1","title":"Put a folder into an agent"},
   {"description":"Put back one path of a snapshot, or all its files; the present files stay in the history.","keywords":["backup","data","undelete","undo","file"],"name":"data.restore","role":"operator","tier":"t1","title":"Restore a snapshot"},
+  {"description":"List the edits in the original folders of a stack that it does not use yet.","keywords":["stack","config","changes"],"name":"data.edits","role":"operator","tier":"read","title":"List edited files"},
+  {"description":"Restart a stack with the files that were edited in its original folders.","keywords":["stack","config","conflict"],"name":"data.send","role":"operator","tier":"t1","title":"Send edited files"},
   {"description":"Delete the other side of a conflict, or the data of a removed agent.","keywords":["data","conflict","space"],"name":"data.discard","role":"operator","tier":"t1","title":"Discard a snapshot"},
   {"description":"Start a waiting agent from the best reachable snapshot, without later changes.","keywords":["lost","waiting","takeover"],"name":"data.accept_loss","role":"operator","tier":"t1","title":"Start an agent without its newest data"},
   {"description":"Start a new agent whose data is a copy of a folder.","keywords":["data","folder","migrate"],"name":"data.start","role":"operator","tier":"t0","title":"Begin with existing files"},
+  {"description":"Show which folders and volumes have history, a second computer and a backup.","keywords":["bind","volume","protection"],"name":"data.mounts","role":"operator","tier":"read","title":"Show a stack's mounts"},
+  {"description":"Choose whether a folder or volume gets snapshots, and follows its stack.","keywords":["bind","volume","share","failover"],"name":"data.set_mount","role":"operator","tier":"t1","title":"Change the class of a mount"},
   {"description":"Write the newest snapshot and the specification to a folder outside Covey.","keywords":["backup","disk","nightly"],"name":"data.export","role":"operator","tier":"t0","title":"Export an agent with its data"},
   {"description":"Start the agents of an export with their data.","keywords":["backup","restore","disaster"],"name":"data.import","role":"operator","tier":"t0","title":"Import an export"},
   {"description":"List the files that agents and jobs wrote, and that no snapshot has.","keywords":["lost","excluded","results"],"name":"leftover.list","role":"operator","tier":"read","title":"List leftover files"},

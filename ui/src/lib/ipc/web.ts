@@ -31,6 +31,7 @@ const LONG_COMMAND_TIMEOUT_MS = 3_600_000 + COMMAND_TIMEOUT_MS;
 const LONG_COMMANDS: readonly CommandName[] = [
   "agent.broadcast",
   "agent.call",
+  "agent.check_images",
   "agent.pack",
   "agent.pull",
   "agent.result",
@@ -41,6 +42,7 @@ const LONG_COMMANDS: readonly CommandName[] = [
   "cluster.join",
   "cluster.leave",
   "data.diff",
+  "data.edits",
   "data.export",
   "data.files",
   "data.get",
@@ -49,9 +51,17 @@ const LONG_COMMANDS: readonly CommandName[] = [
   "data.import",
   "data.put",
   "data.restore",
+  "data.send",
+  "data.set_mount",
   "data.start",
   "event.follow",
+  "import.plan",
   "import.start",
+  "stack.apply",
+  "stack.plan",
+  "stack.preview_release",
+  "stack.release",
+  "stack.service",
   "lease.acquire",
   "lease.watch",
   "member.revoke",
@@ -67,6 +77,7 @@ const LONG_COMMANDS: readonly CommandName[] = [
   "topic.publish",
   "variable.watch",
   "workflow.get",
+  "registry.login",
 ];
 
 /** Returns the timeout of a command, in milliseconds. */

@@ -167,6 +167,7 @@ export const ACTIONS: readonly Action[] = [
     run: () => go({ page: "settings", query: { tab: "developer" } }),
   },
   commandAction("agent.start", { group: "Agents", keys: "n", run: () => openSheet("create") }),
+  commandAction("stack.apply", { group: "Agents", run: () => openAdd({ kind: "stack" }) }),
   commandAction("import.start", { group: "Agents", run: () => openAdd({ kind: "import" }) }),
   commandAction("cluster.export", { group: "Agents", run: () => void exportCluster() }),
   {

@@ -36,6 +36,10 @@ export function restore(name: string, snapshot: string, timeText: string, path?:
 export const discard = (name: string, id: string) =>
   runCommand("Snapshot discarded", "data.discard", { name, id });
 
+export const readEdits = (name: string) => tryCommand("data.edits", { name });
+export const sendEdits = (name: string) =>
+  runCommand(`${name} continues with the edited files`, "data.send", { name });
+
 export const acceptLoss = (name: string) =>
   runCommand(`Starting ${name}…`, "data.accept_loss", { name });
 

@@ -8,7 +8,14 @@ import { notify } from "./notices.svelte";
 import { saveFile } from "./save";
 
 /** Path of a file on this computer, or the name and text of a file whose folder is unknown. */
-export type ImportFile = { path: string; text?: string };
+export type ImportFile = {
+  path: string;
+  text?: string;
+  /** Project of Compose that is adopted with this file. */
+  stack?: string;
+  /** Pasted or edited text of a stack, which is planned in place of a file. */
+  edit?: Args<"stack.plan">;
+};
 
 /** Maximum size of a text that is sent; with its escapes, the text fits into a request. */
 const MAX_TEXT_SIZE = 262_144;
@@ -42,6 +49,9 @@ export async function importFileOf(item: Dropped): Promise<ImportFile | undefine
     return undefined;
   }
 }
+
+/** Returns `true` for the text of a compose file with services, which needs a name. */
+export const isStackText = (text: string): boolean => /^services:/mu.test(text);
 
 /** Returns the last part of a path. */
 export const fileName = (path: string): string =>

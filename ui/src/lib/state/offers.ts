@@ -87,10 +87,13 @@ export const OFFERS: readonly Offer[] = [
     commands: [
       "agent.rollback",
       "agent.pull",
+      "agent.check_images",
+      "agent.set_updates",
       "data.start",
       "data.get",
       "data.put",
       "data.restore",
+      "data.send",
       "data.discard",
       "data.accept_loss",
       "data.export",
@@ -121,6 +124,12 @@ export const OFFERS: readonly Offer[] = [
     page: "settings",
     query: { tab: "secrets" },
     commands: ["secret.set", "secret.share", "secret.revert", "secret.remove"],
+  },
+  {
+    group: "Agents",
+    page: "settings",
+    query: { tab: "secrets", do: "login" },
+    commands: ["registry.login"],
   },
   {
     group: "Sessions",

@@ -19,6 +19,7 @@ export type AgentModel = { spec: AgentSpec; pin: string | null; edits: boolean }
 export type AddStep =
   | { kind: "choice" }
   | { kind: "form"; template: NewTemplate; dropped?: readonly Dropped[]; model?: AgentModel }
+  | { kind: "stack"; text?: string }
   | { kind: "import"; file?: ImportFile };
 
 let sheet = $state<Sheet>(null);

@@ -1,7 +1,6 @@
 // Commands about the versions of an agent.
 
-import { notifyError, runCommand, tryCommand } from "./commands";
-import { notify } from "./notices.svelte";
+import { runCommand, tryCommand } from "./commands";
 
 export const readVersions = (name: string) => tryCommand("agent.history", { name });
 
@@ -15,11 +14,3 @@ export const rollBackWithData = (name: string, version: number): Promise<boolean
     version,
     with_data: true,
   });
-
-/** Updates an agent to its newest images, and shows the result in a notice. */
-export async function pullImages(name: string): Promise<void> {
-  const result = await tryCommand("agent.pull", { name });
-  if (!result.ok) notifyError(result);
-  else
-    notify("ok", result.value.length > 0 ? `Updating ${name}…` : `${name} has the newest images`);
-}

@@ -1,14 +1,16 @@
-<!-- @component Services of a project, with their state and a link to their lines in the log. -->
+<!-- @component Services of a project, with their state, their buttons and a link to their lines in the log. -->
 <script lang="ts">
   import Section from "$design/Section.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import Table from "$design/Table.svelte";
-  import { count, memory } from "$lib/format/number";
+  import { bytes, count } from "$lib/format/number";
   import { SERVICE_PHASES, logPrefix, servicesOf } from "$lib/format/project";
   import type { Project, ServiceView } from "$lib/ipc/bindings";
   import { readAgentServices } from "$lib/state/commands";
   import { repeat } from "$lib/state/repeat";
   import { agentHref } from "$lib/state/route.svelte";
+
+  import ServiceButtons from "./ServiceButtons.svelte";
 
   type Props = { name: string; project: Project };
   const { name, project }: Props = $props();
@@ -35,9 +37,10 @@
       <tr>
         <th scope="col">Service</th>
         <th scope="col">State</th>
-        <th scope="col" class="spare">Image</th>
-        <th scope="col" class="number" title="Since the project started">Restarts</th>
+        <th scope="col" class="spare image">Image</th>
+        <th scope="col" class="number spare" title="Since the stack started">Restarts</th>
         <th scope="col" class="number spare">Memory</th>
+        <th scope="col" class="number actions">Actions</th>
       </tr>
     </thead>
     <tbody>
@@ -51,7 +54,7 @@
               title="Show the log of {service}">{service}</a
             >
           </th>
-          <td title={status?.fault ?? undefined}>
+          <td class="wrap">
             {#if status}
               <StatusMark {...SERVICE_PHASES[status.phase]} />
               {#if status.fault !== null}<span class="quiet">{status.fault}</span>{/if}
@@ -60,10 +63,23 @@
             {/if}
           </td>
           <td class="spare" title={image}><code>{image}</code></td>
-          <td class="number">{status ? count(status.restarts) : "–"}</td>
-          <td class="number spare">{kib === null ? "–" : memory(kib / 1_024)}</td>
+          <td class="number spare">{status ? count(status.restarts) : "–"}</td>
+          <td class="number spare">{kib === null ? "–" : bytes(kib * 1_024)}</td>
+          <td
+            >{#if status}<ServiceButtons {name} {service} phase={status.phase} />{/if}</td
+          >
         </tr>
       {/each}
     </tbody>
   </Table>
 </Section>
+
+<style>
+  .image {
+    width: 32%;
+  }
+
+  .actions {
+    width: var(--size-field-small);
+  }
+</style>

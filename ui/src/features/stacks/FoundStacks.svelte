@@ -1,0 +1,104 @@
+<!-- @component Stacks that Docker Compose runs on the computers, each with the way to adopt it. -->
+<script lang="ts">
+  import Button from "$design/Button.svelte";
+  import Folded from "$design/Folded.svelte";
+  import Section from "$design/Section.svelte";
+  import StatusMark from "$design/StatusMark.svelte";
+  import { pluralize } from "$lib/format/number";
+  import type { FoundStack } from "$lib/ipc/bindings";
+  import { operatorReason } from "$lib/state/actions";
+  import { listFoundStacks } from "$lib/state/adoption";
+  import { cluster } from "$lib/state/cluster.svelte";
+  import { repeat } from "$lib/state/repeat";
+
+  import AdoptStack from "./AdoptStack.svelte";
+  import HandOver from "./HandOver.svelte";
+
+  /** Polling interval. Each poll costs every computer's engine two requests. */
+  const POLL_MS = 10_000;
+  /** Number of rows that leave the rest of the page in view. */
+  const MAX_OPEN_ROWS = 5;
+
+  let stacks = $state.raw<readonly FoundStack[]>([]);
+  let engineError = $state<string | null>(null);
+  let chosen = $state.raw<FoundStack>();
+
+  const isPolling = $derived(operatorReason() === null && chosen === undefined);
+  const first = $derived(stacks.filter(({ running }) => running > 0).slice(0, MAX_OPEN_ROWS));
+  const rest = $derived(stacks.filter((stack) => !first.includes(stack)));
+  /** A computer without Docker needs no remark; one whose Docker is closed to Covey does. */
+  const refusal = $derived(engineError?.includes("may not use Docker") ? engineError : undefined);
+
+  const stateOf = ({ running, containers }: FoundStack) => {
+    if (containers === 0) return "Only volumes";
+    return running === 0 ? "Stopped" : `${running} of ${containers} running`;
+  };
+
+  $effect(() => {
+    if (!isPolling) return undefined;
+    return repeat(POLL_MS, listFoundStacks, (result) => {
+      stacks = result.ok ? result.value.stacks : [];
+      engineError = result.ok ? result.value.error : null;
+    });
+  });
+</script>
+
+{#snippet list(rows: readonly FoundStack[])}
+  <ul>
+    {#each rows as stack (`${stack.node} ${stack.name}`)}
+      <li>
+        <strong>{stack.name}</strong>
+        <StatusMark tone={stack.running > 0 ? "ok" : "idle"} label={stateOf(stack)} />
+        <code class="quiet">{stack.file ?? ""}</code>
+        {#if stack.node === cluster.self?.id}
+          <Button
+            small
+            aria-label="Adopt {stack.name}"
+            reason={operatorReason()}
+            onclick={() => (chosen = stack)}>Adopt</Button
+          >
+        {:else}
+          <span>On {cluster.nodeName(stack.node)}, run <code>covey adopt {stack.name}</code></span>
+        {/if}
+      </li>
+    {/each}
+  </ul>
+{/snippet}
+
+{#if stacks.length > 0 || refusal !== undefined}
+  <Section title="Stacks in Docker Compose" card>
+    <p class="quiet">
+      {refusal === undefined
+        ? "Adopt a stack to give it snapshots and safe updates. Your files stay where they are."
+        : `The stacks of this computer can't be listed: ${refusal.replaceAll("`", "")}`}
+    </p>
+    {#if chosen === undefined}<HandOver />{/if}
+    {@render list(first)}
+    {#if rest.length > 0}
+      <Folded label={pluralize(rest.length, first.length > 0 ? "more stack" : "stopped stack")}
+        >{@render list(rest)}</Folded
+      >
+    {/if}
+  </Section>
+{/if}
+{#if chosen}<AdoptStack stack={chosen} onclose={() => (chosen = undefined)} />{/if}
+
+<style>
+  p {
+    margin-bottom: var(--space-2);
+  }
+
+  li {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: center;
+    gap: var(--space-1) var(--space-3);
+    padding: var(--space-2) 0;
+    border-top: var(--border-thin) solid var(--color-line);
+  }
+
+  li > code {
+    flex-grow: 1;
+    overflow-wrap: anywhere;
+  }
+</style>

@@ -1,0 +1,32 @@
+<!-- @component Step of the adoption or release of a stack; empty while there is none. -->
+<script lang="ts">
+  import Meter from "$design/Meter.svelte";
+  import { bytes } from "$lib/format/number";
+  import type { StackProgress } from "$lib/ipc/bindings";
+  import { readStackProgress } from "$lib/state/adoption";
+  import { repeat } from "$lib/state/repeat";
+
+  type Props = {
+    /** Name of the stack; without it, all stacks of this computer. */
+    name?: string;
+  };
+  const { name }: Props = $props();
+
+  /** Polling interval; most steps take about a second. */
+  const POLL_MS = 1_000;
+
+  let all = $state.raw<readonly StackProgress[]>([]);
+  const shown = $derived(all.filter((progress) => name === undefined || progress.name === name));
+
+  $effect(() =>
+    repeat(POLL_MS, readStackProgress, (result) => (all = result.ok ? result.value : [])),
+  );
+</script>
+
+{#each shown as progress (progress.name)}
+  <p role="status">{name === undefined ? `${progress.name}: ` : ""}{progress.text}…</p>
+  {#if progress.bytes}
+    {@const [done, total] = progress.bytes}
+    <Meter label="Copied" share={done / total} text="{bytes(done)} of {bytes(total)}" />
+  {/if}
+{/each}
