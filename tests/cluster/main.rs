@@ -167,6 +167,8 @@ mod soak;
 #[cfg(test)]
 mod spares;
 #[cfg(test)]
+mod stacks;
+#[cfg(test)]
 mod systems;
 #[cfg(test)]
 mod tasks;

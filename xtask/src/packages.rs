@@ -66,7 +66,8 @@ pub(crate) const DISPLAY: &[&str] = &[
 ];
 
 /// Docker, a registry, and the content of the test image.
-pub(crate) const DOCKER: &[&str] = &["busybox-static", "docker-registry", "docker.io", "tini"];
+pub(crate) const DOCKER: &[&str] =
+    &["busybox-static", "docker-compose", "docker-registry", "docker.io", "postgresql", "tini"];
 
 /// Podman, and the content of the test images.
 pub(crate) const PODMAN: &[&str] =

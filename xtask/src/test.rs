@@ -51,7 +51,9 @@ const STANDARD: &[Stage] = &[
 /// Stages that run only in `deep` or by name: they install servers, or compile for minutes.
 const DEEP: &[Stage] = &[
     Stage::tests("podman", "real nodes with Podman", |depth| cluster_as_root("podman", depth))
-        .needs(&[NETWORKS, PYTHON, PODMAN]),
+        .needs(&[NETWORKS, PYTHON, DOCKER, PODMAN]),
+    Stage::tests("compose", "stacks beside current Compose, and behind Traefik", compose)
+        .needs(&[NETWORKS, DOCKER]),
     Stage::tests("servers", "servers of other projects", |depth| cluster_as_root("servers", depth))
         .needs(&[NETWORKS, PYTHON, BROWSER, DOCKER, PODMAN, SERVERS]),
     Stage::step("site", "documents as a site, and a client of the HTTP API", |_| site::check())
@@ -239,6 +241,23 @@ fn window(_: Depth) -> Result<Vec<Job>, Failure> {
         .args(&["node", "--test", "--test-force-exit", &format!("tests/panel/{WINDOW_TEST}")])
         .env("COVEY_DESKTOP", places::program("covey-desktop"));
     jobs.push(Job::new(WINDOW_TEST, call, Load::ONE_CORE));
+    Ok(jobs)
+}
+
+fn compose(depth: Depth) -> Result<Vec<Job>, Failure> {
+    let mut jobs = cluster_as_root("compose", depth)?;
+
+    for (variable, name, version) in
+        [("COVEY_COMPOSE", "docker-compose", "5.5"), ("COVEY_TRAEFIK", "traefik", "3.7")]
+    {
+        let Some(program) = packages::from_conda_forge(name, version) else {
+            return Err(Failure::Unsupported(format!("no micromamba that installs {name}")));
+        };
+        let program = program.into_command();
+        for job in &mut jobs {
+            job.command.env(variable, program.get_program());
+        }
+    }
     Ok(jobs)
 }
 

@@ -1,8 +1,8 @@
-//! A real Docker on the host of a node, and a registry for its images.
+//! A real engine on the host of a node, with the commands `docker` and `docker compose`.
 
 use std::{
+    env,
     fs::{self, File},
-    net::TcpStream,
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
     time::Duration,
@@ -11,7 +11,9 @@ use std::{
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
-use crate::{Lan, Node, busybox, cleanup::ENGINE_FOLDER, eventually, privileges};
+use crate::{
+    Household, Lan, Node, Registry, busybox, cleanup::ENGINE_FOLDER, eventually, podman, privileges,
+};
 
 /// Time for a server to start or to end on a busy machine.
 const TIMEOUT: Duration = Duration::from_secs(90);
@@ -20,21 +22,25 @@ const TIMEOUT: Duration = Duration::from_secs(90);
 /// containers at once, as a power loss does.
 const NAMESPACES: [&str; 4] = ["--mount", "--pid", "--kill-child", "--mount-proc"];
 
-/// Script that runs `dockerd` apart from the sockets and settings of the machine's own Docker.
-const START_SCRIPT: &str = r#"
-for folder in /run /etc/docker /opt; do
-    [ ! -d $folder ] || mount -t tmpfs tmpfs $folder || exit
-done
-exec tini -- dockerd "$@"
-"#;
-
 /// Script that fails if the kernel lacks what every engine needs: control groups and NAT.
 const KERNEL_PROBE: &str =
     "grep -qE ' cgroup2? rw' /proc/mounts && iptables -t nat -A POSTROUTING -j MASQUERADE";
 
-/// Docker at the socket that a node looks for. Its containers end on drop.
+/// Program behind the socket of Docker.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum EngineKind {
+    /// `dockerd`.
+    Docker,
+    /// The service of Podman, as root.
+    Podman,
+}
+
+/// Engine at the socket where a node looks for Docker. Its containers end on drop.
 #[derive(Debug)]
 pub struct Docker {
+    kind: EngineKind,
+    /// Folder of another computer, which is empty for this engine.
+    hidden: Option<PathBuf>,
     folder: TempDir,
     socket: PathBuf,
     /// The `unshare` around the engine; `None` after a power loss.
@@ -61,6 +67,10 @@ impl Docker {
     /// Like [`Self::beside`], for an engine that must pull its images from a [`Registry`].
     #[must_use]
     pub fn without_images(node: &Node) -> Option<Self> {
+        Self::of_kind(EngineKind::Docker, node, None)
+    }
+
+    pub(crate) fn of_kind(kind: EngineKind, node: &Node, hidden: Option<&Path>) -> Option<Self> {
         privileges::require_root()?;
         let mut probe = Command::new("unshare");
         probe.args(NAMESPACES).args(["--net", "sh", "-c", KERNEL_PROBE]);
@@ -70,21 +80,34 @@ impl Docker {
 
         // The harness starts nodes with the parent of their data folder as XDG_RUNTIME_DIR.
         let socket = node.data().with_file_name("docker.sock");
-        let mut docker = Self { folder: create_folder(), socket, process: None };
+        let hidden = hidden.map(Path::to_owned);
+        let mut docker = Self { kind, hidden, folder: create_folder(), socket, process: None };
         docker.start(node);
         Some(docker)
     }
 
-    fn start(&mut self, node: &Node) {
+    /// Starts the engine, as the boot after [`Self::cut_power`] does.
+    ///
+    /// # Panics
+    ///
+    /// If the engine does not start.
+    pub fn start(&mut self, node: &Node) {
+        let program = match self.kind {
+            EngineKind::Docker => "docker",
+            EngineKind::Podman => {
+                podman::write_settings(self.folder.path())
+                    .unwrap_or_else(|error| panic!("Podman has no settings: {error}"));
+                "podman"
+            }
+        };
+
         let mut command = Command::new("unshare");
         // The proxy of the machine cannot be reached from a test network.
         command.env_clear().env("PATH", "/usr/sbin:/usr/bin:/usr/local/bin");
-        command.args(NAMESPACES).args(["sh", "-c", START_SCRIPT, "sh"]);
-        command.arg("--data-root").arg(self.folder.path().join("root"));
-        command.args(["--host", &self.address(), "--group", &Node::UNPRIVILEGED_ID.to_string()]);
-        command.args(["--exec-opt", "native.cgroupdriver=cgroupfs"]);
-        command.args(["--cgroup-parent", &format!("/{}", self.cgroup())]);
-        command.args(["--insecure-registry", &format!("{}/24", Lan::address(0))]);
+        command.args(NAMESPACES).args(["--propagation", "slave"]);
+        command.args(["sh", "-c", include_str!("docker/start.sh"), "sh", program]);
+        command.arg(self.folder.path()).arg(&self.socket).arg(Node::UNPRIVILEGED_ID.to_string());
+        command.arg(Lan::address(Household::DEVICE).to_string()).args(&self.hidden);
         self.process = Some(spawn(node.lan(), node.host(), command, self.folder.path()));
 
         eventually("Docker answers", TIMEOUT, || self.try_run(&["ps"]));
@@ -101,6 +124,9 @@ impl Docker {
             Some(pid) => drop(kill_process(pid, Signal::KILL)),
             None => drop(process.kill()),
         }
+
+        // `unshare` may have been frozen with its host.
+        let _gone = kill_process(Pid::from_child(&process), Signal::CONT);
 
         // With version 1 of the control groups, a paused container ends only after it is thawed.
         for group in self.cgroup_folders() {
@@ -126,7 +152,7 @@ impl Docker {
     /// Pushes [`busybox::IMAGE`] to `registry`, and returns its name there.
     #[must_use]
     pub fn push(&self, registry: &Registry) -> String {
-        let name = format!("{}/busybox:1", registry.address);
+        let name = format!("{}/busybox:1", registry.address());
         self.run(&["tag", busybox::IMAGE, &name]);
         self.run(&["push", &name]);
         name
@@ -141,9 +167,48 @@ impl Docker {
         self.try_run(arguments).unwrap_or_else(|error| panic!("docker {arguments:?}: {error}"))
     }
 
-    fn try_run(&self, arguments: &[&str]) -> Result<String, String> {
-        let mut command = Command::new("docker");
-        command.args(["--host", &self.address(), "--config"]).arg(self.folder.path());
+    /// Runs a command of `docker` that may fail.
+    ///
+    /// # Errors
+    ///
+    /// The standard error of a failed command.
+    pub fn try_run(&self, arguments: &[&str]) -> Result<String, String> {
+        self.run_client(Command::new("docker"), arguments)
+    }
+
+    /// Runs a command of Compose on the compose file `file`, and returns its output.
+    ///
+    /// # Panics
+    ///
+    /// If the command fails.
+    pub fn compose(&self, file: &str, arguments: &[&str]) -> String {
+        let result = self.try_compose(file, arguments);
+        result.unwrap_or_else(|error| panic!("docker compose {arguments:?}: {error}"))
+    }
+
+    /// Runs a command of Compose that may fail. Compose is the program in `COVEY_COMPOSE`, the plugin
+    /// of `docker`, or else `docker-compose`.
+    ///
+    /// # Errors
+    ///
+    /// The standard error of a failed command.
+    pub fn try_compose(&self, file: &str, arguments: &[&str]) -> Result<String, String> {
+        let mut command = match env::var_os("COVEY_COMPOSE") {
+            Some(program) => Command::new(program),
+            None if self.try_run(&["compose", "ls"]).is_ok() => {
+                let mut docker = Command::new("docker");
+                docker.arg("compose");
+                docker
+            }
+            None => Command::new("docker-compose"),
+        };
+
+        command.args(["--file", file]);
+        self.run_client(command, arguments)
+    }
+
+    fn run_client(&self, mut command: Command, arguments: &[&str]) -> Result<String, String> {
+        command.env("DOCKER_HOST", self.address()).env("DOCKER_CONFIG", self.folder.path());
         let output = command.args(arguments).output().map_err(|error| error.to_string())?;
 
         if !output.status.success() {
@@ -152,7 +217,9 @@ impl Docker {
         Ok(String::from_utf8_lossy(&output.stdout).into_owned())
     }
 
-    fn address(&self) -> String {
+    /// Address of the engine, as a value of `DOCKER_HOST`.
+    #[must_use]
+    pub fn address(&self) -> String {
         format!("unix://{}", self.socket.display())
     }
 
@@ -163,9 +230,15 @@ impl Docker {
 
     /// Folders of the engine's control groups in all hierarchies, children first.
     fn cgroup_folders(&self) -> Vec<PathBuf> {
-        let pattern = format!("*/{}*", self.cgroup());
         let mut find = Command::new("find");
-        find.args(["/sys/fs/cgroup", "-depth", "-type", "d", "-path", &pattern]);
+        find.args(["/sys/fs/cgroup", "-depth", "-type", "d", "("]);
+        find.args(["-path", &format!("*/{}*", self.cgroup())]);
+        // Podman has no setting for the parent group, and names each group after its container.
+        let containers = fs::read_dir(self.folder.path().join("root/overlay-containers"));
+        for container in containers.into_iter().flatten().flatten() {
+            find.args(["-o", "-name", &format!("libpod-{}", container.file_name().display())]);
+        }
+        find.arg(")");
 
         let paths = find.output().map(|output| output.stdout).unwrap_or_default();
         String::from_utf8_lossy(&paths).lines().map(PathBuf::from).collect()
@@ -182,57 +255,13 @@ impl Drop for Docker {
     }
 }
 
-/// Image registry on a host of a test network; ends on drop.
-#[derive(Debug)]
-pub struct Registry {
-    address: String,
-    process: Child,
-    _folder: TempDir,
-}
-
-impl Registry {
-    /// Starts an empty registry.
-    ///
-    /// # Panics
-    ///
-    /// If `docker-registry` is missing or does not start.
-    #[must_use]
-    pub fn on(lan: &Lan, host: u8) -> Self {
-        let folder = create_folder();
-        let address = format!("{}:5000", Lan::address(host));
-        let file = folder.path().join("config.yml");
-        let settings = serde_json::json!({
-            "version": "0.1",
-            "storage": { "filesystem": { "rootdirectory": folder.path() } },
-            "http": { "addr": address },
-        });
-        fs::write(&file, settings.to_string())
-            .unwrap_or_else(|error| panic!("the registry has no settings: {error}"));
-
-        let mut command = Command::new("docker-registry");
-        command.arg("serve").arg(file);
-        let process = spawn(lan, host, command, folder.path());
-        eventually("the registry answers", TIMEOUT, || {
-            lan.inside(host, || TcpStream::connect(&address)).map_err(|error| error.to_string())
-        });
-        Self { address, process, _folder: folder }
-    }
-}
-
-impl Drop for Registry {
-    fn drop(&mut self) {
-        drop(self.process.kill());
-        drop(self.process.wait());
-    }
-}
-
-fn create_folder() -> TempDir {
+pub(crate) fn create_folder() -> TempDir {
     let folder = tempfile::Builder::new().prefix(ENGINE_FOLDER).tempdir();
     folder.unwrap_or_else(|error| panic!("cannot create a folder: {error}"))
 }
 
 /// Starts a server on a host, with its errors in the file `log` of `folder`.
-fn spawn(lan: &Lan, host: u8, mut command: Command, folder: &Path) -> Child {
+pub(crate) fn spawn(lan: &Lan, host: u8, mut command: Command, folder: &Path) -> Child {
     let log = File::options().create(true).append(true).open(folder.join("log"));
     let log = log.unwrap_or_else(|error| panic!("{command:?} has no log: {error}"));
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);

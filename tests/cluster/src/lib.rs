@@ -50,6 +50,7 @@ mod control_client;
 mod docker;
 mod expect;
 mod gateway;
+mod household;
 mod ip;
 mod json;
 mod lan;
@@ -60,12 +61,14 @@ mod panel;
 mod podman;
 mod privileges;
 mod processes;
+mod registry;
 mod requests;
 mod slow;
 mod spec;
 mod views;
 mod volume;
 mod wait;
+mod writer;
 
 pub use agent::{
     author, builtin, bystander, clerk, delegate, front, keeper, messenger, model_endpoint, scribe,
@@ -75,9 +78,10 @@ pub use capture::Tap;
 pub use census::{AgentProcess, all_processes, processes_of};
 pub use cluster::{Cluster, pair, pair_as, start_all};
 pub use control_client::{Caller, ErrorResponse};
-pub use docker::{Docker, Registry};
+pub use docker::{Docker, EngineKind};
 pub use expect::{TIMEOUT, await_eq, await_ok, await_some, await_state, until};
 pub use gateway::{Address, read_to_end};
+pub use household::{Computer, Household};
 pub use json::{field, from_json};
 pub use lan::Lan;
 pub use model_servers::{ModelSoftware, RealServer};
@@ -86,6 +90,7 @@ pub use panel::{Panel, PanelPage};
 pub use podman::Podman;
 pub use privileges::{require_root, skip};
 pub use processes::FrozenHost;
+pub use registry::{Image, Registry};
 pub use requests::{
     acquire_lock, add_to_counter, agent_call, append_event, ask_model, broadcast_to, get_counter,
     get_variable, move_agent, named, register_name, session_of, set_variable, strings,
@@ -96,3 +101,4 @@ pub use spec::{TestAgent, lan_port, tcp_port};
 pub use views::AgentViewExt;
 pub use volume::Volume;
 pub use wait::{StopOnDrop, eventually, hold, is_sampled, rounds, rounds_or};
+pub use writer::{Site, Writer, Writes};

@@ -123,7 +123,12 @@ impl Node {
     /// If the node does not run, or does not start again.
     pub fn drop_root(&mut self) {
         self.kill();
+        self.prepare_without_root(None);
+        self.start();
+    }
 
+    /// Makes the node run without root from its next start, and find the folder `hidden` empty.
+    pub(crate) fn prepare_without_root(&mut self, hidden: Option<&Path>) {
         // The folder of the build may be closed to other users.
         let program = self.folder.path().join("covey");
         fs::copy(&self.program, &program)
@@ -135,10 +140,20 @@ impl Node {
         chown.args(["-R", &format!("{id}:{id}")]).arg(self.folder.path());
         assert!(chown.status().is_ok_and(|status| status.success()), "{chown:?} has failed");
 
+        let hide = hidden.map_or_else(String::new, |folder| {
+            let script = r#"mount -t tmpfs -o mode=755 tmpfs "$0" && exec "$@""#;
+            format!("unshare --mount --propagation slave sh -c '{script}' {}", folder.display())
+        });
         self.prepare(&format!(
-            "cd /; exec setpriv --reuid {id} --regid {id} --clear-groups \"$0\" \"$@\""
+            "cd /; exec {hide} setpriv --reuid {id} --regid {id} --clear-groups \"$0\" \"$@\""
         ));
-        self.start();
+    }
+
+    /// Sets an environment variable of the node, from its next start.
+    pub fn set_env(&mut self, name: &str, value: &str) {
+        let export = format!("export {name}=");
+        let others = self.preparation.lines().filter(|line| !line.starts_with(&export));
+        self.preparation = format!("{export}'{value}'\n{}", others.collect::<Vec<_>>().join("\n"));
     }
 
     /// Starts the process and waits for the control endpoint.
@@ -445,7 +460,12 @@ impl Node {
         child.unwrap_or_else(|| panic!("{} does not run", self.name)).id()
     }
 
-    fn signal(&self, signal: Signal) {
+    /// Sends a signal to the process.
+    ///
+    /// # Panics
+    ///
+    /// If the node does not run.
+    pub fn signal(&self, signal: Signal) {
         let pid = i32::try_from(self.pid()).ok().and_then(Pid::from_raw);
         let result = pid.map(|pid| kill_process(pid, signal));
         assert_eq!(result, Some(Ok(())), "cannot send {} the signal {signal:?}", self.name);

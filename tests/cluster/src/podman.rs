@@ -132,9 +132,7 @@ impl Podman {
     }
 
     fn make_image(&self) -> std::io::Result<()> {
-        let networks = self.folder.path().join("networks");
-        let settings = format!("{SETTINGS}network_config_dir = \"{}\"\n", networks.display());
-        fs::write(self.folder.path().join("containers.conf"), settings)?;
+        write_settings(self.folder.path())?;
 
         let archive = busybox::pack(self.folder.path()).display().to_string();
         drop(self.run(&["import", "--change", busybox::COMMAND, &archive, busybox::IMAGE]));
@@ -169,6 +167,13 @@ impl Podman {
     fn log(&self) -> std::path::PathBuf {
         self.folder.path().join("log")
     }
+}
+
+/// Writes `containers.conf` for an engine that keeps its state in `folder`.
+pub(crate) fn write_settings(folder: &Path) -> std::io::Result<()> {
+    let networks = folder.join("networks");
+    let settings = format!("{SETTINGS}network_config_dir = \"{}\"\n", networks.display());
+    fs::write(folder.join("containers.conf"), settings)
 }
 
 /// Returns the name of an image as the engine stores it, with its registry.

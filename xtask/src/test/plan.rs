@@ -40,8 +40,12 @@ pub(super) const CLUSTER: Plan = Plan {
         "::services::hundreds_of_open_connections",
         "::soak::",
         // Further cases of a promise.
+        "::away::on_docker::compose_up",
+        "::away::on_docker::power_loss",
         "::clocks::",
         "::consensus::two_nodes_survive_the_loss_of_the_learner",
+        "::adopt::power_loss::",
+        "::adopt::variants::",
         "::days::",
         "::disk::read_only_disk_stops",
         "::docker::commands_between_snapshots",
@@ -54,9 +58,18 @@ pub(super) const CLUSTER: Plan = Plan {
         "::exclusive::start_waits",
         "::failover::outage_of_five_seconds",
         "::generated::missing_sync",
+        "::in_place::large_stack",
         "::judges::",
         "::name_leases::frozen_holder",
+        "::editor::changed_variable",
+        "::editor::file_in_a_closed",
         "::on_docker::named_volume",
+        "::on_docker::one_service_is_stopped",
+        "::on_docker::stop_by_hand",
+        "::on_docker::watchdog_stops",
+        "::on_docker::only_pulled_images",
+        "::on_docker::private_image",
+        "::on_docker::standby_takes_over",
         "::opinions::",
         "::portable::leaving_computer_passes_on_a_change",
         "::rebuild::truncated_database_log",
@@ -66,6 +79,7 @@ pub(super) const CLUSTER: Plan = Plan {
         "::sessions::votes_that_do_not_count",
         "::settings::lost_voter",
         "::spares::",
+        "::stacks::network::stacks_that_share",
     ],
     loads: &[
         ("::router::", Load::Percent(15)),
@@ -74,6 +88,7 @@ pub(super) const CLUSTER: Plan = Plan {
         ("::generated::", CLUSTER_LOAD),
         ("::data_partition::", Load::Percent(50)),
         ("::documents::", Load::Percent(66)),
+        ("::stacks::", Load::Percent(50)),
         ("::docker::", CLUSTER_LOAD),
         ("::panel::", Load::ONE_CORE),
         ("::content::", Load::ONE_CORE),
@@ -94,7 +109,7 @@ pub(super) const CLUSTER: Plan = Plan {
         ("::versions::", Load::ONE_CORE),
         // These fill all cores.
         ("::cpu_load::", Load::Exclusive),
-        ("::images::", Load::Exclusive),
+        ("cluster::images::", Load::Exclusive),
         ("::many_agents::", Load::Exclusive),
         ("::opinions::", Load::Exclusive),
         ("::rolling::five_nodes", Load::Exclusive),
@@ -110,15 +125,16 @@ pub(super) const CLUSTER: Plan = Plan {
 /// Tests of `tests/cluster` that need further software, by the stage that provides it. The first
 /// match applies.
 const CLUSTER_STAGES: &[(&str, &[&str])] = &[
+    ("compose", &["::network::like_compose::", "::network::traefik::"]),
     ("podman", &["::on_podman::", "::projects::", "::requirements::", "::tutorials::"]),
-    ("docker", &["::docker::", "::on_docker::", "::documents::", "::panel::"]),
+    ("docker", &["::docker::", "::on_docker::", "::documents::", "::panel::", "::stacks::"]),
     (
         "servers",
         &[
             "::chat::",
             "::days::random_faults",
             "::dependencies::",
-            "::images::",
+            "cluster::images::",
             "::lan_software::",
             "::mcp_interop::",
             "::servers::",
@@ -138,6 +154,7 @@ pub(super) const NODE: Plan = Plan {
         "::flipped_bit_in_any_other_file",
         "::intruder::garbage",
         "::log_of_large_entries_is_purged",
+        "::places::tests::power_cut_at_any_step",
     ],
     loads: &[
         ("covey_raft::tests::linearizability::", Load::Background),

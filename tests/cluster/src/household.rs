@@ -1,0 +1,172 @@
+//! A household that runs compose stacks: a router, a registry, and computers with a container engine
+//! and a node without root.
+//!
+//! ```text
+//! let Some((home, mut desk)) = Household::new(engine) else { return };
+//! home.registry.publish("web:1", Image::Busybox);
+//! let file = home.write("wiki/compose.yaml", "services: { web: { image: 'REGISTRY/web:1', … } }");
+//! desk.engine.compose(&file, &["up", "-d"]);
+//! let writer = desk.site(8080).writer();
+//! let attic = home.pair_second(&desk);
+//! desk.pull_plug();
+//! ```
+
+use std::{
+    fs::{self, Permissions},
+    os::unix::fs::PermissionsExt as _,
+    path::{Path, PathBuf},
+    process::Command,
+    sync::Arc,
+    time::UNIX_EPOCH,
+};
+
+use tempfile::TempDir;
+
+use crate::{
+    AgentViewExt as _, Docker, EngineKind, Lan, Node, Registry, Site,
+    api::{Role, Witness},
+    docker::create_folder,
+    pair_as, require_root,
+};
+
+/// The network of a household, and the user's files on its first computer.
+#[derive(Debug)]
+pub struct Household {
+    /// Registry on the host [`Self::DEVICE`].
+    pub registry: Registry,
+    /// Network with a router. The computers are its hosts 1 and 2.
+    pub lan: Arc<Lan>,
+    kind: EngineKind,
+    files: TempDir,
+}
+
+impl Household {
+    /// Host without a node, for clients and the registry.
+    pub const DEVICE: u8 = 3;
+
+    /// Creates a household with its first computer, `desk`. Returns `None` and reports the test as
+    /// skipped if this machine cannot run an engine.
+    ///
+    /// # Panics
+    ///
+    /// If the folder for the user's files cannot be created.
+    #[must_use]
+    pub fn new(kind: EngineKind) -> Option<(Self, Computer)> {
+        require_root()?;
+        let lan = Lan::with_router(Self::DEVICE)?;
+
+        // A shared mount passes the disks that a test mounts below it on to the engine.
+        let files = create_folder();
+        let mut mount = Command::new("mount");
+        mount.args(["--bind", "--make-shared"]).args([files.path(), files.path()]);
+        let status = fs::set_permissions(files.path(), Permissions::from_mode(0o755))
+            .and_then(|()| mount.status());
+        assert!(status.is_ok_and(|status| status.success()), "{mount:?} has failed");
+
+        let home = Self { registry: Registry::on(&lan, Self::DEVICE), lan, kind, files };
+        let desk = home.start_computer(1, "desk", None)?;
+        Some((home, desk))
+    }
+
+    /// Starts the computer `attic`, which does not see the user's files, and pairs it with `first`.
+    ///
+    /// # Panics
+    ///
+    /// If the computer does not start or join.
+    #[must_use]
+    pub fn pair_second(&self, first: &Computer) -> Computer {
+        let second = self.start_computer(2, "attic", Some(self.files.path()));
+        let second = second.unwrap_or_else(|| panic!("the second engine does not start"));
+
+        pair_as(Role::Admin, &second.node, &first.node);
+        first.node.await_witness(Witness::Router);
+        second.node.await_witness(Witness::Router);
+        second
+    }
+
+    /// Returns the absolute path of one of the user's files.
+    #[must_use]
+    pub fn path(&self, relative: &str) -> PathBuf {
+        self.files.path().join(relative)
+    }
+
+    /// Writes one of the user's files as root, with its folders, and returns its absolute path. In
+    /// `text`, `REGISTRY/` and `PRIVATE/` stand for the two addresses of the registry.
+    ///
+    /// # Panics
+    ///
+    /// If the file cannot be written.
+    pub fn write(&self, relative: &str, text: &str) -> String {
+        let text = text
+            .replace("REGISTRY/", &format!("{}/", self.registry.address()))
+            .replace("PRIVATE/", &format!("{}/", self.registry.private_address()));
+
+        let path = self.path(relative);
+        fs::create_dir_all(path.parent().unwrap_or(&path))
+            .and_then(|()| fs::write(&path, text))
+            .unwrap_or_else(|error| panic!("cannot write {relative}: {error}"));
+        path.display().to_string()
+    }
+
+    fn start_computer(&self, host: u8, name: &str, hidden: Option<&Path>) -> Option<Computer> {
+        let mut node = Node::new(&self.lan, host, name, "programs = \"cluster\"");
+        node.prepare_without_root(hidden);
+        let engine = Docker::of_kind(self.kind, &node, hidden)?;
+        node.start();
+        Some(Computer { engine, node })
+    }
+}
+
+impl Drop for Household {
+    fn drop(&mut self) {
+        drop(Command::new("umount").arg("--lazy").arg(self.files.path()).status());
+    }
+}
+
+/// A computer of a [`Household`].
+#[derive(Debug)]
+pub struct Computer {
+    /// The engine, which ends first because its containers write to the folder of the node.
+    pub engine: Docker,
+    /// The node. Its command line runs as root.
+    pub node: Node,
+}
+
+impl Computer {
+    /// Returns a published port of this computer.
+    #[must_use]
+    pub fn site(&self, port: u16) -> Site {
+        let address = (Lan::address(self.node.host()), port).into();
+        Site { lan: Arc::clone(self.node.lan()), address }
+    }
+
+    /// Waits until two computers have a snapshot of `stack` that is taken after this call. The stack
+    /// must keep writing, because unchanged data gets no snapshot.
+    pub fn await_fresh_copy(&self, stack: &str) {
+        // All nodes share one clock.
+        let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis();
+        self.node.await_agent(stack, "has a later copy", |agent| {
+            agent.copied_at().is_some_and(|taken| u128::from(taken.0) > now)
+        });
+    }
+
+    /// Ends the node, the engine and all containers at once. Unsynced writes stay on the disk.
+    pub fn pull_plug(&mut self) {
+        let (lan, host) = (Arc::clone(self.node.lan()), self.node.host());
+        self.node.unplug();
+        drop(lan.freeze(host));
+
+        self.engine.cut_power();
+        if self.node.is_running() {
+            self.node.kill();
+        }
+        lan.kill_all(host);
+    }
+
+    /// Starts the engine, and then the node, after [`Self::pull_plug`].
+    pub fn power_on(&mut self) {
+        self.node.plug();
+        self.engine.start(&self.node);
+        self.node.start();
+    }
+}
