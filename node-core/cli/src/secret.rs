@@ -8,7 +8,7 @@ use covey_os::clock;
 use covey_types::{
     Wall,
     audience::Audience,
-    secret::{SecretName, SecretValue},
+    secret::SecretValue,
 };
 
 use super::{
@@ -24,7 +24,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: SecretVerb) -> CliResu
     match verb {
         SecretVerb::Set { name, readers } => {
             let audience = find::audience(client, &readers).await?;
-            let value = read_value(out, &name).await?;
+            let value = read_value(out, &format!("the value of {name}")).await?;
             client.request(&SetSecret { name: name.clone(), value, audience }).await?;
             out.done(&format!("set {name}; agents get the value at their next start"));
         }
@@ -79,9 +79,9 @@ fn secret_table(secrets: &[SecretView], names: &NodeNameTable, now: Wall) -> Str
 
 /// Reads the value of a secret from the terminal, without echo, or from a pipe or file. Trailing
 /// newlines are removed, as by `$(…)` in a shell.
-async fn read_value(out: &Out, name: &SecretName) -> CliResult<SecretValue> {
+pub(super) async fn read_value(out: &Out, subject: &str) -> CliResult<SecretValue> {
     let text = if io::stdin().is_terminal() {
-        out.note(&format!("type the value of {name}, which is not shown, and press Enter:"));
+        out.note(&format!("type {subject}, which is not shown, and press Enter:"));
         read_hidden().await
     } else {
         io::read_to_string(io::stdin())

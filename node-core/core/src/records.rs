@@ -6,6 +6,7 @@ mod alert;
 mod amendment;
 mod clock;
 mod data;
+mod images;
 mod invite;
 mod item;
 mod migration;
@@ -24,6 +25,7 @@ pub use alert::{Acknowledged, Alert, AlertChange, AlertSilence, Breach, Muted};
 pub use amendment::Amendment;
 pub use clock::{Causality, VectorClock};
 pub use data::{DataRecord, Discarded, ReplacementOrder, ReplacementRecord};
+pub use images::{ImageCheck, ImageFinding, ImagePresence, ImageReport};
 pub use invite::{InviteId, InviteKey, InviteRecord};
 pub use item::{
     AgentAssignment, ForwardingRecord, GroupMembership, NodeRecord, NodeRecordKey, RecordKind,

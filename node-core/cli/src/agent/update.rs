@@ -1,4 +1,4 @@
-//! Implements `covey agent set`, `history`, `rollback` and `pull`, and the wait for an update.
+//! Implements `covey agent set`, `history`, `rollback`, `pull` and `undo`, and the wait for an update.
 
 use std::time::{Duration, Instant};
 
@@ -12,7 +12,7 @@ use covey_types::{
     agent::{AgentPhase, difference::FieldChange},
 };
 
-use super::{fields, instances, is_running};
+use super::{fields, images, instances, is_running};
 use crate::{
     CliError, CliResult,
     args::{StartArgs, UpdateTarget, UpdateVerb},
@@ -44,8 +44,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: UpdateVerb) -> CliResu
                 version: number,
                 with_data: Some(with_data),
             };
-            let limit = if with_data { MAX_TIMEOUT } else { RESPONSE_TIMEOUT };
-            let changes = client.request_within(&request, limit).await?;
+            let changes = client.request_within(&request, MAX_TIMEOUT).await?;
             if with_data {
                 let name = &target.name;
                 out.note(&format!(
@@ -55,9 +54,21 @@ pub(super) async fn run(client: &Client, out: &Out, verb: UpdateVerb) -> CliResu
             }
             (target, changes)
         }
-        UpdateVerb::Pull(target) => {
+        UpdateVerb::Images(args) => return images::run(client, out, args).await,
+        UpdateVerb::Undo { target, yes } => {
+            let name = target.name.clone();
+            away::confirm(client, out, &name).await?;
+            let undo = images::plan_undo(client, out, &name).await?;
+            if !yes && !out.confirm("Undo this update?") {
+                return Err(CliError::Failed("nothing was changed; --yes confirms".to_owned()));
+            }
+            let (version, with_data) = (Some(undo.version), Some(undo.with_data));
+            let request = RollBackAgent { name, version, with_data };
+            (target, client.request_within(&request, MAX_TIMEOUT).await?)
+        }
+        UpdateVerb::Pull { target, services } => {
             out.note(&format!("pulling the images of {} ...", target.name));
-            let request = PullAgentImages { name: target.name.clone() };
+            let request = PullAgentImages { name: target.name.clone(), services };
             let limit = PullAgentImages::TIMEOUT + RESPONSE_TIMEOUT;
             (target, client.request_within(&request, limit).await?)
         }

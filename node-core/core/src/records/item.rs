@@ -19,7 +19,7 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 
 use crate::records::{
-    Alert, AlertSilence, Amendment, Breach, CounterEntry, DataRecord, Discarded, Freeze, InviteId,
+    Alert, AlertSilence, Amendment, Breach, CounterEntry, DataRecord, Discarded, Freeze, ImageReport, InviteId,
     InviteRecord, KeyUsageRecord, MemberViews, MigrationStatus, ModelKeyRecord, RebalancePlan,
     ReplacementRecord, SealedSecret, SnapshotVersion, SpecVersion, TlsAuthority, UpdateFailure,
     UpdateRecord, VariableEntry, WrappedKey, WriterId,
@@ -56,6 +56,8 @@ pub enum NodeRecordKey {
     Unmet,
     /// Spare of a service on the node.
     Spare(Name),
+    /// Images of a project on the node, by the name of its specification.
+    Images(Name),
     /// Key of a later protocol version; new variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -111,6 +113,8 @@ pub enum NodeRecord {
     Unmet(Arc<UnmetRequirements>),
     /// Epoch of a spare that accepts requests.
     Spare(Epoch),
+    /// Images of a project on the node.
+    Images(Arc<ImageReport>),
     /// Record of a later protocol version; new variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -399,6 +403,7 @@ impl NodeRecordKey {
             | Self::Forwarding(_)
             | Self::Data(_)
             | Self::Spare(_)
+            | Self::Images(_)
             | Self::StartFailure(_) => RecordKind::Agents,
             Self::Claim(_) | Self::Joined { .. } => RecordKind::Names,
         }

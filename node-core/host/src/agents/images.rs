@@ -1,23 +1,18 @@
 //! Images of the agents on this node.
 
-use covey_types::{Name, agent::image::ImageDigests};
+use covey_types::Name;
 
 use super::Host;
+use crate::runtime::container::image::{ImageError, ImageStore};
 
 impl Host {
-    /// Returns the digests of those `images` that a registry has. With `pulls`, pulls the images
-    /// first, and shows the progress in the log of the agent `name`.
+    /// Returns the images of the engine. With `agent`, the log of that agent shows each pull.
     ///
     /// # Errors
     ///
-    /// There is no engine, it lacks an image, or a pull fails.
-    pub async fn image_digests(
-        &self,
-        name: &Name,
-        images: &[String],
-        pulls: bool,
-    ) -> Result<ImageDigests, String> {
-        let log = pulls.then(|| self.inner.logs.open(name));
-        crate::runtime::container::digest::image_digests(images, log.as_ref()).await
+    /// There is no engine.
+    pub async fn images(&self, agent: Option<&Name>) -> Result<ImageStore, ImageError> {
+        let log = agent.map(|name| self.inner.logs.open(name));
+        ImageStore::connect(&self.inner.programs, log).await
     }
 }

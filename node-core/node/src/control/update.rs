@@ -1,6 +1,6 @@
-//! Commands about the versions of an agent: history, update, rollback and newer images.
+//! Commands about the versions of an agent: history, update and rollback.
 
-use std::{sync::Arc, time::Duration};
+use std::sync::Arc;
 
 use covey_core::{
     Command,
@@ -9,9 +9,9 @@ use covey_core::{
 use covey_types::{
     Name,
     agent::{
-        AgentSpec, SpecError,
+        AgentSpec, Runtime, SpecError,
         difference::{self, FieldChange},
-        image::ImageDigests,
+        image::ServiceImages,
     },
 };
 use serde::{Deserialize, Serialize};
@@ -19,9 +19,8 @@ use ts_rs::TS;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, requests::requests_with};
 use crate::{
-    operations::{backup::replace, mounts::abandoned_folder},
-    rpc::PeerQuery as _,
-    work::images::{DigestQuery, running_instance},
+    operations::{backup::replace, mounts::abandoned_folder, stack_text},
+    work::images::{ImageAction, ask_host},
 };
 
 requests_with! {
@@ -31,13 +30,6 @@ requests_with! {
     }
     /// Lists the kept versions of an agent's specification, the latest first.
     GetAgentHistory
-    /// Pulls the images of a running agent on its node, and updates the agent if they have changed.
-    PullAgentImages
-}
-
-impl PullAgentImages {
-    /// Maximum duration of the pull.
-    pub const TIMEOUT: Duration = DigestQuery::TIMEOUT;
 }
 
 /// Updates an agent to a specification, and keeps its pin. A stopped agent stays stopped.
@@ -104,14 +96,26 @@ pub(super) async fn roll_back(
     let agent = name.clone();
     let spec = control.node.read(move |node| node.spec_version(&agent, number).cloned()).await?;
     let spec = spec.ok_or_else(|| ErrorCode::bad_value("version", number.to_string()))?;
-    let spec = Arc::unwrap_or_clone(spec);
-    if with_data != Some(true) {
+    let mut spec = Arc::unwrap_or_clone(spec);
+    if let Runtime::Project(project) = &mut spec.runtime {
+        // The present choice stays.
+        project.updates = None;
+        spec.runtime.inherit_images(&spec_in_effect(control, &name).await?.runtime);
+        fetch_images(control, &spec, number).await?;
+    }
+    let secrets = stack_text::secrets_for_rollback(&control.node, &spec).await?;
+    if with_data != Some(true) && secrets.is_empty() {
         return update(control, UpdateAgent { spec }).await;
     }
 
     let changes = difference::between(&*spec_in_effect(control, &name).await?, &spec);
     check_mounts(control, &spec).await?;
-    replace::roll_back(&control.node, spec, number).await?;
+    if with_data == Some(true) {
+        replace::roll_back(&control.node, spec, number, secrets).await?;
+    } else {
+        let (name, spec) = (spec.name.clone(), Some(Box::new(spec)));
+        control.execute(Command::UpdateAgentWithSecrets { name, spec, secrets }).await?;
+    }
     Ok(changes)
 }
 
@@ -122,7 +126,18 @@ pub(super) async fn roll_back(
 /// would only take the latest work from the version in effect.
 async fn previous_version(control: &Control, name: &Name, with_data: bool) -> ApiResult<u32> {
     let versions = history(control, GetAgentHistory { name: name.clone() }).await?;
-    let previous = versions.first().and_then(|latest| {
+    // A version without changes has only settled a failed update.
+    let mut latest = versions.first();
+    for version in &versions {
+        let repeats = |later: &SpecVersionView| {
+            later.previous == Some(version.number) && later.changes.is_empty()
+        };
+        if latest.is_some_and(repeats) {
+            latest = Some(version);
+        }
+    }
+
+    let previous = latest.and_then(|latest| {
         Some((latest, versions.iter().find(|version| Some(version.number) == latest.previous)?))
     });
     let (latest, previous) =
@@ -140,67 +155,35 @@ async fn previous_version(control: &Control, name: &Name, with_data: bool) -> Ap
     Ok(previous.number)
 }
 
-pub(super) async fn pull(
-    control: &Control,
-    request: PullAgentImages,
-) -> ApiResult<Vec<FieldChange>> {
-    let name = request.name;
-    let present = spec_in_effect(control, &name).await?;
-    let images = present.runtime.tagged_images();
-    if images.is_empty() {
-        return Err(needs("a pull", "an agent whose image has a tag"));
+/// Gets the images of the version `number` while the present version still runs, so that a rollback
+/// without them changes nothing.
+async fn fetch_images(control: &Control, spec: &AgentSpec, number: u32) -> ApiResult<()> {
+    let present = spec_in_effect(control, &spec.name).await?;
+    let differs = present.runtime.images() != spec.runtime.images();
+    let runs = control.node.read(move |node| node.running_instance(&present).is_some()).await?;
+    if differs && runs {
+        ask_about_images(control, &spec.name, ImageAction::Fetch(number)).await?;
     }
-    if images.iter().any(|(_, digest)| digest.is_none()) {
-        // An update can only leave, and fall back to, images that are fixed.
-        let running = query_digests(control, &present, false).await?;
-        set_digests(control, &name, &running).await?;
-    }
-    let newest = query_digests(control, &present, true).await?;
-    if newest.is_empty() {
-        return Err(needs("a pull", "an image that comes from a registry"));
-    }
-    set_digests(control, &name, &newest).await
+    Ok(())
 }
 
-async fn query_digests(
-    control: &Control,
-    spec: &Arc<AgentSpec>,
-    pulls: bool,
-) -> ApiResult<ImageDigests> {
-    let shared_spec = Arc::clone(spec);
-    let instance = control.node.read(move |node| running_instance(node, &shared_spec)).await?;
-    let (agent, node) =
-        instance.ok_or_else(|| ErrorCode::NotRunning { name: spec.name.clone() })?;
-    let response = control.node.parts.rpc.query(node, &DigestQuery { agent, pulls }).await;
-    response
-        .unwrap_or_else(|| Err("the agent's computer did not answer".to_owned()))
-        .map_err(unavailable)
-}
-
-/// Updates an agent to the images with these digests. Reads its specification again, which may have
-/// changed during a pull.
-async fn set_digests(
+/// Asks the node of an agent about its images.
+pub(super) async fn ask_about_images(
     control: &Control,
     name: &Name,
-    digests: &ImageDigests,
-) -> ApiResult<Vec<FieldChange>> {
-    let present = spec_in_effect(control, name).await?;
-    let mut spec = AgentSpec::clone(&present);
-    spec.runtime.clear_digests(|image| digests.contains_key(image));
-    spec.runtime.fill_digests(digests);
-    if spec == *present { Ok(Vec::new()) } else { update(control, UpdateAgent { spec }).await }
+    action: ImageAction,
+) -> ApiResult<ServiceImages> {
+    let requests = control.node.parts.messages.request_queue();
+    let response = ask_host(requests, &control.node.parts.rpc, name, action).await;
+    response.map_err(|reason| ErrorCode::Unavailable { reason }.into())
 }
 
-async fn spec_in_effect(control: &Control, name: &Name) -> ApiResult<Arc<AgentSpec>> {
+pub(super) async fn spec_in_effect(control: &Control, name: &Name) -> ApiResult<Arc<AgentSpec>> {
     let agent = name.clone();
     let spec = control.node.read(move |node| node.spec(&agent).cloned()).await?;
     spec.ok_or_else(|| ErrorCode::UnknownAgent { name: name.clone() }.into())
 }
 
-fn unavailable(reason: String) -> ApiError {
-    ErrorCode::Unavailable { reason }.into()
-}
-
-fn needs(action: &'static str, needs: &'static str) -> ApiError {
+pub(super) fn needs(action: &'static str, needs: &'static str) -> ApiError {
     SpecError::Needs { field: action, needs }.into()
 }

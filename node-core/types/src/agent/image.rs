@@ -1,111 +1,183 @@
-//! Images of a runtime, and the digests that fix them.
+//! Images of a runtime, and the pins that fix them.
+//!
+//! A **pin** is the digest and the id of the image that a tag stood for. The digest finds the image
+//! in its registry, for any architecture. The id finds it in an engine that has built or loaded it.
+
+mod name;
+mod policy;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeMap;
 
-use crate::agent::Runtime;
+use serde::{Deserialize, Serialize};
 
-/// Digests by the name of their image, each as `sha256:` and 64 hexadecimal digits.
-pub type ImageDigests = BTreeMap<String, String>;
+pub use self::{
+    name::{ImageName, is_digest, login_secret, reference, registry_host},
+    policy::{UpdateMode, UpdatePolicy},
+};
+use crate::{
+    agent::{ProjectService, Runtime},
+    secret::SecretName,
+};
 
-/// Returns `true` for `sha256:` and 64 hexadecimal digits.
-#[must_use]
-pub fn is_digest(text: &str) -> bool {
-    let digits = text.strip_prefix("sha256:").unwrap_or_default();
-    digits.len() == 64 && digits.bytes().all(|digit| digit.is_ascii_hexdigit())
+/// Image of a service, with its pin as far as that is known.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct PinnedImage {
+    /// Name as people write it, such as `postgres:16`.
+    pub name: String,
+    /// Digest in the registry.
+    pub digest: Option<String>,
+    /// Id in the engine on which the image was pinned.
+    pub id: Option<String>,
 }
 
-/// Returns the name under which an engine finds an image: `REPOSITORY@DIGEST` if it has a digest.
-#[must_use]
-pub fn reference(image: &str, digest: Option<&str>) -> String {
-    let Some(digest) = digest else { return image.to_owned() };
-    let name = image.split_once('@').map_or(image, |(name, _)| name);
-    // A colon before the last slash belongs to the port of a registry.
-    let tagged = name.rsplit_once(':').filter(|(_, tag)| !tag.contains('/'));
-    format!("{}@{digest}", tagged.map_or(name, |(repository, _)| repository))
+/// Images by the name of their service.
+pub type ServiceImages = BTreeMap<String, PinnedImage>;
+
+impl PinnedImage {
+    /// Returns the hash that tells this image from others of its name; `None` without a pin.
+    #[must_use]
+    pub fn hash(&self) -> Option<&str> {
+        self.digest.as_deref().or(self.id.as_deref())
+    }
+
+    /// Returns `true` unless the name itself has a digest, and so never stands for a newer image.
+    #[must_use]
+    pub fn has_tag(&self) -> bool {
+        !self.name.contains('@')
+    }
+
+    /// Returns the name under which a registry has the image; `None` if only its id is known.
+    #[must_use]
+    pub fn remote_reference(&self) -> Option<String> {
+        let is_local = self.has_tag() && self.digest.is_none() && self.id.is_some();
+        (!is_local).then(|| reference(&self.name, self.digest.as_deref()))
+    }
+}
+
+impl ProjectService {
+    /// Returns the image with its pin.
+    #[must_use]
+    pub fn pinned_image(&self) -> PinnedImage {
+        PinnedImage {
+            name: self.image.clone(),
+            digest: self.digest.clone(),
+            id: self.image_id.clone(),
+        }
+    }
+
+    /// Returns the name to give an engine: the id of the image, unless it has a digest.
+    #[must_use]
+    pub fn image_reference(&self) -> String {
+        match (&self.digest, &self.image_id) {
+            (None, Some(id)) => id.clone(),
+            (digest, _) => reference(&self.image, digest.as_deref()),
+        }
+    }
+
+    /// Replaces the pin with that of `image`.
+    pub fn pin(&mut self, image: &PinnedImage) {
+        self.digest.clone_from(&image.digest);
+        self.image_id.clone_from(&image.id);
+    }
+
+    /// Removes a pin that an edit of the name or the digest has left behind, because it would keep
+    /// the former image running.
+    fn clear_stale_pin(&mut self, old: &PinnedImage) {
+        if self.image != old.name && self.digest == old.digest {
+            self.digest = None;
+        }
+        if self.image_id == old.id && (self.image != old.name || self.digest != old.digest) {
+            self.image_id = None;
+        }
+    }
 }
 
 impl Runtime {
-    /// Returns the images that are named by a tag, each with its digest if it is fixed.
+    /// Returns the images of all services.
     #[must_use]
-    pub fn tagged_images(&self) -> Vec<(&str, Option<&str>)> {
-        let Self::Project(project) = self else { return Vec::new() };
-        let tagged = project.services.values().filter(|service| !service.image.contains('@'));
-        tagged.map(|service| (service.image.as_str(), service.digest.as_deref())).collect()
+    pub fn images(&self) -> ServiceImages {
+        let Self::Project(project) = self else { return ServiceImages::new() };
+        let services = project.services.iter();
+        services.map(|(name, service)| (name.clone(), service.pinned_image())).collect()
     }
 
-    /// Returns the digests of the images that are fixed.
+    /// Returns `true` if `secret` is the login for the registry of an image.
     #[must_use]
-    pub fn digests(&self) -> ImageDigests {
-        let images = self.tagged_images().into_iter();
-        images.filter_map(|(image, digest)| Some((image.to_owned(), digest?.to_owned()))).collect()
+    pub fn pulls_with(&self, secret: &SecretName) -> bool {
+        let login = |image: PinnedImage| login_secret(ImageName::parse(&image.name).registry);
+        self.images().into_values().filter_map(login).any(|login| login == *secret)
     }
 
-    /// Fixes the images that `digests` names, unless they have a digest already.
-    pub fn fill_digests(&mut self, digests: &ImageDigests) {
-        for (image, digest) in self.images_mut() {
-            *digest = digest.take().or_else(|| digests.get(image).cloned());
+    /// Adds the missing pins from `images`. A service that is not among them gets the pin of another
+    /// service with the same image.
+    pub fn fill_pins(&mut self, images: &ServiceImages) {
+        let Self::Project(project) = self else { return };
+        for (name, service) in &mut project.services {
+            let mut candidates = images.get(name).into_iter().chain(images.values());
+            if let Some(image) = candidates.find(|image| image.name == service.image)
+                && service.image_id.is_none()
+                && (service.digest.is_none() || service.digest == image.digest)
+            {
+                service.pin(image);
+            }
         }
     }
 
-    /// Removes the digests of the images that `select` picks by name.
-    pub fn clear_digests(&mut self, select: impl Fn(&str) -> bool) {
-        for (image, digest) in self.images_mut() {
-            *digest = digest.take().filter(|_| !select(image));
+    /// Replaces the pins of the services in `images`, unless a service has another image by now.
+    pub fn set_pins(&mut self, images: &ServiceImages) {
+        let Self::Project(project) = self else { return };
+        for (name, service) in &mut project.services {
+            if let Some(image) = images.get(name).filter(|image| image.name == service.image) {
+                service.pin(image);
+            }
         }
     }
 
-    /// Removes each digest that `old` has for an image of another name. Such a digest remains from
-    /// a changed name, and would keep the former image running.
-    pub fn clear_stale_digests(&mut self, old: &Self) {
-        let old_digests = old.digests();
-        for (image, digest) in self.images_mut() {
-            let is_stale = |digest: &String| {
-                old_digests.get(image) != Some(digest)
-                    && old_digests.values().any(|old_digest| old_digest == digest)
-            };
-            *digest = digest.take().filter(|digest| !is_stale(digest));
+    /// Takes over what an edit of `old` leaves open: pins, skipped images and the update policy.
+    pub fn inherit_images(&mut self, old: &Self) {
+        if let (Self::Project(project), Self::Project(old)) = (&mut *self, old) {
+            project.updates = project.updates.take().or_else(|| old.updates.clone());
+            for (name, service) in &mut project.services {
+                let Some(old) = old.services.get(name) else { continue };
+                service.clear_stale_pin(&old.pinned_image());
+                service.skipped_image.clone_from(&old.skipped_image);
+            }
         }
+        self.fill_pins(&old.images());
     }
 
-    fn images_mut(&mut self) -> Vec<(&str, &mut Option<String>)> {
-        let Self::Project(project) = self else { return Vec::new() };
-        let services = project.services.values_mut();
-        services.map(|service| (service.image.as_str(), &mut service.digest)).collect()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::agent::ProjectService;
-
-    #[test]
-    fn digest_takes_the_place_of_the_tag() {
-        for (image, expected) in [
-            ("postgres:16", "postgres@sha256:1"),
-            ("nas:5000/app", "nas:5000/app@sha256:1"),
-            ("nas:5000/app:2", "nas:5000/app@sha256:1"),
-        ] {
-            assert_eq!(reference(image, Some("sha256:1")), expected);
-            assert_eq!(reference(image, None), image);
+    /// Takes over the values of `other` that change no container: first pins, skipped images and the
+    /// update policy.
+    pub fn align_images(&mut self, other: &Self) {
+        if let (Self::Project(project), Self::Project(other)) = (&mut *self, other) {
+            project.updates.clone_from(&other.updates);
+            for (name, service) in &mut project.services {
+                let other = other.services.get(name);
+                service.skipped_image = other.and_then(|other| other.skipped_image.clone());
+            }
         }
+        self.fill_pins(&other.images());
     }
 
-    #[test]
-    fn digest_stays_with_its_image_and_never_passes_to_another() {
-        let runtime = |image: &str, digest: Option<&str>| {
-            let (image, digest) = (image.to_owned(), digest.map(str::to_owned));
-            Runtime::standalone(ProjectService { image, digest, ..ProjectService::default() })
-        };
-        let old = runtime("app:1", Some("old"));
-        let next = |mut runtime: Runtime| {
-            runtime.clear_stale_digests(&old);
-            runtime.fill_digests(&old.digests());
-            runtime
-        };
+    /// Marks each image of the `latest` version as skipped if its service returns to the image of an
+    /// `earlier` version, as after a failed update or a rollback.
+    pub fn skip_abandoned_images(&mut self, latest: &ServiceImages, earlier: &[ServiceImages]) {
+        let Self::Project(project) = self else { return };
+        for (name, service) in &mut project.services {
+            let image = service.pinned_image();
+            let Some(hash) = image.hash() else { continue };
+            if service.skipped_image.as_deref() == Some(hash) {
+                // A person has installed it all the same.
+                service.skipped_image = None;
+                continue;
+            }
 
-        assert_eq!(next(runtime("app:1", None)), old);
-        assert_eq!(next(runtime("app:1", Some("new"))), runtime("app:1", Some("new")));
-        assert_eq!(next(runtime("app:2", Some("old"))), runtime("app:2", None));
+            let left = latest.get(name).and_then(PinnedImage::hash).filter(|left| *left != hash);
+            if left.is_some() && earlier.iter().any(|images| images.get(name) == Some(&image)) {
+                service.skipped_image = left.map(str::to_owned);
+            }
+        }
     }
 }

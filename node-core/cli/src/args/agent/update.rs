@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::{ArgGroup, Args, Subcommand};
-use covey_types::Name;
+use covey_types::{Name, agent::image::UpdateMode};
 
 use crate::{args::pair, text::parse_span};
 
@@ -29,7 +29,43 @@ pub(crate) enum UpdateVerb {
         with_data: bool,
     },
     /// Update an agent to the newest images under its tags
-    Pull(UpdateTarget),
+    Pull {
+        #[command(flatten)]
+        target: UpdateTarget,
+        /// Service to update; default: all
+        #[arg(long = "service", value_name = "SERVICE")]
+        services: Option<Vec<String>>,
+    },
+    /// Show the images of an agent and their updates, or choose how they are installed
+    Images(ImagesArgs),
+    /// Undo the last update of images: return to the old images and to the data from before it
+    Undo {
+        #[command(flatten)]
+        target: UpdateTarget,
+        /// Do not ask for confirmation
+        #[arg(long, short)]
+        yes: bool,
+    },
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ImagesArgs {
+    /// Name of the agent
+    #[arg(value_name = "AGENT")]
+    pub(crate) name: Name,
+    /// Ask the registries for newer images now
+    #[arg(long)]
+    pub(crate) check: bool,
+    /// Reaction to newer images: off, notify, or automatic (at night)
+    #[arg(long, value_name = "MODE", value_parser = parse_mode)]
+    pub(crate) updates: Option<UpdateMode>,
+    /// Folder or volume that an automatic update may change, although Covey can't restore it
+    #[arg(long, value_name = "PATH", requires = "updates")]
+    pub(crate) without_rollback: Vec<String>,
+}
+
+fn parse_mode(text: &str) -> Result<UpdateMode, &'static str> {
+    serde_json::from_value(text.into()).map_err(|_| "expected off, notify or automatic")
 }
 
 #[derive(Debug, Args)]

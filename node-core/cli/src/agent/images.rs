@@ -1,0 +1,122 @@
+//! Implements `covey agent images`, and the question of `covey agent undo`.
+
+use std::time::Duration;
+
+use covey_core::node::{ImageState, ImagesView, ServiceImageView, UndoView};
+use covey_node::control::{CheckAgentImages, GetAgentImages, PullAgentImages, SetAgentUpdates};
+use covey_os::clock;
+use covey_types::{
+    Name,
+    agent::{
+        UnprotectedPlace,
+        image::{UpdateMode, UpdatePolicy},
+    },
+};
+
+use crate::{
+    CliError, CliResult,
+    args::ImagesArgs,
+    client::Client,
+    node,
+    out::{Out, table},
+    text::{self, NodeNameTable},
+};
+
+/// Interval and number of the reads that wait for the result of a check, which arrives by gossip.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+const MAX_POLLS: usize = 50;
+
+pub(super) async fn run(client: &Client, out: &Out, args: ImagesArgs) -> CliResult<()> {
+    let ImagesArgs { name, check, updates, without_rollback } = args;
+    if let Some(mode) = updates {
+        let policy = UpdatePolicy { mode, without_rollback };
+        client.request(&SetAgentUpdates { name: name.clone(), policy }).await?;
+    }
+
+    let request = GetAgentImages { name: name.clone() };
+    let mut view = client.request(&request).await?;
+    if check {
+        let checked_before = view.checked;
+        client
+            .request_within(&CheckAgentImages { name: name.clone() }, PullAgentImages::TIMEOUT)
+            .await?;
+        for _ in 0..MAX_POLLS {
+            view = client.request(&request).await?;
+            if view.checked != checked_before {
+                break;
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    let names = node::names_for(client, out).await?;
+    out.result(&view, || describe(&name, &view, &names));
+    Ok(())
+}
+
+/// Returns the rollback that undoes the latest update of images, and tells people its effects.
+pub(super) async fn plan_undo(client: &Client, out: &Out, name: &Name) -> CliResult<UndoView> {
+    let view = client.request(&GetAgentImages { name: name.clone() }).await?;
+    let undo = view.undo.ok_or_else(|| {
+        CliError::Failed(format!(
+            "{name} has no update of images from the last week to undo; `covey agent history \
+             {name}` lists its versions"
+        ))
+    })?;
+
+    let age = text::ago(clock::wall(), undo.at);
+    out.note(&format!("This undoes the update of {} from {age} ago.", undo.services.join(", ")));
+    if undo.with_data {
+        out.note(&format!("Everything that {name} saved since then is set aside as a conflict."));
+    }
+    if undo.undoes_edits {
+        out.note("Your other changes to its settings since then are undone too.");
+    }
+    if let Some(places) = UnprotectedPlace::list(&view.unprotected) {
+        out.note(&format!("Not restored: {places}."));
+    }
+    Ok(undo)
+}
+
+fn describe(name: &Name, view: &ImagesView, names: &NodeNameTable) -> String {
+    let row = |row: &ServiceImageView| {
+        vec![row.service.clone(), row.image.clone(), state_label(row.state).to_owned()]
+    };
+    let rows: Vec<_> = view.services.iter().map(row).collect();
+    let mut lines = vec![table(&["SERVICE", "IMAGE", "STATE"], &rows), String::new()];
+
+    let age = |at| text::ago(clock::wall(), at);
+    lines.extend(view.checked.map(|at| format!("Checked {} ago.", age(at))));
+    lines.extend(view.error.as_ref().map(|error| format!("Could not check {error}")));
+    lines.push(match (view.mode, UnprotectedPlace::list(&view.obstacles)) {
+        (UpdateMode::Off, _) => "Covey doesn't look for updates.".to_owned(),
+        (UpdateMode::Notify, _) => "Covey looks for updates daily, and tells you.".to_owned(),
+        (UpdateMode::Automatic, None) => {
+            let computer = view.updater.map(|node| names.of(node)).unwrap_or_default();
+            format!("{computer} installs updates between 3 and 5 at night.")
+        }
+        (UpdateMode::Automatic, Some(places)) => format!(
+            "Automatic updates are paused, because Covey can't restore {places}. To accept that, \
+             add `--updates automatic`, and `--without-rollback` for each."
+        ),
+    });
+
+    if view.services.iter().any(|row| row.state == ImageState::Available) {
+        lines.push(format!("Update now: covey agent pull {name}"));
+    }
+    if let Some(undo) = &view.undo {
+        lines.push(format!("Undo the update from {} ago: covey agent undo {name}", age(undo.at)));
+    }
+    lines.join("\n")
+}
+
+fn state_label(state: ImageState) -> &'static str {
+    match state {
+        ImageState::Unchecked => "not checked",
+        ImageState::Fixed => "fixed by its digest",
+        ImageState::Newest => "up to date",
+        ImageState::Available => "update available",
+        ImageState::Skipped => "update skipped: it failed or was undone",
+        ImageState::Updating => "updating",
+    }
+}

@@ -1,0 +1,23 @@
+//! Arguments of `covey registry`.
+
+use clap::Subcommand;
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum RegistryVerb {
+    /// Store a login as a secret, so that your computers can pull private images
+    #[command(after_help = "Examples:\n  covey registry login ghcr.io\n  \
+        covey registry login ghcr.io --user ada < token.txt")]
+    Login {
+        /// Host of the registry; docker.io for Docker Hub
+        registry: String,
+        /// User whose password you type, or pass on standard input; default: the login that
+        /// `docker login` has stored for you
+        #[arg(long, short)]
+        user: Option<String>,
+    },
+    /// Remove a stored login
+    Logout {
+        /// Host of the registry
+        registry: String,
+    },
+}

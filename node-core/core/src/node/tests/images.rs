@@ -1,0 +1,133 @@
+//! Newer images of a project: notices, automatic updates, and their undoing.
+
+use covey_types::{
+    agent::{
+        AgentSpec, ExitReason, Project, ProjectHealth, ProjectService, Runtime,
+        image::{UpdateMode, UpdatePolicy},
+    },
+    ids::Name,
+    time::Wall,
+};
+
+use super::TestNode;
+use crate::{
+    node::{Command, ImageState, Input},
+    problems::ProblemKind,
+    records::{ImageCheck, ImageFinding},
+};
+
+#[test]
+fn newer_image_is_a_notice_and_is_installed_only_by_choice() {
+    let mut node = running(project('a'));
+    offer(&mut node, 'b');
+    assert!(has_problem(&node, ProblemKind::UpdateAvailable));
+    assert!(node.node.automatic_updates().is_empty());
+
+    choose_automatic(&mut node, &[]);
+
+    assert_eq!(node.node.automatic_updates()[&shop()], ["web"]);
+    assert_eq!(node.started.len(), 1);
+}
+
+#[test]
+fn automatic_update_needs_consent_for_each_unprotected_mount() {
+    let mut project = project('a');
+    project.services.get_mut("web").unwrap().volumes =
+        vec!["/srv/films:/films".to_owned(), "/srv/music:/music".to_owned()];
+    let mut node = running(project);
+    offer(&mut node, 'b');
+
+    choose_automatic(&mut node, &["/srv/films"]);
+    assert!(has_problem(&node, ProblemKind::UpdatesPaused));
+    assert!(node.node.automatic_updates().is_empty());
+
+    choose_automatic(&mut node, &["/srv/films", "/srv/music"]);
+    assert!(!node.node.automatic_updates().is_empty());
+}
+
+#[test]
+fn failed_image_stays_skipped_after_its_version_is_forgotten() {
+    let mut node = running(project('a'));
+    install(&mut node, 'b', ProjectHealth::Failing("it crashes".to_owned()));
+    assert_eq!(offer(&mut node, 'b'), ImageState::Skipped);
+
+    for edit in 0..12 {
+        choose_automatic(&mut node, &[&edit.to_string()]);
+    }
+
+    assert_eq!(offer(&mut node, 'b'), ImageState::Skipped);
+    assert_eq!(offer(&mut node, 'c'), ImageState::Available);
+}
+
+#[test]
+fn undone_image_is_skipped_until_a_person_installs_it() {
+    let undo = |node: &TestNode| node.node.images(&shop()).unwrap().undo;
+    let mut node = running(project('a'));
+    install(&mut node, 'b', ProjectHealth::Ready);
+    choose_automatic(&mut node, &[]);
+    assert_eq!(undo(&node).map(|undo| (undo.version, undo.undoes_edits)), Some((1, false)));
+
+    install(&mut node, 'a', ProjectHealth::Ready);
+    assert_eq!(offer(&mut node, 'b'), ImageState::Skipped);
+    assert!(undo(&node).is_none() && node.node.automatic_updates().is_empty());
+
+    install(&mut node, 'b', ProjectHealth::Ready);
+    assert_eq!(undo(&node).map(|undo| undo.version), Some(4));
+}
+
+fn running(project: Project) -> TestNode {
+    let mut node = TestNode::start();
+    let spec = Box::new(project.into_spec(shop(), Vec::new()));
+    node.command(Command::StartAgent { spec, pin: None, replace: false });
+    report_start(&mut node, ProjectHealth::Ready);
+    node
+}
+
+fn install(node: &mut TestNode, digit: char, health: ProjectHealth) {
+    let spec = Box::new(project(digit).into_spec(shop(), Vec::new()));
+    node.command(Command::UpdateAgent { spec });
+    node.report_exit("shop", ExitReason::Stopped);
+    report_start(node, health);
+}
+
+fn report_start(node: &mut TestNode, health: ProjectHealth) {
+    node.report_started("shop");
+    let (name, epoch) = node.latest_instance("shop");
+    node.input(Input::ProjectHealth { name, epoch, health });
+    node.run_for_ms(10_000);
+}
+
+fn choose_automatic(node: &mut TestNode, accepted: &[&str]) {
+    let mut spec = AgentSpec::clone(node.node.spec(&shop()).unwrap());
+    let Runtime::Project(project) = &mut spec.runtime else { panic!("no project") };
+    let without_rollback = accepted.iter().map(ToString::to_string).collect();
+    project.updates = Some(UpdatePolicy { mode: UpdateMode::Automatic, without_rollback });
+    node.command(Command::UpdateAgent { spec: Box::new(spec) });
+}
+
+/// Reports a newer image, and returns the resulting state of the service.
+fn offer(node: &mut TestNode, digit: char) -> ImageState {
+    let images = node.node.spec(&shop()).unwrap().runtime.images();
+    let newer = [("web".to_owned(), digest(digit))].into();
+    let check = ImageCheck { at: Wall(0), newer, unchecked: Vec::new(), error: None };
+    node.input(Input::Images { name: shop(), finding: ImageFinding::Check(images, check) });
+    node.node.images(&shop()).unwrap().services[0].state
+}
+
+fn has_problem(node: &TestNode, kind: ProblemKind) -> bool {
+    node.node.problems().iter().any(|problem| problem.kind == kind)
+}
+
+fn project(digit: char) -> Project {
+    let (image, digest) = ("shop:1".to_owned(), Some(digest(digit)));
+    let service = ProjectService { image, digest, ..ProjectService::default() };
+    Project { services: [("web".to_owned(), service)].into(), ..Project::default() }
+}
+
+fn digest(digit: char) -> String {
+    format!("sha256:{}", digit.to_string().repeat(64))
+}
+
+fn shop() -> Name {
+    Name::new("shop").unwrap()
+}

@@ -1,0 +1,168 @@
+//! Marks of the images that a node has brought into its engine, and the removal of those images.
+//!
+//! A mark is the tag `TAG.covey-NODE-ID` in the repository of the image. It needs no record beside the
+//! engine, and keeps `docker image prune` from taking the way back of an update.
+
+use std::collections::BTreeSet;
+
+use covey_types::agent::image::{ImageName, PinnedImage};
+use hyper::Method;
+
+use super::{
+    ImageError, ImageStore, is_of_repository,
+    local::{ALIAS_PREFIX, LocalImage},
+};
+use crate::runtime::container::engine::{Engine, EngineError, NODE_LABEL};
+
+/// Text between the original tag and the node.
+const SEPARATOR: &str = ".covey-";
+
+impl ImageStore {
+    /// Returns the ids of the images that this node has brought into the engine, and that neither
+    /// `kept`, a container, nor a tag of a person refers to.
+    ///
+    /// # Errors
+    ///
+    /// The engine does not answer.
+    pub async fn unused(
+        &self,
+        kept: &BTreeSet<PinnedImage>,
+    ) -> Result<BTreeSet<String>, ImageError> {
+        let images = self.engine.all_images().await?.into_iter();
+        let mut ids: BTreeSet<String> =
+            images.filter(|image| self.owns(image)).map(|image| image.id).collect();
+        if ids.is_empty() {
+            return Ok(ids);
+        }
+
+        for container in self.containers().await? {
+            ids.remove(&container.image_id);
+        }
+        for image in kept {
+            if let Some(local) = self.engine.find_image(image).await? {
+                ids.remove(&local.id);
+            }
+        }
+        Ok(ids)
+    }
+
+    /// Removes an image that [`Self::unused`] has listed.
+    ///
+    /// # Errors
+    ///
+    /// The engine refuses, as for an image that a container uses by now.
+    pub async fn remove(&self, id: &str) -> Result<(), ImageError> {
+        let Some(image) = self.engine.local_image(id).await? else { return Ok(()) };
+
+        // The engine removes the image with its last tag. That is a mark, in case it refuses.
+        let mut tags: Vec<&str> = image.tags().collect();
+        tags.sort_by_key(|tag| tag.contains(SEPARATOR));
+        for tag in tags {
+            self.engine.remove_tag(tag).await?;
+        }
+        Ok(())
+    }
+
+    /// Marks the image `id`, which has arrived as `name`. Without its mark, an image is never removed.
+    pub(super) async fn mark(&self, id: &str, name: &str) {
+        let ImageName { repository, tag, .. } = ImageName::parse(name);
+        let short_id = id.trim_start_matches("sha256:").get(..12).unwrap_or_default();
+        let mark = format!("{repository}:{tag}{}{short_id}", self.mark_infix());
+        if let Err(error) = self.engine.add_tag(id, &mark).await {
+            tracing::debug!(image = name, %error, "the image has no mark");
+        }
+    }
+
+    /// Moves the tag of `image` to `local`, so that `docker compose up` would run the same image.
+    ///
+    /// A tag moves forward as by a pull. It moves back, as after a failed update, only from an image
+    /// that this node has pulled and that nothing else uses.
+    pub(super) async fn align_tag(
+        &self,
+        image: &PinnedImage,
+        local: &LocalImage,
+    ) -> Result<(), EngineError> {
+        let tagged = self.engine.local_image(&image.name).await?;
+        let Some(tagged) = tagged.filter(|tagged| tagged.id != local.id) else { return Ok(()) };
+
+        let is_update = local.is_newer_than(&tagged)
+            && [local, &tagged].iter().all(|each| !each.digests(&image.name).is_empty());
+        let is_used = self.containers().await?.iter().any(|container| {
+            container.image_id == tagged.id
+                && (container.is_running() || container.label(NODE_LABEL).is_none())
+        });
+        let is_rollback = self.owns(&tagged) && !is_used && local.belongs_to(&image.name);
+        if is_update || is_rollback {
+            self.engine.add_tag(&local.id, &image.name).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn owns(&self, image: &LocalImage) -> bool {
+        has_only_own_tags(&Vec::from_iter(image.tags()), &self.mark_infix())
+    }
+
+    fn mark_infix(&self) -> String {
+        format!("{SEPARATOR}{}-", self.node.short())
+    }
+}
+
+impl Engine {
+    /// Leaves an image to Compose: its name stands for it, and no node removes it.
+    pub(in crate::runtime::container) async fn hand_over_image(
+        &self,
+        image: &PinnedImage,
+    ) -> Result<(), EngineError> {
+        let missing = || EngineError::Missing(format!("the image {} is missing", image.name));
+        let local = self.find_image(image).await?.ok_or_else(missing)?;
+        if !image.has_tag() {
+            // Compose can pull exactly this image again.
+            return Ok(());
+        }
+
+        self.add_tag(&local.id, &image.name).await?;
+        let marks: Vec<&str> = local.tags().filter(|tag| tag.contains(SEPARATOR)).collect();
+        for mark in marks {
+            self.remove_tag(mark).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn all_images(&self) -> Result<Vec<LocalImage>, EngineError> {
+        self.get("/images/json").await
+    }
+
+    async fn remove_tag(&self, name: &str) -> Result<(), EngineError> {
+        self.call(Method::DELETE, &format!("/images/{name}?noprune=true"), None).await.map(drop)
+    }
+}
+
+/// Returns `true` if an image has a mark with `infix`, and no name that the node has not given it.
+fn has_only_own_tags(tags: &[&str], infix: &str) -> bool {
+    let pulled: Vec<&str> = tags.iter().filter_map(|tag| Some(tag.split_once(infix)?.0)).collect();
+    let is_own = |name: &&str| {
+        let ImageName { tag, digest, .. } = ImageName::parse(name);
+        let is_same = |own: &&str| is_of_repository(own, name) && ImageName::parse(own).tag == tag;
+        digest.is_some()
+            || tag.contains(infix)
+            || tag.starts_with(ALIAS_PREFIX)
+            || pulled.iter().any(is_same)
+    };
+    !pulled.is_empty() && tags.iter().all(is_own)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn image_that_another_has_pulled_or_tagged_is_not_owned() {
+        let is_owned = |tags: &[&str]| has_only_own_tags(tags, ".covey-me-");
+
+        assert!(is_owned(&["app:1.covey-me-7"]));
+        assert!(is_owned(&["app:1.covey-me-7", "docker.io/library/app:1"]));
+        assert!(!is_owned(&["app:1.covey-me-7", "app:known-good"]));
+        assert!(!is_owned(&["app:1.covey-other-7", "app:1"]));
+        assert!(!is_owned(&[]));
+    }
+}

@@ -1,0 +1,168 @@
+//! The digest that a name has in its registry, found without a pull.
+//!
+//! Docker has a request for that. For Podman the node asks the registry itself, as the OCI
+//! distribution specification describes under "Checking if content exists in the registry".
+
+use std::{error::Error, time::Duration};
+
+use covey_types::agent::image::{ImageName, is_digest};
+use hyper::{
+    HeaderMap, Method, StatusCode,
+    header::{ACCEPT, AUTHORIZATION, HeaderValue, WWW_AUTHENTICATE},
+};
+use reqwest::{Body, Url};
+use serde_json::Value;
+use tokio::time::timeout;
+
+use super::RegistryLogin;
+use crate::{
+    http_client,
+    runtime::container::engine::{Engine, EngineError, read},
+};
+
+/// Timeout of a look-up. An unreachable registry shows after the timeouts of DNS.
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(30);
+/// Maximum size of the response with a token, in bytes: a token has a few thousand.
+const MAX_TOKEN_LEN: usize = 64 << 10;
+const MANIFEST_TYPES: &str = "application/vnd.oci.image.index.v1+json, \
+    application/vnd.oci.image.manifest.v1+json, \
+    application/vnd.docker.distribution.manifest.list.v2+json, \
+    application/vnd.docker.distribution.manifest.v2+json";
+
+type LookupResult<T> = Result<T, Box<dyn Error + Send + Sync>>;
+
+impl Engine {
+    /// Returns the digest of `image` in its registry.
+    pub(super) async fn remote_digest(
+        &self,
+        image: &str,
+        login: Option<&RegistryLogin>,
+    ) -> Result<String, EngineError> {
+        match timeout(LOOKUP_TIMEOUT, Box::pin(self.look_up(image, login))).await {
+            Ok(Ok(digest)) if is_digest(&digest) => Ok(digest),
+            Ok(Ok(_)) => Err(EngineError::Reported("the registry names no digest".to_owned())),
+            Ok(Err(error)) => Err(EngineError::Reported(error.to_string())),
+            Err(_) => Err(EngineError::Reported("the registry does not answer".to_owned())),
+        }
+    }
+
+    async fn look_up(&self, image: &str, login: Option<&RegistryLogin>) -> LookupResult<String> {
+        if self.podman_version().await?.is_none() {
+            let path = format!("/distribution/{image}/json");
+            let response = self.request_with_login(Method::GET, &path, login).await?;
+            let description: Value = serde_json::from_slice(&read(response).await?)?;
+            let digest = description.pointer("/Descriptor/digest").and_then(Value::as_str);
+            return Ok(digest.unwrap_or_default().to_owned());
+        }
+
+        let name = ImageName::parse(image);
+        let result = manifest_digest(&manifest_url("https", name), login).await;
+        if result.is_err() && self.is_insecure(name.registry).await {
+            return manifest_digest(&manifest_url("http", name), login).await;
+        }
+        result
+    }
+
+    /// Returns `true` if the settings of Podman allow a registry without TLS.
+    async fn is_insecure(&self, registry: &str) -> bool {
+        let settings: Value = self.get("/v4.0.0/libpod/info").await.unwrap_or_default();
+        settings.pointer(&format!("/registries/{registry}/Insecure")) == Some(&Value::Bool(true))
+    }
+}
+
+fn manifest_url(scheme: &str, name: ImageName<'_>) -> String {
+    let is_hub = name.registry == ImageName::DOCKER_HUB;
+    let host = if is_hub { "registry-1.docker.io" } else { name.registry };
+    let namespace = if is_hub && !name.path.contains('/') { "library/" } else { "" };
+    let version = name.digest.unwrap_or(name.tag);
+    format!("{scheme}://{host}/v2/{namespace}{}/manifests/{version}", name.path)
+}
+
+async fn manifest_digest(url: &str, login: Option<&RegistryLogin>) -> LookupResult<String> {
+    let mut headers = HeaderMap::from_iter([(ACCEPT, HeaderValue::from_static(MANIFEST_TYPES))]);
+    let head = |headers| http_client::send(Method::HEAD, url, headers, Body::default());
+
+    let mut response = head(headers.clone()).await?;
+    let challenge = response.headers().get(WWW_AUTHENTICATE).cloned();
+    if let Some(challenge) = challenge {
+        let authorization = authorize(url, challenge.to_str()?, login).await?;
+        headers.extend(authorization);
+        response = head(headers).await?;
+    }
+
+    match (response.status(), response.headers().get("docker-content-digest")) {
+        (StatusCode::OK, Some(digest)) => Ok(digest.to_str()?.to_owned()),
+        (StatusCode::NOT_FOUND, _) => Err("manifest unknown".into()),
+        (status, _) => Err(format!("the registry answers {status}").to_lowercase().into()),
+    }
+}
+
+/// Returns the header that answers the `challenge` of the registry at `url`.
+async fn authorize(
+    url: &str,
+    challenge: &str,
+    login: Option<&RegistryLogin>,
+) -> LookupResult<HeaderMap> {
+    let mut headers = HeaderMap::new();
+    if let Some(login) = login {
+        headers.insert(AUTHORIZATION, HeaderValue::try_from(login.basic_header())?);
+    }
+    let Some(token_url) = token_url(challenge) else { return Ok(headers) };
+    if url.starts_with("https:") && token_url.scheme() != "https" {
+        return Err("the registry asks for a login without TLS".into());
+    }
+
+    let (_, body) = http_client::get(token_url.as_str(), headers, MAX_TOKEN_LEN).await?;
+    let body: Value = serde_json::from_slice(&body).unwrap_or_default();
+    let token = body.get("token").or_else(|| body.get("access_token")).and_then(Value::as_str);
+    let header = HeaderValue::try_from(format!("Bearer {}", token.ok_or("unauthorized")?))?;
+    Ok(HeaderMap::from_iter([(AUTHORIZATION, header)]))
+}
+
+/// Returns the URL at which a `Bearer` challenge offers a token; `None` for other challenges.
+fn token_url(challenge: &str) -> Option<Url> {
+    let parameters = challenge.strip_prefix("Bearer ")?;
+    let value = |key: &str| parameters.split_once(&format!("{key}=\""))?.1.split('"').next();
+
+    let query = ["service", "scope"].into_iter().filter_map(|key| Some((key, value(key)?)));
+    Url::parse_with_params(value("realm")?, query).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::{
+        io::{AsyncReadExt as _, AsyncWriteExt as _},
+        net::TcpListener,
+    };
+
+    use super::*;
+
+    #[tokio::test]
+    async fn challenge_is_answered_with_a_token_for_its_scope() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let host = listener.local_addr().unwrap();
+        let challenge = format!(r#"Bearer realm="http://{host}/t",service="s",scope="app:pull""#);
+        let exchanges = [
+            (
+                "HEAD /v2/app/manifests/1 ",
+                format!("401 No\r\nWWW-Authenticate: {challenge}\r\n\r\n"),
+            ),
+            ("GET /t?service=s&scope=app%3Apull ", "200 OK\r\n\r\n{\"token\":\"7\"}".to_owned()),
+            ("Bearer 7", "200 OK\r\nDocker-Content-Digest: sha256:1\r\n\r\n".to_owned()),
+        ];
+        let serve = async {
+            for (expected, response) in exchanges {
+                let (mut client, _) = listener.accept().await.unwrap();
+                let mut request = Vec::with_capacity(4 << 10);
+                client.read_buf(&mut request).await.unwrap();
+                assert!(String::from_utf8(request).unwrap().contains(expected));
+                client.write_all(format!("HTTP/1.0 {response}").as_bytes()).await.unwrap();
+            }
+        };
+        let url = manifest_url("http", ImageName::parse(&format!("{host}/app:1")));
+
+        let (digest, ()) = tokio::join!(manifest_digest(&url, None), serve);
+
+        assert_eq!(digest.unwrap(), "sha256:1");
+    }
+}

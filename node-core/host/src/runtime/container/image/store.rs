@@ -1,0 +1,322 @@
+//! The images of one node in its engine.
+
+use std::{collections::BTreeMap, fmt::Display, sync::Arc};
+
+use covey_types::{
+    Name, NodeId,
+    agent::{
+        ExitReason, Project,
+        image::{ImageName, PinnedImage, ServiceImages, login_secret, reference},
+    },
+};
+use serde::Deserialize;
+
+use super::{RegistryLogin, local::LocalImage, pull::login_advice};
+use crate::{
+    log::InstanceLog,
+    node_api::NodeApi,
+    runtime::{
+        container::engine::{Engine, EngineError, NODE_LABEL},
+        programs::Programs,
+    },
+};
+
+/// Access of a node to the images of its engine, with its logins for registries.
+#[derive(Clone, Debug)]
+pub struct ImageStore {
+    pub(super) engine: Engine,
+    pub(super) node: NodeId,
+    api: Arc<dyn NodeApi>,
+    /// Log that shows the progress of pulls.
+    log: Option<InstanceLog>,
+}
+
+/// Failure of the engine or a registry, in their words. No container is affected.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct ImageError(String);
+
+/// Container, as the user of an image.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub(super) struct ImageUser {
+    #[serde(rename = "ImageID")]
+    pub(super) image_id: String,
+    created: i64,
+    state: String,
+    labels: Option<BTreeMap<String, String>>,
+}
+
+/// Newest image under a tag.
+enum NewestImage {
+    /// The image that the service has.
+    Present,
+    /// Image with this id, which a person has built or pulled on this computer.
+    Local(String),
+    /// Image with this digest in the registry.
+    Remote(String),
+}
+
+impl ImageStore {
+    pub(in crate::runtime::container) fn new(engine: Engine, programs: &Programs) -> Self {
+        Self { engine, node: programs.node, api: Arc::clone(&programs.agent_api), log: None }
+    }
+
+    pub(crate) async fn connect(
+        programs: &Programs,
+        log: Option<InstanceLog>,
+    ) -> Result<Self, ImageError> {
+        let engine =
+            Engine::find().await.map_err(|error| ImageError::new(ExitReason::from(error)))?;
+        Ok(Self { log, ..Self::new(engine, programs) })
+    }
+
+    /// Pulls the missing images of a project. Returns the project with pins that this engine knows,
+    /// because an image that came from another engine has no digest.
+    pub(in crate::runtime::container) async fn resolve(
+        mut self,
+        project: &Project,
+        log: &InstanceLog,
+    ) -> Result<Project, EngineError> {
+        self.log = Some(log.clone());
+        let mut project = project.clone();
+        for service in project.services.values_mut() {
+            let image = service.pinned_image();
+            if service.never_pull
+                && image.hash().is_none()
+                && self.engine.find_image(&image).await?.is_none()
+            {
+                return Err(EngineError::Missing(format!(
+                    "the image {} is not on this computer, and must not be pulled: build or load it",
+                    image.name
+                )));
+            }
+
+            let local = Box::pin(self.find_or_pull(&image)).await?;
+            if image.hash().is_none() {
+                continue;
+            }
+
+            if image.has_tag()
+                && let Err(error) = self.align_tag(&image, &local).await
+            {
+                tracing::debug!(image = image.name, %error, "the tag stays with another image");
+            }
+            let digests = local.digests(&image.name);
+            service.digest = image.digest.filter(|digest| digests.contains(&digest.as_str()));
+            service.image_id = Some(local.id);
+        }
+        Ok(project)
+    }
+
+    /// Returns `true` if the engine has an image.
+    ///
+    /// # Errors
+    ///
+    /// The engine does not answer.
+    pub async fn has(&self, image: &PinnedImage) -> Result<bool, ImageError> {
+        Ok(self.engine.find_image(image).await?.is_some())
+    }
+
+    /// Pulls an image for the architecture of this computer, unless the engine has it.
+    ///
+    /// # Errors
+    ///
+    /// No registry has the image, or the pull fails.
+    pub async fn ensure(&self, image: &PinnedImage) -> Result<(), ImageError> {
+        Box::pin(self.find_or_pull(image)).await?;
+        Ok(())
+    }
+
+    /// Returns the images of the instance `agent` with the pins of those that its containers run.
+    ///
+    /// A single container gets a pin only from a registry, so that it follows each local build.
+    ///
+    /// # Errors
+    ///
+    /// The engine does not answer.
+    pub async fn running(
+        &self,
+        agent: &Name,
+        project: &Project,
+    ) -> Result<ServiceImages, ImageError> {
+        let node = self.node.to_string();
+        let mut containers = self.containers().await?;
+        containers.retain(|container| {
+            container.label(NODE_LABEL) == Some(node.as_str())
+                && container.label("covey.agent") == Some(agent.as_str())
+        });
+        containers.sort_by_key(|container| container.created);
+
+        let mut images = ServiceImages::new();
+        for (name, service) in &project.services {
+            let mut image = service.pinned_image();
+            let container =
+                containers.iter().rfind(|each| each.label("covey.service") == Some(name.as_str()));
+            if let Some(container) = container.filter(|_| image.id.is_none()) {
+                let mut pin = self.engine.pin_of(&image.name, &container.image_id).await?;
+                pin.digest = image.digest.clone().or(pin.digest);
+                if !project.standalone || self.is_in_registry(&pin).await {
+                    image = pin;
+                }
+            }
+            images.insert(name.clone(), image);
+        }
+        Ok(images)
+    }
+
+    /// Returns the hash of a newer image under the tag of `image`, if there is one. Pulls nothing.
+    ///
+    /// # Errors
+    ///
+    /// The registry is unreachable, or refuses.
+    pub async fn newer(&self, image: &PinnedImage) -> Result<Option<String>, ImageError> {
+        Ok(match self.newest(image).await? {
+            NewestImage::Present => None,
+            NewestImage::Local(id) => {
+                self.engine.pin_of(&image.name, &id).await?.hash().map(str::to_owned)
+            }
+            NewestImage::Remote(digest) => Some(digest),
+        })
+    }
+
+    /// Gets the newest image under the tag of `image`. Returns its pin; `None` if it is the same.
+    ///
+    /// # Errors
+    ///
+    /// The pull fails.
+    pub async fn pull_newer(&self, image: &PinnedImage) -> Result<Option<PinnedImage>, ImageError> {
+        let name = &image.name;
+        let present = self.engine.find_image(image).await?.map(|local| local.id);
+        let pin = match self.newest(image).await {
+            Ok(NewestImage::Present) => return Ok(None),
+            Ok(NewestImage::Local(id)) => self.engine.pin_of(name, &id).await?,
+            Ok(NewestImage::Remote(digest)) => {
+                let pulled = self.pull(&reference(name, Some(&digest)), name).await?;
+                self.engine.add_tag(&pulled.id, name).await?;
+                PinnedImage { name: name.clone(), digest: Some(digest), id: Some(pulled.id) }
+            }
+            // A pull may still succeed, as through a mirror.
+            Err(_) => self.engine.pin_of(name, &self.pull(name, name).await?.id).await?,
+        };
+        Ok((pin.id != present).then_some(pin))
+    }
+
+    pub(super) async fn containers(&self) -> Result<Vec<ImageUser>, EngineError> {
+        self.engine.get("/containers/json?all=true").await
+    }
+
+    async fn newest(&self, image: &PinnedImage) -> Result<NewestImage, ImageError> {
+        let name = &image.name;
+        let present = self.engine.find_image(image).await?;
+        let tagged = self.engine.local_image(name).await?;
+        let is_built = match &tagged {
+            Some(tagged) if tagged.digests(name).is_empty() => {
+                image.digest.is_none()
+                    || present.as_ref().is_some_and(|old| tagged.is_newer_than(old))
+            }
+            Some(_) => false,
+            None => image.remote_reference().is_none(),
+        };
+        let local = tagged.filter(|new| present.as_ref().is_none_or(|old| new.is_newer_than(old)));
+        let local = local.map(|local| NewestImage::Local(local.id));
+
+        // In a registry, the name of a local build may belong to a stranger.
+        if is_built {
+            return Ok(local.unwrap_or(NewestImage::Present));
+        }
+        match self.newest_in_registry(image, present.as_ref()).await {
+            Ok(newest) => Ok(newest),
+            Err(error) => local.ok_or_else(|| {
+                ImageError(format!("{name}{}: {error}", login_advice(name, &error.to_string())))
+            }),
+        }
+    }
+
+    async fn newest_in_registry(
+        &self,
+        image: &PinnedImage,
+        present: Option<&LocalImage>,
+    ) -> Result<NewestImage, ImageError> {
+        let name = &image.name;
+        let digest = self.engine.remote_digest(name, self.login(name).await.as_ref()).await?;
+        if image.digest.as_ref() == Some(&digest)
+            || present.is_some_and(|local| local.digests(name).contains(&digest.as_str()))
+        {
+            return Ok(NewestImage::Present);
+        }
+
+        // Some engines give a local build a digest, too.
+        let may_be_built = image.digest.is_some() && present.is_some_and(|local| !self.owns(local));
+        if may_be_built && !self.is_in_registry(image).await {
+            return Err(ImageError::new(
+                "the registry does not know the image that runs; update it by hand once, unless \
+                 you have built it yourself",
+            ));
+        }
+        Ok(NewestImage::Remote(digest))
+    }
+
+    async fn find_or_pull(&self, image: &PinnedImage) -> Result<LocalImage, EngineError> {
+        if let Some(local) = self.engine.find_image(image).await? {
+            return Ok(local);
+        }
+        let missing = || EngineError::Missing(ImageError::missing(image).0);
+        self.pull(&image.remote_reference().ok_or_else(missing)?, &image.name).await
+    }
+
+    /// Pulls `source`, and marks the image as `name` unless the engine had it before.
+    async fn pull(&self, source: &str, name: &str) -> Result<LocalImage, EngineError> {
+        let known = self.engine.all_images().await?;
+        self.engine.pull(source, self.login(name).await.as_ref(), self.log.as_ref()).await?;
+
+        let pulled: LocalImage = self.engine.get(&format!("/images/{source}/json")).await?;
+        if known.iter().all(|known| known.id != pulled.id) {
+            self.mark(&pulled.id, name).await;
+        }
+        Ok(pulled)
+    }
+
+    async fn is_in_registry(&self, image: &PinnedImage) -> bool {
+        let Some(source) = image.remote_reference() else { return false };
+        self.engine.remote_digest(&source, self.login(&source).await.as_ref()).await.is_ok()
+    }
+
+    async fn login(&self, image: &str) -> Option<RegistryLogin> {
+        let registry = ImageName::parse(image).registry;
+        let secrets = self.api.secrets(vec![login_secret(registry)?]).await.unwrap_or_default();
+        let stored =
+            secrets.first().and_then(|(_, value)| RegistryLogin::from_secret(value, registry));
+        stored.or_else(|| RegistryLogin::of_user(registry))
+    }
+}
+
+impl ImageUser {
+    pub(super) fn is_running(&self) -> bool {
+        matches!(self.state.as_str(), "running" | "paused")
+    }
+
+    pub(super) fn label(&self, name: &str) -> Option<&str> {
+        self.labels.as_ref()?.get(name).map(String::as_str)
+    }
+}
+
+impl ImageError {
+    pub(super) fn new(cause: impl Display) -> Self {
+        Self(cause.to_string())
+    }
+
+    pub(super) fn missing(image: &PinnedImage) -> Self {
+        Self(format!(
+            "the build of {} that the stack runs is in no registry, and not on this computer; \
+             `covey agent pull` changes to a new build",
+            image.name
+        ))
+    }
+}
+
+impl From<EngineError> for ImageError {
+    fn from(error: EngineError) -> Self {
+        Self::new(error)
+    }
+}

@@ -1,0 +1,83 @@
+//! Copies of images between engines, as by `docker save` and `docker load`. No copy touches a file of
+//! the node.
+
+use std::io;
+
+use bytes::Bytes;
+use covey_types::agent::image::{PinnedImage, is_digest};
+use futures::stream;
+use http_body_util::{BodyExt as _, StreamBody};
+use hyper::{Method, Request, body::Frame, header::CONTENT_TYPE};
+use tokio::{
+    io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _},
+    time::timeout,
+};
+
+use super::{ImageError, ImageStore, local::copy_alias, pull::STALL_TIMEOUT};
+use crate::runtime::container::engine::{no_response, read};
+
+/// Size of one read from a member, in bytes.
+const CHUNK_LEN: usize = 64 << 10;
+
+impl ImageStore {
+    /// Writes an image as an archive without tags.
+    ///
+    /// # Errors
+    ///
+    /// The engine lacks the image, or either side breaks off.
+    pub async fn save(
+        &self,
+        image: &PinnedImage,
+        mut archive: impl AsyncWrite + Unpin + Send,
+    ) -> Result<(), ImageError> {
+        let local = self.engine.find_image(image).await?;
+        let local = local.ok_or_else(|| ImageError::missing(image))?;
+        let path = format!("/images/{}/get", local.id);
+
+        let mut body = self.engine.request(Method::GET, &path, None).await?.into_body();
+        while let Some(frame) = body.frame().await {
+            let Ok(bytes) = frame.map_err(no_response)?.into_data() else { continue };
+            archive.write_all(&bytes).await.map_err(ImageError::new)?;
+        }
+        archive.shutdown().await.map_err(ImageError::new)
+    }
+
+    /// Loads the archive that [`Self::save`] has written for `image`.
+    ///
+    /// # Errors
+    ///
+    /// The archive is incomplete, or the engine refuses it.
+    pub async fn load(
+        &self,
+        image: &PinnedImage,
+        archive: impl AsyncRead + Unpin + Send + 'static,
+    ) -> Result<(), ImageError> {
+        let known = self.engine.all_images().await?;
+        let request =
+            Request::post("/images/load?quiet=1").header(CONTENT_TYPE, "application/x-tar");
+        let body = StreamBody::new(Box::pin(stream::try_unfold(archive, read_frame)));
+        let report = read(self.engine.exchange(request, body).await?).await?;
+
+        let report = String::from_utf8_lossy(&report);
+        let id = loaded_id(&report).ok_or_else(|| ImageError::new(report.trim()))?;
+        if known.iter().all(|known| known.id != id) {
+            self.mark(id, &image.name).await;
+        }
+        if let Some(alias) = copy_alias(image).filter(|_| image.id.as_deref() != Some(id)) {
+            self.engine.add_tag(id, &alias).await?;
+        }
+        Ok(())
+    }
+}
+
+async fn read_frame<R: AsyncRead + Unpin>(mut archive: R) -> io::Result<Option<(Frame<Bytes>, R)>> {
+    let mut chunk = Vec::with_capacity(CHUNK_LEN);
+    let length = timeout(STALL_TIMEOUT, archive.read_buf(&mut chunk)).await??;
+    Ok((length > 0).then(|| (Frame::data(chunk.into()), archive)))
+}
+
+/// Returns the id in `Loaded image ID: sha256:…` of Docker, or `Loaded image: sha256:…` of Podman.
+fn loaded_id(report: &str) -> Option<&str> {
+    let (_, rest) = report.split_once("Loaded image")?;
+    rest.split([' ', '"', '\\']).find(|word| is_digest(word))
+}

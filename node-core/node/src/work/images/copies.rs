@@ -1,0 +1,149 @@
+//! Ways in which an image reaches this node: from its registry, or else from a member.
+
+use std::io;
+
+use covey_core::{Input, Node, records::ImageFinding};
+use covey_host::{Host, ImageStore, check_requirement};
+use covey_net::{Net, Tunnel};
+use covey_types::{
+    Name, NodeId,
+    agent::{
+        Requirement,
+        image::{PinnedImage, ServiceImages},
+    },
+    certificate::Role,
+};
+use serde::{Deserialize, Serialize};
+use tokio::sync::mpsc;
+
+use crate::base::{
+    Base,
+    requests::RequestQueue,
+    tunnel::{self, TunnelRequest},
+};
+
+/// Request for an image of an agent. The response is `true` and an archive, or `false`.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct ImageCopyRequest {
+    agent: Name,
+    image: PinnedImage,
+}
+
+impl TunnelRequest for ImageCopyRequest {
+    const NAME: &'static str = "image_copy";
+    const ROLE: Role = Role::Worker;
+}
+
+/// Parts of the node that the work on images needs; cheap to clone.
+#[derive(Clone, Debug)]
+pub(super) struct NodeImages {
+    pub(super) host: Host,
+    pub(super) requests: RequestQueue,
+    net: Net,
+    inputs: mpsc::Sender<Input>,
+}
+
+impl NodeImages {
+    pub(super) fn new(base: &Base) -> Self {
+        let Base { host, requests, net, inputs, .. } = base.clone();
+        Self { host, requests, net, inputs }
+    }
+
+    pub(super) async fn report(&self, agent: &Name, finding: ImageFinding) {
+        // Fails only once the node has stopped.
+        drop(self.inputs.send(Input::Images { name: agent.clone(), finding }).await);
+    }
+
+    /// Returns `true` if the engine answers, and has all `images`.
+    pub(super) async fn has_all(&self, images: &ServiceImages) -> bool {
+        let Ok(store) = self.host.images(None).await else { return false };
+        for image in images.values() {
+            if store.has(image).await != Ok(true) {
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Gets the `images` of an agent that the engine lacks. The error is a phrase for people.
+    pub(super) async fn fetch(&self, agent: &Name, images: &ServiceImages) -> Result<(), String> {
+        let store = self.host.images(None).await.map_err(|error| error.to_string())?;
+        for image in images.values() {
+            if store.has(image).await.map_err(|error| error.to_string())? {
+                continue;
+            }
+
+            check_room().await?;
+            if let Err(error) = store.ensure(image).await
+                && !self.copy(&store, agent, image).await
+            {
+                return Err(error.to_string());
+            }
+        }
+        Ok(())
+    }
+
+    /// Serves the request of the member `to`.
+    pub(super) async fn send(self, to: NodeId, request: ImageCopyRequest, mut tunnel: Tunnel) {
+        let image = request.image.clone();
+        let may_send = move |node: &Node| node.may_send_image(&request.agent, &request.image, to);
+        let Ok(true) = self.requests.read(may_send).await else { return };
+        let Ok(store) = self.host.images(None).await else { return };
+
+        let has_image = store.has(&image).await == Ok(true);
+        if tunnel::write(&mut tunnel, &has_image).await.is_ok()
+            && has_image
+            && let Err(error) = store.save(&image, tunnel).await
+        {
+            tracing::debug!(peer = %to, image = image.name, %error, "the image was not sent");
+        }
+    }
+
+    /// Returns `true` once a member has sent the image.
+    async fn copy(&self, store: &ImageStore, agent: &Name, image: &PinnedImage) -> bool {
+        // Only its id finds a copy again.
+        if image.id.is_none() {
+            return false;
+        }
+
+        let request = ImageCopyRequest { agent: agent.clone(), image: image.clone() };
+        for peer in self.requests.read(Node::image_sources).await.unwrap_or_default() {
+            match Box::pin(self.copy_from(store, peer, &request)).await {
+                Ok(()) => return true,
+                Err(error) => {
+                    tracing::debug!(%peer, image = image.name, %error, "no copy of the image")
+                }
+            }
+        }
+        false
+    }
+
+    async fn copy_from(
+        &self,
+        store: &ImageStore,
+        peer: NodeId,
+        request: &ImageCopyRequest,
+    ) -> io::Result<()> {
+        let mut tunnel = tunnel::open(&self.net, peer, request).await?;
+        if !tunnel::read::<bool>(&mut tunnel).await? {
+            return Err(io::ErrorKind::NotFound.into());
+        }
+        store.load(&request.image, tunnel).await.map_err(io::Error::other)
+    }
+}
+
+/// Fails if a further image would take the last room from the containers that run.
+pub(super) async fn check_room() -> Result<(), String> {
+    match Box::pin(check_requirement(&Requirement::EngineSpace)).await.unmet {
+        Some(folder) => Err(format!("the disk of {folder} is almost full")),
+        None => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn request_keeps_its_encoding() {
+        crate::base::tunnel::check_corpus::<super::ImageCopyRequest>();
+    }
+}

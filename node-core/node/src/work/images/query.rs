@@ -1,0 +1,128 @@
+//! Requests about the images of an agent, to the node that runs it.
+
+use std::time::Duration;
+
+use covey_core::Node;
+use covey_types::{
+    Name, NodeId,
+    agent::{AgentSpec, Runtime, image::ServiceImages},
+    certificate::Role,
+};
+use serde::{Deserialize, Serialize};
+
+use super::{
+    copies::{NodeImages, check_room},
+    upkeep,
+};
+use crate::{
+    base::requests::RequestQueue,
+    rpc::{NodeRpc, PeerQuery},
+};
+
+/// Query about the images of an agent or a replica.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct ImageQuery {
+    agent: Name,
+    action: ImageAction,
+}
+
+/// Work that an [`ImageQuery`] asks for.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum ImageAction {
+    /// Responds with the pins of the images that run.
+    Pin,
+    /// Looks for newer images, and publishes the result.
+    Check,
+    /// Pulls the newest images of these services, and responds with those that differ.
+    Pull(Vec<String>),
+    /// Gets the images of the version with this number.
+    Fetch(u32),
+}
+
+impl PeerQuery for ImageQuery {
+    const NAME: &'static str = "images";
+    const ROLE: Role = Role::Operator;
+    /// Enough for some gigabytes on a home connection.
+    const TIMEOUT: Duration = Duration::from_mins(30);
+    type Response = Result<ServiceImages, String>;
+}
+
+/// Asks the node that runs the agent `name`, or would start it. The error is a phrase for people.
+pub(crate) async fn ask_host(
+    requests: &RequestQueue,
+    rpc: &NodeRpc,
+    name: &Name,
+    action: ImageAction,
+) -> Result<ServiceImages, String> {
+    let name = name.clone();
+    let find_host = move |node: &Node| {
+        let spec = node.spec(&name)?;
+        node.running_instance(spec).or_else(|| {
+            let agent = node.agent(&spec.instances().next()?)?;
+            Some((agent.id, agent.node.or(agent.pin).unwrap_or(agent.owner)))
+        })
+    };
+    let host = requests.read(find_host).await.map_err(|error| error.to_string())?;
+    let (agent, host) = host.ok_or("the agent was removed")?;
+
+    let response = rpc.query(host, &ImageQuery { agent, action }).await;
+    response.ok_or("the agent's computer did not answer")?
+}
+
+/// Answers a query; refuses it unless this node would run the agent for the member `from`.
+pub(super) async fn answer(
+    images: NodeImages,
+    from: NodeId,
+    query: ImageQuery,
+) -> Option<Result<ServiceImages, String>> {
+    let name = query.agent.clone();
+    let version = if let ImageAction::Fetch(number) = query.action { Some(number) } else { None };
+    let read_spec = move |node: &Node| {
+        let present = node.spec_to_check(&name, from)?;
+        let Some(number) = version else { return Some(present) };
+        node.spec_version(&name, number).map(|spec| AgentSpec::clone(spec))
+    };
+
+    let spec = images.requests.read(read_spec).await.ok()??;
+    Some(Box::pin(execute(&images, &spec, query)).await)
+}
+
+async fn execute(
+    images: &NodeImages,
+    spec: &AgentSpec,
+    query: ImageQuery,
+) -> Result<ServiceImages, String> {
+    let mut pins = ServiceImages::new();
+    let Runtime::Project(project) = &spec.runtime else { return Ok(pins) };
+    let store = images.host.images(Some(&query.agent)).await.map_err(|error| error.to_string())?;
+    let mut present = spec.runtime.images();
+
+    match query.action {
+        ImageAction::Pin => {
+            pins = store.running(&query.agent, project).await.map_err(|error| error.to_string())?;
+        }
+        ImageAction::Check => upkeep::check(images, &store, &spec.name, present).await,
+        ImageAction::Fetch(_) => images.fetch(&spec.name, &present).await?,
+        ImageAction::Pull(services) => {
+            present.retain(|service, image| services.contains(service) && image.has_tag());
+            for (service, image) in present {
+                check_room().await?;
+                let newer = store.pull_newer(&image).await.map_err(|error| error.to_string())?;
+                pins.extend(newer.map(|pin| (service, pin)));
+            }
+            // A new digest may have changed only the images of other architectures.
+            if pins.is_empty() {
+                upkeep::check(images, &store, &spec.name, spec.runtime.images()).await;
+            }
+        }
+    }
+    Ok(pins)
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn query_keeps_its_encoding() {
+        crate::rpc::check_corpus::<super::ImageQuery>();
+    }
+}

@@ -1,0 +1,126 @@
+//! Changes that a node makes to specifications by itself: first pins, and updates at night.
+
+use std::{collections::BTreeMap, ops::Range, time::Duration};
+
+use chrono::{DateTime, Timelike as _};
+use chrono_tz::Tz;
+use covey_core::{Command, Node, node::SpecVersionState};
+use covey_os::clock;
+use covey_types::{
+    Name, NodeId, Wall,
+    agent::{AgentSpec, image::ServiceImages},
+};
+
+use super::{ImageAction, RETRY_INTERVAL, ROUND_INTERVAL, ask_host, upkeep::has_passed};
+use crate::{
+    base::{Base, ticks::Ticks},
+    rpc::NodeRpc,
+};
+
+/// Local hours in which an automatic update begins. No change to summer time skips both.
+const NIGHT_HOURS: Range<u32> = 3..5;
+/// Time until the pull of an automatic update is repeated: four attempts in a night.
+const ATTEMPT_INTERVAL: Duration = Duration::from_mins(30);
+
+/// Adds the missing pins to the agents of this node's user, until the node stops.
+pub(super) async fn pin_images(base: Base, rpc: NodeRpc) {
+    let Base { id: me, requests, inputs, .. } = base;
+    // Versions whose host had no pins, as for a single container with a local image.
+    let mut without_pins: BTreeMap<(Name, Wall), Wall> = BTreeMap::new();
+    let mut ticks = Ticks::new(ROUND_INTERVAL, &inputs);
+    while ticks.next().await {
+        let Ok(mut versions) = requests.read(move |node| unpinned(node, me)).await else { return };
+        without_pins.retain(|_, asked| !has_passed(*asked, RETRY_INTERVAL));
+        versions.retain(|version| !without_pins.contains_key(version));
+
+        for (name, written) in versions {
+            let Ok(images) = ask_host(&requests, &rpc, &name, ImageAction::Pin).await else {
+                continue;
+            };
+            if images.values().any(|image| image.id.is_none()) {
+                without_pins.insert((name.clone(), written), clock::wall());
+            }
+            if let Err(error) = requests.command(me, Command::FixImages { name, images }).await {
+                tracing::debug!(%error, "pins of images are not recorded");
+            }
+        }
+    }
+}
+
+/// Returns the running agents of `me` with an image without a pin, and the times of their versions.
+fn unpinned(node: &Node, me: NodeId) -> Vec<(Name, Wall)> {
+    let version = |spec: &AgentSpec| {
+        spec.runtime.images().values().find(|image| image.id.is_none())?;
+        node.running_instance(spec)?;
+        let latest = node.spec_versions(&spec.name).into_iter().next()?;
+        let is_own = latest.author == me && latest.state == SpecVersionState::Current;
+        is_own.then(|| (spec.name.clone(), latest.at))
+    };
+    node.specs().filter_map(|spec| version(spec)).collect()
+}
+
+/// Installs the automatic updates that are due, one at a time, until the node stops.
+pub(super) async fn update_at_night(base: Base, rpc: NodeRpc) {
+    let mut attempts: BTreeMap<Name, Wall> = BTreeMap::new();
+    let mut ticks = Ticks::new(ROUND_INTERVAL, &base.inputs);
+    while ticks.next().await {
+        let Ok(mut due) = base.requests.read(Node::automatic_updates).await else { return };
+        attempts.retain(|_, at| !has_passed(*at, ATTEMPT_INTERVAL));
+        due.retain(|name, _| !attempts.contains_key(name));
+        let next = due.pop_first().filter(|_| is_night(clock::wall(), local_zone()));
+        let Some((name, services)) = next else { continue };
+
+        attempts.insert(name.clone(), clock::wall());
+        if let Err(error) = update(&base, &rpc, name.clone(), services).await {
+            tracing::warn!(agent = %name, %error, "the automatic update has not begun");
+        }
+    }
+}
+
+async fn update(
+    base: &Base,
+    rpc: &NodeRpc,
+    name: Name,
+    services: Vec<String>,
+) -> Result<(), String> {
+    let pins = ask_host(&base.requests, rpc, &name, ImageAction::Pull(services)).await?;
+    let spec = base.requests.read(move |node| updated_spec(node, &name, pins)).await;
+    let Ok(Some(spec)) = spec else { return Ok(()) };
+
+    let command = Command::UpdateAgent { spec: Box::new(spec) };
+    base.requests.command(base.id, command).await.map(drop).map_err(|error| error.to_string())
+}
+
+/// Returns the specification with `pins`, if the update is still wanted after the minutes of a pull.
+fn updated_spec(node: &Node, name: &Name, mut pins: ServiceImages) -> Option<AgentSpec> {
+    let present = node.spec(name).filter(|_| node.automatic_updates().contains_key(name))?;
+    pins.retain(|service, pin| {
+        pin.hash().is_some_and(|hash| !node.skips_image(present, service, hash))
+    });
+
+    let mut spec = AgentSpec::clone(present);
+    spec.runtime.set_pins(&pins);
+    (spec != **present).then_some(spec)
+}
+
+fn local_zone() -> Tz {
+    let stated = std::env::var("TZ").ok().and_then(|zone| zone.parse().ok());
+    stated.or_else(|| iana_time_zone::get_timezone().ok()?.parse().ok()).unwrap_or(Tz::UTC)
+}
+
+fn is_night(now: Wall, zone: Tz) -> bool {
+    let time = i64::try_from(now.0).ok().and_then(DateTime::from_timestamp_millis);
+    time.is_some_and(|time| NIGHT_HOURS.contains(&time.with_timezone(&zone).hour()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn night_is_that_of_the_local_zone() {
+        let hours = (0..24).filter(|hour| is_night(Wall(hour * 3_600_000), Tz::Asia__Tokyo));
+
+        assert_eq!(Vec::from_iter(hours), [18, 19]);
+    }
+}

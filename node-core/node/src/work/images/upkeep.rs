@@ -1,0 +1,158 @@
+//! Recurring work on the engine of this node: missing images, newer images, and unused ones.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use covey_core::{
+    Node,
+    node::WatchedImages,
+    records::{ImageCheck, ImageFinding, ImagePresence},
+};
+use covey_host::ImageStore;
+use covey_os::clock;
+use covey_types::{Name, Wall, agent::image::ServiceImages, event::Excerpt};
+use tokio::time::Instant;
+
+use super::{RETRY_INTERVAL, ROUND_INTERVAL, copies::NodeImages};
+use crate::base::{Base, ticks::Ticks};
+
+/// Time for which an image that a person has removed still counts as present.
+const PRESENCE_INTERVAL: Duration = Duration::from_mins(1);
+/// Longest delay after a failed fetch: four requests an hour.
+const MAX_FETCH_DELAY: Duration = Duration::from_mins(15);
+/// Interval of the looks for newer images.
+const CHECK_INTERVAL: Duration = Duration::from_hours(24);
+/// Interval of the removals. It exceeds the longest pull, whose images no version names yet.
+const REMOVAL_INTERVAL: Duration = Duration::from_hours(1);
+
+/// Next look at the images of an agent.
+struct NextLook {
+    at: Instant,
+    /// Number of fetches that have failed in a row.
+    failures: u32,
+}
+
+/// Keeps the watched images in the engine, and reports their presence, until the node stops.
+pub(super) async fn keep_present(base: Base, node: NodeImages) {
+    let mut looks: BTreeMap<Name, NextLook> = BTreeMap::new();
+    let mut ticks = Ticks::new(ROUND_INTERVAL, &base.inputs);
+    while ticks.next().await {
+        let Ok(mut watched) = base.requests.read(Node::watched_images).await else { return };
+        let is_dropped = |name: &&Name| watched.iter().all(|each| each.agent != **name);
+        let dropped: Vec<Name> = looks.keys().filter(is_dropped).cloned().collect();
+        for agent in dropped {
+            looks.remove(&agent);
+            node.report(&agent, ImageFinding::Unwatched).await;
+        }
+
+        watched.retain(|each| {
+            each.report.presence == ImagePresence::Pending
+                || looks.get(&each.agent).is_none_or(|look| look.at <= Instant::now())
+        });
+        for WatchedImages { agent, images, report, .. } in watched {
+            if report.presence == ImagePresence::Present && !node.has_all(&images).await {
+                let finding = ImageFinding::Presence(images.clone(), ImagePresence::Pending);
+                node.report(&agent, finding).await;
+            }
+
+            let (presence, failures) = match Box::pin(node.fetch(&agent, &images)).await {
+                Ok(()) => (ImagePresence::Present, 0),
+                Err(reason) => {
+                    let failures = looks.get(&agent).map_or(0, |look| look.failures);
+                    (ImagePresence::Missing(Excerpt::new(&reason)), failures.saturating_add(1))
+                }
+            };
+            node.report(&agent, ImageFinding::Presence(images, presence)).await;
+            looks.insert(agent, NextLook::after(failures));
+        }
+    }
+}
+
+impl NextLook {
+    fn after(failures: u32) -> Self {
+        let backoff = ROUND_INTERVAL.saturating_mul(2_u32.saturating_pow(failures));
+        let delay = if failures == 0 { PRESENCE_INTERVAL } else { backoff.min(MAX_FETCH_DELAY) };
+        Self { at: Instant::now() + delay, failures }
+    }
+}
+
+/// Looks for newer images of the projects that run here, until the node stops.
+pub(super) async fn check_daily(base: Base, node: NodeImages) {
+    let mut ticks = Ticks::new(ROUND_INTERVAL, &base.inputs);
+    while ticks.next().await {
+        let Ok(watched) = base.requests.read(Node::watched_images).await else { return };
+        for WatchedImages { agent, images, checks_updates, report } in watched {
+            let is_due = report.check.is_none_or(|check| {
+                has_passed(
+                    check.at,
+                    if check.error.is_some() { RETRY_INTERVAL } else { CHECK_INTERVAL },
+                )
+            });
+            if checks_updates
+                && is_due
+                && let Ok(store) = base.host.images(None).await
+            {
+                Box::pin(check(&node, &store, &agent, images)).await;
+            }
+        }
+    }
+}
+
+/// Looks for newer `images` of an agent, and reports the result.
+pub(super) async fn check(
+    node: &NodeImages,
+    store: &ImageStore,
+    agent: &Name,
+    images: ServiceImages,
+) {
+    let mut check = ImageCheck {
+        at: clock::wall(),
+        newer: BTreeMap::new(),
+        unchecked: Vec::new(),
+        error: None,
+    };
+    for (service, image) in &images {
+        if !image.has_tag() {
+            continue;
+        }
+        match store.newer(image).await {
+            Ok(hash) => check.newer.extend(hash.map(|hash| (service.clone(), hash))),
+            Err(error) => {
+                check.unchecked.push(service.clone());
+                check.error.get_or_insert_with(|| Excerpt::new(&error.to_string()));
+            }
+        }
+    }
+    node.report(agent, ImageFinding::Check(images, check)).await;
+}
+
+/// Removes the images of this node that two looks in a row find unused, until the node stops.
+pub(super) async fn remove_unused(base: Base) {
+    let mut unused_before = BTreeSet::new();
+    let mut last_look = clock::wall();
+    let mut ticks = Ticks::new(ROUND_INTERVAL, &base.inputs);
+    while ticks.next().await {
+        if !has_passed(last_look, REMOVAL_INTERVAL) {
+            continue;
+        }
+        last_look = clock::wall();
+
+        let Ok(kept) = base.requests.read(Node::kept_images).await else { return };
+        let Ok(store) = base.host.images(None).await else { continue };
+        let unused = store.unused(&kept).await.unwrap_or_default();
+        for id in &unused & &unused_before {
+            match store.remove(&id).await {
+                Ok(()) => tracing::info!(image = id, "removed an unused image"),
+                Err(error) => tracing::debug!(image = id, %error, "an unused image stays"),
+            }
+        }
+        unused_before = unused;
+    }
+}
+
+/// Returns `true` once the wall clock, which also counts a sleep, is `span` away from `then`.
+pub(super) fn has_passed(then: Wall, span: Duration) -> bool {
+    Duration::from_millis(clock::wall().0.abs_diff(then.0)) >= span
+}

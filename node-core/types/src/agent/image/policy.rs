@@ -1,0 +1,60 @@
+//! Handling of the new images of a project.
+
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use crate::agent::{AgentSpec, Runtime, UnprotectedPlace};
+
+/// Reaction to a new image under the tag of a service.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum UpdateMode {
+    /// No registry is asked.
+    Off,
+    /// A notice names the new images.
+    #[default]
+    Notify,
+    /// New images are installed at night.
+    Automatic,
+}
+
+/// Choice of a person about the new images of a project.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(default)]
+pub struct UpdatePolicy {
+    pub mode: UpdateMode,
+    /// Paths, volumes and excluded files that an automatic update may change, although no rollback
+    /// restores them.
+    pub without_rollback: Vec<String>,
+}
+
+impl UnprotectedPlace {
+    /// Returns the path, name or pattern, as in [`UpdatePolicy::without_rollback`].
+    #[must_use]
+    pub fn name(&self) -> &str {
+        let (Self::Path(name) | Self::Volume(name) | Self::Excluded(name) | Self::Link(name)) =
+            self;
+        name
+    }
+}
+
+impl AgentSpec {
+    /// Returns the reaction to new images; `Off` for an agent without images.
+    #[must_use]
+    pub fn update_mode(&self) -> UpdateMode {
+        let Runtime::Project(project) = &self.runtime else { return UpdateMode::Off };
+        project.updates.as_ref().map(|policy| policy.mode).unwrap_or_default()
+    }
+
+    /// Returns the places that rule out an automatic update: no rollback restores them, and no person
+    /// has accepted that.
+    #[must_use]
+    pub fn update_obstacles(&self) -> Vec<UnprotectedPlace> {
+        let Runtime::Project(project) = &self.runtime else { return Vec::new() };
+        let accepted = || project.updates.iter().flat_map(|policy| &policy.without_rollback);
+
+        let mut places = self.unprotected_places();
+        places.retain(|place| accepted().all(|name| name != place.name()));
+        places
+    }
+}
