@@ -16,6 +16,7 @@
   import { agentHref, route, setQuery } from "$lib/state/route.svelte";
   import { secrets } from "$lib/state/secrets.svelte";
 
+  import RegistryLogin from "./RegistryLogin.svelte";
   import SetSecret from "./SetSecret.svelte";
   import ShareSecret from "./ShareSecret.svelte";
 
@@ -37,17 +38,21 @@
   }
 
   const isForNotifications = (name: string) => /^alerts\.(?:notify|smtp)\//u.test(name);
+  const isLogin = (name: string) => name.startsWith("registry/LOGIN_");
 
-  const removal = (name: string, agents: readonly string[]) =>
-    isForNotifications(name)
-      ? "The value is deleted on all computers. Notifications that still use it fail."
-      : agents.length === 0
-        ? "The value is deleted on all computers. No agent uses it."
-        : `The value is deleted on all computers. ${joinList(agents).join("")} cannot start again without it.`;
+  function effectOfRemoval(name: string, agents: readonly string[]): string {
+    if (isForNotifications(name)) return "Notifications that still use it fail.";
+    if (isLogin(name)) return "Private images of this registry get no more updates.";
+    if (agents.length === 0) return "No agent uses it.";
+    return `${joinList(agents).join("")} cannot start again without it.`;
+  }
 </script>
 
 <Section title="Secrets" card>
   {#snippet tools()}
+    <Button small reason={operatorReason()} onclick={() => setQuery({ do: "login" })}>
+      Add a registry login
+    </Button>
     <Button small reason={operatorReason()} onclick={() => (isAdding = true)}>
       <Plus aria-hidden="true" />Add a secret
     </Button>
@@ -67,6 +72,8 @@
           <p class="quiet">
             {#if isForNotifications(name)}
               Made for notifications
+            {:else if isLogin(name)}
+              Login for private images
             {:else if agents.length === 0}
               No agent uses it
             {:else}
@@ -87,7 +94,11 @@
           <Button small reason={changeReason(secret)} onclick={() => (shared = secret)}
             >Readers</Button
           >
-          <Button small reason={changeReason(secret)} onclick={() => setQuery({ secret: name })}>
+          <Button
+            small
+            reason={changeReason(secret)}
+            onclick={() => setQuery(isLogin(name) ? { do: "login" } : { secret: name })}
+          >
             Change
           </Button>
           <Confirm
@@ -99,7 +110,7 @@
           >
           <Confirm
             action="Remove {name}"
-            sentence={removal(name, agents)}
+            sentence="The value is deleted on all computers. {effectOfRemoval(name, agents)}"
             reason={changeReason(secret)}
             line={commandLineOf("secret.remove", name)}
             onconfirm={() => secrets.remove(name)}>Remove</Confirm
@@ -114,6 +125,8 @@
 
 {#if chosen !== undefined}
   {#key chosen}<SetSecret name={chosen} onclose={() => setQuery({ secret: null })} />{/key}
+{:else if route().query["do"] === "login"}
+  <RegistryLogin onclose={() => setQuery({ do: null })} />
 {:else if shared}
   <ShareSecret secret={shared} onclose={() => (shared = undefined)} />
 {:else if isAdding}
