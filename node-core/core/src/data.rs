@@ -17,8 +17,13 @@
 //!   it, and a folder only once another member stores its version or a descendant.
 //! - **D5 Silence is not consent.** A restarted holder that has not heard from its standby yields to
 //!   a successor during its first hour.
+//! - **D6 Originals first.** A stack with original folders starts on another node only from a
+//!   snapshot.
+//! - **D7 Edits wait for a person.** Changes to the original folders of a stack that is known to have
+//!   continued elsewhere neither displace it nor are overwritten, unless its crashed instance made them.
 //!
-//! `tests/simulation/year.rs` and `tests/simulation/lineage.rs` check them.
+//! `tests/simulation/year.rs`, `tests/simulation/lineage.rs` and `tests/simulation/originals.rs`
+//! check them.
 //!
 //! # Not here
 //!

@@ -21,7 +21,7 @@ impl DataService {
     ///
     /// # Errors
     ///
-    /// [`DataError::NotWaiting`].
+    /// [`DataError::NotWaiting`], [`DataError::NoCopy`].
     pub fn accept_loss(
         &mut self,
         actor: NodeId,
@@ -34,6 +34,10 @@ impl DataService {
         else {
             return Err(DataError::NotWaiting { name });
         };
+
+        if lineage.needs_originals() {
+            return Err(DataError::NoCopy { name });
+        }
 
         // No holder is known of first files whose record has never arrived.
         let origin = Holder { set: version.set, node, term: 0, round: 0, state: HolderState::Open };

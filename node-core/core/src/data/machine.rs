@@ -1,6 +1,7 @@
 //! State machine of the data service: reconciles the catalogs of this node with those of the members.
 
 mod copies;
+mod originals;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -34,7 +35,7 @@ use crate::{
     records::{NodeRecord, NodeRecordKey, SharedKey},
     supervision::{
         DataGate, DesiredState, Lineage, LocalView, Supervision, Update, data_record,
-        desired_state, is_data_final, needs_restart, open_order, placement::PlacementCandidate,
+        desired_state, holder_loss, is_data_final, lease_hold, needs_restart, open_order, placement::PlacementCandidate,
         status_of, stored_agent, versions_of,
     },
 };
@@ -188,7 +189,11 @@ impl DataService {
         let lineage = Lineage::of(name, view);
         let desired =
             desired_state(view.gossip, name).filter(|desired| !needs_restart(spec, desired.spec));
-        let Some((mut start, desired)) = lineage.start_on(self.me).zip(desired) else {
+        // The containers of a stack may still run, after a restart of this node or in an update.
+        let is_continued = spec.outlives_node() && lineage.gate() == DataGate::Closing(self.me);
+        let start =
+            if is_continued { lineage.continuation_on(self.me) } else { lineage.start_on(self.me) };
+        let Some((mut start, desired)) = start.zip(desired) else {
             return out.internal_event(released);
         };
         if let Some(update) = Update::of(view.gossip, &desired.spec.name) {
@@ -198,7 +203,7 @@ impl DataService {
                 return out.internal_event(released);
             }
             // The folder has changes that are in no snapshot, so a trial could not be undone.
-            if start.trial.is_some() && lineage.gate() != DataGate::Open {
+            if start.trial.is_some() && lineage.gate() != DataGate::Open && !is_continued {
                 update
                     .verdict(name, "not started, because snapshots of its data fail")
                     .publish(out);
@@ -212,6 +217,10 @@ impl DataService {
             {
                 start.snapshot = None;
                 start.undoes_trial = true;
+            }
+            // An undo needs the last snapshot, for which all services stop.
+            if is_continued && start.undoes_trial {
+                return out.internal_event(released);
             }
         }
         adopt_written_files(&mut start, &desired, view);
@@ -370,7 +379,8 @@ impl DataService {
         let desired = desired_state(view.gossip, name).filter(|desired| desired.intent.run);
         let folder = desired.as_ref().and_then(|desired| desired.spec.data.as_ref());
         if let (DataGate::Awaits(holder), Some(folder)) = (lineage.gate(), folder) {
-            let is_wait_overdue = match view.membership.loss(view.now, holder) {
+            let loss = desired.as_ref().and_then(|desired| holder_loss(view, desired, holder));
+            let is_wait_overdue = match loss {
                 Some(Loss::Announced) => has_lasted(local.waiting_since, Self::TAKEOVER_GRACE),
                 Some(Loss::Seen { silent_for }) => {
                     silent_for >= takeover_wait(folder) + Self::TAKEOVER_GRACE
@@ -445,7 +455,8 @@ impl Evaluation<'_> {
             local.holder = Some(restate(holder, HolderState::Released(last.clone())));
         } else if let Some(since) = local.waiting_since
             && (is_sweeping || !matches!(holder.state, HolderState::Lost(_)))
-            && let Some(loss) = membership.loss(now, holder.node)
+            && lease_hold(self.view, desired, holder.node).is_none()
+            && let Some(loss) = holder_loss(self.view, desired, holder.node)
         {
             let evidence =
                 LossEvidence { loss, waited: now.at.since(since), is_informed: self.is_informed };
@@ -475,6 +486,7 @@ impl Evaluation<'_> {
         }
         if let Some(folder) =
             catalog.folder.as_ref().filter(|folder| !is_in_use && folder.is_open())
+            && !self.awaits_successor(&catalog, supervision)
         {
             operations.push(DataOperation::Close(folder.holder.clone()));
         }
@@ -483,6 +495,7 @@ impl Evaluation<'_> {
         operations.extend(self.confirm_folder(local));
         let keeps_head = self.fetch_as_keeper(local, out);
         if supervision.is_settled() {
+            operations.extend(self.settle_edits(&catalog, out));
             let spare = spare_folder(self.me, &catalog, &self.lineage).filter(|_| !is_in_use);
             operations.extend(spare.cloned().map(DataOperation::Retire));
             let obsolete_ids = obsolete_snapshots(

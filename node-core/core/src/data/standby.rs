@@ -67,13 +67,20 @@ pub(super) fn keepers(
 
 /// Returns the version of the closed folder of `me` if the folder is no longer needed (D4): a person
 /// discarded it, or the agent runs elsewhere and another member stores the version or a descendant.
+/// The original folders of a stack are needed until a person removes the stack.
 pub(super) fn spare_folder<'c>(
     me: NodeId,
     catalog: &'c Catalog,
     lineage: &Lineage<'_>,
 ) -> Option<&'c Version> {
-    let folder = catalog.folder.as_ref().filter(|folder| !folder.is_open())?;
+    // Original folders that a person has deleted never get their last snapshot.
+    let folder = catalog.folder.as_ref();
+    let folder = folder.filter(|it| !it.is_open() || it.is_behind && catalog.has_originals)?;
     let version = &folder.version;
+    if catalog.has_originals {
+        return lineage.is_removed(version).then_some(version);
+    }
+
     let is_replaced = !lineage.is_current(version)
         || lineage
             .holder()

@@ -139,7 +139,7 @@ pub(super) fn is_only_on(lineage: &Lineage<'_>, node: NodeId) -> bool {
     if open_folder.is_some() && !record.current.as_ref().is_some_and(is_elsewhere) {
         return true;
     }
-    let tips = record.tips.iter().map(|tip| &tip.version);
+    let tips = record.tips.iter().map(|tip| &tip.version).filter(|tip| !lineage.is_discarded(tip));
     tips.filter(|tip| {
         lineage.is_current(tip) && open_folder.is_none_or(|folder| folder.version != **tip)
     })

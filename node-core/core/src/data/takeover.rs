@@ -32,7 +32,7 @@ pub(super) fn verdict(
     evidence: LossEvidence,
     view: LocalView<'_>,
 ) -> Option<HolderState> {
-    let holder = lineage.holder()?;
+    let holder = lineage.holder().filter(|_| !lineage.needs_originals())?;
     let folder = desired.spec.data.as_ref()?;
     let is_unattended = folder.unattended && evidence.waited >= Membership::RETURN_TIME;
     if is_unattended || desired.spec.class == PartitionClass::AnyPartition {

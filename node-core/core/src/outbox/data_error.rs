@@ -11,6 +11,9 @@ pub enum DataError {
     /// The agent's data is reachable: there is no loss to accept.
     #[error("{name} does not wait for a computer with its data")]
     NotWaiting { name: Name },
+    /// No reachable member has a snapshot of a stack's original folders: start their computer.
+    #[error("no reachable computer has a copy of the folders of {name}, so it cannot start")]
+    NoCopy { name: Name },
     /// The snapshot cannot be discarded: choose a conflict, or the last snapshot of a removed
     /// agent, on a reachable member.
     #[error("{id} is neither a conflict of {name} nor the data of a removed agent")]

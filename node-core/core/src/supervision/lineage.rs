@@ -1,6 +1,8 @@
 //! Lineage of an agent's data across the members: the snapshot with which the agent continues, and
 //! the preconditions of a start.
 
+mod originals;
+
 use covey_types::{
     agent::{AgentSpec, DataSetId, DataSnapshot, DataStart, Holder, HolderState, Version},
     ids::{Name, NodeId},
@@ -34,6 +36,8 @@ pub struct Lineage<'a> {
     replacing: Option<NodeId>,
     /// Member with the first files of the data set, while no record shows them.
     origin: Option<NodeId>,
+    /// See [`AgentSpec::home_of_data`].
+    original_node: Option<NodeId>,
 }
 
 /// Precondition of the start of an agent with data.
@@ -75,6 +79,7 @@ impl<'a> Lineage<'a> {
             tips: Vec::new(),
             head: None,
             replacing: None,
+            original_node: desired.as_ref().and_then(|desired| desired.spec.home_of_data()),
             origin: desired.filter(|_| holder.is_none()).and_then(|desired| origin(&desired, view)),
         };
         lineage.tips = lineage.maximal_tips();
@@ -220,7 +225,8 @@ impl<'a> Lineage<'a> {
     /// Returns the latest version on a present member that contains `ancestor`.
     #[must_use]
     pub fn latest_from(&self, ancestor: &Version) -> Option<Version> {
-        let tips = self.head.into_iter().chain(self.conflicts());
+        let sides = self.conflicts().filter(|side| side.precedence.edits.is_none());
+        let tips = self.head.into_iter().chain(sides);
         let descendant = tips.map(|tip| &tip.version).find(|tip| tip.descends_from(ancestor));
         descendant.or(ancestor.is_empty().then_some(ancestor)).cloned()
     }
@@ -290,7 +296,7 @@ impl<'a> Lineage<'a> {
     #[must_use]
     pub fn start_on(&self, me: NodeId) -> Option<DataStart> {
         match self.gate() {
-            DataGate::Open => self.start(),
+            DataGate::Open => self.start().filter(|_| self.originals_exclusion(me).is_none()),
             DataGate::Only(node) if node == me => {
                 let record = self.record(me)?;
                 let version = &record.folder.as_ref()?.version;
@@ -298,6 +304,17 @@ impl<'a> Lineage<'a> {
             }
             DataGate::Only(_) | DataGate::Closing(_) | DataGate::Awaits(_) => None,
         }
+    }
+
+    /// Returns the data with which an instance on `me` continues in the open folder of its
+    /// predecessor; `None` if the folder has to be closed first.
+    pub(crate) fn continuation_on(&self, me: NodeId) -> Option<DataStart> {
+        let record = self.record(me)?;
+        let folder = record.folder.as_ref().filter(|folder| folder.is_open())?;
+        if self.is_being_replaced() || self.is_displaced(me) || self.holder?.node != me {
+            return None;
+        }
+        self.start_from(record.tips.iter().find(|tip| tip.version == folder.version))
     }
 
     fn start_from(&self, snapshot: Option<&DataSnapshot>) -> Option<DataStart> {

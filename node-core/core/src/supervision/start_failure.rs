@@ -55,15 +55,20 @@ pub fn exclusions_of(
     violations
 }
 
-/// Returns the [`Lineage::system_exclusion`] of an agent with a data folder.
+/// Returns the reason why the data of an agent, or a network that it shares, keeps it off `candidate`.
 pub(super) fn data_exclusion(
     view: LocalView<'_>,
     name: &Name,
     spec: &AgentSpec,
     candidate: &PlacementCandidate<'_>,
 ) -> Option<Exclusion> {
+    if let Some(exclusion) = super::shared_networks::exclusion(view.gossip, spec, candidate.node) {
+        return Some(exclusion);
+    }
+
     spec.data.as_ref()?;
-    Lineage::of(name, view).system_exclusion(spec, candidate)
+    let lineage = Lineage::of(name, view);
+    lineage.system_exclusion(spec, candidate).or_else(|| lineage.originals_exclusion(candidate.node))
 }
 
 impl<'a> DecisionInputs<'a> {

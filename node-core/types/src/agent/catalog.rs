@@ -1,5 +1,6 @@
 //! Catalog of one agent's data on one node: snapshots, the folder, and the last known holder.
 
+mod edits;
 mod recovery;
 mod same_version;
 #[cfg(test)]
@@ -14,7 +15,10 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-pub use self::way_back::BeforeUpdate;
+pub use self::{
+    edits::{CrashWindow, OutsideEdits},
+    way_back::BeforeUpdate,
+};
 use crate::{
     DurationExt as _,
     agent::{
@@ -44,6 +48,9 @@ pub struct Catalog {
     /// Patterns of the excluded files that were set aside on this node, and still are.
     #[serde(default)]
     pub stashed: BTreeSet<String>,
+    /// `true` if parts of the folder are the original folders or volumes of a stack.
+    #[serde(default)]
+    pub has_originals: bool,
     /// Latest change that this node made since its start.
     last_change: Option<Change>,
     /// [`Capture::boot_time`] of that change.
@@ -93,6 +100,9 @@ pub struct FolderState {
     /// Snapshot of `version` from which the files descend.
     #[serde(default)]
     pub amendment: Amendment,
+    /// `true` if the folder has [`OutsideEdits`] about which no person has decided.
+    #[serde(default)]
+    pub has_edits: bool,
 }
 
 impl FolderState {
@@ -103,6 +113,7 @@ impl FolderState {
             is_behind: false,
             confirmation: Confirmation::Confirmed,
             amendment: Amendment::default(),
+            has_edits: false,
         }
     }
 

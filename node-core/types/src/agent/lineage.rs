@@ -278,7 +278,8 @@ impl DataSnapshot {
     /// Returns the trees that a node needs to store the snapshot.
     pub fn trees(&self) -> impl Iterator<Item = ContentId> + use<> {
         let before = self.trial.and_then(|trial| trial.before);
-        before.into_iter().chain([self.files]).map(|files| files.content)
+        let unedited = self.precedence.edits.map(|edits| edits.before);
+        before.into_iter().chain(unedited).chain([self.files]).map(|files| files.content)
     }
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::agent::{Change, DataSnapshot, SnapshotCause};
+use crate::agent::{Change, DataSnapshot, OutsideEdits, SnapshotCause};
 
 /// Certainty of a holder that no successor has worked while its node was off.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -44,6 +44,9 @@ pub struct SideRecord {
     /// Latest change that was not [incidental](super::Capture::is_incidental).
     #[serde(default)]
     pub worked: Option<Change>,
+    /// Set if the changes were made in original folders, after the agent had continued without them.
+    #[serde(default)]
+    pub edits: Option<OutsideEdits>,
 }
 
 impl SideRecord {
@@ -62,14 +65,15 @@ impl SideRecord {
         overruled.retain(|change| !conflicts.contains(change));
         overruled.extend(conflicts);
         overruled.drain(..overruled.len().saturating_sub(Self::OVERRULED_CAPACITY));
-        Self { is_provisional: false, established, overruled, worked: work.or(worked) }
+        Self { is_provisional: false, established, overruled, worked: work.or(worked), edits: None }
     }
 }
 
 impl DataSnapshot {
     /// Returns `true` if an agent continues from this snapshot rather than from `other`.
     ///
-    /// The first of these properties that only one side has decides:
+    /// [`OutsideEdits`] always yield. Otherwise the first of these properties that only one side has
+    /// decides:
     /// 1. It has changes that the other side lacks.
     /// 2. It has set the other side aside before.
     /// 3. It has worked since the fork, and the other side has only incidental changes.
@@ -105,6 +109,7 @@ impl DataSnapshot {
         let is_last_seconds = self.cause == SnapshotCause::Crashed && work == 1;
 
         let properties = [
+            self.precedence.edits.is_none(),
             is_since_fork(self.change),
             self.overrules(other),
             self.has_worked_beyond(other) && !is_last_seconds && !other.has_worked_beyond(self),

@@ -17,7 +17,13 @@ use crate::{
 impl Node {
     /// Returns the problems of all data.
     pub(super) fn data_problems(&self, nodes: &[NodeView]) -> Vec<ProblemView> {
-        let problems_of = |(name, status): (Name, DataStatus)| {
+        let problems_of = |(name, mut status): (Name, DataStatus)| {
+            let originals = self.originals_problem(&name, nodes);
+            if originals.is_some() {
+                let reported = Lineage::of(&name, self.local_view()).undecided_originals();
+                status.conflicts.retain(|conflict| Some(&conflict.snapshot) != reported);
+            }
+
             // A computer that is away cannot tell whether its agents run on the nodes at home.
             let wait = status.wait.as_ref().filter(|_| !self.is_away());
             let wait = wait.map(|wait| self.waiting_problem(&name, wait, nodes));
@@ -35,6 +41,7 @@ impl Node {
             ];
             [
                 wait,
+                originals,
                 unconfirmed,
                 risk,
                 conflicts.into_iter().flatten().min_by_key(ProblemView::is_notice),
@@ -53,10 +60,15 @@ impl Node {
             };
         let holder = name_of(wait.holder, nodes);
         let offer_time = wait.offer.as_ref().map(|offer| offer.taken);
+        let remedy = if Lineage::of(name, self.local_view()).needs_originals() {
+            Remedy::view_node(wait.holder, &holder)
+        } else {
+            Remedy::accept_loss(name, &holder, target.as_deref(), offer_time)
+        };
         let text = format!("{name} waits for {holder}, which may have its newest data");
         agent_problem(ProblemKind::DataWaiting, name, text)
             .detail(format!("It continues without a loss when {holder} is back."))
-            .remedy(Remedy::accept_loss(name, &holder, target.as_deref(), offer_time))
+            .remedy(remedy)
     }
 
     /// Returns the problem of data that no agent uses, although no person has removed its agent.
@@ -118,7 +130,10 @@ impl Node {
         match operation {
             Operation::Move(name) => stakes_of(name, &[failing, waiting]),
             Operation::Remove(name) => {
-                stakes_of(name, &[failing, waiting, ProblemKind::DataConflict])
+                let mut stakes: Vec<DataAtStake> =
+                    stakes_of(name, &[failing, waiting, ProblemKind::DataConflict]);
+                stakes.extend(self.outdated_originals(name, &nodes));
+                stakes
             }
             Operation::Pin(name, to) => {
                 self.local_files(&nodes, |agent, home| is_instance_of(agent, name) && home != *to)

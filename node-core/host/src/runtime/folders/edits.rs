@@ -103,7 +103,9 @@ impl DataFolders {
         }
 
         Ok(self.content.diff(before, after)?.iter().all(|change| match change {
-            FileChange::Changed { after, .. } => after.modified.is_none_or(|at| window.contains(at)),
+            FileChange::Changed { after, .. } => {
+                after.modified.is_none_or(|at| window.contains(at))
+            }
             FileChange::Added(file) => file.modified <= Some(window.until),
             FileChange::Removed(_) => true,
         }))

@@ -1,5 +1,6 @@
 //! Lineage of snapshots, and their history.
 
+mod edits;
 mod forks;
 
 use super::*;

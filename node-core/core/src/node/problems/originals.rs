@@ -1,0 +1,88 @@
+//! Problems of the original folders of a stack that has continued without them.
+
+use covey_types::{agent::DataSnapshot, alert::Subject, ids::Name};
+
+use super::data::name_of;
+use crate::{
+    node::{Node, NodeView},
+    problems::{DataAtStake, ProblemKind, ProblemView, Remedy},
+    supervision::{self, Lineage, desired_state},
+};
+
+impl Node {
+    /// Returns the problem of edited original folders, or else the notice about outdated ones.
+    pub(super) fn originals_problem(&self, name: &Name, nodes: &[NodeView]) -> Option<ProblemView> {
+        let desired = desired_state(&self.gossip, name)?;
+        let home = desired.spec.home_of_data()?;
+        let lineage = Lineage::of(name, self.local_view());
+        let computer = supervision::name_of(&self.gossip, home).unwrap_or("its first computer");
+        if let Some(side) = lineage.undecided_originals() {
+            return Some(edited_problem(name, side, computer));
+        }
+        if !lineage.are_originals_outdated() {
+            return None;
+        }
+
+        let text = format!("The original folders of {name} on {computer} are out of date");
+        let notice =
+            ProblemView::new(ProblemKind::OriginalsOutdated, Subject::Agent(name.clone()), text);
+        let holder = lineage.holder()?.node;
+        let place = format!("The current data is on {}.", name_of(holder, nodes));
+        Some(if nodes.iter().all(|member| member.id != home) {
+            let advice = "is no longer in this cluster, so they stay as they are";
+            let detail = format!("{place} The computer with the folders {advice}.");
+            notice.detail(detail).remedy(Remedy::view_snapshots(name))
+        } else if holder == home {
+            let detail = format!("Covey updates them when {name} starts.");
+            notice.detail(detail).remedy(Remedy::resume_agent(name))
+        } else {
+            let detail = format!(
+                "{place} Covey updates the folders when {name} runs on {computer} again. Until \
+                 then, don't run `docker compose up` there."
+            );
+            let remedy = if self.membership.is_present(home) {
+                let label = format!("Move back to {computer}");
+                Remedy { label, ..Remedy::move_agent(name, home, computer) }
+            } else {
+                Remedy::view_node(home, computer)
+            };
+            notice.detail(detail).remedy(remedy)
+        })
+    }
+
+    /// Returns the harm of removing a stack whose original folders could still be brought up to date.
+    pub(super) fn outdated_originals(
+        &self,
+        name: &Name,
+        nodes: &[NodeView],
+    ) -> Option<DataAtStake> {
+        let lineage = Lineage::of(name, self.local_view());
+        let home = lineage.original_node().filter(|_| lineage.are_originals_outdated())?;
+        let computer = &nodes.iter().find(|member| member.id == home)?.name;
+
+        let text = format!(
+            "The original folders of {name} on {computer} would stay out of date: run {name} there \
+             first"
+        );
+        Some(DataAtStake { agent: name.clone(), text, is_lasting: true })
+    }
+}
+
+fn edited_problem(name: &Name, side: &DataSnapshot, computer: &str) -> ProblemView {
+    let text = format!("The original folders of {name} on {computer} have changes that it lacks");
+    let mut problem =
+        ProblemView::new(ProblemKind::OriginalsEdited, Subject::Agent(name.clone()), text);
+    if side.precedence.edits.is_some() {
+        problem = problem.remedy(Remedy::send_edits(name));
+    }
+
+    let detail = format!(
+        "Covey has saved them as a conflict. {name} won't return to {computer} until you use or \
+         discard them."
+    );
+    problem.detail(detail).remedy(Remedy::view_conflicts(name)).remedy(Remedy::discard_edits(
+        name,
+        side.id(),
+        computer,
+    ))
+}
