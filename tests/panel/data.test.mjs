@@ -45,6 +45,40 @@ test("conflict shows what differs, and a restore of its side decides it", async 
   });
 });
 
+test("page of a stack offers to send the files edited at home", async () => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    const name = "notes";
+    const remedy = {
+      label: "Send edited files",
+      line: `covey data send ${name}`,
+      action: { command: "data.send", arguments: { name } },
+      warning: `${name} restarts with the edited files.`,
+      snapshot_taken: null,
+    };
+    const problem = {
+      kind: "originals_edited",
+      subject: { agent: name },
+      severity: "warning",
+      text: `The original folders of ${name} on desk have changes that it lacks`,
+      detail: "Covey has saved them as a conflict.",
+      since: null,
+      remedies: [remedy],
+      rule: null,
+      alerted: null,
+    };
+    node.patch("status", "status", { problems: [problem] });
+    node.stub("data.send");
+    await go(`#/agents/${name}`);
+
+    const card = page.getByRole("region", { name: "Original folders" });
+    await card.getByRole("button", { name: remedy.label }).click();
+    await page.getByText(remedy.warning).waitFor();
+    await page.getByRole("button", { name: remedy.label }).last().click();
+
+    await expect.poll(() => node.requestsOf("data.send")).toEqual([{ name }]);
+  });
+});
+
 test("waiting agent names its computer, and starts after a confirmation", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
     const [, secondName, thirdName] = node

@@ -47,7 +47,7 @@
   <p class="line">
     <StatusMark tone={isMinor ? "idle" : "warn"} label={isMinor ? "Notice" : "Undecided"} bare />
     <span>
-      {name} continues without the changes that it made on {computer}
+      {name} continues without the changes made on {computer}
       {span}. They are kept in this snapshot until you decide.
     </span>
   </p>

@@ -1,0 +1,108 @@
+//! Original folders of stacks: their state in `covey show`, and the files that people edit there.
+
+use covey_import::{ImportAction, ImportComparison};
+use covey_node::control::{EditedFiles, EditsStep, GetStatus, ListEdits, SendEdits};
+use covey_types::{Name, alert::ProblemKind};
+
+use super::tables::count_with_noun;
+use crate::{
+    CliResult,
+    client::{Client, MAX_TIMEOUT},
+    out::Out,
+};
+
+/// Edited files of the stacks in a plan.
+#[derive(Debug)]
+pub(crate) struct PlannedEdits(Vec<(Name, EditedFiles)>);
+
+impl PlannedEdits {
+    /// Asks for the edited files of the stacks that a plan keeps or changes.
+    pub(crate) async fn find(client: &Client, out: &Out, comparison: &ImportComparison) -> Self {
+        let mut edits = Vec::new();
+        for step in &comparison.steps {
+            if !step.has_data || !matches!(step.action, ImportAction::Keep | ImportAction::Change) {
+                continue;
+            }
+
+            let name = step.name.clone();
+            match client.request_within(&ListEdits { name: name.clone() }, MAX_TIMEOUT).await {
+                Ok(files) => edits.extend(files.map(|files| (name, files))),
+                Err(error) => out.note(&format!("cannot look for edited files of {name}: {error}")),
+            }
+        }
+        Self(edits)
+    }
+
+    /// Returns the paragraphs that follow the description of the plan.
+    pub(crate) fn describe(&self) -> String {
+        let paragraphs = self.0.iter().map(|(name, files)| format!("\n\n{}", offer(name, files)));
+        paragraphs.collect::<Vec<_>>().concat()
+    }
+
+    /// Returns `true` if no stack has edited files.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Sends the files that need no choice between two sides.
+    pub(crate) async fn send(&self, client: &Client, out: &Out) -> CliResult<()> {
+        for (name, files) in &self.0 {
+            if matches!(files.step, EditsStep::Choose { .. }) {
+                out.note(&format!("the edited files of {name} were not sent"));
+                continue;
+            }
+
+            let request = SendEdits { name: name.clone() };
+            let sent = client.request_within(&request, MAX_TIMEOUT).await?;
+            if !out.json {
+                out.line(&confirmation(name, &sent));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Implements `covey data send`.
+pub(super) async fn send(client: &Client, out: &Out, name: Name) -> CliResult<()> {
+    let text = |files: &EditedFiles| format!("{}\n{}", confirmation(&name, files), list(files));
+    super::show(client, out, &SendEdits { name: name.clone() }, text).await
+}
+
+/// Tells people that the original folders of a stack are out of date, or have changed.
+pub(super) async fn print_originals(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
+    let kinds = [ProblemKind::OriginalsOutdated, ProblemKind::OriginalsEdited];
+    for problem in client.request(&GetStatus {}).await?.problems {
+        if kinds.contains(&problem.kind) && problem.subject.agent() == Some(name) {
+            out.line(&format!("{}. {}", problem.text, problem.detail));
+            for remedy in &problem.remedies {
+                out.line(&format!("  {}: {}", remedy.label, remedy.line));
+            }
+        }
+    }
+    Ok(())
+}
+
+fn offer(name: &Name, files: &EditedFiles) -> String {
+    let heading = match &files.step {
+        EditsStep::Restart => {
+            format!("Restart {name}, because these files changed since its start")
+        }
+        EditsStep::Send => format!("Send these edited files to {name}, which restarts it"),
+        EditsStep::Choose { reason } => format!(
+            "The edited files can't be sent to {name}, because {reason}. Choose a version with \
+             `covey data ls {name}`"
+        ),
+    };
+    format!("{heading}:\n{}", list(files))
+}
+
+fn confirmation(name: &Name, files: &EditedFiles) -> String {
+    format!("{name}: continues with {}", count_with_noun(files.total, "edited file"))
+}
+
+fn list(files: &EditedFiles) -> String {
+    let mut lines: Vec<String> = files.paths.iter().map(|path| format!("  {path}")).collect();
+    let more = files.total.saturating_sub(lines.len() as u64);
+    lines.extend((more > 0).then(|| format!("  and {more} more")));
+    lines.join("\n")
+}

@@ -1,0 +1,153 @@
+//! Three-way merge, file by file, of edited original folders with the current data of a stack.
+
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
+
+use covey_content::{ContentError, ContentStore, FileChange};
+use covey_types::{ContentId, agent::OutsideEdits};
+
+/// Maximum number of files and folders to send. Their paths travel in one shared value.
+const MAX_PATHS: usize = 50;
+
+/// Edited paths, and the way to combine them with the current data.
+#[derive(Debug)]
+pub(super) struct MergePlan {
+    /// Edited paths, without those within an added or removed folder.
+    pub(super) edited: Vec<PathBuf>,
+    /// Encoded paths to take from the edited side; never empty.
+    pub(super) grafts: Result<Vec<Vec<u8>>, Clash>,
+}
+
+/// Reason why the two sides cannot be combined.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Clash {
+    BothSides(PathBuf),
+    /// Files in the folder of a database have changed.
+    Database(PathBuf),
+    TooMany,
+    /// Only access rights have changed, or only files that the crashed instance may have changed.
+    NoFile,
+}
+
+impl Clash {
+    /// Returns the reason as a clause, with each path formatted by `show`.
+    pub(super) fn describe(&self, show: impl Fn(&Path) -> String) -> String {
+        match self {
+            Self::BothSides(path) => format!("the stack has also changed {}", show(path)),
+            Self::Database(path) => format!("the database in {} was changed", show(path)),
+            Self::TooMany => format!("more than {MAX_PATHS} files were changed"),
+            Self::NoFile => "only permissions were changed, or files were deleted".to_owned(),
+        }
+    }
+}
+
+/// Compares the trees `edited` and `current` with the files before the edits.
+pub(super) fn plan(
+    store: &ContentStore,
+    edits: &OutsideEdits,
+    edited: ContentId,
+    current: ContentId,
+) -> Result<MergePlan, ContentError> {
+    let mut paths: Vec<PathBuf> = Vec::new();
+    for change in store.diff(edits.before.content, edited)? {
+        let is_from_crash = edits.crash.is_some_and(|window| {
+            matches!(change, FileChange::Removed(_))
+                || change.file().modified.is_some_and(|time| window.contains(time))
+        });
+        let path = &change.file().path;
+        if !is_from_crash && paths.last().is_none_or(|folder| !path.starts_with(folder)) {
+            paths.push(path.clone());
+        }
+    }
+
+    let own_changes = store.diff(edits.before.content, current)?;
+    let own_paths = own_changes.iter().map(|change| change.file().path.as_path()).collect();
+    let grafts = collect_grafts(store, edited, &paths, &own_paths)?;
+    Ok(MergePlan { edited: paths, grafts })
+}
+
+/// Returns the grafts for `paths` of the tree `edited`. The stack has changed `own_paths`.
+fn collect_grafts(
+    store: &ContentStore,
+    edited: ContentId,
+    paths: &[PathBuf],
+    own_paths: &BTreeSet<&Path>,
+) -> Result<Result<Vec<Vec<u8>>, Clash>, ContentError> {
+    let mut grafts = Vec::new();
+    for path in paths.iter().take(MAX_PATHS) {
+        if let Some(folder) = store.database_around(edited, path)? {
+            return Ok(Err(Clash::Database(folder.to_owned())));
+        }
+
+        let group = store.file_group(edited, path)?;
+        let overlaps = |own: &&Path| {
+            let bytes = own.as_os_str().as_encoded_bytes();
+            own.starts_with(path)
+                || path.starts_with(own)
+                || group.iter().any(|member| member == bytes)
+        };
+        if own_paths.iter().any(overlaps) {
+            return Ok(Err(Clash::BothSides(path.clone())));
+        }
+        grafts.extend(group);
+    }
+
+    Ok(match paths.len() {
+        0 => Err(Clash::NoFile),
+        1..=MAX_PATHS => Ok(grafts),
+        _ => Err(Clash::TooMany),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use covey_types::{Name, agent::SnapshotFiles};
+
+    use super::*;
+
+    #[test]
+    fn edits_are_merged_unless_the_stack_needs_the_same_files() {
+        let both = |path: &str| Err(Clash::BothSides(path.into()));
+        let database = Err(Clash::Database("pg".into()));
+        for (trees, expected) in [
+            (["a=1 b=1", "a=2 b=1 c/d=1", "a=1 b=3"], Ok("a=2 b=3 c/d=1")),
+            (["a=1 b=1", "b=1", "a=1 b=3"], Ok("b=3")),
+            (["a=1", "a=2", "a=3"], both("a")),
+            (["a/b=1 c=1", "c=1", "a/b=3 c=1"], both("a")),
+            (["a/b=1 c=1", "a/b=1 a/d=2 c=1", "c=1"], both("a/d")),
+            (["a.db=1", "a.db=2", "a.db=1 a.db-wal=3"], both("a.db")),
+            (["pg/PG_VERSION=1", "pg/PG_VERSION=1 pg/a=2", "pg/PG_VERSION=1"], database),
+            (["a=1", "a=1", "a=3"], Err(Clash::NoFile)),
+        ] {
+            let folder = tempfile::tempdir().unwrap();
+            let store = ContentStore::open(folder.path().to_owned(), 1 << 20).unwrap();
+            let _guard = store.guard();
+            let [before, edited, current] = trees.map(|text| put(&store, text));
+            let edits = OutsideEdits { before, crash: None, is_undone: false };
+
+            let grafts = plan(&store, &edits, edited.content, current.content).unwrap().grafts;
+
+            let merged = grafts.map(|paths| {
+                store.graft(Some(current.content), edited.content, &paths).unwrap().digest
+            });
+            assert_eq!(merged, expected.map(|text| put(&store, text).digest), "{trees:?}");
+        }
+    }
+
+    /// Stores the files of a text such as `a=1 b/c=2`.
+    fn put(store: &ContentStore, text: &str) -> SnapshotFiles {
+        let folder = tempfile::tempdir().unwrap();
+        for (path, bytes) in text.split(' ').filter_map(|file| file.split_once('=')) {
+            let path = folder.path().join(path);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, bytes).unwrap();
+        }
+
+        let tree = store.put_data(&Name::new("wiki").unwrap(), folder.path(), &[], None).unwrap();
+        SnapshotFiles { content: tree.content, digest: tree.digest, size: 0, count: 0 }
+    }
+}
