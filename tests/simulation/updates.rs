@@ -223,8 +223,8 @@ fn first_digest_restarts_no_container_and_the_next_one_does() {
     let agent = name("site");
     let mut world = cluster_with(1, &container(None));
 
-    let digests = container(Some("a")).runtime.digests();
-    world.ask(0, Command::FixImages { name: agent.clone(), digests });
+    let images = container(Some("a")).runtime.images();
+    world.ask(0, Command::FixImages { name: agent.clone(), images });
     replace(&mut world, 0, container(None));
     world.run_for(UPDATE_TIME);
     assert!(has_everywhere(&world, &container(Some("a"))));
@@ -233,6 +233,30 @@ fn first_digest_restarts_no_container_and_the_next_one_does() {
     replace(&mut world, 0, container(Some("b")));
     world.run_for(UPDATE_TIME);
     assert_eq!(starts(&world, &agent), 2);
+}
+
+#[test]
+fn update_right_after_a_move_ends_on_the_chosen_node_for_every_seed() {
+    each_seed("updates::update_right_after", 0..60, |seed| {
+        let data = (seed % 3 == 1).then(DataFolder::default);
+        // A fixed port number keeps two versions from sharing a node.
+        let ports = vec![Port { number: (seed % 3 == 0).then_some(8_080), ..Port::default() }];
+        let version =
+            |command| AgentSpec { data: data.clone(), ports: ports.clone(), ..service(command, 1) };
+        let mut world = cluster_with(seed, &version("first"));
+        let site = name("site");
+        let target = (machine_of(&world, &site) + 1) % 3;
+        world.slow_starts.insert(site.clone(), Duration::from_secs(2));
+
+        world.ask(0, Command::MoveAgent { name: site.clone(), to: Some(world.id(target)) });
+        world.run_for(Duration::from_millis(seed * 60));
+        world.ask(0, Command::UpdateAgent { spec: Box::new(version("second")) });
+        world.run_for(3 * UPDATE_TIME);
+
+        assert_eq!(machine_of(&world, &site), target);
+        assert_eq!(state(&world, 0), SpecVersionState::Current);
+        Ok(())
+    });
 }
 
 /// Otherwise an operator could have a program run as an admin's, by making the admin's update fail.

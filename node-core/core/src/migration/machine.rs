@@ -28,7 +28,7 @@ use crate::{
         ForwardingRecord, MigrationStatus, NodeRecord, NodeRecordKey, Scheduling, SharedKey,
         SharedValue, Snapshot, SnapshotVersion,
     },
-    supervision::{LocalView, desired_state, freeze_of, status_of},
+    supervision::{LocalView, Update, desired_state, freeze_of, status_of},
 };
 
 /// All migrations of agents and transfers of snapshots that involve this node.
@@ -486,6 +486,10 @@ impl Migration {
                     }
                 }
                 (HandOffCause::Planned, Some(reason)) => self.planned.on_failed(ended.name, reason),
+                // An update has replaced the instance that was to move.
+                (HandOffCause::Requested, Some(_)) if is_on_trial(&ended.name, view) => {
+                    self.on_intent(&ended.name, view, out);
+                }
                 (
                     HandOffCause::Planned
                     | HandOffCause::Requested
@@ -522,11 +526,11 @@ impl Migration {
         };
         let ready_moves = self.pinned_elsewhere.extract_if(.., |name, to| {
             let status = status_of(view.gossip, me, name);
-            // The move waits until the agent runs, an earlier hand-off has ended, and the pinned
-            // node has no earlier instance. An agent that has exited is dropped from the queue,
-            // because supervision places it on the pinned node.
+            // The move waits until the agent runs, its update and an earlier hand-off have ended,
+            // and the pinned node has no earlier instance. An agent that has exited is dropped from
+            // the queue, because supervision places it on the pinned node.
             status.is_none_or(|status| {
-                let runs = status.phase == AgentPhase::Running;
+                let runs = status.phase == AgentPhase::Running && !is_on_trial(name, view);
                 runs && outgoing.get(name).is_none() && has_no_instance(name, *to)
             })
         });
@@ -560,6 +564,13 @@ impl Migration {
             out.publish_record(NodeRecordKey::Migration, value);
         }
     }
+}
+
+/// Returns `true` if an instance has yet to pass the trial of an update.
+fn is_on_trial(name: &Name, view: LocalView<'_>) -> bool {
+    let desired = desired_state(view.gossip, name);
+    let update = desired.and_then(|desired| Update::of(view.gossip, &desired.spec.name));
+    update.is_some_and(|update| update.is_on_trial(name))
 }
 
 /// Returns the scheduling setting of a node.
