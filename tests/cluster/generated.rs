@@ -113,7 +113,7 @@ fn outage_with_a_lost_disk() -> History {
 }
 
 fn two_computers() -> Home {
-    Home { computers: 2, portable: [].into(), broken: None, preferred: Some(0) }
+    Home { computers: 2, portable: [].into(), broken: None, preferred: Some(0), has_stack: false }
 }
 
 /// Returns `false` for a history with a wait that only simulated time can afford.

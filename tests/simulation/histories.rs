@@ -4,7 +4,7 @@ mod driver;
 mod operation;
 mod regressions;
 
-use std::{collections::BTreeMap, sync::Mutex};
+use std::{collections::BTreeMap, ops::Range, sync::Mutex};
 
 use covey_history::{History, shrink};
 use covey_sim::invariant::Violation;
@@ -12,13 +12,22 @@ use covey_sim::invariant::Violation;
 use self::driver::SimulatedHome;
 use crate::harness::{each_seed, run_seed};
 
-/// Runs all seeds, and then reports each kind of failure by one shrunk history.
 #[test]
 fn histories_lose_nothing_for_every_seed() {
+    check_seeds("histories::histories", 0..10_000, History::generate);
+}
+
+#[test]
+fn stacks_lose_nothing_for_every_seed() {
+    check_seeds("histories::stacks", 0..1_000, History::generate_with_stack);
+}
+
+/// Runs all seeds, and then reports each kind of failure by one shrunk history.
+fn check_seeds(topic: &str, seeds: Range<u64>, generate: fn(u64) -> History) {
     let seeds_by_kind: Mutex<BTreeMap<String, Vec<u64>>> = Mutex::default();
 
-    each_seed("histories::histories", 0..10_000, |seed| {
-        if let Err(report) = run(seed, &History::generate(seed)) {
+    each_seed(topic, seeds, |seed| {
+        if let Err(report) = run(seed, &generate(seed)) {
             seeds_by_kind.lock().unwrap().entry(kind_of(&report)).or_default().push(seed);
         }
         Ok(())
@@ -27,16 +36,17 @@ fn histories_lose_nothing_for_every_seed() {
     let mut reports = Vec::new();
     for (kind, mut seeds) in seeds_by_kind.into_inner().unwrap() {
         seeds.sort_unstable();
-        reports.push(format!("seeds {seeds:?}\n{}", shrunk_report(seeds[0], &kind)));
+        let report = shrunk_report(seeds[0], generate(seeds[0]), &kind);
+        reports.push(format!("seeds {seeds:?}\n{report}"));
     }
     assert!(
         reports.is_empty(),
-        "{}\nreplay: COVEY_SEED=N cargo test -p covey-sim --test simulation histories::histories",
+        "{}\nreplay: COVEY_SEED=N cargo test -p covey-sim --test simulation {topic}",
         reports.join("\n\n")
     );
 }
 
-/// A sampled run of the test above takes only its first seed.
+/// A sampled run of the tests above takes only their first seeds.
 #[test]
 fn sample_of_histories_loses_nothing() {
     for seed in [9, 36, 37, 42, 45, 76] {
@@ -53,9 +63,8 @@ fn run(seed: u64, history: &History) -> Result<(), String> {
 }
 
 /// Returns the report of the shortest part of a seed's history that fails in the same way.
-fn shrunk_report(seed: u64, kind: &str) -> String {
+fn shrunk_report(seed: u64, mut history: History, kind: &str) -> String {
     let fails = |history: &History| run(seed, history).is_err_and(|text| kind_of(&text) == kind);
-    let mut history = History::generate(seed);
     // A trace of all attempts would hide that of the failure.
     if std::env::var_os("COVEY_TRACE").is_none() {
         history = shrink(history, fails);

@@ -75,6 +75,7 @@ impl RealHome {
             Command::Restore(id) => format!("data restore notes {id}"),
             Command::Discard(id) => format!("data discard notes {id}"),
             Command::AcceptLoss => "data accept-loss notes".to_owned(),
+            Command::Release => "release notes --yes".to_owned(),
             Command::Shutdown => "node stop".to_owned(),
             Command::Leave => {
                 self.machines[from].departure = Some(Departure::Left);

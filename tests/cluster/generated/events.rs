@@ -38,6 +38,7 @@ impl RealHome {
                 self.workload.set_flag(computer, "film", false);
             }
             Event::Destroy => machine.departure = Some(Departure::Destroyed),
+            Event::EditOriginal | Event::Unmount | Event::Mount => panic!("notes is no stack"),
             Event::Join => self.rejoin(computer),
         }
     }

@@ -92,6 +92,11 @@ pub trait Driver {
     /// Returns the writes in the folder of an instance of [`Agent::Notes`], the oldest first.
     fn folder(&mut self, instance: &Instance) -> Vec<WriteId>;
 
+    /// Returns the writes in the original folder of a stack, the oldest first; none without a stack.
+    fn original_folder(&mut self) -> Vec<WriteId> {
+        Vec::new()
+    }
+
     /// Returns the snapshots that a computer lists.
     fn snapshots(&mut self, from: Computer) -> Vec<Snapshot>;
 

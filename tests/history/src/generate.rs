@@ -30,6 +30,23 @@ impl History {
         }
         Self { home, steps: generator.steps }
     }
+
+    /// Returns the history of a seed for a home with a stack.
+    #[must_use]
+    pub fn generate_with_stack(seed: u64) -> Self {
+        let mut generator = Generator { state: seed, computers: 1, version: 0, steps: Vec::new() };
+        let home = Home { has_stack: true, preferred: Some(0), ..generator.home() };
+
+        for _ in 0..generator.pick([2, 3, 4]) {
+            match generator.below(10) {
+                0..=3 => generator.stack_away(),
+                4 => generator.release(),
+                5 => generator.steps.push(Step::Recover),
+                _ => generator.episode(),
+            }
+        }
+        Self { home, steps: generator.steps }
+    }
 }
 
 struct Generator {
@@ -47,7 +64,44 @@ impl Generator {
         self.computers = computers;
         let portable = (1..computers).filter(|_| self.chance(25)).collect();
         let broken = (1..computers).find(|_| self.chance(10));
-        Home { computers, portable, broken, preferred: self.chance(40).then_some(0) }
+        let preferred = self.chance(40).then_some(0);
+        Home { computers, portable, broken, preferred, has_stack: false }
+    }
+
+    /// Sends the stack away from its original folder, meddles with that folder, and calls it back.
+    fn stack_away(&mut self) {
+        let at_home = |event| Step::Event(Target::Founder, event);
+        let move_to = |computer| {
+            Step::Command(Target::Holder, Command::Agent(Agent::Notes, Action::Move(computer)))
+        };
+        let (departure, arrival) = match self.below(5) {
+            0 | 1 => (at_home(Event::PowerOff), at_home(Event::PowerOn)),
+            2 => (at_home(Event::Unplug), at_home(Event::Plug)),
+            _ => (move_to(self.computers - 1), Step::Load(Load::Idle)),
+        };
+
+        self.steps.extend([departure, Step::Wait(Duration::from_secs(40))]);
+        for step in [arrival, move_to(0)] {
+            let event =
+                self.pick([Event::EditOriginal, Event::EditOriginal, Event::Unmount, Event::Mount]);
+            self.steps.extend([at_home(event), step]);
+            self.pass_time();
+        }
+    }
+
+    /// Releases the stack and adopts it again, perhaps with a power loss.
+    fn release(&mut self) {
+        let from = Target::Founder;
+        for command in [Command::Release, Command::Agent(Agent::Notes, Action::Start)] {
+            let after = Duration::from_millis(self.below(1_000) as u64);
+            let step = if self.chance(30) {
+                Step::Interrupted { from, command, victim: self.target(), after }
+            } else {
+                Step::Command(from, command)
+            };
+            self.steps.push(step);
+            self.pass_time();
+        }
     }
 
     fn episode(&mut self) {

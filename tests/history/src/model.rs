@@ -28,6 +28,8 @@ pub(crate) struct Model {
 pub(crate) struct Round {
     pub(crate) absences: Vec<Absence>,
     pub(crate) causes: BTreeSet<Cause>,
+    /// Writes of a person to the original folder of a stack that ran elsewhere.
+    pub(crate) edits: BTreeSet<WriteId>,
     /// Writes that were called safe when a disk was lost.
     promised: BTreeSet<WriteId>,
 }
@@ -61,6 +63,8 @@ enum Copies {
 pub(crate) struct Observation {
     /// Writes in the folders of the running instances, the oldest first.
     pub(crate) data: Vec<WriteId>,
+    /// Writes in the original folder of a stack.
+    pub(crate) original: Vec<WriteId>,
     pub(crate) snapshots: Vec<(SnapshotKind, Vec<WriteId>)>,
 }
 
@@ -102,6 +106,11 @@ impl Model {
 
     /// Records that a computer leaves in good order: one of the others must have each of its writes.
     pub(crate) fn retire(&mut self, computer: Computer) {
+        // The original folder of a stack leaves with its computer.
+        if computer == 0 && !self.round.edits.is_empty() {
+            self.give_up(&Vec::from_iter(self.round.edits.clone()));
+        }
+
         for copies in self.owed.values_mut() {
             if [Copies::Two, Copies::On(computer)].contains(copies) {
                 *copies = Copies::One;
@@ -115,11 +124,22 @@ impl Model {
         self.owed.retain(|id, _| snapshot.contains(id));
     }
 
+    /// Gives up the writes of a side that a person discards.
+    pub(crate) fn give_up(&mut self, side: &[WriteId]) {
+        self.round.causes.insert(Cause::Choice);
+        self.owed.retain(|id, _| !side.contains(id));
+    }
+
     /// Checks the data after a recovery. The person then gives up all that the agent lacks.
     pub(crate) fn check(&mut self, seen: &Observation) -> Result<(), Violation> {
         let data: BTreeSet<WriteId> = seen.data.iter().copied().collect();
         self.check_writes(seen, &data)?;
+        self.check_edits(seen)?;
         for conflict in seen.snapshots_of(SnapshotKind::Conflict) {
+            if conflict.iter().any(|id| self.round.edits.contains(id)) {
+                continue;
+            }
+
             let is_lost = |id: &&WriteId| self.owed.contains_key(id) && !data.contains(id);
             let lost = self.resolve(conflict.iter().filter(is_lost).copied());
             let kept = self.resolve(seen.data.iter().filter(|id| !conflict.contains(id)).copied());
@@ -134,6 +154,7 @@ impl Model {
 
     fn check_writes(&self, seen: &Observation, data: &BTreeSet<WriteId>) -> Result<(), Violation> {
         let mut listed = data.clone();
+        listed.extend(seen.original.iter().filter(|id| self.round.edits.contains(id)));
         listed.extend(seen.snapshots_of(SnapshotKind::Conflict).flatten());
         if self.round.causes.contains(&Cause::Removal) {
             listed.extend(seen.snapshots_of(SnapshotKind::Removed).flatten());
@@ -148,6 +169,23 @@ impl Model {
             None => "nowhere".to_owned(),
         };
         Err(Violation::new(rule, format!("writes are {place}: {}", describe(&missing))))
+    }
+
+    fn check_edits(&self, seen: &Observation) -> Result<(), Violation> {
+        let Round { absences, causes, edits, .. } = &self.round;
+        let violation = |text| Err(Violation::new(Rule::EditAwaitsDecision, text));
+        if causes.iter().any(|cause| *cause != Cause::Trial) {
+            return Ok(());
+        }
+
+        if edits.iter().any(|id| !seen.original.contains(id)) {
+            return violation("an edit is overwritten");
+        }
+        // A computer that knows of no successor runs the stack on its folder.
+        if absences.is_empty() && edits.iter().any(|id| seen.data.contains(id)) {
+            return violation("an edit prevails");
+        }
+        Ok(())
     }
 
     fn check_ways_back(&self, seen: &Observation) -> Result<(), Violation> {

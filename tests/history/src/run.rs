@@ -86,6 +86,7 @@ impl Run<'_> {
                 let computer = self.resolve(*from);
                 return self.shut_down(computer);
             }
+            Step::Command(_, Command::Release) => return self.release(),
             Step::Command(from, command) => {
                 if let Some(from) = self.seat(*from) {
                     self.command(from, command, None);
@@ -114,6 +115,7 @@ impl Run<'_> {
         }
         match target {
             Target::Holder => self.holder,
+            Target::Founder => 0,
             Target::Offset(offset) => (self.anchor + offset) % self.home.computers,
         }
     }

@@ -22,6 +22,9 @@ pub struct Home {
     pub broken: Option<Computer>,
     /// Computer that [`Agent::Notes`] prefers when it is created.
     pub preferred: Option<Computer>,
+    /// `true` if [`Agent::Notes`] is a stack whose data is a bind mount of the founder: its original
+    /// folder. Creating the agent adopts that folder with its files.
+    pub has_stack: bool,
 }
 
 /// Agent of a history.
@@ -72,6 +75,8 @@ pub enum Step {
 pub enum Target {
     /// Computer that ran [`Agent::Notes`] last.
     Holder,
+    /// Computer 0.
+    Founder,
     /// Computer whose number is this much higher, in a circle, than that of the holder at the last
     /// recovery.
     Offset(usize),
@@ -100,6 +105,8 @@ pub enum Command {
     Discard(String),
     /// Lets [`Agent::Notes`] continue without the computer for which it waits.
     AcceptLoss,
+    /// Brings a stack back to its original folder, and removes it.
+    Release,
     /// Stops the node in good order. After a success, the run switches the computer off.
     Shutdown,
     /// Leaves the cluster.
@@ -156,6 +163,13 @@ pub enum Event {
     SlowLink,
     /// Copies are fast again.
     FastLink,
+    /// A person writes to the original folder of a stack that runs elsewhere. If the computer is off,
+    /// that happens before its node starts.
+    EditOriginal,
+    /// The disk with the original folder of a stack is missing.
+    Unmount,
+    /// That disk is back.
+    Mount,
     /// An image of the disk is saved, as a power loss would leave the disk.
     SaveImage,
     /// The disk returns to its last image. The computer is off.

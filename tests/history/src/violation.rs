@@ -20,6 +20,10 @@ pub enum Rule {
     ShutdownHandsOver,
     /// Data that was called safe survives the loss of one disk.
     SafeDataSurvives,
+    /// An edit of the original folder of a stack that is away stays there, and does not prevail.
+    EditAwaitsDecision,
+    /// A released stack leaves its data in its original folder.
+    ReleaseLeavesData,
 }
 
 /// Broken rule, with the evidence.

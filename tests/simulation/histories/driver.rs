@@ -30,6 +30,9 @@ const SLEEP_DELAY: Duration = Duration::from_millis(4_500);
 /// Duration of a copy over a slow link: 100 MiB at 20 Mbit/s.
 const SLOW_COPY: Duration = Duration::from_secs(42);
 
+/// Interval at which a node looks for edits of an original folder.
+const SCAN_INTERVAL: Duration = Duration::from_mins(1);
+
 /// Simulated computers of a home.
 pub(super) struct SimulatedHome {
     world: World,
@@ -43,6 +46,7 @@ pub(super) struct SimulatedHome {
     /// Writes that the model has not taken yet.
     writes: Vec<Write>,
     next_write_at: Duration,
+    next_scan_at: Duration,
 }
 
 impl SimulatedHome {
@@ -66,11 +70,24 @@ impl SimulatedHome {
             leaver: None,
             writes: Vec::new(),
             next_write_at: Duration::ZERO,
+            next_scan_at: Duration::ZERO,
         };
         driver.boot(0);
         (1..home.computers).for_each(|computer| driver.pair(computer, 0));
         driver.world.run_for(Duration::from_secs(3));
+        if home.has_stack {
+            driver.world.grant_folder(0, &name(Agent::Notes.name()));
+            driver.edit_original();
+        }
         driver
+    }
+
+    /// Writes to the original folder of the stack by hand; returns `false` if it is in use.
+    fn edit_original(&mut self) -> bool {
+        let id = self.world.edit_original(0, &name(Agent::Notes.name()));
+        let at = self.world.now();
+        self.writes.extend(id.map(|id| Write { id: id as u64, computer: 0, version: 0, at }));
+        id.is_some()
     }
 
     fn boot(&mut self, computer: Computer) {
@@ -172,6 +189,10 @@ impl Driver for SimulatedHome {
             operation.advance(&mut self.world);
         }
 
+        if self.home.has_stack && self.next_scan_at <= self.now() {
+            self.next_scan_at = self.now() + SCAN_INTERVAL;
+            self.world.scan_original(0, &name(Agent::Notes.name()));
+        }
         if load != Load::Idle && self.next_write_at <= self.now() {
             self.next_write_at = self.now() + WRITE_INTERVAL;
             self.write(load);
@@ -212,6 +233,9 @@ impl Driver for SimulatedHome {
             Event::FreeDisk => drop(world.full_disks.remove(&computer)),
             Event::SlowLink => drop(world.slow_links.insert(computer, SLOW_COPY)),
             Event::FastLink => drop(world.slow_links.remove(&computer)),
+            Event::EditOriginal => return self.edit_original(),
+            Event::Unmount => return world.unmount_original(computer, &name(Agent::Notes.name())),
+            Event::Mount => world.mount_original(computer, &name(Agent::Notes.name())),
             Event::SaveImage => drop(self.images.insert(computer, world.save_image(computer))),
             Event::RestoreImage => world.restore_image(self.images.remove(&computer).unwrap()),
             Event::Destroy => drop(self.destroyed.insert(computer)),
@@ -234,6 +258,10 @@ impl Driver for SimulatedHome {
 
     fn folder(&mut self, instance: &Instance) -> Vec<WriteId> {
         oldest_first(self.world.folder(instance.computer, &name(&instance.name)))
+    }
+
+    fn original_folder(&mut self) -> Vec<WriteId> {
+        oldest_first(self.world.original_folder(0, &name(Agent::Notes.name())))
     }
 
     fn snapshots(&mut self, from: Computer) -> Vec<Snapshot> {
@@ -264,6 +292,9 @@ impl Driver for SimulatedHome {
             let command = match remedy.action {
                 Some(RemedyAction::RestartAgent { name }) => Command::RestartAgent { name },
                 Some(RemedyAction::AcceptLoss { name }) => Command::AcceptDataLoss { name },
+                Some(RemedyAction::DiscardData { name, id }) => {
+                    Command::DiscardSnapshot { name, id: id.parse().unwrap() }
+                }
                 Some(RemedyAction::MoveAgent { name, to }) => {
                     Command::MoveAgent { name, to: Some(to) }
                 }

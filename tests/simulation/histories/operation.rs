@@ -16,11 +16,11 @@ use covey_history::{Action, Agent, Command as UserCommand, Computer, Home, Outco
 use covey_sim::World;
 use covey_types::{
     Name, Ticket,
-    agent::{AgentSpec, DataFolder, Program, Runtime},
+    agent::{AgentPhase, AgentSpec, DataFolder, Program, Runtime},
 };
 
 use super::driver::find_snapshot;
-use crate::harness::name;
+use crate::{harness::name, originals::stack};
 
 /// Time for which a check waits for a copy in progress.
 const COPY_TIMEOUT: Duration = Duration::from_secs(10);
@@ -43,6 +43,8 @@ enum Stage {
     AwaitReply(Ticket),
     /// Waits for the verdict on the latest version of an agent.
     AwaitTrial(Name),
+    /// Waits until an agent runs on this computer.
+    AwaitArrival(Name),
     /// Waits until a computer has no agents.
     AwaitDrain(Computer),
     /// Copies all snapshots of a computer to the one that runs the operation.
@@ -108,6 +110,9 @@ impl Operation {
                 reply.map(|outcome| outcome.is_some()).map_err(|error| error.to_string())
             }
             Stage::AwaitTrial(name) => has_passed_trial(node, name),
+            Stage::AwaitArrival(name) => Ok(node.agent(name).is_some_and(|agent| {
+                agent.node == Some(world.id(self.from)) && agent.phase == Some(AgentPhase::Running)
+            })),
             Stage::AwaitDrain(computer) => {
                 let member = Some(world.id(*computer));
                 let mut agents = node.agents().into_iter().filter(|agent| agent.should_run);
@@ -159,8 +164,8 @@ fn stages(
     command: &UserCommand,
 ) -> Option<Vec<Stage>> {
     let name = name(Agent::Notes.name());
+    let is_unadopted = home.has_stack && world.node(from)?.spec(&name).is_none();
     Some(match command {
-        UserCommand::Agent(agent, action) => agent_stages(world, home, from, *agent, *action)?,
         UserCommand::Restore(id) => {
             let (row, snapshot) = find_snapshot(world, from, id)?;
             let is_conflict = row.kind == SnapshotKind::Conflict;
@@ -171,6 +176,21 @@ fn stages(
             vec![Stage::Send(Command::DiscardSnapshot { name, id: id.parse().ok()? })]
         }
         UserCommand::AcceptLoss => vec![Stage::Send(Command::AcceptDataLoss { name })],
+        UserCommand::Release => {
+            let home = world.node(from)?.spec(&name)?.home_of_data();
+            vec![
+                Stage::Send(Command::MoveAgent { name: name.clone(), to: home }),
+                Stage::AwaitArrival(name.clone()),
+                Stage::Send(Command::RemoveAgent { name }),
+            ]
+        }
+        UserCommand::Agent(Agent::Notes, Action::Start) if is_unadopted => {
+            world.grant_folder(0, &name);
+            let pin = Some(world.id(0));
+            let spec = Box::new(stack(pin.filter(|_| from == 0)?, "serve", 0));
+            vec![Stage::Send(Command::StartAgent { spec, pin, replace: false })]
+        }
+        UserCommand::Agent(agent, action) => agent_stages(world, home, from, *agent, *action)?,
         UserCommand::Shutdown => {
             vec![
                 Stage::AwaitCopies,
@@ -226,6 +246,11 @@ fn agent_stages(
     };
 
     let mut spec = AgentSpec::clone(spec);
+    let stack_home = spec.home_of_data();
+    let runtime = |script, version| match stack_home {
+        Some(home) => stack(home, script, version).runtime,
+        None => program(script, version),
+    };
     let send = |command| Some(vec![Stage::Send(command)]);
     let checked = |check, command| Some(vec![Stage::Check(check), Stage::Send(command)]);
     match action {
@@ -241,8 +266,8 @@ fn agent_stages(
         }
         Action::Edit => spec.restart.max_restarts += 1,
         Action::Scale(replicas) => spec.replicas = replicas,
-        Action::Update(version) => spec.runtime = program("serve", version),
-        Action::BadUpdate(version) => spec.runtime = program("crash", version),
+        Action::Update(version) => spec.runtime = runtime("serve", version),
+        Action::BadUpdate(version) => spec.runtime = runtime("crash", version),
         Action::RollBack => {
             let previous = node.spec_versions(&name).first()?.previous?;
             spec = AgentSpec::clone(node.spec_version(&name, previous)?);
@@ -258,6 +283,10 @@ fn program(script: &str, version: u32) -> Runtime {
 
 /// Returns the version of the program in a specification.
 pub(super) fn version_of(spec: &AgentSpec) -> u32 {
+    if let Runtime::Project(project) = &spec.runtime {
+        return project.services["app"].command[1].parse().unwrap();
+    }
+
     let Runtime::Program(program) = &spec.runtime else { panic!("{} is no program", spec.name) };
     program.command[1].parse().unwrap()
 }

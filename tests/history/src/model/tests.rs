@@ -83,6 +83,7 @@ fn broken_rule(
     kind: SnapshotKind,
     snapshot: &[WriteId],
 ) -> Option<Rule> {
-    let seen = Observation { data: data.to_vec(), snapshots: vec![(kind, snapshot.to_vec())] };
+    let snapshots = vec![(kind, snapshot.to_vec())];
+    let seen = Observation { data: data.to_vec(), snapshots, ..Observation::default() };
     model.check(&seen).err().map(|violation| violation.rule)
 }

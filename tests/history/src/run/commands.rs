@@ -70,6 +70,7 @@ impl Run<'_> {
             Command::Restore(_) if is_done => self.model.restore(&restored),
             Command::Restore(_) => self.pending_restores.push(restored),
             Command::AcceptLoss => self.model.round.causes.extend([Cause::Choice]),
+            Command::Release => self.record_action(Agent::Notes, Action::Remove, is_done),
             // Even a shutdown that failed may have ended the node.
             Command::Shutdown => self.inject(from, Event::PowerOff),
             Command::Leave => self.record_departure(from),
@@ -88,6 +89,7 @@ impl Run<'_> {
                 let writes = self.driver.read(from, &snapshot.id)?;
                 return Some((Command::Restore(snapshot.id.clone()), writes));
             }
+            Command::Release => self.home.has_stack && from == 0,
             Command::Leave => self.can_spare_a_computer(),
             Command::Retire(computer) => self.can_spare_a_computer() && *computer != from,
             Command::Agent(..) | Command::Discard(_) | Command::AcceptLoss | Command::Shutdown => {
@@ -152,6 +154,19 @@ impl Run<'_> {
         self.model.retire(computer);
     }
 
+    /// Releases the stack. If nothing else is amiss, its original folder must then have all its data.
+    pub(super) fn release(&mut self) -> Result<(), Violation> {
+        let is_calm = self.model.round.absences.is_empty() && self.model.round.causes.is_empty();
+        let instance = self.driver.instances(Agent::Notes).pop().filter(|_| is_calm);
+        let data = instance.map(|instance| self.driver.folder(&instance)).unwrap_or_default();
+
+        let is_released = self.is_usable(0) && self.command(0, &Command::Release, None);
+        if is_released && !self.driver.original_folder().starts_with(&data) {
+            return Err(Violation::new(Rule::ReleaseLeavesData, "the folder is out of date"));
+        }
+        Ok(())
+    }
+
     /// Shuts a computer down. If nothing else is amiss, its agent must continue on another one.
     pub(super) fn shut_down(&mut self, computer: Computer) -> Result<(), Violation> {
         if !self.is_usable(computer) {
@@ -163,6 +178,8 @@ impl Run<'_> {
             |wish: &Wish| wish.chosen.contains(&computer) && self.home.portable.contains(&computer);
         let must_continue = self.model.round.absences.is_empty()
             && self.home.broken.is_none()
+            && self.model.round.edits.is_empty()
+            && !self.is(0, Condition::Unmounted)
             && (0..self.home.computers).any(is_heir)
             && self.wishes.get(&Agent::Notes).is_some_and(|wish| !wish.may_rest && !travels(wish))
             && !self.driver.instances(Agent::Notes).is_empty();

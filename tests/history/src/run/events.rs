@@ -19,6 +19,8 @@ pub(super) enum Condition {
     Unplugged,
     Full,
     Slow,
+    /// The disk with the original folder of the stack is missing.
+    Unmounted,
     /// An image of its disk exists.
     Imaged,
     Destroyed,
@@ -52,10 +54,16 @@ impl Run<'_> {
         }
         let is_crash_of_holder = event == Event::PowerOff
             && self.driver.instances(Agent::Notes).iter().any(|each| each.computer == computer);
-        if !self.driver.inject(computer, event) {
+        let is_pointless =
+            event == Event::EditOriginal && self.driver.instances(Agent::Notes).is_empty();
+        if is_pointless || !self.driver.inject(computer, event) {
             return;
         }
         self.note(&format!("computer {computer}: {event:?}"));
+
+        if event == Event::EditOriginal {
+            self.model.round.edits.extend(self.driver.original_folder().pop());
+        }
 
         let (begun, ended) = effect_of(event);
         self.conditions.retain(|(each, condition)| *each != computer || !ended.contains(condition));
@@ -81,7 +89,13 @@ impl Run<'_> {
             Event::FreeDisk => is(Condition::Full),
             Event::SlowLink => !is(Condition::Slow),
             Event::FastLink => is(Condition::Slow),
-            Event::SaveImage => !is(Condition::Destroyed) && !is(Condition::Outside),
+            Event::EditOriginal | Event::Unmount => {
+                !is(Condition::Destroyed) && !is(Condition::Outside)
+            }
+            Event::Mount => is(Condition::Unmounted),
+            Event::SaveImage => ![Condition::Destroyed, Condition::Outside, Condition::Unmounted]
+                .into_iter()
+                .any(is),
             Event::RestoreImage => is(Condition::Off) && is(Condition::Imaged),
             Event::Destroy => is(Condition::Off) && self.can_spare_a_computer(),
         }
@@ -140,7 +154,7 @@ impl Run<'_> {
 
 /// Returns the condition that an event begins, and those that it ends.
 fn effect_of(event: Event) -> (Option<Condition>, &'static [Condition]) {
-    use Condition::{Asleep, Destroyed, Full, Imaged, Off, Outside, Slow, Unplugged};
+    use Condition::{Asleep, Destroyed, Full, Imaged, Off, Outside, Slow, Unmounted, Unplugged};
     match event {
         Event::PowerOff => (Some(Off), &[Asleep]),
         Event::PowerOn => (None, &[Off]),
@@ -152,6 +166,9 @@ fn effect_of(event: Event) -> (Option<Condition>, &'static [Condition]) {
         Event::FreeDisk => (None, &[Full]),
         Event::SlowLink => (Some(Slow), &[]),
         Event::FastLink => (None, &[Slow]),
+        Event::EditOriginal => (None, &[]),
+        Event::Unmount => (Some(Unmounted), &[]),
+        Event::Mount => (None, &[Unmounted]),
         Event::SaveImage => (Some(Imaged), &[]),
         Event::RestoreImage => (None, &[Imaged]),
         Event::Destroy => (Some(Destroyed), &[Imaged]),

@@ -13,6 +13,8 @@ use crate::{
 const STEADY_TIME: Duration = Duration::from_secs(8);
 /// Time for which a person waits for the agents, before and after each remedy.
 const PATIENCE: Duration = Duration::from_mins(3);
+/// Time within which a node notices an edit of an original folder.
+const SCAN_TIME: Duration = Duration::from_mins(1);
 /// Number of remedies that a person tries in turn.
 const MAX_REMEDIES: usize = 3;
 /// Number of further looks at data that seems wrong, since members need time to compare theirs.
@@ -23,10 +25,14 @@ impl Run<'_> {
         self.note("the faults end");
         self.load = Load::Idle;
         let ends = [Event::FreeDisk, Event::FastLink, Event::Plug, Event::Wake, Event::PowerOn];
-        for event in ends.into_iter().chain([Event::Join]) {
+        for event in [Event::Mount].into_iter().chain(ends).chain([Event::Join]) {
             (0..self.home.computers).for_each(|computer| self.inject(computer, event));
         }
         self.conditions.clear();
+
+        if !self.model.round.edits.is_empty() {
+            self.wait(SCAN_TIME);
+        }
 
         self.await_agents()?;
         self.start_resting_agents()?;
@@ -67,6 +73,9 @@ impl Run<'_> {
             }
             let remedies = self.driver.apply_remedies(0);
             self.note(&format!("remedies: {remedies:?}"));
+            if remedies.iter().any(|line| line.contains("data discard")) {
+                self.model.give_up(&self.driver.original_folder());
+            }
             if remedies.is_empty() {
                 break;
             }
@@ -125,7 +134,8 @@ impl Run<'_> {
     }
 
     fn observe(&mut self) -> Observation {
-        let mut seen = Observation::default();
+        let original = self.driver.original_folder();
+        let mut seen = Observation { original, ..Observation::default() };
         for instance in self.driver.instances(Agent::Notes) {
             seen.data.extend(self.driver.folder(&instance));
         }

@@ -26,8 +26,12 @@ enum Script {
 
 impl Script {
     fn of(spec: &AgentSpec) -> Option<Self> {
-        let Runtime::Program(program) = &spec.runtime else { return None };
-        match program.command.first()?.as_str() {
+        let command = match &spec.runtime {
+            Runtime::Program(program) => &program.command,
+            Runtime::Project(project) => &project.services.values().next()?.command,
+            Runtime::Builtin { .. } | Runtime::Endpoint { .. } => return None,
+        };
+        match command.first()?.as_str() {
             "crash" => Some(Self::Crashes),
             "hang" => Some(Self::Hangs),
             _ => None,
@@ -54,12 +58,17 @@ impl World {
         if let Some(process) = &mut self.machine_mut(machine).process {
             process.host.start(spec, epoch);
         }
-        if spec.data.is_some() {
+        let refusal = spec.home_of_data().and_then(|_| self.check_original(machine, &name));
+        if spec.data.is_some() && refusal.is_none() {
             self.begin_data_instance(machine, &name, epoch);
         }
         self.starts.push(Start { at, machine, name: name.clone(), epoch });
         let default_delay = self.rng.log_micros(1_000, 30_000);
         let delay = self.slow_starts.get(&name).map_or(default_delay, |duration| micros(*duration));
+        if let Some(reason) = refusal {
+            self.after(delay, SimEvent::Ended { machine, boot_count, name, epoch, reason });
+            return;
+        }
         if self.lacking.contains(&(machine, name.clone())) {
             let reason = ExitReason::CannotRun { error: "there is no such program".to_owned() };
             self.after(delay, SimEvent::Ended { machine, boot_count, name, epoch, reason });

@@ -2,6 +2,7 @@
 //!
 //! A program only appends, so the last write of a folder identifies all of its content.
 
+mod originals;
 mod replacement;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
@@ -15,6 +16,7 @@ use covey_types::{
     },
 };
 
+use self::originals::{MISSING_DISK_ERROR, OriginalFolder};
 use crate::{
     host::state_of,
     rng::micros,
@@ -54,6 +56,7 @@ pub(super) struct StoredAgent {
     /// Last write in the folder.
     last: Option<usize>,
     instance: Option<DataInstance>,
+    original: Option<OriginalFolder>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -183,6 +186,7 @@ impl World {
             self.after(0, SimEvent::Ended { machine, boot_count, name, epoch, reason });
             return;
         }
+        self.adopt_original(machine, &name, &start);
         let start = &self.undo_trial(machine, &name, start);
         let old_catalog = self.catalog(machine, &name);
         if !old_catalog.has_folder_for(start) {
@@ -294,6 +298,9 @@ impl World {
             }
             DataOperation::Forget(ids) => {
                 self.update_catalog(machine, name, |catalog| catalog.forget(&ids));
+            }
+            DataOperation::ReleaseEdits(version) => {
+                self.update_catalog(machine, name, |catalog| catalog.release_edits(&version));
             }
             DataOperation::EndTrial(update) => {
                 self.update_catalog(machine, name, |catalog| catalog.end_trial(update));
@@ -415,6 +422,10 @@ impl World {
     }
 
     fn snapshot(&mut self, machine: usize, name: &Name, cause: SnapshotCause) -> DataOutcome {
+        if self.stored_agent_mut(machine, name).original.is_some_and(|folder| folder.is_unmounted) {
+            return DataOutcome::SnapshotFailed(MISSING_DISK_ERROR.to_owned());
+        }
+
         let files = self.files(machine, name);
         if self.full_disks.contains(&machine) && !self.catalog(machine, name).is_unchanged(&files) {
             self.update_catalog(machine, name, |catalog| {
@@ -439,8 +450,7 @@ impl World {
             writer,
             os,
         };
-        self.update_catalog(machine, name, |catalog| catalog.capture(&capture));
-        DataOutcome::Verified
+        self.record_snapshot(machine, name, &capture)
     }
 
     /// Describes a simulated folder as files. The file count encodes the index of the last write
@@ -461,6 +471,7 @@ impl World {
         change(&mut catalog);
         if catalog != *data.catalog {
             catalog.revision += 1;
+            catalog.has_originals = data.original.is_some();
             data.catalog = Arc::new(catalog);
         }
     }
