@@ -1,0 +1,174 @@
+//! Discovery of the projects of Compose, by the labels of containers and volumes.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    io,
+};
+
+use covey_types::{
+    Name,
+    agent::{ComposeContainer, Project},
+};
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::{ComposeEngine, ONE_OFF_LABEL, parking::PARKED_LABEL};
+use crate::runtime::container::engine::NODE_LABEL;
+
+/// Project of which the engine has containers or volumes.
+#[derive(Clone, Debug, Default)]
+pub struct ComposeProject {
+    /// Labels of the newest container; empty after `docker compose down`.
+    pub labels: BTreeMap<String, String>,
+    pub containers: u32,
+    /// Number of containers that run.
+    pub running: u32,
+}
+
+/// Entry of the engine's list of containers.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "PascalCase")]
+pub(super) struct ContainerEntry {
+    pub(super) id: String,
+    /// Time of the creation, in seconds since the Unix epoch.
+    pub(super) created: u64,
+    names: Vec<String>,
+    state: String,
+    labels: Option<BTreeMap<String, String>>,
+    host_config: Value,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "PascalCase")]
+struct VolumeList {
+    volumes: Option<Vec<VolumeEntry>>,
+}
+
+/// Entry of the engine's list of volumes.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "PascalCase")]
+pub(super) struct VolumeEntry {
+    pub(super) name: String,
+    pub(super) options: Option<BTreeMap<String, String>>,
+    labels: Option<BTreeMap<String, String>>,
+}
+
+impl ComposeEngine {
+    /// Returns the projects by name. The volumes of adopted stacks count too.
+    ///
+    /// # Errors
+    ///
+    /// The engine does not answer.
+    pub async fn projects(&self) -> io::Result<BTreeMap<String, ComposeProject>> {
+        let mut projects = BTreeMap::<String, ComposeProject>::new();
+        for entry in self.container_entries().await? {
+            let Some(name) = entry.project() else { continue };
+
+            let project = projects.entry(name.to_owned()).or_default();
+            project.containers += 1;
+            project.running += u32::from(entry.is_active());
+            project.labels = entry.labels.unwrap_or_default();
+        }
+
+        for volume in self.volume_entries().await? {
+            if let Some(name) = volume.label(Project::COMPOSE_LABEL) {
+                projects.entry(name.to_owned()).or_default();
+            }
+        }
+        Ok(projects)
+    }
+
+    /// Returns the containers of a project's services, oldest first.
+    ///
+    /// # Errors
+    ///
+    /// The engine does not answer.
+    pub async fn containers(&self, project: &str) -> io::Result<Vec<ComposeContainer>> {
+        let (own, others): (Vec<_>, Vec<_>) = self
+            .container_entries()
+            .await?
+            .into_iter()
+            .partition(|it| it.project() == Some(project));
+        let volumes = self.volume_entries().await?;
+
+        let mut containers = Vec::new();
+        for entry in own {
+            let description = self.describe(&entry.id, &volumes).await;
+            let mut container = description.map_err(io::Error::other)?;
+            let users = others.iter().filter(|other| other.uses_network_of(&container));
+            container.network_users = users.map(|user| user.name().to_owned()).collect();
+            containers.push(container);
+        }
+        Ok(containers)
+    }
+
+    /// Counts the containers that Covey has created for an agent, as `(running, all)`.
+    ///
+    /// # Errors
+    ///
+    /// The engine does not answer.
+    pub async fn count_own(&self, agent: &Name) -> io::Result<(usize, usize)> {
+        let mut entries = self.container_entries().await?;
+        entries.retain(|entry| entry.label("covey.agent") == Some(agent.as_str()));
+        Ok((entries.iter().filter(|entry| entry.is_active()).count(), entries.len()))
+    }
+
+    /// Returns the names of all volumes.
+    ///
+    /// # Errors
+    ///
+    /// The engine does not answer.
+    pub async fn volumes(&self) -> io::Result<BTreeSet<String>> {
+        Ok(self.volume_entries().await?.into_iter().map(|volume| volume.name).collect())
+    }
+
+    /// Returns all containers, oldest first.
+    pub(super) async fn container_entries(&self) -> io::Result<Vec<ContainerEntry>> {
+        let mut entries: Vec<ContainerEntry> =
+            self.0.get("/containers/json?all=true").await.map_err(io::Error::other)?;
+        entries.sort_by(|a, b| (a.created, &a.id).cmp(&(b.created, &b.id)));
+        Ok(entries)
+    }
+
+    async fn volume_entries(&self) -> io::Result<Vec<VolumeEntry>> {
+        let list: VolumeList = self.0.get("/volumes").await.map_err(io::Error::other)?;
+        Ok(list.volumes.unwrap_or_default())
+    }
+}
+
+impl ContainerEntry {
+    pub(super) fn label(&self, name: &str) -> Option<&str> {
+        self.labels.as_ref()?.get(name).map(String::as_str)
+    }
+
+    pub(super) fn is_active(&self) -> bool {
+        ["running", "paused", "restarting"].contains(&self.state.as_str())
+    }
+
+    /// Returns the project, if this is the container of a service under Compose.
+    fn project(&self) -> Option<&str> {
+        let is_service = self.label(NODE_LABEL).is_none()
+            && self.label(PARKED_LABEL).is_none()
+            && self.label(ONE_OFF_LABEL) != Some("True");
+        self.label(Project::COMPOSE_LABEL).filter(|_| is_service)
+    }
+
+    fn name(&self) -> &str {
+        self.names.first().map_or("", |name| name.trim_start_matches('/'))
+    }
+
+    fn uses_network_of(&self, container: &ComposeContainer) -> bool {
+        let mode = self.host_config.get("NetworkMode").and_then(Value::as_str);
+        let owner = mode.and_then(|mode| mode.strip_prefix("container:"));
+        // Covey recreates its own containers when their network changes.
+        self.is_active()
+            && self.label(NODE_LABEL).is_none()
+            && owner.is_some_and(|it| it == container.id || it == container.name)
+    }
+}
+
+impl VolumeEntry {
+    pub(super) fn label(&self, name: &str) -> Option<&str> {
+        self.labels.as_ref()?.get(name).map(String::as_str)
+    }
+}

@@ -1,0 +1,159 @@
+//! Stopped copies of the containers that an adoption has replaced.
+//!
+//! Compose finds containers by their labels, which cannot change. Under any name, an old container
+//! would be started by `docker compose up` beside that of Covey, and be deleted by `down`. So each is
+//! replaced by a copy in another project, with its settings, volumes and written files.
+
+use std::{collections::BTreeMap, io, time::Duration};
+
+use covey_os::clock;
+use covey_types::agent::{ComposeMount, Project};
+use hyper::Method;
+use serde_json::{Map, Value, json};
+use tokio::time::timeout;
+
+use super::{
+    ComposeEngine, OldContainer, PLACEHOLDER_LABEL,
+    description::{field, mounts},
+};
+use crate::runtime::container::engine::{EngineError, no_response, read};
+
+/// Label of a parked container. Its value is the image with the written files, or empty.
+pub(super) const PARKED_LABEL: &str = "covey.parked";
+/// Addition to the names of a parked container and of its project.
+const PARKED_SUFFIX: &str = "-before-covey";
+/// Time for which parked containers are kept.
+const RETENTION: Duration = Duration::from_hours(7 * 24);
+/// Timeout for saving the written files of a container: some gigabytes on an SD card.
+const COMMIT_TIMEOUT: Duration = Duration::from_hours(1);
+
+impl ComposeEngine {
+    /// Replaces containers by their parked copies.
+    ///
+    /// # Errors
+    ///
+    /// The engine refuses a step. No container is removed before all have their copies.
+    pub async fn park(&self, containers: &[OldContainer]) -> io::Result<()> {
+        for container in containers {
+            self.copy(container, containers).await.map_err(io::Error::other)?;
+        }
+        for container in containers.iter().rev() {
+            self.delete(&format!("/containers/{}", container.id)).await?;
+        }
+        Ok(())
+    }
+
+    /// Removes the parked containers that are older than a week and do not run, but no volume.
+    ///
+    /// # Errors
+    ///
+    /// The engine refuses a removal.
+    pub async fn remove_expired(&self) -> io::Result<()> {
+        let limit = (clock::wall().0 / 1_000).saturating_sub(RETENTION.as_secs());
+
+        let mut result = Ok(());
+        for entry in self.container_entries().await? {
+            let Some(image) = entry.label(PARKED_LABEL) else { continue };
+            if entry.created > limit || entry.is_active() {
+                continue;
+            }
+
+            result = result.and(self.delete(&format!("/containers/{}", entry.id)).await);
+            if !image.is_empty() {
+                result = result.and(self.delete(&format!("/images/{image}?noprune=true")).await);
+            }
+        }
+        result
+    }
+
+    /// Deletes an object of the engine, if it exists. The engine refuses one that is in use.
+    pub(super) async fn delete(&self, path: &str) -> io::Result<()> {
+        match self.0.call(Method::DELETE, path, None).await {
+            Ok(_) | Err(EngineError::Missing(_)) => Ok(()),
+            Err(error) => Err(io::Error::other(error)),
+        }
+    }
+
+    async fn copy(&self, old: &OldContainer, all: &[OldContainer]) -> Result<(), EngineError> {
+        let name = parked_name(old);
+        let description: Value = match self.0.get(&format!("/containers/{}/json", old.id)).await {
+            Err(EngineError::Missing(_)) => return Ok(()),
+            result => result?,
+        };
+        let mut labels: BTreeMap<String, String> = field(&description, "/Config/Labels");
+        if labels.contains_key(PLACEHOLDER_LABEL) || self.0.state(&name).await.is_ok() {
+            return Ok(());
+        }
+
+        let saved_image = self.save_written_files(&old.id).await?;
+        labels.insert(PARKED_LABEL.to_owned(), saved_image.clone().unwrap_or_default());
+        for label in [Project::COMPOSE_LABEL, "io.podman.compose.project"] {
+            labels.entry(label.to_owned()).and_modify(|project| project.push_str(PARKED_SUFFIX));
+        }
+        let image = saved_image.unwrap_or_else(|| field(&description, "/Image"));
+
+        let bind = |ComposeMount { source, target, is_writable, .. }| {
+            format!("{source}:{target}:{}", if is_writable { "rw" } else { "ro" })
+        };
+        let binds: Vec<String> = mounts(&description, &[]).into_iter().map(bind).collect();
+        let essentials = json!({
+            "Image": image,
+            "Labels": labels,
+            "Entrypoint": description.pointer("/Config/Entrypoint"),
+            "Cmd": description.pointer("/Config/Cmd"),
+            "Env": description.pointer("/Config/Env"),
+            "User": description.pointer("/Config/User"),
+            "HostConfig": { "Binds": binds },
+        });
+
+        // An engine does not accept every setting that it reports, and the files matter most.
+        if let Err(error) = self.0.create(&name, &full_copy(&description, &essentials, all)).await {
+            tracing::warn!(container = %name, %error, "parked without its ports and networks");
+            self.0.create(&name, &essentials).await?;
+        }
+        Ok(())
+    }
+
+    /// Makes an image of a container, and returns its id; `None` if it has written no file.
+    async fn save_written_files(&self, id: &str) -> Result<Option<String>, EngineError> {
+        if self.0.written_paths(id).await.is_ok_and(|paths| paths.is_empty()) {
+            return Ok(None);
+        }
+
+        let (path, config) = (format!("/commit?container={id}&pause=false"), json!({}));
+        let commit =
+            async { read(self.0.request(Method::POST, &path, Some(&config)).await?).await };
+        let body = timeout(COMMIT_TIMEOUT, commit).await.map_err(no_response)??;
+        Ok(Some(field(&serde_json::from_slice(&body).map_err(no_response)?, "/Id")))
+    }
+}
+
+/// Returns the name of the copy. The id tells it from the copy of an earlier adoption.
+fn parked_name(container: &OldContainer) -> String {
+    format!("{}{PARKED_SUFFIX}-{:.6}", container.name, container.id)
+}
+
+/// Returns the request for a container like the described one, in its first network and without a
+/// restart policy. The fields of `essentials` take precedence.
+fn full_copy(description: &Value, essentials: &Value, all: &[OldContainer]) -> Value {
+    let mut body: Map<String, Value> = field(description, "/Config");
+    body.extend(field::<Map<String, Value>>(essentials, ""));
+
+    let mut host: Map<String, Value> = field(description, "/HostConfig");
+    host.retain(|key, _| !["Links", "Mounts", "RestartPolicy", "VolumesFrom"].contains(&&**key));
+    host.extend(field::<Map<String, Value>>(essentials, "/HostConfig"));
+
+    let network: String = field(description, "/HostConfig/NetworkMode");
+    if let Some(owner) = all.iter().find(|owner| network == format!("container:{}", owner.id)) {
+        host.insert("NetworkMode".to_owned(), format!("container:{}", parked_name(owner)).into());
+        body.retain(|key, _| !["ExposedPorts", "Hostname"].contains(&&**key));
+    }
+    let aliases = description.pointer(&format!("/NetworkSettings/Networks/{network}/Aliases"));
+    if let Some(aliases) = aliases {
+        let endpoints = json!({ "EndpointsConfig": { network: { "Aliases": aliases } } });
+        body.insert("NetworkingConfig".to_owned(), endpoints);
+    }
+
+    body.insert("HostConfig".to_owned(), host.into());
+    body.into()
+}

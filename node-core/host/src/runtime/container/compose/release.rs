@@ -1,0 +1,141 @@
+//! Preparation of the engine for the `docker compose up` after a release.
+
+use std::{collections::BTreeMap, io};
+
+use covey_types::agent::{Mount, Project};
+use hyper::Method;
+use serde_json::json;
+
+use super::ComposeEngine;
+use crate::runtime::container::project::image_volumes::unmounted_paths;
+
+/// Label of a placeholder, with the name of its project.
+pub(crate) const PLACEHOLDER_LABEL: &str = "covey.released";
+/// Label of a volume that a release has created for an anonymous volume.
+pub(super) const ANONYMOUS_LABEL: &str = "covey.anonymous";
+/// Entry point of a placeholder. It does not exist, so `docker compose start` shows it in an error.
+const PLACEHOLDER_PROGRAM: &str = "/released-by-covey/use-docker-compose-up";
+
+impl ComposeEngine {
+    /// Returns a project with the volumes that its images declare, and with a name in the engine for
+    /// each anonymous volume.
+    ///
+    /// # Errors
+    ///
+    /// The engine lacks an image.
+    pub async fn with_all_volumes(&self, stated: &Project) -> io::Result<Project> {
+        let mut project = stated.clone();
+        for (name, service) in &mut project.services {
+            let image =
+                self.0.find_image(&service.pinned_image()).await.map_err(io::Error::other)?;
+            let missing = || io::Error::other(format!("the image {} is missing", service.image));
+            let path = format!("/images/{}/json", image.ok_or_else(missing)?.id);
+            let description = self.0.get(&path).await.map_err(io::Error::other)?;
+
+            for path in unmounted_paths(&description, service) {
+                service.volumes.push(format!("{}:{path}", Mount::anonymous_name(name, &path)));
+            }
+        }
+
+        let prefix = stated.compose_name.as_deref().unwrap_or_default();
+        let mounts = project.services.keys().flat_map(|name| anonymous_mounts(&project, name));
+        let sources: Vec<String> = mounts.map(|mount| mount.source.to_owned()).collect();
+        for source in sources {
+            let name = format!("{prefix}_{source}");
+            project.mounts.entry(source).or_default().volume.get_or_insert(name);
+        }
+        Ok(project)
+    }
+
+    /// Creates the empty volume that Compose expects for a `source` of a project.
+    ///
+    /// # Errors
+    ///
+    /// The engine refuses the volume.
+    pub async fn create_volume(&self, project: &Project, source: &str) -> io::Result<()> {
+        let mut anonymous = project.services.keys().flat_map(|it| anonymous_mounts(project, it));
+        let labels = if anonymous.any(|mount| mount.source == source) {
+            json!({ ANONYMOUS_LABEL: source })
+        } else {
+            json!({
+                Project::COMPOSE_LABEL: project.compose_name,
+                "com.docker.compose.volume": source,
+            })
+        };
+
+        let volume = json!({ "Name": project.engine_source(source), "Labels": labels });
+        let result = self.0.call(Method::POST, "/volumes/create", Some(&volume)).await;
+        result.map(drop).map_err(io::Error::other)
+    }
+
+    /// Deletes a volume with its files, if it exists.
+    ///
+    /// # Errors
+    ///
+    /// A container uses the volume.
+    pub async fn remove_volume(&self, name: &str) -> io::Result<()> {
+        self.delete(&format!("/volumes/{name}")).await
+    }
+
+    /// Points the tags of a project to its pinned images, and leaves a placeholder for each service
+    /// with anonymous volumes: Compose finds those only in a container that it recreates.
+    ///
+    /// # Errors
+    ///
+    /// The engine lacks an image, or a container has the name of a placeholder.
+    pub async fn hand_over(&self, project: &Project) -> io::Result<()> {
+        for (name, service) in &project.services {
+            self.0.hand_over_image(&service.pinned_image()).await.map_err(io::Error::other)?;
+
+            let bind =
+                |it: Mount<'_>| format!("{}:{}", project.engine_source(it.source), it.target);
+            let binds: Vec<String> =
+                anonymous_mounts(project, name).into_iter().map(bind).collect();
+            if binds.is_empty() {
+                continue;
+            }
+
+            let body = json!({
+                "Image": service.image,
+                "Entrypoint": [PLACEHOLDER_PROGRAM],
+                "Labels": placeholder_labels(project, name),
+                "HostConfig": { "Binds": binds, "NetworkMode": "none" },
+            });
+            self.0
+                .create(&project.container_name("", name), &body)
+                .await
+                .map_err(io::Error::other)?;
+        }
+        Ok(())
+    }
+
+    /// Removes the placeholders of a project, but not their volumes.
+    ///
+    /// # Errors
+    ///
+    /// The engine does not answer.
+    pub async fn remove_placeholders(&self, project: &str) -> io::Result<()> {
+        for entry in self.container_entries().await? {
+            if entry.label(PLACEHOLDER_LABEL) == Some(project) {
+                self.delete(&format!("/containers/{}", entry.id)).await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn anonymous_mounts<'a>(project: &'a Project, service: &str) -> Vec<Mount<'a>> {
+    let texts = project.services.get(service).into_iter().flat_map(|service| &service.volumes);
+    let mounts = texts.map(|text| Mount::parse(text));
+    mounts.filter(|mount| mount.source == Mount::anonymous_name(service, mount.target)).collect()
+}
+
+fn placeholder_labels(project: &Project, service: &str) -> BTreeMap<String, String> {
+    let mut labels = project.compose_labels(service);
+    labels.insert(PLACEHOLDER_LABEL.to_owned(), project.compose_name.clone().unwrap_or_default());
+    // No file has this hash, so Compose recreates the container.
+    labels.insert("com.docker.compose.config-hash".to_owned(), "released".to_owned());
+    // Compose 1 crashes on a container without a version.
+    labels.insert("com.docker.compose.version".to_owned(), "2.0.0".to_owned());
+    labels
+}

@@ -1,0 +1,135 @@
+//! Stop of the containers of Compose for an adoption, and their return after a failure.
+
+use std::{io, time::Duration};
+
+use covey_types::agent::{ComposeContainer, Project, ProjectService};
+use futures::future::join_all;
+use hyper::Method;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::{ComposeEngine, description::field};
+use crate::runtime::container::engine::EngineError;
+
+/// Ending of the name of a container that has made way for the container of Covey.
+pub(crate) const RENAMED_SUFFIX: &str = "-being-adopted";
+
+/// Container of Compose, with all that is needed to bring it back.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OldContainer {
+    pub(super) id: String,
+    pub(super) name: String,
+    restart: (String, u32),
+    was_running: bool,
+    /// Position in the order of the start; containers of one stage stop together.
+    stage: Option<usize>,
+    stop_grace: Duration,
+}
+
+impl OldContainer {
+    /// Returns the records of `containers`, in the order in which `project` starts its services.
+    #[must_use]
+    pub fn list(containers: &[ComposeContainer], project: &Project) -> Vec<Self> {
+        let stages = project.stages();
+        let record = |container: &ComposeContainer| {
+            let service = project.services.get(&container.service);
+            Self {
+                id: container.id.clone(),
+                name: container.name.clone(),
+                restart: container.restart.clone(),
+                was_running: container.is_active(),
+                stage: stages.iter().position(|it| it.contains(&container.service.as_str())),
+                stop_grace: service.unwrap_or(&ProjectService::default()).stop_grace(),
+            }
+        };
+
+        let mut records: Vec<Self> = containers.iter().map(record).collect();
+        records.sort_by_key(|record| record.stage);
+        records
+    }
+}
+
+impl ComposeEngine {
+    /// Stops containers so that no boot starts them again, and frees their names.
+    ///
+    /// # Errors
+    ///
+    /// The engine refuses a step; [`Self::bring_back`] undoes the earlier ones.
+    pub async fn make_way(&self, containers: &[OldContainer]) -> io::Result<()> {
+        for container in containers {
+            self.set_restart(container, "no", 0).await.map_err(io::Error::other)?;
+        }
+
+        for stage in containers.chunk_by(|a, b| a.stage == b.stage).rev() {
+            let stops: Vec<_> = stage.iter().map(|old| self.stop_and_rename(old)).collect();
+            for result in join_all(stops).await {
+                result.map_err(io::Error::other)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives containers their names and restart policies, and starts those that ran. Returns the
+    /// refusals of the engine, which another attempt would not end.
+    ///
+    /// # Errors
+    ///
+    /// The engine does not answer.
+    pub async fn bring_back(&self, containers: &[OldContainer]) -> io::Result<Vec<String>> {
+        let mut refusals = Vec::new();
+        for container in containers {
+            match self.restore(container).await {
+                Ok(()) => {}
+                Err(error @ EngineError::NoResponse(_)) => return Err(io::Error::other(error)),
+                Err(error) => refusals.push(format!("{}: {error}", container.name)),
+            }
+        }
+        Ok(refusals)
+    }
+
+    async fn stop_and_rename(&self, container: &OldContainer) -> Result<(), EngineError> {
+        self.0.stop(&container.id, container.stop_grace).await?;
+        self.set_name(container, &format!("{}{RENAMED_SUFFIX}", container.name)).await
+    }
+
+    async fn restore(&self, container: &OldContainer) -> Result<(), EngineError> {
+        let (policy, attempts) = &container.restart;
+        self.set_name(container, &container.name).await?;
+        self.set_restart(container, policy, *attempts).await?;
+
+        if container.was_running {
+            // The engine may still be executing the stop that a crashed node has requested.
+            self.0.stop(&container.id, container.stop_grace).await?;
+            self.0.start(&container.id).await?;
+        }
+        Ok(())
+    }
+
+    async fn set_name(&self, container: &OldContainer, name: &str) -> Result<(), EngineError> {
+        let path = format!("/containers/{}", container.id);
+        let description: Value = self.0.get(&format!("{path}/json")).await?;
+        if field::<String>(&description, "/Name").trim_start_matches('/') != name {
+            self.0.call(Method::POST, &format!("{path}/rename?name={name}"), None).await?;
+        }
+        Ok(())
+    }
+
+    async fn set_restart(
+        &self,
+        container: &OldContainer,
+        policy: &str,
+        attempts: u32,
+    ) -> Result<(), EngineError> {
+        if ["", "no"].contains(&container.restart.0.as_str()) {
+            return Ok(());
+        }
+
+        let body = json!({ "RestartPolicy": { "Name": policy, "MaximumRetryCount": attempts } });
+        let path = format!("/containers/{}/update", container.id);
+        match self.0.call(Method::POST, &path, Some(&body)).await {
+            // Podman 4 lacks this request. If a boot starts the container, Covey's does not start.
+            Ok(_) | Err(EngineError::Missing(_)) => Ok(()),
+            Err(error) => Err(error),
+        }
+    }
+}
