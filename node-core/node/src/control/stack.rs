@@ -1,0 +1,99 @@
+//! Commands that list the projects of Compose, and that release stacks. An adoption is an import.
+
+use covey_types::Name;
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use super::{ApiResult, Control, requests::requests_with};
+pub use crate::{
+    operations::stacks::ReleasePreview,
+    work::stacks::{StackProgress, StackStep, found::FoundStack},
+};
+use crate::{
+    operations::{
+        apply::PlanError,
+        stacks::{self, ReleasePlan},
+    },
+    work::stacks::found::FoundStacksQuery,
+};
+
+requests_with! {
+    {}
+    /// Lists the projects of Compose on the reachable computers.
+    ListFoundStacks
+    /// Reads the progress of the adoptions and releases on this computer.
+    GetStackProgress
+}
+
+requests_with! {
+    { pub name: Name }
+    /// Lists the effects of the release of a stack, and changes nothing.
+    PreviewRelease
+}
+
+/// Stops a stack, and hands it to Compose, also if the client disconnects.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct ReleaseStack {
+    pub name: Name,
+    /// `true` writes the compose text and the variables that last ran to their files.
+    pub write_files: bool,
+}
+
+/// Projects of Compose that Covey does not run.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct FoundStacks {
+    /// Projects by computer and name, those of this computer first.
+    pub stacks: Vec<FoundStack>,
+    /// Reason why the engine of this computer was not read.
+    pub error: Option<String>,
+}
+
+/// End of a release.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ReleaseOutcome {
+    /// Sentences on the failure, and on the state of the stack; `None` after a success.
+    pub error: Option<String>,
+}
+
+pub(super) async fn list(control: &Control, _: ListFoundStacks) -> ApiResult<FoundStacks> {
+    let (me, rpc) = (control.node.id(), &control.node.parts.rpc);
+    let nodes = [vec![me], rpc.peers()].concat();
+
+    let mut found = FoundStacks::default();
+    for (node, response) in rpc.query_all(&nodes, &FoundStacksQuery).await {
+        match response.unwrap_or_else(|| Err("the container engine does not answer".to_owned())) {
+            Ok(stacks) => found.stacks.extend(stacks.into_iter().filter(|it| it.node == node)),
+            Err(error) if node == me => found.error = Some(error),
+            Err(_) => {}
+        }
+    }
+    Ok(found)
+}
+
+pub(super) async fn progress(
+    control: &Control,
+    _: GetStackProgress,
+) -> ApiResult<Vec<StackProgress>> {
+    Ok(control.node.parts.stacks.progress())
+}
+
+pub(super) async fn preview_release(
+    control: &Control,
+    request: PreviewRelease,
+) -> ApiResult<ReleasePreview> {
+    Ok(Box::pin(ReleasePlan::new(&control.node, &request.name)).await?.preview)
+}
+
+pub(super) async fn release(control: &Control, request: ReleaseStack) -> ApiResult<ReleaseOutcome> {
+    let mut plan = Box::pin(ReleasePlan::new(&control.node, &request.name)).await?;
+    if !request.write_files {
+        plan.files.clear();
+    }
+
+    let commands = control.clone();
+    let work = async move {
+        Ok::<_, PlanError>(ReleaseOutcome { error: stacks::release(&commands, &plan).await.err() })
+    };
+    Ok(control.data.run(&control.node, [request.name], Box::pin(work)).await?)
+}

@@ -1,0 +1,175 @@
+//! Plan of a release: the files that would change, and the reasons against it.
+
+use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
+
+use covey_core::{Node, node::SpecVersionState, problems::Operation};
+use covey_host::{ComposeEngine, WriterScope};
+use covey_import::{DEFAULT_FILES, FileDiff, StackSources};
+use covey_types::{Name, agent::AgentSpec};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use super::adopt::own_volumes;
+use crate::{
+    NodeHandle,
+    operations::stack_text::{self, StackTextError, StoredStack},
+};
+
+/// Effects of a release.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ReleasePreview {
+    /// Line for a shell that starts the stack under Compose afterwards.
+    pub command: String,
+    /// Changes from the files on the disk to the text that last ran.
+    pub diffs: Vec<FileDiff>,
+    /// Sentences on further effects.
+    pub notes: Vec<String>,
+    /// Sentences on all that prevents the release.
+    pub obstacles: Vec<String>,
+}
+
+/// Release of one stack.
+#[derive(Debug)]
+pub(crate) struct ReleasePlan {
+    pub(crate) preview: ReleasePreview,
+    pub(super) spec: Arc<AgentSpec>,
+    /// Texts that the release writes, by absolute path.
+    pub(crate) files: BTreeMap<PathBuf, String>,
+    /// `true` if another computer runs the stack, or has its newest data.
+    pub(super) is_away: bool,
+}
+
+impl ReleasePlan {
+    /// Plans the release of a stack, and changes nothing.
+    pub(crate) async fn new(node: &NodeHandle, name: &Name) -> Result<Self, StackTextError> {
+        let stack = StoredStack::read(node, name, None).await?;
+        let project = stack.spec.compose_project();
+        let project = project.ok_or_else(|| StackTextError::NoText(name.clone()))?;
+        let command = up_command(&stack.sources, project.compose_name.as_deref().unwrap_or(""));
+
+        let (me, agent) = (node.id(), name.clone());
+        let read = move |node: &Node| {
+            let host = node.agent(&agent).filter(|it| it.should_run).and_then(|it| it.node);
+            let is_away = node.has_data_elsewhere(&agent) || host.is_some_and(|host| host != me);
+            (is_away, obstacles(node, &agent))
+        };
+        let (is_away, obstacles) = node.read(read).await?;
+        let preview = ReleasePreview { command, obstacles, ..ReleasePreview::default() };
+        let mut plan = Self { preview, spec: Arc::clone(&stack.spec), files: [].into(), is_away };
+
+        if let Some(home) = project.home.or(stack.document.node).filter(|home| *home != me) {
+            let views = node.view_now().await?;
+            plan.preview.obstacles.push(match views.nodes.iter().find(|it| it.id == home) {
+                Some(home) => format!("its files are on {}: release it there", home.name),
+                None => "its computer is gone: save the data with `covey data export`".to_owned(),
+            });
+            return Ok(plan);
+        }
+
+        if is_away {
+            plan.note("The stack first moves back to this computer, and starts here once.");
+        }
+        plan.compare_files(node, &stack).await?;
+        Box::pin(plan.check_engine(node)).await;
+        Ok(plan)
+    }
+
+    async fn compare_files(
+        &mut self,
+        node: &NodeHandle,
+        stack: &StoredStack,
+    ) -> Result<(), StackTextError> {
+        if !stack.is_local(node).await? {
+            self.note(
+                "Its text was last changed on another computer, so your files stay as they are. \
+                 Save the text with `covey stack cat` before you release the stack.",
+            );
+            return Ok(());
+        }
+
+        let mut on_disk = StackSources { environment: BTreeMap::new(), ..stack.sources.clone() };
+        for (path, file) in &mut on_disk.files {
+            file.text = stack_text::read_file(node, path).await?;
+        }
+        let diffs = on_disk.diff(&stack.sources, &stack.spec);
+        self.files = stack.sources.files_to_write();
+        self.files.retain(|path, _| diffs.iter().any(|it| it.name == stack.sources.label(path)));
+        self.preview.diffs = diffs;
+
+        match stack_text::outside_changes(node, &stack.spec).await {
+            Ok(changes) => {
+                let notes = changes.iter().map(|it| format!("Not in the compose text: {it}"));
+                self.preview.notes.extend(notes);
+            }
+            Err(error) => self.preview.obstacles.push(error.to_string()),
+        }
+        Ok(())
+    }
+
+    async fn check_engine(&mut self, node: &NodeHandle) {
+        let ReleasePreview { notes, obstacles, .. } = &mut self.preview;
+        let Some(project) = self.spec.compose_project() else { return };
+        let volumes = match async { ComposeEngine::find().await?.volumes().await }.await {
+            Ok(volumes) => volumes,
+            Err(error) => return obstacles.push(error.to_string()),
+        };
+        obstacles.extend(covey_host::other_writer(&self.spec, WriterScope::Home).await);
+
+        for source in own_volumes(node, &self.spec, project) {
+            let volume = project.engine_source(&source);
+            if volumes.contains(volume) {
+                obstacles.push(format!(
+                    "the volume {volume} exists, but is not the one that the stack uses: save its \
+                     files if you need them, and remove it with `docker volume rm {volume}`"
+                ));
+            } else {
+                notes.push(format!("The volume {source} is copied from Covey's folder to Docker."));
+            }
+        }
+    }
+
+    fn note(&mut self, sentence: &str) {
+        self.preview.notes.push(sentence.to_owned());
+    }
+}
+
+/// Returns the reasons why the data or the version of a stack is not settled.
+pub(super) fn obstacles(node: &Node, name: &Name) -> Vec<String> {
+    let next = if node.has_data_elsewhere(name) { Operation::Move } else { Operation::Remove };
+    let at_stake = node.data_at_stake(&next(name.clone()));
+    let mut obstacles: Vec<String> = at_stake.into_iter().map(|data| data.text).collect();
+
+    let latest = node.spec_versions(name).into_iter().next();
+    if latest.is_some_and(|version| matches!(version.state, SpecVersionState::Updating { .. }))
+        && node.agent(name).is_some_and(|agent| agent.should_run)
+    {
+        obstacles.push("an update is under way: wait for its end".to_owned());
+    }
+    obstacles
+}
+
+/// Returns the `docker compose up` of a project, without the options that are its defaults.
+fn up_command(sources: &StackSources, project: &str) -> String {
+    let StackSources { file, folder, overrides, env_files, profiles, .. } = sources;
+    let mut options = Vec::new();
+    if !folder.ends_with(project) {
+        options.push(("-p", project.to_owned()));
+    }
+    if !overrides.is_empty() || !DEFAULT_FILES.contains(&sources.label(file).as_str()) {
+        options.extend([file].into_iter().chain(overrides).map(|path| ("-f", sources.label(path))));
+    }
+    if file.parent() != Some(folder) {
+        options.push(("--project-directory", ".".to_owned()));
+    }
+    options.extend(env_files.iter().map(|path| ("--env-file", sources.label(path))));
+    options.extend(profiles.iter().map(|profile| ("--profile", profile.clone())));
+
+    let options: Vec<String> =
+        options.iter().map(|(option, value)| format!("{option} {} ", quoted(value))).collect();
+    format!("cd {} && docker compose {}up -d", quoted(&folder.to_string_lossy()), options.concat())
+}
+
+fn quoted(word: &str) -> String {
+    let is_plain = word.chars().all(|c| c.is_ascii_alphanumeric() || "/._-".contains(c));
+    if is_plain { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) }
+}

@@ -1,0 +1,231 @@
+//! Running adoptions and releases, at most one for each stack.
+
+use std::{collections::BTreeMap, io, sync::Arc, time::Duration};
+
+use covey_core::{
+    Command, Node,
+    node::AgentView,
+    problems::{ProblemKind, ProblemView},
+};
+use covey_host::{ComposeEngine, CopyProgress};
+use covey_import::ImportedAgent;
+use covey_types::{Name, alert::Subject};
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use tokio::time::{Instant, sleep, timeout};
+use ts_rs::TS;
+
+use super::journal::{Journal, JournalEntry};
+use crate::base::Base;
+
+/// Interval between two looks at an agent; short beside the start of a container.
+const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+/// Time for which a failure is listed, unless another attempt begins.
+const FAILURE_TTL: Duration = Duration::from_hours(24);
+
+/// Step of an adoption or a release.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum StackStep {
+    /// The data is copied while the stack runs.
+    Copying,
+    /// The stack moves back to this computer.
+    Returning,
+    /// The containers stop.
+    Stopping,
+    /// Covey takes a snapshot, and starts its containers.
+    Starting,
+    /// The containers of Compose are replaced by stopped copies.
+    Parking,
+    /// Volumes, tags and files are prepared for Compose.
+    HandingOver,
+    /// A step has failed, and the earlier ones are undone.
+    Undoing,
+}
+
+/// Progress of an adoption or a release.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct StackProgress {
+    pub name: Name,
+    pub step: StackStep,
+    /// Description of the step for people.
+    pub text: String,
+    /// Bytes that are copied, and all bytes; `None` unless a copy of a known size is under way.
+    pub bytes: Option<(u64, u64)>,
+}
+
+/// Operations and problems of this node's stacks; cheap to clone.
+#[derive(Clone, Debug)]
+pub(crate) struct Stacks {
+    pub(super) base: Arc<Base>,
+    pub(super) journal: Journal,
+    state: Arc<Mutex<StacksState>>,
+}
+
+#[derive(Debug, Default)]
+struct StacksState {
+    running: BTreeMap<Name, (StackStep, Arc<CopyProgress>)>,
+    failures: BTreeMap<Name, (ProblemView, Instant)>,
+    foreign_containers: Vec<ProblemView>,
+}
+
+/// Exclusive claim on the journal entry of a stack; released on drop.
+#[derive(Debug)]
+pub(crate) struct StackOperation {
+    pub(super) stacks: Stacks,
+    pub(crate) name: Name,
+    pub(crate) copy: Arc<CopyProgress>,
+}
+
+impl StackStep {
+    fn text(self) -> &'static str {
+        match self {
+            Self::Copying => "Copying the data into a first snapshot",
+            Self::Returning => "Bringing the stack back to this computer",
+            Self::Stopping => "Stopping the containers",
+            Self::Starting => "Starting the stack under Covey",
+            Self::Parking => "Setting the old containers aside",
+            Self::HandingOver => "Preparing volumes, images and files for Compose",
+            Self::Undoing => "Undoing the steps so far",
+        }
+    }
+}
+
+impl Stacks {
+    pub(super) fn new(base: &Base, journal: Journal) -> Self {
+        Self { base: Arc::new(base.clone()), journal, state: Arc::default() }
+    }
+
+    /// Begins an operation, unless an earlier one is unfinished.
+    pub(crate) async fn begin(&self, name: &Name, step: StackStep) -> io::Result<StackOperation> {
+        let busy = || io::Error::other("an earlier adoption or release is still under way");
+        let operation = self.claim(name, step).ok_or_else(busy)?;
+        if self.journal.read(name).await?.is_some() {
+            return Err(busy());
+        }
+
+        operation.clear_failure();
+        Ok(operation)
+    }
+
+    /// Returns the progress of the running operations.
+    pub(crate) fn progress(&self) -> Vec<StackProgress> {
+        let view = |(name, (step, copy)): (&Name, &(StackStep, Arc<CopyProgress>))| {
+            let is_copying = *step == StackStep::Copying && copy.total_bytes() > 0;
+            let bytes = is_copying.then(|| (copy.done_bytes(), copy.total_bytes()));
+            StackProgress { name: name.clone(), step: *step, text: step.text().to_owned(), bytes }
+        };
+        self.state.lock().running.iter().map(view).collect()
+    }
+
+    /// Returns the recent failures, and the foreign containers on the data of stacks.
+    pub(crate) fn problems(&self) -> Vec<ProblemView> {
+        let mut state = self.state.lock();
+        state.failures.retain(|_, (_, at)| at.elapsed() < FAILURE_TTL);
+
+        let failures = state.failures.values().map(|(problem, _)| problem);
+        failures.chain(&state.foreign_containers).cloned().collect()
+    }
+
+    pub(super) fn claim(&self, name: &Name, step: StackStep) -> Option<StackOperation> {
+        let mut state = self.state.lock();
+        if state.running.contains_key(name) {
+            return None;
+        }
+
+        let copy = Arc::<CopyProgress>::default();
+        state.running.insert(name.clone(), (step, Arc::clone(&copy)));
+        Some(StackOperation { stacks: self.clone(), name: name.clone(), copy })
+    }
+
+    pub(super) fn set_foreign_containers(&self, problems: Vec<ProblemView>) {
+        self.state.lock().foreign_containers = problems;
+    }
+}
+
+impl StackOperation {
+    /// Shows `step` as the progress.
+    pub(crate) fn enter(&self, step: StackStep) {
+        tracing::info!(stack = %self.name, ?step, "hand-over enters a step");
+        self.stacks.state.lock().running.insert(self.name.clone(), (step, Arc::clone(&self.copy)));
+    }
+
+    /// Replaces the journal entry durably.
+    pub(crate) async fn record(&self, entry: &JournalEntry) -> io::Result<()> {
+        self.stacks.journal.write(&self.name, entry).await
+    }
+
+    /// Executes a command of this node's user.
+    pub(crate) async fn execute(&self, command: Command) -> io::Result<()> {
+        let Base { id, requests, .. } = &*self.stacks.base;
+        requests.command(*id, command).await.map(drop).map_err(io::Error::other)
+    }
+
+    /// Reads from the node; `read` also gets the name of the stack.
+    pub(crate) async fn read<T: Send + 'static>(
+        &self,
+        read: fn(&Node, &Name) -> T,
+    ) -> io::Result<T> {
+        let name = self.name.clone();
+        self.stacks
+            .base
+            .requests
+            .read(move |node| read(node, &name))
+            .await
+            .map_err(io::Error::other)
+    }
+
+    /// Waits until `verdict` decides on the agent; `None` after the timeout of a start.
+    pub(crate) async fn await_agent<T: Send>(
+        &self,
+        verdict: impl Fn(Option<AgentView>) -> Option<T> + Send,
+    ) -> io::Result<Option<T>> {
+        let deadline = Instant::now() + ImportedAgent::START_TIMEOUT;
+        loop {
+            let agent = self.read(Node::agent).await?;
+            let result = verdict(agent);
+            if result.is_some() || Instant::now() > deadline {
+                return Ok(result);
+            }
+            sleep(CHECK_INTERVAL).await;
+        }
+    }
+
+    /// Stops the agent, if it exists, and waits until this computer runs none of its containers.
+    /// Returns the number of its stopped containers that were not removed.
+    pub(crate) async fn stop_agent(&self) -> io::Result<usize> {
+        if self.read(Node::agent).await?.is_some_and(|agent| agent.should_run) {
+            self.execute(Command::StopAgent { name: self.name.clone() }).await?;
+        }
+
+        let has_ended = |agent: AgentView| agent.phase.is_none_or(|phase| !phase.is_active());
+        let stop = self.await_agent(|agent| agent.is_none_or(has_ended).then_some(())).await?;
+        let removal = self.stacks.base.host.await_removed_containers(&self.name);
+        let _counted_below = timeout(ImportedAgent::START_TIMEOUT, removal).await;
+
+        match (stop, ComposeEngine::find().await?.count_own(&self.name).await?) {
+            (Some(()), (0, stopped)) => Ok(stopped),
+            _ => Err(io::Error::other("its containers do not stop")),
+        }
+    }
+
+    /// Returns a problem of the stack.
+    pub(super) fn problem(&self, text: String) -> ProblemView {
+        ProblemView::new(ProblemKind::OperationFailed, Subject::Agent(self.name.clone()), text)
+    }
+
+    pub(super) fn set_failure(&self, problem: ProblemView) {
+        self.stacks.state.lock().failures.insert(self.name.clone(), (problem, Instant::now()));
+    }
+
+    pub(super) fn clear_failure(&self) {
+        self.stacks.state.lock().failures.remove(&self.name);
+    }
+}
+
+impl Drop for StackOperation {
+    fn drop(&mut self) {
+        self.copy.cancel();
+        self.stacks.state.lock().running.remove(&self.name);
+    }
+}

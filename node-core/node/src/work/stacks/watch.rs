@@ -1,0 +1,95 @@
+//! Background work: unfinished operations, expired containers, and foreign containers.
+
+use std::{sync::Arc, time::Duration};
+
+use covey_core::{
+    Node,
+    problems::{ProblemKind, ProblemView},
+};
+use covey_host::{ComposeEngine, WriterScope};
+use covey_types::{NodeId, agent::AgentSpec, alert::Subject};
+use futures::future::join_all;
+use tokio::time::Instant;
+
+use super::{StackStep, Stacks};
+use crate::base::{Base, ticks::Ticks};
+
+/// Interval between attempts at an unfinished operation, whose stack may be down meanwhile.
+const RETRY_INTERVAL: Duration = Duration::from_secs(10);
+/// Interval of the removal of parked containers, which are kept for a week.
+const EXPIRY_INTERVAL: Duration = Duration::from_hours(1);
+/// Shortest time between two searches for foreign containers.
+const SEARCH_INTERVAL: Duration = Duration::from_secs(2);
+
+/// Ends the operations that no task follows, and removes expired containers, until the node stops.
+pub(super) async fn journal(base: Base, stacks: Stacks) {
+    let mut ticks = Ticks::new(RETRY_INTERVAL, &base.inputs);
+    let mut next_expiry = Instant::now();
+    while ticks.next().await {
+        let mut ends = Vec::new();
+        for name in stacks.journal.names().await {
+            ends.extend(stacks.claim(&name, StackStep::Undoing).map(|it| it.finish(Ok(()))));
+        }
+        tokio::select! {
+            _shown_as_problems = join_all(ends) => {}
+            () = base.inputs.closed() => return,
+        }
+
+        if Instant::now() >= next_expiry {
+            next_expiry = Instant::now() + EXPIRY_INTERVAL;
+            if let Ok(engine) = ComposeEngine::find().await
+                && let Err(error) = engine.remove_expired().await
+            {
+                tracing::warn!(%error, "a parked container is kept");
+            }
+        }
+    }
+}
+
+/// Reports foreign containers on the folders of stacks that are stopped or away, until the node
+/// stops. A stack that runs here reports them in its health.
+pub(super) async fn foreign_containers(base: Base, stacks: Stacks) {
+    let me = base.id;
+    let mut ticks = Ticks::new(SEARCH_INTERVAL, &base.inputs);
+    while ticks.next().await {
+        let Ok(specs) = base.requests.read(move |node| absent_stacks(node, me)).await else {
+            return;
+        };
+        if specs.is_empty() {
+            stacks.set_foreign_containers(Vec::new());
+            continue;
+        }
+        let Ok(engine) = ComposeEngine::find().await else { continue };
+
+        let search = async {
+            let mut problems = Vec::new();
+            for spec in &specs {
+                let writer = Box::pin(covey_host::other_writer(spec, WriterScope::Home)).await;
+                problems.extend(writer.map(|writer| problem(spec, &writer)));
+            }
+            stacks.set_foreign_containers(problems);
+        };
+        tokio::select! {
+            _ = futures::future::join(engine.next_event(), search) => {}
+            () = base.inputs.closed() => return,
+        }
+    }
+}
+
+/// Returns the stacks whose home is this node, and that do not run on it.
+fn absent_stacks(node: &Node, me: NodeId) -> Vec<Arc<AgentSpec>> {
+    let is_absent = |spec: &&Arc<AgentSpec>| {
+        spec.compose_project().is_some_and(|project| project.home == Some(me))
+            && node.agent(&spec.name).is_some_and(|it| !it.should_run || it.node != Some(me))
+    };
+    node.specs().filter(is_absent).cloned().collect()
+}
+
+fn problem(spec: &AgentSpec, writer: &str) -> ProblemView {
+    let name = &spec.name;
+    let text = format!("A container outside of Covey uses the files of {name}");
+    let detail =
+        format!("Covey neither starts {name} here nor writes to its folders, because {writer}.");
+    ProblemView::new(ProblemKind::ForeignContainer, Subject::Agent(name.clone()), text)
+        .detail(detail)
+}
