@@ -1,0 +1,256 @@
+//! Implements `covey adopt` and `covey release`.
+
+use std::{
+    collections::BTreeMap,
+    env, fs,
+    io::{self, IsTerminal as _},
+    path,
+    time::Duration,
+};
+
+use covey_import::{ImportNeed, ImportPlan, ImportedAgent};
+use covey_node::control::{
+    FoundStack, GetStackProgress, ImportPreview, ListFoundStacks, PlanImport, PreviewRelease,
+    ReleasePreview, ReleaseStack, StartImport,
+};
+use covey_types::Name;
+use serde_json::json;
+use tokio::time::sleep;
+
+use super::text;
+use crate::{
+    CliError, CliResult,
+    args::{AdoptArgs, ImportConsent, ReleaseArgs},
+    client::{Client, MAX_TIMEOUT},
+    data::tables::size,
+    out::{Out, table},
+};
+
+/// Interval at which the progress is read; most steps take about a second.
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(400);
+
+/// Lists the stacks of Compose, or adopts one after consent.
+pub(crate) async fn adopt(client: &Client, out: &Out, args: &AdoptArgs) -> CliResult<()> {
+    let Some(stack) = &args.stack else { return list(client, out).await };
+    let preview = read_plan(client, stack, args).await?;
+    let (Some(plan), Some(comparison)) = (preview.plan, preview.comparison) else {
+        let cause = preview.error.map(|error| error.message).unwrap_or_default();
+        return Err(CliError::Failed(format!(
+            "{cause}; `covey adopt` lists the stacks, `--file` names a compose file, and missing \
+             variables are taken from your shell"
+        )));
+    };
+    if plan.agents.iter().all(|agent| agent.adoption.is_none()) {
+        return Err(CliError::Failed(format!(
+            "{stack} cannot be adopted: either Covey has an agent of that name (choose another \
+             with `--prefix`), or no container and no volume of it is here (use `covey apply`)"
+        )));
+    }
+
+    let description = text::describe_comparison(&plan, &comparison, false);
+    if args.consent.plan || !out.json {
+        let json = json!({ "plan": plan.without_secrets(), "comparison": comparison });
+        out.result(&json, || description);
+    }
+    if !may_proceed(out, &args.consent, &comparison.obstacles, &format!("Adopt {stack}?"))? {
+        return Ok(());
+    }
+
+    let request = StartImport { plan, replace: None, remove: None };
+    super::apply(client, out, &request, comparison.steps.len()).await?;
+    out.note(&format!("Covey runs {stack} now; `covey release` hands it back to Compose"));
+    Ok(())
+}
+
+async fn list(client: &Client, out: &Out) -> CliResult<()> {
+    let found = client.request(&ListFoundStacks {}).await?;
+    let names = crate::node::names(client).await?;
+    let row = |stack: &FoundStack| {
+        let state = match (stack.running, stack.containers) {
+            (_, 0) => "only volumes".to_owned(),
+            (0, _) => "stopped".to_owned(),
+            (running, all) => format!("{running} of {all} running"),
+        };
+        let file = stack.file.as_deref().unwrap_or("-").to_owned();
+        vec![stack.name.clone(), names.of(stack.node), state, file]
+    };
+
+    let rows: Vec<_> = found.stacks.iter().map(row).collect();
+    if rows.is_empty() {
+        out.result(&found, || "No stack of Docker Compose was found.".to_owned());
+    } else {
+        out.result(&found, || table(&["STACK", "COMPUTER", "CONTAINERS", "FILE"], &rows));
+        out.note("to adopt one, run `covey adopt STACK` on its computer");
+    }
+    if let Some(error) = &found.error {
+        out.note(error);
+    }
+    Ok(())
+}
+
+/// Asks for the plan until this user can supply no further file or variable that the node lacks.
+async fn read_plan(client: &Client, stack: &str, args: &AdoptArgs) -> CliResult<ImportPreview> {
+    let file = args.file.as_deref().map(path::absolute).transpose();
+    let file = file.map_err(|source| CliError::Io { what: "find the compose file", source })?;
+    let mut request = PlanImport {
+        path: file.map(|file| file.display().to_string()).unwrap_or_default(),
+        stack: Some(stack.to_owned()),
+        prefix: args.prefix.clone(),
+        mounts: Some(args.mount.iter().cloned().collect()),
+        ..PlanImport::default()
+    };
+
+    loop {
+        let preview = client.request_within(&request, MAX_TIMEOUT).await?;
+        let sent = request.clone();
+
+        let mut unset = preview.plan.as_ref().map(unset_variables).unwrap_or_default();
+        unset.extend(preview.error.iter().flat_map(|error| error.variables.clone()));
+        for (name, value) in unset.iter().filter_map(|name| Some((name, env::var(name).ok()?))) {
+            request.variables.get_or_insert_default().insert(name.clone(), value);
+        }
+        if let Some(path) = preview.error.as_ref().and_then(|error| error.unreadable.as_ref())
+            && path.is_file()
+            && let Ok(text) = fs::read_to_string(path)
+        {
+            request.files.get_or_insert_default().entry(path.display().to_string()).or_insert(text);
+        }
+
+        if request == sent {
+            return Ok(preview);
+        }
+    }
+}
+
+fn unset_variables(plan: &ImportPlan) -> Vec<String> {
+    let needs = plan.notes.0.iter().filter_map(|note| note.need.clone());
+    needs
+        .filter_map(|it| if let ImportNeed::Variable { name } = it { Some(name) } else { None })
+        .collect()
+}
+
+/// Describes the adoption of a planned stack; `None` if it is none.
+pub(super) fn describe(agent: &ImportedAgent) -> Option<String> {
+    let (name, adoption) = (&agent.spec.name, agent.adoption.as_ref()?);
+    let mut lines = vec![format!("Adoption of {name}:")];
+    lines.push(if adoption.is_running {
+        "  Covey copies the data, and then restarts the stack once, on the same images and files."
+            .to_owned()
+    } else {
+        "  The stack does not run now. Covey starts it on its existing data.".to_owned()
+    });
+    lines.extend(adoption.differences.iter().map(|sentence| format!("  {sentence}")));
+
+    for (service, files) in &adoption.written_files {
+        lines.push(format!(
+            "  {service} starts without these files outside of its volumes; its old container \
+             keeps them for a week:"
+        ));
+        lines.extend(files.paths.iter().map(|path| format!("    {path}")));
+        if files.total > files.paths.len() {
+            lines.push(format!("    and {} more", files.total - files.paths.len()));
+        }
+    }
+    Some(lines.join("\n"))
+}
+
+/// Releases a stack after consent.
+pub(crate) async fn release(client: &Client, out: &Out, args: &ReleaseArgs) -> CliResult<()> {
+    let name = &args.name;
+    let preview =
+        client.request_within(&PreviewRelease { name: name.clone() }, MAX_TIMEOUT).await?;
+    if args.consent.plan || !out.json {
+        out.result(&preview, || describe_release(args, &preview));
+    }
+    if !may_proceed(out, &args.consent, &preview.obstacles, &format!("Release {name}?"))? {
+        return Ok(());
+    }
+
+    let write_files = !args.keep_files && !preview.diffs.is_empty();
+    let request = ReleaseStack { name: name.clone(), write_files };
+    let outcome = client.request_within(&request, MAX_TIMEOUT);
+    if let Some(error) = with_progress(client, out, &[name], outcome).await?.error {
+        return Err(CliError::Failed(error));
+    }
+
+    let text = format!("{name} is released, and stopped. Start it with:\n  {}", preview.command);
+    out.result(&preview, || text);
+    Ok(())
+}
+
+fn describe_release(args: &ReleaseArgs, preview: &ReleasePreview) -> String {
+    let mut lines = vec![format!(
+        "Covey stops {}, and leaves its data and images ready for `docker compose up`.",
+        args.name
+    )];
+    lines.extend(preview.notes.iter().cloned());
+
+    if !preview.diffs.is_empty() {
+        lines.push(String::from(if args.keep_files {
+            "Your files will lack these changes, so Compose may run old software on newer data:"
+        } else {
+            "Your files get these changes, with a backup of each, unless you add `--keep-files`:"
+        }));
+        lines.extend(text::diff_lines(&preview.diffs).iter().map(|line| format!("  {line}")));
+    }
+    if args.consent.plan {
+        lines.extend(preview.obstacles.iter().map(|text| format!("Cannot be released: {text}")));
+    }
+    lines.join("\n")
+}
+
+/// Returns `true` if the plan is to be executed; asks unless the arguments decide that.
+fn may_proceed(
+    out: &Out,
+    consent: &ImportConsent,
+    obstacles: &[String],
+    question: &str,
+) -> CliResult<bool> {
+    if consent.plan {
+        return Ok(false);
+    }
+    if !obstacles.is_empty() {
+        return Err(CliError::Failed(obstacles.join("; ")));
+    }
+    if !consent.yes && (out.json || !io::stdin().is_terminal()) {
+        let text = "add `--yes` to proceed, or `--plan` to see the plan alone";
+        return Err(CliError::Usage(text.to_owned()));
+    }
+
+    let agrees = consent.yes || out.confirm(question);
+    if !agrees {
+        out.note("nothing was changed");
+    }
+    Ok(agrees)
+}
+
+/// Waits for `work`, and prints each step of the `stacks`, and each tenth of a copy.
+pub(super) async fn with_progress<T>(
+    client: &Client,
+    out: &Out,
+    stacks: &[&Name],
+    work: impl Future<Output = T>,
+) -> T {
+    let report = async {
+        let mut shown = BTreeMap::new();
+        loop {
+            sleep(PROGRESS_INTERVAL).await;
+            let all = client.request(&GetStackProgress {}).await.unwrap_or_default();
+
+            for progress in all.iter().filter(|progress| stacks.contains(&&progress.name)) {
+                let tenths = progress.bytes.and_then(|(done, all)| (done * 10).checked_div(all));
+                let position = (progress.step, tenths);
+                if shown.insert(progress.name.clone(), position) != Some(position) {
+                    let amount = |(done, all)| format!(": {} of {}", size(done), size(all));
+                    let amount = progress.bytes.map(amount).unwrap_or_default();
+                    out.note(&format!("{}{amount} ...", progress.text));
+                }
+            }
+        }
+    };
+
+    tokio::select! {
+        result = work => result,
+        never = report => never,
+    }
+}
