@@ -19,7 +19,8 @@ try {
   const result = dialog.getByText(new RegExp(`^${name} is (adopted|released)`));
 
   if (action === "release") await go(page, `#/agents/${name}`);
-  await page.getByRole("button", button).click();
+  const opener = action === "adopt" ? button : { name: "Release…" };
+  await page.getByRole("button", opener).click();
   await dialog.getByRole("button", button).click();
   await result.or(dialog.locator(".bad")).first().waitFor();
   if (!(await result.isVisible())) throw new Error(await dialog.innerText());

@@ -1,0 +1,135 @@
+//! Failed adoptions, stacks that are down, Compose by habit, and the kinds of release.
+
+use std::fs;
+
+use covey_cluster::{
+    EngineKind, Household, Image,
+    api::{ListFoundStacks, ProblemKind},
+};
+
+use super::{
+    NOTES, assert_private_files, press_in_browser, run_in_web, start_notes, write_private_files,
+    writes_during,
+};
+
+#[test]
+fn failed_adoption_is_undone_and_the_next_keeps_the_running_image() {
+    let Some((home, desk)) = Household::new(EngineKind::Docker) else { return };
+    let file = start_notes(&home, &desk, NOTES);
+    run_in_web(&desk, "echo text > /written");
+    let id = desk.engine.compose(&file, &["ps", "-q"]);
+    let format = "{{.Name}} {{.State.Status}} {{.HostConfig.RestartPolicy.Name}}";
+    let describe = || desk.engine.run(&["inspect", "-f", format, id.trim()]);
+    let before = describe();
+
+    for command in ["[/missing]", "[sh, -c, 'sleep 1; exit 3']"] {
+        let broken = NOTES.replace("    restart", &format!("    command: {command}\n    restart"));
+        home.write("notes/compose.yaml", &broken);
+
+        let output = desk.node.cli(&["adopt", "notes", "--yes"]);
+
+        assert!(output.stderr.contains("under Compose as before"), "{output:?}");
+        assert_eq!(describe(), before);
+        assert!(desk.node.agents().is_empty());
+    }
+
+    home.write("notes/compose.yaml", NOTES);
+    home.registry.publish_version("web:1", Image::Busybox, "2", "");
+    desk.engine.compose(&file, &["pull"]);
+    let writes = writes_during(&desk, || {
+        assert!(desk.node.cli_ok(&["apply", "--yes", &file]).to_string().contains("/written"));
+    });
+
+    desk.site(8080).await_page("/", "1");
+    writes.assert_kept(&desk.site(8080));
+    let parked = desk.engine.run(&["ps", "-aq", "-f", "name=before-covey"]);
+    desk.engine.run(&["cp", &format!("{}:/written", parked.trim()), "-"]);
+
+    desk.node.cli_ok(&["release", "notes", "--yes"]);
+    desk.engine.compose(&file, &["up", "-d"]);
+    desk.site(8080).await_page("/", "1");
+    assert_private_files(&desk, "first");
+}
+
+#[test]
+fn compose_by_habit_loses_nothing_and_is_reported() {
+    let Some((home, desk)) = Household::new(EngineKind::Docker) else { return };
+    let file = start_notes(&home, &desk, NOTES);
+    desk.node.cli_ok(&["adopt", "notes", "--yes"]);
+    let writer = desk.site(8080).writer();
+    let take_back = || {
+        desk.engine.compose(&file, &["down"]);
+        desk.node.await_problem(ProblemKind::AgentUnhealthy);
+        desk.node.cli_ok(&["restart", "notes"]);
+        desk.node.await_no_problem(ProblemKind::AgentUnhealthy);
+        writer.await_more(2);
+    };
+
+    let own = desk.engine.compose(&file, &["ps", "-q"]);
+    desk.engine.compose(&file, &["up", "-d"]);
+    assert_eq!(desk.engine.compose(&file, &["ps", "-q"]), own);
+    take_back();
+
+    desk.engine.compose(&file, &["up", "-d", "--force-recreate"]);
+    desk.node.await_status("Compose is reported", |status| {
+        status.problems.iter().any(|problem| problem.detail.contains("Compose has created"))
+    });
+    write_private_files(&desk, "second");
+    writer.await_more(2);
+    take_back();
+
+    writer.stop().assert_kept(&desk.site(8080));
+    assert_private_files(&desk, "first");
+    assert_private_files(&desk, "second");
+
+    desk.node.cli_ok(&["stop", "notes"]);
+    covey_cluster::until("its container is gone", || {
+        desk.engine.run(&["ps", "-aq", "-f", "label=covey.agent"]).is_empty()
+    });
+    desk.engine.compose(&file, &["up", "-d"]);
+    desk.node.await_problem(ProblemKind::ForeignContainer);
+}
+
+#[test]
+fn stack_that_is_down_is_adopted_with_its_volumes_and_removed_without_them() {
+    let Some((home, desk)) = Household::new(EngineKind::Docker) else { return };
+    let file = start_notes(&home, &desk, NOTES);
+    let first = desk.site(8080).add_row();
+    desk.engine.compose(&file, &["down"]);
+    assert_eq!(desk.node.request(&ListFoundStacks {}).stacks[0].containers, 0);
+
+    desk.node.cli_ok(&["adopt", "notes", "--file", &file, "--yes"]);
+    let second = desk.site(8080).add_row();
+    run_in_web(&desk, "cp /uploads/first /uploads/second");
+    assert!(desk.node.request(&ListFoundStacks {}).stacks.is_empty());
+    desk.node.cli_ok(&["rm", "notes"]);
+    covey_cluster::until("its container is gone", || {
+        desk.engine.run(&["ps", "-aq", "-f", "label=covey.agent"]).is_empty()
+    });
+    desk.engine.compose(&file, &["up", "-d"]);
+
+    assert_eq!(desk.site(8080).rows(), [first, second].into());
+    assert_eq!(run_in_web(&desk, "cat /uploads/second"), "text");
+}
+
+#[test]
+fn release_brings_a_new_stack_home_with_its_volumes_and_its_text() {
+    let Some((home, desk)) = Household::new(EngineKind::Docker) else { return };
+    home.registry.publish("web:1", Image::Busybox);
+    let file = home.write("notes/compose.yaml", NOTES);
+    let text = fs::read_to_string(&file).unwrap();
+    desk.node.cli_ok(&["apply", "--yes", &file]);
+    let attic = home.pair_second(&desk);
+    desk.node.cli_ok(&["move", "notes", "attic"]);
+    desk.node.await_running_on("notes", &attic.node);
+    let writes = writes_during(&attic, || write_private_files(&attic, "first"));
+    home.write("notes/compose.yaml", &NOTES.replace("web:1", "web:0"));
+    assert!(attic.node.cli(&["release", "notes", "--yes"]).stderr.contains("are on desk"));
+
+    press_in_browser(&desk, "release", "notes");
+    desk.engine.compose(&file, &["up", "-d"]);
+
+    assert_eq!(fs::read_to_string(&file).unwrap(), text);
+    writes.assert_kept(&desk.site(8080));
+    assert_private_files(&desk, "first");
+}
