@@ -46,6 +46,7 @@ pub(super) async fn load(
     let addresses = load_addresses(connection).await.map_err(sql_error)?.map_err(row_error)?;
     Ok(StoredState {
         catalogs: Vec::new(),
+        running_stacks: Vec::new(),
         incarnation,
         profile,
         shared,

@@ -44,6 +44,8 @@ pub struct Disk {
     pub full: bool,
     /// Maximum duration of a write, in microseconds.
     pub sync_micros: u64,
+    /// Stacks whose containers the next process finds running.
+    pub running_stacks: Vec<Name>,
     /// `true` if the disk has returned to an image.
     pub(crate) is_restored: bool,
     /// Set by the first rejected write of this process. All later writes are rejected too, because

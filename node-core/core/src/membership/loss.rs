@@ -93,6 +93,12 @@ impl Membership {
         })
     }
 
+    /// Returns the time since the last message of an absent member; `None` if the member is present,
+    /// or never was.
+    pub(crate) fn absent_for(&self, now: Now, node: NodeId) -> Option<Duration> {
+        Some(now.at.since(self.peers.get(&node)?.absence?.silent_since))
+    }
+
     /// Returns `true` if the machine of an absent member refuses connections: its node does not run.
     #[must_use]
     pub fn is_refusing(&self, now: Now, node: NodeId) -> bool {

@@ -163,6 +163,7 @@ impl Evacuation {
         let view = context.view;
         let local_agents = view.gossip.agents_of(me).map(|(name, status)| (name, status.phase));
         let mut local_agents: Vec<(&Name, AgentPhase)> = local_agents.collect();
+        local_agents.retain(|(name, _)| !context.supervision.kept_stacks().contains(*name));
         self.retries.retain(|_, at| *at > now.at);
         self.count_stopped(&local_agents);
         if let EvacuationDeadline::HandOver(reason, _) = self.until {

@@ -140,6 +140,7 @@ fn gossip_with_snapshots(name: &Name, out: &mut Outbox) -> GossipState {
         crash_epoch: Epoch(0),
         service_fault: None,
         needs_data_folder: false,
+        lease: covey_types::agent::StackLease::Unlimited,
         last_exit: None,
     };
     let record = NodeRecord::Agent(Arc::new(status));

@@ -15,7 +15,7 @@ use covey_types::{
 use crate::{
     node::Node,
     outbox::{CommandOutcome, Liveness},
-    supervision::desired_state,
+    supervision::{StackLeases, desired_state},
 };
 
 /// Pending graceful leave.
@@ -63,8 +63,23 @@ impl Node {
             desired_state(&self.gossip, name)
                 .is_some_and(|desired| desired.intent.run && !desired.travels(view))
                 && self.has_other_node(name, self.me)
+                && !self.supervision.kept_stacks().contains(name)
         });
         agents
+    }
+
+    /// Returns the instructions for the watchdog of the stacks on this node.
+    #[must_use]
+    pub fn stack_leases(&self) -> StackLeases {
+        self.supervision.stack_leases()
+    }
+
+    /// Hands over or stops all agents, except the stacks that keep running.
+    pub(super) fn begin_leave(&mut self, now: Now, ticket: Ticket) {
+        self.finish_hand_over();
+        self.leaving = Some(ticket);
+        self.migration.leave(now, &mut self.out);
+        self.supervision.leave(&mut self.out);
     }
 
     /// Begins the graceful leave after the last agent has stopped.
@@ -81,7 +96,7 @@ impl Node {
         let peers = self.membership.connected().into_iter().filter(is_present);
         let mut pending: BTreeMap<NodeId, u8> =
             peers.map(|node| (node, GracefulLeave::COMPARISONS)).collect();
-        if !self.migration.has_handed_off_agents() {
+        if !self.migration.has_handed_off_agents() && self.supervision.kept_stacks().is_empty() {
             pending.clear();
         }
         for peer in pending.keys() {

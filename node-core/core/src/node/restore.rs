@@ -50,6 +50,8 @@ pub struct StoredState {
     pub snapshots: Vec<(Name, Snapshot)>,
     /// Data of agents, as the host keeps it.
     pub catalogs: Vec<(Name, Arc<Catalog>)>,
+    /// Stacks whose containers the previous process has left running.
+    pub running_stacks: Vec<Name>,
     /// Time and counter at which this node began to write CRDT counters and variables in its
     /// cluster; `None` before the first write.
     pub writes_since: Option<(Wall, u32)>,

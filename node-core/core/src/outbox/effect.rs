@@ -117,6 +117,9 @@ pub enum Effect {
     },
     /// Performs an operation on the data of an agent; ends in [`Input::Data`](crate::Input::Data).
     Data { name: Name, operation: DataOperation },
+    /// Ends the instance of a stack, and leaves its containers and its open data folder to the next
+    /// instance; ends in `AgentExited`. Any other instance is stopped within `grace`.
+    DetachAgent { name: Name, epoch: Epoch, grace: Duration },
     /// Stops an agent, and kills it after `grace`; ends in `AgentExited`.
     StopAgent {
         name: Name,

@@ -34,6 +34,10 @@ pub enum HoldReason {
     Margin(Duration),
     /// An absent member may still run the agent, and has this long to return.
     MayReturn { node: NodeId, left: Duration },
+    /// The containers of a stack may run on an absent member for this long.
+    StackLease { node: NodeId, left: Duration },
+    /// The computer of an absent member is on, and nothing stops the containers of the stack there.
+    RunsWithoutNode(NodeId),
     /// An absent member may still run the agent, and this node does not reach its router either.
     NoRouter(NodeId),
     /// Too few voters are reachable to rule out a second instance.
@@ -105,6 +109,7 @@ impl DecisionInputs<'_> {
             }
         }
         if self.holder(&desired.name).is_none() {
+            holds.extend(self.wait_for_containers(desired));
             if desired.spec.data.is_some() {
                 holds.extend(self.missing_data(desired));
             } else if desired.spec.class == PartitionClass::Witnessed {

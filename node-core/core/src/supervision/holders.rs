@@ -11,7 +11,7 @@ use covey_types::{
 use crate::{
     gossip::GossipState,
     records::{ForwardingRecord, NodeRecord, NodeRecordKey},
-    supervision::LocalView,
+    supervision::{LocalView, desired_state},
 };
 
 /// Nodes that report agents, present or not.
@@ -23,6 +23,9 @@ pub struct ReportingNodes {
     /// Forwarding records of moved agents, with the time of receipt. They are copied here because
     /// the source node loses its records when it restarts.
     moved: BTreeMap<Name, (ForwardingRecord, Instant)>,
+    /// Hosts of stacks that have restarted, and whose new records have not arrived, with the time
+    /// of their return.
+    returning: BTreeMap<Name, (NodeId, Instant)>,
 }
 
 impl ReportingNodes {
@@ -69,6 +72,27 @@ impl ReportingNodes {
     /// Removes the moves whose agents are known to have arrived, or should have by now.
     pub fn sweep(&mut self, view: LocalView<'_>) {
         self.moved.retain(|_, forwarding| is_under_way(*forwarding, view));
+        self.returning.retain(|_, (_, at)| view.now.at.since(*at) < ForwardingRecord::LIFETIME);
+    }
+
+    /// Handles the withdrawn status of an agent. A restart of `node` withdraws all its records, also
+    /// those of the stacks that still run there.
+    pub(super) fn record_withdrawal(&mut self, node: NodeId, name: &Name, view: LocalView<'_>) {
+        let has_restarted = view.roster.role(node).is_some()
+            && view.gossip.agent_records_version(node).is_none_or(|it| it.version == 0);
+        if has_restarted && desired_state(view.gossip, name).is_some_and(|it| it.spec.outlives_node()) {
+            self.returning.insert(name.clone(), (node, view.now.at));
+        }
+    }
+
+    /// Ends the wait for the records of a restarted node.
+    pub(super) fn end_return(&mut self, node: NodeId) {
+        self.returning.retain(|_, (host, _)| *host != node);
+    }
+
+    /// Returns the restarted node that may have attached to the stack `name`.
+    pub(super) fn returning_host(&self, name: &Name) -> Option<NodeId> {
+        self.returning.get(name).map(|(node, _)| *node)
     }
 
     /// Returns `true` if `name` was moved to a present node that has not reported since.

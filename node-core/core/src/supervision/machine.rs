@@ -4,6 +4,7 @@ mod changes;
 mod instances;
 mod retries;
 mod spares;
+mod stacks;
 mod successors;
 
 use std::{
@@ -23,7 +24,8 @@ use covey_types::{
     time::{Instant, Now},
 };
 
-use self::{retries::FailedStart, spares::Spares};
+pub use self::stacks::{DetachReason, StackLeases};
+use self::{retries::FailedStart, spares::Spares, stacks::LocalStacks};
 use crate::{
     gossip::GossipState,
     membership::{Membership, Roster},
@@ -114,6 +116,7 @@ pub struct Supervision {
     /// Instances that an update has set aside, until their end.
     retired: BTreeMap<(Name, Epoch), successors::RetiredInstance>,
     spares: Spares,
+    stacks: LocalStacks,
     sweep_at: Instant,
     /// `true` while this node synchronizes after a resume from sleep: nothing starts meanwhile.
     is_resuming: bool,
@@ -152,6 +155,7 @@ impl Supervision {
             finishing: BTreeMap::new(),
             retired: BTreeMap::new(),
             spares: Spares::default(),
+            stacks: LocalStacks::default(),
             sweep_at: now.at + Self::SWEEP_INTERVAL,
             is_resuming: false,
             leaving: false,
@@ -300,10 +304,7 @@ impl Supervision {
                 self.partition.record_liveness(*node, *liveness, view);
                 self.on_liveness_change(now, *node, view);
             }
-            InternalEvent::Synced(node) if self.settles_at.is_some() => {
-                self.synced.insert(*node);
-                self.settle_if_synced(view);
-            }
+            InternalEvent::Synced(node) => self.on_synced(*node, view),
             InternalEvent::Stalled => self.suspend_placements(now),
             InternalEvent::Resumed => {
                 self.is_resuming = true;
@@ -327,6 +328,17 @@ impl Supervision {
             InternalEvent::Arrived(name, epoch) => self.on_state_arrived(now, name, *epoch, out),
             InternalEvent::AgentReleased(name) => self.stop(now, name, None, out),
             _ => {}
+        }
+    }
+
+    /// Handles a comparison of digests with a member, whose records are then complete.
+    fn on_synced(&mut self, node: NodeId, view: LocalView<'_>) {
+        if view.membership.is_present(node) {
+            self.holders.end_return(node);
+        }
+        if self.settles_at.is_some() {
+            self.synced.insert(node);
+            self.settle_if_synced(view);
         }
     }
 
@@ -362,6 +374,7 @@ impl Supervision {
                 proven_host::record(self.me, hosted, view, out);
             }
             self.offer_retries(view, out);
+            self.update_leases(view, out);
             self.dirty.append(&mut self.waiting);
         }
         self.stop_expiring_agents(now, out);

@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use covey_types::{
-    agent::{AgentExit, AgentPhase, RuntimeKind},
+    agent::{AgentExit, AgentPhase, RuntimeKind, ServiceStatus},
     ids::{Name, NodeId},
 };
 
@@ -106,5 +106,6 @@ fn lasting_fault(hosted: &HostedAgent) -> Option<String> {
     if keeps_crashing {
         return status.last_exit.as_ref().map(AgentExit::cause);
     }
-    status.service_fault.clone().filter(|_| status.phase == AgentPhase::Running)
+    let fault = status.service_fault.clone().filter(|text| !text.contains(ServiceStatus::BY_HAND));
+    fault.filter(|_| status.phase == AgentPhase::Running)
 }

@@ -5,7 +5,7 @@ use std::{fmt, time::Duration};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::{DurationExt as _, ansi, excerpt::Excerpt, ids::Epoch, time::Wall};
+use crate::{DurationExt as _, agent::StackLease, ansi, excerpt::Excerpt, ids::Epoch, time::Wall};
 
 /// Status of an agent instance, reported by its node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,6 +30,9 @@ pub struct AgentStatus {
     /// `true` while a project waits for a data folder, because one of its images declares a volume.
     #[serde(default)]
     pub needs_data_folder: bool,
+    /// Time for which the containers of a stack run without their node.
+    #[serde(default)]
+    pub lease: StackLease,
 }
 
 /// Phase of an agent instance on its node.

@@ -73,6 +73,7 @@ impl World {
         let wall = self.local_time(index).wall;
         let machine = self.machine_mut(index);
         machine.disk.incarnation = Incarnation(wall.0.max(machine.disk.incarnation.0 + 1));
+        let running_stacks = std::mem::take(&mut machine.disk.running_stacks);
         let disk = &machine.disk;
         Restore {
             key: machine.key.clone(),
@@ -84,6 +85,7 @@ impl World {
                 shared: disk.shared_writes().cloned().collect(),
                 snapshots: disk.snapshots.clone().into_iter().collect(),
                 catalogs,
+                running_stacks,
                 writes_since: disk.writes_since,
                 locals: disk.locals.clone().into_iter().collect(),
                 event_extents: disk.event_extents.clone(),

@@ -336,7 +336,8 @@ impl World {
             Effect::Data { name, operation } => {
                 self.schedule_data_step(machine, name, DataStep::Operate(operation));
             }
-            Effect::StopAgent { name, epoch, grace } => {
+            Effect::StopAgent { name, epoch, grace }
+            | Effect::DetachAgent { name, epoch, grace } => {
                 self.stop_agent(machine, name, epoch, grace);
             }
             Effect::Route { name, route } => {

@@ -7,7 +7,7 @@ use covey_types::{
     certificate::{Certificate, Revocations},
     event::{EventBudget, EventKind},
     hlc::{Clock, Stamp},
-    ids::NodeId,
+    ids::{Name, NodeId},
     node_summary::{DiskState, MachineLoad, SensorReadings},
     time::Now,
 };
@@ -100,11 +100,11 @@ impl Node {
             departure: None,
             deferred_commands: Vec::new(),
         };
-        node.begin(now, first_start);
+        node.begin(now, first_start, &stored.running_stacks);
         node
     }
 
-    fn begin(&mut self, now: Now, first_start: bool) {
+    fn begin(&mut self, now: Now, first_start: bool, running_stacks: &[Name]) {
         if first_start {
             self.out.record(StoreRecord::Profile(self.profile.clone()));
         }
@@ -126,6 +126,7 @@ impl Node {
         self.relocate(|_, _| {});
         let view = local_view!(self);
         self.migration.begin(now, view, &mut self.out);
+        self.supervision.attach(running_stacks, view, &mut self.out);
         self.finish(now);
     }
 

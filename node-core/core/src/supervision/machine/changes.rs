@@ -108,6 +108,7 @@ impl Supervision {
             | NodeRecordKey::Joined(_)
             | NodeRecordKey::Views
             | NodeRecordKey::Breaches
+            | NodeRecordKey::Images(_)
             | NodeRecordKey::Later(_) => {}
         }
     }
@@ -128,6 +129,8 @@ impl Supervision {
         let (before, after) = self.holders.record_hosting(origin, name, is_hosted);
         if origin == self.me {
             self.moves.on_own_status(origin, name, after > before, view, out);
+        } else if after < before {
+            self.holders.record_withdrawal(origin, name, view);
         }
         self.moves.observe(name, &self.holders, view);
         if is_hosted {
@@ -179,7 +182,9 @@ impl Supervision {
         out: &mut Outbox,
     ) {
         let uses_secret = |name: &Name| {
-            desired_state(gossip, name).is_some_and(|desired| desired.spec.secrets.contains(secret))
+            desired_state(gossip, name).is_some_and(|desired| {
+                desired.spec.secrets.contains(secret) || desired.spec.runtime.pulls_with(secret)
+            })
         };
         self.clear_start_failures(|agent, _| uses_secret(agent), out);
     }

@@ -5,9 +5,9 @@ use std::{ops::RangeInclusive, sync::Arc, time::Duration};
 use covey_state::cluster_state::LeaseUpdate;
 use covey_types::{
     DurationExt as _,
-    agent::{
+    agent::{RestartPolicy,
         AgentExit, AgentPhase, AgentSpec, AgentStatus, ExitConsequence, ExitReason, PartitionClass,
-        ProjectHealth,
+        ProjectHealth, StackLease,
     },
     event::{EventKind, PlacementReason},
     ids::{Epoch, Name},
@@ -142,9 +142,16 @@ impl Supervision {
     /// Restarts, finishes or parks an agent that has exited without a request.
     fn apply_restart_rule(&mut self, now: Now, name: &Name, exit: AgentExit, out: &mut Outbox) {
         let Some(hosted) = self.hosted.get_mut(name) else { return };
+        let mut rule = hosted.spec.restart;
+        // A stack that was stopped for a failed hand-off has not finished its work.
+        let was_stopped =
+            matches!(exit.reason, ExitReason::Stopped | ExitReason::StopTimeout { .. });
+        if was_stopped && hosted.spec.home_of_data().is_some() {
+            rule.policy = RestartPolicy::Permanent;
+        }
+
         let AgentStatus { exit_times, .. } = &mut hosted.status;
-        let consequence =
-            ExitConsequence::from_exit(exit_times, now.wall, &hosted.spec.restart, &exit);
+        let consequence = ExitConsequence::from_exit(exit_times, now.wall, &rule, &exit);
         let (next_phase, delay) = match consequence {
             ExitConsequence::Restart(delay) => {
                 hosted.status.restarts += 1;
@@ -300,6 +307,7 @@ impl Supervision {
             last_exit: ended_status.and_then(|ended_status| ended_status.last_exit.clone()),
             service_fault: None,
             needs_data_folder: false,
+            lease: StackLease::Unlimited,
         }
     }
 
@@ -376,7 +384,13 @@ impl Supervision {
             (AgentPhase::Starting | AgentPhase::Running | AgentPhase::Migrating, _) => {
                 let epoch = hosted.status.epoch;
                 out.internal_event(InternalEvent::AgentGone(name.clone(), epoch));
-                out.effect(Effect::StopAgent { name: name.clone(), epoch, grace });
+                let name = name.clone();
+                let is_update = restart_reason == Some(PlacementReason::Update);
+                out.effect(if is_update && hosted.spec.outlives_node() {
+                    Effect::DetachAgent { name, epoch, grace }
+                } else {
+                    Effect::StopAgent { name, epoch, grace }
+                });
                 set_phase(now, hosted, AgentPhase::Stopping, out);
             }
             (AgentPhase::Stopping, _) => {}
@@ -535,7 +549,8 @@ impl Supervision {
     }
 
     pub(super) fn report_all_stopped(&self, out: &mut Outbox) {
-        if self.leaving && self.hosted.is_empty() && self.retired.is_empty() {
+        let is_kept = |name| self.stacks.kept.contains(name);
+        if self.leaving && self.hosted.keys().all(is_kept) && self.retired.is_empty() {
             out.internal_event(InternalEvent::AllStopped);
         }
     }
@@ -555,7 +570,7 @@ pub(super) fn set_phase(now: Now, hosted: &mut HostedAgent, phase: AgentPhase, o
     publish_status(&hosted.spec.name, Some(&hosted.status), out);
 }
 
-fn publish_status(name: &Name, status: Option<&AgentStatus>, out: &mut Outbox) {
+pub(super) fn publish_status(name: &Name, status: Option<&AgentStatus>, out: &mut Outbox) {
     let value = status.map(|status| NodeRecord::Agent(Arc::new(status.clone())));
     out.publish_record(NodeRecordKey::Agent(name.clone()), value);
 }

@@ -34,6 +34,20 @@ pub enum ServicePhase {
     BackingOff,
     /// The container has exited with code 0, and does not restart.
     Finished,
+    /// A person or a script has stopped or removed the container.
+    Stopped,
+}
+
+/// Action on one service of a stack, which leaves the other services running.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum ServiceAction {
+    /// Starts the service, unless it runs.
+    Start,
+    /// Stops the service until it is started or changed, or the whole stack starts again.
+    Stop,
+    /// Stops the service if it runs, and starts it.
+    Restart,
 }
 
 /// Health of all services of a project together.
@@ -49,11 +63,18 @@ pub enum ProjectHealth {
     NeedsDataFolder,
 }
 
+impl ServiceStatus {
+    /// Phrase that marks the fault of a service that was stopped through its engine. Such a fault is
+    /// no reason to move the stack.
+    pub const BY_HAND: &str = "outside of Covey";
+}
+
 impl ServicePhase {
-    /// Returns `true` if a service in this phase meets the condition.
+    /// Returns `true` if a service in this phase meets the condition. Nothing waits for a stopped one.
     #[must_use]
     pub fn meets(self, condition: ServiceCondition) -> bool {
         match condition {
+            _ if self == Self::Stopped => true,
             ServiceCondition::Started => self.is_active() || self == Self::Finished,
             ServiceCondition::Healthy => matches!(self, Self::Running | Self::Finished),
             ServiceCondition::Completed => self == Self::Finished,

@@ -1,0 +1,76 @@
+//! Takeover of stacks, whose containers may run although their node does not (S17).
+
+use std::time::Duration;
+
+use covey_types::{
+    agent::{AgentStatus, StackLease},
+    ids::NodeId,
+};
+
+use crate::{
+    membership::Loss,
+    records::PeerState,
+    supervision::{DecisionInputs, DesiredState, HoldReason, LocalView, status_of},
+};
+
+impl DecisionInputs<'_> {
+    /// Returns the reason to wait for containers of a stack that may still run on another computer.
+    pub(super) fn wait_for_containers(&self, desired: &DesiredState<'_>) -> Option<HoldReason> {
+        if let Some(node) = self.holders.returning_host(&desired.name) {
+            return Some(HoldReason::Awaited(node));
+        }
+        let mut hosts = self.holders.all(&desired.name, self.view.gossip);
+        hosts.find_map(|(node, _)| lease_hold(self.view, desired, node))
+    }
+}
+
+/// Returns the reason to wait for the containers of a stack on the absent member `node`.
+pub(crate) fn lease_hold(
+    view: LocalView<'_>,
+    desired: &DesiredState<'_>,
+    node: NodeId,
+) -> Option<HoldReason> {
+    let status = stack_status(view, desired, node)?;
+    let silence = view.membership.absent_for(view.now, node)?;
+    if view.membership.state(node) == PeerState::Sleeping {
+        return None;
+    }
+
+    // A person who restarts the stack overrules a lease without an end.
+    let runs_on = status.lease == StackLease::Unlimited
+        && status.generation >= desired.intent.generation
+        && view.membership.is_refusing(view.now, node);
+    if runs_on {
+        return Some(HoldReason::RunsWithoutNode(node));
+    }
+
+    let left = status.lease.times(desired.spec).takeover.saturating_sub(silence);
+    (left > Duration::ZERO).then_some(HoldReason::StackLease { node, left })
+}
+
+/// Returns the evidence about the absent holder of an agent's data. A node that has announced its
+/// restart counts as lost from the end of the time for that restart.
+pub(crate) fn holder_loss(
+    view: LocalView<'_>,
+    desired: &DesiredState<'_>,
+    node: NodeId,
+) -> Option<Loss> {
+    let loss = view.membership.loss(view.now, node)?;
+    let lease = stack_status(view, desired, node).map(|status| status.lease);
+    if lease != Some(StackLease::Extended) || loss == Loss::Unseen {
+        return Some(loss);
+    }
+
+    let silence = view.membership.absent_for(view.now, node)?;
+    Some(Loss::Seen { silent_for: silence.saturating_sub(StackLease::Extended.extension()) })
+}
+
+/// Returns the last status that `node` has published of a stack with containers.
+fn stack_status<'a>(
+    view: LocalView<'a>,
+    desired: &DesiredState<'_>,
+    node: NodeId,
+) -> Option<&'a AgentStatus> {
+    let status = status_of(view.gossip, node, &desired.name)?;
+    (desired.spec.outlives_node() && status.phase.is_active()).then_some(status)
+}
