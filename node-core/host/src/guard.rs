@@ -1,6 +1,6 @@
 //! Guard between a node and its programs, which ensures that no program outlives the node.
 //!
-//! The guard is the program `covey-guard`, or else the executable of the node. It has three modes:
+//! The guard is the program `covey-guard`, or else the executable of the node. It has four modes:
 //!
 //! - `__guard run PARENT FILES OPTIONS… PROGRAM ARGS…` prepares its process as the options state, and
 //!   then executes the program.
@@ -10,6 +10,7 @@
 //! - `__guard watch` runs once per node, and reads lines from the node. The end of its input means
 //!   that the node died. The guard then kills all remaining process groups and containers. This
 //!   covers the children of programs, and systems without a signal on the parent's death.
+//! - `__guard stacks FOLDER` is the [`watchdog`] of stacks, whose containers do outlive the node.
 //! - `__guard files FOLDER` runs in a container, as the [proxy](covey_content::FileProxy) for the
 //!   files that containers write under other user ids.
 //!
@@ -24,12 +25,13 @@
 
 #[cfg(target_os = "linux")]
 pub(crate) mod daemons;
+pub(crate) mod watchdog;
 
 use std::{
     fs::File,
     io,
     path::{Path, PathBuf},
-    process::ExitCode,
+    process::{ExitCode, Stdio},
     sync::Arc,
 };
 
@@ -69,6 +71,16 @@ impl GuardProgram {
     #[must_use]
     pub fn at(path: PathBuf) -> Self {
         Self { path, _file: None }
+    }
+
+    /// Starts the [`watchdog`] of the stacks whose records are in `folder`.
+    pub(crate) fn watch_stacks(&self, folder: &Path) -> io::Result<tokio::process::Child> {
+        let mut command = tokio::process::Command::new(&self.path);
+        command.args([GUARD, "stacks"]).arg(folder).env_clear().current_dir("/");
+        command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
+        #[cfg(unix)]
+        command.process_group(0);
+        command.spawn()
     }
 
     /// Returns the path of the executable as other processes see it, and the arguments that make
@@ -203,7 +215,7 @@ mod unix {
     use covey_content::FileProxy;
     use rustix::process::{Pid, Signal, kill_process_group};
 
-    use super::{GUARD, GuardProgram, NOT_STARTED};
+    use super::{GUARD, GuardProgram, NOT_STARTED, watchdog};
     use crate::{process_setup::ProcessSetup, sandbox::Sandbox};
     use covey_os::{clock, descriptors};
 
@@ -243,6 +255,10 @@ mod unix {
         match args.next().and_then(|part| part.into_string().ok()).as_deref() {
             Some("run") => run(args),
             Some("watch") => watch(),
+            Some("stacks") => match args.next().map(|it| watchdog::process::run(Path::new(&it))) {
+                Some(Ok(())) => ExitCode::SUCCESS,
+                Some(Err(_)) | None => ExitCode::FAILURE,
+            },
             Some("files") => match args.next().map(|root| FileProxy::serve(Path::new(&root))) {
                 Some(Ok(())) => ExitCode::SUCCESS,
                 Some(Err(_)) | None => ExitCode::FAILURE,
@@ -337,7 +353,7 @@ mod unix {
         }
         kill(node, &groups.into_keys().collect::<Vec<_>>());
         for (name, socket) in containers {
-            let _ended_already = kill_container(&name, &socket);
+            let _ended_already = post(Path::new(&socket), &name, "kill");
         }
         ExitCode::SUCCESS
     }
@@ -382,16 +398,16 @@ mod unix {
         };
     }
 
-    /// Kills a container through the socket of its engine, and waits for the response: engines
+    /// Requests an action on a container from its engine, and waits for the response: engines
     /// cancel a request whose connection closes.
-    fn kill_container(name: &str, socket: &str) -> io::Result<()> {
+    pub(super) fn post(socket: &Path, name: &str, action: &str) -> io::Result<()> {
         /// Timeout for the response, which takes seconds if the engine is busy.
         const TIMEOUT: Duration = Duration::from_secs(30);
 
         let mut engine = UnixStream::connect(socket)?;
         engine.set_read_timeout(Some(TIMEOUT))?;
         let head = "Host: localhost\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
-        engine.write_all(format!("POST /containers/{name}/kill HTTP/1.1\r\n{head}").as_bytes())?;
+        engine.write_all(format!("POST /containers/{name}/{action} HTTP/1.1\r\n{head}").as_bytes())?;
         engine.read_exact(&mut [0])
     }
 

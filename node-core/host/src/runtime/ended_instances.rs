@@ -1,14 +1,18 @@
 //! Queue of the ended instances whose containers still exist.
 
-use std::collections::VecDeque;
+use std::{collections::VecDeque, sync::Arc};
 
-use covey_types::Name;
+use covey_types::{Epoch, Name};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, OnceCell};
 
+use super::stack_table::StackTable;
+
 /// Ended instances, in the order of their removal. Starts of an agent with many entries are delayed.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct EndedInstances {
+    /// Stacks whose containers have not ended.
+    pub(crate) stacks: Arc<StackTable>,
     /// Set once the instances of earlier processes of this node are ended and queued.
     pub(crate) swept: OnceCell<()>,
     queue: Mutex<VecDeque<EndedInstance>>,
@@ -19,13 +23,25 @@ pub(crate) struct EndedInstances {
 #[derive(Clone, Debug)]
 pub(crate) struct EndedInstance {
     pub(crate) agent: Name,
-    /// Name of the network, and beginning of the names of the containers.
-    pub(crate) prefix: String,
+    /// Epoch of an instance all of whose containers are removed; `None` for a stack.
+    pub(crate) epoch: Option<Epoch>,
+    /// Ids of further containers to remove.
+    pub(crate) containers: Vec<String>,
     /// Names of the containers that may still run, because their engine was silent.
     pub(crate) unconfirmed: Vec<String>,
 }
 
 impl EndedInstances {
+    pub(crate) fn new(stacks: Arc<StackTable>) -> Self {
+        Self { stacks, swept: OnceCell::new(), queue: Mutex::default(), pushed: Notify::new() }
+    }
+
+    /// Queues the ended containers with these ids.
+    pub(crate) fn push_containers(&self, agent: &Name, containers: Vec<String>) {
+        let agent = agent.clone();
+        self.push(EndedInstance { agent, epoch: None, containers, unconfirmed: Vec::new() });
+    }
+
     pub(crate) fn push(&self, instance: EndedInstance) {
         self.queue.lock().push_back(instance);
         self.pushed.notify_one();

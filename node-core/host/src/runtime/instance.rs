@@ -40,6 +40,8 @@ pub(crate) struct Instance {
     pub(crate) kind: AgentKind,
     /// See [`AgentSpec::accepts_no_messages`].
     pub(crate) accepts_no_messages: bool,
+    /// See [`AgentSpec::outlives_node`].
+    pub(crate) outlives_node: bool,
     /// Commands that people run in the instance.
     pub(crate) execs: InstanceExecs,
     ports: OnceLock<Vec<AssignedPort>>,
@@ -49,6 +51,7 @@ pub(crate) struct Instance {
     pub(crate) needs_data_folder: AtomicBool,
     workload: Mutex<Option<Workload>>,
     stopping: AtomicBool,
+    detaching: AtomicBool,
     orders: mpsc::Sender<TerminateOrder>,
     /// Number of messages in the mailbox or in progress.
     pending_count: AtomicU32,
@@ -76,12 +79,14 @@ impl Instance {
             handoff: HandOffState::new(spec),
             kind: spec.kind(),
             accepts_no_messages: spec.accepts_no_messages(),
+            outlives_node: spec.outlives_node(),
             execs: InstanceExecs::default(),
             ports: OnceLock::new(),
             project: OnceLock::new(),
             needs_data_folder: AtomicBool::new(false),
             workload: Mutex::default(),
             stopping: AtomicBool::new(false),
+            detaching: AtomicBool::new(false),
             orders,
             pending_count: AtomicU32::new(0),
             ended: watch::Sender::new(false),
@@ -147,6 +152,16 @@ impl Instance {
     pub(crate) fn stop(&self, grace: Duration) {
         self.refuse_calls();
         let _already_ordered = self.orders.try_send(TerminateOrder::Stop(grace));
+    }
+
+    /// Lets the containers of a stack outlast the stop that follows, unless one has begun.
+    pub(crate) fn detach(&self) {
+        self.detaching.fetch_or(self.outlives_node && !self.is_stopping(), Ordering::AcqRel);
+    }
+
+    /// Returns `true` if the containers outlast this instance.
+    pub(crate) fn is_detaching(&self) -> bool {
+        self.detaching.load(Ordering::Acquire)
     }
 
     /// Kills the instance, and rejects calls from then on.

@@ -3,12 +3,15 @@
 use std::{fs, sync::Arc};
 
 use covey_os::task::TaskSet;
-use covey_types::agent::{ExitReason, Runtime};
+use covey_types::agent::{DataStart, ExitReason, Runtime};
+use futures::future::OptionFuture;
 use tokio::sync::{mpsc, watch};
 
 use super::{
     agent::{EndpointServer, RunningAgent},
-    container::{cleanup, project, proxy::ProxyContainer},
+    ended_instances::EndedInstances,
+    stack_table::StackTable,
+    container::{detached, places::check_no_container, cleanup, project, proxy::ProxyContainer},
     folders::ProxySource,
     host_state::HostInner,
     lifecycle::TerminateOrder,
@@ -34,10 +37,12 @@ pub(crate) fn start_programs(
     crate::guard::daemons::kill_orphans_below(&config.data_dir);
     tree::resume_below(&config.data_dir);
 
-    let ended = Arc::default();
+    let stacks = Arc::new(StackTable::load(&config.home.join("running")));
+    tasks.spawn_critical("leases of stacks", stacks.feed_watchdog(config.guard.clone()));
+    let ended = Arc::new(EndedInstances::new(stacks));
     let proxy = ProxyContainer::new(config.node, config.guard.clone(), Arc::clone(&ended));
     let proxy = proxy.map(|proxy| -> Box<dyn ProxySource> { Box::new(proxy) });
-    let programs = Programs::start(config, Arc::clone(&ended), proxy, container_networks, tasks);
+    let programs = Programs::start(config, Arc::clone(&ended), proxy, check_no_container, container_networks, tasks);
     tasks.spawn(cleanup::run(ended, programs.node, programs.leftovers.clone()));
     files::sweep(&programs.work_dir, &programs.leftovers);
     programs
@@ -54,30 +59,81 @@ pub(crate) async fn run_process(
     orders: &mut mpsc::Receiver<TerminateOrder>,
     started: impl FnMut() + Send,
 ) -> (ExitReason, bool) {
-    if let Some(folder) = &agent.folder
-        && let Err(reason) = folder.prepare(host, context, orders).await
-    {
-        return (reason, false);
-    }
+    let (programs, instance) = (&host.programs, context.instance);
+    let has_containers = || programs.stacks.get(&instance.name).is_some();
+    let lock = (instance.outlives_node || has_containers())
+        .then(|| programs.stacks.lock_of(&instance.name).lock_owned());
+    let _lock = OptionFuture::from(lock).await;
 
-    let programs = &host.programs;
+    let attachment = match Box::pin(prepare(host, agent, context, orders)).await {
+        Ok(start) => agent.folder.as_ref().zip(start),
+        Err(reason) => {
+            stop_unless_detaching(host, context).await;
+            return (reason, false);
+        }
+    };
+
     let (reason, was_handling) = match &context.spec.runtime {
         Runtime::Project(services) => {
-            (project::run_to_end(programs, context, services, orders, started).await, false)
+            let begin_trial = Box::pin(async move {
+                let Some((folder, start)) = attachment else { return Ok(()) };
+                folder.begin_trial(host, instance, start).await
+            });
+            let run = project::run_to_end(programs, context, services, orders, started, begin_trial);
+            (run.await, false)
         }
         Runtime::Program(_) | Runtime::Builtin { .. } | Runtime::Endpoint { .. } => {
             run::run_to_end(programs, context, agent.mcp.as_ref(), orders, started).await
         }
     };
 
+    if has_containers() {
+        if let Some(folder) = &agent.folder {
+            folder.detach(host, instance).await;
+        }
+        if instance.is_stopping() {
+            stop_unless_detaching(host, context).await;
+        }
+    }
+
     // A node that is shutting down skips the last snapshot. The folder stays open, and is
     // snapshotted at the next start of the node.
     if let Some(folder) = &agent.folder
         && !host.is_closed()
+        && !has_containers()
     {
-        folder.close(host, context.instance, &reason).await;
+        folder.close(host, instance, &reason).await;
     }
     (reason, was_handling)
+}
+
+/// Prepares the data folder, after the stop of any containers that the instance cannot take over.
+/// Returns the start of a folder that has stayed open under its containers.
+async fn prepare(
+    host: &HostInner,
+    agent: &RunningAgent,
+    context: ProgramParts<'_>,
+    orders: &mut mpsc::Receiver<TerminateOrder>,
+) -> Result<Option<DataStart>, ExitReason> {
+    let (stacks, name) = (&host.programs.stacks, &context.spec.name);
+    let attaches = stacks.get(name).is_some_and(|it| project::can_attach(&it, context.spec))
+        && !stacks.has_ended(name).await;
+    if !attaches {
+        detached::stop(host, name).await?;
+    }
+
+    match &agent.folder {
+        Some(folder) if attaches => folder.attach(host, context, orders).await.map(Some),
+        Some(folder) => folder.prepare(host, context, orders).await.map(|()| None),
+        None => Ok(None),
+    }
+}
+
+/// Stops the containers that an instance has not taken over before its end.
+async fn stop_unless_detaching(host: &HostInner, context: ProgramParts<'_>) {
+    if !context.instance.is_detaching() {
+        let _tried_again = Box::pin(detached::stop(host, &context.spec.name)).await;
+    }
 }
 
 /// Follows the server of an endpoint until it is unusable, or an order ends the instance. Calls

@@ -1,9 +1,9 @@
 //! Processes or containers of a started instance, as snapshots and commands reach them.
 
-use std::{collections::BTreeMap, fmt::Debug, sync::Arc};
+use std::{collections::{BTreeMap, BTreeSet}, fmt::Debug, sync::Arc};
 
 use covey_types::{
-    agent::{ProjectHealth, ServiceStatus},
+    agent::{ProjectHealth, ServiceAction, ServiceStatus},
     exec::{ExecCommand, ExecInput, ExecOutput},
 };
 use futures::future::BoxFuture;
@@ -21,11 +21,18 @@ pub(crate) enum Workload {
 
 /// Containers of one instance. The trait keeps the shared parts independent of the engine.
 pub(crate) trait ContainerGroup: Debug + Send + Sync {
-    /// Pauses the containers that write to the data folder. After an error, none is paused.
-    fn pause(&self) -> BoxFuture<'_, Result<(), String>>;
+    /// Returns the paths in the data folder to which services may write.
+    fn data_paths(&self) -> BTreeSet<String>;
 
-    /// Ends the pause.
-    fn resume(&self) -> BoxFuture<'_, ()>;
+    /// Pauses the containers that write to other data paths than the `idle` ones. After an error,
+    /// none is paused.
+    fn pause<'a>(&'a self, idle: &'a BTreeSet<String>) -> BoxFuture<'a, Result<(), String>>;
+
+    /// Ends the pause. Fails if a container has run during it.
+    fn resume(&self) -> BoxFuture<'_, Result<(), String>>;
+
+    /// Starts, stops or restarts one service. The error states the cause and the remedy.
+    fn act<'a>(&'a self, name: &'a str, action: ServiceAction) -> BoxFuture<'a, Result<(), String>>;
 
     /// Prepares a command in the container of its service. The error lists the services.
     fn exec(
@@ -46,4 +53,4 @@ pub(crate) trait ContainerGroup: Debug + Send + Sync {
 pub(crate) type PreparedExec = BoxFuture<'static, Result<ExecOutput, ProgramStartError>>;
 
 /// Reason for the refusal of a command that names a service of another kind of agent.
-pub(crate) const NO_SERVICES: &str = "the agent is no project, and has no services";
+pub(crate) const NO_SERVICES: &str = "the agent is no stack, and has no services";

@@ -8,6 +8,7 @@ use std::{collections::BTreeMap, io, sync::Arc};
 
 use covey_os::{clock, folder};
 use covey_types::{Epoch, Name, NodeId};
+use hyper::Method;
 use serde::Deserialize;
 use tokio::{
     task::spawn_blocking,
@@ -16,14 +17,14 @@ use tokio::{
 
 use super::{
     CHECK_INTERVAL, ENGINE_RESTART_TIMEOUT, RETRY_INTERVAL,
-    engine::{Engine, EngineError, no_response, node_filter},
-    instance_prefix,
-};
+    engine::{Engine, EngineError, NODE_LABEL, no_response, node_filter},
+    };
 use crate::{
     leftovers::{LeftoverOrigin, Leftovers},
     runtime::{
         ended_instances::{EndedInstance, EndedInstances},
         lifecycle::ProgramStartError,
+        programs::Programs,
     },
 };
 
@@ -41,16 +42,19 @@ struct OwnContainer {
     labels: BTreeMap<String, String>,
 }
 
-/// Kills the containers that earlier processes of this node left behind, and queues their instances.
-/// After one success, further calls do nothing.
+/// Kills the containers that earlier processes of this node left behind, except those of recorded
+/// stacks, and queues them. After one success, further calls do nothing.
 pub(super) async fn sweep(ended: &EndedInstances, node: NodeId) -> Result<(), ProgramStartError> {
     let end_all = || async move {
         let engine = Engine::find().await?;
-        let mut instances = BTreeMap::new();
+        let mut instances = BTreeMap::<_, Vec<String>>::new();
         for container in engine.containers_of(node).await? {
-            if let Some((prefix, agent)) = container.instance() {
+            if ended.stacks.has_container(&container.id) {
+                continue;
+            }
+            if let Some(instance) = container.instance() {
                 engine.end(&container.id, Instant::now() + ENGINE_RESTART_TIMEOUT).await?;
-                instances.insert(prefix, agent);
+                instances.entry(instance).or_default().push(container.id);
             } else {
                 engine.clear(&container.id).await?;
             }
@@ -59,12 +63,53 @@ pub(super) async fn sweep(ended: &EndedInstances, node: NodeId) -> Result<(), Pr
             tracing::warn!(%error, "cannot remove the networks of earlier processes");
         }
 
-        for (prefix, agent) in instances {
-            ended.push(EndedInstance { agent, prefix, unconfirmed: Vec::new() });
+        for ((agent, _), ids) in instances {
+            ended.push_containers(&agent, ids);
         }
         Ok::<_, ProgramStartError>(())
     };
     ended.swept.get_or_try_init(end_all).await?;
+    Ok(())
+}
+
+/// Ends and queues all containers of a stack, and then deletes its record.
+pub(super) async fn retire_stack(
+    engine: &Engine,
+    programs: &Programs,
+    agent: &Name,
+) -> Result<(), EngineError> {
+    let mut ids = Vec::new();
+    for container in engine.containers_of(programs.node).await? {
+        if container.instance().is_some_and(|(owner, _)| owner == *agent) {
+            engine.end(&container.id, Instant::now() + ENGINE_RESTART_TIMEOUT).await?;
+            ids.push(container.id);
+        }
+    }
+
+    programs.ended.push_containers(agent, ids);
+    programs.stacks.set(agent, None).await;
+    Ok(())
+}
+
+/// Renames an ended container of this node that still has `name`, because its removal takes time.
+pub(super) async fn free_name(
+    engine: &Engine,
+    programs: &Programs,
+    name: &str,
+) -> Result<(), EngineError> {
+    let deadline = Instant::now() + ENGINE_RESTART_TIMEOUT;
+    while let Some(container) = engine.find_container(name).await?
+        && container.label(NODE_LABEL) == Some(programs.node.to_string().as_str())
+        && !container.is_running()
+        && !programs.stacks.has_container(&container.id)
+    {
+        let path = format!("/containers/{0}/rename?name=covey-ended-{0:.12}", container.id);
+        match engine.call(Method::POST, &path, None).await {
+            // The engine renames no container that it is removing.
+            Err(_) if Instant::now() < deadline => sleep(RETRY_INTERVAL).await,
+            result => return result.map(drop),
+        }
+    }
     Ok(())
 }
 
@@ -100,7 +145,7 @@ pub(crate) async fn run(ended: Arc<EndedInstances>, node: NodeId, leftovers: Lef
 
         let result = remove(&engine, node, &instance, &leftovers).await;
         if let Err(error) = &result {
-            tracing::warn!(project = %instance.prefix, %error, "the ended containers are kept");
+            tracing::warn!(agent = %instance.agent, %error, "the ended containers are kept");
         }
         let is_repeated = result.is_err() && !has_ended(&engine, &instance).await;
         ended.finish_first(is_repeated);
@@ -131,7 +176,10 @@ async fn remove(
         engine.end(name, Instant::now() + CHECK_INTERVAL).await.map_err(io::Error::other)?;
     }
     let mut containers = engine.containers_of(node).await.map_err(io::Error::other)?;
-    containers.retain(|it| it.instance().is_some_and(|(prefix, _)| prefix == instance.prefix));
+    let whole = instance.epoch.map(|epoch| (instance.agent.clone(), epoch));
+    containers.retain(|it| {
+        instance.containers.contains(&it.id) || whole.is_some() && it.instance() == whole
+    });
 
     remove_draft(leftovers).await?;
     let result = set_aside(engine, &instance.agent, &containers, leftovers).await;
@@ -140,12 +188,12 @@ async fn remove(
 
     // Podman removes no container before those that share its network.
     for container in &containers {
-        let _tried_again = engine.remove(&container.id).await;
+        let _tried_again = engine.remove_keeping_volumes(&container.id).await;
     }
     for container in &containers {
-        engine.remove(&container.id).await.map_err(io::Error::other)?;
+        engine.remove_keeping_volumes(&container.id).await.map_err(io::Error::other)?;
     }
-    engine.remove_network(&instance.prefix).await.map_err(io::Error::other)
+    engine.clear_networks(node).await.map_err(io::Error::other)
 }
 
 /// Makes one leftover of the written files of `containers`, with a folder for each service.
@@ -181,11 +229,11 @@ async fn remove_draft(leftovers: &Leftovers) -> io::Result<()> {
 }
 
 impl OwnContainer {
-    /// Returns the prefix and the agent of the instance; `None` for a container of the node itself.
-    fn instance(&self) -> Option<(String, Name)> {
+    /// Returns the agent and the epoch of the instance; `None` for a container of the node itself.
+    fn instance(&self) -> Option<(Name, Epoch)> {
         let agent = Name::new(self.labels.get("covey.agent")?).ok()?;
         let epoch = Epoch(self.labels.get("covey.epoch")?.parse().ok()?);
-        Some((instance_prefix(&agent, epoch), agent))
+        Some((agent, epoch))
     }
 }
 
@@ -205,6 +253,14 @@ impl Engine {
                 return Err(no_response(format!("the container {name} does not end")));
             }
             sleep(RETRY_INTERVAL).await;
+        }
+    }
+
+    /// Removes a container, if it exists. Its anonymous volumes may be those of an adopted stack.
+    async fn remove_keeping_volumes(&self, id: &str) -> Result<(), EngineError> {
+        match self.call(Method::DELETE, &format!("/containers/{id}?force=true"), None).await {
+            Ok(_) | Err(EngineError::Missing(_)) => Ok(()),
+            Err(error) => Err(error),
         }
     }
 

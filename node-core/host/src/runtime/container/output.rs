@@ -1,10 +1,22 @@
-//! Output of containers, as the engine sends it: frames of both streams.
+//! Output of containers, as the engine sends it: frames of both streams, each with a timestamp.
 
-use covey_types::{Wall, agent::LogStream};
+use std::{
+    fs::File,
+    io::Write as _,
+    path::PathBuf,
+    sync::Arc,
+};
+
+use chrono::DateTime;
+use covey_os::clock;
+use covey_types::agent::LogStream;
 use http_body_util::BodyExt as _;
 use hyper::Method;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use tokio::task::spawn_blocking;
 
-use super::engine::{Engine, EngineError, no_response};
+use super::engine::{Engine, EngineError, no_response, read};
 use crate::{log::InstanceLog, runtime::output::UnfinishedLine};
 
 /// Length of the head of a frame: the number of the stream, three zeros, and the length of the
@@ -12,40 +24,97 @@ use crate::{log::InstanceLog, runtime::output::UnfinishedLine};
 const HEAD_LEN: usize = 8;
 /// Number of the standard error stream.
 const STDERR: u8 = 2;
+/// Highest number of a stream: that of the errors of the engine itself.
+const ENGINE_ERRORS: u8 = 3;
+/// Length from which output of a terminal is logged without waiting for the end of its line.
+const MAX_TERMINAL_LEN: usize = 64 << 10;
+
+/// Position up to which the output of a container is in the log; clones share it.
+#[derive(Clone, Debug, Default)]
+pub(super) struct OutputCursor {
+    position: Arc<Mutex<OutputPosition>>,
+    /// File from which the next instance continues.
+    file: Option<PathBuf>,
+}
+
+/// Position in the output of a container. The timestamps of Podman 4 have only whole seconds.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+struct OutputPosition {
+    /// Latest timestamp, in seconds since 1970.
+    second: u64,
+    /// Number of frames with that timestamp.
+    frames: u64,
+}
 
 /// Decoder for the output of a container, whose bytes may arrive split at any position.
 #[derive(Debug)]
 struct ContainerOutput {
     stdout: UnfinishedLine,
     stderr: UnfinishedLine,
-    /// Bytes of the next frame head that have arrived so far.
-    head: Vec<u8>,
-    /// Stream number of the current frame.
-    stream: u8,
-    /// Bytes of the current frame that have not arrived yet.
-    remaining: usize,
+    /// Bytes of the next frame that have arrived so far.
+    pending: Vec<u8>,
+    /// `true` for the output of a terminal, which has lines in place of frames.
+    is_terminal: Option<bool>,
+    /// Position of the last decoded frame.
+    position: OutputPosition,
+    /// Position up to which the frames were logged before.
+    logged: OutputPosition,
+}
+
+impl OutputCursor {
+    /// Returns the cursor in `file`; without that file, the cursor is before all output.
+    pub(super) async fn load(file: PathBuf) -> Self {
+        let text = tokio::fs::read(&file).await.unwrap_or_default();
+        let position = serde_json::from_slice(&text).unwrap_or_default();
+        Self { position: Arc::new(Mutex::new(position)), file: Some(file) }
+    }
+
+    /// Moves the cursor. Its file needs no sync, because no container outlives a power loss.
+    async fn set(&self, position: OutputPosition) {
+        *self.position.lock() = position;
+        let Some(path) = self.file.clone() else { return };
+
+        // A text of fixed length replaces the last one in a single write.
+        let write = move || {
+            let text = format!("{:64}", serde_json::to_string(&position)?);
+            let mut file = File::options().write(true).create(true).truncate(false).open(path)?;
+            file.write_all(text.as_bytes())
+        };
+        let _lines_may_repeat = spawn_blocking(write).await;
+    }
 }
 
 impl Engine {
-    /// Copies the output of a container to the log until the output ends; `tail` is the number of
-    /// earlier lines to copy, or `all`. Lines before `since` are left out.
+    /// Copies the output of a container from `cursor` to the log, until the output ends.
     pub(super) async fn copy_output(
         &self,
         name: &str,
-        tail: &str,
-        since: Option<Wall>,
+        cursor: &OutputCursor,
         log: &InstanceLog,
     ) -> Result<(), EngineError> {
-        let since = since.map(|Wall(ms)| format!("&since={}.{:03}", ms / 1_000, ms % 1_000));
-        let path = format!(
-            "/containers/{name}/logs?follow=true&stdout=true&stderr=true&tail={tail}{}",
-            since.unwrap_or_default()
-        );
-        let mut body = self.request(Method::GET, &path, None).await?.into_body();
-        let mut output = ContainerOutput::new();
+        let mut logged = *cursor.position.lock();
+        let now = clock::wall().0 / 1_000;
+        if logged.second > now {
+            // The clock was set back.
+            logged = OutputPosition { second: now, frames: 0 };
+        }
+
+        let options = "follow=true&stdout=true&stderr=true&timestamps=true&tail=all";
+        let path = format!("/containers/{name}/logs?{options}&since={}", logged.second);
+        let mut body = match self.request(Method::GET, &path, None).await {
+            Err(EngineError::Reported(text)) if text.contains("log") && text.contains("driver") => {
+                log.write(LogStream::Host, format!("its output is not available: {text}"));
+                let path = format!("/containers/{name}/wait");
+                return read(self.request(Method::POST, &path, None).await?).await.map(drop);
+            }
+            response => response?.into_body(),
+        };
+
+        let mut output = ContainerOutput::after(logged);
         while let Some(frame) = body.frame().await {
             if let Ok(bytes) = frame.map_err(no_response)?.into_data() {
                 output.append(&bytes, log);
+                cursor.set(output.position.max(logged)).await;
             }
         }
         Ok(())
@@ -55,84 +124,126 @@ impl Engine {
 /// Returns the text of both streams in complete frames.
 pub(super) fn plain_text(mut frames: &[u8]) -> String {
     let mut text = Vec::new();
-    while let Some((&[_, _, _, _, a, b, c, d], rest)) = frames.split_first_chunk::<HEAD_LEN>() {
-        let length = usize::try_from(u32::from_be_bytes([a, b, c, d])).unwrap_or(usize::MAX);
-        let (output, rest) = rest.split_at(length.min(rest.len()));
+    while let Some((_, output, rest)) = split_frame(frames) {
         text.extend_from_slice(output);
         frames = rest;
     }
     String::from_utf8_lossy(&text).into_owned()
 }
 
+/// Returns the stream and the output of the first frame, and the rest; `None` if it is incomplete.
+fn split_frame(bytes: &[u8]) -> Option<(u8, &[u8], &[u8])> {
+    let (&[stream, _, _, _, a, b, c, d], rest) = bytes.split_first_chunk::<HEAD_LEN>()?;
+    let length = usize::try_from(u32::from_be_bytes([a, b, c, d])).ok()?;
+    rest.split_at_checked(length).map(|(output, rest)| (stream, output, rest))
+}
+
+/// Like [`split_frame`], for a line of a terminal.
+fn split_line(bytes: &[u8]) -> Option<(u8, &[u8], &[u8])> {
+    let length = bytes.iter().position(|byte| *byte == b'\n').map_or(MAX_TERMINAL_LEN, |at| at + 1);
+    bytes.split_at_checked(length).map(|(line, rest)| (0, line, rest))
+}
+
+/// Returns the second at which a frame was written, and its text.
+fn split_timestamp(frame: &[u8]) -> Option<(u64, &[u8])> {
+    let mut parts = frame.splitn(2, |byte| *byte == b' ');
+    let time = DateTime::parse_from_rfc3339(str::from_utf8(parts.next()?).ok()?).ok()?;
+    Some((time.timestamp().try_into().ok()?, parts.next()?))
+}
+
 impl ContainerOutput {
-    fn new() -> Self {
+    fn after(logged: OutputPosition) -> Self {
         Self {
             stdout: UnfinishedLine::new(LogStream::Stdout),
             stderr: UnfinishedLine::new(LogStream::Stderr),
-            head: Vec::with_capacity(HEAD_LEN),
-            stream: 0,
-            remaining: 0,
+            pending: Vec::new(),
+            is_terminal: None,
+            position: OutputPosition::default(),
+            logged,
         }
     }
 
-    fn append(&mut self, mut bytes: &[u8], log: &InstanceLog) {
-        while !bytes.is_empty() {
-            if self.remaining > 0 {
-                let (text, rest) = bytes.split_at(self.remaining.min(bytes.len()));
-                let line = if self.stream == STDERR { &mut self.stderr } else { &mut self.stdout };
-                line.append(text, log);
-                self.remaining -= text.len();
-                bytes = rest;
-                continue;
-            }
-            let missing_len = HEAD_LEN - self.head.len();
-            let (head, rest) = bytes.split_at(missing_len.min(bytes.len()));
-            self.head.extend(head);
-            bytes = rest;
-            if let &[stream, _, _, _, a, b, c, d] = self.head.as_slice() {
-                self.stream = stream;
-                self.remaining = usize::try_from(u32::from_be_bytes([a, b, c, d])).unwrap_or(0);
-                self.head.clear();
-            }
+    fn append(&mut self, bytes: &[u8], log: &InstanceLog) {
+        let Some(first) = bytes.first() else { return };
+        let is_terminal = *self.is_terminal.get_or_insert(*first > ENGINE_ERRORS);
+        let split = if is_terminal { split_line } else { split_frame };
+
+        let all = [&self.pending, bytes].concat();
+        let mut unread = all.as_slice();
+        while let Some((stream, frame, rest)) = split(unread) {
+            self.log_frame(stream, frame, log);
+            unread = rest;
+        }
+        self.pending = unread.to_vec();
+    }
+
+    fn log_frame(&mut self, stream: u8, frame: &[u8], log: &InstanceLog) {
+        let (second, text) = split_timestamp(frame).unwrap_or((self.position.second, frame));
+        if second > self.position.second {
+            self.position = OutputPosition { second, frames: 0 };
+        }
+        // A late frame of the other stream does not count, because the next request leaves it out.
+        self.position.frames += u64::from(second == self.position.second);
+
+        if self.position > self.logged {
+            let line = if stream == STDERR { &mut self.stderr } else { &mut self.stdout };
+            line.append(text, log);
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use covey_types::{Name, NodeId};
+    use covey_types::{Name, NodeId, Wall};
 
     use super::*;
     use crate::log::AgentLogStore;
 
     #[test]
     fn output_is_the_same_wherever_its_frames_are_divided() {
-        let frame = |stream: u8, text: &str| {
-            let length = u32::try_from(text.len()).unwrap().to_be_bytes();
-            [&[stream, 0, 0, 0][..], &length[..], text.as_bytes()].concat()
-        };
-        let frames = [frame(1, "ready\nse"), frame(2, "late\n"), frame(1, ""), frame(1, "rving\n")];
-        let frames = frames.concat();
+        let frames = [frame(1, 1, "ready\n"), frame(2, 1, "late\n"), frame(1, 1, "se")].concat();
+        let frames = [frames, frame(1, 2, "rving\n")].concat();
+
+        for size in 1..frames.len() {
+            let (lines, _) = decode(OutputPosition::default(), &frames, size);
+            assert_eq!(lines, ["Stdout ready", "Stderr late", "Stdout serving"], "{size}");
+        }
+    }
+
+    #[test]
+    fn reader_continues_within_a_second_without_a_gap_or_a_repetition() {
+        let frames = [frame(1, 1, "a\n"), frame(1, 2, "b\n"), frame(1, 2, "c\n"), frame(1, 3, "d\n")];
+
+        let (_, position) = decode(OutputPosition::default(), &frames[..2].concat(), 99);
+        let (lines, _) = decode(position, &frames[1..].concat(), 99);
+
+        assert_eq!(lines, ["Stdout c", "Stdout d"]);
+    }
+
+    #[test]
+    fn output_of_a_terminal_has_no_frames() {
+        let output = b"1970-01-01T00:00:01Z a\r\n1970-01-01T00:00:01Z b\r\n";
+
+        assert_eq!(decode(OutputPosition::default(), output, 5).0, ["Stdout a", "Stdout b"]);
+    }
+
+    fn frame(stream: u8, second: u8, text: &str) -> Vec<u8> {
+        let text = format!("1970-01-01T00:00:0{second}.5Z {text}");
+        let length = u32::try_from(text.len()).unwrap().to_be_bytes();
+        [&[stream, 0, 0, 0][..], &length[..], text.as_bytes()].concat()
+    }
+
+    /// Decodes `bytes` in parts of `size`, and returns the logged lines and the last position.
+    fn decode(logged: OutputPosition, bytes: &[u8], size: usize) -> (Vec<String>, OutputPosition) {
         let folder = tempfile::tempdir().unwrap();
         let logs = AgentLogStore::new(NodeId([7; 32]), || Wall(7), folder.path().join("logs"));
-        for size in 1..frames.len() {
-            let name = Name::new(&format!("a.{size}")).unwrap();
-            let log = logs.open(&name);
-            let mut output = ContainerOutput::new();
-            frames.chunks(size).for_each(|part| output.append(part, &log));
+        let name = Name::new("a").unwrap();
+        let log = logs.open(&name);
 
-            let lines = logs.recent(&name, 10).into_iter().map(|line| (line.stream, line.text));
-            let complete_lines: Vec<_> = lines.filter(|(_, text)| text != "se").collect();
-            let line = |stream, text: &str| (stream, text.to_owned());
-            assert_eq!(
-                complete_lines,
-                [
-                    line(LogStream::Stdout, "ready"),
-                    line(LogStream::Stderr, "late"),
-                    line(LogStream::Stdout, "serving"),
-                ],
-                "{size}"
-            );
-        }
+        let mut output = ContainerOutput::after(logged);
+        bytes.chunks(size).for_each(|part| output.append(part, &log));
+        logs.close();
+        let lines = logs.recent(&name, 10).into_iter();
+        (lines.map(|line| format!("{:?} {}", line.stream, line.text)).collect(), output.position)
     }
 }

@@ -1,38 +1,47 @@
 //! Agents that are projects: one container for each service, usually in a network of their own.
 //!
-//! All containers and the network are created for one instance, and removed after it. The instance
-//! supervises its services: it starts them in order, and restarts one that exits while the others
-//! keep running.
+//! An instance supervises its services: it starts them in order, and restarts one that exits while
+//! the others keep running. It takes over the containers that fit from the previous instance, after
+//! a restart of the node and in an update. After any other end, all containers are removed.
 
+mod changes;
 mod containers;
 mod group;
 mod health;
-mod image_volumes;
+pub(super) mod image_volumes;
+mod inline_files;
+mod mount_sources;
 mod network;
 mod outage;
+mod proxies;
 mod request;
 mod service;
+mod start;
 mod volume_record;
 mod volumes;
 
-use std::{io, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, future::pending, io, sync::Arc, time::Duration};
 
-use covey_types::agent::{AgentSpec, ExitReason, LogStream, Project};
-use futures::{TryStreamExt as _, future::join_all, stream::FuturesUnordered};
+use covey_types::agent::{AgentSpec, ExitReason, LogStream, Project, ServiceCondition, ServicePhase};
+use futures::{
+    TryStreamExt as _,
+    future::{BoxFuture, join_all},
+    stream::FuturesUnordered,
+};
 use tokio::{
     sync::{mpsc, oneshot},
-    task::{JoinSet, spawn_blocking},
+    task::JoinSet,
     time::{Instant, timeout},
 };
 
-pub(crate) use self::containers::ProjectContainers;
-use self::{request::ProjectPlan, service::RunningService};
-use super::{ENGINE_RESTART_TIMEOUT, cleanup, cpu_limit, engine::Engine};
+pub(crate) use self::{changes::can_attach, containers::ProjectContainers};
+use self::{service::RunningService, start::Preparation};
+use super::{ENGINE_RESTART_TIMEOUT, cleanup, engine::Engine};
 use crate::{
     log::InstanceLog,
     runtime::{
         ended_instances::EndedInstance,
-        lifecycle::{ProgramStartError, TerminateOrder, ended_by},
+        lifecycle::{ProgramStartError, Signal, TerminateOrder, ended_by},
         ports::{self, AssignedPort},
         programs::{ProgramParts, Programs},
         supervisor::{Supervisor, Verdict, classify_early_exit, stop_reason, wait_for_kill_order},
@@ -45,17 +54,30 @@ const SIGNAL_CAPACITY: usize = 2;
 /// Time for the remaining output to arrive after the end.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Runs a project until its end, and calls `started` once all its services are ready.
+/// Runs a project until its end, and calls `started` once all its services are ready. `begin_trial`
+/// is awaited between the stop of an earlier version's services and the creation of their successors.
 pub(crate) async fn run_to_end(
     programs: &Programs,
     context: ProgramParts<'_>,
     project: &Project,
     orders: &mut mpsc::Receiver<TerminateOrder>,
     mut started: impl FnMut() + Send,
+    begin_trial: BoxFuture<'_, io::Result<()>>,
 ) -> ExitReason {
-    let run = Box::pin(run(programs, context, project, orders, &mut started));
-    let reason = run.await.unwrap_or_else(ExitReason::from);
-    context.log.write(LogStream::Host, format!("ended: {reason}"));
+    let run = Box::pin(run(programs, context, project, orders, &mut started, begin_trial));
+    let result = run.await;
+    context.instance.set_workload(None);
+    let keeps_running = programs.stacks.get(&context.spec.name).is_some();
+
+    let reason = match result {
+        // An update that cannot begin fails here, and does not move the services that still run.
+        Err(ProgramStartError::CannotRun(error)) if keeps_running => ExitReason::NotStarted { error },
+        result => result.unwrap_or_else(ExitReason::from),
+    };
+    if !context.instance.is_detaching() {
+        network::stop_listening(programs, &context.spec.name);
+        context.log.write(LogStream::Host, format!("ended: {reason}"));
+    }
     reason
 }
 
@@ -65,143 +87,85 @@ async fn run(
     project: &Project,
     orders: &mut mpsc::Receiver<TerminateOrder>,
     started: &mut (impl FnMut() + Send),
+    begin_trial: BoxFuture<'_, io::Result<()>>,
 ) -> Result<ExitReason, ProgramStartError> {
     // Names become paths, and the author of the specification may not have checked them.
     project.check(context.spec).map_err(|error| ProgramStartError::CannotRun(error.to_string()))?;
-    let preparation = async {
-        cleanup::sweep(&programs.ended, programs.node).await?;
-        let engine = Engine::find().await?;
-        cleanup::make_way(&engine, &programs.ended, &context.spec.name).await?;
-        volumes::check_computer(&engine, project).await?;
-        let secrets = programs.secrets(&context.spec.secrets).await?;
-        for service in project.services.values() {
-            engine.ensure_image(&request::image(service), context.log).await?;
-        }
-        let (project, record) = image_volumes::add(&engine, context, project).await?;
-        volumes::check_writers(&engine, context.spec).await?;
-        Ok::<_, ProgramStartError>((engine, secrets, project, record))
-    };
-    let (engine, secrets, project, record) = tokio::select! {
-        result = preparation => result?,
+    let engine = Engine::find().await?;
+    let containers = &Arc::new(ProjectContainers::new(programs, engine, context, project));
+    let workload = Workload::Containers(Arc::<ProjectContainers>::clone(containers));
+    if programs.stacks.get(&context.spec.name).is_some() {
+        context.instance.set_workload(Some(workload.clone()));
+    }
+
+    let Preparation { project, secrets, kept, volumes } = tokio::select! {
+        result = start::prepare(programs, context, project, containers) => result?,
         order = orders.recv() => return Ok(ended_by(order)),
     };
-    if context.spec.data.is_some() {
-        let (folder, project) = (programs.folders.path(&context.spec.name), project.clone());
-        spawn_blocking(move || record.update(&folder, &project))
-            .await
-            .map_err(io::Error::other)??;
-    }
-
-    let project = &project;
-    let log = context.log.masking(&secrets);
+    let (project, log) = (&project, context.log.masking(&secrets));
     let context = ProgramParts { log: &log, secrets: &secrets, ..context };
-    let containers = Arc::new(ProjectContainers::new(engine, context, project));
-    let reason = match create(programs, context, project, &containers).await {
-        Ok(ports) => {
-            let instance = RunningProject { context, project, containers: &containers, ports };
-            Ok(instance.follow(programs, orders, started).await)
+    start::clear(programs, context, containers, &kept, begin_trial).await?;
+
+    let ports = match start::create(programs, context, project, containers, volumes).await {
+        Ok(ports) => ports,
+        Err(error) => {
+            queue_removal(programs, context, Vec::new());
+            return Err(error);
         }
-        Err(error) => Err(error),
     };
-
-    // A restarting engine gets time to end the containers before the last snapshot, or a new start.
-    let is_given_up =
-        matches!(reason, Ok(ExitReason::CannotRun { .. })) && !context.spec.keeps_state();
-    let deadline =
-        Instant::now() + if is_given_up { Duration::ZERO } else { ENGINE_RESTART_TIMEOUT };
-    let ends =
-        project.services.keys().map(|name| containers.container(name).end(programs, deadline));
-    let ends: Vec<_> = ends.collect();
-    let unconfirmed = join_all(ends).await.into_iter().flatten().collect();
-    network::remove(programs, &containers).await;
-
-    let (agent, prefix) = (context.spec.name.clone(), containers.prefix.clone());
-    programs.ended.push(EndedInstance { agent, prefix, unconfirmed });
-    reason
-}
-
-/// Creates the volumes, the network and all containers, and starts none: a project that this
-/// computer cannot run thus changes no data. Returns the published ports.
-async fn create(
-    programs: &Programs,
-    context: ProgramParts<'_>,
-    project: &Project,
-    containers: &Arc<ProjectContainers>,
-) -> Result<Vec<AssignedPort>, ProgramStartError> {
-    let engine = &containers.engine;
-    let volumes = volumes::prepare(programs, engine, &context.spec.name, project).await?;
-    let is_podman = engine.podman_version().await?.is_some();
-    let node_address = network::create(programs, context.spec, project, containers).await?;
-    let bridge_route = network::bridge_route(programs, engine, project).await?;
-    let ports = ports::publish_project(&context.spec.ports, project).await?;
-    let plan = ProjectPlan {
-        context,
-        project,
-        node: programs.node,
-        prefix: &containers.prefix,
-        volumes: &volumes,
-        ports: &ports,
-        node_address: node_address.as_deref(),
-        bridge_route: bridge_route.as_ref(),
-        is_podman,
-    };
-    for name in project.stages().concat() {
-        let Some(service) = project.services.get(name) else { continue };
-        let container = containers.container(name).name;
-        programs.spawner()?.guard_container(container.clone(), Some(engine.socket.clone())).await;
-        let result = engine.create(&container, &plan.creation_body(name, service)).await;
-        result.map_err(|error| service::start_error(name, error.into()))?;
-        if cpu_limit::quota(service, &context.spec.limits) > 0 {
-            let result = engine.check_cpu_limit(&container).await;
-            result.map_err(|error| service::start_error(name, error))?;
-        }
-    }
     context.instance.set_ports(ports.clone());
     context.instance.set_project(Arc::<ProjectContainers>::clone(containers));
-    context.attach(Workload::Containers(Arc::<ProjectContainers>::clone(containers)));
-    context.log.write(LogStream::Host, format!("started as project {}", containers.prefix));
-    Ok(ports)
+    context.attach(workload);
+
+    let instance = RunningProject { programs, context, project, containers, ports, kept };
+    let Some(reason) = instance.follow( orders, started).await else {
+        context.instance.execs.close().await;
+        return Ok(ExitReason::Stopped);
+    };
+    instance.retire( &reason).await;
+    Ok(reason)
+}
+
+/// Queues the containers that this instance has created; `unconfirmed` ones may still run.
+fn queue_removal(programs: &Programs, context: ProgramParts<'_>, unconfirmed: Vec<String>) {
+    let (agent, epoch) = (context.spec.name.clone(), Some(context.instance.epoch));
+    programs.ended.push(EndedInstance { agent, epoch, containers: Vec::new(), unconfirmed });
 }
 
 /// Instance of a project whose containers exist.
 #[derive(Debug)]
 struct RunningProject<'a> {
+    programs: &'a Programs,
     context: ProgramParts<'a>,
     project: &'a Project,
     containers: &'a Arc<ProjectContainers>,
     ports: Vec<AssignedPort>,
+    /// Services whose containers the previous instance has left.
+    kept: BTreeSet<String>,
 }
 
 impl RunningProject<'_> {
-    /// Runs the services until the project has ended, and returns the exit reason.
+    /// Runs the services until the project has ended, and returns the exit reason; `None` if the
+    /// containers keep running for the next instance.
     async fn follow(
         &self,
-        programs: &Programs,
         orders: &mut mpsc::Receiver<TerminateOrder>,
         started: &mut (impl FnMut() + Send),
-    ) -> ExitReason {
-        let context = self.context;
+    ) -> Option<ExitReason> {
+        let Self { programs, context, .. } = *self;
         let (signal_sender, signals) = mpsc::channel(SIGNAL_CAPACITY);
         let (ready, _no_writer) = oneshot::channel();
         let start_timeout = programs.begin_start_timeout(context.instance.limits.start_ms);
         let mut supervisor = Supervisor::new(signals, ready, start_timeout);
         // The tasks are aborted when this function returns.
         let mut tasks = JoinSet::new();
-        let containers = Arc::clone(self.containers);
-        // Compose files publish ports at which nothing listens, so only stated checks are made.
-        let mut checked_ports = self.ports.clone();
-        checked_ports.retain(|port| self.project.standalone || port.local.has_path());
-        tasks.spawn(async move {
-            containers.until_ready().await;
-            ports::watch_start(checked_ports, signal_sender).await;
-        });
         tasks.spawn(Arc::clone(self.containers).measure(Arc::clone(context.instance)));
         tasks.spawn(Arc::clone(self.containers).watch_writers(AgentSpec::clone(context.spec)));
         tasks.spawn(Arc::clone(self.containers).watch_pauses());
 
         let mut services = Vec::new();
         for (name, service) in &self.project.services {
-            services.push(RunningService::new(self, name, service));
+            services.push(RunningService::new(self, name, service).await);
         }
         let mut failure = None;
         let runs: FuturesUnordered<_> = services.iter_mut().map(RunningService::run).collect();
@@ -210,9 +174,16 @@ impl RunningProject<'_> {
             failure = tokio::select! {
                 result = runs.try_collect::<()>() => result.err(),
                 reason = outage => Some(reason),
+                reason = self.containers.until_cut_off(self.project) => Some(reason),
+                () = self.containers.until_all(|phase| phase == ServicePhase::Finished) => None,
+                () = self.watch_ports(signal_sender) => None,
             };
         };
         let verdict = supervisor.follow(context, orders, started, end).await;
+        if context.instance.is_detaching() && matches!(verdict, Verdict::Stop(..)) {
+            return None;
+        }
+        programs.stacks.mark_ended(&context.spec.name).await;
 
         let grace = context.spec.stop_grace();
         let reason = match verdict {
@@ -240,9 +211,57 @@ impl RunningProject<'_> {
 
         // The last line of the log explains an exit only if no other service writes there.
         if self.project.standalone && !supervisor.has_started() {
-            return classify_early_exit(reason, context.log);
+            return Some(classify_early_exit(reason, context.log));
         }
-        reason
+        Some(reason)
+    }
+
+    /// Signals the start of the project, and a port that fails its checks; never returns.
+    async fn watch_ports(&self, signals: mpsc::Sender<Signal>) {
+        let containers = self.containers;
+        // Compose files publish ports at which nothing listens, so only stated checks are made.
+        let mut ports = self.ports.clone();
+        ports.retain(|port| self.project.standalone || port.local.has_path());
+
+        // A service that has become unhealthy since the start must not end the next instance.
+        if !containers.record().has_started {
+            containers.until_all(|phase| phase.meets(ServiceCondition::Healthy)).await;
+            tokio::select! {
+                () = ports::wait_for_start(&ports) => {}
+                () = containers.until_any_stops() => {}
+            }
+            containers.change(|record| record.has_started = true).await;
+        }
+        let _supervisor_gone = signals.send(Signal::Ready).await;
+
+        loop {
+            containers.until_all(|phase| phase != ServicePhase::Stopped).await;
+            tokio::select! {
+                () = ports::watch(ports.clone(), signals.clone()) => pending().await,
+                () = containers.until_any_stops() => {}
+            }
+        }
+    }
+
+    /// Confirms the end of all containers, and queues their removal. A stack whose engine does not
+    /// answer keeps its record.
+    async fn retire(&self, reason: &ExitReason) {
+        let (programs, spec) = (self.programs, self.context.spec);
+        // A restarting engine gets time to end the containers before the last snapshot.
+        let is_given_up = matches!(reason, ExitReason::CannotRun { .. }) && !spec.keeps_state();
+        let deadline =
+            Instant::now() + if is_given_up { Duration::ZERO } else { ENGINE_RESTART_TIMEOUT };
+        let names = self.project.services.keys();
+        let ends: Vec<_> =
+            names.map(|name| self.containers.container(name).end(programs, deadline)).collect();
+        let unconfirmed: Vec<String> = join_all(ends).await.into_iter().flatten().collect();
+
+        if !spec.outlives_node() {
+            queue_removal(programs, self.context, unconfirmed);
+        } else if unconfirmed.is_empty() {
+            let engine = &self.containers.engine;
+            let _tried_again = cleanup::retire_stack(engine, programs, &spec.name).await;
+        }
     }
 
     /// Returns the log of a service, whose lines begin with its name unless it stands alone.

@@ -1,4 +1,7 @@
-//! Containers of one instance of a project: their status, and their pause for a snapshot.
+//! Containers of one instance of a project: their record and their status.
+
+pub(super) mod commands;
+mod pause;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -6,29 +9,29 @@ use std::{
     time::Duration,
 };
 
-use covey_types::agent::{
-    AgentSpec, Project, ProjectHealth, ServiceCondition, ServicePhase, ServiceStatus,
+use covey_types::{
+    NodeId,
+    agent::{AgentSpec, Project, ProjectHealth, ServiceCondition, ServicePhase, ServiceStatus},
 };
 use futures::future::join_all;
 use parking_lot::Mutex;
 use tokio::{
-    sync::{OwnedRwLockWriteGuard, RwLock, watch},
+    sync::{RwLock, mpsc, watch},
     time::{Instant, sleep, timeout},
 };
 
-use super::{request::container_name, volumes::writes_data};
+use self::{commands::ServiceCommand, pause::Pause};
 use crate::runtime::{
-    container::{InstanceContainer, engine::Engine, instance_prefix},
+    container::{InstanceContainer, engine::Engine, instance_prefix, writers::{OtherWriter, WriterScope}},
     instance::Instance,
-    programs::ProgramParts,
+    programs::{ProgramParts, Programs},
+    stack_table::{Halt, StackRecord, StackTable, boot_id},
 };
 
 /// Interval of the metrics of a project with one service.
 const SINGLE_MEASURE_INTERVAL: Duration = Duration::from_secs(1);
 /// Interval of the metrics of several services, each of which costs a request.
 const MEASURE_INTERVAL: Duration = Duration::from_secs(5);
-/// Interval of the search for other containers on the files of a project.
-const WRITER_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// Interval of the search for paused services, each of which costs a request.
 const PAUSE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Time without a response from which a container counts as hanging.
@@ -38,18 +41,19 @@ const STATE_TIMEOUT: Duration = Duration::from_secs(45);
 #[derive(Debug)]
 pub(crate) struct ProjectContainers {
     pub(super) engine: Engine,
-    /// Name of the network, and beginning of the names of the containers; contains the epoch.
-    pub(super) prefix: String,
+    pub(super) node: NodeId,
+    record: Mutex<Arc<StackRecord>>,
+    /// Table that stores the record; `None` if the containers end with their instance.
+    pub(super) stacks: Option<Arc<StackTable>>,
     /// Locked for writing during a pause, and for reading by requests that must not fall into one.
     pub(super) gate: Arc<RwLock<()>>,
     statuses: watch::Sender<BTreeMap<String, ServiceStatus>>,
-    /// Services that may write to the data folder.
-    writers: BTreeSet<String>,
+    commands: Mutex<BTreeMap<String, mpsc::Sender<ServiceCommand>>>,
     pause: Mutex<Option<Pause>>,
     /// Latest exit of each service that was restarted.
     exits: Mutex<BTreeMap<String, ServiceExit>>,
-    /// Description of a foreign container that writes to the files of the project.
-    other_writer: Mutex<Option<String>>,
+    /// Foreign container that writes to the files of the project.
+    other_writer: Mutex<Option<OtherWriter>>,
     /// Description of a service that is paused, and not for a snapshot.
     paused_service: Mutex<Option<String>>,
     /// Ids of the commands in each service that are known not to be in their launch.
@@ -66,24 +70,36 @@ pub(super) struct ServiceExit {
     pub(super) ready_by: Instant,
 }
 
-/// Pause in progress.
-#[derive(Debug)]
-struct Pause {
-    containers: Vec<InstanceContainer>,
-    _gate: OwnedRwLockWriteGuard<()>,
-}
-
 impl ProjectContainers {
-    pub(super) fn new(engine: Engine, context: ProgramParts<'_>, project: &Project) -> Self {
+    /// Begins with the containers that the previous instance has left, if any.
+    pub(super) fn new(
+        programs: &Programs,
+        engine: Engine,
+        context: ProgramParts<'_>,
+        project: &Project,
+    ) -> Self {
+        let spec = context.spec;
+        let record = programs.stacks.get(&spec.name).unwrap_or_else(|| {
+            Arc::new(StackRecord {
+                spec: spec.clone(),
+                boot: boot_id(),
+                socket: engine.socket.clone(),
+                prefix: instance_prefix(&spec.name, context.instance.epoch),
+                has_started: false,
+                services: BTreeMap::new(),
+            })
+        });
+
         let statuses =
             project.services.keys().map(|name| (name.clone(), ServiceStatus::default())).collect();
-        let writers = project.services.iter().filter(|(_, service)| writes_data(project, service));
         Self {
             engine,
-            prefix: instance_prefix(&context.spec.name, context.instance.epoch),
+            node: programs.node,
+            record: Mutex::new(record),
+            stacks: spec.outlives_node().then(|| Arc::clone(&programs.stacks)),
             gate: Arc::default(),
             statuses: watch::Sender::new(statuses),
-            writers: writers.map(|(name, _)| name.clone()).collect(),
+            commands: Mutex::default(),
             pause: Mutex::default(),
             exits: Mutex::default(),
             other_writer: Mutex::default(),
@@ -94,11 +110,33 @@ impl ProjectContainers {
 
     /// Returns the container of a service.
     pub(super) fn container(&self, service: &str) -> InstanceContainer {
-        InstanceContainer {
-            engine: self.engine.clone(),
-            name: container_name(&self.prefix, service),
-            was_engine_down: Arc::default(),
+        let record = self.record();
+        InstanceContainer::new(&self.engine, record.services.get(service).map_or("", |it| &it.id))
+    }
+
+    pub(super) fn record(&self) -> Arc<StackRecord> {
+        Arc::clone(&self.record.lock())
+    }
+
+    /// Changes the record, and stores that of a stack. Only the task of the instance may call this.
+    pub(super) async fn change(&self, change: impl FnOnce(&mut StackRecord) + Send) {
+        let former = self.record();
+        change(Arc::make_mut(&mut self.record.lock()));
+
+        let record = self.record();
+        if let Some(stacks) = self.stacks.as_ref().filter(|_| record != former) {
+            stacks.set(&former.spec.name, Some(record)).await;
         }
+    }
+
+    /// Records why the selected services are not started again, or that they are.
+    pub(super) async fn set_halt(&self, is_selected: impl Fn(&str) -> bool + Send, halt: Option<Halt>) {
+        let change = self.change(move |record| {
+            for (_, service) in record.services.iter_mut().filter(|(name, _)| is_selected(name)) {
+                service.halt = halt;
+            }
+        });
+        change.await;
     }
 
     /// Returns the status of each service.
@@ -115,7 +153,7 @@ impl ProjectContainers {
             let fault = lasting_fault(status, exits.get(name), now)?;
             Some(format!("the service {name} {fault}"))
         });
-        let other_writer = self.other_writer.lock().clone();
+        let other_writer = self.other_writer.lock().as_ref().map(|writer| writer.text.clone());
         let pause = self.paused_service.lock().clone();
 
         match other_writer.or(pause).or(fault) {
@@ -129,57 +167,8 @@ impl ProjectContainers {
         self.exits.lock().insert(service.to_owned(), exit);
     }
 
-    /// Pauses all services that write to the data folder, and keeps others from starting. The folder
-    /// then has the state of one instant. After an error, no service is paused.
-    pub(crate) async fn pause(&self) -> Result<(), String> {
-        let gate = Arc::clone(&self.gate).write_owned().await;
-        let mut statuses = self.statuses();
-        statuses
-            .retain(|name, status| self.is_writer(name) && status.phase != ServicePhase::Finished);
-        let attempts: Vec<_> = statuses.keys().map(|name| self.pause_service(name)).collect();
-        let mut containers = Vec::new();
-        let mut failure = None;
-        for result in join_all(attempts).await {
-            match result {
-                Ok(container) => containers.extend(container),
-                Err(error) => failure = Some(error),
-            }
-        }
-        *self.pause.lock() = Some(Pause { containers, _gate: gate });
-        if failure.is_some() {
-            self.resume().await;
-        }
-        failure.map_or(Ok(()), Err)
-    }
-
-    /// Ends the pause.
-    pub(crate) async fn resume(&self) {
-        let pause = self.pause.lock().take();
-        if let Some(pause) = pause {
-            let requests: Vec<_> = pause.containers.iter().map(InstanceContainer::resume).collect();
-            join_all(requests).await;
-        }
-    }
-
-    /// Pauses a service; returns `None` if it does not run.
-    async fn pause_service(&self, name: &str) -> Result<Option<InstanceContainer>, String> {
-        let container = self.container(name);
-        let mut settled = self.settled_commands.lock().remove(name).unwrap_or_default();
-        let result = match self.engine.await_launches(&container.name, &mut settled).await {
-            Ok(()) => container.pause().await,
-            Err(error) => Err(error.to_string()),
-        };
-        self.settled_commands.lock().insert(name.to_owned(), settled);
-
-        match result {
-            Ok(()) => Ok(Some(container)),
-            Err(_) if self.engine.has_ended(&container.name).await => Ok(None),
-            Err(error) => Err(format!("the service {name} cannot be paused: {error}")),
-        }
-    }
-
     pub(super) fn is_writer(&self, service: &str) -> bool {
-        self.writers.contains(service)
+        self.record().services.get(service).is_some_and(|it| !it.data_paths.is_empty())
     }
 
     pub(super) fn update(&self, service: &str, change: impl FnOnce(&mut ServiceStatus)) {
@@ -200,10 +189,17 @@ impl ProjectContainers {
         drop(wait.await);
     }
 
-    /// Waits until all services are ready at the same time.
-    pub(super) async fn until_ready(&self) {
+    /// Waits until the phases of all services meet a condition at the same time.
+    pub(super) async fn until_all(&self, condition: fn(ServicePhase) -> bool) {
         let mut receiver = self.statuses.subscribe();
-        drop(receiver.wait_for(|statuses| statuses.values().all(is_ready)).await);
+        drop(receiver.wait_for(|all| all.values().all(|it| condition(it.phase))).await);
+    }
+
+    /// Waits until a service is stopped.
+    pub(super) async fn until_any_stops(&self) {
+        let mut receiver = self.statuses.subscribe();
+        let is_stopped = |status: &ServiceStatus| status.phase == ServicePhase::Stopped;
+        drop(receiver.wait_for(|all| all.values().any(is_stopped)).await);
     }
 
     /// Describes the services that kept the project from starting in time; `None` if all are ready.
@@ -223,7 +219,7 @@ impl ProjectContainers {
     /// Kills all containers without removing them, so that their last output can still be read.
     pub(super) async fn kill(&self) {
         let names: Vec<String> =
-            self.statuses().keys().map(|name| container_name(&self.prefix, name)).collect();
+            self.statuses().keys().map(|name| self.container(name).name).collect();
         let requests: Vec<_> = names.iter().map(|name| self.engine.kill(name)).collect();
         let _ended_already = join_all(requests).await;
     }
@@ -234,14 +230,18 @@ impl ProjectContainers {
     /// outdated buffers to the files. Its restart is then refused until the other one has ended.
     pub(super) async fn watch_writers(self: Arc<Self>, spec: AgentSpec) {
         loop {
-            sleep(WRITER_CHECK_INTERVAL).await;
-            let Ok(writer) = self.engine.other_writer(&spec).await else { continue };
-            let (text, duplicates) = writer.map(|writer| (writer.text, writer.duplicates)).unzip();
-            *self.other_writer.lock() = text;
+            tokio::join!(self.engine.next_container_event(), self.yield_to_duplicates(&spec));
+        }
+    }
 
-            for service in duplicates.unwrap_or_default() {
-                let _tried_again = self.engine.kill(&container_name(&self.prefix, &service)).await;
-            }
+    async fn yield_to_duplicates(&self, spec: &AgentSpec) {
+        let search = self.engine.other_writer(spec, WriterScope::of(spec, self.node));
+        let Ok(writer) = search.await else { return };
+        let duplicates = writer.as_ref().map(|writer| writer.duplicates.clone());
+        *self.other_writer.lock() = writer;
+
+        for service in duplicates.unwrap_or_default() {
+            let _tried_again = self.engine.kill(&self.container(&service).name).await;
         }
     }
 
@@ -258,7 +258,7 @@ impl ProjectContainers {
     async fn find_paused_service(&self) -> Option<String> {
         for name in self.statuses().into_keys() {
             let _no_snapshot = self.gate.read().await;
-            let container = container_name(&self.prefix, &name);
+            let container = self.container(&name).name;
             let fault = match timeout(STATE_TIMEOUT, self.engine.state(&container)).await {
                 Ok(Ok(state)) if state.paused => {
                     "is paused; unpause its container, or restart the agent"
@@ -284,7 +284,7 @@ impl ProjectContainers {
             sleep(interval).await;
             let mut total_kib = None;
             for (name, status) in self.statuses() {
-                let container = container_name(&self.prefix, &name);
+                let container = self.container(&name).name;
                 let is_active = status.phase.is_active();
                 let usage = if is_active { self.engine.usage(&container).await.ok() } else { None };
                 self.update(&name, |status| status.memory_kib = usage.map(|usage| usage.kib));
@@ -316,6 +316,9 @@ fn lasting_fault(
 ) -> Option<String> {
     if status.phase == ServicePhase::Unhealthy {
         return Some("fails its health check".to_owned());
+    }
+    if status.phase == ServicePhase::Stopped {
+        return status.fault.clone();
     }
     if status.phase == ServicePhase::Finished {
         let text = "has ended; restart the agent, or give the service `restart: always`";

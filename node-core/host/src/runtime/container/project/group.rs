@@ -1,9 +1,9 @@
 //! Containers as the workload of an instance.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::{BTreeMap, BTreeSet}, sync::Arc};
 
 use covey_types::{
-    agent::{ProjectHealth, ServiceStatus},
+    agent::{ProjectHealth, ServiceAction, ServiceStatus},
     exec::{ExecCommand, ExecInput, ExecOutput},
 };
 use futures::future::BoxFuture;
@@ -13,11 +13,19 @@ use super::ProjectContainers;
 use crate::runtime::workload::{ContainerGroup, PreparedExec};
 
 impl ContainerGroup for ProjectContainers {
-    fn pause(&self) -> BoxFuture<'_, Result<(), String>> {
-        Box::pin(Self::pause(self))
+    fn data_paths(&self) -> BTreeSet<String> {
+        self.record().services.values().flat_map(|it| &it.data_paths).cloned().collect()
     }
 
-    fn resume(&self) -> BoxFuture<'_, ()> {
+    fn act<'a>(&'a self, name: &'a str, action: ServiceAction) -> BoxFuture<'a, Result<(), String>> {
+        Box::pin(Self::act(self, name, action))
+    }
+
+    fn pause<'a>(&'a self, idle: &'a BTreeSet<String>) -> BoxFuture<'a, Result<(), String>> {
+        Box::pin(Self::pause(self, idle))
+    }
+
+    fn resume(&self) -> BoxFuture<'_, Result<(), String>> {
         Box::pin(Self::resume(self))
     }
 

@@ -1,8 +1,10 @@
 //! Supervision of one service of a project: its start, its readiness, and its restarts.
 
+mod halts;
+
 use std::{future::pending, time::Duration};
 
-use covey_os::{clock, task::Task};
+use covey_os::task::Task;
 use covey_types::agent::{
     AgentLimits, ExitReason, LogStream, Project, ProjectService, RestartPolicy, ServiceCondition,
     ServicePhase,
@@ -11,15 +13,16 @@ use futures::future::select_all;
 use tokio::time::{Instant, sleep};
 
 use super::{
-    ProjectContainers, RunningProject, containers::ServiceExit, health::CommandCheck, request,
+    ProjectContainers, RunningProject, containers::ServiceExit, health::CommandCheck,
     volumes,
 };
 use crate::{
     log::InstanceLog,
     runtime::{
-        container::{InstanceContainer, exit_reason},
+        container::{InstanceContainer, exit_reason, output::OutputCursor},
         lifecycle::ProgramStartError,
         local_port::LocalPort,
+        stack_table::Halt,
     },
 };
 
@@ -45,6 +48,9 @@ pub(super) struct RunningService<'a> {
     log: InstanceLog,
     /// Task that copies the output of the latest run to the log.
     output: Option<Task>,
+    cursor: OutputCursor,
+    /// `true` if the container has to be started.
+    is_due: bool,
 }
 
 /// Consecutive exits of a service, without a long run between them.
@@ -56,39 +62,77 @@ struct CrashLoop {
 }
 
 impl<'a> RunningService<'a> {
-    pub(super) fn new(
+    /// Begins to supervise a new container, or one that the previous instance has left.
+    pub(super) async fn new(
         project: &'a RunningProject<'a>,
         name: &'a str,
         service: &'a ProjectService,
     ) -> Self {
         let container = project.containers.container(name);
-        let log = project.log_of(name);
-        Self { project, name, service, container, log, output: None }
+        let mut log = project.log_of(name);
+        let mut cursor = OutputCursor::default();
+        if let Some(stacks) = &project.containers.stacks {
+            cursor = OutputCursor::load(stacks.cursor_file(&project.context.spec.name, name)).await;
+        }
+
+        let is_due = !project.kept.contains(name);
+        if !is_due && let Ok(Some(found)) = container.engine.find_container(&container.name).await {
+            log = log.masking(&[project.context.secrets, &found.secrets(&service.secrets)].concat());
+            let has_started = project.containers.record().has_started;
+            let phase = if has_started { ServicePhase::Running } else { ServicePhase::Starting };
+            project.containers.update(name, |status| status.phase = phase);
+
+            // The watchdog may have died with the node, during a snapshot.
+            let _no_snapshot = project.containers.gate.read().await;
+            let _not_paused = container.engine.resume(&container.name).await;
+        }
+        Self { project, name, service, container, log, output: None, cursor, is_due }
     }
 
-    /// Runs the service until it has ended as intended.
+    /// Runs the service, and executes the commands for it.
     ///
     /// # Errors
     ///
     /// Returns the exit reason of the project if the service has failed for good: it cannot start,
     /// it has failed and may not restart, or it has kept exiting for as long as the start timeout.
     pub(super) async fn run(&mut self) -> Result<(), ExitReason> {
-        let spec = self.project.context.spec;
-        let prerequisites: Vec<_> = self.service.prerequisites().collect();
-        for (other, condition) in prerequisites {
-            self.containers().until(other, condition).await;
+        let mut commands = self.containers().commands(self.name);
+        loop {
+            let (action, reply) = tokio::select! {
+                result = self.supervise() => return result,
+                Some(command) = commands.recv() => command,
+            };
+            let _client_gone = reply.send(self.act(action).await);
         }
+    }
+
+    /// Keeps the service running unless it is halted; returns only errors. Cancel safe.
+    async fn supervise(&mut self) -> Result<(), ExitReason> {
+        let spec = self.project.context.spec;
+        if self.is_due {
+            let prerequisites: Vec<_> = self.service.prerequisites().collect();
+            for (other, condition) in prerequisites {
+                self.containers().until(other, condition).await;
+            }
+        }
+
         let mut crash_loop: Option<CrashLoop> = None;
         loop {
+            self.wait_while_halted().await;
             let start = Instant::now();
-            let result = self.run_once().await;
-            let reason = result.map_err(|error| start_error(self.name, error))?;
+            let reason = self.run_once().await.map_err(|error| start_error(self.name, error))?;
             self.log.write(LogStream::Host, reason.to_string());
+            self.set(ServicePhase::BackingOff, None);
+            if self.has_ended_by_hand().await? {
+                continue;
+            }
             if reason.is_clean() && self.service.restart != RestartPolicy::Permanent {
                 let is_missed = is_server(self.project.project, self.name, start.elapsed());
-                self.set(ServicePhase::Finished, is_missed.then(|| reason.to_string()));
-                return Ok(());
+                self.set_halt(Some(if is_missed { Halt::Quit } else { Halt::Finished })).await;
+                continue;
             }
+
+            self.is_due = true;
             self.set(ServicePhase::BackingOff, Some(reason.to_string()));
             let was_stable = start.elapsed() >= Duration::from_millis(spec.restart.window_ms);
             let CrashLoop { since, delay, exits } =
@@ -128,22 +172,41 @@ impl<'a> RunningService<'a> {
         }
     }
 
-    /// Starts the container, and returns the reason of its exit.
+    async fn start(&mut self) -> Result<(), ProgramStartError> {
+        let InstanceContainer { engine, name, .. } = &self.container;
+        volumes::check_writers(engine, self.project.context.spec, self.project.programs.node).await?;
+        if self.output.is_some() || self.project.kept.contains(self.name) {
+            // A disk may have gone since the container was created.
+            let RunningProject { programs, context, project, .. } = *self.project;
+            volumes::check_computer(engine, project, programs.node).await?;
+            volumes::find_sources(programs, &context.spec.name, project).await?;
+        }
+
+        let not_paused = self.containers().gate.read().await;
+        engine.start(name).await?;
+        drop(not_paused);
+
+        self.is_due = false;
+        self.containers().update(self.name, |status| {
+            status.fault.take_if(|_| status.phase == ServicePhase::Stopped);
+            status.phase = ServicePhase::Starting;
+        });
+        self.log.write(LogStream::Host, "started".to_owned());
+        Ok(())
+    }
+
+    /// Starts the container if that is due, and returns the reason of its exit.
     async fn run_once(&mut self) -> Result<ExitReason, ProgramStartError> {
         let container = self.container.clone();
-        let image = request::image(self.service);
-        let check = CommandCheck::of(&container.engine, &image, &self.service.health).await?;
-        if self.output.is_some() {
-            volumes::check_writers(&container.engine, self.project.context.spec).await?;
+        let record = self.containers().record();
+        let image = record.services.get(self.name).map_or("", |entry| &entry.image);
+        let check = CommandCheck::of(&container.engine, image, &self.service.health).await?;
+        if self.is_due {
+            self.start().await?;
         }
-        // The engine keeps the output of earlier runs, which is in the log already.
-        let since = self.output.is_some().then(clock::wall);
-        let not_paused = self.containers().gate.read().await;
-        container.engine.start(&container.name).await?;
-        drop(not_paused);
-        self.containers().update(self.name, |status| status.phase = ServicePhase::Starting);
-        self.log.write(LogStream::Host, "started".to_owned());
-        let output = Task::spawn(container.clone().copy_output(self.log.clone(), since));
+
+        self.output = None;
+        let output = Task::spawn(container.clone().copy_output(self.log.clone(), self.cursor.clone()));
         let watcher = ServiceWatcher {
             containers: self.containers(),
             name: self.name,
@@ -194,7 +257,7 @@ fn is_server(project: &Project, name: &str, run_time: Duration) -> bool {
     }
 
     let has_ports =
-        |service: &ProjectService| !service.ports.is_empty() || !service.udp_ports.is_empty();
+        |service: &ProjectService| !service.ports.is_empty() || !service.bindings.is_empty();
     project.services.get(name).is_some_and(has_ports)
         || !conditions.is_empty() && run_time > MAX_STEP_TIME
 }
@@ -232,7 +295,7 @@ impl ServiceWatcher<'_> {
         for port in &self.ports {
             waits.push(Box::pin(port.until_healthy(PORT_CHECK_INTERVAL)));
         }
-        if !waits.is_empty() {
+        if !waits.is_empty() && !self.containers.container(self.name).has_unpublished_ports().await {
             select_all(waits).await;
         }
     }

@@ -1,0 +1,36 @@
+//! Watchdog of stacks: a process that outlives its node, for as long as a lease lasts.
+//!
+//! The node writes one [`Renewal`] a second to the watchdog's input, as a line of JSON. If the node
+//! ends or hangs, the watchdog thaws the containers, and stops each stack at the end of its lease.
+//!
+//! While its node lives and has decided the leases, a watchdog holds a shared lock on the folder of
+//! the stacks. The watchdog of an earlier node ends when it finds that lock.
+
+#[cfg(unix)]
+pub(super) mod process;
+
+use std::{path::PathBuf, time::Duration};
+
+use serde::{Deserialize, Serialize};
+
+/// Sign of life of a node, with all its stacks. Times count from the boot of the computer.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Renewal {
+    pub(crate) at: Duration,
+    /// `true` if these leases replace those of earlier nodes.
+    pub(crate) is_decided: bool,
+    pub(crate) stacks: Vec<WatchedStack>,
+}
+
+/// Containers of one stack.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct WatchedStack {
+    /// Socket of the engine.
+    pub(crate) socket: PathBuf,
+    /// Ids of the containers.
+    pub(crate) containers: Vec<String>,
+    /// File that the watchdog creates before it stops them.
+    pub(crate) marker: PathBuf,
+    /// Time of the stop, and its timeout; `None` if the stack cannot fail over.
+    pub(crate) stop: Option<(Duration, Duration)>,
+}

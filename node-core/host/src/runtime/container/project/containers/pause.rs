@@ -1,0 +1,92 @@
+//! Pause of the services of a project for a snapshot.
+
+use std::collections::BTreeSet;
+
+use covey_os::clock;
+use covey_types::Wall;
+use futures::future::join_all;
+use tokio::sync::OwnedRwLockWriteGuard;
+
+use super::ProjectContainers;
+use crate::runtime::container::{InstanceContainer, project::proxies};
+
+/// Pause in progress.
+#[derive(Debug)]
+pub(super) struct Pause {
+    /// Services that are paused.
+    paused: Vec<String>,
+    /// Services that would be paused if they ran.
+    ended: Vec<String>,
+    since: Wall,
+    _gate: OwnedRwLockWriteGuard<()>,
+}
+
+impl ProjectContainers {
+    /// Pauses the services that write to the data folder outside of the `idle` paths, and keeps all
+    /// from starting. After an error, no service is paused.
+    pub(crate) async fn pause(&self, idle: &BTreeSet<String>) -> Result<(), String> {
+        // A service that Compose runs would keep writing during the snapshot.
+        if let Some(writer) = self.other_writer.lock().as_ref().filter(|it| !it.duplicates.is_empty()) {
+            return Err(writer.text.clone());
+        }
+
+        let gate = std::sync::Arc::clone(&self.gate).write_owned().await;
+        let mut pause =
+            Pause { paused: Vec::new(), ended: Vec::new(), since: clock::wall(), _gate: gate };
+        let mut services = self.record().services.clone();
+        services.retain(|_, service| !service.data_paths.is_subset(idle));
+
+        let attempts: Vec<_> = services.keys().map(|name| self.pause_service(name)).collect();
+        let results = join_all(attempts).await;
+        let mut failure = None;
+        for (name, result) in services.into_keys().zip(results) {
+            match result {
+                Ok(true) => pause.paused.push(name),
+                Ok(false) => pause.ended.push(name),
+                Err(error) => failure = Some(error),
+            }
+        }
+
+        *self.pause.lock() = Some(pause);
+        match failure {
+            Some(error) => self.resume().await.and(Err(error)),
+            None => Ok(()),
+        }
+    }
+
+    /// Ends the pause. Fails if the watchdog or a person has let a service run during it.
+    pub(crate) async fn resume(&self) -> Result<(), String> {
+        let Some(pause) = self.pause.lock().take() else { return Ok(()) };
+        let containers: Vec<_> = pause.paused.iter().map(|name| self.container(name)).collect();
+        let requests: Vec<_> = containers.iter().map(InstanceContainer::resume).collect();
+        let mut has_held = !join_all(requests).await.contains(&false);
+        for name in &pause.ended {
+            has_held &= self.engine.has_ended(&self.container(name).name).await;
+        }
+
+        let record = self.record();
+        let mut paused = pause.paused.iter().filter_map(|name| record.project()?.services.get(name));
+        if paused.any(proxies::is_routed) {
+            let refresh = proxies::refresh(self.engine.clone(), self.node, pause.since);
+            self.engine.connections.spawn(refresh);
+        }
+        if has_held { Ok(()) } else { Err("a service has run during the pause".to_owned()) }
+    }
+
+    /// Pauses a service; returns `false` if it does not run.
+    async fn pause_service(&self, name: &str) -> Result<bool, String> {
+        let container = self.container(name);
+        let mut settled = self.settled_commands.lock().remove(name).unwrap_or_default();
+        let result = match self.engine.await_launches(&container.name, &mut settled).await {
+            Ok(()) => container.pause().await,
+            Err(error) => Err(error.to_string()),
+        };
+        self.settled_commands.lock().insert(name.to_owned(), settled);
+
+        match result {
+            Ok(()) => Ok(true),
+            Err(_) if self.engine.has_ended(&container.name).await => Ok(false),
+            Err(error) => Err(format!("the service {name} cannot be paused: {error}")),
+        }
+    }
+}

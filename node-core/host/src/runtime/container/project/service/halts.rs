@@ -1,0 +1,148 @@
+//! Services that stay stopped: by a command, or because a person or a script has used the engine.
+
+use std::time::Duration;
+
+use covey_types::agent::{ExitReason, LogStream, ServiceAction, ServicePhase, ServiceStatus};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::RunningService;
+use crate::runtime::{
+    container::{CHECK_INTERVAL, InstanceContainer, engine::NODE_LABEL},
+    stack_table::Halt,
+};
+
+/// Interval at which a stopped container is checked for a start through its engine.
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
+
+impl RunningService<'_> {
+    /// Executes a command. The error states the cause and the remedy.
+    pub(super) async fn act(&mut self, action: ServiceAction) -> Result<(), String> {
+        let agent = &self.project.context.spec.name;
+        if self.halt() == Some(Halt::Removed) {
+            return Err(format!("its container was removed; `covey restart {agent}` creates it"));
+        }
+        if self.output.is_none() && self.is_due {
+            return Err("it waits for other services to start".to_owned());
+        }
+
+        let InstanceContainer { engine, name: id, .. } = self.container.clone();
+        if action != ServiceAction::Start {
+            self.set_halt(Some(Halt::Stopped)).await;
+            let _no_snapshot = self.containers().gate.read().await;
+            let _not_paused = engine.resume(&id).await;
+            self.container.stop(self.service.stop_grace()).await;
+            let result = engine.end(&id, Instant::now() + CHECK_INTERVAL).await;
+            result.map_err(|error| error.to_string())?;
+        }
+
+        if action != ServiceAction::Stop && engine.has_ended(&id).await {
+            let _incomplete = timeout(POLL_INTERVAL, self.drain()).await;
+            self.start().await.map_err(|error| ExitReason::from(error).to_string())?;
+            self.set_halt(None).await;
+        }
+        Ok(())
+    }
+
+    /// Returns `true` if an exit was no crash, because the container was stopped, restarted or
+    /// removed through its engine.
+    ///
+    /// # Errors
+    ///
+    /// Returns the exit reason of the project if the watchdog has stopped it.
+    pub(super) async fn has_ended_by_hand(&mut self) -> Result<bool, ExitReason> {
+        let InstanceContainer { engine, name: id, .. } = self.container.clone();
+        let Some(stacks) = &self.containers().stacks else { return Ok(false) };
+
+        let was_stopped = match engine.find_container(&id).await {
+            Ok(Some(container)) => !container.is_running() && engine.was_stopped(&container).await,
+            Ok(None) | Err(_) => false,
+        };
+        if stacks.has_ended(&self.project.context.spec.name).await {
+            let error = "the watchdog stopped it, because Covey did not respond".to_owned();
+            return Err(ExitReason::NotStarted { error });
+        }
+
+        match engine.find_container(&id).await {
+            Ok(Some(container)) if container.is_running() => self.set(ServicePhase::Starting, None),
+            Ok(Some(_)) if was_stopped => self.set_halt(Some(Halt::StoppedByHand)).await,
+            Ok(None) => self.set_halt(Some(Halt::Removed)).await,
+            Ok(Some(_)) | Err(_) => return Ok(false),
+        }
+        Ok(true)
+    }
+
+    /// Waits while the service is halted, until its container is started through the engine.
+    pub(super) async fn wait_while_halted(&mut self) {
+        while let Some(halt) = self.halt() {
+            self.show(halt);
+            sleep(POLL_INTERVAL).await;
+
+            match self.container.engine.find_container(&self.container.name).await {
+                Ok(Some(container)) if container.is_running() => {
+                    self.log.write(LogStream::Host, format!("started {}", ServiceStatus::BY_HAND));
+                    self.set(ServicePhase::Starting, None);
+                    self.set_halt(None).await;
+                }
+                Ok(None) if halt == Halt::StoppedByHand => self.set_halt(Some(Halt::Removed)).await,
+                Ok(None) => self.follow_copy().await,
+                Ok(Some(_)) | Err(_) => {}
+            }
+        }
+    }
+
+    /// Takes over a copy of the removed container, such as Watchtower and Portainer create. It has
+    /// the labels of this node and writes to the data, so snapshots have to pause it.
+    async fn follow_copy(&mut self) {
+        let containers = self.containers();
+        let name = self.project.project.container_name(&containers.record().prefix, self.name);
+        let Ok(Some(copy)) = containers.engine.find_container(&name).await else { return };
+
+        if copy.label(NODE_LABEL) == Some(containers.node.to_string().as_str())
+            && copy.label("covey.agent") == Some(self.project.context.spec.name.as_str())
+        {
+            self.container = InstanceContainer::new(&containers.engine, &copy.id);
+            let change = containers.change(|record| {
+                if let Some(entry) = record.services.get_mut(self.name) {
+                    (entry.id, entry.image) = (copy.id, copy.image);
+                }
+            });
+            change.await;
+        }
+    }
+
+    pub(super) async fn set_halt(&mut self, halt: Option<Halt>) {
+        self.is_due = false;
+        if let Some(halt) = halt {
+            self.show(halt);
+            if let (ServicePhase::Stopped, fault) = describe(halt) {
+                self.log.write(LogStream::Host, fault.unwrap_or_else(|| "stopped".to_owned()));
+            }
+        }
+        self.containers().set_halt(|name| name == self.name, halt).await;
+    }
+
+    fn halt(&self) -> Option<Halt> {
+        self.containers().record().services.get(self.name)?.halt
+    }
+
+    fn show(&self, halt: Halt) {
+        let (phase, fault) = describe(halt);
+        self.set(phase, fault);
+    }
+}
+
+/// Returns the phase and the fault of a halted service.
+fn describe(halt: Halt) -> (ServicePhase, Option<String>) {
+    let by_hand = |verb, remedy| Some(format!("was {verb} {}; {remedy}", ServiceStatus::BY_HAND));
+    match halt {
+        Halt::Finished => (ServicePhase::Finished, None),
+        Halt::Quit => (ServicePhase::Finished, Some(ExitReason::Exited { code: 0 }.to_string())),
+        Halt::Stopped | Halt::Outdated => (ServicePhase::Stopped, None),
+        Halt::StoppedByHand => {
+            (ServicePhase::Stopped, by_hand("stopped", "start it, or restart the stack"))
+        }
+        Halt::Removed => {
+            (ServicePhase::Stopped, by_hand("removed", "restart the stack to create it again"))
+        }
+    }
+}

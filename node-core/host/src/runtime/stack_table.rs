@@ -1,0 +1,196 @@
+//! Stacks whose containers may run on this computer, with or without an instance.
+//!
+//! A stack has a record from before its first container starts until the engine has confirmed the
+//! end of its last one. Its data folder stays open for that long.
+
+pub(crate) mod renewals;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs, io,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use covey_os::folder;
+use covey_types::{
+    Name,
+    agent::{AgentSpec, Project, Runtime},
+};
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use tokio::{sync::watch, task::spawn_blocking};
+
+use crate::guard::watchdog::Renewal;
+
+/// File with the record, in the folder of a stack.
+const RECORD: &str = "record.json";
+/// File that marks a stack whose stop has begun, so that no instance attaches to it.
+const MARKER: &str = "ended";
+
+/// Records of the stacks of a node, each in a folder of its own.
+#[derive(Debug)]
+pub(crate) struct StackTable {
+    folder: PathBuf,
+    records: Mutex<BTreeMap<Name, Arc<StackRecord>>>,
+    locks: Mutex<BTreeMap<Name, Arc<tokio::sync::Mutex<()>>>>,
+    /// Held while a record is written or deleted.
+    writing: Mutex<()>,
+    renewals: watch::Sender<Renewal>,
+}
+
+/// Containers of a project, with all that a later instance needs to attach to them.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct StackRecord {
+    pub(crate) spec: AgentSpec,
+    /// See [`boot_id`].
+    pub(crate) boot: Option<String>,
+    /// Socket of the engine.
+    pub(crate) socket: PathBuf,
+    /// Beginning of the names of containers and networks, unless Compose names them.
+    pub(crate) prefix: String,
+    /// `true` once all services have been ready.
+    pub(crate) has_started: bool,
+    pub(crate) services: BTreeMap<String, ServiceRecord>,
+}
+
+/// Container of a service.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct ServiceRecord {
+    /// Id of the container. Its name may pass to a container of Compose.
+    pub(crate) id: String,
+    /// Id of the image.
+    pub(crate) image: String,
+    /// Hash of the values of the secrets.
+    pub(crate) secrets: String,
+    /// Numbers on the computer, by the names of the ports.
+    pub(crate) ports: BTreeMap<String, u16>,
+    /// Paths in the data folder to which the service may write; an empty one is the whole folder.
+    pub(crate) data_paths: BTreeSet<String>,
+    /// Reason to leave the container stopped.
+    pub(crate) halt: Option<Halt>,
+}
+
+/// Reason why a service is not started again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Halt {
+    /// The service has done its work.
+    Finished,
+    /// The service has exited with code 0, although clients or other services need it.
+    Quit,
+    /// A person has stopped the service through Covey.
+    Stopped,
+    /// The container was stopped through its engine.
+    StoppedByHand,
+    /// The container was removed through its engine.
+    Removed,
+    /// An update is replacing the container.
+    Outdated,
+}
+
+impl StackTable {
+    /// Reads the records in `folder`, and deletes those from before the computer's last start.
+    pub(crate) fn load(folder: &Path) -> Self {
+        let mut records = BTreeMap::new();
+        for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
+            let text = fs::read(entry.path().join(RECORD)).unwrap_or_default();
+            match serde_json::from_slice::<StackRecord>(&text) {
+                Ok(record) if record.boot == boot_id() => {
+                    records.insert(record.spec.name.clone(), Arc::new(record));
+                }
+                Ok(_) | Err(_) => drop(fs::remove_dir_all(entry.path())),
+            }
+        }
+
+        Self {
+            // The watchdog has another working folder.
+            folder: std::path::absolute(folder).unwrap_or_else(|_| folder.to_owned()),
+            records: Mutex::new(records),
+            locks: Mutex::default(),
+            writing: Mutex::default(),
+            renewals: watch::Sender::default(),
+        }
+    }
+
+    pub(crate) fn get(&self, name: &Name) -> Option<Arc<StackRecord>> {
+        self.records.lock().get(name).cloned()
+    }
+
+    pub(crate) fn all(&self) -> Vec<Arc<StackRecord>> {
+        self.records.lock().values().cloned().collect()
+    }
+
+    /// Returns `true` if the container with this id belongs to a recorded stack.
+    pub(crate) fn has_container(&self, id: &str) -> bool {
+        let records = self.records.lock();
+        records.values().flat_map(|record| record.services.values()).any(|it| it.id == id)
+    }
+
+    /// Returns the lock that an instance holds, or the task that stops a stack without one.
+    pub(crate) fn lock_of(&self, name: &Name) -> Arc<tokio::sync::Mutex<()>> {
+        let mut locks = self.locks.lock();
+        locks.retain(|_, lock| Arc::strong_count(lock) > 1);
+        Arc::clone(locks.entry(name.clone()).or_default())
+    }
+
+    /// Sets the record of a stack, or deletes it. If the disk refuses a record, the stack still
+    /// runs, and the next process of the node replaces its containers.
+    pub(crate) async fn set(self: &Arc<Self>, name: &Name, record: Option<Arc<StackRecord>>) {
+        match record {
+            Some(record) => self.records.lock().insert(name.clone(), record),
+            None => self.records.lock().remove(name),
+        };
+
+        let (table, name) = (Arc::clone(self), name.clone());
+        let write = move || {
+            let _writing = table.writing.lock();
+            if let Err(error) = table.write(&name) {
+                tracing::warn!(agent = %name, %error, "cannot record the containers of a stack");
+                drop(fs::remove_file(table.path(&name).join(RECORD)));
+            }
+        };
+        let _runtime_gone = spawn_blocking(write).await;
+    }
+
+    /// Marks a stack whose stop begins.
+    pub(crate) async fn mark_ended(&self, name: &Name) {
+        let _no_record = tokio::fs::write(self.path(name).join(MARKER), "").await;
+    }
+
+    /// Returns `true` if the node or a watchdog has begun to stop a stack.
+    pub(crate) async fn has_ended(&self, name: &Name) -> bool {
+        tokio::fs::try_exists(self.path(name).join(MARKER)).await.unwrap_or(false)
+    }
+
+    /// Returns the file with the position up to which the output of a service is in the log.
+    pub(crate) fn cursor_file(&self, name: &Name, service: &str) -> PathBuf {
+        self.path(name).join(format!("{service}.cursor"))
+    }
+
+    fn write(&self, name: &Name) -> io::Result<()> {
+        let path = self.path(name);
+        let Some(record) = self.get(name) else { return folder::remove(&path) };
+
+        // The record needs no sync, because no container outlives a power loss.
+        folder::create_private(&path)?;
+        let draft = path.join(RECORD).with_extension("new");
+        fs::write(&draft, serde_json::to_vec(&*record)?)?;
+        fs::rename(draft, path.join(RECORD))
+    }
+
+    fn path(&self, name: &Name) -> PathBuf {
+        self.folder.join(name.as_str().replace('/', "+"))
+    }
+}
+
+impl StackRecord {
+    pub(crate) fn project(&self) -> Option<&Project> {
+        if let Runtime::Project(project) = &self.spec.runtime { Some(project) } else { None }
+    }
+}
+
+/// Returns a text that changes with each start of the computer; `None` on systems other than Linux.
+pub(crate) fn boot_id() -> Option<String> {
+    fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()
+}
