@@ -19,6 +19,7 @@ use covey_core::{
     node::PlacementView,
     outbox::{NameOutcome, NameOwner, Route},
     registry::NameCommand,
+    supervision::DetachReason,
 };
 use covey_net::MulticastFailure;
 use covey_store::{EventReadError, StoreEventPage, StoreEventQuery};
@@ -250,11 +251,22 @@ impl NodeHandle {
     const LEAVE_TIMEOUT: Duration = Duration::from_secs(3);
 
     /// Stops the node with a graceful leave, so that other nodes take over its agents at once.
+    /// The containers of stacks that no other computer can take keep running.
     ///
     /// Returns once everything is closed and the data folder is free.
     pub async fn stop(&self, reason: &str) -> Arc<StopCause> {
+        self.detach(reason, DetachReason::Stop).await
+    }
+
+    /// Like [`Self::stop`], for a node that starts again at once: all stacks keep running, and the
+    /// members wait for its return.
+    pub async fn stop_for_restart(&self) -> Arc<StopCause> {
+        self.detach("restart", DetachReason::Restart).await
+    }
+
+    async fn detach(&self, reason: &str, kind: DetachReason) -> Arc<StopCause> {
         self.transfer_vote().await;
-        let stop = DriverRequest::Stop { reason: reason.to_owned() };
+        let stop = DriverRequest::Detach { reason: reason.to_owned(), kind };
         // A closed queue means that the node is already stopping.
         drop(self.requests.send(stop).await);
         self.stopped().await
@@ -267,7 +279,7 @@ impl NodeHandle {
         }
     }
 
-    /// Stops the node without a graceful leave, like a crash, but also ends its agents.
+    /// Stops the node without a graceful leave, like a crash, but also ends its programs.
     ///
     /// Returns once everything is closed and the data folder is free.
     pub async fn kill(&self) -> Arc<StopCause> {

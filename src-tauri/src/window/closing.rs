@@ -91,7 +91,8 @@ fn quit_question() -> Notice {
         title: "Quit Covey on this computer?".to_owned(),
         text: vec![
             "This desktop has no tray for Covey. If you quit, this computer leaves until the next \
-             start: its agents move to other computers, and stop if none is eligible."
+             start: its agents move to other computers, and stop if none is eligible. Stacks \
+             that cannot move keep running."
                 .to_owned(),
         ],
         detail: String::new(),

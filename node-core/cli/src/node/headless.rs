@@ -14,6 +14,8 @@ use crate::{CliError, CliResult, args::NodeArgs, out::Out};
 
 /// Environment variable with the join key; an argument would appear in process lists.
 const JOIN_KEY_VARIABLE: &str = "COVEY_JOIN_KEY";
+/// Signal that announces a restart. The units for systemd send it in place of SIGTERM.
+const RESTART_SIGNAL: &str = "SIGUSR1";
 
 /// Runs a node until a signal, a stop request or a fatal error.
 pub(super) async fn run(mut options: StartOptions, args: NodeArgs, out: &Out) -> CliResult<()> {
@@ -49,7 +51,11 @@ pub(super) async fn run(mut options: StartOptions, args: NodeArgs, out: &Out) ->
     match failure {
         Some(cause) => Err(CliError::Stopped(cause)),
         None => {
-            handle.stop(reason).await;
+            if reason == RESTART_SIGNAL {
+                handle.stop_for_restart().await;
+            } else {
+                handle.stop(reason).await;
+            }
             // Removing the control file last tells `covey node stop` that the node has stopped.
             drop(control_file);
             Ok(())
@@ -111,17 +117,19 @@ fn join_key(args: &NodeArgs) -> CliResult<Option<InviteLink>> {
     key.map(|key| options::parse_join_key(&key).map_err(CliError::Usage)).transpose()
 }
 
-/// Waits for Ctrl-C or SIGTERM.
+/// Waits for Ctrl-C, SIGTERM or [`RESTART_SIGNAL`].
 #[cfg(unix)]
 async fn termination_signal() -> &'static str {
     use tokio::signal::unix::{SignalKind, signal};
 
-    let Ok(mut terminate) = signal(SignalKind::terminate()) else {
+    let signals = [SignalKind::terminate(), SignalKind::user_defined1()].map(signal);
+    let [Ok(mut terminate), Ok(mut restart)] = signals else {
         return ctrl_c_signal().await;
     };
     tokio::select! {
         reason = ctrl_c_signal() => reason,
         _ = terminate.recv() => "SIGTERM",
+        _ = restart.recv() => RESTART_SIGNAL,
     }
 }
 

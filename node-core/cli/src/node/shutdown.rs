@@ -4,6 +4,7 @@ use std::{path::Path, pin::pin, time::Duration};
 
 use covey_core::Node;
 use covey_node::control::{ListAgents, StopNode, endpoint::Endpoint};
+use covey_types::agent::Runtime;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::{
@@ -20,7 +21,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Stops the node and waits for its exit. The node refuses if it would strand data.
 pub(crate) async fn stop(client: &Client, out: &Out, data: &Path, force: bool) -> CliResult<()> {
-    let mut shutdown = pin!(shut_down(client, data, force));
+    let mut shutdown = pin!(shut_down(client, out, data, force));
     if let Ok(result) = timeout(PROGRESS_DELAY, &mut shutdown).await {
         return result;
     }
@@ -29,7 +30,7 @@ pub(crate) async fn stop(client: &Client, out: &Out, data: &Path, force: bool) -
     shutdown.await
 }
 
-async fn shut_down(client: &Client, data: &Path, force: bool) -> CliResult<()> {
+async fn shut_down(client: &Client, out: &Out, data: &Path, force: bool) -> CliResult<()> {
     // A failure of this request is ignored, so that a node in any state can be stopped.
     let agents = client.request(&ListAgents {}).await.unwrap_or_default();
     let stop_ms = agents.iter().map(|agent| agent.stop_ms).max().unwrap_or(0);
@@ -41,6 +42,10 @@ async fn shut_down(client: &Client, data: &Path, force: bool) -> CliResult<()> {
             return Err(CliError::TimedOut("the node did not stop in time".to_owned()));
         }
         sleep(POLL_INTERVAL).await;
+    }
+
+    if agents.iter().any(|it| matches!(&it.runtime, Runtime::Project(stack) if !stack.standalone)) {
+        out.note("stacks that could not move keep running, without snapshots until Covey is back");
     }
     Ok(())
 }

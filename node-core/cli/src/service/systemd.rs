@@ -15,7 +15,8 @@ use crate::{CliError, CliResult, out::Out};
 
 /// Rules for stops and restarts. The unit of the package has the same ones, with their reasons.
 const SUPERVISION: &str = "\
-KillMode=mixed
+KillMode=process
+RestartKillSignal=SIGUSR1
 TimeoutStopSec=infinity
 OOMPolicy=continue
 Restart=on-failure

@@ -37,6 +37,8 @@ pub(crate) enum DriverRequest {
     Watched,
     /// Leaves gracefully, then stops.
     Stop { reason: String },
+    /// Like [`Self::Stop`], but leaves stacks running.
+    Detach { reason: String, kind: covey_core::supervision::DetachReason },
     /// Stops without a graceful leave, like a crash.
     Kill,
     /// Panics, for tests.

@@ -105,6 +105,9 @@ impl Driver {
                 let host = self.parts.host.clone();
                 self.data_tasks.spawn(async move { host.operate_on_data(name, operation).await });
             }
+            Effect::DetachAgent { name, epoch, grace } => {
+                self.parts.host.detach_agent(&name, epoch, grace);
+            }
             Effect::StopAgent { name, epoch, grace } => {
                 tracing::debug!(agent = %name, epoch = epoch.0, "stopping an agent");
                 self.parts.host.stop_agent(&name, epoch, grace);

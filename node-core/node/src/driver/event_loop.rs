@@ -302,7 +302,7 @@ impl Driver {
             DriverInput::TaskResult(input) => self.handle(input).await,
             DriverInput::Timer => {}
             DriverInput::Ended(InputSource::Handles) => {
-                self.leave("all handles of the node were dropped".to_owned()).await;
+                self.leave("all handles of the node were dropped".to_owned(), Command::Leave).await;
             }
             DriverInput::Ended(part) => return Some(StopCause::Ended { part }),
         }
@@ -387,7 +387,8 @@ impl Driver {
             }
             DriverRequest::View { reply } => drop(reply.send(self.view())),
             DriverRequest::Watched => {}
-            DriverRequest::Stop { reason } => self.leave(reason).await,
+            DriverRequest::Stop { reason } => self.leave(reason, Command::Leave).await,
+            DriverRequest::Detach { reason, kind } => self.leave(reason, Command::Detach(kind)).await,
             DriverRequest::Kill => return Some(StopCause::Killed),
             #[cfg(test)]
             DriverRequest::Break => panic!("an invariant is violated"),
@@ -400,7 +401,7 @@ impl Driver {
     }
 
     /// Starts a graceful leave, unless already in progress.
-    async fn leave(&mut self, reason: String) {
+    async fn leave(&mut self, reason: String, command: Command) {
         if self.leaving.is_some() {
             return;
         }
@@ -409,7 +410,8 @@ impl Driver {
         let until = Instant::now() + Self::LEAVE_TIMEOUT + self.node.longest_stop_grace();
         self.leaving = Some(LeaveProgress { reason, ticket, until });
         let actor = self.node.id();
-        self.handle(Input::Command { ticket, actor, command: Command::Leave }).await;
+        self.handle(Input::Command { ticket, actor, command }).await;
+        self.parts.host.renew_stack_leases(&self.node.stack_leases());
     }
 
     pub(super) fn next_ticket(&mut self) -> Ticket {
@@ -418,6 +420,7 @@ impl Driver {
     }
 
     async fn sample(&mut self) {
+        self.parts.host.renew_stack_leases(&self.node.stack_leases());
         self.set_roles();
         let messages_per_s =
             self.views.update_counts(self.parts.host.handled(), self.parts.rpc.counts());
