@@ -1,9 +1,40 @@
-//! Table of the services of a project.
+//! Services of a stack: their table, and the option `--service`.
 
-use covey_node::observe::inspect::ServiceView;
-use covey_types::agent::ServicePhase;
+use covey_node::{control::ActOnService, observe::inspect::ServiceView};
+use covey_types::{
+    Name,
+    agent::{ServiceAction, ServicePhase},
+};
 
-use crate::out::table;
+use crate::{
+    CliResult,
+    client::{self, Client},
+    out::{Out, table},
+};
+
+/// Starts, stops or restarts one service in each of the `stacks`.
+pub(super) async fn act(
+    client: &Client,
+    out: &Out,
+    stacks: &[Name],
+    service: &str,
+    action: ServiceAction,
+) -> CliResult<()> {
+    for name in stacks {
+        let request = ActOnService { name: name.clone(), service: service.to_owned(), action };
+        client.request_within(&request, client::MAX_TIMEOUT).await?;
+
+        out.done(&match action {
+            ServiceAction::Start => format!("started {service} in {name}"),
+            ServiceAction::Restart => format!("restarted {service} in {name}"),
+            ServiceAction::Stop => format!(
+                "stopped {service} in {name}, until `covey start {name} --service {service}` or \
+                 the next start of the whole stack"
+            ),
+        });
+    }
+    Ok(())
+}
 
 /// Returns the state of each service, one per row.
 pub(super) fn service_table(services: &[ServiceView]) -> String {
@@ -28,5 +59,6 @@ fn phase_label(phase: ServicePhase) -> &'static str {
         ServicePhase::Unhealthy => "unhealthy",
         ServicePhase::BackingOff => "restarting",
         ServicePhase::Finished => "finished",
+        ServicePhase::Stopped => "stopped",
     }
 }

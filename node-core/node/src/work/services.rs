@@ -1,0 +1,46 @@
+//! Starts and stops of single services, which members request from the node that runs their stack.
+
+use std::time::Duration;
+
+use covey_types::{Name, agent::ServiceAction, certificate::Role};
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    base::Base,
+    rpc::{NodeRpc, PeerQuery},
+};
+
+/// Request for an action on a service. The error of the response states cause and remedy.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct ServiceActionQuery {
+    pub(crate) stack: Name,
+    pub(crate) service: String,
+    pub(crate) action: ServiceAction,
+}
+
+impl PeerQuery for ServiceActionQuery {
+    const NAME: &'static str = "service_action";
+    const ROLE: Role = Role::Operator;
+    // A database may have many minutes for its stop.
+    const TIMEOUT: Duration = Duration::from_mins(30);
+    type Response = Result<(), String>;
+}
+
+/// Answers the queries of this module.
+pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
+    let host = base.host.clone();
+    rpc.register(move |_, ServiceActionQuery { stack, service, action }| {
+        let host = host.clone();
+        async move { Some(host.act_on_service(&stack, &service, action).await) }
+    });
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::rpc::check_corpus;
+
+    #[test]
+    fn query_keeps_its_encoding() {
+        check_corpus::<super::ServiceActionQuery>();
+    }
+}

@@ -1,0 +1,198 @@
+//! Containers that outlive their node, the watchdog, and one service at a time.
+
+use covey_cluster::{
+    AgentViewExt as _, Computer, EngineKind, Household, Image, TIMEOUT,
+    api::{GetAgentServices, ProblemKind, ServicePhase},
+    await_ok, named, until,
+};
+use rustix::process::Signal;
+
+/// `web` stores rows. `clock` prints one number after the other, and never writes to its volume.
+const COMPOSE_FILE: &str = r#"
+services:
+  web:
+    image: REGISTRY/web:1
+    container_name: web
+    restart: unless-stopped
+    ports: ["8080:80"]
+    volumes: ["rows:/data"]
+  clock:
+    image: REGISTRY/clock:1
+    container_name: clock
+    restart: unless-stopped
+    volumes: ["idle:/data"]
+    entrypoint: [sh, -c, 'trap exit TERM; while echo tick $$((n+=1)); do sleep 0.3; done']
+volumes:
+  rows:
+  idle:
+"#;
+
+on_each_engine! {
+    restarts_of_covey_restart_no_container_and_fail_no_request,
+    watchdog_stops_only_the_stacks_that_can_fail_over,
+    one_service_is_stopped_restarted_and_updated_alone,
+    stop_by_hand_is_respected_and_reported,
+}
+
+fn restarts_of_covey_restart_no_container_and_fail_no_request(engine: EngineKind) {
+    let Some((home, mut desk)) = household_with_stack(engine) else { return };
+    let runs = ["web", "clock"].map(|name| run_of(&desk, name));
+    let writer = desk.site(8080).writer();
+    let restart = |desk: &mut Computer, signal| {
+        desk.node.signal(signal);
+        desk.node.await_exit(TIMEOUT);
+        writer.await_more(2);
+        desk.node.start();
+        desk.node.await_running_on("wiki", &desk.node);
+    };
+
+    for signal in [Signal::TERM, Signal::USR1, Signal::KILL] {
+        restart(&mut desk, signal);
+    }
+    let attic = home.pair_second(&desk);
+    for signal in [Signal::USR1, Signal::KILL] {
+        attic.await_fresh_copy("wiki");
+        restart(&mut desk, signal);
+    }
+    attic.await_fresh_copy("wiki");
+
+    let writes = writer.stop();
+    assert_eq!(writes.failures, [""; 0]);
+    writes.assert_kept(&desk.site(8080));
+    assert_eq!(["web", "clock"].map(|name| run_of(&desk, name)), runs);
+    assert_each_tick_is_logged_once(&desk);
+}
+
+fn watchdog_stops_only_the_stacks_that_can_fail_over(engine: EngineKind) {
+    let Some((home, mut desk)) = household_with_stack(engine) else { return };
+    let text = "services: { main: { image: 'REGISTRY/web:1', container_name: bound, \
+                volumes: ['/proc:/host:ro'], ports: ['8081:80'] } }";
+    desk.node.cli_ok(&["apply", "--yes", &home.write("bound/compose.yaml", text)]);
+    let bound_run = run_of(&desk, "bound");
+    let attic = home.pair_second(&desk);
+
+    // After a move, the second computer has the images.
+    desk.node.cli_ok(&["move", "wiki", attic.node.name()]);
+
+    for signal in [Signal::STOP, Signal::KILL] {
+        desk.node.cli_ok(&["move", "wiki", desk.node.name()]);
+        attic.node.await_running_on("wiki", &desk.node);
+        let writer = desk.site(8080).writer();
+        attic.await_fresh_copy("wiki");
+        drop(writer);
+
+        desk.engine.run(&["pause", "bound"]);
+        desk.node.signal(signal);
+        desk.site(8081).await_page("/", "1");
+        until("the stack starts on the second computer", || is_running(&attic, "web"));
+        assert!(!is_running(&desk, "web") && !is_running(&desk, "clock"));
+
+        if signal == Signal::STOP {
+            desk.node.thaw();
+        } else {
+            desk.node.await_exit(TIMEOUT);
+            desk.node.start();
+        }
+        attic.node.await_running_on("bound", &desk.node);
+        assert_eq!(run_of(&desk, "bound"), bound_run);
+        desk.node.await_agent("wiki", "runs", |it| it.runs_on(&attic.node) || it.runs_on(&desk.node));
+    }
+}
+
+fn one_service_is_stopped_restarted_and_updated_alone(engine: EngineKind) {
+    let Some((home, desk)) = household_with_stack(engine) else { return };
+    let [web_run, clock_run] = ["web", "clock"].map(|name| run_of(&desk, name));
+    let writer = desk.site(8080).writer();
+    let update_web = |image: &str| {
+        let file = home.write("wiki/compose.yaml", &COMPOSE_FILE.replace("web:1", image));
+        desk.node.cli(&["apply", "--yes", &file]).code
+    };
+
+    desk.node.cli_ok(&["restart", "wiki", "--service", "web"]);
+    assert_ne!(run_of(&desk, "web"), web_run);
+    desk.node.cli_ok(&["stop", "wiki", "--service", "web"]);
+    assert!(!is_running(&desk, "web"));
+    desk.node.cli_ok(&["start", "wiki", "--service", "web"]);
+    writer.await_more(2);
+
+    let web_run = run_of(&desk, "web");
+    assert_eq!(update_web("web:missing"), Some(1));
+    desk.node.await_running_on("wiki", &desk.node);
+    assert_eq!(run_of(&desk, "web"), web_run, "a failed pull stops nothing");
+
+    home.registry.publish_version("web:2", Image::Busybox, "2", "true");
+    assert_eq!(update_web("web:2"), Some(0));
+    desk.site(8080).await_page("/", "2");
+    assert_eq!(run_of(&desk, "clock"), clock_run);
+    assert_each_tick_is_logged_once(&desk);
+
+    home.registry.publish_version("web:3", Image::Busybox, "3", "rm -f /data/rows; exit 1");
+    assert_eq!(update_web("web:3"), Some(1));
+    desk.site(8080).await_page("/", "2");
+    writer.stop().assert_kept(&desk.site(8080));
+}
+
+fn stop_by_hand_is_respected_and_reported(engine: EngineKind) {
+    let Some((_home, mut desk)) = household_with_stack(engine) else { return };
+    let row = desk.site(8080).add_row();
+
+    desk.engine.run(&["stop", "web", "clock"]);
+    await_phases(&desk, ServicePhase::Stopped);
+    desk.node.kill();
+    desk.node.start();
+    let problem = desk.node.await_problem(ProblemKind::AgentUnhealthy);
+    assert!(problem.detail.contains("was stopped outside of Covey"), "{problem:?}");
+    assert!(!is_running(&desk, "web"));
+
+    desk.engine.run(&["start", "web", "clock"]);
+    desk.engine.run(&["restart", "web"]);
+    await_phases(&desk, ServicePhase::Running);
+    desk.node.await_no_problem(ProblemKind::AgentUnhealthy);
+
+    let run = run_of(&desk, "web");
+    drop(desk.engine.try_run(&["exec", "web", "kill", "1"]));
+    until("a crash is still followed by a restart", || run_of(&desk, "web") != run && is_running(&desk, "web"));
+
+    desk.engine.run(&["rm", "--force", "web", "clock"]);
+    await_phases(&desk, ServicePhase::Stopped);
+    desk.node.cli_ok(&["restart", "wiki"]);
+    assert!(desk.site(8080).rows().contains(&row));
+}
+
+fn household_with_stack(engine: EngineKind) -> Option<(Household, Computer)> {
+    let (home, desk) = Household::new(engine)?;
+    home.registry.publish("web:1", Image::Busybox);
+    home.registry.publish("clock:1", Image::Busybox);
+
+    desk.node.cli_ok(&["apply", "--yes", &home.write("wiki/compose.yaml", COMPOSE_FILE)]);
+    desk.node.await_running_on("wiki", &desk.node);
+    Some((home, desk))
+}
+
+/// Returns a text that changes when a container is stopped, restarted or replaced.
+fn run_of(computer: &Computer, container: &str) -> String {
+    computer.engine.run(&["inspect", "--format", "{{.State.Pid}} {{.State.StartedAt}}", container])
+}
+
+fn is_running(computer: &Computer, container: &str) -> bool {
+    computer.engine.run(&["ps", "--format", "{{.Names}}"]).lines().any(|name| name == container)
+}
+
+fn await_phases(computer: &Computer, phase: ServicePhase) {
+    await_ok(&format!("both services are {phase:?}"), || {
+        let services = computer.node.try_request(&GetAgentServices { name: named("wiki") })?;
+        let phases = services.iter().map(|service| service.status.phase);
+        if phases.eq([phase; 2]) { Ok(()) } else { Err(format!("{services:?}")) }
+    });
+}
+
+fn assert_each_tick_is_logged_once(computer: &Computer) {
+    let printed = computer.engine.run(&["logs", "clock"]);
+    let printed: Vec<String> = printed.lines().map(|line| format!("[clock] {line}")).collect();
+
+    await_ok("the log has the output of the container", || {
+        let lines = computer.node.agent_log("wiki", "tick");
+        let logged: Vec<String> = lines.into_iter().map(|line| line.text).collect();
+        if logged.starts_with(&printed) { Ok(()) } else { Err(logged) }
+    });
+}
