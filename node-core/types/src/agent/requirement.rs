@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::agent::{
-    AgentSpec, Program, ProjectService, Runtime, RuntimeKind, UnprotectedPlace, image::reference,
+use crate::{agent::{
+    AgentSpec, Program, ProjectService, Runtime, RuntimeKind, UnprotectedPlace, image::PinnedImage,
     relative_program,
-};
+}, ids::NodeId};
 
 /// Thing that an agent needs on its computer. Agents that need the same thing share one check.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -24,7 +24,7 @@ pub enum Requirement {
     /// File, folder or device for a container, as an absolute path.
     Path(String),
     /// Container engine that has this image, or can pull it.
-    Image(String),
+    Image(PinnedImage),
     /// Means to limit the CPU time of a program.
     CpuLimit,
     /// Container engine that answers.
@@ -33,10 +33,26 @@ pub enum Requirement {
     Space(String),
     /// Like [`Self::Space`], for the disk with the engine's images, containers and volumes.
     EngineSpace,
+    /// TCP ports that no container outside the compose project `project` has.
+    Ports { project: String, numbers: Vec<u16> },
+    /// File system at this mount point. With `only_on`, other nodes may have the files anywhere.
+    Disk { point: String, only_on: Option<NodeId> },
+    /// Network share with this address, mounted so that it appears at `path`.
+    Share { path: String, address: String },
+    /// Volume of the engine for the share with this address. With `is_created`, it may be missing.
+    ShareVolume { name: String, address: String, is_created: bool },
 }
 
 /// Requirements that a node does not meet, each with the cause as a phrase for people.
 pub type UnmetRequirements = BTreeMap<Requirement, String>;
+
+impl Requirement {
+    /// Returns `true` unless the requirement concerns another node alone.
+    #[must_use]
+    pub fn applies_to(&self, node: NodeId) -> bool {
+        !matches!(self, Self::Disk { only_on: Some(other), .. } if *other != node)
+    }
+}
 
 impl AgentSpec {
     /// Returns the requirements for the disks to which the agent writes, besides that of its node.
@@ -68,11 +84,9 @@ impl AgentSpec {
                 folder.into_iter().chain(executable).chain(cpu_limit).collect()
             }
             Runtime::Project(project) => {
-                let image =
-                    |service: &ProjectService| reference(&service.image, service.digest.as_deref());
-                let images = project.services.values().map(image);
-                let paths = project.node_paths().map(path);
-                paths.chain(images.map(Requirement::Image)).chain([Requirement::Engine]).collect()
+                let images = project.services.values().map(ProjectService::pinned_image);
+                let paths = project.mount_requirements().into_iter().chain(project.node_paths().map(path));
+                paths.chain(images.map(Requirement::Image)).chain([Requirement::Engine]).chain(self.port_requirement()).collect()
             }
         }
     }
@@ -163,7 +177,7 @@ mod tests {
         let volumes = vec!["data:/data".to_owned(), "/srv/site:/www:ro".to_owned()];
         let expected = [
             Requirement::Path("/srv/site".to_owned()),
-            Requirement::Image(image.clone()),
+            Requirement::Image(PinnedImage { name: image.clone(), ..PinnedImage::default() }),
             Requirement::Engine,
         ];
         let service = ProjectService { image, volumes, ..ProjectService::default() };

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{
+    MountClass, MountRecord,
     Project, ProjectService, PublishedPort, ServiceCondition, ServiceGpus, ServiceNetwork,
 };
 use crate::{
@@ -16,9 +17,6 @@ const MAX_SERVICES: usize = 128;
 const MAX_NAME_LEN: usize = 63;
 /// Maximum of the times of a health check, in milliseconds: a day.
 const MAX_CHECK_MS: u64 = 86_400_000;
-/// Options of a volume: its access, and its label on systems that label files (`z` for a shared
-/// volume, `Z` for a private one).
-const VOLUME_OPTIONS: [&str; 4] = ["ro", "rw", "z", "Z"];
 
 /// Rule of a service: `true` if it is met, and the requirement.
 type Rule = (bool, &'static str);
@@ -32,8 +30,8 @@ impl Project {
     pub fn check(&self, spec: &AgentSpec) -> Result<(), SpecError> {
         let links = || self.services.values().flat_map(|service| &service.ports);
         let is_linked_once = |name: &str| links().filter(|link| link.name == name).count() == 1;
-        let udp_ports = || self.services.values().flat_map(|service| &service.udp_ports);
-        let udp_numbers: BTreeSet<u16> = udp_ports().map(|port| port.number).collect();
+        let containers: BTreeSet<String> =
+            self.services.keys().map(|name| self.container_name("prefix", name)).collect();
         for (name, service) in &self.services {
             let rules = value_rules(name, service).into_iter();
             let mut rules = rules.chain(limit_rules(service)).chain(self.link_rules(service, spec));
@@ -54,7 +52,7 @@ impl Project {
                 "class exclusive",
                 "a program: a container engine may end a container later than its lease",
             ),
-            ((1..=MAX_SERVICES).contains(&self.services.len()), "a project", "1 to 128 services"),
+            ((1..=MAX_SERVICES).contains(&self.services.len()), "a stack", "1 to 128 services"),
             (
                 !self.standalone || self.services.len() == 1 && never_restarts,
                 "a standalone project",
@@ -62,28 +60,72 @@ impl Project {
             ),
             (
                 self.stages().iter().map(Vec::len).sum::<usize>() == self.services.len(),
-                "a project",
+                "a stack",
                 "services that do not depend on each other in a circle",
             ),
             (
                 spec.ports.iter().all(|port| is_linked_once(&port.name)),
-                "each port of a project",
+                "each port of a stack",
                 "exactly one service that lists it in its ports",
             ),
-            (udp_numbers.len() == udp_ports().count(), "each UDP port", "a different number"),
+            (
+                containers.len() == self.services.len() && containers.iter().all(|it| is_name(it)),
+                "each container",
+                "a different name of letters, digits, `.`, `_` and `-`",
+            ),
             (
                 self.secrets() == spec.secrets.iter().collect::<BTreeSet<_>>(),
                 "secrets",
                 "exactly the secrets that the services list",
             ),
             (
-                spec.data.is_some() || self.data_volumes().is_empty(),
-                "a project with named volumes",
+                self.mounts.iter().all(|(source, record)| self.is_valid_record(source, record)),
+                "each entry of mounts",
+                "a volume name, or a path without `..` and, for the class data, a home computer",
+            ),
+            (
+                spec.data.is_some() || self.data_roots().is_empty(),
+                "a stack with named volumes",
                 "a data folder (data), which holds them",
             ),
         ];
-        let violated = rules.into_iter().find(|(is_met, ..)| !is_met);
+        let violated = rules.into_iter().chain(self.network_rules(spec)).find(|(is_met, ..)| !is_met);
         violated.map_or(Ok(()), |(_, field, needs)| Err(SpecError::Needs { field, needs }))
+    }
+
+    /// Returns the rules for names and networks, each with its field.
+    fn network_rules(&self, spec: &AgentSpec) -> [(bool, &'static str, &'static str); 3] {
+        let has_ports = self.services.values().any(|service| !service.bindings.is_empty());
+        let has_names = self.services.values().any(|service| service.container_name.is_some());
+        let is_unique = |name: &String| is_name(name) && !self.standalone && spec.replica_count() == 1;
+        [
+            (
+                self.compose_name.is_some() || !has_ports && !has_names,
+                "a service with bindings or a container_name",
+                "a stack with a compose_name, and without replicas",
+            ),
+            (
+                self.compose_name.as_ref().is_none_or(is_unique),
+                "compose_name",
+                "letters, digits, `.`, `_` and `-`, and a stack without replicas",
+            ),
+            (
+                self.used_networks().keys().all(|key| is_name(&self.network_name("prefix", key))),
+                "each network",
+                "a name of letters, digits, `.`, `_` and `-`",
+            ),
+        ]
+    }
+
+    fn is_valid_record(&self, source: &str, record: &MountRecord) -> bool {
+        if !source.starts_with('/') {
+            return is_name(source) && record.volume.as_deref().is_none_or(is_name);
+        }
+
+        let path = record.real_path.as_deref().unwrap_or(source);
+        let is_plain = path.starts_with('/') && path.split('/').all(|part| part != "..");
+        let has_home = record.class != MountClass::Data || self.home.is_some();
+        is_plain && has_home && record.volume.is_none()
     }
 
     /// Returns the rules for the references of a service to other services, and to ports.
@@ -100,7 +142,7 @@ impl Project {
         [
             (
                 service.prerequisites().all(|(name, _)| self.services.contains_key(name)),
-                "dependencies that are services of the project",
+                "dependencies that are services of the stack",
             ),
             (
                 service.prerequisites().all(can_meet),
@@ -112,7 +154,7 @@ impl Project {
             ),
             (
                 service.network.publishes_ports() || is_on_host || service.ports.is_empty(),
-                "the network of the project or of the computer for its ports",
+                "the network of the stack or of the computer for its ports",
             ),
             (
                 !is_on_host
@@ -123,8 +165,9 @@ impl Project {
                 "ports whose number is their target, in the network of the computer",
             ),
             (
-                has_own_network || service.aliases.is_empty() && service.udp_ports.is_empty(),
-                "the network of the project for aliases and UDP ports",
+                (has_own_network || service.networks.is_empty())
+                    && (service.network.publishes_ports() || service.bindings.is_empty()),
+                "a network of its own for networks and bindings",
             ),
             (
                 service.network.owner().is_none()
@@ -151,12 +194,12 @@ fn value_rules(name: &str, service: &ProjectService) -> [Rule; 9] {
         (
             name.len() <= MAX_NAME_LEN
                 && is_name(name)
-                && service.aliases.iter().all(|a| is_name(a)),
-            "a name and aliases of letters, digits, `.`, `_` and `-`, the name of at most 63",
+                && service.joined_containers().all(is_name),
+            "names of letters, digits, `.`, `_` and `-`, its own of at most 63",
         ),
         (is_image(&service.image), "the name of an image, such as postgres:16"),
         (
-            service.digest.as_deref().is_none_or(is_digest),
+            service.digest.iter().chain(&service.image_id).all(|hash| is_digest(hash)),
             "a digest of sha256: and 64 hexadecimal digits",
         ),
         (
@@ -182,7 +225,7 @@ fn value_rules(name: &str, service: &ProjectService) -> [Rule; 9] {
 }
 
 /// Returns the rules for the numbers of a service.
-fn limit_rules(service: &ProjectService) -> [Rule; 6] {
+fn limit_rules(service: &ProjectService) -> [Rule; 7] {
     let health = &service.health;
     let mut sizes = [service.memory_mib, service.shm_mib].into_iter().flatten();
     let mut times = [health.every_ms, health.timeout_ms].into_iter().flatten();
@@ -208,9 +251,10 @@ fn limit_rules(service: &ProjectService) -> [Rule; 6] {
             "a health check with values above 0, and times of at most a day",
         ),
         (
-            service.udp_ports.iter().all(|port| port.number > 0 && port.target > 0),
-            "UDP ports above 0",
+            service.bindings.iter().all(|binding| binding.is_valid()),
+            "ports from 1 to 65535, except the TCP ports 4700 to 4799, which Covey uses",
         ),
+        (service.has_valid_options(), "options that a compose file can set"),
         (service.privileges.gpus.iter().all(has_gpu), "at least one GPU in gpus"),
     ]
 }
@@ -234,5 +278,5 @@ fn is_volume(text: &str) -> bool {
     };
     (is_name(source) || source.starts_with('/'))
         && target.starts_with('/')
-        && options.split(',').all(|option| VOLUME_OPTIONS.contains(&option))
+        && options.split(',').all(|option| super::Mount::OPTIONS.contains(&option))
 }

@@ -6,18 +6,31 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use crate::{
-    agent::{Isolation, PortReach, RestartPolicy},
+    agent::{InlineFile, Isolation, AdoptedContainer, NetworkEndpoint, PortBinding, RestartPolicy},
     secret::SecretName,
 };
 
 /// Service of a project: one container. An empty value leaves the default of the image or engine.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(default)]
+#[expect(clippy::struct_excessive_bools, reason = "these are the switches of Compose")]
 pub struct ProjectService {
     /// Name of the image, such as `postgres:16`; an engine without the image pulls it.
     pub image: String,
     /// Digest that fixes the image on all computers, as `sha256:` and 64 hexadecimal digits.
     pub digest: Option<String>,
+    /// Id of that image in an engine. It also fixes an image that no registry has.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub image_id: Option<String>,
+    /// Digest or id of a newer image that has failed or was undone; no automatic update installs it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub skipped_image: Option<String>,
+    /// `true` if a start fails rather than pull the image by its name, which in a registry may belong
+    /// to a stranger.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub never_pull: bool,
     /// Program and first arguments that replace the entry point of the image.
     pub entrypoint: Vec<String>,
     /// Arguments that replace the default arguments of the image.
@@ -39,8 +52,17 @@ pub struct ProjectService {
     /// `true` if the files of the image are read-only.
     pub read_only: bool,
     pub network: ServiceNetwork,
-    /// Names of the service in the network of the project, in addition to its own.
-    pub aliases: Vec<String>,
+    /// Interfaces in the networks of the project, by key; empty: one in the network `default`.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    #[ts(as = "Option<BTreeMap<String, NetworkEndpoint>>", optional)]
+    pub networks: BTreeMap<String, NetworkEndpoint>,
+    /// Name of the container, in a project with a `compose_name`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub container_name: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub adopted: Option<AdoptedContainer>,
     /// Host name that the container sees as its own.
     pub hostname: Option<String>,
     /// Further host names, as `NAME:ADDRESS`; the address `host-gateway` stands for the computer.
@@ -49,7 +71,10 @@ pub struct ProjectService {
     pub dns: Vec<String>,
     /// Ports of the agent that lead to this service.
     pub ports: Vec<PublishedPort>,
-    pub udp_ports: Vec<UdpPort>,
+    /// Ports that the engine publishes on the computer that runs the project.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[ts(as = "Option<Vec<PortBinding>>", optional)]
+    pub bindings: Vec<PortBinding>,
     /// Services that must meet a condition before this one starts, and that stop after it.
     pub depends_on: BTreeMap<String, ServiceCondition>,
     pub health: ServiceCheck,
@@ -73,13 +98,21 @@ pub struct ProjectService {
     /// Labels of the container; names that begin with `covey.` are reserved.
     pub labels: BTreeMap<String, String>,
     pub privileges: ServicePrivileges,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[ts(as = "Option<Vec<InlineFile>>", optional)]
+    pub files: Vec<InlineFile>,
+    /// Further settings, by their field in the API of Docker, such as `PidsLimit`. In their values,
+    /// `service:NAME` stands for the container of a service.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[ts(type = "Record<string, unknown>")]
+    pub options: BTreeMap<String, serde_json::Value>,
 }
 
 /// Network of a service.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum ServiceNetwork {
-    /// Private network of the project.
+    /// Networks of the project.
     #[default]
     Project,
     /// Default network of the engine, in which services have no names. `host.docker.internal` leads
@@ -91,6 +124,8 @@ pub enum ServiceNetwork {
     None,
     /// Network interfaces of the service with this name, which also has the published ports.
     Service(String),
+    /// Network interfaces of the container with this name, which is outside the project.
+    Container(String),
 }
 
 /// Link from a port of the agent to a TCP port of a service.
@@ -101,18 +136,6 @@ pub struct PublishedPort {
     /// Number at which the service listens; `None` in a standalone project: the number on the
     /// computer.
     pub target: Option<u16>,
-}
-
-/// UDP port, which the engine publishes only on the computer that runs the project.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-pub struct UdpPort {
-    /// Number on the computer.
-    pub number: u16,
-    /// Number at which the service listens.
-    pub target: u16,
-    /// `lan`: all addresses of the computer; `cluster`: its loopback.
-    #[serde(default)]
-    pub reach: PortReach,
 }
 
 /// Condition that a service meets before the services that depend on it start.
@@ -225,12 +248,13 @@ impl ProjectService {
             || !privileges.cap_add.is_empty()
             || !privileges.devices.is_empty()
             || !privileges.security_opt.iter().all(is_restriction)
-            || self.network == ServiceNetwork::Host
+            || self.privileged_options().next().is_some()
+            || matches!(self.network, ServiceNetwork::Host | ServiceNetwork::Container(_))
         {
             Isolation::Unconfined
         } else if self.node_paths().next().is_some()
             || privileges.gpus.is_some()
-            || !self.udp_ports.is_empty()
+            || !self.bindings.is_empty()
         {
             Isolation::SharedPaths
         } else {

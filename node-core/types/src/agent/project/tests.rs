@@ -42,7 +42,9 @@ fn invalid_service_is_named_in_the_error() {
         json!({ "image": "a", "ports": [{ "name": "missing", "target": 80 }] }),
         json!({ "image": "a", "health": { "test": ["true"] } }),
         json!({ "image": "a", "labels": { "covey.node": "other" } }),
-        json!({ "image": "a", "network": "host", "aliases": ["b"] }),
+        json!({ "image": "a", "network": "host", "networks": { "b": {} } }),
+        json!({ "image": "a", "options": { "Binds": ["/:/host"] } }),
+        json!({ "image": "a", "bindings": [{ "number": 4_690, "target": 80, "further": 20 }] }),
         json!({ "image": "a", "digest": "sha256:12" }),
     ] {
         let db = json!({ "image": "db", "restart": "permanent" });
@@ -86,7 +88,7 @@ fn volumes_are_names_and_absolute_folders() {
     for volume in ["data:/data", "/srv/site:/www:ro", "/srv:/srv:rw,Z"] {
         assert_eq!(check(volume), Ok(()), "{volume}");
     }
-    for volume in ["data", "./data:/data", "~/data:/data", "data:data", "a:/b:nocopy", ""] {
+    for volume in ["data", "./data:/data", "~/data:/data", "data:data", "a:/b:suid", ""] {
         assert_eq!(check(volume), Err(SpecError::Volume { volume: volume.to_owned() }));
     }
 }

@@ -1,0 +1,152 @@
+//! Ports that the engine publishes on the computer that runs a project.
+
+use std::{
+    fmt,
+    net::{IpAddr, Ipv4Addr},
+    ops::RangeInclusive,
+};
+
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use super::Project;
+use crate::agent::{AgentSpec, Port, Requirement, Runtime};
+
+/// Port, or range of ports, that the engine publishes: an entry of `ports` in a compose file.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(default)]
+pub struct PortBinding {
+    /// Address of the computer; `None`: all addresses.
+    pub address: Option<IpAddr>,
+    /// First number on the computer; `None`: the engine chooses free ones.
+    pub number: Option<u16>,
+    /// First number at which the service listens.
+    pub target: u16,
+    /// Number of consecutive ports after the first one.
+    pub further: u16,
+    pub protocol: BindingProtocol,
+}
+
+/// Transport protocol of a published port.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum BindingProtocol {
+    /// Transmission Control Protocol.
+    #[default]
+    Tcp,
+    /// User Datagram Protocol.
+    Udp,
+    /// Stream Control Transmission Protocol.
+    Sctp,
+}
+
+impl PortBinding {
+    /// Iterates over the ports, as `(number on the computer, target)`.
+    pub fn pairs(self) -> impl Iterator<Item = (Option<u16>, u16)> {
+        (0..=self.further).map(move |offset| {
+            let shift = |first: u16| first.saturating_add(offset);
+            (self.number.map(shift), shift(self.target))
+        })
+    }
+
+    /// Returns `true` if the binding has the TCP port `number` at some address of the computer.
+    #[must_use]
+    pub fn takes(self, number: u16) -> bool {
+        self.protocol == BindingProtocol::Tcp
+            && self.number.is_some_and(|first| self.range_from(first).contains(&number))
+    }
+
+    /// Returns `true` if clients reach the binding at 127.0.0.1, as the gateway does.
+    #[must_use]
+    pub fn is_on_loopback(self) -> bool {
+        self.address.is_none_or(|ip| ip == Ipv4Addr::UNSPECIFIED || ip == Ipv4Addr::LOCALHOST)
+    }
+
+    /// Returns `true` if all numbers exist, and none is that of a node.
+    pub(super) fn is_valid(self) -> bool {
+        let fits = |first: u16| first > 0 && first.checked_add(self.further).is_some();
+        let mut reserved = Port::RESERVED_FOR_NODES;
+        fits(self.target)
+            && self.number.is_none_or(fits)
+            && !reserved.any(|number| self.takes(number))
+    }
+
+    fn range_from(self, first: u16) -> RangeInclusive<u16> {
+        first..=first.saturating_add(self.further)
+    }
+}
+
+impl fmt::Display for BindingProtocol {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Tcp => "tcp",
+            Self::Udp => "udp",
+            Self::Sctp => "sctp",
+        })
+    }
+}
+
+/// Formats the binding as in a compose file: `127.0.0.1:5353:53/udp`.
+impl fmt::Display for PortBinding {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let range = |first: u16| match self.further {
+            0 => first.to_string(),
+            _ => format!("{first}-{}", self.range_from(first).end()),
+        };
+
+        match self.address {
+            Some(IpAddr::V4(ip)) => write!(f, "{ip}:")?,
+            Some(IpAddr::V6(ip)) => write!(f, "[{ip}]:")?,
+            None => {}
+        }
+        if self.address.is_some() || self.number.is_some() {
+            write!(f, "{}:", self.number.map(range).unwrap_or_default())?;
+        }
+        write!(f, "{}/{}", range(self.target), self.protocol)
+    }
+}
+
+impl Project {
+    /// Returns the number of a port of the agent, if a binding leads there from loopback.
+    #[must_use]
+    pub fn bound_number(&self, port: &Port) -> Option<u16> {
+        let number = port.number.or(port.published)?;
+        let service = self.services.get(self.target_of(&port.name)?.0)?;
+        let mut bindings = service.bindings.iter();
+        bindings.any(|binding| binding.is_on_loopback() && binding.takes(number)).then_some(number)
+    }
+}
+
+impl AgentSpec {
+    /// Iterates over the ports that the engine publishes for the agent.
+    pub fn bindings(&self) -> impl Iterator<Item = PortBinding> {
+        let project = if let Runtime::Project(project) = &self.runtime { Some(project) } else { None };
+        let services = project.into_iter().flat_map(|project| project.services.values());
+        services.flat_map(|service| service.bindings.iter().copied())
+    }
+
+    /// Returns `true` if the engine, and not the gateway, has the TCP port `number` on the computer
+    /// that runs the agent.
+    #[must_use]
+    pub fn binds(&self, number: u16) -> bool {
+        self.bindings().any(|binding| binding.takes(number))
+    }
+
+    /// Returns the requirement for the TCP ports that the agent has at all addresses. A range counts
+    /// by its first port.
+    pub(crate) fn port_requirement(&self) -> Option<Requirement> {
+        let project = self.compose_project()?.compose_name.clone()?;
+        let bindings = self.bindings().filter(|it| it.address.is_none_or(|ip| ip.is_unspecified()));
+        let numbers: Vec<u16> =
+            bindings.filter_map(|it| it.number.filter(|number| it.takes(*number))).collect();
+        (!numbers.is_empty()).then_some(Requirement::Ports { project, numbers })
+    }
+
+    /// Returns `true` if both agents may have the port `number`: each has it on a computer of its
+    /// own, as two name servers do.
+    #[must_use]
+    pub fn may_share_port(&self, other: &Self, number: u16) -> bool {
+        let home = |spec: &Self| spec.compose_project()?.home.filter(|_| spec.binds(number));
+        home(self).zip(home(other)).is_some_and(|(own, other)| own != other)
+    }
+}

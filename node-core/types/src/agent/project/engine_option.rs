@@ -1,0 +1,52 @@
+//! Settings of a container that pass to the engine, and on which no decision of a node depends.
+
+use serde_json::Value;
+
+use super::ProjectService;
+
+/// Fields at the top of the request that creates a container.
+const CONFIG_FIELDS: &str = "Domainname ExposedPorts MacAddress OpenStdin Tty";
+/// Fields of its `HostConfig` that give a container no access to its computer.
+const HOST_FIELDS: &str = "\
+    BlkioDeviceReadBps BlkioDeviceReadIOps BlkioDeviceWriteBps BlkioDeviceWriteIOps BlkioWeight \
+    BlkioWeightDevice CpuPeriod CpuQuota CpuShares CpusetCpus DnsOptions DnsSearch \
+    MemoryReservation MemorySwap MemorySwappiness PidsLimit StorageOpt";
+/// Fields of its `HostConfig` that may give such access.
+const PRIVILEGED_FIELDS: &str = "\
+    Annotations CgroupParent CgroupnsMode CpuRealtimePeriod CpuRealtimeRuntime DeviceCgroupRules \
+    IpcMode Links LogConfig OomKillDisable OomScoreAdj PidMode Runtime UTSMode UsernsMode \
+    VolumesFrom";
+
+impl ProjectService {
+    /// Returns `true` if an entry of [`Self::options`] belongs in `HostConfig`.
+    #[must_use]
+    pub fn is_host_option(field: &str) -> bool {
+        is_among(HOST_FIELDS, field) || is_among(PRIVILEGED_FIELDS, field)
+    }
+
+    /// Iterates over the options that may give the service access to its computer.
+    pub fn privileged_options(&self) -> impl Iterator<Item = (&String, &Value)> {
+        let options = self.options.iter();
+        options.filter(|(field, value)| is_among(PRIVILEGED_FIELDS, field) && !is_harmless(field, value))
+    }
+
+    /// Returns `true` if all options are known. Others could override mounts or privileges.
+    pub(super) fn has_valid_options(&self) -> bool {
+        self.options.keys().all(|field| is_among(CONFIG_FIELDS, field) || Self::is_host_option(field))
+    }
+}
+
+fn is_among(fields: &str, field: &str) -> bool {
+    fields.split(' ').any(|known| known == field)
+}
+
+/// Returns `true` for a value of a privileged field that reaches nothing outside the project.
+fn is_harmless(field: &str, value: &Value) -> bool {
+    if field == "LogConfig" {
+        // The engine reads `type` as `Type`, so a third key could name another driver.
+        let has_two_keys = value.as_object().is_some_and(|keys| keys.len() == 2);
+        let driver = value.get("Config").and(value.get("Type")).and_then(Value::as_str);
+        return has_two_keys && matches!(driver, Some("" | "json-file" | "local" | "none"));
+    }
+    field.ends_with("Mode") && matches!(value.as_str(), Some("private" | "shareable" | "none"))
+}

@@ -1,0 +1,159 @@
+//! Networks of a project, and the ties to other projects that they create.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::{Ipv4Addr, Ipv6Addr},
+};
+
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use super::{Project, ProjectService, ServiceNetwork};
+
+/// Network of a project, as under `networks` at the top of a compose file.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(default)]
+#[expect(clippy::struct_excessive_bools, reason = "these are the switches of Compose")]
+pub struct ProjectNetwork {
+    /// Name in the engine; `None`: `PROJECT_KEY`, or the key of an external network.
+    pub name: Option<String>,
+    /// `true` if the network exists already, and the project neither creates nor changes it.
+    pub external: bool,
+    /// `true` if no traffic leaves the network.
+    pub internal: bool,
+    pub attachable: bool,
+    pub enable_ipv6: bool,
+    /// Driver, such as `macvlan`; `None`: `bridge`.
+    pub driver: Option<String>,
+    pub driver_opts: BTreeMap<String, String>,
+    /// Address ranges; empty: the engine chooses one.
+    pub subnets: Vec<NetworkSubnet>,
+    pub labels: BTreeMap<String, String>,
+}
+
+/// Address range of a network, as under `ipam.config` in a compose file.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(default, deny_unknown_fields)]
+pub struct NetworkSubnet {
+    /// Range such as `172.28.0.0/16`.
+    pub subnet: String,
+    /// Part of the range from which containers get their addresses.
+    pub ip_range: Option<String>,
+    pub gateway: Option<String>,
+    /// Addresses that no container gets, by any name.
+    pub aux_addresses: BTreeMap<String, String>,
+}
+
+/// Interface of a service in one network.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(default)]
+pub struct NetworkEndpoint {
+    /// Names in addition to those of the service and of its container.
+    pub aliases: BTreeSet<String>,
+    pub ipv4_address: Option<Ipv4Addr>,
+    pub ipv6_address: Option<Ipv6Addr>,
+    pub link_local_ips: Vec<String>,
+    pub mac_address: Option<String>,
+    pub driver_opts: BTreeMap<String, String>,
+    /// Rank in the order in which the service joins its networks; the highest comes first.
+    pub priority: i32,
+    /// Rank in the choice of the default route; the highest wins.
+    pub gw_priority: i32,
+}
+
+impl ProjectNetwork {
+    /// Key of the network of the services that list none.
+    pub const DEFAULT: &str = "default";
+
+    /// Returns `true` if the network exists, or has its meaning, on one computer only. The drivers
+    /// `macvlan` and `ipvlan` use a network card, and an option may name an address.
+    #[must_use]
+    pub fn belongs_to_computer(&self) -> bool {
+        self.external
+            || self.driver.as_ref().is_some_and(|driver| driver != "bridge")
+            || self.driver_opts.keys().any(|option| option.contains("host_"))
+    }
+}
+
+impl ProjectService {
+    /// Returns the keys of the service's networks with its interfaces, in the order of joining.
+    #[must_use]
+    pub fn endpoints(&self) -> Vec<(&str, NetworkEndpoint)> {
+        if self.network != ServiceNetwork::Project {
+            return Vec::new();
+        }
+        if self.networks.is_empty() {
+            return vec![(ProjectNetwork::DEFAULT, NetworkEndpoint::default())];
+        }
+
+        let mut endpoints: Vec<_> =
+            self.networks.iter().map(|(key, endpoint)| (key.as_str(), endpoint.clone())).collect();
+        endpoints.sort_by_key(|(_, endpoint)| std::cmp::Reverse(endpoint.priority));
+        endpoints
+    }
+
+    /// Iterates over the containers outside the project whose namespaces the service joins.
+    pub fn joined_containers(&self) -> impl Iterator<Item = &str> {
+        let network =
+            if let ServiceNetwork::Container(name) = &self.network { Some(&**name) } else { None };
+        let modes = ["IpcMode", "PidMode"].into_iter().filter_map(|field| self.options.get(field));
+        modes.filter_map(|mode| mode.as_str()?.strip_prefix("container:")).chain(network)
+    }
+}
+
+impl Project {
+    /// Returns the networks that the services are in, by key.
+    #[must_use]
+    pub fn used_networks(&self) -> BTreeMap<&str, ProjectNetwork> {
+        let endpoints = self.services.values().flat_map(ProjectService::endpoints);
+        endpoints.map(|(key, _)| (key, self.networks.get(key).cloned().unwrap_or_default())).collect()
+    }
+
+    /// Returns the name of a network in the engine; `prefix` as for [`Self::container_name`].
+    #[must_use]
+    pub fn network_name(&self, prefix: &str, key: &str) -> String {
+        match self.networks.get(key) {
+            Some(ProjectNetwork { name: Some(name), .. }) => name.clone(),
+            Some(network) if network.external => key.to_owned(),
+            _ => format!("{}_{key}", self.compose_name.as_deref().unwrap_or(prefix)),
+        }
+    }
+
+    /// Names the networks, containers and addresses that keep the project on its computer, such as
+    /// "the network proxy".
+    #[must_use]
+    pub fn network_ties(&self) -> Vec<String> {
+        let mut ties = BTreeSet::new();
+        for (key, network) in &self.networks {
+            if network.belongs_to_computer() {
+                ties.insert(format!("the network {}", self.network_name("", key)));
+            }
+        }
+
+        for service in self.services.values() {
+            ties.extend(service.joined_containers().map(|name| format!("the container {name}")));
+            let addresses = service.bindings.iter().filter_map(|binding| binding.address);
+            let addresses = addresses.filter(|ip| !ip.is_unspecified() && !ip.is_loopback());
+            ties.extend(addresses.map(|ip| format!("the address {ip}")));
+        }
+        ties.into_iter().collect()
+    }
+
+    /// Names a network or a container of this project that the project `other` uses too, if both
+    /// run on one computer.
+    #[must_use]
+    pub fn shared_with(&self, other: &Self) -> Option<String> {
+        // A project reaches another one only through a network that it declares.
+        for key in other.networks.keys() {
+            let name = other.network_name("other", key);
+            if self.used_networks().keys().any(|own| self.network_name("", own) == name) {
+                return Some(format!("the network {name}"));
+            }
+        }
+
+        let mut joined = other.services.values().flat_map(ProjectService::joined_containers);
+        let is_own =
+            |name: &&str| self.services.keys().any(|own| self.container_name("", own) == *name);
+        joined.find(is_own).map(|name| format!("the container {name}"))
+    }
+}
